@@ -15,6 +15,7 @@ import type { Edition } from "../kubernetes/programs";
 import { recordProcess, runningProcess, stopProcess } from "../machines/state";
 import { checkout, stateDirectory } from "../paths";
 import { ensureEngine, hasEngine } from "./engine";
+import { setSessionPriority } from "./priority";
 
 const PROCESS = "k0s build";
 const LIMIT_SECONDS = 4 * 3600;
@@ -59,14 +60,18 @@ export async function awaitAddOn(addOn: AddOn): Promise<string> {
 
 async function awaitQueue(what: string, isMade: () => boolean): Promise<void> {
   const isPending = (): boolean => !isMade() && runningProcess(PROCESS) !== undefined;
-  if (!isPending()) return;
+  const queue = runningProcess(PROCESS);
+  if (queue === undefined || isMade()) return;
   const ask = (): Promise<string | undefined> =>
     Promise.resolve(isPending() ? lastLine() : undefined);
+  // Otherwise, any busy program on this machine would keep the user waiting.
+  setSessionPriority(queue.pid, "normal");
   await step(
     `waiting for ${what}`,
     () => waitFor(`the builds of ${log}`, LIMIT_SECONDS, ask),
     () => `: ${lastLine()}`,
   );
+  setSessionPriority(queue.pid, "lowest");
 }
 
 const lastLine = (): string => readFileSync(log, "utf8").trim().split("\n").pop()?.trim() ?? "";

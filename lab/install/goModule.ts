@@ -1,5 +1,6 @@
 /** Programs that the lab builds from their Go modules, once for each version of their sources. */
 import { mkdirSync } from "node:fs";
+import { availableParallelism, totalmem } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { hashOf, hashOfFiles, makeOnce } from "../../support/cache";
@@ -82,8 +83,14 @@ export const COMPILER_FLAGS: readonly string[] = [
   ...OPTIMIZED.map((pattern) => `-gcflags=${pattern}=-dwarf=false`),
 ];
 
-/** The compiler collects garbage only when it has used this much memory. */
-const RARE_COLLECTIONS = { GOGC: "off", GOMEMLIMIT: "1536MiB" };
+/**
+ * Makes the compiler collect less garbage. Go runs one compiler for each processor, so each gets a
+ * large heap only if the machine has twice that memory for it.
+ */
+const RARE_COLLECTIONS =
+  totalmem() / availableParallelism() >= 3 * 2 ** 30
+    ? { GOGC: "off", GOMEMLIMIT: "1536MiB" }
+    : { GOGC: "400" };
 
 /** Enough for a build in the background of a busy machine. */
 const TIMEOUT_SECONDS = 4 * 3600;

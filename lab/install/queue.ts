@@ -6,25 +6,18 @@
  *
  * It must lead a session of its own, in which it uses only processor time that is idle.
  */
-import { writeFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
-import { ifPossible, messageOf } from "../../contract/errors";
+import { messageOf } from "../../contract/errors";
 import { say } from "../../support/progress";
 import { ADD_ONS, ensureAddOn, ensureK0s } from "../kubernetes/ensure";
 import { ensureEngine } from "./engine";
-
-/** Linux shares processors between sessions first, so the session needs the low priority too. */
-function yieldToOthers(): void {
-  const lowest = constants.priority.PRIORITY_LOW;
-  setPriority(lowest);
-  // The file is missing if the kernel does not group by sessions.
-  ifPossible(() => writeFileSync("/proc/self/autogroup", String(lowest)));
-}
+import { setSessionPriority } from "./priority";
 
 async function makeAll(): Promise<void> {
   // The compilers are in this process group, and end with it.
   process.once("SIGTERM", () => process.kill(-process.pid, "SIGKILL"));
-  yieldToOthers();
+  setPriority(constants.priority.PRIORITY_LOW);
+  setSessionPriority(process.pid, "lowest");
   await ensureEngine();
   await ensureK0s(process.argv[2] === "older" ? "older" : "required");
   for (const addOn of ADD_ONS) await ensureAddOn(addOn);

@@ -47,9 +47,7 @@ export function k0sDirectory(edition: Edition = "required"): string {
 export async function quickestEdition(): Promise<Edition> {
   const missing = SOURCES.find((one) => one.name === "kubernetes" && !existsSync(directoryOf(one)));
   if (missing === undefined || !isOnPath("micromamba")) return "required";
-  // A lab that already runs keeps its programs.
-  if (existsSync(k0sDirectory("older"))) return "older";
-  return (await isPublished(missing)) ? "required" : "older";
+  return isOnPath("kube-apiserver") || (await isPublished(missing)) ? "required" : "older";
 }
 
 /** A directory with etcd, the programs of Kubernetes, kubectl, kwok and helm. */

@@ -28,8 +28,8 @@ const REQUIRE_UNCHANGED = `set -e
 [ "$(cd /nix/var/nix/profiles && echo system-*-link)" = system-1-link ]
 [ "$(readlink -f /run/current-system)" = "$(readlink -f /nix/var/nix/profiles/system)" ]
 [ ! -e /usr/local/bin/logger ]
+[ -z "$(findmnt --noheadings /var/lib/microvms)" ]
 systemctl is-active --quiet libvirtd.socket
-set +e
 `;
 
 export async function resetLab(): Promise<void> {

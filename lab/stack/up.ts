@@ -45,9 +45,9 @@ To remove the lab: npm run lab -- down`;
 /** Each stage can be used while the programs of the next one are still being built. */
 export async function bringUp(startHosts: (edition: Edition) => Promise<void>): Promise<void> {
   hideSteps();
-  const edition = await quickestEdition();
   const isNew = !existsSync(addOnsBegun);
   announce(1, "hypervisors and VMs", hasEngine() ? 0 : BUILD_MINUTES.engine);
+  const edition = await quickestEdition();
   await startHosts(edition);
   await quietly("pulumi", "stack", "select", "--create", labStack);
   if (isNew) await startVms();

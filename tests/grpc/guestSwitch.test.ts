@@ -143,7 +143,7 @@ describe("a live switch", () => {
       (exec) => exec.drop(),
       /kc1 \(198\.18\.0\.21\) runs, but its SSH server did not answer in \d+ s: .*was lost/,
     ],
-  ])("ends in time and does not touch the guest if it %s", async (_, act, words) => {
+  ])("fails and does not touch the guest if it %s", async (_, act, words) => {
     guest.onExec = act;
     const failed = await failure(update());
     expectUntouched(failed);

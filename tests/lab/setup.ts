@@ -23,6 +23,8 @@ jest.setTimeout(1_200_000);
 // Each file begins with empty hosts and without a stack. In another process, because the lab's
 // modules read the environment, which a test may change before it loads them.
 beforeAll(async () => {
+  // A recorder, such as gitops/readme.record.ts, works in the lab of `npm run lab`.
+  if (expect.getState().testPath?.endsWith(".test.ts") !== true) return;
   const cli = join(__dirname, "..", "..", "bin", "lab", "cli.js");
   await promisify(execFile)(process.execPath, [cli, "reset"], { env: process.env });
 });

@@ -196,7 +196,7 @@ describe("the signals", () => {
       const states = sandboxes.map(({ pid }) => `/proc/${pid}/stat`).join(" ");
       await container("pod4a/1", `trap 'sleep 2; cut -d " " -f 3 ${states} >seen; exit' TERM`);
       await container("pod5b/1", "");
-      // A script that waited for this limit would exceed that of the test.
+      // A script that waited for this limit would exceed that of the sandbox.
       expect(box.run(script, { pod_seconds: "300" })).toMatchObject({ code: 0 });
       expect(read("seen")).toMatch(/^[^Z]\nZ\n$/);
       await Promise.all(sandboxes.map((one) => once(one, "exit")));

@@ -124,6 +124,8 @@ export class Sandbox {
         encoding: "utf8",
         cwd: this.root,
         env: this.environment(killAt),
+        // Jest cannot end a test that is blocked here.
+        timeout: 170_000,
       },
     );
     const steps = Number(fs.readFileSync(this.path("count"), "utf8"));

@@ -215,6 +215,14 @@ describe("a copy of one VM", () => {
     await expectLastingUnchanged();
   });
 
+  test("passes no data on to its next holder", async () => {
+    const { stack } = await takeWithNote("a");
+    await ok(copy("down", "a"));
+    expect(await take("b")).toMatchObject({ stack });
+    expect(await hasNote()).toBe(false);
+    await ok(copy("down", "b"));
+  });
+
   soakTest("is updated and extended by its holder, and built anew after a rebase", async () => {
     const before = await takeWithNote("a");
     await project.commit();

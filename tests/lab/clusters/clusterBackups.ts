@@ -226,31 +226,28 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     await expectNoChanges();
   });
 
-  soakTest(
-    "the state and the disks of the controllers are lost, and the guide recovers",
-    async () => {
-      for (const name of controllers) await loseDisk(hypervisorOf(name), name);
-      await Promise.all(controllers.map(answers));
-      rmSync(at(FILE));
-      await ok(pulumi("stack", "rm", "--yes", "--force", "--preserve-config", STACK));
-      const stated = { ...withBackups, "cluster.caFingerprint": ca };
-      await followProcedure(operatorOf(site), [
-        () => prepareStack(),
-        () => ok(program("backup", "fetch", "-o", at(FILE))),
-        async () => {
-          await site.set(stated);
-          // With its preview, as a user runs it: a preview that fails records nothing in the state.
-          expect(await failing(pulumi("up", "--yes", STACK))).toMatch(NO_DATA);
-        },
-        () => ok(program(...restoring())),
-        stated,
-        withBackups,
-      ]);
-      await awaitNodes("c1", workers);
-      await expectMembers("c1", { controllers, workers, ca });
-      expect(await kubectl("c1", "get configmap before -o name")).toBe("configmap/before");
-    },
-  );
+  test("the state and the disks of the controllers are lost, and the guide recovers", async () => {
+    for (const name of controllers) await loseDisk(hypervisorOf(name), name);
+    await Promise.all(controllers.map(answers));
+    rmSync(at(FILE));
+    await ok(pulumi("stack", "rm", "--yes", "--force", "--preserve-config", STACK));
+    const stated = { ...withBackups, "cluster.caFingerprint": ca };
+    await followProcedure(operatorOf(site), [
+      () => prepareStack(),
+      () => ok(program("backup", "fetch", "-o", at(FILE))),
+      async () => {
+        await site.set(stated);
+        // With its preview, as a user runs it: a preview that fails records nothing in the state.
+        expect(await failing(pulumi("up", "--yes", STACK))).toMatch(NO_DATA);
+      },
+      () => ok(program(...restoring())),
+      stated,
+      withBackups,
+    ]);
+    await awaitNodes("c1", workers);
+    await expectMembers("c1", { controllers, workers, ca });
+    expect(await kubectl("c1", "get configmap before -o name")).toBe("configmap/before");
+  });
 
   soakTest("a backup is killed: the next one succeeds", () => cutBackup(kill));
 

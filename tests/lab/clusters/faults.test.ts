@@ -37,7 +37,6 @@ import {
   until,
   up,
   prepareStack,
-  expectNoChangesInSoak,
 } from "../lab";
 import { SiteCopy } from "../site";
 
@@ -220,7 +219,7 @@ describe("what happens in a year", () => {
     expect(first).toContain("An up takes them over with their disks.");
     expect(first).not.toMatch(/(c1|w1): (re)?starts/);
     await up();
-    await expectNoChangesInSoak();
+    await expectNoChanges();
     expect([await bootId("c1"), await bootId("w1")]).toEqual(boots);
     await expectSame();
   });

@@ -106,7 +106,7 @@ describe("a founded cluster that ends", () => {
       "k0s does not start: it was stopped: the cluster was destroyed",
     );
     expect(await on("c1", "timeout -s KILL 5 k0s status")).toContain("Role: controller");
-    await expectNoChangesInSoak();
+    await expectNoChanges();
   });
 
   test("a wiped disk founds nothing, neither by its unit nor by an up", async () => {

@@ -49,7 +49,7 @@ soakDescribe("a new user", () => {
   });
   afterAll(async () => {
     await user.remove();
-    await onHosts("umount /var/lib/microvms");
+    await onHosts("umount --lazy /var/lib/microvms");
   });
 
   test("with the step on the hosts, at most six commands lead to Ready HelmReleases", async () => {

@@ -3,14 +3,7 @@
  * guest is switched live, and a bad system of the host is rolled back.
  */
 import { journalEnd, mutations } from "../journal";
-import {
-  expectNoChanges,
-  failingPreview,
-  on,
-  preview,
-  program,
-  expectNoChangesInSoak,
-} from "../lab";
+import { expectNoChanges, failingPreview, on, preview, program } from "../lab";
 import { bootId, failingUp, previewText, state, until, up } from "../lab";
 import { soakTest } from "../../selection";
 import { GOOD, SYSTEM } from "../ownSystem";
@@ -160,7 +153,7 @@ test("a system that takes the bridge down is rolled back, and the VM keeps runni
   flake.write("hypervisor/start.sh", START);
   await want();
   await up();
-  await expectNoChangesInSoak();
+  await expectNoChanges();
   expect([await current(), await bootId("kw2")]).toEqual([before, boot]);
 });
 

@@ -42,7 +42,7 @@ describe("forget: true", () => {
     expect(await resourcesOf("kw2")).toEqual([]);
     expect(await resourcesOf("hv2")).toEqual([]);
     expect([await bootId("kc1"), await bootId("kw1")]).toEqual(others);
-    await expectNoChangesInSoak();
+    await expectNoChanges();
 
     await link("up");
     await site.reset();

@@ -40,6 +40,8 @@ const imported = {
 };
 
 beforeAll(async () => {
+  // The reset of the lab does not know this directory.
+  await on("hv2", "rm -rf /var/lib/extra");
   await site.converge({ "vms.kw8": kw8 });
   await forget();
 });

@@ -212,7 +212,7 @@ describe("removal, adoption and erasure of a volume", () => {
     await expectNoChangesInSoak();
   });
 
-  soakTest("a lost record is written again, and the image is not changed", async () => {
+  test("a lost record is written again, and the image is not changed", async () => {
     await site.set(kw4({ onDelete: "delete" }));
     await up();
     const uuid = await on("hv2", `blkid -o value -s UUID ${image}`);

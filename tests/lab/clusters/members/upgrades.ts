@@ -32,13 +32,13 @@ const ON_HV1 = ["c1", "c3", "w1"];
 
 let minor = 36;
 
-function want(to: number): Promise<void> {
+function want(to: number, without: string[] = []): Promise<void> {
   const changes = {
     "cluster.k0sVersion": `1.${to}`,
     "cluster.backup": { recipients: [AGE_KEY], keep: 1 },
     "cluster.maxUnavailable": 1,
   };
-  return siteOf(changes, OTHERS);
+  return siteOf(changes, [...OTHERS, ...without]);
 }
 
 /** The minor version in the unit of k0s, as the guest has loaded it. */
@@ -206,5 +206,11 @@ export function upgrades(): void {
     const order = MEMBERS.map((name) => text.indexOf(`${name} changes (k0s`));
     expect(order).toEqual([...order].sort((a, b) => a - b));
     expect(order[0]).toBeGreaterThan(0);
+  });
+
+  test("a controller that runs leaves, and takes its vote along", async () => {
+    await want(minor, ["c3"]);
+    await up();
+    await expectCluster("c1", ["c1", "c2"], WORKERS);
   });
 }
