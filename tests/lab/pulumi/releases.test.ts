@@ -31,6 +31,12 @@ const bootIds = (): Promise<string[]> => Promise.all(Object.values(VMS).flat().m
 
 const fields = z.record(z.string(), z.unknown());
 
+/** The free memory and disk space of a host are those of the machine that runs the lab. */
+function withAnyRoom(key: string, value: unknown): unknown {
+  if (key !== "room" || value === null) return value;
+  return { diskMiB: expect.any(Number), memoryMiB: expect.any(Number) };
+}
+
 /** `test:lab` replays only the last release. tests/unit/releases opens the state of each one. */
 const RELEASES = byName(releasesWith("state.json"), ([release]) => release, ["003b1557"]);
 
@@ -77,7 +83,8 @@ describe.each(RELEASES)("the site of %s", (release, recording) => {
   test("has the same status", async () => {
     const isFine = !WITH_BROKEN_POOL.includes(release);
     const warnings = isFine ? [] : [expect.stringContaining("ceph-blockpool is not Ready")];
-    const expected = { ...recording.readJson("status.json", fields), isFine, warnings };
+    const recorded = fields.parse(JSON.parse(recording.read("status.json"), withAnyRoom));
+    const expected = { ...recorded, isFine, warnings };
     // It has more warnings while Flux has not recovered from the restore.
     await until("status", 180, async () => {
       const command = project.command("status", "--json");
