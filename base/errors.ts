@@ -26,6 +26,7 @@ export type Cause =
   | "outcome-unknown" // the connection was lost; the result of the step is unknown
   | "nix" // a build or a copy failed
   | "guest" // the VM runs, but its guest does not answer
+  | "unconfirmed" // a loss is not, or no longer, the one that the user has confirmed
   | "deadline"
   | "cancelled";
 
@@ -42,6 +43,16 @@ export class ProviderError extends Error {
     super(remedy === undefined ? what : `${what}\n  ${remedy}`);
     this.name = "ProviderError";
     this.remedy = remedy;
+  }
+}
+
+/**
+ * A step would lose data that the user has not confirmed, or that has changed since the question.
+ * That data stays, and the command exits with 4.
+ */
+export class UnconfirmedError extends ProviderError {
+  constructor(what: string, remedy = "Repeat the command, and check what it lists.") {
+    super("unconfirmed", what, remedy);
   }
 }
 
@@ -76,6 +87,7 @@ const CAUSES: ReadonlySet<string> = new Set<Cause>([
   "collected",
   "input",
   "operation",
+  "unconfirmed",
   "deadline",
 ]);
 

@@ -1,6 +1,7 @@
 /**
  * The exit codes of the program, and its errors for users. docs/cli.md documents the exit codes.
  */
+import { hasReason } from "../base/errors";
 import { messageOf } from "../contract/errors";
 
 export { messageOf };
@@ -29,6 +30,12 @@ export class CliError extends Error {
   ) {
     super(what);
   }
+}
+
+/** The exit code of a command that ends with this error. */
+export function exitCodeOf(error: unknown): ExitCode {
+  if (error instanceof CliError) return error.exitCode;
+  return hasReason(error, "unconfirmed") ? EXIT.notReviewed : EXIT.failed;
 }
 
 /** The message, with its remedy. */

@@ -1,7 +1,7 @@
 /** Runs the command line of this process, prints its error, and sets the exit code. */
 import { CommanderError } from "commander";
 import { GET_PULUMI, useInstalledPulumi } from "./doctor/programs";
-import { CliError, EXIT, explain } from "./errors";
+import { EXIT, exitCodeOf, explain } from "./errors";
 import { endWithout } from "./interrupt";
 import { printableLines } from "../base/printable";
 import { version } from "../base/version";
@@ -25,7 +25,7 @@ async function main(): Promise<number> {
     // Commander has already printed its message or the requested help.
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
     process.stderr.write(`pulumi-microvm: ${printableLines(describe(error))}\n`);
-    return error instanceof CliError ? error.exitCode : EXIT.failed;
+    return exitCodeOf(error);
   }
 }
 
