@@ -8,3 +8,20 @@ export function printable(text: string): string {
 
 /** The same for text that may have several lines. */
 export const printableLines = (text: string): string => text.split("\n").map(printable).join("\n");
+
+/** The start of a colour directive of Pulumi's engine, as in `<{%reset%}>`. */
+const DIRECTIVE = "<{%";
+/** The engine has no escape for it. With a zero-width space, it looks the same and is none. */
+const NO_DIRECTIVE = "<{\u200b%";
+
+/**
+ * Makes a text safe as a message to Pulumi's engine. The engine hides what looks like a colour
+ * directive, such as `<{% url 'stop' %}>` of a template, and crashes on it in a terminal. A second
+ * call changes nothing.
+ */
+export const engineText = (text: string): string =>
+  printableLines(text).replaceAll(DIRECTIVE, NO_DIRECTIVE);
+
+/** A message of the engine without its colour directives, and with the text that it was given. */
+export const fromEngineText = (text: string): string =>
+  text.replace(/<\{%[^%]*%\}>/g, "").replaceAll(NO_DIRECTIVE, DIRECTIVE);

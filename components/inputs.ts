@@ -1,5 +1,6 @@
 /** Connects the evaluation of the flake to Pulumi's engine. */
 import type * as localRun from "@pulumi/command/local/run";
+import { engineText } from "../base/printable";
 import { InputError } from "../contract/errors";
 import * as evaluation from "../evaluation/evaluate";
 import { runDirectly } from "../evaluation/nix";
@@ -9,9 +10,11 @@ import type { SiteModel } from "../site/model";
 import { loadPluginSdk } from "./sdk/pluginSdk";
 import * as pulumi from "./sdk/pulumi";
 
-/** Pulumi prints a RunError without its stack. */
+/** Pulumi prints a RunError without its stack. Any other error may also quote a user's file. */
 export function throwForEngine(error: unknown): never {
-  throw error instanceof InputError ? new pulumi.RunError(error.message) : error;
+  if (error instanceof InputError) throw new pulumi.RunError(error.message);
+  if (error instanceof Error && error.stack !== undefined) error.stack = engineText(error.stack);
+  throw error;
 }
 
 /** By the plugin `command`, whose errors contain all output. Loaded only when it is needed. */

@@ -3,6 +3,7 @@
  * that this file does not know are ignored. Pure.
  */
 import { z } from "zod";
+import { fromEngineText } from "../../base/printable";
 import { parseJson } from "../../contract/json";
 import type { Finding } from "../../contract/notices";
 import { byUrn, isEvaluator, isOwn } from "./urn";
@@ -172,7 +173,7 @@ function severityOf(text: string): Diagnostic["severity"] {
 
 /** Without the engine's marks for colors, such as `<{%reset%}>`. */
 export function plain(text: string): string {
-  return text.replace(/<\{%[^%]*%\}>/g, "").trim();
+  return fromEngineText(text).trim();
 }
 
 function step(raw: RawStep, reader: ValueReader): Step {

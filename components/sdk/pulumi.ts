@@ -5,9 +5,8 @@
  */
 import { createRequire } from "node:module";
 
+export { RunError, log } from "./messages";
 export { Config } from "@pulumi/pulumi/config";
-export { RunError } from "@pulumi/pulumi/errors";
-export * as log from "@pulumi/pulumi/log";
 export { getOrganization, getProject, getRootDirectory, getStack } from "@pulumi/pulumi/metadata";
 export { allConfig } from "@pulumi/pulumi/runtime/config";
 export { getMonitor, isDryRun } from "@pulumi/pulumi/runtime/settings";

@@ -54,7 +54,8 @@ export function dependencyOn<R extends pulumi.Resource>(resource: R, what: strin
  */
 export function plainError(text: string): Error {
   const error = Object.assign(new pulumi.RunError(text), { stack: "" });
-  return Object.defineProperty(error, "message", { get: () => text, set: () => undefined });
+  const { message } = error;
+  return Object.defineProperty(error, "message", { get: () => message, set: () => undefined });
 }
 
 /**

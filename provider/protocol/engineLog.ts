@@ -3,7 +3,7 @@ import * as grpc from "@grpc/grpc-js";
 import { EngineClient } from "@pulumi/pulumi/proto/engine_grpc_pb";
 import { LogRequest, LogSeverity } from "@pulumi/pulumi/proto/engine_pb";
 import type { Log } from "../../base/log";
-import { printableLines } from "../../base/printable";
+import { engineText } from "../../base/printable";
 
 /** Logs to the engine at `address` (`127.0.0.1:PORT`). Ignores delivery errors. */
 export function engineLog(address: string): Log {
@@ -15,8 +15,7 @@ export function engineLog(address: string): Log {
     const request = new LogRequest();
     request.setSeverity(severity);
     request.setUrn(urn);
-    // It can have text of a guest or of the API. The engine shows it as it is.
-    request.setMessage(printableLines(message));
+    request.setMessage(engineText(message));
     request.setEphemeral(ephemeral);
     client.log(request, () => undefined);
   };

@@ -6,11 +6,7 @@ import { GuestKey } from "../../../contract/guestKey";
 import { parseSite } from "../../siteFiles";
 import { SITE } from "../site/cases";
 
-jest.mock("@pulumi/pulumi/log", () => ({
-  ...jest.requireActual<object>("@pulumi/pulumi/log"),
-  warn: jest.fn(),
-}));
-
+const warn = jest.spyOn(log, "warn").mockResolvedValue();
 const model = parseSite(SITE.replace("vsockCid: 32", "renamedFrom: old"), "x");
 const textOf = (byte: number): string => new GuestKey(Buffer.alloc(32, byte)).privateText("x");
 
@@ -42,7 +38,7 @@ test("a secret that is no key is refused, and not shown", () => {
 test("a secret under a former or an unknown name causes a warning", () => {
   configure({ kw1: textOf(1), old: textOf(2), gone: textOf(3) });
   warnOfStrayKeys(model);
-  expect(jest.mocked(log.warn).mock.calls.map(([text]) => text)).toEqual([
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([
     expect.stringContaining("run: pulumi-microvm guest-key kw2"),
     expect.stringContaining("the secret guestKey-gone belongs to no VM"),
   ]);
