@@ -16,9 +16,10 @@ import { parseSiteDocument } from "./parse/document";
 import type { SiteDocument } from "./parse/document";
 import { decode, withPlainLines } from "./parse/encoding";
 import type { Decoded } from "./parse/encoding";
-import { SiteError } from "./parse/issues";
+import { SiteError, fewOf } from "./parse/issues";
 import type { Issue, LocatedIssue } from "./parse/issues";
 import { LIMITS, TOO_LARGE } from "./parse/limits";
+import { sizeIssues } from "./parse/sizes";
 import { cleanValue } from "./parse/spelling";
 import { modelOf } from "./parse/value";
 import { resolveSite } from "./resolve";
@@ -49,7 +50,7 @@ function loaded(model: SiteModel, copies: SiteModel[], issues: LocatedIssue[]): 
   const examples = issues.filter(({ code }) => code === "example");
   const lockOuts = issues.filter(({ code }) => code === "lock-out");
   const warnings = issues.filter(({ code }) => code !== "example" && code !== "lock-out");
-  return { model, copies, warnings, examples, lockOuts };
+  return { model, copies, warnings: fewOf(warnings), examples, lockOuts };
 }
 
 /**
@@ -138,8 +139,8 @@ function load({ text: raw, isLossy }: Decoded, file: string, reader: Reader): Lo
 }
 
 /**
- * The steps are: YAML, spellings, schema, draft, rules, model. Each step adds its issues. If there
- * is a model, the issues are warnings.
+ * The steps are: YAML, sizes, spellings, schema, draft, rules, model. Each step adds its issues. If
+ * there is a model, the issues are warnings.
  */
 function read(
   document: SiteDocument,
@@ -147,6 +148,8 @@ function read(
   wanted: { of: string; number?: number },
 ): { model?: SiteModel; copies?: SiteModel[]; issues: readonly Issue[] } {
   if (document.tree === undefined) return { issues: document.issues };
+  const oversized = sizeIssues(document.tree);
+  if (oversized.length > 0) return { issues: oversized };
   const clean = cleanValue(siteSchema, document.tree);
   const known = [...document.issues, ...clean.issues];
   const checked = checkSchema(siteSchema, clean.value, known);

@@ -50,7 +50,7 @@ function spanOf(part: string): Span | Fault {
     return { what: "is not a range of IPv4 addresses", remedy: EXAMPLE };
   }
   // The short form has only the last number of its end.
-  const end = to.includes(".") ? to : from.replace(/\d+$/, to);
+  const end = to.includes(".") ? to : from.slice(0, from.lastIndexOf(".") + 1) + to;
   for (const address of [from, end]) {
     const fault = faultOfIp(address);
     if (fault !== undefined) return { ...fault, what: `has ${address}, which ${fault.what}` };

@@ -65,19 +65,60 @@ export interface LocatedIssue extends Issue {
   position?: Position;
 }
 
-/** Every issue of a site file. The message has one line for each. */
+/** Every issue of a site file. The message has one line for each of the first ones. */
 export class SiteError extends Error {
   constructor(readonly issues: readonly LocatedIssue[]) {
-    super([...new Set(issues.map(formatIssue))].join("\n"));
+    const distinct = new Map(issues.map((issue) => [formatIssue(issue), issue]));
+    super(
+      fewOf([...distinct.values()])
+        .map(formatIssue)
+        .join("\n"),
+    );
     this.name = "SiteError";
   }
+}
+
+/** The issues that are shown: of the items of one list or map, and of the whole file. */
+export const SHOWN_ISSUES = { ofOneValue: 10, ofFile: 50 } as const;
+
+/**
+ * The issues that fit on a screen. A list that is wrong as a whole has an issue for each item, and
+ * those must not hide the others. One more issue counts those that are left out.
+ */
+export function fewOf(issues: readonly LocatedIssue[]): LocatedIssue[] {
+  const shown: LocatedIssue[] = [];
+  const hidden: LocatedIssue[] = [];
+  const counts = new Map<string, number>();
+  for (const issue of issues) {
+    const { path, code } = issue;
+    const item = path.findIndex((part) => typeof part === "number");
+    const group = JSON.stringify([path.slice(0, item < 0 ? -1 : item), code]);
+    const count = (counts.get(group) ?? 0) + 1;
+    counts.set(group, count);
+    const fits = count <= SHOWN_ISSUES.ofOneValue && shown.length < SHOWN_ISSUES.ofFile;
+    (fits ? shown : hidden).push(issue);
+  }
+  const [first] = hidden;
+  if (first === undefined || hidden.length === 1) return [...issues];
+  const what = `${hidden.length.toLocaleString("en-US")} more issues begin here`;
+  return [...shown, { ...first, code: "limit", what, remedy: "correct those above first" }];
+}
+
+/** A remedy can list names, or quote a key of SSH. */
+const SHOWN_CHARACTERS = { path: 400, what: 600, remedy: 3_000 } as const;
+
+/** Cuts the middle out of a text that quotes a very long value. */
+function shortened(text: string, length: number): string {
+  if (text.length <= length) return text;
+  return `${text.slice(0, length / 2)} ... ${text.slice(-length / 2)}`;
 }
 
 /** `stacks/x.yaml:14:7 vms.kc1.mac: what; what to do` */
 export function formatIssue({ file, position, path, what, remedy }: LocatedIssue): string {
   const at = position === undefined ? "" : `:${position.line}:${position.column}`;
-  const where = path.length === 0 ? "" : ` ${formatPath(path)}`;
-  return `${file}${at}${where}: ${what}; ${remedy}`;
+  const where = path.length === 0 ? "" : ` ${shortened(formatPath(path), SHOWN_CHARACTERS.path)}`;
+  const fault = shortened(what, SHOWN_CHARACTERS.what);
+  return `${file}${at}${where}: ${fault}; ${shortened(remedy, SHOWN_CHARACTERS.remedy)}`;
 }
 
 function formatPath(path: Path): string {

@@ -10,6 +10,10 @@ export const LIMITS = {
   hops: 32,
   /** Of all entries with `count` together. */
   countedVms: 2_000,
+  /** Of one list or map. Values of charts have no such limit. */
+  items: 5_000,
+  /** Of one key or value. Values of charts and `gitops.settings` have no such limit. */
+  characters: 65_536,
 } as const;
 
 export const formatLimit = (limit: number): string =>

@@ -18,7 +18,7 @@ const cleanAddress = (value: string): string =>
   value
     .toLowerCase()
     .replace(/^(?=[0-9a-f]{2}:[0-9a-f]{2}\.)/, "0000:")
-    .replace(/^0+(?=[0-9a-f]{4,}:)/, "");
+    .replace(/^0+(?=[0-9a-f]{4,8}:)/, "");
 
 const IN_TEXT = /(?<![0-9a-f])(?:[0-9a-f]{4,8}:)?[0-9a-f]{2}:[01][0-9a-f]\.[0-7](?![0-9a-f])/gi;
 const AS_LSPCI = "as `lspci -D` prints it on the hypervisor";

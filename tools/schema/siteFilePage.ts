@@ -1,4 +1,5 @@
 /** Generates docs/site-file.md from the schema of the site file. Pure. */
+import { SHOWN_ISSUES } from "../../site/parse/issues";
 import { LIMITS, formatLimit } from "../../site/parse/limits";
 import { schemaOfSite } from "./jsonSchema";
 import type { Schema } from "./jsonSchema";
@@ -117,6 +118,11 @@ const FORMAT = [
     [
       ["size of the file (1,000 VMs take about 200 KiB)", formatLimit(LIMITS.bytes)],
       ["tokens: keys, values, comments and punctuation marks", formatLimit(LIMITS.tokens)],
+      ["items of a list, or keys of a map, except in values of charts", formatLimit(LIMITS.items)],
+      [
+        "characters of a key or value, except in values of charts and `gitops.settings`",
+        formatLimit(LIMITS.characters),
+      ],
       ["jump hosts behind each other", formatLimit(LIMITS.hops)],
       ["VMs of all entries with `count`", formatLimit(LIMITS.countedVms)],
       ["levels of maps and lists, also through aliases", formatLimit(LIMITS.depth)],
@@ -127,6 +133,8 @@ const FORMAT = [
       ["text that all aliases repeat", formatLimit(LIMITS.aliasCharacters)],
     ],
   ),
+  `A run shows up to ${SHOWN_ISSUES.ofOneValue} issues of one kind for each list or map, and ` +
+    `${SHOWN_ISSUES.ofFile} in all. It counts the others.`,
 ];
 
 /** Text of docs/site-file.md. */
