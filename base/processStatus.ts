@@ -24,6 +24,18 @@ export function isAlive(pid: number, start?: string): boolean {
 /** Start time in clock ticks since the boot. Undefined without the process, or without /proc. */
 export const startOf = (pid: number): string | undefined => statusOf(pid)?.start;
 
+/** Linux has 100 clock ticks a second on all platforms that Node supports. */
+const TICK_MS = 10;
+
+/**
+ * When the parent process started, in milliseconds since the epoch. Without /proc, it is the start
+ * of this process.
+ */
+export function parentStartMs(): number {
+  const ticks = Number(startOf(process.pid)) - Number(startOf(process.ppid));
+  return performance.timeOrigin - (Number.isNaN(ticks) ? 0 : (ticks + 1) * TICK_MS);
+}
+
 /** Fields 3 and 22 of proc_pid_stat(5). The name before them can contain any character. */
 function statusOf(pid: number) {
   const text = readIfPossible(`/proc/${pid}/stat`);

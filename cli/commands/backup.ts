@@ -11,6 +11,10 @@ import type { ExitCode } from "../errors";
 import { noCluster, withCluster } from "../state/cluster";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
+import { makeRoom, partOf } from "../userFile";
+
+/** How a backup begins. A fetch may replace an earlier one. */
+const AGE_HEADER = "age-encryption.org/v1\n";
 
 export function backup(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {
   return withCluster(terminal, flags, async ({ context, caFingerprint }) => {
@@ -50,11 +54,12 @@ export function backupFetch(
   return withCluster(terminal, flags, async ({ context }) => {
     const found = choose(await listBackups(context.pool, context), name);
     const path = resolve(flags.output ?? found.name);
-    const part = `${path}.part`;
+    const part = partOf(path);
     const fd = openPrivately(part);
     try {
       const target = createWriteStream(part, { fd });
       await fetchBackup(context.pool, context, found, target);
+      makeRoom(terminal, path, (head) => head.startsWith(AGE_HEADER));
       renameSync(part, path);
     } finally {
       rmSync(part, { force: true });
@@ -89,7 +94,7 @@ function choose({ backups, unread }: Backups, name: string | undefined): Backup 
  */
 function openPrivately(file: string): number {
   try {
-    return openSync(file, "w", 0o600);
+    return openSync(file, "wx", 0o600);
   } catch (error) {
     const remedy = "Pass a file in a directory that exists and is writable: -o FILE";
     throw new CliError(`cannot write the backup: ${messageOf(error)}`, EXIT.failed, remedy);

@@ -3,6 +3,7 @@ import { rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import { shownPath } from "../../base/project";
+import { isOwnKubeconfig } from "../../clients/k0s/kubeconfig";
 import { ifPossible } from "../../contract/errors";
 import type { SiteModel } from "../../site/model";
 import { siteOfStack } from "../../site/stack";
@@ -21,6 +22,7 @@ import { parseState } from "../state/state";
 import type { StackFlags } from "../state/state";
 import { webLines } from "../state/web";
 import type { Terminal } from "../terminal";
+import { isOwnFile } from "../userFile";
 import { recordedKubeconfig, saveKubeconfig } from "./kubeconfig";
 
 export interface CopyFlags extends StackFlags {
@@ -160,7 +162,8 @@ async function sweep(run: Run, copies: readonly Held[]) {
 
 async function remove(run: Run, copy: Held): Promise<void> {
   await erase(run, copy);
-  rmSync(kubeconfigOf(run, copy), { force: true });
+  const file = kubeconfigOf(run, copy);
+  if (isOwnFile(file, isOwnKubeconfig)) rmSync(file, { force: true });
   run.terminal.note(`${copy.stack} of ${shellQuoted(copy.lease.holder)} was removed`);
 }
 

@@ -10,6 +10,9 @@ export function serverOf(endpoint: string): string {
   return `https://${endpoint}:${API_PORT}`;
 }
 
+/** The name of the user is our mark in a kubeconfig. */
+const USER_PREFIX = "pulumi-microvm@";
+
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 
 /** A name that the API certificate of each controller contains. */
@@ -25,7 +28,7 @@ export function makeKubeconfig(
   identity: Identity,
   serverName?: string,
 ): string {
-  const user = `pulumi-microvm@${cluster}`;
+  const user = `${USER_PREFIX}${cluster}`;
   return [
     "apiVersion: v1",
     "kind: Config",
@@ -49,6 +52,20 @@ export function makeKubeconfig(
     "",
   ].join("\n");
 }
+
+/**
+ * The name of the cluster, if the kubeconfig has only the login that `makeKubeconfig` writes, also
+ * after kubectl has rewritten it. Undefined if it has another cluster, context or user: the stack
+ * could not replace such a file.
+ */
+export function clusterOfOwnKubeconfig(text: string): string | undefined {
+  if (text.match(/^ *- /gm)?.length !== 3) return undefined;
+  return new RegExp(`^users:\\n- name: ${USER_PREFIX}(\\S+)$`, "m").exec(text)?.[1];
+}
+
+/** Whether the kubeconfig has nothing but our login, so that it may be replaced or removed. */
+export const isOwnKubeconfig = (text: string): boolean =>
+  clusterOfOwnKubeconfig(text) !== undefined;
 
 /** The same identity for another endpoint of the cluster. */
 export function withServer(kubeconfig: string, server: string): string {

@@ -1,7 +1,10 @@
 /** The GitOps tree as Flux sees it. */
-import { lstatSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import {
+  makePrivateDirectory,
+  removePrivateDirectory,
+  sweepPrivateDirectories,
+} from "../../base/privateDirectory";
 import { Checkout } from "./checkout";
 import { PROGRAMS } from "./commands";
 import type { Programs } from "./commands";
@@ -17,9 +20,6 @@ import { Sources, sourceKeyOf } from "./sources";
 import type { RepositoryNames } from "./sources";
 import { walk } from "./walk";
 import type { Tree } from "./walk";
-
-const PREFIX = "pulumi-microvm-tree-";
-const LONGEST_READ_MS = 3_600_000;
 
 /** Objects in the cluster that are not in the tree. */
 export interface TreeSettings extends RepositoryNames {
@@ -56,9 +56,8 @@ export async function withTree<T>(
   use: (tree: Tree) => Promise<T>,
   programs: Programs = PROGRAMS,
 ): Promise<T> {
-  sweep();
-  // mkdtemp makes it with mode 0700.
-  const scratch = mkdtempSync(join(tmpdir(), PREFIX));
+  sweepPrivateDirectories();
+  const scratch = makePrivateDirectory(tmpdir());
   const builder = new Builder(
     programs.kustomize,
     scratch,
@@ -85,17 +84,7 @@ export async function withTree<T>(
     return await use(await settled({ root, given: given(settings) }, once, findRoot));
   } finally {
     await builder.close();
-    rmSync(scratch, { recursive: true, force: true });
-  }
-}
-
-/** Removes directories that killed programs of this user have left. */
-function sweep(): void {
-  for (const name of readdirSync(tmpdir()).filter((one) => one.startsWith(PREFIX))) {
-    const path = join(tmpdir(), name);
-    const status = lstatSync(path, { throwIfNoEntry: false });
-    const isOld = status !== undefined && Date.now() - status.mtimeMs > LONGEST_READ_MS;
-    if (isOld && status.uid === process.getuid?.()) rmSync(path, { recursive: true, force: true });
+    removePrivateDirectory(scratch);
   }
 }
 

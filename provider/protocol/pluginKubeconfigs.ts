@@ -1,11 +1,16 @@
 /**
  * Removes the kubeconfigs that the plugin `kubernetes` leaves behind. At each start it writes the
  * admin's kubeconfig to TMPDIR, for Helm charts, and never deletes that file.
+ *
+ * A user's script can have a file with the same kind of name and format. So a file goes only if it
+ * was written during this run, and has nothing but our login to a cluster of this run.
  */
-import { X509Certificate } from "node:crypto";
 import { lstatSync, readFileSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { parentStartMs } from "../../base/processStatus";
+import { certificateOf } from "../../clients/host/facts/k0sFacts";
+import { clusterOfOwnKubeconfig } from "../../clients/k0s/kubeconfig";
 import { ifPossible } from "../../contract/errors";
 
 /** Go adds a random number of 32 bits to the name. */
@@ -13,24 +18,33 @@ const NAME = /^kubeconfig\d{4,10}$/;
 /** How the plugin begins the file. A kubeconfig that a user has saved from the stack differs. */
 const HEAD = /^apiVersion: v1\nclusters:\n- cluster:\n {4}certificate-authority-data: (\S+)\n/;
 
-/** Removes this user's files for the clusters with these CAs, also those of a killed run. */
+/**
+ * Removes the plugin's files for the clusters, each given by its name or by the fingerprint of its
+ * CA. `sinceMs`: the start of the run. The engine is the parent of the provider.
+ */
 export function removePluginKubeconfigs(
-  caFingerprints: readonly string[],
+  clusters: readonly string[],
   directory: string = tmpdir(),
+  sinceMs: number = parentStartMs(),
 ): void {
-  if (caFingerprints.length === 0) return;
+  if (clusters.length === 0) return;
   const names = ifPossible(() => readdirSync(directory)) ?? [];
   for (const name of names.filter((one) => NAME.test(one))) {
     const path = join(directory, name);
-    const ca = ifPossible(() => caOf(path));
-    if (ca !== undefined && caFingerprints.includes(ca)) rmSync(path, { force: true });
+    ifPossible(() => {
+      if (isLeftByPlugin(path, clusters, sinceMs)) rmSync(path);
+    });
   }
 }
 
-/** The fingerprint of the CA, if the plugin has written the file for this user. */
-function caOf(path: string): string | undefined {
+function isLeftByPlugin(path: string, clusters: readonly string[], sinceMs: number): boolean {
   const status = lstatSync(path);
-  if (!status.isFile() || status.uid !== process.getuid?.()) return undefined;
-  const [, ca] = HEAD.exec(readFileSync(path, "utf8")) ?? [];
-  return ca && new X509Certificate(Buffer.from(ca, "base64")).fingerprint256;
+  if (!status.isFile() || status.uid !== process.getuid?.()) return false;
+  // Some file systems have no time of birth.
+  if ((status.birthtimeMs || status.mtimeMs) < sinceMs) return false;
+  const text = readFileSync(path, "utf8");
+  const name = clusterOfOwnKubeconfig(text);
+  const ca = certificateOf(HEAD.exec(text)?.[1]);
+  if (name === undefined || ca === undefined) return false;
+  return clusters.includes(name) || clusters.includes(ca.fingerprint256);
 }

@@ -29,7 +29,18 @@ beforeEach(() => {
 test("writes a file that only the user can read", async () => {
   expect((await run("backup", "fetch", "-o", place("backup"))).code).toBe(0);
   expect(statSync(place("backup"))).toMatchObject({ size: 4, mode: 0o100600 });
-  expect(readdirSync(place(""))).not.toContain("backup.part");
+  expect(readdirSync(place("")).filter((name) => name.startsWith("backup."))).toEqual([]);
+});
+
+test("replaces an earlier backup, and no other file", async () => {
+  const names = (): string[] => readdirSync(place("")).filter((name) => name.startsWith("copy"));
+  writeFileSync(place("copy.part"), "mine");
+  writeFileSync(place("copy"), "age-encryption.org/v1\n");
+  await run("backup", "fetch", "-o", place("copy"));
+  expect(names()).toEqual(["copy", "copy.part"]);
+  writeFileSync(place("copy"), "mine");
+  await run("backup", "fetch", "-o", place("copy"));
+  expect(names()).toEqual(["copy", expect.stringMatching(/^copy\.kept-/), "copy.part"]);
 });
 
 test("names a directory that does not exist", async () => {

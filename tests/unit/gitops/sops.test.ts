@@ -128,12 +128,11 @@ spec:
   });
 });
 
-test("a program can open what it gets, and nothing is left of a killed read", async () => {
+test("a program can open what it gets, and a user's old directory in TMPDIR stays", async () => {
   const script = `for file; do :; done; exec sed 's/ENC.v./a: 1/' "$file"`;
   const programs = treeOf({ sops: `#!/bin/sh\n${script}\n` });
   chmodSync(join(programs, "sops"), 0o755);
   const old = mkdtempSync(join(tmpdir(), "pulumi-microvm-tree-"));
-  const recent = mkdtempSync(join(tmpdir(), "pulumi-microvm-tree-"));
   utimesSync(old, 0, 0);
   const path = process.env["PATH"];
   process.env["PATH"] = `${programs}:${path}`;
@@ -142,10 +141,10 @@ test("a program can open what it gets, and nothing is left of a killed read", as
     const model = { ...MODEL, tree: { directory, path: "cluster" } };
     const { seeds } = await readGitOps(model, new Map(), { ageKey: "k" }, simplePrograms());
     expect(seeds[0]?.releases[0]?.release.values).toBe('{"a":1}');
-    expect([existsSync(old), existsSync(recent)]).toEqual([false, true]);
+    expect(existsSync(old)).toBe(true);
   } finally {
     process.env["PATH"] = path;
-    rmSync(recent, { recursive: true });
+    rmSync(old, { recursive: true });
   }
 });
 
