@@ -2,27 +2,29 @@
  * The command line: its commands, options and help. An action imports its command when it runs, so
  * that the help and the other commands do not load that code.
  */
-import { statSync } from "node:fs";
 import { resolve } from "node:path";
 import { Command, InvalidArgumentError } from "commander";
 import type { ParseOptionsResult } from "commander";
-import { nearestProject } from "../base/project";
 import type { ApplyFlags } from "./commands/apply";
 import type { CopyFlags } from "./commands/copy";
 import type { DriftFlags } from "./commands/drift";
 import type { PreviewFlags } from "./commands/preview";
 import type { PurgeOptions } from "./commands/purge";
-import { CliError, EXIT } from "./errors";
 import { addHelp } from "./help";
 import type { InitFlags } from "./init/request";
-import type { StackFlags } from "./state/state";
+import { projectAt, takePlace } from "./state/target";
+import type { Place, StackFlags } from "./state/target";
 import type { Terminal } from "./terminal";
 
 /** What each command needs, besides its own arguments. */
 interface Invocation {
   terminal: Terminal;
-  /** The options of the program, which come before the command. */
-  shared: () => StackFlags;
+  /** The options of the program as they are, for a command that works without a stack too. */
+  place: () => Place;
+  /** The project and the stack. A command calls this or `sharedWith`, once. */
+  shared: () => Promise<StackFlags>;
+  /** The same with options for Pulumi, which may name them too. Returns the other options. */
+  sharedWith: (options: readonly string[]) => Promise<{ target: StackFlags; args: string[] }>;
   /** Takes the exit code of the command. */
   end: (code: number) => void;
 }
@@ -39,13 +41,19 @@ export function makeProgram(
     .option("-s, --stack <name>", "the stack; default: the selected one")
     .showHelpAfterError("(pulumi-microvm --help lists commands and options)")
     .exitOverride();
-  const shared = (): StackFlags => {
+  const place = (): Place => {
     const { cwd = ".", stack } = program.opts<{ cwd?: string; stack?: string }>();
-    return { directory: projectAt(resolve(cwd)), ...(stack !== undefined && { stack }) };
+    return { directory: projectAt(resolve(cwd)), stack };
   };
+  const sharedWith: Invocation["sharedWith"] = async (options) => {
+    const taken = takePlace(place(), options);
+    const { resolveStack } = await import("./state/selection.js");
+    return { target: await resolveStack(taken.place), args: taken.args };
+  };
+  const shared = async (): Promise<StackFlags> => (await sharedWith([])).target;
 
   // In the order of use, which is that of --help.
-  const invocation = { terminal, shared, end };
+  const invocation = { terminal, place, shared, sharedWith, end };
   addInitCommand(program.commandsGroup("Set up:"), invocation);
   addGuestKeyCommand(program, invocation);
   addCheckCommands(program, invocation);
@@ -96,11 +104,11 @@ function addGuestKeyCommand(program: Command, { terminal, shared, end }: Invocat
     .option("--from-host", "if the VM has another key than the secret, replace the secret")
     .action(async (vms: string[], flags: { ssh?: boolean; fromHost?: boolean }) => {
       const { guestKey } = await import("./commands/guestKey.js");
-      end(await guestKey(terminal, vms, { ssh: false, fromHost: false, ...flags, ...shared() }));
+      end(await guestKey(terminal, vms, { ssh: false, fromHost: false, ...flags, ...(await shared()) }));
     });
 }
 
-function addReviewCommands(program: Command, { terminal, shared, end }: Invocation): void {
+function addReviewCommands(program: Command, { terminal, sharedWith, end }: Invocation): void {
   program
     .command("preview")
     .description("preview changes, and comment on a pull request")
@@ -110,8 +118,9 @@ function addReviewCommands(program: Command, { terminal, shared, end }: Invocati
     .option("--pull-request <number>", "default: the one of the workflow", wholeNumber)
     .option("--account <name>", "owner of the comment; default: the token's account")
     .option("--json", "print the report as JSON")
-    .action(async (args: string[], flags: Partial<PreviewFlags>) => {
-      const given = { comment: false, json: false, ...flags, ...shared() };
+    .action(async (options: string[], flags: Partial<PreviewFlags>) => {
+      const { target, args } = await sharedWith(options);
+      const given = { comment: false, json: false, ...flags, ...target };
       const { preview } = await import("./commands/preview.js");
       end(await preview(terminal, given, args));
     });
@@ -123,9 +132,10 @@ function addReviewCommands(program: Command, { terminal, shared, end }: Invocati
     .option("--hash <hash>", "hash of the reviewed plan; default: from the comment, or ask")
     .option("--pull-request <number>", "default: the one merged with the commit", wholeNumber)
     .option("--account <name>", "owner of the comment; default: the token's account")
-    .action(async (args: string[], flags: Omit<ApplyFlags, "directory" | "stack">) => {
+    .action(async (options: string[], flags: Omit<ApplyFlags, "directory" | "stack">) => {
       const { apply } = await import("./commands/apply.js");
-      end(await apply(terminal, { ...flags, ...shared() }, args));
+      const { target, args } = await sharedWith(options);
+      end(await apply(terminal, { ...flags, ...target }, args));
     });
 
   program
@@ -134,9 +144,10 @@ function addReviewCommands(program: Command, { terminal, shared, end }: Invocati
     .argument("[pulumi-options...]", "options for pulumi preview, after --")
     .option("--issue", "open, update or close the drift issue of the stack")
     .option("--account <name>", "owner of the issue; default: the token's account")
-    .action(async (args: string[], flags: Partial<DriftFlags>) => {
+    .action(async (options: string[], flags: Partial<DriftFlags>) => {
       const { drift } = await import("./commands/drift.js");
-      end(await drift(terminal, { issue: false, ...flags, ...shared() }, args));
+      const { target, args } = await sharedWith(options);
+      end(await drift(terminal, { issue: false, ...flags, ...target }, args));
     });
 
   program
@@ -149,7 +160,7 @@ function addReviewCommands(program: Command, { terminal, shared, end }: Invocati
     });
 }
 
-function addCopyCommands(program: Command, { terminal, shared, end }: Invocation): void {
+function addCopyCommands(program: Command, { terminal, place, shared, end }: Invocation): void {
   const copy = program
     .command("copy")
     .description("take, list and remove the throw-away copies of a site with `copies`");
@@ -163,21 +174,21 @@ function addCopyCommands(program: Command, { terminal, shared, end }: Invocation
     .option("--kubeconfig <file>", "default: kubeconfig-STACK in the project", someText)
     .action(async (holder: string, flags: Partial<CopyFlags>) => {
       const { copyUp } = await import("./commands/copy.js");
-      end(await copyUp(terminal, holder, { ...flags, ...shared() }));
+      end(await copyUp(terminal, holder, { ...flags, ...(await shared()) }));
     });
   command("list", "list holders and expiry").action(async (flags: Partial<CopyFlags>) => {
     const { copyList } = await import("./commands/copy.js");
-    end(await copyList(terminal, { ...flags, ...shared() }));
+    end(await copyList(terminal, { ...flags, ...(await shared()) }));
   });
   ofHolder("down", "erase the holder's copy, with all its data").action(
     async (holder: string, flags: Partial<CopyFlags>) => {
       const { copyDown } = await import("./commands/copy.js");
-      end(await copyDown(terminal, holder, { ...flags, ...shared() }));
+      end(await copyDown(terminal, holder, { ...flags, ...(await shared()) }));
     },
   );
   command("sweep", "erase the expired copies").action(async (flags: Partial<CopyFlags>) => {
     const { copySweep } = await import("./commands/copy.js");
-    end(await copySweep(terminal, { ...flags, ...shared() }));
+    end(await copySweep(terminal, { ...flags, ...(await shared()) }));
   });
   copy
     .command("comment")
@@ -188,19 +199,20 @@ function addCopyCommands(program: Command, { terminal, shared, end }: Invocation
     .option("--account <name>", "owner of the comment; default: the token's account")
     .action(async (up: string, test: string, down: string, flags: { account?: string }) => {
       const { copyComment } = await import("./forge/copyComment.js");
-      end(await copyComment(terminal, { up, test, down }, { ...flags, ...shared() }));
+      end(await copyComment(terminal, { up, test, down }, { ...flags, ...place() }));
     });
 }
 
-function addDailyCommands(program: Command, { terminal, shared, end }: Invocation): void {
+function addDailyCommands(program: Command, { terminal, shared, sharedWith, end }: Invocation): void {
   program
     .command("up")
     .description("show the plan, ask, and deploy the site")
     .argument("[pulumi-options...]", "options for pulumi preview and pulumi up, after --")
     .option("-y, --yes", "do not ask")
-    .action(async (args: string[], { yes = false }: { yes?: boolean }) => {
+    .action(async (options: string[], { yes = false }: { yes?: boolean }) => {
       const { up } = await import("./commands/up.js");
-      end(await up(terminal, { yes, ...shared() }, args));
+      const { target, args } = await sharedWith(options);
+      end(await up(terminal, { yes, ...target }, args));
     });
 
   program
@@ -209,7 +221,7 @@ function addDailyCommands(program: Command, { terminal, shared, end }: Invocatio
     .argument("[file]", "where to write it", "kubeconfig")
     .action(async (file: string) => {
       const { kubeconfig } = await import("./commands/kubeconfig.js");
-      end(await kubeconfig(terminal, file, shared()));
+      end(await kubeconfig(terminal, file, await shared()));
     });
 
   program
@@ -222,7 +234,7 @@ function addDailyCommands(program: Command, { terminal, shared, end }: Invocatio
       const { json = false, ownership = false, watch } = flags;
       const every = watch === undefined ? {} : { watch: watch === true ? 10 : watch };
       const { status } = await import("./commands/status.js");
-      end(await status(terminal, { json, ownership, ...every, ...shared() }));
+      end(await status(terminal, { json, ownership, ...every, ...(await shared()) }));
     });
 
   program
@@ -233,7 +245,7 @@ function addDailyCommands(program: Command, { terminal, shared, end }: Invocatio
     .option("-t, --tty", "give the command a terminal, as ssh -t does")
     .action(async (name: string, command: string[], { tty = false }: { tty?: boolean }) => {
       const { ssh } = await import("./commands/ssh.js");
-      end(await ssh(terminal, name, command, { tty, ...shared() }));
+      end(await ssh(terminal, name, command, { tty, ...(await shared()) }));
     });
 
   program
@@ -245,7 +257,7 @@ function addDailyCommands(program: Command, { terminal, shared, end }: Invocatio
     .action(
       async (name: string, { follow = false, lines }: { follow?: boolean; lines: number }) => {
         const { logs } = await import("./commands/logs.js");
-        end(await logs(terminal, name, { follow, lines, ...shared() }));
+        end(await logs(terminal, name, { follow, lines, ...(await shared()) }));
       },
     );
 }
@@ -258,7 +270,7 @@ function addMaintenanceCommands(program: Command, { terminal, shared, end }: Inv
     .option("--yes", "do not ask before pods restart")
     .action(async (name: string, { yes = false }: { yes?: boolean }) => {
       const { reattach } = await import("./commands/reattach.js");
-      end(await reattach(terminal, name, { yes, ...shared() }));
+      end(await reattach(terminal, name, { yes, ...(await shared()) }));
     });
 
   program
@@ -271,7 +283,7 @@ function addMaintenanceCommands(program: Command, { terminal, shared, end }: Inv
     .option("--confirm <name>", "the same name again, to skip the question; once for each", collect)
     .action(async (name: string, more: string[], flags: Partial<PurgeOptions>) => {
       const { purge } = await import("./commands/purge.js");
-      end(await purge(terminal, [name, ...more], { ...flags, ...shared() }));
+      end(await purge(terminal, [name, ...more], { ...flags, ...(await shared()) }));
     });
 
   program
@@ -281,7 +293,7 @@ function addMaintenanceCommands(program: Command, { terminal, shared, end }: Inv
     .option("--confirm <stack>", "the name of the stack, to skip the question")
     .action(async (flags: { erase?: boolean; confirm?: string }) => {
       const { destroy } = await import("./commands/destroy.js");
-      end(await destroy(terminal, { erase: false, ...flags, ...shared() }));
+      end(await destroy(terminal, { erase: false, ...flags, ...(await shared()) }));
     });
 
   program
@@ -290,7 +302,7 @@ function addMaintenanceCommands(program: Command, { terminal, shared, end }: Inv
     .argument("<hypervisor>")
     .action(async (host: string) => {
       const { drain } = await import("./commands/drain.js");
-      end(await drain(terminal, host, shared()));
+      end(await drain(terminal, host, await shared()));
     });
 
   program
@@ -299,7 +311,7 @@ function addMaintenanceCommands(program: Command, { terminal, shared, end }: Inv
     .argument("<hypervisor>")
     .action(async (host: string) => {
       const { undrain } = await import("./commands/drain.js");
-      end(await undrain(terminal, host, shared()));
+      end(await undrain(terminal, host, await shared()));
     });
 
   program
@@ -307,7 +319,7 @@ function addMaintenanceCommands(program: Command, { terminal, shared, end }: Inv
     .description("after the loss of a key, bring ssh.operatorKeys into the running VMs")
     .action(async () => {
       const { authorizeKeys } = await import("./commands/authorizeKeys.js");
-      end(await authorizeKeys(terminal, shared()));
+      end(await authorizeKeys(terminal, await shared()));
     });
 }
 
@@ -317,14 +329,14 @@ function addBackupCommands(program: Command, { terminal, shared, end }: Invocati
     .description("make an encrypted backup of the stack's cluster now")
     .action(async () => {
       const { backup } = await import("./commands/backup.js");
-      end(await backup(terminal, shared()));
+      end(await backup(terminal, await shared()));
     });
   backups
     .command("list")
     .description("list the backups on the hypervisors")
     .action(async () => {
       const { backupList } = await import("./commands/backup.js");
-      end(await backupList(terminal, shared()));
+      end(await backupList(terminal, await shared()));
     });
   backups
     .command("fetch")
@@ -333,7 +345,7 @@ function addBackupCommands(program: Command, { terminal, shared, end }: Invocati
     .option("-o, --output <file>", "default: its name, in the current directory")
     .action(async (name: string | undefined, flags: { output?: string }) => {
       const { backupFetch } = await import("./commands/backup.js");
-      end(await backupFetch(terminal, name, { ...flags, ...shared() }));
+      end(await backupFetch(terminal, name, { ...flags, ...(await shared()) }));
     });
   backups
     .command("verify")
@@ -355,11 +367,11 @@ function addBackupCommands(program: Command, { terminal, shared, end }: Invocati
     .action(async (file: string, flags: { identity: string; yes?: boolean; force?: boolean }) => {
       const { identity, yes = false, force = false } = flags;
       const { restore } = await import("./commands/restore.js");
-      end(await restore(terminal, { file, identity }, { yes, force, ...shared() }));
+      end(await restore(terminal, { file, identity }, { yes, force, ...(await shared()) }));
     });
 }
 
-function addCheckCommands(program: Command, { terminal, shared, end }: Invocation): void {
+function addCheckCommands(program: Command, { terminal, place, end }: Invocation): void {
   program
     .command("validate")
     .description("check the site file, the GitOps tree and the flake; contacts no host")
@@ -368,7 +380,7 @@ function addCheckCommands(program: Command, { terminal, shared, end }: Invocatio
     .option("--no-tree", "do not read the GitOps tree")
     .action(async (flags: { site?: string; flake: boolean; tree: boolean }) => {
       const { validate } = await import("./commands/validate.js");
-      end(await validate(terminal, { ...flags, ...shared() }));
+      end(await validate(terminal, { ...flags, ...place() }));
     });
 
   program
@@ -378,16 +390,8 @@ function addCheckCommands(program: Command, { terminal, shared, end }: Invocatio
     .option("--no-hosts", "only this machine")
     .action(async (flags: { site?: string; hosts: boolean }) => {
       const { doctor } = await import("./commands/doctor.js");
-      end(await doctor(terminal, { ...flags, ...shared() }));
+      end(await doctor(terminal, { ...flags, ...place() }));
     });
-}
-
-/** As for Pulumi, the project may be in a parent directory. */
-function projectAt(directory: string): string {
-  if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true) {
-    throw new CliError(`there is no directory ${directory}`, EXIT.usage, "Correct -C DIRECTORY.");
-  }
-  return nearestProject(directory) ?? directory;
 }
 
 const collect = (value: string, values: string[] = []): string[] => [...values, value];

@@ -3,6 +3,7 @@
  * nothing.
  */
 import { findProgram } from "../../base/programs";
+import type { StackSite } from "../../site/stack";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
 import { addOnFindings } from "../doctor/addOns";
@@ -13,21 +14,22 @@ import { localFindings } from "../doctor/local";
 import { hostFindings } from "../doctor/hosts";
 import { pluginFindings } from "../doctor/plugins";
 import { optionalPrograms } from "../doctor/programs";
-import { deployedModels, evaluateFlake, readWholeSite, siteFile } from "../state/site";
-import type { StackFlags } from "../state/state";
+import { deployedModels, evaluateFlake, givenSite, readWholeSite, siteFile } from "../state/site";
+import { resolveStack } from "../state/selection";
+import type { Place } from "../state/target";
 import type { Terminal } from "../terminal";
 
-export interface DoctorFlags extends StackFlags {
+export interface DoctorFlags extends Place {
   site?: string;
   hosts: boolean;
 }
 
 export async function doctor(terminal: Terminal, flags: DoctorFlags): Promise<ExitCode> {
-  const { directory, stack } = flags;
+  const { stack, faults } = await findStack(flags);
   const findings = await terminal.during("looking at this machine", () =>
-    localFindings(directory, stack),
+    localFindings(flags.directory, stack),
   );
-  findings.push(...(await siteFindings(terminal, flags)));
+  findings.push(...faults, ...(await siteFindings(terminal, flags, stack)));
   for (const { where, what, remedy } of findings) {
     terminal.print(`${terminal.paint("yellow", where)}: ${what}\n  ${remedy}`);
   }
@@ -36,15 +38,38 @@ export async function doctor(terminal: Terminal, flags: DoctorFlags): Promise<Ex
   return EXIT.done;
 }
 
+/** The other checks go on without a stack. A missing Pulumi has a finding of its own. */
+async function findStack(place: Place): Promise<{ stack?: string; faults: Finding[] }> {
+  if (findProgram("pulumi") === undefined) return { faults: [] };
+  try {
+    return { stack: (await resolveStack(place)).stack, faults: [] };
+  } catch (error) {
+    return { faults: [findingOf(error, "Check your login: pulumi whoami --verbose")] };
+  }
+}
+
+function findingOf(error: unknown, otherRemedy: string): Finding {
+  const remedy = error instanceof CliError ? error.remedy : undefined;
+  return here(messageOf(error), remedy ?? otherRemedy);
+}
+
+/** Only Pulumi knows the site file of a stack. */
+async function findSite(flags: DoctorFlags, stack?: string): Promise<StackSite | undefined> {
+  if (flags.site !== undefined) return givenSite(flags, flags.site);
+  return stack === undefined ? undefined : siteFile(flags.directory, stack);
+}
+
 /** What the site needs, here and on its hosts. */
 async function siteFindings(
   terminal: Terminal,
-  { directory, stack, site, hosts }: DoctorFlags,
+  flags: DoctorFlags,
+  stack: string | undefined,
 ): Promise<Finding[]> {
-  // Only Pulumi knows the site file of a stack.
-  if (site === undefined && findProgram("pulumi") === undefined) return [];
+  const { directory, hosts } = flags;
   try {
-    const loaded = readWholeSite(terminal, await siteFile(directory, stack, site));
+    const site = await findSite(flags, stack);
+    if (site === undefined) return await pluginFindings(directory, undefined);
+    const loaded = readWholeSite(terminal, site);
     const [model = loaded.model] = deployedModels(loaded);
     const { gitOps } = model;
     const programs = [
@@ -61,10 +86,9 @@ async function siteFindings(
     );
     return [...programs, ...onHosts];
   } catch (error) {
-    const remedy = error instanceof CliError ? error.remedy : undefined;
     return [
       ...(await pluginFindings(directory, undefined)),
-      here(messageOf(error), remedy ?? "Correct the site file: pulumi-microvm validate"),
+      findingOf(error, "Correct the site file: pulumi-microvm validate"),
     ];
   }
 }

@@ -39,7 +39,7 @@ async function keepIssue(
   reported: Reported,
 ): Promise<void> {
   const { stack, key, model } = reported;
-  if (stack === "") throw new CliError("the stack is not known: pass --stack", EXIT.usage);
+  if (stack === "") throw new CliError("the project is not known: pass -C", EXIT.usage);
   const body = hasFindings(model) ? issueBody(reported) : undefined;
   const issue = { title: `Drift of ${stack}`, body };
   const done = await writeDriftIssue(forgeOf(process.env, account, terminal), stack, issue, key);

@@ -2,7 +2,6 @@
 import { randomUUID } from "node:crypto";
 import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { parseUrn } from "../../base/urn";
 import { reveal } from "../../base/wire";
 import { isFuture } from "../../clients/host/facts/k0sFacts";
 import { clientValidity } from "../../clients/k0s/kubeconfig";
@@ -11,9 +10,10 @@ import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
 import { keepOutOfGit } from "../gitIgnore";
 import { CLUSTER } from "../state/cluster";
-import { pulumiText, selectedStack, stackOption } from "../state/pulumi";
+import { pulumiText, stackOption } from "../state/pulumi";
 import { readRecorded } from "../state/state";
 import type { StackFlags, StackState } from "../state/state";
+import { stackName } from "../state/target";
 import type { Terminal } from "../terminal";
 
 export async function kubeconfig(
@@ -22,14 +22,10 @@ export async function kubeconfig(
   flags: StackFlags,
 ): Promise<ExitCode> {
   const state = await readRecorded(terminal, flags.directory, flags.stack);
-  const stack =
-    state === undefined
-      ? await selectedStack(flags.directory, flags.stack)
-      : parseUrn(state.prefix).stack;
   const text = recordedKubeconfig(state) ?? (await exportedKubeconfig(flags));
   refuseInvalid(text);
   const path = resolve(file);
-  terminal.note(`Stack: ${stack}`);
+  terminal.note(`Stack: ${stackName(flags.stack)}`);
   await saveKubeconfig(terminal, path, text);
   terminal.print(`${path} is written. Use it: export KUBECONFIG=${path}`);
   return EXIT.done;

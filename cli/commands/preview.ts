@@ -1,7 +1,6 @@
 /** `pulumi-microvm preview`: runs a preview, and writes the report for a pull request. */
 import { appendFileSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { outputOf } from "../../base/process";
 import { ifPossible } from "../../contract/errors";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
@@ -19,6 +18,7 @@ import { textSummary } from "../report/text";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
 import { projectName } from "../state/pulumi";
+import { stackName } from "../state/target";
 
 export interface PreviewFlags extends StackFlags {
   /** Where comment.md, report.md and preview.json are written. */
@@ -57,12 +57,12 @@ export async function takePreview(
     stack: "",
     commit,
     jobUrl,
-    command: [command, ...(stack === undefined ? [] : [`--stack ${stack}`])].join(" "),
+    command: `${command} --stack ${stack}`,
     hash: preview.hash?.hash ?? "",
     ignoresSecrets: key === undefined,
   };
   const known = preview.model.stack;
-  const full = known === "" ? await fullStackName(directory, stack) : known;
+  const full = known === "" ? fullStackName(directory, stack) : known;
   return { ...preview, run: { ...run, stack: full }, key, stack: full, savedPlan: recording.plan };
 }
 
@@ -134,7 +134,7 @@ async function publish(
   }
   const forge = forgeOf(process.env, account, terminal);
   const { stack, key } = reported;
-  if (stack === "") throw new CliError("the stack is not known: pass --stack", EXIT.usage);
+  if (stack === "") throw new CliError("the project is not known: pass -C", EXIT.usage);
   try {
     const done = await writeComment(forge, number, stack, commentBody(reported), key);
     terminal.note(`comment on pull request ${number} ${done}`);
@@ -144,24 +144,8 @@ async function publish(
   }
 }
 
-const TIMEOUT_MS = 30_000;
-
-/** `PROJECT/STACK`, for a preview that failed early. Empty without a project or a stack. */
-async function fullStackName(directory: string, stack: string | undefined): Promise<string> {
-  const project = knownProject(directory);
-  const name = stack?.split("/").pop() ?? (await selectedStack(directory));
-  return project === "" || name === "" ? "" : `${project}/${name}`;
-}
-
-function knownProject(directory: string): string {
-  return ifPossible(() => projectName(directory)) ?? "";
-}
-
-async function selectedStack(cwd: string): Promise<string> {
-  try {
-    const command = ["stack", "--show-name", "--non-interactive"];
-    return (await outputOf("pulumi", command, { cwd, timeoutMs: TIMEOUT_MS })).trim();
-  } catch {
-    return "";
-  }
+/** `PROJECT/STACK`, for a preview that failed early. Empty without a project. */
+function fullStackName(directory: string, stack: string): string {
+  const project = ifPossible(() => projectName(directory));
+  return project === undefined ? "" : `${project}/${stackName(stack)}`;
 }

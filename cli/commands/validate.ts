@@ -1,14 +1,16 @@
 /** `pulumi-microvm validate`: checks the site file, its GitOps tree and its flake. */
 import { plural } from "../../contract/plural";
+import type { StackSite } from "../../site/stack";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
-import { deployedModels, evaluateFlake, readWholeSite, siteFile } from "../state/site";
+import { deployedModels, evaluateFlake, givenSite, readWholeSite, siteFile } from "../state/site";
 import { staleSiteJsonWarnings } from "../state/legacySiteJson";
-import type { StackFlags } from "../state/state";
+import { resolveStack } from "../state/selection";
+import type { Place, StackFlags } from "../state/target";
 import { checkTree } from "../state/tree";
 import type { Terminal } from "../terminal";
 
-export interface ValidateFlags extends StackFlags {
+export interface ValidateFlags extends Place {
   site?: string;
   flake: boolean;
   /** Default: true. */
@@ -16,14 +18,13 @@ export interface ValidateFlags extends StackFlags {
 }
 
 export async function validate(terminal: Terminal, flags: ValidateFlags): Promise<ExitCode> {
-  const { directory, stack, site, flake, tree = true } = flags;
-  const found = await siteFile(directory, stack, site);
+  const { directory, flake, tree = true } = flags;
+  const { found, ofStack } = await findSite(flags);
   const loaded = readWholeSite(terminal, found, { isStrict: true });
   const models = deployedModels(loaded);
   // Copies have the same modules, so one evaluation stands for all.
   const [model = loaded.model] = models;
   for (const warning of staleSiteJsonWarnings(model)) terminal.note(`warning: ${warning}`);
-  const ofStack = site === undefined || stack !== undefined ? flags : undefined;
   const once = withoutRepeats(terminal);
   for (const one of tree ? models : []) {
     if (one.gitOps) await checkTree(once, { ...one.gitOps, siteFile: found.file }, one, ofStack);
@@ -41,6 +42,14 @@ export async function validate(terminal: Terminal, flags: ValidateFlags): Promis
   } catch (error) {
     throw new CliError(messageOf(error), EXIT.findings);
   }
+}
+
+/** `--site` without `--stack` needs no stack, and no Pulumi. */
+async function findSite(flags: ValidateFlags): Promise<{ found: StackSite; ofStack?: StackFlags }> {
+  const { directory, stack, site } = flags;
+  if (site !== undefined && !stack) return { found: givenSite(flags, site) };
+  const ofStack = await resolveStack(flags);
+  return { found: await siteFile(directory, ofStack.stack, site), ofStack };
 }
 
 function withoutRepeats(terminal: Terminal): Terminal {

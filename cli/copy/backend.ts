@@ -17,8 +17,9 @@ import { NotYet, poll } from "../../base/wait";
 import { CliError, EXIT, refuse } from "../errors";
 import type { Screen } from "../progress/display";
 import { runEngine } from "../progress/engine";
-import { pulumiText, selectedStack, startPulumi } from "../state/pulumi";
+import { pulumiText, startPulumi } from "../state/pulumi";
 import type { StackFlags } from "../state/state";
+import { stackName } from "../state/target";
 import type { Watchdog } from "./watchdog";
 
 const PLAIN = ["--non-interactive", "--color=never"];
@@ -80,9 +81,10 @@ export class Backend {
       refuse(`${directory} has no Pulumi.yaml`, "Run it in your repository, or pass -C DIRECTORY.");
     const { name, stackConfigDir } = project.parse(parse(readFileSync(file, "utf8")));
     writeFileSync(join(scratch, "Pulumi.yaml"), stringify({ name, runtime: "nodejs" }));
-    const [base, env] = await Promise.all([selectedStack(directory, stack), loginOf(directory)]);
+    const base = stackName(stack);
+    const env = await loginOf(directory);
     const settings = join(directory, stackConfigDir, `Pulumi.${base}${extname(file)}`);
-    const prefix = stack?.slice(0, -base.length) ?? "";
+    const prefix = stack.slice(0, -base.length);
     return new Backend(directory, base, prefix, settings, { cwd: scratch, env });
   }
 

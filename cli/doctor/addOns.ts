@@ -16,7 +16,7 @@ export async function addOnFindings(
   stack: string | undefined,
   { tree }: GitOpsModel,
 ): Promise<Finding[]> {
-  const configured = await tryPulumi(directory, ["config", "get", "helm", ...stackOption(stack)]);
+  const configured = stack && (await tryPulumi(directory, ["config", "get", "helm", ...stackOption(stack)]));
   const helm = await versionOf(configured ?? "helm", "version", "--short");
   return [
     ...tooOld("Helm", helm, OLDEST_HELM, `Run: ${fromNixpkgs("kubernetes-helm")}`),

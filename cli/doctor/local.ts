@@ -34,7 +34,7 @@ export async function localFindings(
     ...missing("ssh", "openssh", "Pulumi and Nix reach the hosts with it"),
     ...(pulumi === undefined ? [] : await languageHostFindings(directory)),
     ...proxyFindings(process.env),
-    ...(pulumi === undefined ? [] : await stackFindings(directory, stack)),
+    ...(pulumi === undefined || stack === undefined ? [] : await stackFindings(directory, stack)),
     ...bigLinks(directory),
   ];
 }
@@ -86,7 +86,7 @@ export function proxyFindings(environment: NodeJS.ProcessEnv): Finding[] {
 }
 
 /** The backend, the stack and its secrets. */
-async function stackFindings(directory: string, stack: string | undefined): Promise<Finding[]> {
+async function stackFindings(directory: string, stack: string): Promise<Finding[]> {
   const args = ["stack", "export", "--show-secrets", ...stackOption(stack)];
   const { code, stderr } = await runPulumi(directory, args);
   if (code === 0) return [];

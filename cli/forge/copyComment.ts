@@ -3,7 +3,7 @@ import { EXIT, refuse } from "../errors";
 import type { ExitCode } from "../errors";
 import { code, link } from "../report/escape";
 import { projectName } from "../state/pulumi";
-import type { StackFlags } from "../state/state";
+import type { Place } from "../state/target";
 import type { Terminal } from "../terminal";
 import { writeComment } from "./comments";
 import { forgeOf, workflowOf } from "./environment";
@@ -28,7 +28,7 @@ const resultOf = (outcome: string): string =>
 export async function copyComment(
   terminal: Terminal,
   { up, test, down }: Record<"up" | "test" | "down", string>,
-  flags: StackFlags & { account?: string },
+  flags: Place & { account?: string },
 ): Promise<ExitCode> {
   const { commit, jobUrl, pullRequest } = workflowOf(process.env);
   const site = flags.stack ?? refuse("the site is not known", "Pass --stack.");

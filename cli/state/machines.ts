@@ -79,7 +79,7 @@ export function machineOf(
 async function ofSite(
   terminal: Terminal,
   directory: string,
-  stack: string | undefined,
+  stack: string,
 ): Promise<Inventory> {
   const model = readSite(terminal, await siteFile(directory, stack, undefined));
   // Only the copies of such a site have VMs.

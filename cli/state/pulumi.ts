@@ -12,6 +12,7 @@ import { runProgram, startProgram } from "../../base/process";
 import { projectFile } from "../../base/project";
 import type { Finished, ProgramOptions, Started } from "../../base/process";
 import { CliError, EXIT } from "../errors";
+import type { StackFlags } from "./target";
 
 /** Stdout of `pulumi ARGS`. Its own message is the error if it fails. */
 export async function pulumiText(
@@ -56,16 +57,10 @@ export function startPulumi(args: readonly string[], options: ProgramOptions): S
   return { child, finished: finished.finally(() => removePrivateDirectory(TMPDIR)) };
 }
 
-export const stackOption = (stack: string | undefined): string[] =>
-  stack === undefined ? [] : [`--stack=${stack}`];
-
-interface Place {
-  directory: string;
-  stack?: string;
-}
+export const stackOption = (stack: string): string[] => [`--stack=${stack}`];
 
 /** A command of ours for the same stack, as a user types it. */
-export const ownCommand = ({ stack }: Place, words: string): string =>
+export const ownCommand = ({ stack }: StackFlags, words: string): string =>
   ["npx pulumi-microvm", ...stackOption(stack), words].join(" ");
 
 /**
@@ -73,7 +68,7 @@ export const ownCommand = ({ stack }: Place, words: string): string =>
  * `command` could undo what another run has just created.
  */
 export async function watchState(
-  { directory, stack }: Place,
+  { directory, stack }: StackFlags,
   command: string,
 ): Promise<() => Promise<void>> {
   const exported = () => pulumiText(directory, ["stack", "export", ...stackOption(stack)]);
@@ -86,12 +81,6 @@ export async function watchState(
       `Run \`pulumi-microvm ${command}\` again.`,
     );
   };
-}
-
-export async function selectedStack(directory: string, stack: string | undefined): Promise<string> {
-  if (stack !== undefined) return stack.split("/").pop() ?? stack;
-  const remedy = "If no stack is selected, pass --stack NAME, or run: pulumi stack select NAME";
-  return (await pulumiText(directory, ["stack", "--show-name"], remedy)).trim();
 }
 
 /** The name in the project file of `directory`. */
@@ -112,7 +101,7 @@ export const configuration = z.record(
  */
 export async function configuredSite(
   directory: string,
-  stack: string | undefined,
+  stack: string,
 ): Promise<string | undefined> {
   const args = ["config", "--json", "--open", ...stackOption(stack)];
   const text = await pulumiText(directory, args, "To check a file without its stack: --site FILE");
@@ -122,7 +111,7 @@ export async function configuredSite(
 /** The values of the project's own configuration, with secrets in plain text. */
 export async function readSecrets(
   directory: string,
-  stack: string | undefined,
+  stack: string,
 ): Promise<Map<string, string>> {
   const args = ["config", "--json", "--open", "--show-secrets", ...stackOption(stack)];
   const all = configuration.parse(JSON.parse(await pulumiText(directory, args)));
@@ -137,7 +126,7 @@ export async function readSecrets(
 /** Pulumi reads the value from its standard input. */
 export async function setSecret(
   directory: string,
-  stack: string | undefined,
+  stack: string,
   name: string,
   value: string,
 ): Promise<void> {

@@ -17,27 +17,22 @@ import { SiteError, formatIssue } from "../../site/parse/issues";
 import type { SiteModel } from "../../site/model";
 import type { Terminal } from "../terminal";
 import { CliError, EXIT } from "../errors";
-import { configuredSite, selectedStack, stackOption, tryPulumi } from "./pulumi";
+import { configuredSite, stackOption, tryPulumi } from "./pulumi";
+import { requireProject, stackName } from "./target";
+import type { Place, StackFlags } from "./target";
+
+/** The file of `--site`. It belongs to a stack only if the command line names one. */
+export function givenSite({ directory, stack }: Place, given: string): StackSite {
+  const file = resolve(given);
+  if (!stack) return { file, project: nearestProject(dirname(file)) ?? directory };
+  return siteOfStack(directory, stackName(stack), file);
+}
 
 /** As the program finds it: the stack's configuration `site`, else `stacks/STACK.yaml`. */
-export async function siteFile(
-  directory: string,
-  stack: string | undefined,
-  given: string | undefined,
-): Promise<StackSite> {
-  if (given !== undefined) {
-    const file = resolve(given);
-    if (stack === undefined) return { file, project: nearestProject(dirname(file)) ?? directory };
-    return siteOfStack(directory, await selectedStack(directory, stack), file);
-  }
-  if (nearestProject(directory) === undefined) {
-    throw new CliError(
-      `there is no Pulumi.yaml in ${directory}, nor in a directory above it`,
-      EXIT.usage,
-      "Run it in your repository, or pass -C DIRECTORY.",
-    );
-  }
-  const name = await selectedStack(directory, stack);
+export async function siteFile(directory: string, stack: string, given?: string): Promise<StackSite> {
+  if (given !== undefined) return givenSite({ directory, stack }, given);
+  requireProject(directory);
+  const name = stackName(stack);
   const configured = await configuredSite(directory, stack).catch((error: unknown) => {
     // A site with copies needs no stack of its own, and a free copy has none.
     const files = stackFiles(directory);
@@ -60,10 +55,10 @@ export const readSite = (terminal: Terminal, site: StackSite): SiteModel =>
 /** The site of the stack, without its warnings. */
 export async function readSiteQuietly(
   terminal: Terminal,
-  { directory, stack }: { directory: string; stack?: string },
+  { directory, stack }: StackFlags,
 ): Promise<SiteModel> {
   const silent = { ...terminal, note: () => undefined };
-  return readSite(silent, await siteFile(directory, stack, undefined));
+  return readSite(silent, await siteFile(directory, stack));
 }
 
 /** The models that the stack stands for: all copies for dev, and otherwise one. */
@@ -102,14 +97,14 @@ export function evaluateFlake(
   );
 }
 
-/** The provider's configuration for the hosts of a site, without the cluster. */
+/** The provider's configuration for the hosts of a site. `stack` may have a key for them. */
 export async function hostConfig(
   directory: string,
   stack: string | undefined,
   { hypervisors, credentials }: SiteModel,
   cluster?: string,
 ): Promise<ProviderConfig> {
-  const key = await tryPulumi(directory, ["config", "get", "sshPrivateKey", ...stackOption(stack)]);
+  const key = stack && (await tryPulumi(directory, ["config", "get", "sshPrivateKey", ...stackOption(stack)]));
   return parseConfig({
     hosts: hostsJson(hypervisors),
     agent: credentials.agent,

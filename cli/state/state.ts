@@ -10,8 +10,10 @@ import type { Stack } from "../../provider/operations";
 import type { Declared } from "../loss/layout";
 import type { Terminal } from "../terminal";
 import { interruptible } from "../interrupt";
-import { projectName, pulumiText, selectedStack, stackOption } from "./pulumi";
+import { projectName, pulumiText, stackOption } from "./pulumi";
 import { hostConfig, readSite, siteFile } from "./site";
+import { stackName } from "./target";
+import type { StackFlags } from "./target";
 
 const PROVIDER = "pulumi:providers:microvm";
 
@@ -41,10 +43,7 @@ export interface StackState extends Stack {
   declared?: (Declared & { type: string; protect: boolean; retainOnDelete: boolean })[];
 }
 
-export interface StackFlags {
-  directory: string;
-  stack?: string;
-}
+export type { StackFlags };
 
 /** What the site gives if the state is empty. */
 export type FromSite = "hosts" | "hosts and cluster";
@@ -52,7 +51,7 @@ export type FromSite = "hosts" | "hosts and cluster";
 export async function readState(
   terminal: Terminal,
   directory: string,
-  stack: string | undefined,
+  stack: string,
   fromSite: FromSite = "hosts",
 ): Promise<StackState> {
   const recorded = await readRecorded(terminal, directory, stack);
@@ -63,7 +62,7 @@ export async function readState(
 export async function readRecorded(
   terminal: Terminal,
   directory: string,
-  stack: string | undefined,
+  stack: string,
 ): Promise<StackState | undefined> {
   const args = ["stack", "export", "--show-secrets", ...stackOption(stack)];
   const text = await terminal.during("reading the state", () => pulumiText(directory, args));
@@ -77,7 +76,7 @@ export async function readRecorded(
 async function stateOfSite(
   terminal: Terminal,
   directory: string,
-  stack: string | undefined,
+  stack: string,
   fromSite: FromSite,
 ): Promise<StackState> {
   const model = readSite(terminal, await siteFile(directory, stack, undefined));
@@ -86,7 +85,7 @@ async function stateOfSite(
     config: await hostConfig(directory, stack, model, hasCluster ? clusterJson(model) : undefined),
     resources: [],
     prefix: prefixOf({
-      stack: await selectedStack(directory, stack),
+      stack: stackName(stack),
       project: projectName(directory),
     }),
   };

@@ -70,9 +70,9 @@ beforeEach(() => {
 const has = (path: string): boolean => fs.existsSync(box.path(path));
 const traces = (): string[] => Object.keys(box.contents()).filter((path) => path.includes("kc1"));
 const runDestroy = (erase = true, confirm = "lab") =>
-  destroy(terminal, { directory: ".", erase, confirm });
+  destroy(terminal, { directory: ".", stack: "lab", erase, confirm });
 const runPurge = (names: string[], erase = true, confirm = names) =>
-  purge(terminal, names, { directory: ".", erase, confirm });
+  purge(terminal, names, { directory: ".", stack: "lab", erase, confirm });
 
 /** Returns a function that lists the locks that were exclusive while the image was deleted. */
 function watchLocks(): () => string {

@@ -182,7 +182,7 @@ describe("validate", () => {
   });
 
   test("shows why Pulumi does not tell the stack", async () => {
-    rmSync(place("outputs"), { force: true });
+    rmSync(place("selected"));
     const { failure } = await run("validate", "--no-flake");
     expect(String(failure)).toMatch(/pulumi stack: cat: .*No such file/);
   });
@@ -257,7 +257,7 @@ test("SIGTERM ends status at once while it reads the state", async () => {
       return work();
     },
   };
-  await status(terminal, { directory: place(""), json: true });
+  await status(terminal, { directory: place(""), stack: "prod", json: true });
   expect(listeners).toEqual([
     ["reading the state", 0],
     ["looking at the hosts", 1],

@@ -57,7 +57,7 @@ test("the picture shows what up prints until its question", async () => {
     lines.push(`${question} [y/N]`);
     return Promise.resolve(false);
   });
-  await up(terminal, { directory: ".", yes: false }, []);
+  await up(terminal, { directory: ".", stack: "prod", yes: false }, []);
   const file = join(checkout, "docs", "images", "up.svg");
   if (process.env["UPDATE_COMMENTS"] === "1") writeFileSync(file, svgOf(lines));
   expect(readFileSync(file, "utf8")).toBe(svgOf(lines));

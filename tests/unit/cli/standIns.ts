@@ -15,6 +15,7 @@ const before = { ...process.env };
  * It "previews" what is in `events`, and keeps the arguments of each call in `calls`. The stack has
  * the configuration in `config`, and the state in `outputs`. `meanwhile`: the state after another
  * run, which ends during the preview. `failed-up`: the events of the next `up`, which fails.
+ * `selected`: the selected stack.
  */
 const PULUMI = `#!/bin/sh
 printf '%s\\n' "$*" >>'${place("calls")}'
@@ -29,7 +30,9 @@ case $1 in
     stat -c %a "$log" "$plan" >'${place("mode")}'
     cat '${place("stderr")}' >&2
     exit "$(cat '${place("exit-code")}')" ;;
-  stack) cat '${place("outputs")}' ;;
+  stack)
+    [ "$2" != --show-name ] || exec cat '${place("selected")}'
+    cat '${place("outputs")}' ;;
   config) [ "$2" = --json ] && cat '${place("config")}' ;;
 esac
 `;
@@ -68,6 +71,7 @@ export function useStandIns(): void {
     rmSync(place("calls"), { force: true });
     forge.pulls["merged"] = [{ number: 7, merged_at: "now", merge_commit_sha: "merged" }];
     writeFileSync(place("config"), "{}");
+    writeFileSync(place("selected"), "organization/site/prod\n");
     pulumiPreviews([vm(1), END]);
   });
   afterEach(() => standIns.forge?.stop());
