@@ -1,6 +1,8 @@
 /** Messages to the engine, which shows them next to the resource. stdout is not used. */
 import { appendFileSync } from "node:fs";
 import type { Notice } from "../contract/notices";
+import { withTarget } from "./advice";
+import { parseUrn } from "./urn";
 
 export interface Log {
   warning(urn: string, message: string): void;
@@ -17,6 +19,24 @@ export const silentLog: Log = {
   status: () => undefined,
   notice: () => undefined,
 };
+
+/** The log, with the stack of the resource in each command that it advises. */
+export function withStack(log: Log): Log {
+  const named = (urn: string, text: string): string =>
+    withTarget(text, { stack: parseUrn(urn).stack || undefined });
+  return {
+    warning: (urn, message) => log.warning(urn, named(urn, message)),
+    info: (urn, message) => log.info(urn, named(urn, message)),
+    status: (urn, message) => log.status(urn, named(urn, message)),
+    notice(notice) {
+      if (notice.kind !== "failure") return log.notice(notice);
+      const { urn, what, remedy } = notice;
+      // In an error, the remedy is an indented line.
+      const advice = remedy && { remedy: named(urn, `\n  ${remedy}`).trimStart() };
+      log.notice({ ...notice, what: named(urn, what), ...advice });
+    },
+  };
+}
 
 /** The log, with its notices in a file. Several provider processes may append to it. */
 export function withNotices(log: Log, file: string | undefined): Log {

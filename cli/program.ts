@@ -5,6 +5,7 @@
 import { resolve } from "node:path";
 import { Command, InvalidArgumentError } from "commander";
 import type { ParseOptionsResult } from "commander";
+import { adviseFor, withAdvice } from "./advice";
 import type { ApplyFlags } from "./commands/apply";
 import type { CopyFlags } from "./commands/copy";
 import type { DriftFlags } from "./commands/drift";
@@ -18,7 +19,10 @@ import type { Terminal } from "./terminal";
 
 /** What each command needs, besides its own arguments. */
 interface Invocation {
+  /** It gives each command in a text the target of this one. */
   terminal: Terminal;
+  /** It leaves text as it is. */
+  plain: Terminal;
   /** The options of the program as they are, for a command that works without a stack too. */
   place: () => Place;
   /** The project and the stack. A command calls this or `sharedWith`, once. */
@@ -42,8 +46,10 @@ export function makeProgram(
     .showHelpAfterError("(pulumi-microvm --help lists commands and options)")
     .exitOverride();
   const place = (): Place => {
-    const { cwd = ".", stack } = program.opts<{ cwd?: string; stack?: string }>();
-    return { directory: projectAt(resolve(cwd)), stack };
+    const { cwd, stack } = program.opts<{ cwd?: string; stack?: string }>();
+    const found = { directory: projectAt(resolve(cwd ?? ".")), stack, hasCwd: cwd !== undefined };
+    adviseFor(found);
+    return found;
   };
   const sharedWith: Invocation["sharedWith"] = async (options) => {
     const taken = takePlace(place(), options);
@@ -53,7 +59,7 @@ export function makeProgram(
   const shared = async (): Promise<StackFlags> => (await sharedWith([])).target;
 
   // In the order of use, which is that of --help.
-  const invocation = { terminal, place, shared, sharedWith, end };
+  const invocation = { terminal: withAdvice(terminal), plain: terminal, place, shared, sharedWith, end };
   addInitCommand(program.commandsGroup("Set up:"), invocation);
   addGuestKeyCommand(program, invocation);
   addCheckCommands(program, invocation);
@@ -67,7 +73,7 @@ export function makeProgram(
   return program;
 }
 
-function addInitCommand(program: Command, { terminal, end }: Invocation): void {
+function addInitCommand(program: Command, { plain, end }: Invocation): void {
   program
     .command("init")
     .description("read NixOS hosts, and write the repository of a site that fits them")
@@ -91,7 +97,7 @@ function addInitCommand(program: Command, { terminal, end }: Invocation): void {
       const { cwd = ".", stack } = program.opts<{ cwd?: string; stack?: string }>();
       const place = { directory: resolve(cwd), ...(stack !== undefined && { stack }) };
       const { init } = await import("./commands/init.js");
-      end(await init(terminal, hosts, { ...flags, ...place }));
+      end(await init(plain, hosts, { ...flags, ...place }));
     });
 }
 
@@ -203,7 +209,8 @@ function addCopyCommands(program: Command, { terminal, place, shared, end }: Inv
     });
 }
 
-function addDailyCommands(program: Command, { terminal, shared, sharedWith, end }: Invocation): void {
+function addDailyCommands(program: Command, invocation: Invocation): void {
+  const { terminal, plain, shared, sharedWith, end } = invocation;
   program
     .command("up")
     .description("show the plan, ask, and deploy the site")
@@ -257,7 +264,7 @@ function addDailyCommands(program: Command, { terminal, shared, sharedWith, end 
     .action(
       async (name: string, { follow = false, lines }: { follow?: boolean; lines: number }) => {
         const { logs } = await import("./commands/logs.js");
-        end(await logs(terminal, name, { follow, lines, ...(await shared()) }));
+        end(await logs({ ...terminal, print: (line) => plain.print(line) }, name, { follow, lines, ...(await shared()) }));
       },
     );
 }

@@ -1,5 +1,6 @@
 /** Asks people on the terminal. */
 import { createInterface } from "node:readline/promises";
+import { advice } from "./advice";
 import { printableLines } from "../base/printable";
 import { CliError, EXIT } from "./errors";
 import { interruptible } from "./interrupt";
@@ -12,7 +13,7 @@ export async function ask(question: string, remedy: string, signal: AbortSignal)
   }
   const lines = createInterface({ input: process.stdin, output: process.stderr });
   try {
-    return (await lines.question(printableLines(question), { signal })).trim();
+    return (await lines.question(printableLines(advice(question)), { signal })).trim();
   } catch (error) {
     // After Ctrl-C, the cursor is still behind the question.
     process.stderr.write("\n");

@@ -1,5 +1,6 @@
 /** Runs the command line of this process, prints its error, and sets the exit code. */
 import { CommanderError } from "commander";
+import { advice } from "./advice";
 import { GET_PULUMI, useInstalledPulumi } from "./doctor/programs";
 import { EXIT, exitCodeOf, explain } from "./errors";
 import { endWithout } from "./interrupt";
@@ -24,7 +25,7 @@ async function main(): Promise<number> {
   } catch (error) {
     // Commander has already printed its message or the requested help.
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
-    process.stderr.write(`pulumi-microvm: ${printableLines(describe(error))}\n`);
+    process.stderr.write(`pulumi-microvm: ${printableLines(advice(describe(error)))}\n`);
     return exitCodeOf(error);
   }
 }

@@ -3,7 +3,7 @@ import * as grpc from "@grpc/grpc-js";
 import { NOTICES_FILE } from "../contract/notices";
 import { watchEngine } from "./protocol/engineWatch";
 import { engineLog } from "./protocol/engineLog";
-import { onceEach, silentLog, withNotices } from "../base/log";
+import { onceEach, silentLog, withNotices, withStack } from "../base/log";
 import { SERVICE } from "./protocol/messages";
 import { RegisteredResources } from "./protocol/registeredResources";
 import { Provider } from "./protocol/server";
@@ -16,7 +16,7 @@ function main(): void {
   const engine = process.argv.slice(2).find((argument) => !argument.startsWith("-"));
   const log = engine === undefined ? silentLog : onceEach(engineLog(engine));
   const provider = new Provider(
-    withNotices(log, process.env[NOTICES_FILE]),
+    withStack(withNotices(log, process.env[NOTICES_FILE])),
     version(),
     new RegisteredResources(engine ?? ""),
   );

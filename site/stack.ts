@@ -1,5 +1,6 @@
 /** The site of a stack, among the other sites of its repository. It reads their files. */
 import { parse } from "node:path";
+import { shellWord } from "../base/shell";
 import { shownPath, siteFileOf } from "../base/project";
 import { stackFiles } from "../base/stackFiles";
 import { copyOfStack, stackOfCopy } from "../contract/copies";
@@ -104,7 +105,7 @@ function compare(copies: readonly SiteModel[], others: ReadonlyMap<string, strin
     const models = modelsIn(file, stack);
     if (models === undefined) {
       const what = `${file} has errors, so the copies are not compared with it`;
-      return issue(false, what, `run: pulumi-microvm validate --site ${file}`);
+      return issue(false, what, `run: pulumi-microvm validate --site ${shellWord(file)}`);
     }
     const common = models[0]?.hypervisors.filter(({ endpoint }) => keys.has(endpoint.hostKey));
     const { name } = common?.find(({ shared }) => !shared) ?? {};

@@ -5,6 +5,7 @@
 import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { advice, adviseFor } from "../advice";
 import type { SiteModel } from "../../site/model";
 import { encodeLike } from "../../site/parse/encoding";
 import { CliError, EXIT } from "../errors";
@@ -42,6 +43,7 @@ import { requireUnusedName } from "../init/stack";
 import { agrees } from "../question";
 import { savedPassphrase } from "../state/passphrase";
 import { tryPulumi } from "../state/pulumi";
+import { selectedStack } from "../state/selection";
 import type { Terminal } from "../terminal";
 
 export async function init(
@@ -51,6 +53,7 @@ export async function init(
 ): Promise<ExitCode> {
   const request = requestOf(destinations, flags);
   const { site, project, stack } = request;
+  adviseFor(request);
   const { fromInventory: path } = flags;
   const listed = path === undefined ? undefined : machinesOf(await readInventory(path), path);
   printNotes(terminal, listed?.notes ?? []);
@@ -183,7 +186,7 @@ async function finish(
   const paths = ownPaths(request, hosts);
   const packages = packagesToInstall(directory, request.hasProject);
   // The stack of a site with copies cannot be deployed, so the previous one stays selected.
-  const previous = model.copies && (await tryPulumi(directory, ["stack", "--show-name"]));
+  const previous = model.copies && (await selectedStack(directory).catch(() => undefined));
   const failures = await setUp(terminal, { directory, stack, paths, packages, kept, pin });
   const select = (name: string) => tryPulumi(directory, ["stack", "select", `--stack=${name}`]);
   const selected = previous && (await select(previous)) !== undefined ? previous : stack;
@@ -201,7 +204,7 @@ async function finish(
   const back =
     other === undefined || selected !== stack
       ? ""
-      : ` To change that: pulumi stack select ${other}`;
+      : advice(` To change that: pulumi stack select ${other}`);
   terminal.print(`The stack ${selected} is selected.${back}\n`);
   const linesOf = ({ name }: Host): string =>
     readFileSync(join(directory, linesFile(name)), "utf8");
@@ -209,6 +212,7 @@ async function finish(
     remainingText({
       directory,
       isCurrentDirectory: realpathSync(directory) === process.cwd(),
+      stack: request.otherSites.length > 0 ? stack : undefined,
       kept: kept.map((host) => ({ host, lines: linesOf(host) })),
       managed: hosts.filter(isManaged),
       pin,

@@ -2,6 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
+import { shellWord } from "../../base/shell";
 import { reveal } from "../../base/wire";
 import { isFuture } from "../../clients/host/facts/k0sFacts";
 import { clientValidity } from "../../clients/k0s/kubeconfig";
@@ -26,8 +27,8 @@ export async function kubeconfig(
   refuseInvalid(text);
   const path = resolve(file);
   terminal.note(`Stack: ${stackName(flags.stack)}`);
-  await saveKubeconfig(terminal, path, text);
-  terminal.print(`${path} is written. Use it: export KUBECONFIG=${path}`);
+  await saveKubeconfig(terminal, path, text, flags.stack);
+  terminal.print(`${path} is written. Use it: export KUBECONFIG=${shellWord(path)}`);
   return EXIT.done;
 }
 
@@ -36,13 +37,14 @@ export async function saveKubeconfig(
   terminal: Terminal,
   path: string,
   text: string,
+  stack: string,
 ): Promise<void> {
   const replaced = lostClusters(textIn(path), text);
   writePrivately(path, text);
   if (replaced.length > 0) {
     terminal.note(
       `warning: ${path} no longer reaches ${replaced.join(", ")}. To keep one file for each ` +
-        "stack, name it: pulumi-microvm -s STACK kubeconfig kubeconfig-STACK",
+        `stack, name it: pulumi-microvm --stack=${stack} kubeconfig kubeconfig-${stackName(stack)}`,
     );
   }
   const aboutGit = await keepOutOfGit(path);

@@ -57,7 +57,8 @@ export async function takePreview(
     stack: "",
     commit,
     jobUrl,
-    command: `${command} --stack ${stack}`,
+    command,
+    stackOption: stack,
     hash: preview.hash?.hash ?? "",
     ignoresSecrets: key === undefined,
   };

@@ -2,6 +2,7 @@
  * `pulumi-microvm status`: the current state of the hosts, as the provider reads it. Changes
  * nothing.
  */
+import { portableAdvice } from "../advice";
 import { parseUrn } from "../../base/urn";
 import { pause } from "../../base/wait";
 import { StackHosts } from "../../provider/operations";
@@ -49,7 +50,7 @@ function show(
   { json, ownership, watch }: StatusFlags,
   found: Status,
 ): ExitCode {
-  if (json) terminal.print(JSON.stringify(found, null, watch === undefined ? 2 : 0));
+  if (json) terminal.print(JSON.stringify(found, withRemedies, watch === undefined ? 2 : 0));
   else {
     if (watch !== undefined) terminal.print(new Date().toISOString());
     terminal.print(statusText(found, terminal, ownership));
@@ -85,3 +86,7 @@ async function observe(
     stackHosts.close();
   }
 }
+
+/** The terminal leaves the strings of JSON as they are. */
+const withRemedies = (key: string, value: unknown): unknown =>
+  key === "remedy" && typeof value === "string" ? portableAdvice(value) : value;

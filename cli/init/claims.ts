@@ -1,5 +1,6 @@
 /** What other stacks claim on a host: by its records, and by the sites of this repository. Pure. */
 import { z } from "zod";
+import { shownPath } from "../../base/project";
 import { wantsOf } from "../../components/vmInputs";
 import { stackOfCopy } from "../../contract/copies";
 import { vmWants } from "../../contract/resources/vm";
@@ -104,7 +105,7 @@ function requireReadable({ destination, hostKey }: Hop, facts: Facts, { otherSit
   throw new CliError(
     `${faulty.path} also uses ${destination}, but has errors, so its VMs are unknown`,
     EXIT.usage,
-    `Correct them: npx pulumi-microvm validate --site ${shellWord(faulty.path)}`,
+    `Correct them: npx pulumi-microvm validate --site ${shellWord(shownPath(faulty.file))}`,
   );
 }
 

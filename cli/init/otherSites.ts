@@ -10,6 +10,7 @@ import { modelsIn } from "../../site/stack";
 
 export interface OtherSite {
   stack: string;
+  file: string;
   /** From the repository. */
   path: string;
   text: string;
@@ -30,7 +31,7 @@ export function otherSites(directory: string, own: string): OtherSite[] {
   return [...new Map(sites.map(([stack, file]) => [file, stack]))]
     .filter(([, stack]) => stack !== own)
     .flatMap(([file, stack]) => {
-      const site = { path: relative(directory, file), text: decode(readFileSync(file)).text };
+      const site = { file, path: relative(directory, file), text: decode(readFileSync(file)).text };
       return (modelsIn(file, stack) ?? [undefined]).map((model) => ({
         ...site,
         stack: model?.copy === undefined ? stack : stackOfCopy(model.copy),

@@ -322,7 +322,7 @@ function sharingNotes({ name, facts }: Host, model: SiteModel, flags: InitFlags)
       (isManaged || flags.manageSystem === true ? " This stack does not deploy its system." : ""),
     isManaged &&
       !facts.isPrepared &&
-      `${name} is no hypervisor yet. First run \`pulumi up\` in the stack that has its system.`,
+      `${name} is no hypervisor yet. First run up in the stack that has its system.`,
     ...missing.map((one) => `Add this to the configuration of ${name}, and switch: ${nixOf(one)}`),
   ];
 }

@@ -1,8 +1,5 @@
 /** Text of users and hosts as literals of other languages. Pure. */
-import { shellQuoted } from "../../base/shell";
-
-export const shellWord = (text: string): string =>
-  /^[\w@%+=:,./-]+$/.test(text) ? text : shellQuoted(text);
+export { shellWord } from "../../base/shell";
 
 export const nixString = (text: string): string =>
   `"${text

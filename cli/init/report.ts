@@ -52,6 +52,8 @@ export function proposalText({ hosts, vms, virtualIp, copies, services = [] }: P
 export interface Remaining {
   directory: string;
   isCurrentDirectory: boolean;
+  /** Undefined if the repository has no other one. */
+  stack?: string | undefined;
   /** Hosts that keep their own configuration, each with its module. */
   kept: readonly { host: Host; lines: string }[];
   managed: readonly Host[];
@@ -104,7 +106,7 @@ export function remainingText(remaining: Remaining): string {
   const open = kept.filter(({ host }) => !isPrepared(host));
   const commands = [
     ...(remaining.isCurrentDirectory ? [] : [`cd ${shellWord(directory)}`]),
-    ...(steps === undefined ? [] : ["npx pulumi-microvm preview"]),
+    ...(steps === undefined ? [] : [`${programOf(remaining)} preview`]),
     ...firstCommands(remaining),
   ];
   return [
@@ -154,17 +156,22 @@ export function remainingText(remaining: Remaining): string {
   ].join("\n\n");
 }
 
-function firstCommands({ copies, hasCluster, kubeconfig, firstVm }: Remaining): string[] {
+const programOf = ({ stack }: Remaining): string =>
+  `npx pulumi-microvm${stack === undefined ? "" : ` --stack=${stack}`}`;
+
+function firstCommands(remaining: Remaining): string[] {
+  const { copies, hasCluster, kubeconfig, firstVm } = remaining;
   const nodes = (file = "kubeconfig"): string => `kubectl --kubeconfig ${file} get nodes`;
   if (copies !== undefined) {
     const copy = `npx pulumi-microvm --stack ${copies.stack} copy`;
     const use = hasCluster ? [nodes(`kubeconfig-${basename(copies.stack)}-1`)] : [];
     return [`${copy} up first`, ...use, `${copy} down first`];
   }
-  const up = "npx pulumi-microvm up";
-  const write = `npx pulumi-microvm kubeconfig ${kubeconfig ?? ""}`.trimEnd();
+  const program = programOf(remaining);
+  const up = `${program} up`;
+  const write = `${program} kubeconfig ${kubeconfig ?? ""}`.trimEnd();
   if (hasCluster) return [up, write, nodes(kubeconfig)];
-  return [up, ...(firstVm === undefined ? [] : [`npx pulumi-microvm ssh ${firstVm}`])];
+  return [up, ...(firstVm === undefined ? [] : [`${program} ssh ${firstVm}`])];
 }
 
 const isPrepared = ({ facts, uplink }: Host): boolean =>

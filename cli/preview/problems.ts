@@ -1,4 +1,7 @@
 /** Errors and warnings of a preview, and hosts that it could not read. Pure. */
+import { withTarget } from "../../base/advice";
+import { parseUrn } from "../../base/urn";
+import type { FluxNotice } from "../../contract/fluxPlan";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { CHECK_NAMES } from "../../contract/names";
 import { UNREAD_CAUSES } from "../../contract/notices";
@@ -96,13 +99,19 @@ const hasStoppedApi = ({ steps }: EventLog): boolean =>
     .filter(({ urn }) => shortName(urn).startsWith("ClusterApi "))
     .some(({ before, after }) => [before, after].some((one) => one?.inputs["stopped"] === true));
 
+/** The plan as the program logs it, and as older releases did. */
+function loggedLines(notice: FluxNotice): string[] {
+  const { stack } = parseUrn(notice.urn);
+  return fluxPlanLines(notice).flatMap((line) => [withTarget(line, { stack }), line]);
+}
+
 /** All warnings except those that repeat a problem, the plan, or a read of `unreadOf`. */
 export function warningsOf(
   log: EventLog,
   problems: readonly Problem[],
   { flux }: Notices,
 ): Problem[] {
-  const ofFlux = new Set(flux.flatMap(fluxPlanLines).map(withoutMarks));
+  const ofFlux = new Set(flux.flatMap(loggedLines).map(withoutMarks));
   const repeats = (text: string): boolean =>
     text.startsWith(NOT_READ) ||
     (NO_API.test(text) && hasStoppedApi(log)) ||

@@ -1,4 +1,5 @@
 /** Lines at the bottom of a terminal that are replaced, below text that stays. */
+import { advice } from "../advice";
 import { printable, printableLines } from "../../base/printable";
 
 export interface Screen {
@@ -24,7 +25,7 @@ export function fitted(line: string, { columns }: Pick<Screen, "columns">): stri
  * written, because a character can take two columns.
  */
 export function draw(screen: Screen, lasting: readonly string[], live: readonly string[]): void {
-  const above = lasting.map((text) => `${printableLines(text)}\n`).join("");
+  const above = lasting.map((text) => `${printableLines(advice(text))}\n`).join("");
   const lines = live.slice(0, (screen.rows || 24) - 1).map((line) => fitted(line, screen));
   const back = lines.length > 1 ? `${CSI}${lines.length - 1}A` : "";
   screen.write(`\r${CSI}J${above}${CSI}?7l${lines.join("\n")}${CSI}?7h${back}\r`);

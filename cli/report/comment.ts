@@ -2,6 +2,7 @@
  * The comment on a pull request. The most important parts come first, so that a review takes only a
  * minute. Pure.
  */
+import { withTarget } from "../../base/advice";
 import { MOST_CHANGES } from "../../contract/fluxPlanText";
 import type { PreviewModel } from "../preview/model";
 import { clusterSteps } from "./cluster";
@@ -29,6 +30,8 @@ export interface RunInfo {
   jobUrl: string;
   /** The command that repeats this preview. */
   command: string;
+  /** As for `--stack`. Each command in the report gets it. */
+  stackOption?: string;
   /** The canonical hash of the plan. Empty if it is not whole. */
   hash: string;
   /** Secrets are not compared: there is no key. */
@@ -78,7 +81,7 @@ export function wholeReport(model: PreviewModel, run: RunInfo): string {
 function blocks(model: PreviewModel, run: RunInfo, kind: Kind, mostOfFlux: number): Block[] {
   const { problems, cluster, flux, uncoveredClaims } = model;
   const { drift, renewal } = WORDING[kind];
-  return [
+  const all = [
     fixed(title(model, run)),
     fixed(overview(model)),
     section("Blocked", problemItems(problems), "problems", 9),
@@ -94,6 +97,10 @@ function blocks(model: PreviewModel, run: RunInfo, kind: Kind, mostOfFlux: numbe
     details(model),
     fixed(again(run, renewal)),
   ];
+  const stack = run.stackOption;
+  if (stack === undefined) return all;
+  const named = (text: string): string => withTarget(text, { stack });
+  return all.map((one) => ({ ...one, head: named(one.head), items: one.items.map(named), foot: named(one.foot) }));
 }
 
 function title(model: PreviewModel, run: RunInfo): string {

@@ -49,7 +49,7 @@ function whyPending(service: BalancedService, cluster: Cluster): Cause {
       remedy: "Start the controller of that class, or create the Service again without the class.",
     };
   }
-  const cause = withoutPool(cluster) ?? ofFixedAddress(service, cluster);
+  const cause = withoutPool(service, cluster) ?? ofFixedAddress(service, cluster);
   if (cause !== undefined) return cause;
   switch (refusal?.reason) {
     case undefined:
@@ -81,7 +81,7 @@ const placeOfRange = ({ range }: Cluster): string =>
   range.length === 0 ? "a CiliumLoadBalancerIPPool" : RANGE;
 
 /** Undefined if Cilium has a pool that it uses. */
-function withoutPool({ pools, range, hasMetalLb }: Cluster): Cause | undefined {
+function withoutPool(service: BalancedService, { pools, range, hasMetalLb }: Cluster): Cause | undefined {
   if (pools.some(({ isDisabled, hasConflict }) => !isDisabled && !hasConflict)) return undefined;
   const [pool] = pools;
   if (pool !== undefined) {
@@ -94,7 +94,9 @@ function withoutPool({ pools, range, hasMetalLb }: Cluster): Cause | undefined {
     return { reason: `the cluster has no pool with the addresses of ${RANGE}`, remedy: VALIDATE };
   }
   if (hasMetalLb) {
-    const remedy = "Read the cause in the events of the Service: kubectl describe service";
+    const [namespace = "", name = ""] = service.name.split("/");
+    const command = `kubectl -n ${namespace} describe service ${name}`;
+    const remedy = `Read the cause in the events of the Service: ${command}`;
     return { reason: "MetalLB has not assigned an address", remedy };
   }
   return {

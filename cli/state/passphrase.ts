@@ -19,10 +19,17 @@ export function savedPassphrase(): string | undefined {
   return file !== undefined && existsSync(file) ? file : undefined;
 }
 
+let added: string | undefined;
+
+/** The file that `useSavedPassphrase` has passed on. The user's shell lacks it. */
+export const addedPassphrase = (): string | undefined => added;
+
 /** Passes that file to each `pulumi` that this process starts. */
 export function useSavedPassphrase(): void {
   const file = savedPassphrase();
-  if (file !== undefined) process.env["PULUMI_CONFIG_PASSPHRASE_FILE"] = file;
+  if (file === undefined) return;
+  process.env["PULUMI_CONFIG_PASSPHRASE_FILE"] = file;
+  added = file;
 }
 
 /** The same only during `work`. The user's own file may be relative to our directory. */

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { parse } from "yaml";
 import { z } from "zod";
+import { withTarget } from "../../base/advice";
 import {
   makePrivateDirectory,
   removePrivateDirectory,
@@ -11,6 +12,7 @@ import {
 import { runProgram, startProgram } from "../../base/process";
 import { projectFile } from "../../base/project";
 import type { Finished, ProgramOptions, Started } from "../../base/process";
+import { shellTarget } from "../advice";
 import { CliError, EXIT } from "../errors";
 import type { StackFlags } from "./target";
 
@@ -60,8 +62,8 @@ export function startPulumi(args: readonly string[], options: ProgramOptions): S
 export const stackOption = (stack: string): string[] => [`--stack=${stack}`];
 
 /** A command of ours for the same stack, as a user types it. */
-export const ownCommand = ({ stack }: StackFlags, words: string): string =>
-  ["npx pulumi-microvm", ...stackOption(stack), words].join(" ");
+export const ownCommand = (flags: StackFlags, words: string): string =>
+  withTarget(`pulumi-microvm ${words}`, shellTarget(flags));
 
 /**
  * Returns a check that throws if the state has changed since this call. A plan takes no lock, so

@@ -13,6 +13,8 @@ export interface Place {
   directory: string;
   /** Undefined: the selected stack. */
   stack?: string | undefined;
+  /** Whether the user has passed -C. */
+  hasCwd?: boolean;
 }
 
 /** What a command works on. */
@@ -71,5 +73,5 @@ export function takePlace(
       refuse(`the command names two stacks: ${stack} and ${value}`, "Pass --stack only once.");
     } else stack = value;
   }
-  return { place: { directory, stack }, args };
+  return { place: { ...place, directory, stack }, args };
 }

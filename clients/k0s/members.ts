@@ -39,8 +39,8 @@ export interface ObservedMember {
   isHealthy: boolean;
   /** Its node is Ready, but these have not worked since its last change. Absent: all work. */
   missingDuties?: readonly string[] | undefined;
-  /** An operator has drained its hypervisor, so it may go down at any time. */
-  isDrained?: boolean;
+  /** Its hypervisor, if an operator has drained it. The member may then go down at any time. */
+  drainedHost?: string;
   /** Its hypervisor is in maintenance. The provider does not contact controllers there. */
   isInMaintenance?: boolean;
   /** Its node takes no more pods. */
@@ -132,7 +132,7 @@ export function drainedAsDown(
   names: readonly string[],
 ): ObservedMember[] {
   return members.map((member) =>
-    member.isDrained === true && !names.includes(member.name)
+    member.drainedHost !== undefined && !names.includes(member.name)
       ? { ...member, isHealthy: false }
       : member,
   );

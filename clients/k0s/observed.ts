@@ -73,7 +73,7 @@ export function membersOf(
       // Nobody will repair a member that has left the site.
       ...(configured[name] === undefined && { missingDuties: undefined }),
       isHealthy: isHealthy(hostName, role, observed),
-      ...(drained.has(host) && { isDrained: true }),
+      ...(drained.has(host) && { drainedHost: host }),
       ...(closed(host) === "in maintenance" && { isInMaintenance: true }),
       hasLostData: false,
       runs: undefined,

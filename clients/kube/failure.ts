@@ -1,5 +1,6 @@
 /** Errors of the Kubernetes API. */
 import { z } from "zod";
+import { withMachine } from "../../base/advice";
 import { ProviderError } from "../../base/errors";
 import { parseAs } from "../../contract/json";
 import { DOCS } from "../../contract/manual";
@@ -75,18 +76,22 @@ function remedyOf(error: ApiFailure): string | undefined {
   return isNamespaceEnding(error) ? NAMESPACE_ENDING : undefined;
 }
 
-/** `errors`: those of the connections that failed. */
+/** Each cause begins with the name of its controller. `errors`: those of the connections. */
 export function noAnswer(
   cluster: string,
   causes: readonly string[],
   errors: readonly unknown[] = [],
 ): ProviderError {
+  const remedy =
+    connectionRemedy(errors) ??
+    "If k0s is stopped on the controllers, up starts it, like systemctl start k0s. Otherwise, " +
+      "check its log: pulumi-microvm ssh NAME journalctl -u k0s";
+  const cause = causes[errors.findIndex((one) => connectionRemedy([one]) === remedy)] ?? causes[0];
+  const controller = /^[\w.-]+(?=:| \()/.exec(cause ?? "")?.[0];
   return new ProviderError(
     "unreachable",
     `${cluster}: no controller of the cluster answers: ${causes.join("; ")}`,
-    connectionRemedy(errors) ??
-      "If k0s is stopped on the controllers, up starts it, like systemctl start k0s. Otherwise, " +
-        "check its log: pulumi-microvm ssh VM journalctl -u k0s",
+    controller === undefined ? remedy : withMachine(remedy, controller),
     `cluster ${cluster}`,
   );
 }

@@ -3,6 +3,7 @@ import { isUtf8 } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { finished } from "node:stream";
 import type { Readable, Writable } from "node:stream";
+import { withMachine } from "../../base/advice";
 import { ProviderError, causeOf, messageOf } from "../../base/errors";
 import { printable } from "../../base/printable";
 import type { Channel } from "./channel";
@@ -246,7 +247,8 @@ const FAILURE = /^\S+ fail (\S+)\t([^\t]*)(?:\t([^\t]*))?$/;
 
 function failed(name: string, cause: string, what: string, remedy = ""): ProviderError {
   const text = `${name}: ${printable(what)}`;
-  return new ProviderError(causeOf(cause), text, remedy === "" ? undefined : printable(remedy));
+  const advice = remedy === "" ? undefined : withMachine(printable(remedy), name);
+  return new ProviderError(causeOf(cause), text, advice);
 }
 
 /** The output of a host, collected from chunks up to a limit. */

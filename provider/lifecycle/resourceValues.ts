@@ -1,5 +1,6 @@
 /** Converts between the engine's property maps and the typed values of a resource. Pure. */
 import { z } from "zod";
+import { shellQuoted } from "../../base/shell";
 import type { Resource } from "./resource";
 import {
   UNKNOWN,
@@ -103,7 +104,7 @@ export class RecordedInputs<I extends object> {
       `${this.type} ${parseUrn(urn).name}: this version cannot read the recorded inputs: ` +
         faults.join("; "),
       "Run `pulumi up` with the resource in the site: it records all inputs again. " +
-        `If it is gone from its host, run: pulumi state delete '${urn}'`,
+        `If it is gone from its host, run: pulumi state delete ${shellQuoted(urn)}`,
     );
   }
 }

@@ -43,7 +43,7 @@ export interface Down {
   /** Those whose hypervisor is in maintenance. */
   inMaintenance?: string[];
   /** Those whose hypervisor is drained. */
-  drained?: string[];
+  drained?: { name: string; host: string }[];
   /** For those that are Ready: `DaemonSet kube-system/cilium on kw1`. */
   missingDuties?: string[];
 }
@@ -200,7 +200,7 @@ export function quorumOnHost(voters: readonly string[], names: readonly string[]
 
 function asDown(members: readonly ObservedMember[]): Down {
   const inMaintenance = namesOf(members.filter((one) => one.isInMaintenance === true));
-  const drained = namesOf(members.filter((one) => one.isDrained === true));
+  const drained = members.flatMap(({ name, drainedHost: host }) => (host ? [{ name, host }] : []));
   const missingDuties = members.flatMap((one) =>
     (one.missingDuties ?? []).map((duty) => `${duty} on ${one.name}`),
   );

@@ -102,7 +102,9 @@ function remedyFor({ inMaintenance, drained, missingDuties }: Down, remedy: stri
     return `repair ${list(missingDuties)} first, or undo the last change: ${NOT_BACK}`;
   }
   if (drained === undefined) return remedy;
-  return `undrain the hypervisor of ${list(drained)} first: pulumi-microvm undrain HYPERVISOR`;
+  const commands = new Set(drained.map(({ host }) => `pulumi-microvm undrain ${host}`));
+  const names = list(drained.map(({ name }) => name));
+  return `undrain the hypervisor of ${names} first: ${[...commands].join(" && ")}`;
 }
 
 /** Members that leave the site leave the cluster last, and keep their version until then. */

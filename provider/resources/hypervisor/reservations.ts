@@ -80,7 +80,7 @@ export function describeHolder({ urn, lease }: Pick<StackReservations, "urn" | "
 }
 
 export const END_COPIES =
-  "To remove a copy, run pulumi-microvm copy down HOLDER in its project, or copy sweep after its " +
+  "To remove a copy, run copy down HOLDER in its own project, or copy sweep after its " +
   "expiry.";
 
 /**

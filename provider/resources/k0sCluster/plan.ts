@@ -171,7 +171,7 @@ export function observedMembers(
         // A guest that is busy may answer too late, so the API counts too.
         isHealthy: k0s?.isApiReady === true || listed?.isHealthy === true,
         ...(listed?.missingDuties && { missingDuties: listed.missingDuties }),
-        ...(listed?.isDrained === true && { isDrained: true }),
+        ...(listed?.drainedHost !== undefined && { drainedHost: listed.drainedHost }),
         ...(absence === "not contacted" && !isForgotten && { isInMaintenance: true }),
         hasLostData: k0s !== undefined && !k0s.hasData,
         ...(isForgotten && { isForgotten }),

@@ -45,7 +45,7 @@ describe("apply", () => {
     expect(out).toContain("The plan differs from the one of pull request 7: nothing was changed.");
     expect(out).toContain("changed since: MicroVm kw1");
     expect(out).toContain("not reviewed: Volume kw1-var");
-    expect(out).toContain("pulumi-microvm apply --hash HASH");
+    expect(out).toContain("--stack=prod apply --hash HASH");
     expect(ups()).toEqual([]);
   });
 

@@ -1,8 +1,11 @@
 /** A command resolves its stack once, and gives it to each `pulumi` that it starts. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { ownCommand } from "../../../cli/state/pulumi";
 import { takePlace } from "../../../cli/state/target";
 import { StackHosts } from "../../../provider/operations";
-import { calls, place, run, ups, useStandIns } from "./standIns";
+import { END, said } from "./eventLog";
+import { calls, place, pulumiPreviews, run, ups, useStandIns, vm } from "./standIns";
 
 useStandIns();
 
@@ -110,5 +113,49 @@ describe("options after --", () => {
     writeFileSync(place("inner/Pulumi.yaml"), "name: inner\n");
     const taken = takePlace({ directory: place("") }, line.split(" "));
     expect(taken).toEqual({ place: { directory: place("inner") }, args: [] });
+  });
+});
+
+describe("advice", () => {
+  const ORPHAN = { kind: "vm", name: "shop", urn: "", text: "" };
+  const adviceIn = (out: string): string[] => /\S+ pulumi-microvm (.*purge --erase) VM/.exec(out)?.[1]?.split(" ") ?? [];
+
+  test("of status, when it is pasted, purges in the same stack", async () => {
+    writeFileSync(place("selected"), "prod\n");
+    const hosts = [{ host: "hv1", reason: "", remedy: "", orphans: [ORPHAN] }];
+    jest.spyOn(StackHosts.prototype, "observe").mockResolvedValue({ hosts, resources: [] });
+    const words = adviceIn((await run("-s", "dev", "status")).out);
+    expect(words).toEqual(["-C", place(""), "--stack=dev", "purge", "--erase"]);
+    await run(...words, "shop", "--confirm", "other");
+    jest.restoreAllMocks();
+    expect([...new Set(stacks())]).toEqual(["dev"]);
+  });
+
+  test("in a comment has the stack, and not the directory", async () => {
+    const warning = said("warning", "Look: pulumi-microvm logs kw1");
+    pulumiPreviews([vm(1), warning, END]);
+    const { out } = await run("preview", "--out", place("out"));
+    expect(out).toContain(`Look: npx pulumi-microvm -C ${place("")} --stack=dev logs kw1`);
+    const comment = readFileSync(place("out/comment.md"), "utf8");
+    expect(comment).toContain("Look: npx pulumi-microvm --stack=dev logs kw1");
+    expect(comment).toContain("Run it again: `npx pulumi-microvm --stack=dev preview`");
+  });
+
+  test("has npx only where npx finds the program of the project", () => {
+    const file = place("node_modules/.bin/pulumi-microvm");
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, "");
+    const from = (directory: string): string => {
+      jest.spyOn(process, "cwd").mockReturnValue(directory);
+      return ownCommand({ directory: place(""), stack: "dev" }, "up");
+    };
+    const commands = [from(place("")), from(place("stacks")), from("/")];
+    jest.restoreAllMocks();
+    rmSync(place("node_modules"), { recursive: true });
+    expect(commands).toEqual([
+      "npx pulumi-microvm --stack=dev up",
+      `npx pulumi-microvm -C ${place("")} --stack=dev up`,
+      `${file} -C ${place("")} --stack=dev up`,
+    ]);
   });
 });

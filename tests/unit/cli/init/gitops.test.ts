@@ -435,8 +435,8 @@ describe("a second stack on the same hosts", () => {
     expect(site("staging").hypervisors.filter(({ system }) => system)).toEqual([]);
     const used = first === "--gitops" ? "." : ":!gitops";
     expect(git("diff", "--name-only", "--diff-filter=a", "first", "--", used)).toBe("");
-    expect(out).toContain("staging is selected. To change that: pulumi stack select prod");
-    expect(out).toContain("pulumi-microvm kubeconfig kubeconfig-staging\n");
+    expect(out).toMatch(/staging is selected. To change that: pulumi -C \S+ stack select prod/);
+    expect(out).toContain("pulumi-microvm --stack=staging kubeconfig kubeconfig-staging\n");
   });
 
   test("counts the VMs of another repository once, whether they run or not", async () => {

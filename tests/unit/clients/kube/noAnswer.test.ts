@@ -2,7 +2,7 @@
 import { ProviderError } from "../../../../base/errors";
 import { noAnswer } from "../../../../clients/kube/failure";
 
-const remedyOf = (...errors: unknown[]) => noAnswer("prod", [], errors).remedy;
+const remedyOf = (...errors: unknown[]) => noAnswer("prod", ["c1: closed"], errors).remedy;
 
 test("a refused login comes before other causes, and is no reason for a restore", () => {
   const down = new ProviderError("unreachable", "hv1: no route", "Check the network.");
@@ -17,7 +17,13 @@ test.each([
   ["CERT_NOT_YET_VALID", /clocks.*restart k0s/],
   ["ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED", /provider's certificate/],
   ["UNABLE_TO_VERIFY_LEAF_SIGNATURE", /another machine/],
-  ["ECONNRESET", /journalctl -u k0s/],
+  ["ECONNRESET", /ssh c1 journalctl -u k0s/],
 ])("%s", (code, remedy) => {
   expect(remedyOf(Object.assign(new Error("TLS"), { code }))).toMatch(remedy);
+});
+
+test("the remedy names the controller that has the fault", () => {
+  const wrongName = Object.assign(new Error("TLS"), { code: "ERR_TLS_CERT_ALTNAME_INVALID" });
+  const { remedy } = noAnswer("prod", ["c1: closed", "c2: TLS"], [new Error("closed"), wrongName]);
+  expect(remedy).toContain("pulumi-microvm ssh c2 systemctl restart k0s");
 });

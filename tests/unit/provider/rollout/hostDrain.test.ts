@@ -74,7 +74,7 @@ const marksOf = ({ observed }: ClusterStandIn): unknown[] =>
 
 /** The names of all members that count as drained. */
 const drainedIn = async (cluster: ClusterStandIn): Promise<string[]> =>
-  (await cluster.members()).filter(({ isDrained }) => isDrained === true).map(({ name }) => name);
+  (await cluster.members()).filter(({ drainedHost }) => drainedHost).map(({ name }) => name);
 
 test("a host that only has a controller is marked too, though it has no node", async () => {
   const cluster = clusterOf(node("w1"), node("w2"));

@@ -53,7 +53,7 @@ describe("the preview names who is drained, and the controllers that remain", ()
   });
 
   test("a drained hypervisor counts as down", () => {
-    const members = observed(ALL).map((one) => ({ ...one, isDrained: one.name === "w3" }));
+    const members = observed(ALL).map((one) => ({ ...one, ...(one.name === "w3" && { drainedHost: "hv3" }) }));
     expect(describeReboot(THREE, "hv2", members)).toMatch(
       /blocked now: w3 is down; undrain the hypervisor of w3 first: pulumi-microvm undrain/,
     );
@@ -63,7 +63,7 @@ describe("the preview names who is drained, and the controllers that remain", ()
   test("a drained controller is not a reason to restore a backup", () => {
     const members = observed("c1 c2- c3 w1 w2 w3").map((one) => ({
       ...one,
-      isDrained: one.name === "c3",
+      ...(one.name === "c3" && { drainedHost: "hv3" }),
     }));
     expect(describeReboot(THREE, "hv1", members)).toMatch(
       /no quorum: 1 of 3 .*; undrain the hypervisor of c3 first/,

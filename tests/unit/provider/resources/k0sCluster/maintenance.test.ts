@@ -48,7 +48,7 @@ describe("the plan of a change of all controllers", () => {
   test("says how those that only count as down are available again", () => {
     const maintained = view([RUNNING, RUNNING, "not contacted"], { closed: ["kc3"] });
     const controllers = maintained.controllers.map((one) => ({ ...one, isForgotten: true }));
-    const workers = [member("kc1"), member("kc2", { isDrained: true }), member("kc3")];
+    const workers = [member("kc1"), member("kc2", { drainedHost: "hv2" }), member("kc3")];
     const blockerWith = (seen: ClusterView): string | undefined =>
       describePlan(planOfCluster(site, seen, before))
         .at(-1)
@@ -61,14 +61,14 @@ describe("the plan of a change of all controllers", () => {
     );
     expect(blockerWith(view([RUNNING, RUNNING, RUNNING], { workers }))).toBe(
       "other controllers are not healthy: kc2; undrain the hypervisor of kc2 first: " +
-        "pulumi-microvm undrain HYPERVISOR",
+        "pulumi-microvm undrain hv2",
     );
   });
 
   test("counts drained ones as down, but for their own change", () => {
     const planWith = (drained: string) => {
       const workers = ["kc1", "kc2", "kc3"].map((name) =>
-        member(name, { isDrained: name === drained }),
+        member(name, name === drained ? { drainedHost: "hv" } : {}),
       );
       return planOfCluster(site, view([RUNNING, RUNNING, RUNNING], { workers }), before);
     };
