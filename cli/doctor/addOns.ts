@@ -2,7 +2,7 @@
 import { gitOutput } from "../../base/git";
 import { findProgram } from "../../base/programs";
 import type { GitOpsModel, TreeModel } from "../../site/gitops/model";
-import { stackOption, tryPulumi } from "../state/pulumi";
+import { configuredValue } from "../state/pulumi";
 import { here } from "./finding";
 import type { Finding } from "./finding";
 import { tooOld, versionOf } from "./local";
@@ -16,7 +16,7 @@ export async function addOnFindings(
   stack: string | undefined,
   { tree }: GitOpsModel,
 ): Promise<Finding[]> {
-  const configured = stack && (await tryPulumi(directory, ["config", "get", "helm", ...stackOption(stack)]));
+  const configured = stack && (await configuredValue({ directory, stack }, "helm"));
   const helm = await versionOf(configured ?? "helm", "version", "--short");
   return [
     ...tooOld("Helm", helm, OLDEST_HELM, `Run: ${fromNixpkgs("kubernetes-helm")}`),

@@ -29,7 +29,11 @@ export async function pluginFindings(
 ): Promise<Finding[]> {
   const listed = await tryPulumi(directory, ["plugin", "ls", "--json"]);
   const installed = cached.safeParse(dataOf(listed)).data;
-  if (installed === undefined) return [];
+  if (installed === undefined) {
+    // A missing Pulumi has a finding of its own.
+    if (findProgram("pulumi") === undefined) return [];
+    return [here("Pulumi's plugins cannot be listed", "Find the cause: pulumi plugin ls")];
+  }
   const file = projectFile(directory);
   const settings = dataOf(file === undefined ? undefined : readFileSync(file, "utf8"));
   const own = project.safeParse(settings).data?.plugins.providers ?? [];

@@ -29,16 +29,24 @@ function isLoggedIn(): boolean {
 
 const lastPart = (name: string): string => name.split("/").pop() ?? name;
 
+async function stackNames(cwd: string, args: string[], env?: NodeJS.ProcessEnv): Promise<string[]> {
+  const listed: unknown = JSON.parse(await pulumi(cwd, ["stack", "ls", ...args, "--json"], env));
+  return z.array(z.object({ name: z.string() })).parse(listed).map(({ name }) => name);
+}
+
 /**
  * Hypervisors know the owner of a VM by the names of its project and its stack. So a second
  * repository with these names would delete the VMs of the first.
  */
 export async function requireUnusedName(scratch: string, project: string, stack: string) {
   const local = isLoggedIn() ? {} : { PULUMI_BACKEND_URL: "file://~" };
-  // Without an answer, the creation of the stack reports it.
-  const listed = await pulumi(scratch, ["stack", "ls", "--all", "--json"], local).catch(() => "[]");
-  const stacks = z.array(z.object({ name: z.string() })).parse(JSON.parse(listed));
-  if (!stacks.some(({ name }) => `/${name}`.endsWith(`/${project}/${lastPart(stack)}`))) return;
+  const stacks = await stackNames(scratch, ["--all"], local).catch((error: unknown) => {
+    // The creation of the stack reports it, after the files are written.
+    if (isNotInstalled(error)) return [];
+    const remedy = "Check your login with `pulumi whoami --verbose`, and run init again.";
+    throw new CliError(`the stacks cannot be listed: ${messageOf(error)}`, EXIT.failed, remedy);
+  });
+  if (!stacks.some((name) => `/${name}`.endsWith(`/${project}/${lastPart(stack)}`))) return;
   throw new CliError(
     `Pulumi's backend already has the stack ${stack} of a project ${project}`,
     EXIT.usage,
@@ -63,13 +71,16 @@ export async function ensureStack(directory: string, stack: string): Promise<voi
   if (!isLoggedIn()) await pulumi(directory, ["login", "--local"]);
   const env = file === undefined ? {} : { PULUMI_CONFIG_PASSPHRASE_FILE: resolve(file) };
   const create = ["stack", "init", "--secrets-provider=passphrase", `--stack=${stack}`];
-  await pulumi(directory, create, env).catch((error: unknown) => {
-    if (!messageOf(error).includes("already exists")) throw error;
-    const remedy =
-      `If the stack belongs to this repository, create an empty ${settings}. ` +
-      "Otherwise, change the name in Pulumi.yaml.";
-    throw new Error(`${messageOf(error)}\n${remedy}`, { cause: error });
-  });
+  // If `stack init` cannot read an existing state in S3, it replaces it with an empty one.
+  const names = await stackNames(directory, []);
+  if (names.some((name) => name === stack.replace(/^organization\/([^/]+\/)?/, ""))) {
+    throw new Error(
+      `the stack ${stack} already exists\n` +
+        `If the stack belongs to this repository, create an empty ${settings}. ` +
+        "Otherwise, change the name in Pulumi.yaml.",
+    );
+  }
+  await pulumi(directory, create, env);
 }
 
 /** The stack was created before. A second one, in another backend, would claim the same VMs. */

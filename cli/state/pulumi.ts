@@ -13,7 +13,7 @@ import { runProgram, startProgram } from "../../base/process";
 import { projectFile } from "../../base/project";
 import type { Finished, ProgramOptions, Started } from "../../base/process";
 import { shellTarget } from "../advice";
-import { CliError, EXIT } from "../errors";
+import { CliError, EXIT, messageOf } from "../errors";
 import type { StackFlags } from "./target";
 
 /** Stdout of `pulumi ARGS`. Its own message is the error if it fails. */
@@ -32,7 +32,7 @@ export async function pulumiText(
   );
 }
 
-/** The same; undefined if it fails, or without Pulumi. */
+/** The same, for an answer that may stay unknown. Undefined never means that it is absent. */
 export async function tryPulumi(
   directory: string,
   args: readonly string[],
@@ -98,16 +98,28 @@ export const configuration = z.record(
 );
 
 /**
- * The path of the site file in the stack's configuration. Undefined if it is not set. `config get`
- * fails for a missing key in the same way as for a configuration that cannot be read.
+ * A key of the project in the stack's configuration. Undefined if it is not set. A secret has no
+ * `value`. `config get` fails for a missing key as it does for a configuration that it cannot read.
  */
-export async function configuredSite(
-  directory: string,
-  stack: string,
-): Promise<string | undefined> {
+export async function configured(
+  { directory, stack }: StackFlags,
+  key: string,
+  remedy?: string,
+): Promise<{ value?: string | undefined } | undefined> {
   const args = ["config", "--json", "--open", ...stackOption(stack)];
-  const text = await pulumiText(directory, args, "To check a file without its stack: --site FILE");
-  return configuration.parse(JSON.parse(text))[`${projectName(directory)}:site`]?.value;
+  const all = configuration.parse(JSON.parse(await pulumiText(directory, args, remedy)));
+  return Object.keys(all).length === 0 ? undefined : all[`${projectName(directory)}:${key}`];
+}
+
+/** The value of a key, also of a secret one. Undefined if it is not set, or without the stack. */
+export async function configuredValue(flags: StackFlags, key: string): Promise<string | undefined> {
+  const entry = await configured(flags, key).catch((error: unknown) => {
+    // A free copy has no stack.
+    if (!messageOf(error).includes("no stack named")) throw error;
+  });
+  if (entry === undefined) return undefined;
+  const args = ["config", "get", key, ...stackOption(flags.stack)];
+  return (await pulumiText(flags.directory, args)).trim();
 }
 
 /** The values of the project's own configuration, with secrets in plain text. */

@@ -17,7 +17,7 @@ import { SiteError, formatIssue } from "../../site/parse/issues";
 import type { SiteModel } from "../../site/model";
 import type { Terminal } from "../terminal";
 import { CliError, EXIT } from "../errors";
-import { configuredSite, stackOption, tryPulumi } from "./pulumi";
+import { configured, configuredValue } from "./pulumi";
 import { requireProject, stackName } from "./target";
 import type { Place, StackFlags } from "./target";
 
@@ -33,15 +33,16 @@ export async function siteFile(directory: string, stack: string, given?: string)
   if (given !== undefined) return givenSite({ directory, stack }, given);
   requireProject(directory);
   const name = stackName(stack);
-  const configured = await configuredSite(directory, stack).catch((error: unknown) => {
+  const remedy = "To check a file without its stack: --site FILE";
+  const entry = await configured({ directory, stack }, "site", remedy).catch((error: unknown) => {
     // A site with copies needs no stack of its own, and a free copy has none.
     const files = stackFiles(directory);
     const file = files.get(name) ?? files.get(copyOfStack(name)?.of ?? name);
     if (file === undefined || hasCopies(file) === false) throw error;
-    return file;
+    return { value: file };
   });
   try {
-    return siteOfStack(directory, name, configured);
+    return siteOfStack(directory, name, entry?.value);
   } catch (error) {
     if (error instanceof NoSiteFile) throw new CliError(error.message, EXIT.findings);
     throw error;
@@ -104,7 +105,7 @@ export async function hostConfig(
   { hypervisors, credentials }: SiteModel,
   cluster?: string,
 ): Promise<ProviderConfig> {
-  const key = stack && (await tryPulumi(directory, ["config", "get", "sshPrivateKey", ...stackOption(stack)]));
+  const key = stack && (await configuredValue({ directory, stack }, "sshPrivateKey"));
   return parseConfig({
     hosts: hostsJson(hypervisors),
     agent: credentials.agent,
