@@ -35,7 +35,7 @@ const OF_STACK =
   "stack (?:output|export|import|change-secrets-provider|tag (?:set|rm))";
 const OF_PROJECT = "whoami|stack (?:init|select|ls)";
 
-const QUOTED = String.raw`(?<!\\)"(?:[^"\\\n]|\\.)*"`;
+const QUOTED = String.raw`(?<!\\)"[^"\\\n]*(?:\\.[^"\\\n]*)*"`;
 const NAME = String.raw`[\w./-]*[\w-]`;
 const OWN =
   String.raw`(?<![\w/@.-])(?:npx )?pulumi-microvm(?: --stack=(?<ownStack>${NAME}))?` +

@@ -59,7 +59,14 @@ export function makeProgram(
   const shared = async (): Promise<StackFlags> => (await sharedWith([])).target;
 
   // In the order of use, which is that of --help.
-  const invocation = { terminal: withAdvice(terminal), plain: terminal, place, shared, sharedWith, end };
+  const invocation = {
+    terminal: withAdvice(terminal),
+    plain: terminal,
+    place,
+    shared,
+    sharedWith,
+    end,
+  };
   addInitCommand(program.commandsGroup("Set up:"), invocation);
   addGuestKeyCommand(program, invocation);
   addCheckCommands(program, invocation);
@@ -110,7 +117,14 @@ function addGuestKeyCommand(program: Command, { terminal, shared, end }: Invocat
     .option("--from-host", "if the VM has another key than the secret, replace the secret")
     .action(async (vms: string[], flags: { ssh?: boolean; fromHost?: boolean }) => {
       const { guestKey } = await import("./commands/guestKey.js");
-      end(await guestKey(terminal, vms, { ssh: false, fromHost: false, ...flags, ...(await shared()) }));
+      end(
+        await guestKey(terminal, vms, {
+          ssh: false,
+          fromHost: false,
+          ...flags,
+          ...(await shared()),
+        }),
+      );
     });
 }
 
@@ -264,7 +278,13 @@ function addDailyCommands(program: Command, invocation: Invocation): void {
     .action(
       async (name: string, { follow = false, lines }: { follow?: boolean; lines: number }) => {
         const { logs } = await import("./commands/logs.js");
-        end(await logs({ ...terminal, print: (line) => plain.print(line) }, name, { follow, lines, ...(await shared()) }));
+        end(
+          await logs({ ...terminal, print: (line) => plain.print(line) }, name, {
+            follow,
+            lines,
+            ...(await shared()),
+          }),
+        );
       },
     );
 }

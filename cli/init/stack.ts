@@ -31,7 +31,10 @@ const lastPart = (name: string): string => name.split("/").pop() ?? name;
 
 async function stackNames(cwd: string, args: string[], env?: NodeJS.ProcessEnv): Promise<string[]> {
   const listed: unknown = JSON.parse(await pulumi(cwd, ["stack", "ls", ...args, "--json"], env));
-  return z.array(z.object({ name: z.string() })).parse(listed).map(({ name }) => name);
+  return z
+    .array(z.object({ name: z.string() }))
+    .parse(listed)
+    .map(({ name }) => name);
 }
 
 /**

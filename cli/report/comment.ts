@@ -100,7 +100,12 @@ function blocks(model: PreviewModel, run: RunInfo, kind: Kind, mostOfFlux: numbe
   const stack = run.stackOption;
   if (stack === undefined) return all;
   const named = (text: string): string => withTarget(text, { stack });
-  return all.map((one) => ({ ...one, head: named(one.head), items: one.items.map(named), foot: named(one.foot) }));
+  return all.map((one) => ({
+    ...one,
+    head: named(one.head),
+    items: one.items.map(named),
+    foot: named(one.foot),
+  }));
 }
 
 function title(model: PreviewModel, run: RunInfo): string {

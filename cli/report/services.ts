@@ -81,7 +81,10 @@ const placeOfRange = ({ range }: Cluster): string =>
   range.length === 0 ? "a CiliumLoadBalancerIPPool" : RANGE;
 
 /** Undefined if Cilium has a pool that it uses. */
-function withoutPool(service: BalancedService, { pools, range, hasMetalLb }: Cluster): Cause | undefined {
+function withoutPool(
+  service: BalancedService,
+  { pools, range, hasMetalLb }: Cluster,
+): Cause | undefined {
   if (pools.some(({ isDisabled, hasConflict }) => !isDisabled && !hasConflict)) return undefined;
   const [pool] = pools;
   if (pool !== undefined) {

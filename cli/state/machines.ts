@@ -76,11 +76,7 @@ export function machineOf(
   return Object.hasOwn(hosts, name) ? { config, host: currentName(name) } : undefined;
 }
 
-async function ofSite(
-  terminal: Terminal,
-  directory: string,
-  stack: string,
-): Promise<Inventory> {
+async function ofSite(terminal: Terminal, directory: string, stack: string): Promise<Inventory> {
   const model = readSite(terminal, await siteFile(directory, stack, undefined));
   // Only the copies of such a site have VMs.
   const vms = model.copies !== undefined && model.copy === undefined ? [] : model.vms;

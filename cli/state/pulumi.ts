@@ -123,10 +123,7 @@ export async function configuredValue(flags: StackFlags, key: string): Promise<s
 }
 
 /** The values of the project's own configuration, with secrets in plain text. */
-export async function readSecrets(
-  directory: string,
-  stack: string,
-): Promise<Map<string, string>> {
+export async function readSecrets(directory: string, stack: string): Promise<Map<string, string>> {
   const args = ["config", "--json", "--open", "--show-secrets", ...stackOption(stack)];
   const all = configuration.parse(JSON.parse(await pulumiText(directory, args)));
   const prefix = `${projectName(directory)}:`;

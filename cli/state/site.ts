@@ -29,7 +29,11 @@ export function givenSite({ directory, stack }: Place, given: string): StackSite
 }
 
 /** As the program finds it: the stack's configuration `site`, else `stacks/STACK.yaml`. */
-export async function siteFile(directory: string, stack: string, given?: string): Promise<StackSite> {
+export async function siteFile(
+  directory: string,
+  stack: string,
+  given?: string,
+): Promise<StackSite> {
   if (given !== undefined) return givenSite({ directory, stack }, given);
   requireProject(directory);
   const name = stackName(stack);

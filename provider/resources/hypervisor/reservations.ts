@@ -80,8 +80,7 @@ export function describeHolder({ urn, lease }: Pick<StackReservations, "urn" | "
 }
 
 export const END_COPIES =
-  "To remove a copy, run copy down HOLDER in its own project, or copy sweep after its " +
-  "expiry.";
+  "To remove a copy, run copy down HOLDER in its own project, or copy sweep after its " + "expiry.";
 
 /**
  * Everything that this stack and another stack both use, one line each. Names of VMs are unique on

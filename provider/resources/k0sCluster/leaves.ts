@@ -130,7 +130,7 @@ async function warnOfData({ context, call, observed, nodes }: Leaves): Promise<v
         urn,
         `${name} leaves with the released volumes of the former claims ${list(former)}\n` +
           "  Before the up, copy the data that you need, and erase them: " +
-`pulumi-microvm purge ${former.join(" ")}`,
+          `pulumi-microvm purge ${former.join(" ")}`,
       );
     }
     if (claims.length > 0) {

@@ -14,7 +14,10 @@ test.each([
   ["Erase it: pulumi-microvm purge kw1", `Erase it: ${OWN} --stack=dev purge kw1`],
   ["pulumi-microvm status lists it.", `${OWN} --stack=dev status lists it.`],
   ["Run `npx pulumi-microvm up`.", `Run \`${OWN} --stack=dev up\`.`],
-  ["pulumi-microvm ssh a journalctl -t pulumi-microvm", `${OWN} --stack=dev ssh a journalctl -t pulumi-microvm`],
+  [
+    "pulumi-microvm ssh a journalctl -t pulumi-microvm",
+    `${OWN} --stack=dev ssh a journalctl -t pulumi-microvm`,
+  ],
   ["Run pulumi up. Or pass --stack x", `Run ${PULUMI} up --stack=dev. Or pass --stack x`],
   [
     "run: pulumi config rm a && pulumi-microvm guest-key b",
@@ -76,7 +79,9 @@ test("the remedy of a script gets the name of its machine", () => {
 });
 
 test("it knows each command of the CLI that works on a project", () => {
-  const names = makeProgram(processTerminal(), "0", () => undefined).commands.map((one) => one.name());
+  const names = makeProgram(processTerminal(), "0", () => undefined).commands.map((one) =>
+    one.name(),
+  );
   expect([...OWN_COMMANDS, "init", "queue"].sort()).toEqual(names.sort());
 });
 

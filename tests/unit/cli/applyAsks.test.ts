@@ -53,5 +53,7 @@ test("without a terminal, up needs --yes, and ends with its result and the next 
   expect((await run("up")).failure).toMatchObject({ exitCode: 2, remedy: "Pass --yes." });
   expect(ups()).toEqual([]);
   const { out } = await run("-s", "prod", "up", "--yes");
-  expect(out).toMatch(/site\/prod is deployed. Next: npx pulumi-microvm -C \S+ --stack=prod status$/);
+  expect(out).toMatch(
+    /site\/prod is deployed. Next: npx pulumi-microvm -C \S+ --stack=prod status$/,
+  );
 });

@@ -4,6 +4,7 @@ import { dirname } from "node:path";
 import { ownCommand } from "../../../cli/state/pulumi";
 import { takePlace } from "../../../cli/state/target";
 import { StackHosts } from "../../../provider/operations";
+import type { Orphan } from "../../../provider/resources/hypervisor/orphans";
 import { END, said } from "./eventLog";
 import { calls, place, pulumiPreviews, run, ups, useStandIns, vm } from "./standIns";
 
@@ -117,8 +118,9 @@ describe("options after --", () => {
 });
 
 describe("advice", () => {
-  const ORPHAN = { kind: "vm", name: "shop", urn: "", text: "" };
-  const adviceIn = (out: string): string[] => /\S+ pulumi-microvm (.*purge --erase) VM/.exec(out)?.[1]?.split(" ") ?? [];
+  const ORPHAN: Orphan = { host: "hv1", kind: "VM", name: "shop", urn: "", text: "" };
+  const adviceIn = (out: string): string[] =>
+    /\S+ pulumi-microvm (.*purge --erase) VM/.exec(out)?.[1]?.split(" ") ?? [];
 
   test("of status, when it is pasted, purges in the same stack", async () => {
     writeFileSync(place("selected"), "prod\n");

@@ -53,7 +53,10 @@ describe("the preview names who is drained, and the controllers that remain", ()
   });
 
   test("a drained hypervisor counts as down", () => {
-    const members = observed(ALL).map((one) => ({ ...one, ...(one.name === "w3" && { drainedHost: "hv3" }) }));
+    const members = observed(ALL).map((one) => ({
+      ...one,
+      ...(one.name === "w3" && { drainedHost: "hv3" }),
+    }));
     expect(describeReboot(THREE, "hv2", members)).toMatch(
       /blocked now: w3 is down; undrain the hypervisor of w3 first: pulumi-microvm undrain/,
     );
