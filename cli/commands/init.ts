@@ -174,7 +174,7 @@ async function finish(
   model: SiteModel,
   { steps, gitOps }: { steps: Remaining["steps"]; gitOps: GitOps | undefined },
 ): Promise<void> {
-  const { directory, stack, pin } = request;
+  const { directory, stack, hasProject, pin } = request;
   const isManaged = (host: Host): boolean =>
     model.hypervisors.some(({ name, system }) => name === host.name && system !== undefined);
   const kept = hosts
@@ -184,10 +184,18 @@ async function finish(
       networks: model.hypervisors.find(({ name }) => name === host.name)?.networks,
     }));
   const paths = ownPaths(request, hosts);
-  const packages = packagesToInstall(directory, request.hasProject);
+  const packages = packagesToInstall(directory, hasProject);
   // The stack of a site with copies cannot be deployed, so the previous one stays selected.
   const previous = model.copies && (await selectedStack(directory).catch(() => undefined));
-  const failures = await setUp(terminal, { directory, stack, paths, packages, kept, pin });
+  const failures = await setUp(terminal, {
+    directory,
+    stack,
+    hasProject,
+    paths,
+    packages,
+    kept,
+    pin,
+  });
   const select = (name: string) => tryPulumi(directory, ["stack", "select", `--stack=${name}`]);
   const selected = previous && (await select(previous)) !== undefined ? previous : stack;
   if (failures.length > 0) {

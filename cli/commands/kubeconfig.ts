@@ -37,15 +37,14 @@ export async function saveKubeconfig(
   terminal: Terminal,
   path: string,
   text: string,
-  stack: string,
+  stack?: string,
 ): Promise<void> {
   const replaced = lostClusters(textIn(path), text);
   writePrivately(path, text);
   if (replaced.length > 0) {
-    terminal.note(
-      `warning: ${path} no longer reaches ${replaced.join(", ")}. To keep one file for each ` +
-        `stack, name it: pulumi-microvm --stack=${stack} kubeconfig kubeconfig-${stackName(stack)}`,
-    );
+    const own = stack && `pulumi-microvm kubeconfig kubeconfig-${stackName(stack)}`;
+    const advice = own ? ` To keep one file for each stack, name it: ${own}` : "";
+    terminal.note(`warning: ${path} no longer reaches ${replaced.join(", ")}.${advice}`);
   }
   const aboutGit = await keepOutOfGit(path);
   if (aboutGit !== undefined) terminal.note(aboutGit);

@@ -14,6 +14,8 @@ import { ensureStack } from "./stack";
 export interface SetUp {
   directory: string;
   stack: string;
+  /** Whether the project existed before this command. */
+  hasProject: boolean;
   /** The files and folders that Git must track. Other files of the directory may be private. */
   paths: readonly string[];
   /** For `npm install`, if package.json is the user's. */
@@ -55,7 +57,7 @@ export async function setUp(terminal: Terminal, setup: SetUp): Promise<string[]>
   if (isTracked) await step("nix flake lock", () => lock(setup));
   const install = ["install", "--no-audit", "--no-fund", ...packages];
   await step("npm install", () => outputOf("npm", install, { cwd }));
-  await step("pulumi stack init", () => ensureStack(cwd, stack));
+  await step("pulumi stack init", () => ensureStack(cwd, stack, !setup.hasProject));
   if (isTracked) await step("git add", () => track(setup));
   return failures;
 }

@@ -64,8 +64,12 @@ function ensurePassphrase(file: string): void {
   else writeWhole(file, `${randomBytes(32).toString("hex")}\n`, 0o600);
 }
 
-/** Creates and selects the stack. */
-export async function ensureStack(directory: string, stack: string): Promise<void> {
+/** Creates and selects the stack. `isUnused`: `requireUnusedName` has checked its name. */
+export async function ensureStack(
+  directory: string,
+  stack: string,
+  isUnused: boolean,
+): Promise<void> {
   const settings = `Pulumi.${lastPart(stack)}.yaml`;
   if (existsSync(join(directory, settings))) return selectStack(directory, stack, settings);
   const own = passphraseFile();
@@ -75,7 +79,7 @@ export async function ensureStack(directory: string, stack: string): Promise<voi
   const env = file === undefined ? {} : { PULUMI_CONFIG_PASSPHRASE_FILE: resolve(file) };
   const create = ["stack", "init", "--secrets-provider=passphrase", `--stack=${stack}`];
   // If `stack init` cannot read an existing state in S3, it replaces it with an empty one.
-  const names = await stackNames(directory, []);
+  const names = isUnused ? [] : await stackNames(directory, []);
   if (names.some((name) => name === stack.replace(/^organization\/([^/]+\/)?/, ""))) {
     throw new Error(
       `the stack ${stack} already exists\n` +

@@ -40,7 +40,7 @@ export interface ObservedMember {
   /** Its node is Ready, but these have not worked since its last change. Absent: all work. */
   missingDuties?: readonly string[] | undefined;
   /** Its hypervisor, if an operator has drained it. The member may then go down at any time. */
-  drainedHost?: string;
+  drainedHost?: string | undefined;
   /** Its hypervisor is in maintenance. The provider does not contact controllers there. */
   isInMaintenance?: boolean;
   /** Its node takes no more pods. */

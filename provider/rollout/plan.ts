@@ -232,7 +232,7 @@ function moved(desired: DesiredCluster, members: Members, { action, names }: Mov
       isHealthy: runs.running !== false,
       isStopped: runs.running === false,
       hasLostData: false,
-      ...(findMember(members, name)?.isDrained === true && { isDrained: true }),
+      drainedHost: findMember(members, name)?.drainedHost,
       ...(role !== "worker" && { etcd: "voter" }),
     })),
   ];

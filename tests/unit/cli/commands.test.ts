@@ -212,7 +212,7 @@ describe("validate", () => {
       expect(out).toBe("");
       const remedy = "To check a file without its stack: --site FILE";
       expect(failure).toMatchObject({ exitCode: 1, remedy });
-      expect(String(failure)).toMatch(/pulumi config: cat: .*No such file/);
+      expect(String(failure)).toMatch(/pulumi config: .*No such file/);
     });
   });
 

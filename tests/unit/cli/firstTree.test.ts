@@ -64,7 +64,9 @@ test("empty manifests get only a warning once Flux runs", async () => {
 });
 
 test("Gitea's password is named until it is set", async () => {
-  expect((await validate()).out).toMatch(/warning: .* config set --secret giteaPassword/);
+  expect((await validate()).out).toMatch(
+    /warning: .* config set --stack=prod --secret giteaPassword/,
+  );
   writeFileSync(place("config"), JSON.stringify({ "site:giteaPassword": { value: "12345678" } }));
   expect((await validate()).out).not.toContain("giteaPassword");
 });

@@ -33,7 +33,7 @@ case $1 in
   stack)
     [ "$2" != --show-name ] || exec cat '${place("selected")}'
     cat '${place("outputs")}' ;;
-  config) [ "$2" = --json ] && cat '${place("config")}' ;;
+  config) [ "$2" = --json ] && command -p cat '${place("config")}' ;;
 esac
 `;
 

@@ -1,7 +1,7 @@
 /** A command resolves its stack once, and gives it to each `pulumi` that it starts. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { ownCommand } from "../../../cli/state/pulumi";
+import { configuredValue, ownCommand } from "../../../cli/state/pulumi";
 import { takePlace } from "../../../cli/state/target";
 import { StackHosts } from "../../../provider/operations";
 import type { Orphan } from "../../../provider/resources/hypervisor/orphans";
@@ -159,5 +159,20 @@ describe("advice", () => {
       `npx pulumi-microvm -C ${place("")} --stack=dev up`,
       `${file} -C ${place("")} --stack=dev up`,
     ]);
+  });
+});
+
+describe("the SSH key in the configuration", () => {
+  const key = () => configuredValue({ directory: place(""), stack: "dev" }, "sshPrivateKey");
+
+  test("is absent only if the configuration was read", async () => {
+    expect(await key()).toBeUndefined();
+    rmSync(place("config"));
+    await expect(key()).rejects.toThrow(/pulumi config: .*No such file/);
+  });
+
+  test("is an error if it cannot be decrypted", async () => {
+    writeFileSync(place("config"), '{ "site:sshPrivateKey": { "secret": true } }');
+    await expect(key()).rejects.toThrow("pulumi config: exit code 1");
   });
 });
