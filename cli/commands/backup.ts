@@ -1,6 +1,7 @@
 /** `pulumi-microvm backup`: makes, lists, fetches and checks backups of the stack's cluster. */
 import { createWriteStream, openSync, renameSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
+import { shellWord } from "../../base/shell";
 import { plural } from "../../contract/plural";
 import { backUp, fetchBackup, listBackups } from "../../provider/operations";
 import type { Backup, Backups } from "../../provider/operations";
@@ -102,7 +103,7 @@ function openPrivately(file: string): number {
 }
 
 export const verifyCommand = (file: string): string =>
-  `pulumi-microvm backup verify ${file} --identity KEYFILE`;
+  `pulumi-microvm backup verify ${shellWord(file)} --identity KEYFILE`;
 
 /** Contacts no host. */
 export async function backupVerify(terminal: Terminal, sealed: Sealed): Promise<ExitCode> {

@@ -76,7 +76,7 @@ soakTest("the key survives a wiped host and a rename, and is taken from a host",
 
   const web = { hypervisor: "hv1", profile: "worker", ip: "198.18.0.31", renamedFrom: "kw1" };
   await site.set({ ...ONE, "vms.kw1": undefined, "vms.web": { ...web, volumes: ROOT } });
-  expect(await up()).toContain("To rename the secret, run: pulumi-microvm guest-key web");
+  expect(await up()).toMatch(/To rename the secret, run: npx \S+ --stack=\S+ guest-key web/);
   expect(await guestKey("web", "--ssh")).toBe(known);
   expect(await on("hv1", `cat /var/lib/microvms/web${KEY}.pub`)).toContain(known);
   await expectNoChanges();

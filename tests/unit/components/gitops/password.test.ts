@@ -28,12 +28,14 @@ beforeEach(async () => {
 afterAll(() => pulumi.runtime.setAllConfig({}));
 
 test("Gitea's password is required", async () => {
-  await expect(reading({})).rejects.toThrow("needs a password: pulumi config set --secret gitea");
+  await expect(reading({})).rejects.toThrow(
+    /password: pulumi config set --stack=\S+ --secret gitea/,
+  );
 });
 
 test("a password that Gitea would refuse later is refused, and not shown", async () => {
   const error = await reading({ "my-site:giteaPassword": "hunter2" }).catch(String);
-  expect(error).toMatch(/giteaPassword has fewer than 8 characters.*pulumi config set --secret/);
+  expect(error).toMatch(/giteaPassword has fewer than 8 characters.*pulumi config set --stack=/);
   expect(error).not.toContain("hunter2");
 });
 
