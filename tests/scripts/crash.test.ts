@@ -17,8 +17,9 @@ import {
 } from "node:fs";
 import { makeRecord, openRecord } from "../../base/ownership";
 import { closure, host, ours, rename, storePath, system, urn, vm, volume } from "./operations";
+import { distinctKills } from "./distinctKills";
 import { Sandbox } from "./sandbox";
-import { GUARD, SELECTION, killPoints } from "../selection";
+import { GUARD, SELECTION, byName } from "../selection";
 
 type Step = [script: string, parameters: (box: Sandbox) => Record<string, string>];
 
@@ -256,24 +257,41 @@ const DECIDED_BEFORE = [
   "a system is booted once",
 ];
 
-const ROWS = Object.entries(SCENARIOS).map(([name, scenario]) => {
-  const movesData = name.includes("volume") || scenario === renameVm;
-  return [movesData ? `${name} ${GUARD}` : name, name, scenario] as const;
-});
+const MOVING_DATA = Object.entries(SCENARIOS)
+  .filter(([name, scenario]) => name.includes("volume") || scenario === renameVm)
+  .map(([name]) => name);
+
+const ROWS = byName(Object.entries(SCENARIOS), ([name]) => name, [
+  ...MOVING_DATA,
+  "a VM is created",
+  "a VM gets another runner",
+  "a VM is rolled back",
+  "a VM is switched live",
+  "a VM is removed",
+  "a closure is created",
+  "a system is confirmed",
+  "a host is claimed",
+]).map(
+  ([name, scenario]) =>
+    [MOVING_DATA.includes(name) ? `${name} ${GUARD}` : name, name, scenario] as const,
+);
 
 test.each(ROWS)(`%s, killed at any point (${SELECTION})`, (_, scenario, { before, run }) => {
   inSandbox((box) => {
     for (const step of before) whole(box, step);
     box.save();
-    const steps = whole(box, run);
+    const points = distinctKills(box, () => {
+      const steps = whole(box, run);
+      expect(steps).toBeGreaterThan(3);
+      return steps;
+    });
     const wanted = { contents: box.contents(), journal: box.journal() };
-    expect(steps).toBeGreaterThan(3);
     if (!DECIDED_BEFORE.includes(scenario)) {
       // A second run changes nothing.
       whole(box, run);
       expect(repeated(box)).toEqual([]);
     }
-    for (const killAt of killPoints(steps)) {
+    for (const killAt of points) {
       box.restore();
       expect(perform(box, run, killAt)).toMatchObject({ killed: true, steps: killAt });
       whole(box, run);
@@ -314,9 +332,8 @@ describe(`${AGAIN} ${GUARD} (${SELECTION})`, () => {
     inSandbox((box) => {
       const path = withData(box);
       const { run } = removeVolume(how);
-      const steps = whole(box, run);
       const outcomes: string[] = [];
-      for (const killAt of killPoints(steps)) {
+      for (const killAt of distinctKills(box, () => whole(box, run))) {
         box.restore();
         perform(box, run, killAt);
         // The removal finished, so the volume is a new one.

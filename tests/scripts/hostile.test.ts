@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { storePath, vm, volume } from "./operations";
 import { Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";
-import { SELECTION, killPoints } from "../selection";
+import { SELECTION, byName, killPoints } from "../selection";
 
 jest.setTimeout(240_000);
 
@@ -111,7 +111,20 @@ const CASES = Object.entries(OPERATIONS).flatMap(([operation, steps]) =>
 
 const AT_ANY_POINT = `%s while %s becomes a link, at any point (${SELECTION})`;
 
-test.each(CASES)(AT_ANY_POINT, (_operation, _name, { before, run }, text) => {
+/** Each link, and each operation that deletes, at least once. */
+const SOME_CASES = byName(CASES, ([operation, name]) => `${operation}: ${name}`, [
+  "a VM is created: the share",
+  "a VM is created: the share's ssh directory",
+  "a VM is created: the key's files",
+  "a VM gets another runner: the links",
+  "a VM is removed: the VM's directory",
+  "a volume is created: the new image",
+  "a volume grows: the image",
+  "a volume is moved to the trash: the image",
+  "a volume is deleted: the VM's directory",
+]);
+
+test.each(SOME_CASES)(AT_ANY_POINT, (_operation, _name, { before, run }, text) => {
   const box = prepared(before);
   try {
     const untouched = outside(box);

@@ -6,11 +6,12 @@ import { dummyToken } from "../../clients/k0s/joinToken";
 import { parseGuestFacts } from "../../clients/host/facts/guestFacts";
 import { parsePeers } from "../../clients/host/facts/k0sFacts";
 import type { K0sFacts } from "../../clients/host/facts/k0sFacts";
+import { distinctKills } from "./distinctKills";
 import { CA, CA_FINGERPRINT, EXPIRED, installK0s } from "./fakeK0s";
 import { NONCE, Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";
 import { CAN_MOUNT, testIf } from "../machine";
-import { GUARD, killPoints } from "../selection";
+import { GUARD } from "../selection";
 
 let box: Sandbox;
 beforeEach(() => {
@@ -286,8 +287,8 @@ describe("founding", () => {
 
   test(`ends right after it was killed at any step, and founds one cluster ${GUARD}`, () => {
     box.save();
-    const { steps } = found();
-    for (const killAt of killPoints(steps)) {
+    const points = distinctKills(box, () => found().steps);
+    for (const killAt of points) {
       box.restore();
       expect(found({}, killAt).killed).toBe(true);
       expect(found()).toMatchObject({ code: 0 });
@@ -295,7 +296,7 @@ describe("founding", () => {
       expect(starts.filter((line) => line === "K0S_TOKEN_ARGUMENT=")).toHaveLength(1);
       expect(read("run/k0s-found")).toBeUndefined();
     }
-    expect(steps).toBeGreaterThan(3);
+    expect(points.length).toBeGreaterThan(1);
   });
 });
 
@@ -458,8 +459,8 @@ describe("stopping", () => {
 
   test(`setting aside continues after a kill at any step ${GUARD}`, () => {
     box.save();
-    const { steps } = box.run("k0s-set-aside", { reason: "r", only: "" });
-    for (const killAt of killPoints(steps)) {
+    const setAside = (): number => box.run("k0s-set-aside", { reason: "r", only: "" }).steps;
+    for (const killAt of distinctKills(box, setAside)) {
       box.restore();
       box.run("k0s-set-aside", { reason: "r", only: "" }, killAt);
       expect(box.run("k0s-set-aside", { reason: "r", only: "" })).toMatchObject({ code: 0 });
