@@ -21,20 +21,32 @@ let provider: ProviderProcess;
 
 beforeAll(async () => {
   provider = await ProviderProcess.start();
-});
-afterAll(() => provider.stop());
-beforeEach(async () => {
   boxes = [new Sandbox(), new Sandbox()];
-  hosts = await Promise.all(boxes.map((box) => startSandboxHost(box, operator.publicKey)));
   boxes[1]?.write("machine-id", `${OTHER_MACHINE}\n`);
   for (const box of boxes) box.addToStore(vmInputs.runner);
-  await connect();
+  await startHosts();
   await makeVm();
+  await stopHosts();
+  for (const box of boxes) box.save();
 });
-afterEach(async () => {
-  for (const host of hosts) await host.ssh.stop();
+afterAll(async () => {
+  await provider.stop();
   for (const box of boxes) box.remove();
 });
+beforeEach(async () => {
+  for (const box of boxes) box.restore();
+  await startHosts();
+});
+afterEach(stopHosts);
+
+async function startHosts(): Promise<void> {
+  hosts = await Promise.all(boxes.map((box) => startSandboxHost(box, operator.publicKey)));
+  await connect();
+}
+
+async function stopHosts(): Promise<void> {
+  for (const host of hosts) await host.ssh.stop();
+}
 
 function configWith(...names: string[]): ValueMap & { hosts: string } {
   const configs = hosts.map(({ ssh: { port, hostKey } }, index): [string, object] => [

@@ -17,13 +17,23 @@ function without(map: ValueMap, key: string): ValueMap {
   return Object.fromEntries(Object.entries(map).filter(([one]) => one !== key));
 }
 
-beforeEach(async () => {
-  host = await startScriptedHost(operator.publicKey);
+/** The tests share a process: a start costs more than most of them. */
+async function replaceProvider(): Promise<void> {
+  await provider.stop();
+  provider = await ProviderProcess.start();
+}
+
+beforeAll(async () => {
   provider = await ProviderProcess.start();
 });
+afterAll(() => provider.stop());
+beforeEach(async () => {
+  host = await startScriptedHost(operator.publicKey);
+});
 afterEach(async () => {
-  await provider.stop();
   await host.stop();
+  // A process logs each warning only once.
+  if (provider.logs.length > 0) await replaceProvider();
 });
 
 describe("check", () => {
@@ -289,11 +299,13 @@ test("cancel ends waiting calls", async () => {
   const { code, message } = await waiting;
   expect(code).toBe(1);
   expect(message).toContain("cancelled");
+  await replaceProvider();
 });
 
 test("the provider exits when its engine is gone", async () => {
   provider.stopEngine();
   expect(await provider.exited()).toBe(0);
+  await replaceProvider();
 });
 
 test("a host that left the site stays reachable for its remaining resources", async () => {

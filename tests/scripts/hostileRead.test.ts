@@ -8,19 +8,23 @@ import { dirname, join } from "node:path";
 import { MACHINE_ID } from "../grpc/scriptedHost";
 import { storePath } from "./operations";
 import { Sandbox } from "./sandbox";
-import { startSandboxStack } from "./sandboxStack";
+import { snapshot, startSandboxStack } from "./sandboxStack";
 import type { Program, Stack } from "./stack";
 
 let box: Sandbox;
 let stack: Stack;
 let stop: () => Promise<void>;
 
-beforeEach(async () => {
+let restore: () => void;
+
+beforeAll(async () => {
   box = new Sandbox();
   ({ stack, stop } = await startSandboxStack(box));
   await stack.up(program("runner"));
+  restore = snapshot(box, stack);
 });
-afterEach(async () => {
+beforeEach(() => restore());
+afterAll(async () => {
   await stop();
   box.remove();
 });

@@ -17,11 +17,15 @@ const images = (): string[] =>
 const volumeUrn = (name: string): string => `urn:pulumi:lab::model::microvm:index:Volume::${name}`;
 const sizes = { retain: 1, trash: 0, delete: 0 };
 
-beforeEach(async () => {
+let restore: () => void;
+
+beforeAll(async () => {
   world = new World();
   await world.start();
+  restore = world.snapshot("started");
 });
-afterEach(() => world.stop());
+beforeEach(() => restore());
+afterAll(() => world.stop());
 
 test("the up that restarts the VM without them removes them", async () => {
   await world.up({ ...world.site, sizes });
@@ -32,10 +36,12 @@ test("the up that restarts the VM without them removes them", async () => {
 });
 
 describe("while their VM runs with them", () => {
-  beforeEach(async () => {
+  beforeAll(async () => {
+    restore();
     await world.up({ ...world.site, updatePolicy: "onNextBoot", sizes });
     expect(images()).toEqual(LEFT);
     await world.expectConverged();
+    restore = world.snapshot("left");
   });
 
   test("they are kept, with one warning for each", () => {

@@ -23,6 +23,18 @@ export function claimHost(box: Sandbox): void {
   box.write("state/hosts/host.json", `${makeRecord(urn, {})}\n`);
 }
 
+/** Saves a host and a stack, so that tests share a set-up. Returns what puts both back. */
+export function snapshot(box: Sandbox, stack: Stack, name = "snapshot"): () => void {
+  const state = new Map(stack.state);
+  const warnings = [...stack.warnings];
+  box.save(name);
+  return () => {
+    box.restore(name);
+    stack.restore(state);
+    stack.warnings.splice(0, Infinity, ...warnings);
+  };
+}
+
 export async function startSandboxStack(box: Sandbox): Promise<SandboxStack> {
   claimHost(box);
   const host = await startSandboxHost(box, operator.publicKey);

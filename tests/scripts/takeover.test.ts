@@ -4,7 +4,7 @@ import type { ValueMap } from "../../base/wire";
 import { MACHINE_ID } from "../grpc/scriptedHost";
 import { Sandbox } from "./sandbox";
 import type { SandboxHost } from "./sandboxHost";
-import { startSandboxStack } from "./sandboxStack";
+import { snapshot, startSandboxStack } from "./sandboxStack";
 import type { Program, Stack } from "./stack";
 import { GUARD, spread } from "../selection";
 
@@ -14,15 +14,22 @@ let host: SandboxHost;
 let stack: Stack;
 let stop: () => Promise<void>;
 
-beforeEach(async () => {
+let restore: () => void;
+
+beforeAll(async () => {
   box = new Sandbox();
   ({ host, stack, stop } = await startSandboxStack(box));
   await stack.up(program("var"));
   const file = fs.openSync(imagePath(), "r+");
   fs.writeSync(file, "precious", 4096);
   fs.closeSync(file);
+  restore = snapshot(box, stack);
 });
-afterEach(async () => {
+beforeEach(() => {
+  restore();
+  Object.assign(host, { pass: 0, killAt: 0 });
+});
+afterAll(async () => {
   await stop();
   box.remove();
 });

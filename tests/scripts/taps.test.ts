@@ -11,7 +11,7 @@ import { Sandbox } from "./sandbox";
 
 let box: Sandbox;
 let runner: string;
-beforeEach(() => {
+beforeAll(() => {
   box = new Sandbox();
   runner = box.path("store", "runner");
   mkdirSync(join(runner, "share", "microvm"), { recursive: true });
@@ -19,8 +19,10 @@ beforeEach(() => {
   replace("ip", IP);
   expect(box.run("microvm-apply", vm({ runner })).code).toBe(0);
   links("br0 up", "eno1 up br0", "vm-kc1 up br0");
+  box.save();
 });
-afterEach(() => box.remove());
+beforeEach(() => box.restore());
+afterAll(() => box.remove());
 
 /** `ip` with its interfaces in a file: name, state, and the bridge if it is a port of one. */
 const IP = `

@@ -6,7 +6,7 @@ import { storePath } from "./operations";
 import { Sandbox } from "./sandbox";
 import { startSandboxHost } from "./sandboxHost";
 import type { SandboxHost } from "./sandboxHost";
-import { claimHost } from "./sandboxStack";
+import { claimHost, snapshot } from "./sandboxStack";
 import { Stack } from "./stack";
 import type { Program } from "./stack";
 
@@ -95,6 +95,19 @@ export class World {
   async stop(): Promise<void> {
     await this.host.ssh.stop();
     this.box.remove();
+  }
+
+  /** Returns what puts the host, the stack under test and its site back to their present state. */
+  snapshot(name: string): () => void {
+    const { site } = this;
+    const data = [...this.data];
+    const restore = snapshot(this.box, this.lab, name);
+    return () => {
+      restore();
+      this.site = site;
+      this.data.clear();
+      for (const [path, text] of data) this.data.set(path, text);
+    };
   }
 
   /** Disturbs the next operation or a later one. */
