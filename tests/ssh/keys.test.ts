@@ -1,6 +1,7 @@
 /** Keys and certificates as people have them, against a real sshd and a real agent. */
 import { execFileSync } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
+import { byName } from "../selection";
 import { addToAgent, configure, file, newKey, open, read } from "./operator";
 import { site, sshd, useOperator, whoami } from "./operator";
 import * as fido from "./securityKey";
@@ -18,24 +19,28 @@ function certify(type = "ed25519", validity = "-5m:+1h"): void {
   execFileSync("ssh-keygen", [...options, file("id.pub")]);
 }
 
-test.each([...TYPES, "rsa -b 2048 -m PEM", "rsa -b 2048 -m PKCS8", "ecdsa -m PKCS8"])(
-  "a key %s, as a file and in the agent",
-  async (type) => {
-    sshd.authorize({ root: [newKey("id", "-t", ...type.split(" "))] });
-    expect(await whoami(site(files("id")))).toBe("root");
-    addToAgent("id");
-    expect(await whoami(site())).toBe("root");
-  },
-);
+const FORMATS = ["rsa -b 2048 -m PEM", "rsa -b 2048 -m PKCS8", "ecdsa -m PKCS8"];
+
+test.each(
+  byName([...TYPES, ...FORMATS], String, ["ed25519", "rsa -b 2048 -m PEM", "ecdsa -m PKCS8"]),
+)("a key %s, as a file and in the agent", async (type) => {
+  sshd.authorize({ root: [newKey("id", "-t", ...type.split(" "))] });
+  expect(await whoami(site(files("id")))).toBe("root");
+  addToAgent("id");
+  expect(await whoami(site())).toBe("root");
+});
 
 describe("a certificate", () => {
-  test.each(TYPES)("of a key %s, beside the key and in the agent", async (type) => {
-    certify(type);
-    expect(await whoami(site(files("id")))).toBe("root");
-    addToAgent("id");
-    for (const name of ["id", "id.pub", "id-cert.pub"]) rmSync(file(name));
-    expect(await whoami(site())).toBe("root");
-  });
+  test.each(byName(TYPES, String, ["ed25519", "rsa -b 2048"]))(
+    "of a key %s, beside the key and in the agent",
+    async (type) => {
+      certify(type);
+      expect(await whoami(site(files("id")))).toBe("root");
+      addToAgent("id");
+      for (const name of ["id", "id.pub", "id-cert.pub"]) rmSync(file(name));
+      expect(await whoami(site())).toBe("root");
+    },
+  );
 
   test("in CertificateFile, for a key in the agent or the secret key", async () => {
     certify();

@@ -40,6 +40,8 @@ export async function startSshd(directory: string, more: string[] = []): Promise
   const [port, passwordPort] = await Promise.all([freePort(), freePort()]);
   const lines = [
     ...more,
+    // The default key exchange takes most of the time of a login. Of two lines, the first counts.
+    "KexAlgorithms curve25519-sha256",
     ...[port, passwordPort].map((one) => `ListenAddress 127.0.0.1:${one}`),
     ...["HostKey /test/host", "AuthorizedKeysFile /test/%u.keys", "StrictModes no"],
     ...["PidFile none", "PerSourcePenalties no", "PasswordAuthentication no"],
