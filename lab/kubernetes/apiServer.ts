@@ -18,6 +18,9 @@ const LAST_LINES = 5;
 /** Certificates of tests. Their client has all rights. */
 export const CERTIFICATES = join(checkout, "tests", "fixtures", "api");
 
+/** Makes a Go server use less processor time: rare garbage collections, and no idle threads. */
+export const THRIFTY_GO = { GOGC: "400", GOMAXPROCS: "1" } as const;
+
 export interface Place {
   /** An empty directory. */
   directory: string;
@@ -79,7 +82,8 @@ export class ApiServer {
   private run(program: string, args: readonly string[]): void {
     const log = openSync(join(this.place.directory, `${program}.log`), "w");
     const path = join(this.programs, program);
-    const child = spawn(path, args, { stdio: ["ignore", log, log] });
+    const env = { ...process.env, ...THRIFTY_GO };
+    const child = spawn(path, args, { env, stdio: ["ignore", log, log] });
     // `unready` notices it.
     child.on("error", () => undefined);
     if (child.pid !== undefined) this.place.process(child.pid);

@@ -13,7 +13,7 @@ import { ApiConnection } from "../../clients/kube/connection";
 import { Controllers } from "../../clients/kube/controllers";
 import { freePorts } from "../machines/freePorts";
 import { GiteaStandIn } from "../gitea/server";
-import { ApiServer, CERTIFICATES } from "../kubernetes/apiServer";
+import { ApiServer, CERTIFICATES, THRIFTY_GO } from "../kubernetes/apiServer";
 import { ensureAddOn, ensureKubernetes } from "../kubernetes/ensure";
 
 export const LOGIN = { username: "flux", password: "of-a-test" };
@@ -57,7 +57,12 @@ export class RealFlux {
     this.gitUrl = `http://127.0.0.1:${await this.git.listen()}`;
     await this.server.kubectl(["create", "--recursive", "--filename", join(programs, "crds")]);
     await this.server.kubectl(["wait", "--for=condition=Established", "crd", "--all"]);
-    const env = { HOME: this.directory(), TMPDIR: this.directory(), KUBECONFIG: this.server.file };
+    const env = {
+      ...THRIFTY_GO,
+      HOME: this.directory(),
+      TMPDIR: this.directory(),
+      KUBECONFIG: this.server.file,
+    };
     const start = (name: string, ...own: string[]): void => {
       const args = ["--metrics-addr=0", "--health-addr=0", "--requeue-dependency=200ms", ...own];
       this.children.push(spawn(join(programs, name), args, { env, stdio: "ignore" }));

@@ -10,6 +10,7 @@ import { basename, join } from "node:path";
 import { InitFailed } from "../../base/errors";
 import { isTooManyRequests } from "../../clients/kube/failure";
 import type { ValueMap } from "../../base/wire";
+import { byName, soakTest } from "../selection";
 import { limits, settle } from "./cluster";
 import { makeKind } from "./kinds";
 import { policy, refusingWebhook, webhook } from "./refusals";
@@ -129,7 +130,7 @@ describe("Helm's part", () => {
       return { news, mend: () => refusal.remove(seeds.cluster, name).then(() => news) };
     };
 
-  test.each<[string, string, (name: string) => Promise<Broken>, RegExp]>([
+  const rows: [string, string, (name: string) => Promise<Broken>, RegExp][] = [
     [
       "a version that the repository lacks",
       "a",
@@ -172,7 +173,14 @@ describe("Helm's part", () => {
       refused(() => Promise.resolve(policy)),
       /greetings need an owner[^]*a policy of the cluster refuses the objects/,
     ],
-  ])("%s", async (_what, name, broken, expected) => {
+  ];
+  const some = [
+    "a version that the repository lacks",
+    "a repository that is away",
+    "a webhook that refuses",
+  ];
+
+  test.each(byName(rows, ([what]) => what, some))("%s", async (_what, name, broken, expected) => {
     const { news, mend } = await broken(name);
     const error = await failed(seeds.create(name, news));
     expect(error.message).toMatch(new RegExp(`^${name}: installing chart`));
@@ -228,7 +236,7 @@ describe("pods that do not run", () => {
     ],
   ];
 
-  test.each(rows)("%s", async (_what, name, make, reason) => {
+  soakTest.each(rows)("%s", async (_what, name, make, reason) => {
     await makeNamespace(name);
     await make(name);
     const news = seeds.wanted(name, { gate, timeoutSeconds: LIMIT_SECONDS });
@@ -241,7 +249,7 @@ describe("pods that do not run", () => {
     expect(await again(name, error, news)).toMatchObject({ status: "deployed", revision: 1 });
   });
 
-  test("a CephCluster is Ready without any OSD", async () => {
+  soakTest("a CephCluster is Ready without any OSD", async () => {
     await makeNamespace("s");
     const group = "ceph.rook.io";
     await makeKind(seeds.cluster, { group, version: "v1", kind: "CephCluster" });

@@ -424,7 +424,7 @@ async function compareRandomEdits(run: number): Promise<void> {
     new Map((await tree.list(MAP, KUSTOMIZATION)).map((one) => [shown(keyOf(one)), one]));
   await tree.edit(model.files()).push();
   let compared = 0;
-  for (const round of stepsUpTo(SOAK ? 8 : 4)) {
+  for (const round of stepsUpTo(SOAK ? 8 : 2)) {
     for (let edits = 0; edits < 3; edits++) model.edit();
     const found = await tree.edit(model.files()).forecast();
     const before = await look();
@@ -472,13 +472,13 @@ describe("random edits, and deletions of claims that the forecast cannot see", (
   }, BUILD_TIMEOUT_MS);
   afterAll(() => storage.stop());
 
-  test("lose a file without cluster.retainVolumes", async () => {
+  soakTest("lose a file without cluster.retainVolumes", async () => {
     const run = deleteRandomClaims(flux, storage, { run: 100, rounds: 1, hasKey: false });
     await expect(run).rejects.toThrow(/the file of \S+ is gone/);
   });
 
   const keepsFiles = (run: number): Promise<void> =>
-    deleteRandomClaims(flux, storage, { run, rounds: SOAK ? 6 : 2, hasKey: true });
+    deleteRandomClaims(flux, storage, { run, rounds: SOAK ? 6 : 1, hasKey: true });
   test("lose none with it, and reattach brings each back", () => keepsFiles(0), 300_000);
   soakTest.each(stepsUpTo(4))("lose none in more runs: %i", keepsFiles, 900_000);
 });

@@ -2,6 +2,7 @@
 import { InitFailed } from "../../base/errors";
 import { Applier } from "../../clients/kube/apply";
 import type { ValueMap } from "../../base/wire";
+import { soakTest } from "../selection";
 import { limits, settle } from "./cluster";
 import { makeKind } from "./kinds";
 import { Seeds, bound, failed } from "./seeds";
@@ -137,7 +138,7 @@ describe("the adoption", () => {
     ]);
   });
 
-  test("names the workloads that it restarted", async () => {
+  soakTest("names the workloads that it restarted", async () => {
     const state = await seeds.create("f", seeds.wanted("f"));
     await makeHelmRelease("f", "f", {});
     await upgradeByFlux("f", "1.1.0");
@@ -146,7 +147,7 @@ describe("the adoption", () => {
     expect(seen).toMatchObject({ adopted: true, restarted: ["Deployment f/f"] });
   });
 
-  test("that is seen late is proved by the records of both revisions", async () => {
+  soakTest("that is seen late is proved by the records of both revisions", async () => {
     const state = await seeds.create("g", seeds.wanted("g"));
     await makeHelmRelease("g", "g", {});
     await upgradeByFlux("g", "1.0.0");

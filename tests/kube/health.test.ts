@@ -83,19 +83,24 @@ const include = (...names: string[]): Promise<string> =>
   sh(`printf '  - %s.yaml\\n' ${names.join(" ")} >>gitops/infrastructure/kustomization.yaml
     ${COMMIT}`);
 
-test("a replaced age key is refused with the file, until the file has its recipient", async () => {
-  await sh("age-keygen -o ~/new && pulumi config set --secret ageKey <~/new");
-  const recipient = (await sh("age-keygen -y ~/new")).trim();
-  const refusal = await platform.operator.refusal(site);
-  expect(refusal).toMatch(/apps\/token.sops.yaml:\d+ Secret hello\/token: Flux cannot decrypt it/);
-  expect(refusal).toMatch(new RegExp(`ageKey has the key of ${recipient}; .* sops updatekeys`));
-  await sh(`cd gitops && sed -i s/age1.*/${recipient}/ .sops.yaml
+soakTest(
+  "a replaced age key is refused with the file, until the file has its recipient",
+  async () => {
+    await sh("age-keygen -o ~/new && pulumi config set --secret ageKey <~/new");
+    const recipient = (await sh("age-keygen -y ~/new")).trim();
+    const refusal = await platform.operator.refusal(site);
+    expect(refusal).toMatch(
+      /apps\/token.sops.yaml:\d+ Secret hello\/token: Flux cannot decrypt it/,
+    );
+    expect(refusal).toMatch(new RegExp(`ageKey has the key of ${recipient}; .* sops updatekeys`));
+    await sh(`cd gitops && sed -i s/age1.*/${recipient}/ .sops.yaml
     SOPS_AGE_KEY_FILE=~/.config/sops/age/PROJECT.agekey sops updatekeys --yes apps/token.sops.yaml
     ${COMMIT}`);
-  await up();
-});
+    await up();
+  },
+);
 
-test("a suspended source or root stops the push, and another suspension is named", async () => {
+soakTest("a suspended source or root stops the push, and another suspension is named", async () => {
   const before = await sh(`git ls-remote ${remote()}`);
   await sh(EDIT);
   await suspend(SOURCE, true);
@@ -122,7 +127,7 @@ soakTest("a key that was replaced in the cluster is reported", async () => {
   await set("cat ~/config/ageKey");
 });
 
-test("the checkout differs from the cluster only by commits that change the tree", async () => {
+soakTest("the checkout differs from the cluster only by commits that change the tree", async () => {
   await sh(`date >notes && ${COMMIT}`);
   expect(await status()).toBe("");
   await sh(EDIT);
@@ -198,7 +203,7 @@ soakTest("a HelmRelease that fails", async () => {
   await up();
 });
 
-test("a Flux that Pulumi does not manage is reported too", async () => {
+soakTest("a Flux that Pulumi does not manage is reported too", async () => {
   site = { ...TREE, seeds: SEEDS };
   await up();
   await suspend("-n openebs hr/openebs", true);

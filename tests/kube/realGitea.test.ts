@@ -13,6 +13,7 @@ import {
   UserRepository,
   contextWith,
 } from "../unit/clients/git/gitServers";
+import { soakTest } from "../selection";
 
 const built = addOnDirectory("gitea");
 /** The build has a low priority, and waits for the lab's other builds. */
@@ -79,7 +80,7 @@ describe("the real Gitea", () => {
     });
   });
 
-  test("pushes nothing to a repository whose owner is somebody else", async () => {
+  soakTest("pushes nothing to a repository whose owner is somebody else", async () => {
     user.commit("more");
     const account = { password: PASSWORD, must_change_password: false };
     for (const name of ["mallory", "taken"]) {
@@ -107,7 +108,7 @@ describe("the real Gitea", () => {
     await expect(converge(user.inputs(), state)).rejects.toThrow(/have diverged; nothing was/);
   });
 
-  test("a branch that is replaced by another history is drift", async () => {
+  soakTest("a branch that is replaced by another history is drift", async () => {
     const wanted = user.inputs({ repository: `${USER}/replaced` });
     const state = await converge(wanted);
     const other = user.git("commit-tree", "-m", "another history", "HEAD^{tree}");
@@ -119,7 +120,7 @@ describe("the real Gitea", () => {
     expect(await observe(wanted, state)).toMatchObject({ status: "differs" });
   });
 
-  test("a changed password is changed by the API", async () => {
+  soakTest("a changed password is changed by the API", async () => {
     const before = user.inputs({ repository: `${USER}/own` });
     const wanted = { ...before, password: `${PASSWORD}-2` };
     const state = await converge(before);
@@ -129,7 +130,7 @@ describe("the real Gitea", () => {
     expect(await observe(before, state)).toMatchObject({ status: "seeded" });
   });
 
-  test("a wrong password and a protected branch are one clear error", async () => {
+  soakTest("a wrong password and a protected branch are one clear error", async () => {
     const repository = `${USER}/guarded`;
     const state = await converge(user.inputs({ repository }));
     await expect(observe(user.inputs({ repository, password: "wrong" }), state)).rejects.toThrow(

@@ -8,6 +8,7 @@ import { recordPath } from "../../clients/helm/release";
 import { ownerLabels } from "../../clients/helm/ownership";
 import { Secret } from "../../base/wire";
 import type { ValueMap } from "../../base/wire";
+import { soakTest } from "../selection";
 import { privateRepository, pushChart } from "./chart";
 import { privateRegistry } from "./registry";
 import { Seeds, URN, bound, failed, until } from "./seeds";
@@ -189,24 +190,28 @@ describe("secrets", () => {
     }
   });
 
-  test("log in to a private registry", async () => {
-    const login = { username: "ops", password: CANARY };
-    const { host, stop } = await privateRegistry(login);
-    try {
-      await pushChart(seeds.cluster.helm, seeds.charts["1.0.0"], host, login);
-      const chart = { kind: "oci", url: `oci://${host}/charts/demo`, version: "1.x" };
-      const wanted = (more: object): ValueMap =>
-        seeds.wanted("oci", { chart: { ...chart, ...more }, login: new Secret(login) });
-      const error = await failed(seeds.create("oci", wanted({})));
-      expect(error.message).toContain("server gave HTTP response to HTTPS client");
-      expect(await seeds.create("oci", wanted({ plainHttp: true }))).toMatchObject({
-        status: "deployed",
-      });
-      expect(readFileSync(seeds.helm.notes, "utf8")).not.toContain(CANARY);
-    } finally {
-      stop();
-    }
-  }, 900_000);
+  soakTest(
+    "log in to a private registry",
+    async () => {
+      const login = { username: "ops", password: CANARY };
+      const { host, stop } = await privateRegistry(login);
+      try {
+        await pushChart(seeds.cluster.helm, seeds.charts["1.0.0"], host, login);
+        const chart = { kind: "oci", url: `oci://${host}/charts/demo`, version: "1.x" };
+        const wanted = (more: object): ValueMap =>
+          seeds.wanted("oci", { chart: { ...chart, ...more }, login: new Secret(login) });
+        const error = await failed(seeds.create("oci", wanted({})));
+        expect(error.message).toContain("server gave HTTP response to HTTPS client");
+        expect(await seeds.create("oci", wanted({ plainHttp: true }))).toMatchObject({
+          status: "deployed",
+        });
+        expect(readFileSync(seeds.helm.notes, "utf8")).not.toContain(CANARY);
+      } finally {
+        stop();
+      }
+    },
+    900_000,
+  );
 
   test("of the identity are in a private directory, which is removed", () => {
     expect(readFileSync(seeds.helm.notes, "utf8")).toMatch(/^KUBECONFIG=.*pulumi-microvm-copy/m);

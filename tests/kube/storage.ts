@@ -17,6 +17,7 @@ import { claimPath, getClaim, getVolume, isReleased } from "../../clients/kube/v
 import type { ClaimName } from "../../clients/kube/volumes";
 import type { JsonMap } from "../../gitops/tree/json";
 import { run } from "../../support/command";
+import { THRIFTY_GO } from "../../lab/kubernetes/apiServer";
 import { ensureK0s } from "../../lab/kubernetes/ensure";
 import { limits } from "./cluster";
 
@@ -83,6 +84,7 @@ export class Storage {
     programs: string,
   ) {
     this.env = {
+      ...THRIFTY_GO,
       PATH: `${programs}:${process.env["PATH"] ?? ""}`,
       HOME: this.directory,
       KUBECONFIG: join(this.directory, "kubeconfig"),

@@ -15,7 +15,7 @@ import { addOnDirectory, ensureAddOn } from "../../lab/kubernetes/ensure";
 import { run } from "../../support/command";
 import { CASES, copyCase } from "../fixtures/gitops-cases/cases";
 import { REFUSED, RESULTS, VARIABLES } from "../fixtures/substitutions";
-import { soakTest } from "../selection";
+import { byName, soakTest, spread } from "../selection";
 import { removeTrees, treeOf } from "../unit/gitops/simpleTree";
 import { startCluster } from "./cluster";
 import type { Cluster } from "./cluster";
@@ -44,7 +44,15 @@ function validate(site: string, PATH = env["PATH"]) {
   return runProgram(process.execPath, args, { env: { ...env, PATH } });
 }
 
-test.each(CASES)("validate: $name, after `$prepare`", async (one) => {
+/** tests/unit/gitops/cases.test.ts has the others, without the real kustomize. */
+const SOME_CASES = byName(CASES, ({ name }) => name, [
+  "validate-ignores-tree",
+  "tree-aliases",
+  "values-in-own-file",
+  "bootstrap-ssh-secret",
+]);
+
+test.each(SOME_CASES)("validate: $name, after `$prepare`", async (one) => {
   const { code, stdout, stderr } = await validate(copyCase(one, treeOf({})));
   expect(one.refusal ? stderr : stdout).toMatch(one.refusal ?? /no errors/);
   if (one.warning) expect(stderr).toMatch(one.warning);
@@ -198,7 +206,9 @@ describe("the reader agrees with Flux", () => {
     await kubectl("wait", "--for=condition=Ready", "--timeout=2m", `gitrepository/${name}`);
   }
 
-  test.each(ROWS.map(([own, ignore], index) => ({ own, ignore, name: `row${index}` })))(
+  const named = ROWS.map(([own, ignore], index) => ({ own, ignore, name: `row${index}` }));
+
+  test.each(spread(named, 4))(
     "on the files of an artifact: $own with spec.ignore $ignore",
     async ({ own, ignore, name }) => {
       const root = treeOf({ ...Object.fromEntries(FILES.map((file) => [file, ""])), ...own });
