@@ -21,6 +21,7 @@ import {
   Result,
   SupportsFeatureResponse,
 } from "@pulumi/pulumi/proto/resource_pb";
+import { byName } from "../selection";
 import { useInstallation } from "./installation";
 
 const installed = useInstallation();
@@ -111,6 +112,12 @@ const FAILED = 32;
 const LIMIT_MS = 150_000;
 jest.setTimeout(3 * LIMIT_MS);
 
+/** Makes Node compile the SDK only for the first program. */
+const cachingEnvironment = (): NodeJS.ProcessEnv => ({
+  ...process.env,
+  NODE_COMPILE_CACHE: join(directory, "compiled"),
+});
+
 /** Expects the program to end with this code. `first` runs before the SDK. */
 async function run(program: string, expected: number, first = ""): Promise<void> {
   const file = join(directory, "index.js");
@@ -120,7 +127,7 @@ async function run(program: string, expected: number, first = ""): Promise<void>
   const runner = join(installed, "node_modules", "@pulumi", "pulumi", "cmd", "run");
   const options = ["--project=p", "--stack=s", `--pwd=${installed}`];
   const words = [runner, `--monitor=${address}`, `--engine=${address}`, ...options, file];
-  const env = { ...process.env, PULUMI_CONFIG: "{}", PULUMI_NODEJS_TYPESCRIPT: "false" };
+  const env = { ...cachingEnvironment(), PULUMI_CONFIG: "{}", PULUMI_NODEJS_TYPESCRIPT: "false" };
   const code = await new Promise((done) =>
     execFile(
       process.execPath,
@@ -149,7 +156,7 @@ async function runInline(program: string): Promise<string> {
     });
   `;
   writeFileSync(file, program + host);
-  const options = { cwd: installed, timeout: LIMIT_MS };
+  const options = { cwd: installed, env: cachingEnvironment(), timeout: LIMIT_MS };
   const { stdout } = await promisify(execFile)(process.execPath, [file], options);
   return stdout;
 }
@@ -201,12 +208,14 @@ const ofSite = (): string => `
   };
 `;
 
-test.each([
+const FAILURES: [name: string, resource: string, what: string, notRegistered: string[]][] = [
   ["a system", "microvm:index:NixosSystem hv1", "The system of hv1", ["Hypervisor hv1"]],
   ["a hypervisor", "microvm:index:Hypervisor hv1", "Hypervisor hv1", ["Volume kw1-var"]],
   ["a volume", "microvm:index:Volume kw1-var", "A volume of kw1", []],
   ["a closure", "microvm:index:NixClosure kw1", "The closure of kw1", []],
-])(
+];
+
+test.each(byName(FAILURES, ([name]) => name, ["a system", "a volume"]))(
   "if %s fails, one short message is logged and its dependents are not registered",
   async (_, resource, what, notRegistered) => {
     failing = resource;

@@ -149,7 +149,8 @@ const OPTIONAL_FILES: [string, string, Edit[]] = [
   ],
 ];
 
-const RUNS = SOAK ? 60 : 2;
+/** The example counts as the first run. */
+const RUNS = SOAK ? 60 : 1;
 
 test("the cache gives what a plain evaluation gives, and spares what it can", async () => {
   jest.spyOn(pulumi.log, "warn").mockResolvedValue();

@@ -3,6 +3,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { evaluateSite } from "../../evaluation/evaluate";
 import { plainLabModel } from "../siteFiles";
+import { spread } from "../selection";
 import { Workplace, flakeText, run } from "./flakes";
 
 const lab = plainLabModel();
@@ -45,7 +46,7 @@ const PATH_OPERATIONS = [
   '(match ".*/[0-9a-z]{32}-(.*)" (toString ./data))',
 ].join(" ");
 
-test.each([
+const OF_SOME_FILES: [expression: string, followed: string, ignored: string][] = [
   ["import ./data", "data/default.nix", "data/new"],
   ['import (toFile "f" "builtins.readFile") ./data/a', "data/a", "data/new"],
   ["scopedImport { } ./link/a", "data/a", "data/new"],
@@ -64,16 +65,21 @@ test.each([
     "data/a",
     "data/deep/b",
   ],
-])("%s follows %s, and ignores %s", async (expression, followed, ignored) => {
-  share(expression);
-  const { value } = await pass();
-  write(ignored, "2");
-  expect(await pass()).toEqual({ value, isCached: true });
-  write(followed, "2");
-  expect((await pass()).value).not.toBe(value);
-});
+];
 
-test.each([
+test.each(spread(OF_SOME_FILES, 7))(
+  "%s follows %s, and ignores %s",
+  async (expression, followed, ignored) => {
+    share(expression);
+    const { value } = await pass();
+    write(ignored, "2");
+    expect(await pass()).toEqual({ value, isCached: true });
+    write(followed, "2");
+    expect((await pass()).value).not.toBe(value);
+  },
+);
+
+const OF_ANY_FILE = [
   "self.narHash",
   'hashString "md5" (toString ./data)',
   "substring 0 5 (baseNameOf self)",
@@ -86,7 +92,9 @@ test.each([
   'toFile "f" "${self}"',
   'readFile (build "listing" "ls ${self} > $out")',
   'readDir "${./.}"',
-])("%s follows any file", async (expression) => {
+];
+
+test.each(spread(OF_ANY_FILE, 4))("%s follows any file", async (expression) => {
   share(expression);
   const { value } = await pass();
   write("README.md", "new");

@@ -4,6 +4,7 @@ import ts from "typescript";
 import { checkout } from "../../../lab/paths";
 import { commandOffers, declarations, offers, packageOffers } from "../../../lab/release/offers";
 import { releasesWith } from "../../releases";
+import { byName } from "../../selection";
 
 const PACKAGE = "offers/package.json";
 const COMMANDS = "offers/commands.json";
@@ -37,7 +38,10 @@ function withUpgradeStep(all: Declarations): Declarations {
   return { ...all, "library.d.ts": `${all["library.d.ts"]}export type Resolved = ${type};` };
 }
 
-test.each(releasesWith(TYPES))("the types of %s", (commit, recording) => {
+/** Each release was compared with the one before it. */
+const TYPED = byName(releasesWith(TYPES), ([commit]) => commit, ["003b1557"]);
+
+test.each(TYPED)("the types of %s", (commit, recording) => {
   const released = withUpgradeStep(recording.readJson(TYPES, offers));
   const breaks = typeBreaks(released, withUpgradeStep(declarations(checkout)));
   const known = (WIDENED[commit] ?? []).map((name) => `${name}: cannot be read`);

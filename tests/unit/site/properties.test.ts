@@ -3,9 +3,10 @@ import * as fc from "fast-check";
 import { parseDocument, stringify, visit } from "yaml";
 import { decode } from "../../../site/parse/encoding";
 import { parseSite } from "../../siteFiles";
+import { SOAK } from "../../selection";
 import { SITE, issuesOf } from "./cases";
 
-const RUNS = { numRuns: Number(process.env["MODEL_RUNS"] ?? 150) };
+const RUNS = { numRuns: Number(process.env["MODEL_RUNS"] ?? (SOAK ? 300 : 50)) };
 
 /** `issuesOf` throws each exception that is not a SiteError. */
 function expectModelOrPositions(text: string): void {
