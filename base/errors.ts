@@ -46,12 +46,14 @@ export class ProviderError extends Error {
   }
 }
 
+export const REPEAT_COMMAND = "Repeat the command, and check what it lists.";
+
 /**
  * A step would lose data that the user has not confirmed, or that has changed since the question.
  * That data stays, and the command exits with 4.
  */
 export class UnconfirmedError extends ProviderError {
-  constructor(what: string, remedy = "Repeat the command, and check what it lists.") {
+  constructor(what: string, remedy = REPEAT_COMMAND) {
     super("unconfirmed", what, remedy);
   }
 }

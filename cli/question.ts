@@ -49,6 +49,6 @@ export async function confirmName(
 ): Promise<void> {
   const answer = given ?? (await ask(question, `Pass --confirm ${name}.`, signal));
   if (answer === name) return;
-  terminal.note("Nothing was removed.");
+  terminal.note(`${name} stays.`);
   throw new CliError(`the answer was not ${name}`, EXIT.usage);
 }

@@ -1,9 +1,9 @@
 /** The inputs of `Hypervisor` that say how long the stack and its data last. */
 import { sha256 } from "../base/hash";
 import { printable } from "../base/printable";
-import { VMS_DIRECTORY } from "../contract/names";
 import type { Inputs } from "../contract/resources/hypervisor";
 import type { SiteModel, VmModel } from "../site/model";
+import { findProtection } from "../site/protection";
 
 type LeaseFields = Pick<Inputs, "leaseHolderSha256" | "leaseExpires">;
 export type Lifetime = Pick<Inputs, "erase" | "copyOf" | "lease"> & LeaseFields;
@@ -19,18 +19,9 @@ export function lifetimeOf(
     return { copyOf: copy.of, lease: leaseOf(process.env), ...leaseFieldsOf(process.env) };
   }
   if (onDestroy !== "erase") return {};
-  const spared = sparedVms(vms);
+  const protection = findProtection(vms);
+  const spared = vms.map(({ name }) => name).filter((name) => protection.spared.includes(name));
   return { erase: { spared, ...(cluster && { cluster: cluster.name }) } };
-}
-
-/** The VMs whose data an erasure keeps, because the site protects, imports or shares it. */
-export function sparedVms(vms: readonly VmModel[]): string[] {
-  const sources = vms.flatMap(({ shares }) => shares.map(({ source }) => `${source}/`));
-  const isSpared = (vm: VmModel): boolean =>
-    vm.import ||
-    [vm, ...vm.volumes].some(({ protect }) => protect) ||
-    sources.some((source) => source.startsWith(`${VMS_DIRECTORY}/${vm.name}/etc/`));
-  return vms.filter(isSpared).map(({ name }) => name);
 }
 
 /** The lease for decisions. `copy up` sets these variables. A hash fits a holder of any text. */

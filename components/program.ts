@@ -11,6 +11,7 @@
  */
 import { join } from "node:path";
 import * as pulumi from "./sdk/pulumi";
+import { bindToPlan, programSources } from "./confirmed";
 import { evaluateSite, throwForEngine } from "./inputs";
 import { guestKeysOf, warnOfStrayKeys } from "./guestKeys";
 import { withStackMacs } from "./macs";
@@ -31,6 +32,7 @@ import type { SiteModel } from "../site/model";
 export async function siteArgs(file?: string): Promise<SiteArgs> {
   requireNode();
   const project = projectDirectory();
+  const program = programSources(project);
   warnOfLinks(project);
   const model = await withStackMacs(loadSite(file));
   const guestKeys = guestKeysOf(model);
@@ -42,7 +44,9 @@ export async function siteArgs(file?: string): Promise<SiteArgs> {
   );
   const config = new pulumi.Config();
   const privateKey = config.getSecret("sshPrivateKey");
-  return { model, built, privateKey, guestKeys, helm: config.get("helm"), gitOps };
+  const args = { model, built, privateKey, guestKeys, helm: config.get("helm"), gitOps };
+  await bindToPlan(args, program);
+  return args;
 }
 
 /** Differs between files, so that a program can evaluate several sites at the same time. */

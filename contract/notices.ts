@@ -3,6 +3,7 @@
  * that no message for people has to be parsed. The provider appends them to the file that the
  * environment names, one JSON object per line. Pure.
  */
+import type { PlanBasis } from "./confirmation";
 import type { FluxNotice } from "./fluxPlan";
 
 /** The environment variable with the path of the file. Unset: no notices. */
@@ -131,8 +132,28 @@ export interface FailureNotice {
   remedy?: string;
 }
 
+/** The identity of the image of a volume that loses it in a deletion. */
+export interface ImageNotice {
+  kind: "image";
+  urn: string;
+  identity: string;
+}
+
+/** A part of what the program has based its plan on. */
+export interface BasisNotice extends Partial<PlanBasis> {
+  kind: "basis";
+  urn: string;
+}
+
 export type Notice =
-  PlanNotice | ClusterNotice | ServicesNotice | FluxNotice | FoundNotice | FailureNotice;
+  | PlanNotice
+  | ClusterNotice
+  | ServicesNotice
+  | FluxNotice
+  | FoundNotice
+  | FailureNotice
+  | ImageNotice
+  | BasisNotice;
 
 /** Causes of a failure after which the state of the host is unknown. */
 export const UNREAD_CAUSES: readonly string[] = [

@@ -27,7 +27,8 @@ import { roomLeft } from "./resources/hypervisor/demand";
 import type { Room } from "./resources/hypervisor/demand";
 import { eraseData, findStackData, findVmData } from "./resources/hypervisor/erasure";
 import type { DestroyRequest, HostData } from "./resources/hypervisor/erasure";
-import { orphansOf, vmInputs, volumeInputs } from "./resources/hypervisor/orphans";
+import { confirmationOfOrphan, orphansOf } from "./resources/hypervisor/orphans";
+import { vmInputs, volumeInputs } from "./resources/hypervisor/orphans";
 import type { Orphan, Stack, StateResource } from "./resources/hypervisor/orphans";
 import { eraseCopy, notACopy, objectsOn } from "./resources/hypervisor/stackObjects";
 import type { StackObjects } from "./resources/hypervisor/stackObjects";
@@ -41,6 +42,7 @@ export { backUp, fetchBackup, listBackups } from "./backup/backups";
 export type { Backup, Backups } from "./backup/backups";
 export { isApiStopped } from "./lifecycle/stoppedApi";
 export { parseConfig } from "./protocol/configuration";
+export { orphansOf };
 export { describeStack } from "./resources/hypervisor/reservations";
 export { planRestore, restoreCluster } from "./resources/k0sCluster/restore";
 export type { Origin, RestorePlan } from "./resources/k0sCluster/restore";
@@ -152,6 +154,7 @@ export class StackHosts {
   readonly pool: HostPool;
   private readonly failures = new Map<string, FailureNotice>();
   private readonly warnings = new Map<string, string[]>();
+  private readonly images = new Map<string, string>();
 
   constructor(
     private readonly state: Stack,
@@ -182,6 +185,7 @@ export class StackHosts {
         warning: (of, text) => this.warnings.set(of, [...(this.warnings.get(of) ?? []), text]),
         notice: (notice) => {
           if (notice.kind === "failure") this.failures.set(notice.urn, notice);
+          if (notice.kind === "image") this.images.set(notice.urn, notice.identity);
         },
       },
     };
@@ -251,6 +255,12 @@ export class StackHosts {
     return Promise.all(this.unforgotten().map(find));
   }
 
+  /** The identity of the image that goes with this volume. Undefined if it was not read. */
+  async identifyImage(volume: StateResource): Promise<string | undefined> {
+    await this.observeResource(volume, process.cwd());
+    return this.images.get(volume.urn);
+  }
+
   /** The data of a VM on each host that has some, or only on `host`. */
   async findVmData(vm: string, spared: readonly string[], host?: string): Promise<HostData[]> {
     const context = this.context(this.state.prefix);
@@ -265,7 +275,7 @@ export class StackHosts {
     return eraseData({ ...this.context(this.state.prefix), deadline }, data);
   }
 
-  /** Removes the object and its data. */
+  /** Removes the object and its data, if they are still as in `facts`. */
   async purge(orphan: Orphan, facts: HostFacts): Promise<void> {
     const type = orphan.kind === "VM" ? "MicroVm" : "Volume";
     const resource = RESOURCES.get(`microvm:index:${type}`);
@@ -274,6 +284,7 @@ export class StackHosts {
       ...this.context(orphan.urn),
       deadline: Date.now() + PURGE_SECONDS * 1000,
       workSeconds: PURGE_SECONDS,
+      confirmation: confirmationOfOrphan(orphan, facts),
     };
     const inputs = orphan.kind === "VM" ? vmInputs(orphan, facts) : volumeInputs(orphan, facts);
     await resource.remove(context, inputs, {});
@@ -303,6 +314,14 @@ export class StackHosts {
     const context = { ...this.context(urn), deadline: Date.now() + PURGE_SECONDS * 1000 };
     await Promise.all(found.map(({ host }) => eraseCopy(context, host)));
     return found;
+  }
+
+  /** Stops and erases a copy as `objectsOf` has listed it. */
+  async removeListedCopy(stack: StackName, listed: readonly StackObjects[]): Promise<void> {
+    const deadline = Date.now() + PURGE_SECONDS * 1000;
+    const context = { ...this.context(prefixOf(stack)), deadline };
+    for (const { host } of listed) await this.pool.get(host).readAgain(context);
+    await Promise.all(listed.map(({ host, identities }) => eraseCopy(context, host, identities)));
   }
 
   /** The drain of a hypervisor. Undefined if no member of a cluster runs there. */

@@ -1,15 +1,19 @@
 /** `pulumi-microvm destroy`: shows what goes and what stays, asks, and runs `pulumi destroy`. */
+import { UnconfirmedError } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
-import { shortList } from "../../contract/plural";
+import type { Confirmation } from "../../contract/confirmation";
 import type { DestroyRequest, HostData, StackHosts } from "../../provider/operations";
-import { destroyPlan, destroyText } from "../destroy/plan";
-import { sparedBy } from "../destroy/spared";
+import type { SiteModel } from "../../site/model";
+import type { Protection } from "../../site/protection";
+import { confirmationOfDestroy } from "../destroy/confirmation";
+import { destroyPlan, destroyText, losesData } from "../destroy/plan";
+import { refuseProtected, refuseSpared } from "../destroy/protected";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
-import { shortName } from "../preview/urn";
 import { runEngine } from "../progress/engine";
 import type { Shown } from "../progress/tracker";
 import { confirmName } from "../question";
+import { checkAgain, protectionOfStack, readSiteIfPresent } from "../state/protection";
 import { ownCommand, stackOption, watchState, startPulumi } from "../state/pulumi";
 import { readSiteQuietly } from "../state/site";
 import { withHosts } from "../state/state";
@@ -26,12 +30,15 @@ export async function destroy(terminal: Terminal, flags: DestroyFlags): Promise<
   const requireSameState = await watchState(flags, "destroy");
   return withHosts(terminal, flags, async (stackHosts, state) => {
     const { stack } = parseUrn(state.prefix);
-    refuseProtected(state);
-    const request = await requestOf(terminal, flags, state);
+    const site = await readProtectingSite(terminal, flags, state);
+    const protection = protectionOfStack(site, state);
+    refuseProtected(state, protection);
+    const request = requestOf(flags, state, site, protection);
     const hosts = await terminal.during("looking at the hosts", () =>
       stackHosts.findStackData(request),
     );
     const plan = destroyPlan(state, hosts);
+    const confirmation = await confirmationOfDestroy(stackHosts, state, hosts);
     terminal.print(destroyText(state.prefix, plan, terminal));
 
     const hasResources = state.declared !== undefined;
@@ -43,15 +50,21 @@ export async function destroy(terminal: Terminal, flags: DestroyFlags): Promise<
       const question = `Type ${stack} to destroy the stack${loss}: `;
       await confirmName(terminal, question, stack, flags.confirm, stackHosts.signal);
       await requireSameState();
+      await checkAgain(async () => {
+        const now = protectionOfStack(await readProtectingSite(terminal, flags, state), state);
+        refuseProtected(state, now);
+        refuseSpared(state, hosts, now);
+      });
       stackHosts.signal.throwIfAborted();
-      if (hasResources) await runDestroy(terminal, flags);
+      if (hasResources) await runDestroy(terminal, flags, confirmation);
       for (const data of toErase) await erase(terminal, stackHosts, data);
       terminal.print(terminal.paint("green", `${stack} is destroyed.`));
     } else terminal.print(`${stack} has nothing to destroy.`);
 
     if (!flags.erase && hosts.some(keepsData)) {
+      const except = plan.hasTrash ? ", except what is in the trash" : "";
       const command = ownCommand(flags, "destroy --erase");
-      terminal.print(`The next up uses the data that is kept. To erase it: ${command}`);
+      terminal.print(`The next up uses the data that is kept${except}. To erase it: ${command}`);
     }
     return EXIT.done;
   });
@@ -60,46 +73,45 @@ export async function destroy(terminal: Terminal, flags: DestroyFlags): Promise<
 const keepsData = ({ erasedBy, listing }: HostData): boolean =>
   erasedBy === "nobody" && listing.data.length > 0;
 
-function refuseProtected({ declared = [] }: StackState): void {
-  const names = declared.filter(({ protect }) => protect).map(({ urn }) => shortName(urn));
-  if (names.length === 0) return;
-  throw new CliError(
-    `the stack protects ${shortList(8, names)}; nothing was changed`,
-    EXIT.blocked,
-    "Set protect: false for them, run up, and repeat this command.",
-  );
-}
-
-/** Only an erasure needs the site file, because that can protect data. */
-async function requestOf(
+/** Only a destroy that loses data needs the site file, because that can protect data. */
+async function readProtectingSite(
   terminal: Terminal,
   flags: DestroyFlags,
-  { config, resources }: StackState,
-): Promise<DestroyRequest> {
-  const site = flags.erase ? await readSiteQuietly(terminal, flags) : undefined;
-  const cluster = config.cluster ?? (resources.length === 0 ? site?.cluster : undefined);
-  return {
-    erase: flags.erase,
-    clusters: cluster === undefined ? [] : [cluster.name],
-    spared: site === undefined ? [] : sparedBy(site.vms, resources),
-  };
+  state: StackState,
+): Promise<SiteModel | undefined> {
+  if (flags.erase) return readSiteQuietly(terminal, flags);
+  return losesData(state) ? readSiteIfPresent(terminal, flags) : undefined;
 }
 
-async function runDestroy({ screen }: Terminal, { directory, stack }: StackFlags): Promise<void> {
+function requestOf(
+  { erase }: DestroyFlags,
+  { config, resources }: StackState,
+  site: SiteModel | undefined,
+  { spared }: Protection,
+): DestroyRequest {
+  const cluster = config.cluster ?? (resources.length === 0 ? site?.cluster : undefined);
+  return { erase, clusters: cluster === undefined ? [] : [cluster.name], spared };
+}
+
+async function runDestroy(
+  terminal: Terminal,
+  { directory, stack }: StackFlags,
+  confirmation: Confirmation,
+): Promise<void> {
   const command = ["destroy", "--yes", "--skip-preview", "--suppress-outputs"];
   command.push("--non-interactive", "--color=never", ...stackOption(stack));
   // The provider's notes say what stays, and it does not know of --erase.
   const shown: Shown = { command: "destroy", isKnown: ({ severity }) => severity === "info" };
-  const { code, stderr } = await runEngine(screen, shown, (args, variables) =>
-    startPulumi([...command, ...args], {
-      cwd: directory,
-      env: { ...process.env, ...variables },
-    }),
-  );
+  const start = (args: string[], variables: NodeJS.ProcessEnv) =>
+    startPulumi([...command, ...args], { cwd: directory, env: { ...process.env, ...variables } });
+  const { code, stderr, hasRefused } = await runEngine(terminal.screen, shown, start, confirmation);
   process.stderr.write(stderr);
   if (code === 0) return;
+  if (hasRefused === true) {
+    throw new UnconfirmedError(`${stack} has changed since the question, and is not destroyed`);
+  }
   const remedy = "Correct the cause, and repeat this command.";
-  throw new CliError("pulumi destroy did not finish", EXIT.failed, remedy);
+  throw new CliError(`pulumi destroy of ${stack} did not finish`, EXIT.failed, remedy);
 }
 
 async function erase(terminal: Terminal, stackHosts: StackHosts, data: HostData): Promise<void> {

@@ -14,16 +14,17 @@ import {
   findErasable,
   isApiStopped,
   mayBeMember,
+  orphansOf,
   withClusterApi,
 } from "../../provider/operations";
-import { sparedBy } from "../destroy/spared";
+import { protectsVolume } from "../../site/protection";
+import type { Protection } from "../../site/protection";
 import { eraseVm } from "../destroy/vmData";
 import { confirmName } from "../question";
 import { CLUSTER, stackCluster } from "../state/cluster";
-import { watchState } from "../state/pulumi";
-import { readSiteQuietly } from "../state/site";
+import { checkAgain, protectionOfStack, readSiteIfPresent } from "../state/protection";
 import type { StackFlags, StackState } from "../state/state";
-import { withHosts } from "../state/state";
+import { readRecorded, withHosts } from "../state/state";
 import type { Terminal } from "../terminal";
 
 interface PurgeFlags extends StackFlags {
@@ -43,7 +44,10 @@ export interface PurgeOptions extends Omit<PurgeFlags, "confirm"> {
   confirm?: string[];
 }
 
-/** Removes the objects in turn, and stops at the first refusal. */
+/**
+ * Removes the objects in turn, and stops at the first refusal. So an error speaks only of its own
+ * object: earlier ones are gone by then.
+ */
 export async function purge(
   terminal: Terminal,
   names: readonly string[],
@@ -53,16 +57,10 @@ export async function purge(
   if (missing !== undefined) {
     refuse(`${missing} is not confirmed; nothing was removed`, `Pass --confirm ${missing}.`);
   }
-  const requireSameState = erase === true ? await watchState(flags, "purge --erase") : undefined;
   return withHosts(terminal, flags, async (stackHosts, state) => {
-    const guards = requireSameState && {
-      requireSameState,
-      spared: sparedBy((await readSiteQuietly(terminal, flags)).vms, state.resources),
-    };
     for (const name of new Set(names)) {
       const own = { ...flags, ...(confirmed && { confirm: name }) };
-      if (guards === undefined) await purgeOne(terminal, stackHosts, state, name, own);
-      else await eraseVm(terminal, stackHosts, state, { ...own, name, ...guards });
+      await (erase === true ? eraseVm : purgeOne)(terminal, stackHosts, state, name, own);
     }
     return EXIT.done;
   });
@@ -93,16 +91,52 @@ async function purgeOne(
   if (!isOfHost && resources.some(({ type }) => type === CLUSTER)) {
     if (await purgeReleased(terminal, ofCluster(), name, flags, unread)) return;
   }
-  const orphan = choose(orphans, name, flags.host, unread);
-  terminal.note(`${orphan.host}: ${orphan.kind} ${orphan.name}: ${orphan.text}`);
-  const facts = await stackHosts.facts(orphan.host);
-  if (resources.length === 0) refuseRunning(orphan, facts);
-  if (!isReplaced(orphan, facts, resources)) {
+  await purgeOrphan(terminal, stackHosts, state, choose(orphans, name, flags.host, unread), flags);
+}
+
+/** Removes a VM or a volume that only its host records. */
+async function purgeOrphan(
+  terminal: Terminal,
+  stackHosts: StackHosts,
+  state: StackState,
+  orphan: Orphan,
+  flags: PurgeFlags,
+): Promise<void> {
+  const { host, kind, name } = orphan;
+  const { stack } = parseUrn(state.prefix);
+  terminal.note(`${host}: ${kind} ${name}: ${orphan.text}`);
+  const facts = await stackHosts.facts(host);
+  const refuseNeeded = async (current: StackState): Promise<void> => {
+    if (!orphansOf(host, facts, current).some((one) => one.name === name)) {
+      throw new CliError(`${name} is part of the stack ${stack}, and stays`, EXIT.failed);
+    }
+    const site = await readSiteIfPresent(terminal, flags);
+    refuseProtected(orphan, facts, protectionOfStack(site, current));
+  };
+  await refuseNeeded(state);
+  if (state.resources.length === 0) refuseRunning(orphan, facts);
+  if (!isReplaced(orphan, facts, state.resources)) {
     await refuseMember(stackHosts.context(orphan.urn), orphan, facts);
   }
-  await confirm(terminal, orphan, flags.confirm, stackHosts.signal);
-  await terminal.during(`removing ${orphan.name}`, () => stackHosts.purge(orphan, facts));
-  terminal.print(`${orphan.host}: ${orphan.kind} ${orphan.name} was removed`);
+  await confirm(terminal, { kind, name, stack }, flags.confirm, stackHosts.signal);
+  await checkAgain(async () =>
+    refuseNeeded((await readRecorded(terminal, flags.directory, flags.stack)) ?? state),
+  );
+  await terminal.during(`removing ${name}`, () => stackHosts.purge(orphan, facts));
+  terminal.print(`${host}: ${kind} ${name} was removed (stack ${stack})`);
+}
+
+function refuseProtected(orphan: Orphan, { records }: HostFacts, protection: Protection): void {
+  const { kind, name, urn } = orphan;
+  const { image = "" } = parseRecord(records.get(`volumes/${name}`)) ?? {};
+  const isProtected =
+    kind === "VM" ? protection.vms.includes(name) : protectsVolume(protection, name, image);
+  if (!isProtected) return;
+  throw new CliError(
+    `the site of ${parseUrn(urn).stack} protects ${kind} ${name}, so it stays`,
+    EXIT.blocked,
+    "If it may go, remove protect from it in the site file, and repeat this command.",
+  );
 }
 
 /**
@@ -127,11 +161,12 @@ export async function purgeReleased(
   if (volume === undefined) return false;
   const { name: own, claim, size, since } = describeVolume(volume);
   terminal.note(`volume ${own}: ${size} of the former claim ${claim}, released ${since}`);
-  await confirm(terminal, { kind: "volume", name }, flags.confirm, context.signal);
+  const { stack } = parseUrn(context.urn);
+  await confirm(terminal, { kind: "volume", name, stack }, flags.confirm, context.signal);
   await terminal.during(`erasing ${own}`, () =>
     withClusterApi(context, own, () => eraseVolume(objects, context, volume)),
   );
-  terminal.print(`volume ${own} was erased`);
+  terminal.print(`volume ${own} was erased (stack ${stack})`);
   return true;
 }
 
@@ -151,9 +186,10 @@ export async function purgeCopy(
   );
   if (found.length === 0) return false;
   for (const { host, paths } of found) terminal.note(`${host}: ${paths.join(", ")}`);
-  await confirm(terminal, { kind: "copy", name: stack.stack }, flags.confirm, stackHosts.signal);
+  const copy = { kind: "copy", name: stack.stack, stack: stack.stack } as const;
+  await confirm(terminal, copy, flags.confirm, stackHosts.signal);
   const hosts = found.map(({ host }) => host);
-  await terminal.during(`removing ${stack.stack}`, () => stackHosts.removeCopy(stack, hosts));
+  await terminal.during(`removing ${stack.stack}`, () => stackHosts.removeListedCopy(stack, found));
   terminal.print(`${hosts.join(", ")}: the copy ${stack.stack} was erased`);
   return true;
 }
@@ -233,7 +269,7 @@ export async function refuseMember(
       ? `Add ${vm} to the site with its role, run up, and remove it from the site.`
       : `Run up, so that the new ${vm} joins the cluster. Then repeat this command.`;
   throw new CliError(
-    `${vm} may still be a member of ${member}; nothing was removed`,
+    `${vm} may still be a member of ${member}, so ${name} stays`,
     EXIT.failed,
     `${remedy} If the cluster is gone for good, ${END_CLUSTER}, and run up.`,
   );
@@ -241,10 +277,11 @@ export async function refuseMember(
 
 async function confirm(
   terminal: Terminal,
-  { kind, name }: { kind: Orphan["kind"] | "copy"; name: string },
+  { kind, name, stack }: { kind: Orphan["kind"] | "copy"; name: string; stack: string },
   given: string | undefined,
   signal: AbortSignal,
 ): Promise<void> {
   const loss = kind === "VM" ? "" : "Its data will be lost. ";
-  await confirmName(terminal, `${loss}Type ${name} to remove it: `, name, given, signal);
+  const question = `${loss}Type ${name} to remove it from the stack ${stack}: `;
+  await confirmName(terminal, question, name, given, signal);
 }

@@ -1,6 +1,7 @@
 /** `pulumi-microvm up`: shows the plan, asks, and runs `pulumi up`. `apply` shares these steps. */
 import { parseUrn } from "../../base/urn";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
+import { hasRefusedLoss } from "../confirmation";
 import { EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { problemsOfUp } from "../preview/build";
@@ -56,17 +57,20 @@ export async function isAccepted(
   return false;
 }
 
-/** Runs `pulumi up`. Ends with the result and the next step, or with each cause of a failure. */
+/**
+ * Runs `pulumi up`, bound to the losses of the plan. Ends with the result and the next step, or
+ * with each cause of a failure.
+ */
 export async function applyPlan(
   terminal: Terminal,
   flags: StackFlags,
   args: readonly string[],
-  { savedPlan, model, stack: name }: Reported,
+  { savedPlan, model, confirmation, stack: name }: Reported,
 ): Promise<ExitCode> {
   const { directory, stack } = flags;
   const isKnown = (message: Diagnostic): boolean => isInPlan(model, message);
   const progress = terminal.screen && progressOn(terminal.screen, savedPlan, { isKnown });
-  const recording = await runUp({ directory, stack, args }, progress);
+  const recording = await runUp({ directory, stack, args, confirmation }, progress);
   if (recording.exitCode === 0) {
     const result = terminal.paint("green", `${name} is deployed.`);
     terminal.print(`${result} Next: ${ownCommand(flags, nextCommand(model))}`);
@@ -74,10 +78,11 @@ export async function applyPlan(
     return EXIT.done;
   }
   const problems = problemsOfUp({ ...recording, plan: savedPlan });
-  // Pulumi has failed before its first event, and its last line says why.
-  if (problems.length === 0) return EXIT.failed;
-  terminal.print(failureText(problems, (text) => terminal.paint("red", text)));
-  return EXIT.failed;
+  // Without problems, Pulumi has failed before its first event, and its last line says why.
+  if (problems.length > 0) {
+    terminal.print(failureText(problems, (text) => terminal.paint("red", text)));
+  }
+  return hasRefusedLoss(recording.notices) ? EXIT.notReviewed : EXIT.failed;
 }
 
 /** Whether a message of the run only repeats the plan. */

@@ -17,9 +17,13 @@ import type { ProviderConfig } from "../../base/configSchema";
 import { prefixOf } from "../../base/urn";
 import type { StackName } from "../../base/urn";
 import { COMPONENTS, siteOf } from "../../contract/components";
+import { shortList } from "../../contract/plural";
 import { StackHosts } from "../../provider/operations";
 import type { StackObjects } from "../../provider/operations";
+import { findProtection } from "../../site/protection";
+import type { RecordedResource } from "../../site/protection";
 import { CliError, EXIT, messageOf } from "../errors";
+import { shortName } from "../preview/urn";
 import { projectName } from "../state/pulumi";
 import type { Terminal } from "../terminal";
 import { planVisits } from "./hosts";
@@ -37,7 +41,9 @@ export interface Run {
 
 const exported = z.looseObject({
   deployment: z.looseObject({
-    resources: z.array(z.object({ urn: z.string(), type: z.string() })).nullish(),
+    resources: z
+      .array(z.object({ urn: z.string(), type: z.string(), protect: z.boolean().default(false) }))
+      .nullish(),
   }),
 });
 
@@ -52,6 +58,7 @@ export async function erase(run: Run, copy: Held, { keepsNumber = false } = {}):
   await backend.requireIdle(stack);
   const text = await backend.export(stack);
   const state = exported.parse(JSON.parse(text));
+  refuseProtected(stack, state.deployment.resources ?? []);
   const visits = await visitsOf(run, stack, text);
   const config = (): Promise<ProviderConfig> => Promise.resolve(visits.config);
   await onHosts({ ...run, config }, stack, async (hosts, name) => {
@@ -73,6 +80,17 @@ export async function erase(run: Run, copy: Held, { keepsNumber = false } = {}):
   if (!keepsNumber) return backend.remove(stack);
   const deployment = { ...state.deployment, resources: [], pending_operations: [] };
   await backend.import(stack, JSON.stringify({ ...state, deployment }));
+}
+
+/** The site of a copy protects nothing, but the user's program or `pulumi state protect` can. */
+function refuseProtected(stack: string, resources: readonly RecordedResource[]): void {
+  const names = findProtection([], resources).resources.map(shortName);
+  if (names.length === 0) return;
+  throw new CliError(
+    `the stack ${stack} protects ${shortList(8, names)}, and stays`,
+    EXIT.blocked,
+    `If it may go, run: pulumi state unprotect --all --yes --stack ${stack}`,
+  );
 }
 
 /**

@@ -15,9 +15,48 @@ export interface DestroyPlan {
   /** Data that is lost. */
   erased: string[];
   kept: string[];
+  /** Some of the kept data is in the trash, or moves there. */
+  hasTrash: boolean;
 }
 
+/** A volume of the state whose image does not stay at its path. */
+export interface LostVolume {
+  resource: StateResource;
+  vm: string;
+  /** VM.VOLUME */
+  key: string;
+  image: string;
+  onDelete: string;
+}
+
+const HYPERVISOR = "microvm:index:Hypervisor";
+
 const text = (value: unknown): string => (typeof value === "string" ? value : "");
+
+/** Where volume.sh puts an image: into the trash, or beside its path. */
+const IN_TRASH = /^\/var\/lib\/pulumi-microvm\/trash\/|\.trash-\w+$/;
+
+/** The volumes that a destroy deletes or moves to the trash. */
+export function lostVolumes({ config, resources, declared = [] }: StackState): LostVolume[] {
+  const retained = declared.filter(({ retainOnDelete }) => retainOnDelete).map(({ urn }) => urn);
+  return resources.flatMap((resource) => {
+    const { type, urn, inputs } = resource;
+    const onDelete = text(inputs["onDelete"]);
+    const isForgotten = config.hosts[nameOf(config, text(inputs["host"]))]?.forget === true;
+    if (type !== VOLUME || onDelete === "retain" || isForgotten || retained.includes(urn))
+      return [];
+    const vm = text(inputs["vm"]);
+    const key = `${vm}.${text(inputs["name"])}`;
+    return [{ resource, vm, key, image: text(inputs["image"]), onDelete }];
+  });
+}
+
+/** Whether a destroy without `--erase` loses data that a site can protect. A copy has none. */
+export function losesData(state: StackState): boolean {
+  const has = (input: string): boolean =>
+    state.resources.some(({ type, inputs }) => type === HYPERVISOR && inputs[input] !== undefined);
+  return !has("copyOf") && (has("erase") || lostVolumes(state).length > 0);
+}
 
 export function destroyPlan(state: StackState, hosts: readonly HostData[]): DestroyPlan {
   const { config, resources, declared = [] } = state;
@@ -26,7 +65,7 @@ export function destroyPlan(state: StackState, hosts: readonly HostData[]): Dest
   const on = (host: string, type: string): StateResource[] =>
     leaving.filter((one) => one.type === type && nameOf(config, text(one.inputs["host"])) === host);
 
-  const plan: DestroyPlan = { removed: [], erased: [], kept: [] };
+  const plan: DestroyPlan = { removed: [], erased: [], kept: [], hasTrash: false };
   for (const { inputs } of leaving.filter(({ type }) => type === CLUSTER)) {
     plan.removed.push(`the cluster ${text(inputs["name"])}, with all that runs in it`);
   }
@@ -58,8 +97,12 @@ function addData(plan: DestroyPlan, data: HostData, volumes: readonly StateResou
   for (const image of deleted) plan.erased.push(`${host}: ${image} (onDelete: delete)`);
   for (const path of listing.data.filter((one) => !deleted.includes(one))) {
     if (erasedBy !== "nobody") plan.erased.push(`${host}: ${path}`);
-    else plan.kept.push(`${host}: ${path}${trashed.includes(path) ? " (moves to the trash)" : ""}`);
+    else if (!trashed.includes(path)) plan.kept.push(`${host}: ${path}`);
   }
+  // The listing lacks the images of a VM that an erasure spares.
+  const toTrash = trashed.filter((path) => erasedBy === "nobody" || !listing.data.includes(path));
+  for (const image of toTrash) plan.kept.push(`${host}: ${image} (moves to the trash)`);
+  plan.hasTrash ||= toTrash.length > 0 || listing.data.some((path) => IN_TRASH.test(path));
   for (const kept of listing.kept) plan.kept.push(`${host}: the data of ${kept}`);
 }
 

@@ -1,49 +1,69 @@
 /** `pulumi-microvm purge --erase VM`: erases the volumes and the /etc of a removed VM. */
 import { nameOf } from "../../base/configSchema";
+import { UnconfirmedError } from "../../base/errors";
+import { parseUrn } from "../../base/urn";
 import { DOCS } from "../../contract/manual";
 import type { HostData, Stack, StackHosts } from "../../provider/operations";
 import { CliError, EXIT, refuse } from "../errors";
 import { confirmName } from "../question";
+import { checkAgain, protectionOfStack } from "../state/protection";
+import { readSiteQuietly } from "../state/site";
+import { readRecorded } from "../state/state";
+import type { StackFlags, StackState } from "../state/state";
 import type { Terminal } from "../terminal";
 
-interface Request {
-  name: string;
-  host?: string | undefined;
-  confirm?: string | undefined;
-  spared: readonly string[];
-  /** Throws if an `up` has run meanwhile: another VM may then share the data. */
-  requireSameState: () => Promise<void>;
+interface EraseFlags extends StackFlags {
+  host?: string;
+  confirm?: string;
 }
 
+/** Lists the data of the VM, asks, and erases what it has listed. */
 export async function eraseVm(
   terminal: Terminal,
   stackHosts: StackHosts,
-  state: Stack,
-  { name, host, confirm, spared, requireSameState }: Request,
+  state: StackState,
+  name: string,
+  flags: EraseFlags,
 ): Promise<void> {
   if (!/^[a-z0-9-]+$/.test(name)) refuse(`${name} is not the name of a VM`, "Omit --erase.");
+  const { stack } = parseUrn(state.prefix);
+  const findSpared = async (current: StackState): Promise<string[]> =>
+    protectionOfStack(await readSiteQuietly(terminal, flags), current).spared;
+  const spared = await findSpared(state);
   const found = await terminal.during("looking at the hosts", () =>
-    stackHosts.findVmData(name, spared, host),
+    stackHosts.findVmData(name, spared, flags.host),
   );
-  const data = onlyOne(found, name);
+  const data = onlyOne(found, name, stack);
   refuseRecorded(state, data, name);
   refuseKept(data.host, data.listing.kept);
   for (const path of data.listing.data) terminal.note(`${data.host}: ${path}`);
-  const question = `Type ${name} to erase this data for good: `;
-  await confirmName(terminal, question, name, confirm, stackHosts.signal);
-  await requireSameState();
-  refuseKept(data.host, await terminal.during(`erasing ${name}`, () => stackHosts.erase(data)));
-  terminal.print(`${data.host}: the data of ${name} was erased`);
+  const question = `Type ${name} to erase this data of the stack ${stack} for good: `;
+  await confirmName(terminal, question, name, flags.confirm, stackHosts.signal);
+  // Only the site and the state know whether another VM shares the data by now.
+  await checkAgain(async () => {
+    const now = (await readRecorded(terminal, flags.directory, flags.stack)) ?? state;
+    refuseRecorded(now, data, name);
+    if ((await findSpared(now)).includes(name)) {
+      refuseKept(data.host, [`${name} (the site protects, imports or shares its data)`]);
+    }
+  });
+  const kept = await terminal.during(`erasing ${name}`, () => stackHosts.erase(data));
+  if (kept.length > 0) {
+    throw new UnconfirmedError(
+      `since the question: ${data.host} keeps the data of ${kept.join(", ")}`,
+    );
+  }
+  terminal.print(`${data.host}: the data of ${name} was erased (stack ${stack})`);
 }
 
-function onlyOne(found: readonly HostData[], name: string): HostData {
+function onlyOne(found: readonly HostData[], name: string, stack: string): HostData {
   const hosts = found.map(({ host }) => host).join(", ");
   if (found.length > 1) refuse(`${name} is on several hosts: ${hosts}`, "Pass --host NAME.");
   if (found[0] !== undefined) return found[0];
-  throw new CliError(`no host has data of a VM ${name} of this stack`, EXIT.failed);
+  throw new CliError(`no host has data of a VM ${name} of the stack ${stack}`, EXIT.failed);
 }
 
-function refuseRecorded({ config, resources }: Stack, data: HostData, name: string): void {
+function refuseRecorded({ config, resources, prefix }: Stack, data: HostData, name: string): void {
   const isRecorded = resources.some(({ type, inputs }) => {
     const { host, machineId } = inputs;
     const isOnHost = typeof host === "string" && nameOf(config, host) === data.host;
@@ -52,7 +72,7 @@ function refuseRecorded({ config, resources }: Stack, data: HostData, name: stri
   });
   if (!isRecorded) return;
   throw new CliError(
-    `${name} is still part of the stack; nothing was erased`,
+    `${name} is still part of the stack ${parseUrn(prefix).stack}, and keeps its data`,
     EXIT.failed,
     "Remove it from the site, run up, and repeat this command.",
   );

@@ -2,9 +2,11 @@
 import { z } from "zod";
 import { parseUrn } from "../../base/urn";
 import { nameOf } from "../../base/configSchema";
+import type { Confirmation } from "../../contract/confirmation";
 import type { FluxPlan } from "../../contract/fluxPlan";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { parseJson } from "../../contract/json";
+import { confirmationOfPlan } from "./confirmation";
 import { plannedLosses } from "./losses";
 import { driftOf } from "./drift";
 import { parseEventLog } from "./events";
@@ -47,6 +49,8 @@ export interface Preview {
   model: PreviewModel;
   /** Undefined if the plan is not whole: it cannot be reviewed. */
   hash: PlanHash | undefined;
+  /** What an `up` of this plan may lose. */
+  confirmation: Confirmation;
 }
 
 /** `key` makes hashes of secrets that nobody can guess. Without it they are not compared. */
@@ -87,6 +91,7 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
   return {
     model: redacted(model, reader),
     hash: isWhole ? planHash(log.steps, notices.flux) : undefined,
+    confirmation: confirmationOfPlan(log.steps, recording.notices),
   };
 }
 

@@ -282,7 +282,7 @@ export function volumeChanges(steps: readonly Step[]): VolumeChange[] {
 }
 
 /** Whether an existing image is erased. Unless the provider has looked, a new `wipe` counts. */
-function isWiped(step: Step): boolean {
+export function isWiped(step: Step): boolean {
   if (step.found !== undefined) return step.found === "erased";
   if (isCreation(step)) return step.after?.inputs["wipe"] !== undefined;
   return valueChanges(step).some(({ path, after }) => path === "wipe" && after !== undefined);

@@ -5,17 +5,23 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { makePrivateDirectory, removePrivateDirectory } from "../../base/privateDirectory";
 import type { Finished } from "../../base/process";
+import type { Confirmation } from "../../contract/confirmation";
 import { NOTICES_FILE } from "../../contract/notices";
+import { writeConfirmation } from "../confirmation";
 import { startPulumi } from "../state/pulumi";
 import type { Recording } from "./build";
 
 interface RunOptions {
   /** The user's project. */
   directory: string;
-  /** Undefined: the selected stack. */
-  stack: string | undefined;
+  stack: string;
   /** More arguments for Pulumi. */
   args: readonly string[];
+}
+
+interface UpOptions extends RunOptions {
+  /** The losses that the run may cause. */
+  confirmation: Confirmation;
 }
 
 /** Shows a run from its event log, until Pulumi has finished. */
@@ -39,7 +45,7 @@ export function runPreview(options: RunOptions): Promise<Recording> {
 }
 
 /** Without `follow`, Pulumi shows the progress. The stack outputs would hide its errors. */
-export function runUp(options: RunOptions, follow?: Follower): Promise<Recording> {
+export function runUp(options: UpOptions, follow?: Follower): Promise<Recording> {
   const command = ["up", "--yes", "--skip-preview", "--non-interactive", "--suppress-outputs"];
   if (follow === undefined || options.args.some((word) => OF_OUTPUT.test(word))) {
     return record(options, "inherit", () => command);
@@ -48,7 +54,7 @@ export function runUp(options: RunOptions, follow?: Follower): Promise<Recording
 }
 
 async function record(
-  { directory, stack, args }: RunOptions,
+  { directory, stack, args, confirmation }: RunOptions & Partial<UpOptions>,
   output: "discard" | "inherit" | "text",
   command: (planFile: string) => string[],
   follow?: Follower,
@@ -59,8 +65,13 @@ async function record(
   const plan = join(place, "plan");
   try {
     for (const file of [events, notices, plan]) writeFileSync(file, "", { mode: 0o600 });
-    const log = [`--event-log=${events}`, ...(stack === undefined ? [] : [`--stack=${stack}`])];
-    const env = { ...process.env, PULUMI_DEBUG_COMMANDS: "true", [NOTICES_FILE]: notices };
+    const log = [`--event-log=${events}`, `--stack=${stack}`];
+    const env = {
+      ...process.env,
+      PULUMI_DEBUG_COMMANDS: "true",
+      [NOTICES_FILE]: notices,
+      ...(confirmation && writeConfirmation(place, confirmation)),
+    };
     const words = [...command(plan), ...log, ...args];
     const pulumi = startPulumi(words, { cwd: directory, env, output });
     passSignals(pulumi.child);

@@ -3,7 +3,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import type { Finished, Started } from "../../base/process";
+import type { Confirmation } from "../../contract/confirmation";
 import { NOTICES_FILE } from "../../contract/notices";
+import { hasRefusedLoss, writeConfirmation } from "../confirmation";
 import { problemsOfUp } from "../preview/build";
 import { passSignals } from "../preview/run";
 import { failureText } from "../report/failure";
@@ -15,37 +17,60 @@ import type { Shown } from "./tracker";
 /** Starts Pulumi with these further arguments and variables. */
 type Start = (args: string[], variables: NodeJS.ProcessEnv) => Started;
 
-/** Without a screen, Pulumi's log goes to stderr. The caller reports Pulumi's own stderr. */
+interface Ended extends Finished {
+  /** The run has refused a loss that its confirmation lacks. */
+  hasRefused?: boolean;
+}
+
+/**
+ * Without a screen, Pulumi's log goes to stderr. The caller reports Pulumi's own stderr.
+ * `confirmation`: the losses that the run may cause. Default: all.
+ */
 export function runEngine(
   screen: Screen | undefined,
   shown: Shown,
   start: Start,
-): Promise<Finished> {
-  if (screen === undefined) {
-    const { child, finished } = start([], {});
-    passSignals(child);
-    child.stdout?.on("data", (text: string) => process.stderr.write(text));
-    return finished;
-  }
+  confirmation?: Confirmation,
+): Promise<Ended> {
   return withPrivateDirectory(async (directory) => {
-    const events = join(directory, "events");
-    const notices = join(directory, "notices");
-    for (const file of [events, notices]) writeFileSync(file, "");
-    const variables = { PULUMI_DEBUG_COMMANDS: "true", [NOTICES_FILE]: notices };
-    const { child, finished } = start([`--event-log=${events}`], variables);
-    passSignals(child);
-    const withoutStderr = finished.then((result) => ({ ...result, stderr: "" }));
-    await progressOn(screen, "", shown)(events, withoutStderr);
-    const result = await finished;
-    if (result.code === 0) return result;
-    const problems = problemsOfUp({
-      events: readFileSync(events, "utf8"),
-      notices: readFileSync(notices, "utf8"),
-      plan: "",
-      stderr: "",
-      exitCode: result.code,
-    });
-    if (problems.length > 0) draw(screen, [failureText(problems, String, shown.command)], []);
-    return result;
+    const files = { events: join(directory, "events"), notices: join(directory, "notices") };
+    for (const file of Object.values(files)) writeFileSync(file, "");
+    const variables = {
+      [NOTICES_FILE]: files.notices,
+      ...(confirmation && writeConfirmation(directory, confirmation)),
+    };
+    const bound: Start = (args, more) => start(args, { ...variables, ...more });
+    const result = await (screen ? runOnScreen(screen, shown, bound, files) : runWithLog(bound));
+    return { ...result, hasRefused: hasRefusedLoss(readFileSync(files.notices, "utf8")) };
   });
+}
+
+function runWithLog(start: Start): Promise<Finished> {
+  const { child, finished } = start([], {});
+  passSignals(child);
+  child.stdout?.on("data", (text: string) => process.stderr.write(text));
+  return finished;
+}
+
+async function runOnScreen(
+  screen: Screen,
+  shown: Shown,
+  start: Start,
+  { events, notices }: { events: string; notices: string },
+): Promise<Finished> {
+  const { child, finished } = start([`--event-log=${events}`], { PULUMI_DEBUG_COMMANDS: "true" });
+  passSignals(child);
+  const withoutStderr = finished.then((result) => ({ ...result, stderr: "" }));
+  await progressOn(screen, "", shown)(events, withoutStderr);
+  const result = await finished;
+  if (result.code === 0) return result;
+  const problems = problemsOfUp({
+    events: readFileSync(events, "utf8"),
+    notices: readFileSync(notices, "utf8"),
+    plan: "",
+    stderr: "",
+    exitCode: result.code,
+  });
+  if (problems.length > 0) draw(screen, [failureText(problems, String, shown.command)], []);
+  return result;
 }

@@ -48,8 +48,8 @@ export async function siteFile(
   try {
     return siteOfStack(directory, name, entry?.value);
   } catch (error) {
-    if (error instanceof NoSiteFile) throw new CliError(error.message, EXIT.findings);
-    throw error;
+    if (!(error instanceof NoSiteFile)) throw error;
+    throw Object.assign(new CliError(error.message, EXIT.findings), { cause: error });
   }
 }
 

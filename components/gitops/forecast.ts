@@ -2,13 +2,11 @@
  * Reports what Flux does with the tree, and refuses an accident. This is no resource, so neither
  * the state nor a saved plan has anything of it.
  */
-import { appendFileSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import { printableLines } from "../../base/printable";
 import { messageOf } from "../../contract/errors";
-import type { FluxNotice, FluxPlan } from "../../contract/fluxPlan";
+import type { FluxPlan } from "../../contract/fluxPlan";
 import { fluxDataLines, fluxPlanLines } from "../../contract/fluxPlanText";
-import { NOTICES_FILE } from "../../contract/notices";
 import { forecast } from "../../gitops/forecast/forecast";
 import type { Forecast } from "../../gitops/forecast/forecast";
 import type { Reading } from "../../gitops/forecast/versions";
@@ -17,6 +15,7 @@ import { at, mapAt, textAt } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
 import { dataOf, isKustomization, isSame, keyOf } from "../../gitops/tree/objects";
 import { SECRETS, SETTINGS } from "../../gitops/tree/pulumiObjects";
+import { bindFluxToPlan, writeNotice } from "../confirmed";
 import { lastOutputsOf, lastResources } from "../sdk/lastState";
 import * as pulumi from "../sdk/pulumi";
 import { allRegistered, knownValue, plainError } from "../sdk/registration";
@@ -62,6 +61,7 @@ export function forecasterOf(
     await report(parent, found.plan);
     for (const text of found.warnings) await pulumi.log.warn(printableLines(text), parent);
     if (found.refusal !== undefined) throw plainError(printableLines(found.refusal));
+    if (isPushed) bindFluxToPlan(found.deletions ?? []);
   };
 }
 
@@ -117,7 +117,5 @@ async function report(parent: pulumi.Resource, plan: FluxPlan): Promise<void> {
   if (lines.length === 0) return;
   const deletesData = fluxDataLines(plan).length > 0;
   await (deletesData ? pulumi.log.warn : pulumi.log.info)(lines.join("\n"), parent);
-  const file = process.env[NOTICES_FILE] ?? "";
-  const notice: FluxNotice = { kind: "flux", urn: (await knownValue(parent.urn)) ?? "", ...plan };
-  if (file !== "") appendFileSync(file, `${JSON.stringify(notice)}\n`);
+  writeNotice({ kind: "flux", urn: (await knownValue(parent.urn)) ?? "", ...plan });
 }

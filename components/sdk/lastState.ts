@@ -51,10 +51,19 @@ export async function lastState(): Promise<{
 }
 
 /** The engine loads the whole state for each question, so a run keeps the first answer. */
-let kept: { monitor: unknown; resources: unknown[] } | undefined;
+let kept: { monitor: unknown; resources: Record<string, unknown> } | undefined;
 
 /** The type and the outputs of each resource. Rejects if the engine does not list them. */
 export async function lastResources(): Promise<unknown[]> {
+  return Object.values(await resourcesByUrn());
+}
+
+/** The URN of each resource. Undefined if the engine does not list them. */
+export function lastUrns(): Promise<string[] | undefined> {
+  return resourcesByUrn().then(Object.keys, () => undefined);
+}
+
+async function resourcesByUrn(): Promise<Record<string, unknown>> {
   const monitor = pulumi.getMonitor();
   if (kept === undefined || kept.monitor !== monitor) {
     kept = { monitor, resources: await readResources() };
@@ -62,12 +71,12 @@ export async function lastResources(): Promise<unknown[]> {
   return kept.resources;
 }
 
-async function readResources(): Promise<unknown[]> {
+async function readResources(): Promise<Record<string, unknown>> {
   const stackName = fullStackName();
   const found = await askEngine("pulumi:pulumi:readStackResourceOutputs", { stackName });
   const listed = answer.safeParse(found?.toJavaScript()).data;
   if (listed === undefined) throw new Error("the engine's answer has an unknown format");
-  return Object.values(listed.outputs);
+  return listed.outputs;
 }
 
 /**

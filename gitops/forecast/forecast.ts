@@ -17,8 +17,10 @@
 import { ApiFailure } from "../../clients/kube/failure";
 import type { KubeRequests } from "../../clients/kube/objectClient";
 import type { FluxPlan } from "../../contract/fluxPlan";
+import { isFluxDeletion } from "../../contract/fluxPlanText";
 import type { Build } from "../tree/build";
-import { isKustomization, keyOf, labelOf } from "../tree/objects";
+import { textAt } from "../tree/json";
+import { isKustomization, keyOf, labelOf, shown } from "../tree/objects";
 import { recordChanges, recordEarlyChanges, candidatesOf } from "./applications";
 import type { Candidate } from "./applications";
 import { checkReferences, warningsWithoutFlux } from "./deadEnds";
@@ -37,6 +39,11 @@ export interface Forecast {
   warnings: string[];
   /** The data that Flux would delete by accident, and the remedy. */
   refusal?: string | undefined;
+  /**
+   * What Flux deletes. `identity` differs for a new object with data that has the same name, and if
+   * the fate of its data changes. Absent if there is nothing.
+   */
+  deletions?: { object: string; identity: string }[];
 }
 
 const NO_CLUSTER: KubeRequests = {
@@ -87,8 +94,16 @@ export async function forecast(
   const losses = await judgeLosses(draft, delivery);
   const mask = maskOf(draft);
   const refusal = refusalOf(draft, delivery);
+  const plan = planOf(draft, losses, delivery, mask);
+  const changes = plan.kustomizations.flatMap((one) => one.changes).filter(isFluxDeletion);
+  const deletions = changes.map(({ object }) => ({ object, identity: "" }));
+  for (const { ref, data } of losses) {
+    const uid = textAt(await live.get(ref), "metadata", "uid");
+    deletions.push({ object: mask(shown(ref)), identity: `${uid} ${data}` });
+  }
   return {
-    plan: planOf(draft, losses, delivery, mask),
+    plan,
+    ...(deletions.length > 0 && { deletions }),
     warnings: draft.warnings.map(mask),
     refusal: refusal && mask(refusal),
   };

@@ -13,6 +13,7 @@ import {
   planOfClosed,
   refuseIfClosed,
 } from "./closedHosts";
+import { confirmedRemoval } from "./confirmed";
 import { ReportedElsewhere } from "../../clients/host/failures";
 import type {
   BoundResource,
@@ -155,6 +156,7 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
 
   async remove(context: Context, inputs: ValueMap, state: ValueMap): Promise<void> {
     const { resource, values } = this;
+    await reporting(context, inputs, () => Promise.resolve(confirmedRemoval(context)));
     if (isForgotten(context, inputs)) {
       await reporting(context, inputs, async () => {
         if (resource.forget === undefined) return;

@@ -3,6 +3,7 @@
  * observe -> compare (pure) -> converge -> observe.
  */
 import type { z } from "zod";
+import type { Confirmation } from "../../contract/confirmation";
 import type { Plan } from "../../contract/notices";
 import type { Changes } from "../../base/diff";
 import type { Call } from "../../clients/host/operation";
@@ -23,6 +24,8 @@ export interface Context extends Call {
   secretInputs?: readonly string[];
   /** Only in a deletion: the program has other resources, so this is not a destroy. */
   hasProgram?: boolean;
+  /** The only losses that this call may cause. Absent: Pulumi runs without the CLI. */
+  confirmation?: Confirmation | undefined;
   /** The user's project. Only `status` sets it: it reads without a plan, and records nothing. */
   project?: string;
 }

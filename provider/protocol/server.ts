@@ -11,6 +11,7 @@ import { ASK_CLUSTER, KEEP_FIELDS } from "../../contract/askCluster";
 import { parseUrn } from "../../base/urn";
 import { askCluster, keepFields } from "./askCluster";
 import { checkConfig, diffConfig, parseConfig } from "./configuration";
+import { readConfirmation } from "../../base/confirmation";
 import { withItems } from "../../base/diff";
 import type { ChangeKind, Changes } from "../../base/diff";
 import { InitFailed, ProviderError, hasReason, messageOf } from "../../base/errors";
@@ -236,6 +237,7 @@ export class Provider {
       warn: (text) => this.log.warning(urn, text),
       pool: this.pool,
       log: this.log,
+      confirmation: readsOnly ? undefined : readConfirmation(),
     };
   }
 }

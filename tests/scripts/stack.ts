@@ -5,6 +5,7 @@ import { HostPool } from "../../provider/lifecycle/pool";
 import { parseConfig } from "../../provider/protocol/configuration";
 import { InitFailed, messageOf } from "../../base/errors";
 import { silentLog } from "../../base/log";
+import type { Confirmation } from "../../contract/confirmation";
 import type { BoundResource, Context } from "../../provider/lifecycle/resource";
 import { RESOURCES } from "../../provider/resources";
 import type { ValueMap } from "../../base/wire";
@@ -23,6 +24,8 @@ interface Recorded {
 export class Stack {
   readonly state = new Map<string, Recorded>();
   readonly warnings: string[] = [];
+  /** What the CLI has bound the next passes to. */
+  confirmation: Confirmation | undefined;
 
   constructor(
     private readonly name: string,
@@ -135,6 +138,7 @@ export class Stack {
       signal: new AbortController().signal,
       status: () => undefined,
       pool,
+      confirmation: this.confirmation,
       log: { ...silentLog, warning: (_, message) => void this.warnings.push(message) },
     };
   }

@@ -4,6 +4,7 @@
  */
 import * as fs from "node:fs";
 import type { ValueMap } from "../../base/wire";
+import { NOTHING_CONFIRMED } from "../../contract/confirmation";
 import { MACHINE_ID } from "../grpc/scriptedHost";
 import { Sandbox } from "./sandbox";
 import { startSandboxStack } from "./sandboxStack";
@@ -69,6 +70,17 @@ test("only the text that names the present image erases it, once", async () => {
   await stack.up(program(second));
   expect(read()).toBe("");
   expect(box.journal().filter((line) => line.includes("erasing"))).toHaveLength(2);
+});
+
+test("a confirmed run erases only with the text that its plan had", async () => {
+  const word = await requiredWipeText();
+  const urn = "urn:pulumi:lab::model::microvm:index:Volume::kc1-osd";
+  stack.confirmation = { ...NOTHING_CONFIRMED, wipes: { [urn]: "other" } };
+  await expect(stack.up(program(word))).rejects.toThrow("its erasure was not confirmed");
+  expect(read()).toBe("precious");
+  stack.confirmation = { ...NOTHING_CONFIRMED, wipes: { [urn]: word } };
+  await stack.up(program(word));
+  expect(read()).toBe("");
 });
 
 test("not while its VM runs, or another program has it open", async () => {

@@ -49,6 +49,8 @@ export interface ImageFact {
   target?: string;
   /** The user of the VMs cannot read and write it. */
   isClosed?: true;
+  /** Tells this file from others: identity.sh. `idle` also changes when the file is written. */
+  identity?: { file: string; idle: string };
 }
 
 export interface HostFacts extends Taken {
@@ -108,6 +110,7 @@ const SHAPES: ReadonlyMap<string, readonly RegExp[]> = new Map([
   ["record", [/^(hosts|vms|shares|volumes|closures|systems|clusters)$/, PLAIN, ANY]],
   ["held", [PLAIN]],
   ["image", [PATH, NUMBER, NUMBER]],
+  ["identity", [PATH, ANY, ANY]],
   ["blkid", [/^looked$/]],
   ["content", [PATH, ANY, ANY]],
   ["closure", [IN_DIRECTORY, /^(\/[^\n]+)?$/]],
@@ -220,13 +223,18 @@ function parseImages(of: Rows): Map<string, ImageFact> {
   const closed = new Set(of("closed-image").flat());
   const looked = of("blkid").length > 0;
   const links = new Map(of("link").map(([path = "", to]) => [`${VMS_DIRECTORY}/${path}`, to]));
+  const identities = new Map(
+    of("identity").map(([path, file = "", time = ""]) => [path, { file, idle: `${file}:${time}` }]),
+  );
   return new Map(
     of("image").map(([path = "", size, blocks]) => {
       const target = links.get(path);
+      const identity = identities.get(path);
       const bytes = {
         sizeBytes: Number(size),
         allocatedBytes: Number(blocks) * 512,
         ...(target !== undefined && { target }),
+        ...(identity !== undefined && { identity }),
         ...(closed.has(path) && { isClosed: true as const }),
       };
       const content = known.get(path) ?? { fsType: "", label: "" };

@@ -25,7 +25,7 @@ export interface HostData {
 export interface DestroyRequest {
   erase: boolean;
   clusters: readonly string[];
-  /** VMs whose data stays. */
+  /** All VMs whose data stays: site/protection.ts. */
   spared: readonly string[];
 }
 
@@ -49,7 +49,7 @@ export async function findStackData(
   const scope = { isCopy: false, vms, clusters, spared, isRemoved: recorded === undefined };
   if (context.pool.configOf(host).retired) return found("nobody", scope);
   if (wanted?.erase !== undefined || wanted?.copyOf !== undefined) {
-    return found("provider", scopeOf(wanted));
+    return found("provider", { ...scopeOf(wanted), spared });
   }
   if (!erase) return found("nobody", scope);
   if (recorded === undefined) {
@@ -80,13 +80,15 @@ export async function findVmData(
   return { host, machineId, scope, listing, erasedBy: "command" };
 }
 
-/** Erases the data after Pulumi has removed its VMs. Returns what the host has kept, and why. */
+/**
+ * Erases the listed data after Pulumi has removed its VMs. Returns what the host has kept, and why.
+ */
 export async function eraseData(context: Context, data: HostData): Promise<string[]> {
   const { host, machineId } = data;
   const scope = { ...data.scope, isRemoved: true, isReleased: data.scope.only === undefined };
   const facts = await context.pool.get(host).readAgain(context);
   requireMachine(facts, host, machineId);
-  await eraseStack(context, host, scope);
+  await eraseStack(context, host, { ...scope, listed: data.listing.identities });
   return (await listStack(context, host, scope)).kept;
 }
 

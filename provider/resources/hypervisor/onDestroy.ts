@@ -3,6 +3,7 @@
  * `Hypervisor` leaves after them, and erases what they have left.
  */
 import { readIfPossible } from "../../../base/files";
+import type { ConfirmedErasure } from "../../../contract/confirmation";
 import type { Inputs, State } from "../../../contract/resources/hypervisor";
 import type { Context } from "../../lifecycle/resource";
 import { hasClaim, release } from "./claim";
@@ -41,6 +42,14 @@ export function describeKeptData({ host, wants, copyOf }: Inputs): string | unde
   );
 }
 
+/** Undefined if the run has no confirmation. One that does not name the host allows nothing. */
+function confirmedErasure(
+  { confirmation }: Context,
+  machineId: string,
+): ConfirmedErasure | undefined {
+  return confirmation && (confirmation.erasures[machineId] ?? { identities: [], spared: [] });
+}
+
 /** Releases the host. */
 export async function leave(
   context: Context,
@@ -55,8 +64,9 @@ export async function leave(
     log.warning(urn, `${host}: nothing was erased: its machine-id or its claim has changed`);
     return release(context, host);
   }
+  const confirmed = confirmedErasure(context, facts.machineId);
   if (copyOf !== undefined && claimedScope(facts, urn).isCopy) {
-    await eraseCopy(context, host);
+    await eraseCopy(context, host, confirmed?.identities);
     log.info(urn, `${host}: the copy was erased, with its retained volumes`);
     return;
   }
@@ -64,7 +74,8 @@ export async function leave(
     log.warning(urn, `${host} has left the site and keeps its data: only a destroy erases`);
     return release(context, host);
   }
-  const scope = { ...scopeOf(wanted), isRemoved: true };
+  const spared = [...(erase?.spared ?? []), ...(confirmed?.spared ?? [])];
+  const scope = { ...scopeOf(wanted), spared, listed: confirmed?.identities, isRemoved: true };
   const listing = await listStack(context, host, scope);
   await eraseStack(context, host, scope);
   log.info(urn, `${host}: erased (onDestroy: erase): ${pathsOf(listing)}`);

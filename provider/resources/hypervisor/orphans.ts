@@ -6,6 +6,8 @@ import { parseRecord } from "../../../base/record";
 import { withoutParents } from "../../../base/urn";
 import type { ValueMap } from "../../../base/wire";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { NOTHING_CONFIRMED, NO_IMAGE } from "../../../contract/confirmation";
+import type { Confirmation } from "../../../contract/confirmation";
 import { formatSize } from "../../../contract/sizes";
 
 const BYTES_PER_MIB = 1024 * 1024;
@@ -74,6 +76,17 @@ export function orphansOf(
       return [{ host, kind: "volume", name, urn, text: `${what}, ${size}: ${image}` }];
     })
     .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** Binds the removal of an orphan to its record and its image, as these facts have them. */
+export function confirmationOfOrphan({ kind, name, urn }: Orphan, facts: HostFacts): Confirmation {
+  const record = facts.records.get(`${kind === "VM" ? "vms" : "volumes"}/${name}`) ?? "";
+  if (kind === "VM") return { ...NOTHING_CONFIRMED, removals: { [urn]: { record } } };
+  const { image: path = "", phase } = parseRecord(record) ?? {};
+  // The record of a retained volume is the same again after an `up` has used it for a while.
+  const image = facts.images.get(path)?.identity?.[phase === "retained" ? "idle" : "file"];
+  const removal = { onDelete: "delete", record, image: image ?? NO_IMAGE };
+  return { ...NOTHING_CONFIRMED, removals: { [urn]: removal } };
 }
 
 const NO_PATH = `/nix/store/${"0".repeat(32)}-none`;

@@ -9,7 +9,7 @@
  * 2. `objectsOn` lists the images and the records of the stack.
  * 3. `eraseCopy` removes the VM, then the data, and the claim last. So it can be repeated.
  */
-import { ProviderError, hasReason } from "../../../base/errors";
+import { ProviderError, UnconfirmedError, hasReason } from "../../../base/errors";
 import { printable } from "../../../base/printable";
 import { parseRecord } from "../../../base/record";
 import { retry } from "../../../base/wait";
@@ -38,6 +38,8 @@ export interface Scope {
   isReleased?: boolean;
   /** Only the data of this VM. The stack keeps the host. */
   only?: string;
+  /** The identities of the only data that an erasure may delete. Absent: nothing was listed. */
+  listed?: readonly string[] | undefined;
 }
 
 /** Paths on the host. */
@@ -47,6 +49,8 @@ export interface Listing {
   vms: string[];
   /** Images, /etc shares and backups that an erasure deletes. */
   data: string[];
+  /** The identity of each of these: identity.sh. */
+  identities: string[];
   /** What it keeps, each with the reason. */
   kept: string[];
   /** Directories of the scope's VMs that are not the stack's. */
@@ -68,6 +72,8 @@ export interface StackObjects {
   expires?: string | undefined;
   /** Its data and its records. Never empty. */
   paths: string[];
+  /** As in `Listing`. */
+  identities: string[];
 }
 
 /**
@@ -86,6 +92,7 @@ function parametersOf(urn: string, scope: Scope) {
     spared: spared.join(" "),
     ...(scope.isReleased === true && { released: "yes" }),
     ...(only !== undefined && { only }),
+    ...(scope.listed !== undefined && { listed: scope.listed.join(" ") }),
   };
 }
 
@@ -101,6 +108,7 @@ export async function listStack(context: Context, host: string, scope: Scope): P
     records: of("record"),
     vms: of("vm"),
     data: of("data"),
+    identities: of("identity"),
     kept: of("kept"),
     foreign: of("foreign"),
     backups: of("backups"),
@@ -137,13 +145,14 @@ export function claimedScope(facts: HostFacts, urn: string): Scope {
 export async function objectsOn(context: Context, host: string): Promise<StackObjects | undefined> {
   const facts = await context.pool.get(host).readAgain(context);
   const scope = claimedScope(facts, context.urn);
-  const { data, records } = await listStack(context, host, scope);
+  const { data, identities, records } = await listStack(context, host, scope);
   const paths = [...data, ...records];
   if (paths.length === 0) return undefined;
   const lease = leaseOf(facts, context.urn) ?? "";
   const { holderSha256, expires } = ownClaim(facts, context.urn)?.copy ?? {};
   const { machineId } = facts;
-  return { host, machineId, isCopy: scope.isCopy, lease, holderSha256, expires, paths };
+  const { isCopy } = scope;
+  return { host, machineId, isCopy, lease, holderSha256, expires, paths, identities };
 }
 
 /** The error that protects the data of a lasting stack which has the name of a copy. */
@@ -162,18 +171,42 @@ export function notACopy(
 
 /**
  * Stops the VMs of a copy, and erases all of it. Does nothing without the claim of a copy. It
- * starts again if a VM has appeared meanwhile.
+ * starts again if a VM has appeared meanwhile. `listed`: as in `Scope`.
  */
-export async function eraseCopy(context: Context, host: string): Promise<void> {
+export async function eraseCopy(
+  context: Context,
+  host: string,
+  listed?: readonly string[],
+): Promise<void> {
   const attempt = async (): Promise<void> => {
     const facts = await context.pool.get(host).read(context);
     const scope = claimedScope(facts, context.urn);
     if (!scope.isCopy) return;
+    if (listed !== undefined) await requireListed(context, host, scope, listed);
     await Promise.all(vmsOf(facts, context.urn).map((vm) => removeVm(context, host, facts, vm)));
-    await eraseStack(context, host, scope);
+    await eraseStack(context, host, { ...scope, listed });
   };
   await retry({ attempts: ATTEMPTS }, attempt, (error): error is ProviderError =>
     hasReason(error, "stale"),
+  );
+}
+
+/** The host refuses other data too, but only after the VMs of a new holder were stopped. */
+async function requireListed(
+  context: Context,
+  host: string,
+  scope: Scope,
+  listed: readonly string[],
+): Promise<void> {
+  const { data, identities } = await listStack(context, host, scope);
+  // An identity has a further part once its VM is removed.
+  const isListed = (identity: string): boolean =>
+    listed.some((one) => `${identity}:`.startsWith(`${one}:`));
+  const others = data.filter((_, index) => !isListed(identities[index] ?? ""));
+  if (others.length === 0) return;
+  throw new UnconfirmedError(
+    `${host}: ${describeStack(context.urn)} stays: it has data that was not listed, or has ` +
+      `changed since: ${others.join(", ")}`,
   );
 }
 

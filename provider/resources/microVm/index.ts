@@ -4,6 +4,7 @@ import { declaration, inputs, outputs } from "../../../contract/resources/microV
 import { remedyOf } from "../../../contract/changes/kinds";
 import { parseRecord } from "../../../base/record";
 import type { HostFacts, VmFact } from "../../../clients/host/facts/hostFacts";
+import { confirmedRemoval, listedParameters } from "../../lifecycle/confirmed";
 import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../../base/wire";
 import type { Value, ValueMap } from "../../../base/wire";
@@ -258,10 +259,11 @@ export const microVm: Resource<Inputs, State> = {
     // An interrupted rename may have moved it.
     const name = nameOnHost(facts, wanted, context);
     refuseReplacedOfRemoved(host, facts, context.urn, (vm) => vm === name);
+    const listed = listedParameters(confirmedRemoval(context));
     const operation = {
       script: "microvm-remove",
       machineId,
-      parameters: { name, ...slotParameters(context, wanted) },
+      parameters: { name, ...listed, ...slotParameters(context, wanted) },
       seconds: STOP_SECONDS,
     };
     await withLimit(context, context.pool.limitsOf(host).vms, host, name, () =>

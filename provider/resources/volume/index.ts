@@ -12,6 +12,7 @@ import type { PlainMap } from "../../../base/wire";
 import { importable, notAnId, requireMachine, splitId } from "../shared/fields";
 import { requireRecords } from "../shared/lostRecords";
 import { isFormerName, isSameMachine, pathUnder } from "../shared/renamed";
+import { reportImage, requireConfirmedWipe } from "./confirmed";
 import { growInGuest } from "./guest";
 import { onImages, parametersOf, removeVolume } from "./operation";
 import { BYTES_PER_MIB, formerVolume, keyOf, lastWipe, stateOf, volumesOf } from "./state";
@@ -149,6 +150,7 @@ export const volume: Resource<Inputs, State> = {
   async observe(context, wanted) {
     const facts = await context.pool.get(wanted.host).read(context);
     requireMachine(facts, wanted.host, wanted.machineId);
+    reportImage(context, wanted, facts);
     return stateOf(facts, wanted, context);
   },
 
@@ -162,6 +164,7 @@ export const volume: Resource<Inputs, State> = {
 
   async converge(context, wanted, _observed, recorded) {
     const before = await renameFirst(context, vmOf(wanted));
+    await requireConfirmedWipe(context, wanted, before);
     const former = formerVolume(before, wanted, context);
     const wipe = wanted.wipe ?? lastWipe(before, wanted, context);
     const parameters = parametersOf(wanted, context.urn, recorded, { former, wipe });

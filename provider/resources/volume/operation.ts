@@ -3,6 +3,7 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { openRecord } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { untilInTime, withLimit } from "../shared/slots";
+import { confirmedImage } from "./confirmed";
 import { BYTES_PER_MIB, formerVolume, keyOf, lastWipe, placeOf } from "./state";
 import type { FormerVolume, Inputs, State } from "./state";
 import { stackField } from "../vm/rename";
@@ -69,7 +70,7 @@ export async function removeVolume(
   const parameters = parametersOf(there, context.urn, recorded, { wipe });
   const retained = { ...there, onDelete: "retain" } as const;
   const { record: kept = "" } = parametersOf(retained, context.urn, recorded, { wipe });
-  const all = { ...parameters, kept_record: kept };
+  const all = { ...parameters, ...confirmedImage(context, there), kept_record: kept };
   const after = await onImages(context, there, "volume-remove", all);
   sayWhatIsLeft(context, there, before, after);
 }

@@ -218,7 +218,8 @@ probe_images() {
     if [ -f "$image" ]; then set -- "$@" "$image"; fi
   done
   [ $# -eq 0 ] && return 0
-  look stat -L --printf 'image\t%n\t%s\t%b\n' -- "$@"
+  # The identity has the two forms of identity.sh.
+  look stat -L --printf 'image\t%n\t%s\t%b\nidentity\t%n\t%d:%i:%.9W\t%.9Y\n' -- "$@"
   probe_contents "$@"
   closed_images "$@"
 }

@@ -99,6 +99,7 @@ erase_vm() {
   reason=$(reasons_to_keep "$1" | sed -n 1p)
   if [ "$p_copy" = no ] && { [ -n "$reason" ] || is_in_service "$1"; }; then return 0; fi
   [ -z "$reason" ] || fail foreign "$1 cannot be erased: $reason" "Remove that, and try again."
+  for data in $(data_of "$1"); do is_listed "$data" || fail_unconfirmed "$data"; done
   journal "erasing the data of $1"
   for erased in $(images_of "$1"); do erase_image "$erased"; done
   erase_directory "$1"
@@ -124,8 +125,10 @@ erase_unrecorded() {
 erase_clusters() {
   for cluster in $p_clusters; do
     if [ ! -d "$STATE/backups/$cluster" ] || ! has_own_backups "$cluster"; then continue; fi
+    backups=$STATE/backups/$cluster
+    [ -z "$(ls -A "$backups")" ] || is_listed "$backups" || fail_unconfirmed "$backups"
     journal "erasing the backups of the cluster $cluster"
-    rm -rf --one-file-system "$STATE/backups/$cluster"
+    rm -rf --one-file-system "$backups"
   done
   for record in $(own "$STATE"/clusters/*); do rm -f "$record"; done
 }

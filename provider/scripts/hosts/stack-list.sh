@@ -1,6 +1,13 @@
 # needs: stack-objects
 # Prints what this host has of a stack. Only reads. Parsed by resources/hypervisor/stackObjects.ts.
 # p_removed: yes if Pulumi has removed the VMs and volumes of its state
+
+# list_data PATH [idle]
+list_data() {
+  fact data "$1"
+  fact identity "$(identity_of "$@")"
+}
+
 list_vm() {
   fact vm "$1"
   reason=$(reasons_to_keep "$1" | sed -n 1p)
@@ -11,10 +18,8 @@ list_vm() {
     fact kept "$1 ($reason)"
     return 0
   fi
-  for path in $(images_of "$1"); do
-    [ ! -e "$path" ] || fact data "$path"
-  done
-  if [ -d "$MICROVMS/$1/etc" ] && has_share "$1"; then fact data "$MICROVMS/$1/etc"; fi
+  if is_in_service "$1"; then use=; else use=idle; fi
+  for data in $(data_of "$1"); do list_data "$data" "$use"; done
 }
 
 read_parameters
@@ -31,7 +36,7 @@ for cluster in $p_clusters; do
   [ -n "$(ls -A "$STATE/backups/$cluster" 2>/dev/null)" ] || continue
   fact backups "$STATE/backups/$cluster"
   if has_own_backups "$cluster"; then
-    fact data "$STATE/backups/$cluster"
+    list_data "$STATE/backups/$cluster"
   else
     fact kept "$STATE/backups/$cluster (another stack may use it)"
   fi

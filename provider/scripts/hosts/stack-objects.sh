@@ -1,4 +1,4 @@
-# needs: facts
+# needs: facts identity
 # Finds what this host has of a stack, by the ownership records. Only reads.
 # p_stack: how the owner in each record of the stack begins
 # p_copy: yes if the stack is a copy. Then the directories of its VMs are its own as a whole
@@ -103,6 +103,14 @@ has_own_backups() {
   done
   if [ "$p_copy" = no ] && has_destroyed_stack; then return 1; fi
   [ -z "$(others "$STATE/clusters/$1.json")" ]
+}
+
+# data_of VM: prints the images and the directory that an erasure of the VM deletes.
+data_of() {
+  for path in $(images_of "$1"); do
+    [ ! -e "$path" ] || echo "$path"
+  done
+  if [ -d "$MICROVMS/$1/etc" ] && has_share "$1"; then echo "$MICROVMS/$1/etc"; fi
 }
 
 # has_share VM: the /etc share is the stack's.

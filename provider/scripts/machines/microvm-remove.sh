@@ -1,4 +1,4 @@
-# needs: microvm
+# needs: microvm identity
 # Stops a VM gracefully and removes what microvm-apply.sh created. The guest's /etc share and the
 # images of its volumes stay, because they are data. p_name
 
@@ -12,6 +12,7 @@ remove_links() {
 # Removes the record last: it becomes the record of the /etc share. Without a record, the VM is not
 # ours or was removed already.
 remove_vm() {
+  require_listed_record "$record" "VM $p_name"
   if [ ! -e "$record" ]; then
     [ -L "$directory/current" ] || return 0
     fail foreign "VM $p_name has no ownership record; nothing was changed" \

@@ -1,4 +1,4 @@
-# needs: volume hold image-use open-images
+# needs: volume identity hold image-use open-images
 # Removes a volume: its image is kept, moved to the trash, or deleted. An image that its VM still
 # uses is always kept. The record is removed last, so that an interrupted removal continues in the
 # next run. p_key p_image p_vm p_on_delete p_record
@@ -104,7 +104,13 @@ require_image() {
     "Mount the disk and try again. If you deleted the image yourself, remove $record on the host."
 }
 
+refuse_unlisted() {
+  release_unchanged
+  fail_unconfirmed "$volume_name"
+}
+
 remove_volume() {
+  require_listed_record "$record" "$volume_name"
   # Another volume took this image over (volume-apply.sh). The image does not belong to this volume
   # any more, whatever onDelete says.
   if [ -n "$(sharing_records)" ]; then
@@ -132,6 +138,7 @@ remove_volume() {
   # A stopped VM must not start meanwhile. A VM that runs without this disk keeps running.
   hold_vm || true
   refuse_late
+  [ -L "$p_image" ] || is_listed "$p_image" || refuse_unlisted
   # `purge` removes a volume that is not in the state, and must not seem to have done it.
   if vm_has_volume; then
     [ "$p_known" = yes ] || refuse_used

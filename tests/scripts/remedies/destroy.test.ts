@@ -4,23 +4,30 @@ import { prefixOf } from "../../../base/urn";
 import { destroy } from "../../../cli/commands/destroy";
 import { purge } from "../../../cli/commands/purge";
 import { runEngine } from "../../../cli/progress/engine";
-import { withHosts } from "../../../cli/state/state";
+import { confirmName } from "../../../cli/question";
+import { readRecorded, withHosts } from "../../../cli/state/state";
 import type { StackState } from "../../../cli/state/state";
 import type { Terminal } from "../../../cli/terminal";
 import { StackHosts, parseConfig } from "../../../provider/operations";
 import { GUARD, THOROUGH, soakTest } from "../../selection";
 import { box, endpointOf, expectData, host, key, newStack, operator } from "./site";
-import { programOf, stack, useStack, withVar } from "./site";
+import { IMAGE, STOPPED, programOf, stack, useStack, withVar } from "./site";
+import type { Site } from "./site";
 
 const mockSite: { vms: object[]; cluster: object } = { vms: [], cluster: { name: "home" } };
 const mockRequireSameState = jest.fn();
 jest.mock("../../../cli/progress/engine", () => ({ runEngine: jest.fn() }));
-jest.mock("../../../cli/state/state", () => ({ withHosts: jest.fn() }));
+jest.mock("../../../cli/question", () => ({ confirmName: jest.fn() }));
+jest.mock("../../../cli/state/state", () => ({ withHosts: jest.fn(), readRecorded: jest.fn() }));
 jest.mock("../../../cli/state/site", () => ({ readSiteQuietly: () => mockSite }));
 jest.mock("../../../cli/state/pulumi", () => ({
   ...jest.requireActual<object>("../../../cli/state/pulumi"),
   watchState: () => mockRequireSameState,
 }));
+
+const realQuestion = jest.requireActual<{ confirmName: typeof confirmName }>(
+  "../../../cli/question",
+);
 
 useStack();
 const guardTest = (title: string, run: () => Promise<void>): void =>
@@ -49,9 +56,22 @@ function currentState(): StackState {
 }
 
 function engineDoes(work: () => Promise<unknown>, code = 0): void {
-  jest.mocked(runEngine).mockImplementation(async () => {
-    await work();
-    return { code, signal: null, stdout: "", stderr: "" };
+  jest.mocked(runEngine).mockImplementation(async (_screen, _shown, _start, confirmation) => {
+    stack.confirmation = work === destroyStack ? confirmation : undefined;
+    try {
+      await work();
+      return { code, signal: null, stdout: "", stderr: "" };
+    } finally {
+      stack.confirmation = undefined;
+    }
+  });
+}
+const destroyStack = (): Promise<void> => stack.destroy();
+
+/** Makes a change between the next question and its answer. */
+function beforeAnswer(change: () => unknown): void {
+  jest.mocked(confirmName).mockImplementationOnce(async () => {
+    await change();
   });
 }
 
@@ -59,7 +79,9 @@ beforeEach(() => {
   printed = "";
   protect = false;
   mockSite.vms = [];
-  engineDoes(() => stack.destroy());
+  engineDoes(destroyStack);
+  jest.mocked(confirmName).mockImplementation(realQuestion.confirmName);
+  jest.mocked(readRecorded).mockImplementation(() => Promise.resolve(currentState()));
   jest.mocked(withHosts).mockImplementation((_terminal, _flags, work) => {
     const state = currentState();
     const hosts = new StackHosts(state, new AbortController().signal);
@@ -136,11 +158,11 @@ describe("destroy", () => {
   });
 
   const REFUSED: Record<string, () => unknown> = {
-    "the stack protects": () => (protect = true),
+    "the stack lab protects": () => (protect = true),
     "is not in its state": () => stack.state.clear(),
     "its claim has changed": () => fs.rmSync(box.path("state/hosts/host.json")),
     "another run": () => mockRequireSameState.mockRejectedValueOnce(new Error("another run")),
-    "did not finish": () => engineDoes(() => stack.destroy(), 1),
+    "did not finish": () => engineDoes(destroyStack, 1),
     "is in use by this stack": () => engineDoes(() => operator.up({ vm: null })),
   };
   for (const [reason, prepare] of Object.entries(REFUSED)) {
@@ -181,8 +203,6 @@ describe("purge", () => {
     for (const name of ["", "kc1.var", "kc*"]) {
       await expect(runPurge([name])).rejects.toThrow("not the name of a VM");
     }
-    mockRequireSameState.mockRejectedValueOnce(new Error("another run"));
-    await expect(runPurge(["kc1"])).rejects.toThrow("another run");
     expectData();
     const heldLocks = watchLocks();
     await runPurge(["kc1"]);
@@ -197,4 +217,88 @@ describe("purge", () => {
     await expect(runPurge(["kc1"])).rejects.toThrow("was not in the state");
     expectData();
   });
+});
+
+const UNCONFIRMED = { reason: "unconfirmed" };
+const VOLUME = { name: "var", image: IMAGE, protect: true };
+
+/** Puts a copy of the image at its path: the same name, and other data. */
+function replaceImage(): void {
+  fs.copyFileSync(box.moved(IMAGE), box.path("copy"));
+  fs.renameSync(box.path("copy"), box.moved(IMAGE));
+}
+
+/** The ways in which a command deletes the image of kc1, each with the site that it needs. */
+const DELETIONS: Record<string, [Site, () => Promise<unknown>]> = {
+  "destroy with onDelete: delete": [withVar({ onDelete: "delete" }), () => runDestroy(false)],
+  "destroy with onDelete: trash": [withVar({ onDelete: "trash" }), () => runDestroy(false)],
+  "destroy with onDestroy: erase": [
+    { hypervisor: { erase: { spared: [] } } },
+    () => runDestroy(false),
+  ],
+  "destroy --erase": [{}, () => runDestroy()],
+  purge: [{ vm: null }, () => runPurge(["kc1.var"], false)],
+  "purge --erase": [{ vm: null }, () => runPurge(["kc1"])],
+};
+for (const [name, [site, run]] of Object.entries(DELETIONS)) {
+  guardTest(`${name} keeps an image that is protected or replaced before the answer`, async () => {
+    await operator.up(site);
+    beforeAnswer(() => mockSite.vms.push({ ...VM, volumes: [VOLUME] }));
+    await expect(run()).rejects.toMatchObject(UNCONFIRMED);
+    mockSite.vms = [];
+    beforeAnswer(replaceImage);
+    await expect(run()).rejects.toMatchObject(UNCONFIRMED);
+    expectData();
+    await run();
+    expect(has("microvms/kc1/var.img")).toBe(false);
+  });
+}
+
+describe("what only the site file protects", () => {
+  beforeEach(() => void mockSite.vms.push({ ...VM, volumes: [VOLUME] }));
+
+  guardTest("stays with onDestroy: erase", async () => {
+    await operator.up({ hypervisor: { erase: { spared: [] } } });
+    await runDestroy();
+    expect(printed).toMatch(/To keep:\n +hv1: the data of kc1/);
+    expectData();
+  });
+
+  guardTest("stays with onDelete: delete, and in a purge", async () => {
+    await operator.up(withVar({ onDelete: "delete" }));
+    await expect(runDestroy(false)).rejects.toThrow("protects kc1.var (onDelete: delete)");
+    stack.state.delete("Volume kc1-var");
+    await expect(runPurge(["kc1.var"], false)).rejects.toThrow("protects volume kc1.var");
+    expectData();
+  });
+});
+
+describe("the host refuses what the last look at the state has missed", () => {
+  guardTest("purge keeps a volume that was taken back, or written to", async () => {
+    await operator.up({ vm: null });
+    const old = currentState();
+    jest.mocked(readRecorded).mockResolvedValue(old);
+    beforeAnswer(() => operator.up({ vm: STOPPED }));
+    await expect(runPurge(["kc1.var"], false)).rejects.toMatchObject(UNCONFIRMED);
+    await operator.up({ vm: null });
+    for (const name of ["kc1.var", "kc1"]) {
+      beforeAnswer(() => fs.appendFileSync(box.moved(IMAGE), "newer"));
+      await expect(runPurge([name], name === "kc1")).rejects.toMatchObject(UNCONFIRMED);
+    }
+    expectData();
+  });
+
+  guardTest("destroy keeps a volume with another onDelete, and a new VM", async () => {
+    beforeAnswer(() => operator.up(withVar({ onDelete: "delete" })));
+    await expect(runDestroy(false)).rejects.toThrow("its onDelete has become delete");
+    expectData();
+    beforeAnswer(() => operator.up({}));
+    await expect(runDestroy(false)).rejects.toThrow("MicroVm kc1 of lab stays");
+  });
+});
+
+guardTest("destroy does not promise the next up what it has moved to the trash", async () => {
+  await operator.up(withVar({ onDelete: "trash" }));
+  await runDestroy(false);
+  expect(printed).toMatch(/var.img \(moves to the trash\)[^]*except what is in the trash/);
 });

@@ -19,7 +19,7 @@ const record = makeRecord(urnOf("MicroVm", "kc2"), { member: "production", addre
 const facts = { machineId: "m1", records: new Map([["vms/kc2", record]]) };
 const vm: Orphan = { host: "h", kind: "VM", name: "kc2", urn: "", text: "" };
 const volume: Orphan = { ...vm, kind: "volume", name: "kc2.var" };
-const REFUSED = "kc2 may still be a member of production; nothing was removed";
+const REFUSED = /kc2 may still be a member of production, so kc2(.var)? stays/;
 
 let cluster: ClusterStandIn;
 let context: Context;

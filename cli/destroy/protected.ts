@@ -1,0 +1,54 @@
+/** Refuses a destroy that would delete what is protected. Pure. */
+import { shortList } from "../../contract/plural";
+import type { HostData } from "../../provider/operations";
+import { protectsVolume } from "../../site/protection";
+import type { Protection } from "../../site/protection";
+import { CliError, EXIT } from "../errors";
+import { shortName } from "../preview/urn";
+import type { StackState } from "../state/state";
+import { parseUrn } from "../../base/urn";
+import { lostVolumes } from "./plan";
+
+const NAMES_SHOWN = 8;
+
+/** Throws for a protected resource, and for a protected volume whose image would not stay. */
+export function refuseProtected(state: StackState, protection: Protection): void {
+  const { stack } = parseUrn(state.prefix);
+  if (protection.resources.length > 0) {
+    const names = shortList(NAMES_SHOWN, protection.resources.map(shortName));
+    throw new CliError(
+      `the stack ${stack} protects ${names}; nothing was changed`,
+      EXIT.blocked,
+      "Set protect: false for them, run up, and repeat this command.",
+    );
+  }
+  const volumes = lostVolumes(state)
+    .filter(
+      ({ vm, key, image }) => protection.vms.includes(vm) || protectsVolume(protection, key, image),
+    )
+    .map(({ key, onDelete }) => `${key} (onDelete: ${onDelete})`);
+  if (volumes.length === 0) return;
+  throw new CliError(
+    `the site of ${stack} protects ${shortList(NAMES_SHOWN, volumes)}; nothing was changed`,
+    EXIT.blocked,
+    "If the data may go, remove protect from the volume and its VM. Then repeat this command.",
+  );
+}
+
+/** Throws if the listed data is that of a VM which must be spared by now. */
+export function refuseSpared(
+  { prefix }: StackState,
+  hosts: readonly HostData[],
+  { spared }: Protection,
+): void {
+  const erased = hosts
+    .filter(({ erasedBy, scope }) => erasedBy !== "nobody" && !scope.isCopy)
+    .flatMap(({ listing, scope }) => listing.vms.filter((vm) => !scope.spared?.includes(vm)));
+  const names = erased.filter((vm) => spared.includes(vm));
+  if (names.length === 0) return;
+  throw new CliError(
+    `the site of ${parseUrn(prefix).stack} protects, imports or shares the data of ` +
+      `${shortList(NAMES_SHOWN, names)}; nothing was changed`,
+    EXIT.blocked,
+  );
+}

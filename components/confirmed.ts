@@ -1,0 +1,113 @@
+/**
+ * Binds the program of an `up` to the plan that the user has confirmed. The preview reports what
+ * the plan rests on, and the `up` ends if it has read anything else. The engine deletes nothing
+ * after a failed program, so this also covers the resources of other providers, and Flux.
+ */
+import { appendFileSync } from "node:fs";
+import { relative, sep } from "node:path";
+import { readConfirmation } from "../base/confirmation";
+import { REPEAT_COMMAND } from "../base/errors";
+import { readIfPossible } from "../base/files";
+import { sha256 } from "../base/hash";
+import { parseUrn } from "../base/urn";
+import { sorted } from "../contract/json";
+import { NOTICES_FILE } from "../contract/notices";
+import type { Notice } from "../contract/notices";
+import { shortList } from "../contract/plural";
+import { fileOfSite } from "./project/project";
+import { lastUrns } from "./sdk/lastState";
+import * as pulumi from "./sdk/pulumi";
+import { plainError } from "./sdk/registration";
+import type { SiteArgs } from "./site";
+
+/** The name of an input, for messages -> its value. */
+type Sources = Record<string, unknown>;
+
+const NAMES_SHOWN = 5;
+
+/** Appends a notice for the CLI, if the CLI has started this run. */
+export function writeNotice(notice: Notice): void {
+  const file = process.env[NOTICES_FILE] ?? "";
+  if (file !== "") appendFileSync(file, `${JSON.stringify(notice)}\n`);
+}
+
+/** The user's own code that this process has loaded. Read it before any step that takes long. */
+export function programSources(project: string): Sources {
+  const files = Object.keys(require.cache).map((file) => [relative(project, file), file] as const);
+  const own = files.filter(([name]) => !name.split(sep).some((part) => OUTSIDE.includes(part)));
+  return Object.fromEntries(own.map(([name, file]) => [name, readIfPossible(file)]));
+}
+
+const OUTSIDE = ["..", "node_modules"];
+
+/** What decides about the resources of a site. Values of the configuration may be short-lived. */
+function siteSources({ model, built, gitOps }: SiteArgs): Sources {
+  const file = fileOfSite(model) ?? "the site";
+  const systems = [
+    ...Object.values(built.machines).map(({ runner }) => runner.outPath),
+    ...Object.values(built.hypervisors).map(({ toplevel }) => toplevel.outPath),
+  ];
+  return {
+    "the stack": [pulumi.getProject(), pulumi.getStack(), Object.keys(pulumi.allConfig()).sort()],
+    [file]: model,
+    [`the systems of ${file}`]: systems.sort(),
+    [`the GitOps tree of ${file}`]: [gitOps?.tree?.content, gitOps?.manifestsDigest, gitOps?.seeds],
+  };
+}
+
+/** Throws in an `up` whose site, program or state is not that of the confirmed plan. */
+export async function bindToPlan(args: SiteArgs, program: Sources): Promise<void> {
+  if ((process.env[NOTICES_FILE] ?? "") === "") return;
+  const entries = Object.entries({ ...program, ...siteSources(args) });
+  const sources = Object.fromEntries(entries.map(([name, value]) => [name, digest(value)]));
+  if (pulumi.isDryRun()) {
+    writeNotice({ kind: "basis", urn: "", sources, resources: await lastUrns() });
+    return;
+  }
+  const basis = readConfirmation()?.basis;
+  if (basis === undefined) return;
+  // A module can be loaded in only one of the two runs.
+  const changed = Object.keys(sources).filter(
+    (name) => sources[name] !== (basis.sources[name] ?? (name in program ? sources[name] : "")),
+  );
+  const known = new Set(basis.resources);
+  const isNew = (urn: string): boolean => !known.has(urn) && !isOfEngine(urn);
+  if (basis.resources !== undefined && (await lastUrns())?.some(isNew)) changed.push("the state");
+  if (changed.length === 0) return;
+  refuse(`changed since the plan: ${shortList(NAMES_SHOWN, changed)}; the site was not deployed`);
+}
+
+/** The engine adds these to the state as this run needs them. */
+const isOfEngine = (urn: string): boolean => parseUrn(urn).type.startsWith("pulumi:");
+
+const digest = (value: unknown): string => sha256(JSON.stringify(sorted([value])));
+
+/**
+ * Throws in an `up` whose push would make Flux delete what the confirmed plan did not name.
+ * `deletions`: as in `Forecast`.
+ */
+export function bindFluxToPlan(deletions: readonly { object: string; identity: string }[]): void {
+  if (pulumi.isDryRun()) {
+    if (deletions.length === 0) return;
+    writeNotice({ kind: "basis", urn: "", fluxDeletions: deletions.map(digest) });
+    return;
+  }
+  const listed = readConfirmation()?.basis?.fluxDeletions;
+  if (listed === undefined) return;
+  const others = deletions.filter((one) => !listed.includes(digest(one)));
+  if (others.length === 0) return;
+  const names = shortList(NAMES_SHOWN, [...new Set(others.map(({ object }) => object))]);
+  refuse(`nothing is pushed: Flux would delete ${names}, which the plan did not show in this form`);
+}
+
+function refuse(what: string): never {
+  writeNotice({
+    kind: "failure",
+    urn: "",
+    host: "",
+    cause: "unconfirmed",
+    what,
+    remedy: REPEAT_COMMAND,
+  });
+  throw plainError(`${what}\n  ${REPEAT_COMMAND}`);
+}

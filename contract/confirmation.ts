@@ -1,0 +1,55 @@
+/**
+ * What a user has confirmed: the one list of losses to which a run is bound. The CLI writes it to
+ * a file that the environment names. The provider, the hosts' scripts and the program refuse each
+ * loss that it lacks. docs/design.md#confirmations has the reasons. Pure.
+ */
+import { z } from "zod";
+
+/** The environment variable with the path of the file. Unset: Pulumi runs without the CLI. */
+export const CONFIRMATION_FILE = "PULUMI_MICROVM_CONFIRMATION";
+
+/** The identity of an image that did not exist. Other identities: scripts/shared/identity.sh. */
+export const NO_IMAGE = "none";
+
+const removal = z.object({
+  /** Only for a volume whose image does not stay. */
+  onDelete: z.string().optional(),
+  /** The identity of that image. Absent if the plan has not read the host. */
+  image: z.string().optional(),
+  /** The ownership record of an object that is not in the state. */
+  record: z.string().optional(),
+});
+export type ConfirmedRemoval = z.infer<typeof removal>;
+
+const erasure = z.object({
+  /** The identities of the images and directories that may be erased. */
+  identities: z.array(z.string()),
+  /** The VMs whose data stays. */
+  spared: z.array(z.string()),
+});
+export type ConfirmedErasure = z.infer<typeof erasure>;
+
+/** What the program has based a plan on. */
+export const planBasis = z.object({
+  /** The name of each input, such as the site file -> a hash of it. */
+  sources: z.record(z.string(), z.string()).default({}),
+  /** The URNs of the state. Absent if the engine does not list them. */
+  resources: z.array(z.string()).optional(),
+  /** A hash for each object that a push makes Flux delete or release. */
+  fluxDeletions: z.array(z.string()).default([]),
+});
+export type PlanBasis = z.infer<typeof planBasis>;
+
+export const confirmationSchema = z.object({
+  /** The resources that may be deleted, by URN. */
+  removals: z.record(z.string(), removal),
+  /** The URN of each volume that may be erased in place -> its text `wipe`. */
+  wipes: z.record(z.string(), z.string()),
+  /** By the machine-id of the host. */
+  erasures: z.record(z.string(), erasure),
+  /** Absent if the run has no plan of the program. */
+  basis: planBasis.optional(),
+});
+export type Confirmation = z.infer<typeof confirmationSchema>;
+
+export const NOTHING_CONFIRMED: Confirmation = { removals: {}, wipes: {}, erasures: {} };

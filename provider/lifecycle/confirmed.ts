@@ -1,0 +1,24 @@
+/** Refuses the deletion of a resource that the user has not confirmed. */
+import { UnconfirmedError } from "../../base/errors";
+import { parseUrn } from "../../base/urn";
+import type { ConfirmedRemoval } from "../../contract/confirmation";
+import type { Context } from "./resource";
+
+/** What was confirmed for this resource. Undefined if the run has no confirmation. */
+export function confirmedRemoval({ confirmation, urn }: Context): ConfirmedRemoval | undefined {
+  if (confirmation === undefined) return undefined;
+  const removal = confirmation.removals[urn];
+  if (removal !== undefined) return removal;
+  const { stack, type, name } = parseUrn(urn);
+  throw new UnconfirmedError(
+    `${type.replace(/^.*:/, "")} ${name} of ${stack} stays: its deletion was not confirmed`,
+  );
+}
+
+/** The parameters with which a script on the host checks the object itself: identity.sh. */
+export function listedParameters({ image, record }: ConfirmedRemoval = {}): Record<string, string> {
+  return {
+    ...(image !== undefined && { listed: image }),
+    ...(record !== undefined && { listed_record: record }),
+  };
+}

@@ -1,0 +1,42 @@
+/** Binds the loss of an image to what the user has confirmed: contract/confirmation.ts. */
+import { UnconfirmedError } from "../../../base/errors";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { NO_IMAGE } from "../../../contract/confirmation";
+import { confirmedRemoval, listedParameters } from "../../lifecycle/confirmed";
+import type { Context } from "../../lifecycle/resource";
+import { isErased } from "./refusals";
+import { keyOf, placeOf } from "./state";
+import type { Inputs } from "./state";
+
+/** Tells the CLI which file a deletion would take. A preview only reads a volume that leaves. */
+export function reportImage(context: Context, wanted: Inputs, facts: HostFacts): void {
+  if (wanted.onDelete === "retain") return;
+  const image = facts.images.get(placeOf(facts, wanted, context).image);
+  const identity = image === undefined ? NO_IMAGE : image.identity?.file;
+  if (identity !== undefined) context.log.notice({ kind: "image", urn: context.urn, identity });
+}
+
+/** Throws unless the fate of the image was confirmed. Returns what the host must check. */
+export function confirmedImage(context: Context, wanted: Inputs): Record<string, string> {
+  const removal = confirmedRemoval(context);
+  const { host, onDelete } = wanted;
+  if (removal === undefined || onDelete === "retain") return {};
+  if (removal.onDelete === onDelete) return listedParameters(removal);
+  throw new UnconfirmedError(
+    `${host}: volume ${keyOf(wanted)} stays: its onDelete has become ${onDelete}`,
+  );
+}
+
+/** Throws if the next operation would erase the image, and the plan has not said so. */
+export async function requireConfirmedWipe(
+  context: Context,
+  wanted: Inputs,
+  facts: HostFacts,
+): Promise<void> {
+  const { confirmation, urn } = context;
+  if (confirmation === undefined || confirmation.wipes[urn] === wanted.wipe) return;
+  if (!(await isErased(context, wanted, facts))) return;
+  throw new UnconfirmedError(
+    `${wanted.host}: volume ${keyOf(wanted)} keeps its data: its erasure was not confirmed`,
+  );
+}

@@ -1,0 +1,80 @@
+/**
+ * Says what no command may delete. The site file and the state both count, because either can be
+ * the newer one. The hosts know further reasons to keep data: stack-objects.sh. Pure.
+ */
+import { posix } from "node:path";
+import { z } from "zod";
+import { VMS_DIRECTORY } from "../contract/names";
+import type { VmModel } from "./model";
+
+/** A resource of the state. */
+export interface RecordedResource {
+  urn: string;
+  type: string;
+  inputs?: unknown;
+  /** Pulumi's option, which the site, the user's program or `pulumi state protect` has set. */
+  protect?: boolean;
+}
+
+export interface Protection {
+  /** The URNs of the resources that the state protects. */
+  resources: string[];
+  /** The protected VMs, also under their former names. */
+  vms: string[];
+  /** The protected volumes as VM.VOLUME, also under the former name of the VM. */
+  volumes: string[];
+  /** The images of these volumes. A volume can have the image of one that has left the site. */
+  images: string[];
+  /** The VMs of which an erasure keeps all data, because it is protected, imported or shared. */
+  spared: string[];
+}
+
+const recordedInputs = z.object({
+  name: z.string().default(""),
+  imported: z.boolean().default(false),
+  shareSources: z.array(z.string()).default([]),
+  erase: z.object({ spared: z.array(z.string()) }).optional(),
+});
+
+const IN_VM = new RegExp(`^${VMS_DIRECTORY}/([^/]+)/`);
+const IN_ETC = new RegExp(`^${VMS_DIRECTORY}/([^/]+)/etc(/|$)`);
+
+/** What the VMs of a site file and the resources of a state protect. */
+export function findProtection(
+  vms: readonly VmModel[],
+  resources: readonly RecordedResource[] = [],
+): Protection {
+  const volumes = vms.flatMap((vm) =>
+    vm.volumes.filter(({ protect }) => protect).map((volume) => ({ vm, volume })),
+  );
+  const images = volumes.map(({ volume }) => volume.image);
+  const recorded = resources
+    .filter(({ type }) => /^microvm:index:(MicroVm|K0sNode|Hypervisor)$/.test(type))
+    .map(({ inputs = {} }) => recordedInputs.parse(inputs));
+  const shares = [
+    ...vms.flatMap((vm) => vm.shares.map(({ source }) => source)),
+    ...recorded.flatMap(({ shareSources }) => shareSources),
+  ];
+  const spared = [
+    ...vms.filter((vm) => vm.protect || vm.import).flatMap(namesOfVm),
+    ...volumes.flatMap(({ vm }) => namesOfVm(vm)),
+    ...images.flatMap((image) => IN_VM.exec(image)?.[1] ?? []),
+    ...shares.flatMap((source) => IN_ETC.exec(posix.normalize(source))?.[1] ?? []),
+    ...recorded.flatMap(({ erase }) => erase?.spared ?? []),
+    ...recorded.filter(({ imported }) => imported).map(({ name }) => name),
+  ];
+  return {
+    resources: resources.filter(({ protect }) => protect).map(({ urn }) => urn),
+    vms: vms.filter(({ protect }) => protect).flatMap(namesOfVm),
+    volumes: volumes.flatMap(({ vm, volume }) => namesOfVm(vm).map((as) => `${as}.${volume.name}`)),
+    images,
+    spared: [...new Set(spared)],
+  };
+}
+
+const namesOfVm = ({ name, renamedFrom }: VmModel): string[] =>
+  renamedFrom === undefined ? [name] : [name, renamedFrom];
+
+/** Whether the volume VM.VOLUME, or its image, is protected. */
+export const protectsVolume = (protection: Protection, key: string, image: string): boolean =>
+  protection.volumes.includes(key) || protection.images.includes(image);

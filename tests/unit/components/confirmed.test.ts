@@ -1,0 +1,78 @@
+/** The program of an `up` goes on only with what the preview of its plan has read. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import * as pulumi from "@pulumi/pulumi";
+import { z } from "zod";
+import { hasRefusedLoss, writeConfirmation } from "../../../cli/confirmation";
+import { confirmationOfPlan } from "../../../cli/preview/confirmation";
+import { bindFluxToPlan, bindToPlan } from "../../../components/confirmed";
+import type { SiteArgs } from "../../../components/site";
+import { CONFIRMATION_FILE } from "../../../contract/confirmation";
+import { NOTICES_FILE } from "../../../contract/notices";
+
+const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-confirmed-"));
+const notices = join(directory, "notices");
+afterAll(() => {
+  rmSync(directory, { recursive: true });
+  process.env[NOTICES_FILE] = "";
+  process.env[CONFIRMATION_FILE] = "";
+});
+
+const urn = (type: string): string => `urn:pulumi:dev::site::${type}::a`;
+const CLAIM = { object: "PersistentVolumeClaim shop/data", identity: "1 released" };
+const PLANNED = {
+  stack: "dev",
+  vms: ["a", "b"],
+  runner: "/nix/store/a",
+  content: "tree",
+  program: Object.fromEntries([["index.js", "one"]]),
+  state: [urn("microvm:index:Volume"), urn("dns:index:Record")],
+  deletions: [CLAIM],
+};
+type Run = typeof PLANNED;
+
+async function runProgram(run: Run, isPreview: boolean): Promise<void> {
+  const outputs = Object.fromEntries(run.state.map((one) => [one, {}]));
+  const mocks = { newResource: () => ({ id: "id", state: {} }), call: () => ({ outputs }) };
+  await pulumi.runtime.setMocks(mocks, "site", run.stack, isPreview);
+  const built = { machines: { a: { runner: { outPath: run.runner } } }, hypervisors: {} };
+  const args = { model: { vms: run.vms }, built, gitOps: { tree: { content: run.content } } };
+  await bindToPlan(z.custom<SiteArgs>().parse(args), run.program);
+  bindFluxToPlan(run.deletions);
+}
+
+/** Previews what is planned, and runs its `up` after the change. */
+async function upAfter(change: Partial<Run>): Promise<void> {
+  writeFileSync(notices, "");
+  process.env[NOTICES_FILE] = notices;
+  await runProgram(PLANNED, true);
+  const confirmation = confirmationOfPlan([], readFileSync(notices, "utf8"));
+  Object.assign(process.env, writeConfirmation(directory, confirmation));
+  await runProgram({ ...PLANNED, ...change }, false);
+}
+
+test.each<[string, Partial<Run>]>([
+  ["nothing changes", {}],
+  ["the refresh drops a resource", { state: [] }],
+  ["the engine adds a provider", { state: [urn("pulumi:providers:command")] }],
+  ["a further module is loaded", { program: { ...PLANNED.program, "lazy.js": "" } }],
+  ["Flux deletes less", { deletions: [] }],
+])("it goes on if %s", async (_, change) => {
+  await upAfter(change);
+  expect(hasRefusedLoss(readFileSync(notices, "utf8"))).toBe(false);
+});
+
+test.each<[string, Partial<Run>]>([
+  ["the stack", { stack: "prod" }],
+  ["the site;", { vms: ["a"] }],
+  ["the systems", { runner: "/nix/store/b" }],
+  ["the GitOps tree", { content: "other" }],
+  ["index.js", { program: { "index.js": "two" } }],
+  ["the state", { state: [...PLANNED.state, urn("dns:index:Zone")] }],
+  ["Deployment shop/web", { deletions: [CLAIM, { object: "Deployment shop/web", identity: "" }] }],
+  [CLAIM.object, { deletions: [{ ...CLAIM, identity: "2 released" }] }],
+])("it ends, and names %s", async (name, change) => {
+  await expect(upAfter(change)).rejects.toThrow(name);
+  expect(hasRefusedLoss(readFileSync(notices, "utf8"))).toBe(true);
+});
