@@ -1,6 +1,6 @@
 /** Messages to the engine, which shows them next to the resource. stdout is not used. */
 import { appendFileSync } from "node:fs";
-import type { Notice } from "../contract/notices";
+import type { FailureNotice, Notice } from "../contract/notices";
 import { withTarget } from "./advice";
 import { parseUrn } from "./urn";
 
@@ -24,17 +24,17 @@ export const silentLog: Log = {
 export function withStack(log: Log): Log {
   const named = (urn: string, text: string): string =>
     withTarget(text, { stack: parseUrn(urn).stack || undefined });
+  const namedFailure = (notice: FailureNotice): FailureNotice => {
+    const { urn, what, remedy } = notice;
+    // In an error, the remedy is an indented line.
+    const advice = remedy && { remedy: named(urn, `\n  ${remedy}`).trimStart() };
+    return { ...notice, what: named(urn, what), ...advice };
+  };
   return {
     warning: (urn, message) => log.warning(urn, named(urn, message)),
     info: (urn, message) => log.info(urn, named(urn, message)),
     status: (urn, message) => log.status(urn, named(urn, message)),
-    notice(notice) {
-      if (notice.kind !== "failure") return log.notice(notice);
-      const { urn, what, remedy } = notice;
-      // In an error, the remedy is an indented line.
-      const advice = remedy && { remedy: named(urn, `\n  ${remedy}`).trimStart() };
-      log.notice({ ...notice, what: named(urn, what), ...advice });
-    },
+    notice: (notice) => log.notice(notice.kind === "failure" ? namedFailure(notice) : notice),
   };
 }
 
