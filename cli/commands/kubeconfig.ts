@@ -1,11 +1,10 @@
 /** `pulumi-microvm kubeconfig`: writes the kubeconfig of the stack to a file with mode 0600. */
-import { randomUUID } from "node:crypto";
 import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { shellWord } from "../../base/shell";
 import { reveal } from "../../base/wire";
 import { isFuture } from "../../clients/host/facts/k0sFacts";
-import { clientValidity } from "../../clients/k0s/kubeconfig";
+import { clientValidity, isOwnKubeconfig } from "../../clients/k0s/kubeconfig";
 import { ifPossible } from "../../contract/errors";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
@@ -16,6 +15,7 @@ import { readRecorded } from "../state/state";
 import type { StackFlags, StackState } from "../state/state";
 import { stackName } from "../state/target";
 import type { Terminal } from "../terminal";
+import { makeRoom, partOf } from "../userFile";
 
 export async function kubeconfig(
   terminal: Terminal,
@@ -32,7 +32,10 @@ export async function kubeconfig(
   return EXIT.done;
 }
 
-/** Writes the file, keeps it out of Git, and warns if it was that of another cluster. */
+/**
+ * Writes the file, keeps it out of Git, and warns if it was that of another cluster. A file with
+ * more than our login stays under another name.
+ */
 export async function saveKubeconfig(
   terminal: Terminal,
   path: string,
@@ -40,14 +43,16 @@ export async function saveKubeconfig(
   stack?: string,
 ): Promise<void> {
   const replaced = lostClusters(textIn(path), text);
-  writePrivately(path, text);
+  const kept = writePrivately(terminal, path, text);
   if (replaced.length > 0) {
     const own = stack && `pulumi-microvm kubeconfig kubeconfig-${stackName(stack)}`;
     const advice = own ? ` To keep one file for each stack, name it: ${own}` : "";
     terminal.note(`warning: ${path} no longer reaches ${replaced.join(", ")}.${advice}`);
   }
-  const aboutGit = await keepOutOfGit(path);
-  if (aboutGit !== undefined) terminal.note(aboutGit);
+  for (const file of kept === undefined ? [path] : [path, kept]) {
+    const aboutGit = await keepOutOfGit(file);
+    if (aboutGit !== undefined) terminal.note(aboutGit);
+  }
 }
 
 /** Throws if the API would reject the client certificate because of its dates. */
@@ -102,14 +107,16 @@ async function exportedKubeconfig({ directory, stack }: StackFlags): Promise<str
 
 /**
  * Replaces the file atomically. Other users can never read it, even if the old file was readable.
- * Creates a missing directory, such as ~/.kube on a new machine.
+ * Creates a missing directory, such as ~/.kube on a new machine. Returns what `makeRoom` does.
  */
-function writePrivately(path: string, text: string): void {
-  const part = `${path}.${randomUUID()}`;
+function writePrivately(terminal: Terminal, path: string, text: string): string | undefined {
+  const part = partOf(path);
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
     writeFileSync(part, text, { mode: 0o600, flag: "wx" });
+    const kept = makeRoom(terminal, path, (head) => head === text || isOwnKubeconfig(head));
     renameSync(part, path);
+    return kept;
   } catch (error) {
     rmSync(part, { force: true });
     throw new CliError(`cannot write ${path}: ${messageOf(error)}`, EXIT.failed);

@@ -17,6 +17,7 @@ import { LONGEST_COMMENT } from "../report/cut";
 import { textSummary } from "../report/text";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
+import { makeRoom } from "../userFile";
 import { projectName } from "../state/pulumi";
 import { stackName } from "../state/target";
 
@@ -76,7 +77,7 @@ export async function preview(
   const reported = await takePreview(terminal, flags, args, "pulumi-microvm preview");
   const { model, run, hash } = reported;
   terminal.print(flags.json ? jsonOf(reported) : textSummary(model, run, terminal));
-  if (flags.out !== undefined) writeFiles(flags.out, reported);
+  if (flags.out !== undefined) writeFiles(terminal, flags.out, reported);
   if (workflow.summaryFile !== undefined) appendSummary(terminal, workflow.summaryFile, reported);
   if (flags.comment) await publish(terminal, flags, reported);
   if (hash !== undefined) return EXIT.done;
@@ -113,14 +114,21 @@ function appendSummary(terminal: Terminal, file: string, { model, run }: Reporte
   else appendFileSync(file, `${comment(model, run, { longest })}\n`);
 }
 
-function writeFiles(directory: string, reported: Reported): void {
+/** How the files of an earlier `--out` begin: with the marker, the title, or the version. */
+const OWN_OUTPUT = /^(<!-- pulumi-microvm|## (`.+`|Preview): |\{\n {2}"version": 1,\n {2}"hash": )/;
+
+function writeFiles(terminal: Terminal, directory: string, reported: Reported): void {
   mkdirSync(directory, { recursive: true });
   const files = {
     "comment.md": commentBody(reported),
     "report.md": wholeReport(reported.model, reported.run),
     "preview.json": `${jsonOf(reported)}\n`,
   };
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
+  for (const [name, text] of Object.entries(files)) {
+    const path = join(directory, name);
+    makeRoom(terminal, path, (head) => OWN_OUTPUT.test(head));
+    writeFileSync(path, text);
+  }
 }
 
 async function publish(

@@ -48,7 +48,7 @@ test("says when it replaces the kubeconfig of another cluster, and only then", a
   writeFileSync(file(), "    server: https://192.0.2.20:6443\n");
   outputs({ kubeconfig: "    server: https://192.0.2.40:6443\n" });
   const write = async () => (await run("-s", "staging", "kubeconfig", file())).out;
-  expect(await write()).toMatch(/^Stack: staging\n.* no longer reaches https:..192.0.2.20:6443/);
+  expect(await write()).toMatch(/^Stack: staging\n[^]* no longer reaches .*192.0.2.20:6443/);
   expect(await write()).not.toContain("no longer");
 });
 
