@@ -7,13 +7,14 @@
  */
 import { randomInt } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
+import { hostname } from "node:os";
 import { extname, join, resolve } from "node:path";
 import { parse, stringify } from "yaml";
 import { z } from "zod";
 import { readIfPossible } from "../../base/files";
 import type { Finished, ProgramOptions, Started } from "../../base/process";
 import { projectFile, shownPath } from "../../base/project";
-import { NotYet, poll } from "../../base/wait";
+import { NotYet, poll, retry } from "../../base/wait";
 import { CliError, EXIT, refuse } from "../errors";
 import type { Screen } from "../progress/display";
 import { runEngine } from "../progress/engine";
@@ -38,11 +39,14 @@ const encryption = z.union([
 ]);
 const listed = z.array(z.object({ name: z.string(), updateInProgress: z.boolean().optional() }));
 
-/** The process that has written a lock of Pulumi. */
-export interface LockOwner {
-  hostName: string;
-  pid: number;
-}
+/** A process of Pulumi, and when it has started or written its lock, by its machine's clock. */
+export const lockOwner = z.object({ hostName: z.string(), pid: z.int(), timeMs: z.number() });
+export type LockOwner = z.infer<typeof lockOwner>;
+
+/** On a holder's lock: the last `pulumi up` or `destroy` that its command has started. */
+export const ENGINE_TAG = "pulumi-microvm:engine";
+/** Pulumi locks the stack within this time after its start. */
+const LOCKING_MS = 60_000;
 
 /** Another run has locked the stack, or a killed run has left its lock. */
 export class Locked extends CliError {
@@ -53,11 +57,25 @@ export class Locked extends CliError {
   ) {
     super(what, EXIT.failed, remedy);
   }
+
+  /**
+   * Whether each lock is known to be of this process. Containers can share a host name and repeat
+   * a PID, so the time must fit too. False if Pulumi names no owner, as Pulumi Cloud does.
+   */
+  isOnlyOf(engine: LockOwner): boolean {
+    const isOfEngine = ({ hostName, pid, timeMs }: LockOwner): boolean =>
+      hostName === engine.hostName &&
+      pid === engine.pid &&
+      Math.abs(timeMs - engine.timeMs) <= LOCKING_MS;
+    return this.owners.length > 0 && this.owners.every(isOfEngine);
+  }
 }
 
 export class Backend {
   /** One for each lock that this command has. They learn of each `pulumi` that it starts. */
   readonly watchdogs = new Set<Watchdog>();
+  /** The holders' locks that this command has. `deploy` records its process on them. */
+  readonly heldLocks = new Set<string>();
 
   private constructor(
     readonly directory: string,
@@ -68,6 +86,8 @@ export class Backend {
     /** Pulumi.dev.yaml. */
     private readonly settings: string,
     private readonly scratch: { cwd: string; env: NodeJS.ProcessEnv },
+    /** Pulumi Cloud has no lock files. Its list of stacks tells whether an update runs. */
+    private readonly isCloud: boolean,
   ) {}
 
   /**
@@ -82,10 +102,11 @@ export class Backend {
     const { name, stackConfigDir } = project.parse(parse(readFileSync(file, "utf8")));
     writeFileSync(join(scratch, "Pulumi.yaml"), stringify({ name, runtime: "nodejs" }));
     const base = stackName(stack);
-    const env = await loginOf(directory);
+    const { url, env } = await loginOf(directory);
     const settings = join(directory, stackConfigDir, `Pulumi.${base}${extname(file)}`);
     const prefix = stack.slice(0, -base.length);
-    return new Backend(directory, base, prefix, settings, { cwd: scratch, env });
+    const isCloud = /^https?:/.test(url);
+    return new Backend(directory, base, prefix, settings, { cwd: scratch, env }, isCloud);
   }
 
   /** Adds the organization and project that the user gave for the base stack, for `--stack`. */
@@ -106,17 +127,48 @@ export class Backend {
 
   /** Throws Locked if Pulumi works on this existing stack, for example in a plain `pulumi up`. */
   async requireIdle(stack: string): Promise<void> {
-    // Only a change tests the lock of a file backend. Pulumi Cloud tells it in the list instead.
-    await this.create(stack);
-    const entry = (await this.list()).find(({ name }) => name === stack);
-    if (entry?.updateInProgress) throw new Locked(`${stack} is locked: an update is in progress`);
+    if (this.isCloud) {
+      const entry = (await this.list()).find(({ name }) => name === stack);
+      if (entry?.updateInProgress) throw new Locked(`${stack} is locked: an update is in progress`);
+      return;
+    }
+    // No command only reads the lock. This one takes it, and then fails before it writes, also if
+    // the backend does not answer. `stack init` would then write an empty state.
+    const args = ["stack", "rename", this.qualified(stack)];
+    if ((await this.pulumi(stack, args, /a stack named .* already exists/)).code !== 0) return;
+    const remedy = "Check its state. Pulumi keeps the previous one in the backend, as a .bak file.";
+    throw new CliError(`Pulumi has renamed ${stack} to its own name`, EXIT.failed, remedy);
   }
 
-  /** Reads the tags of a stack, such as its lease or heartbeat. Undefined if the stack is gone. */
-  async tags(stack: string): Promise<Record<string, string> | undefined> {
-    const { code, stdout } = await this.pulumi(stack, ["stack", "tag", "ls", "--json"], MISSING);
-    if (code !== 0) return undefined;
-    return z.record(z.string(), z.string()).nullable().parse(JSON.parse(stdout)) ?? {};
+  /**
+   * Removes Pulumi's lock on a stack if this ended process has left it. Throws Locked if the lock
+   * may be another's, such as that of a plain `pulumi up`.
+   */
+  async cancelLockOf(stack: string, engine: LockOwner | undefined): Promise<void> {
+    try {
+      await this.requireIdle(stack);
+    } catch (error) {
+      if (!(error instanceof Locked) || !engine || !error.isOnlyOf(engine)) throw error;
+      await this.cancel(stack);
+    }
+  }
+
+  /**
+   * Reads the tags of a stack, such as its lease or heartbeat. Undefined if the stack is gone.
+   * Throws if they cannot be read.
+   */
+  tags(stack: string): Promise<Record<string, string> | undefined> {
+    const read = async (): Promise<Record<string, string> | undefined> => {
+      const { code, stdout } = await this.pulumi(stack, ["stack", "tag", "ls", "--json"], MISSING);
+      if (code !== 0) return undefined;
+      // Pulumi prints `{}` for a stack without tags, and `null` if it has failed to read them.
+      const tags = z.record(z.string(), z.string()).nullable().parse(JSON.parse(stdout));
+      if (tags !== null || this.isCloud) return tags ?? {};
+      const remedy = `Try again, or check the file ${stack}.pulumi-tags in the backend.`;
+      throw new CliError(`Pulumi cannot read the tags of ${stack}`, EXIT.failed, remedy);
+    };
+    // In a file backend, a read fails while another command writes the same file.
+    return retry(PACE, read, (error) => error instanceof CliError);
   }
 
   /** Stores a value on a stack, where commands on other machines can read it. */
@@ -126,11 +178,13 @@ export class Backend {
 
   /**
    * Creates a stack with the secrets provider of the base stack. Only one caller can succeed, so
-   * this also takes a number or a lock. False if the stack exists. Throws Locked if it is locked,
-   * whether or not it exists.
+   * this also takes a number or a lock. False if the stack exists. Throws Locked if another
+   * caller creates it at this moment, or was killed during that.
    */
   async create(stack: string): Promise<boolean> {
     const { provider } = this.configure(stack);
+    // `stack init` overwrites a stack that it cannot read. `tags` fails instead.
+    if ((await this.tags(stack)) !== undefined) return false;
     const args = ["stack", "init", "--no-select", `--secrets-provider=${provider}`];
     return (await this.pulumi(stack, args, /stack '.*' already exists/)).code === 0;
   }
@@ -150,7 +204,7 @@ export class Backend {
   }
 
   /**
-   * Removes Pulumi's own lock on a stack, which a killed run leaves. It is no error if there is
+   * Removes all of Pulumi's own locks on a stack, whoever has them. It is no error if there is
    * none.
    */
   async cancel(stack: string): Promise<void> {
@@ -191,24 +245,37 @@ export class Backend {
       `--stack=${this.qualified(stack)}`,
       `--config-file=${this.configure(stack).file}`,
     ];
-    const start = (more: string[], env: NodeJS.ProcessEnv): Started =>
-      this.start([...args, ...more], {
+    let engine: LockOwner | undefined;
+    let recorded: Promise<unknown> = Promise.resolve();
+    const start = (more: string[], env: NodeJS.ProcessEnv): Started => {
+      const started = this.start([...args, ...more], {
         cwd: this.directory,
         env: { ...process.env, ...variables, ...env },
       });
+      engine = { hostName: hostname(), pid: started.child.pid ?? 0, timeMs: Date.now() };
+      recorded = this.record(engine);
+      return started;
+    };
     return poll(PACE, async () => {
       if (signal.aborted) return false;
-      const {
-        code,
-        signal: endedBy,
-        stderr,
-      } = await runEngine(screen, { command: words[0] }, start);
+      const running = runEngine(screen, { command: words[0] }, start);
+      const { code, signal: endedBy, stderr } = await running.finally(() => recorded);
       // If only Pulumi is killed, for example for lack of memory, its lock would outlast ours.
-      if (endedBy === "SIGKILL") await this.cancel(stack);
+      if (endedBy === "SIGKILL") await this.cancelLockOf(stack, engine);
       if (code !== 0 && isContended(stderr)) return contended(stack, stderr);
       process.stderr.write(stderr);
       return code === 0;
     });
+  }
+
+  /**
+   * Lets a later command recognize Pulumi's lock of this process, if this command is killed. Never
+   * rejects: without the record, that lock only stays until the user passes `--unlock`.
+   */
+  private record(engine: LockOwner): Promise<unknown> {
+    const value = JSON.stringify(engine);
+    const locks = this.isCloud ? [] : [...this.heldLocks];
+    return Promise.allSettled(locks.map((lock) => this.setTag(lock, ENGINE_TAG, value)));
   }
 
   /** Starts `pulumi` under the watchdogs, so that it cannot outlive this command's locks. */
@@ -278,26 +345,27 @@ const isContended = (stderr: string): boolean =>
  */
 function contended(stack: string, stderr: string): NotYet {
   const locks = stderr.match(/\S+: created by .*/g)?.join("; ") ?? stderr.trim();
-  const owners = [...stderr.matchAll(/: created by .*@(.*) \(pid (\d+)\)/g)].map(
-    ([, hostName = "", pid]) => ({ hostName, pid: Number(pid) }),
+  const owners = [...stderr.matchAll(/: created by .*@(.*) \(pid (\d+)\) at (\S+)/g)].map(
+    ([, hostName = "", pid, at = ""]) => ({ hostName, pid: Number(pid), timeMs: Date.parse(at) }),
   );
   return new NotYet(new Locked(`${stack} is locked: ${locks}`, undefined, owners));
 }
 
-/** The environment in which Pulumi has the project's backend and passphrase in any directory. */
-async function loginOf(directory: string): Promise<NodeJS.ProcessEnv> {
+/** The project's backend, and an environment that has it and the passphrase in any directory. */
+async function loginOf(directory: string): Promise<{ url: string; env: NodeJS.ProcessEnv }> {
   const { PULUMI_BACKEND_URL: stated, PULUMI_CONFIG_PASSPHRASE_FILE: file } = process.env;
   const own = stated || backendOf(directory);
   const url = own ?? (await loggedInAt(directory));
   // Only the login to a file backend can depend on the directory.
   const passed = own !== undefined || url.startsWith("file:") ? url : undefined;
-  return {
+  const env = {
     // With parallel reads, `stack ls` hangs on PostgreSQL from about two stacks for each core on.
     ...(url.startsWith("postgres") && { PULUMI_DIY_BACKEND_PARALLEL: "1" }),
     ...process.env,
     PULUMI_BACKEND_URL: passed?.replace(/^file:\/\/(?![/~])/, () => `file://${directory}/`),
     ...(file && { PULUMI_CONFIG_PASSPHRASE_FILE: resolve(directory, file) }),
   };
+  return { url, env };
 }
 
 const withUrl = z.object({ url: z.string() });

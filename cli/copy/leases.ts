@@ -14,7 +14,7 @@ import { z } from "zod";
 import { printable } from "../../base/printable";
 import { copyOfStack } from "../../contract/copies";
 import { ifPossible } from "../../contract/errors";
-import { parseJson } from "../../contract/json";
+import { parseAs } from "../../contract/json";
 import { siteOfStack } from "../../site/stack";
 import { CliError, EXIT, explain } from "../errors";
 import { Locked } from "./backend";
@@ -78,7 +78,7 @@ export class Leases {
     const copy = copyOfStack(stack);
     if (copy?.of !== this.backend.base) return undefined;
     const tags = await this.backend.tags(stack);
-    const lease = leaseSchema.safeParse(parseJson(tags?.[TAG] ?? "")).data;
+    const lease = this.leaseIn(stack, tags?.[TAG]);
     const site = ifPossible(() => siteOfStack(this.backend.directory, stack));
     if (lease === undefined && site !== undefined && site.copy === undefined) return undefined;
     return tags && { stack, number: copy.number, lease };
@@ -94,7 +94,7 @@ export class Leases {
     await this.backend.setTag(lock, CREATING_TAG, copy.stack);
     if (!(await this.backend.create(copy.stack))) return false;
     await this.write(copy).catch(async (error: unknown) => {
-      await this.backend.remove(copy.stack);
+      await this.backend.removeIfEmpty(copy.stack);
       throw error;
     });
     return true;
@@ -122,14 +122,16 @@ export class Leases {
     const name = lockOf(this.backend.base, holder);
     const lock = new HolderLock(this.backend, name, caller);
     try {
-      const acquired = lock.acquire(unlocks, (ended) =>
-        this.recover(name, ended, unlocks).catch(withRemedy(remedy)),
+      const acquired = lock.acquire(unlocks, () =>
+        this.recover(name, unlocks).catch(withRemedy(remedy)),
       );
       if (!(await acquired.catch(withRemedy(DELETE_LOCK)))) {
         throw new Locked(`another command works for ${shellQuoted(holder)}`, remedy);
       }
+      this.backend.heldLocks.add(name);
       return await work().catch(withRemedy(remedy));
     } finally {
+      this.backend.heldLocks.delete(name);
       await lock.release();
     }
   }
@@ -153,7 +155,7 @@ export class Leases {
     for (const name of names.filter((_, index) => areSilent[index])) {
       const lock = new HolderLock(backend, name, caller);
       try {
-        await lock.acquire(false, (ended) => this.recover(name, ended, false), markersOf(name));
+        await lock.acquire(false, () => this.recover(name, false), markersOf(name));
       } catch (error) {
         terminal.note(`warning: ${name} of a killed command stays: ${explain(error)}`);
       } finally {
@@ -180,13 +182,25 @@ export class Leases {
     return `pulumi-microvm -s ${stack} copy ${verb} ${separator}${shellQuoted(holder)}`;
   }
 
+  /** Parses the tag. A damaged one is an error, because its holder would get a second copy. */
+  private leaseIn(stack: string, tag: string | undefined): Lease | undefined {
+    const lease = parseAs(leaseSchema, tag);
+    if (lease !== undefined || tag === undefined) return lease;
+    throw new CliError(
+      `the lease of ${stack} has an unknown form: ${printable(tag)}`,
+      EXIT.failed,
+      "Update pulumi-microvm. If the tag is damaged, remove it: " +
+        `pulumi stack tag rm ${TAG} --stack ${this.backend.qualified(stack)}`,
+    );
+  }
+
   /** Removes what killed commands of this lock have left: Pulumi's lock, and an empty stack. */
-  private async recover(lock: string, ended: readonly string[], isForced: boolean): Promise<void> {
+  private async recover(lock: string, isForced: boolean): Promise<void> {
     const { backend } = this;
     const all = await this.all();
     const own = all.find(({ lease }) => lease && lockOf(backend.base, lease.holder) === lock);
     if (own !== undefined) {
-      return isForced ? backend.cancel(own.stack) : cancelLeftUpdate(backend, own.stack, ended);
+      return isForced ? backend.cancel(own.stack) : cancelLeftUpdate(backend, own.stack, lock);
     }
     const unfinished = await unfinishedStack(backend, lock, async (stack) => {
       const now = await this.read(stack);
@@ -194,10 +208,10 @@ export class Leases {
     });
     if (unfinished === undefined) return;
     try {
-      await cancelLeftUpdate(backend, unfinished, ended);
+      if (isForced) await backend.cancel(unfinished);
       await backend.removeIfEmpty(unfinished);
     } catch (error) {
-      // Somebody else uses the stack by now.
+      // Somebody else may use the stack by now.
       if (!(error instanceof Locked)) throw error;
     }
   }

@@ -33,8 +33,8 @@ export interface Caller {
   signal: AbortSignal;
 }
 
-/** Removes what the commands of these markers have left. */
-type Recover = (ended: readonly string[]) => Promise<void>;
+/** Removes what the killed commands of this lock have left. */
+type Recover = () => Promise<void>;
 
 /** For one command. Call `release` after `acquire`, whatever its result. */
 export class HolderLock {
@@ -76,7 +76,7 @@ export class HolderLock {
       : await this.awaitSilence(new Set(silent));
     if (ended === undefined) return false;
     await backend.cancel(this.lock);
-    await recover(ended);
+    await recover();
     this.isHeld = true;
     for (const marker of ended) {
       await backend.cancel(marker);

@@ -4,7 +4,7 @@
  *
  *   dev.lock.HASH             the lock. HASH stands for the holder
  *   dev.run.HASH.ID.MACHINE   the marker of one command, with its heartbeat. MACHINE stands for the
- *                             host name, because Pulumi's own locks have that name
+ *                             host name. Only older releases read it
  */
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
@@ -25,7 +25,7 @@ const LOOK_MS = 3_000;
 /** `silenceSeconds`: if the tag stays the same for this long, its command has ended. */
 const heartbeat = z.object({ count: z.int(), silenceSeconds: z.number().nonnegative() });
 
-const MARKER = /^(?<base>.+)\.run\.(?<hash>[\da-f]{16})\.[\da-f]{12}(\.(?<machine>[\da-f]{8}))?$/;
+const MARKER = /^(?<base>.+)\.run\.(?<hash>[\da-f]{16})\.[\da-f]{12}(\.[\da-f]{8})?$/;
 
 /** A short hash of a host name, which is valid in the name of a stack. */
 const machineOf = (hostName: string): string => sha256(hostName).slice(0, 8);
@@ -46,15 +46,6 @@ export function newMarker(lock: string): string {
 /** The lock that a marker belongs to. Undefined for other stacks. */
 export function lockOfMarker(stack: string): string | undefined {
   return MARKER.test(stack) ? stack.replace(MARKER, "$<base>.lock.$<hash>") : undefined;
-}
-
-/**
- * Whether the marker's command may have run on the named machine, and so may have left a lock of
- * Pulumi with that name. Older markers name no machine, and match all.
- */
-export function mayHaveRunOn(marker: string, hostName: string): boolean {
-  const machine = MARKER.exec(marker)?.groups?.["machine"];
-  return machine === undefined || machine === machineOf(hostName);
 }
 
 /**

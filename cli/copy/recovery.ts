@@ -3,36 +3,30 @@
  *
  * An example: a CI job is killed during `copy up`. Pulumi's lock on `dev-2` stays, and would block
  * every later run. The next command sees that the job's marker (markers.ts) has no heartbeat, and
- * that the lock is from the same machine. So it removes the lock.
+ * that the lock is of the process that the job has recorded. So it removes the lock.
  */
 import { hostname } from "node:os";
 import { isAlive } from "../../base/processStatus";
-import { Locked } from "./backend";
-import type { Backend, LockOwner } from "./backend";
-import { isLock, mayHaveRunOn } from "./markers";
+import { parseAs } from "../../contract/json";
+import { ENGINE_TAG, lockOwner } from "./backend";
+import type { Backend } from "./backend";
+import { isLock } from "./markers";
 
 /** On a holder's lock: the stack that its command creates. It is written before the creation. */
 export const CREATING_TAG = "pulumi-microvm:creating";
 
 /**
- * Removes Pulumi's lock on a stack, if the command of an `ended` marker has left it. Throws Locked
- * if it may be another's, such as that of a plain `pulumi up`. Pulumi Cloud names no owner.
+ * Removes Pulumi's lock on a stack, if the killed command that had the holder's `lock` has left it.
+ * Throws Locked if that is not certain.
  */
 export async function cancelLeftUpdate(
-  backend: Pick<Backend, "requireIdle" | "cancel">,
+  backend: Pick<Backend, "tags" | "cancelLockOf">,
   stack: string,
-  ended: readonly string[],
+  lock: string,
 ): Promise<void> {
-  const isLeft = ({ hostName, pid }: LockOwner): boolean => {
-    const stillRuns = hostName === hostname() && isAlive(pid);
-    return !stillRuns && ended.some((marker) => mayHaveRunOn(marker, hostName));
-  };
-  try {
-    await backend.requireIdle(stack);
-  } catch (error) {
-    if (!(error instanceof Locked) || !error.owners.every(isLeft)) throw error;
-    await backend.cancel(stack);
-  }
+  const engine = parseAs(lockOwner, (await backend.tags(lock))?.[ENGINE_TAG]);
+  const stillRuns = engine?.hostName === hostname() && isAlive(engine.pid);
+  await backend.cancelLockOf(stack, stillRuns ? undefined : engine);
 }
 
 /**

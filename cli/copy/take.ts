@@ -144,9 +144,18 @@ export const headOf = (checkout: string) => git(checkout, "rev-parse", "--verify
 /**
  * Whether the commit `before` has left the history of `now`, as after a rebase. The copy must then
  * be built anew, because `up` never pushes by force. False for a shallow clone, which cannot tell.
+ * Throws if Git cannot read the history.
  */
 export async function isRewritten(checkout: string, before?: string, now?: string) {
   if (before === undefined || now === undefined || before === now) return false;
-  if ((await git(checkout, "merge-base", "--is-ancestor", before, now)) !== undefined) return false;
-  return (await git(checkout, "rev-parse", "--is-shallow-repository")) === "false";
+  if ((await git(checkout, "rev-parse", "--is-shallow-repository")) !== "false") return false;
+  const holds = async (...args: string[]): Promise<boolean> => {
+    const { code, stderr } = await runGit(checkout, args);
+    // Git also exits with 1 for an object that it cannot read, but then it says so.
+    if (code === 0 || (code === 1 && !/^(error|fatal):/m.test(stderr))) return code === 0;
+    const what = `cannot tell whether ${before} is still in the history: ${stderr.trim()}`;
+    throw new CliError(what, EXIT.failed, "Repair the checkout, or clone it again.");
+  };
+  const isKnown = await holds("rev-parse", "--verify", "--quiet", `${before}^{commit}`);
+  return !isKnown || !(await holds("merge-base", "--is-ancestor", before, now));
 }

@@ -1,6 +1,6 @@
 /** The parts of `copy` that need no Pulumi. tests/lab/cli/copies.test.ts has the commands. */
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { configSchema } from "../../../base/configSchema";
@@ -122,6 +122,10 @@ test("a history without the deployed commit is rewritten, unless it is shallow",
     expect(await isRewritten(place, second, amended)).toBe(true);
     expect(await isRewritten(place, "1".repeat(40), amended)).toBe(true);
     expect(await isRewritten(join(place, "shallow"), first, amended)).toBe(false);
+    const object = join(place, ".git/objects", first.slice(0, 2), first.slice(2));
+    rmSync(object);
+    writeFileSync(object, "damaged");
+    await expect(isRewritten(place, first, amended)).rejects.toThrow("cannot tell whether");
   } finally {
     rmSync(place, { recursive: true });
   }

@@ -7,7 +7,6 @@ import { Backend } from "../../../cli/copy/backend";
 const PULUMI = `#!/bin/sh
 case "$*" in
   whoami*) printf '{"url": "%s"}' "$LOGIN" ;;
-  "stack init"*) echo "error: stack 'dev-1' already exists" >&2; exit 255 ;;
   "stack ls"*)
     printf %s "$PULUMI_DIY_BACKEND_PARALLEL" >parallel
     echo '[{"name": "org/dev", "updateInProgress": false},
@@ -39,6 +38,12 @@ test("on Pulumi Cloud, a stack with a running update is not idle", async () => {
   const backend = await open({ LOGIN: "https://cloud.example.org/org" });
   await expect(backend.requireIdle("dev-1")).rejects.toThrow("dev-1 is locked");
   await expect(backend.requireIdle("dev-2")).resolves.toBeUndefined();
+});
+
+test("on Pulumi Cloud, an update names no owner, so it is not cancelled", async () => {
+  const backend = await open({ LOGIN: "https://cloud.example.org/org" });
+  const engine = { hostName: "ci", pid: 7, timeMs: 0 };
+  await expect(backend.cancelLockOf("dev-1", engine)).rejects.toThrow("dev-1 is locked");
 });
 
 test.each<[NodeJS.ProcessEnv, string]>([

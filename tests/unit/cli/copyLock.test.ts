@@ -1,8 +1,8 @@
 /** The lock of a holder, with a backend in memory and a simulated clock. */
 import { hostname } from "node:os";
-import { Locked } from "../../../cli/copy/backend";
+import { ENGINE_TAG, Locked } from "../../../cli/copy/backend";
 import { HolderLock } from "../../../cli/copy/lock";
-import { lockOf, newMarker } from "../../../cli/copy/markers";
+import { lockOf } from "../../../cli/copy/markers";
 import { CREATING_TAG, cancelLeftUpdate, unfinishedStack } from "../../../cli/copy/recovery";
 import type { Watchdog } from "../../../cli/copy/watchdog";
 
@@ -165,16 +165,28 @@ test("a marker without a lock is removed once it is known to be silent", async (
 /** Above the limit of Linux. */
 const NO_PID = 2 ** 22 + 1;
 
+const ENGINE = { hostName: hostname(), pid: NO_PID, timeMs: 1_000_000 };
+
 test.each([
-  ["the killed command", true, { hostName: hostname(), pid: NO_PID }],
-  ["a process that runs here", false, { hostName: hostname(), pid: process.pid }],
-  ["another machine", false, { hostName: `not-${hostname()}`, pid: NO_PID }],
-])("a takeover cancels Pulumi's lock of %s: %s", async (_, cancels, owner) => {
-  const locked = new Locked("dev-1 is locked", undefined, [owner]);
-  const backend = { requireIdle: () => Promise.reject(locked), cancel: jest.fn() };
-  const failure = await cancelLeftUpdate(backend, "dev-1", [newMarker(LOCK)]).catch(String);
-  expect(failure).toBe(cancels ? undefined : String(locked));
-  expect(backend.cancel.mock.calls).toEqual(cancels ? [["dev-1"]] : []);
+  ["the recorded process", true, [{ ...ENGINE, timeMs: 1_002_000 }]],
+  ["another machine", false, [{ ...ENGINE, hostName: "other" }]],
+  ["a container with the same host name", false, [{ ...ENGINE, pid: 7 }]],
+  ["a later container with the same PID", false, [{ ...ENGINE, timeMs: 1_100_000 }]],
+  ["that process and another", false, [ENGINE, { ...ENGINE, pid: 7 }]],
+  ["nobody whom Pulumi names", false, []],
+])("Pulumi's lock of %s is the killed command's: %s", (_, isLeft, owners) => {
+  expect(new Locked("dev-1 is locked", undefined, owners).isOnlyOf(ENGINE)).toBe(isLeft);
+});
+
+test.each([
+  ["has ended", ENGINE, ENGINE],
+  ["still runs", { ...ENGINE, pid: process.pid }, undefined],
+  ["is unknown", "", undefined],
+])("a takeover if the recorded process %s", async (_, recorded, expected) => {
+  stacks.set(LOCK, { [ENGINE_TAG]: JSON.stringify(recorded) });
+  const backend = { ...command().backend, cancelLockOf: jest.fn() };
+  await cancelLeftUpdate(backend, "dev-1", LOCK);
+  expect(backend.cancelLockOf.mock.calls).toEqual([["dev-1", expected]]);
 });
 
 test("a stack without a lease is unfinished only if no other command has created it", async () => {
