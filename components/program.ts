@@ -10,6 +10,7 @@
  * - Secrets of the add-ons: components/gitops/siteGitOps.ts.
  */
 import { join } from "node:path";
+import { shellWord } from "../base/shell";
 import * as pulumi from "./sdk/pulumi";
 import { bindToPlan, programSources } from "./confirmed";
 import { evaluateSite, throwForEngine } from "./inputs";
@@ -79,7 +80,7 @@ function warnOfLinks(project: string): void {
   for (const { link, target } of treesBehindLinks(project)) {
     void pulumi.log.warn(
       `${link} links to ${target}: Pulumi reads that whole tree in each preview, which takes ` +
-        `seconds. Remove the link with \`rm ${link}\`. \`nix build --no-link\` makes none`,
+        `seconds. Remove the link with \`rm ${shellWord(link)}\`. \`nix build --no-link\` makes none`,
     );
   }
 }

@@ -1,4 +1,5 @@
 /** `pulumi-microvm up`: shows the plan, asks, and runs `pulumi up`. `apply` shares these steps. */
+import { withTarget } from "../../base/advice";
 import { parseUrn } from "../../base/urn";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { hasRefusedLoss } from "../confirmation";
@@ -89,7 +90,8 @@ export async function applyPlan(
 export function isInPlan({ warnings, flux }: PreviewModel, { urn, text }: Diagnostic): boolean {
   if (warnings.some((one) => one.text === text && one.resource === shortName(urn))) return true;
   const ofFlux = flux === undefined ? [] : fluxPlanLines(flux);
-  return `${ofFlux.join("\n")}\n`.startsWith(`${text}\n`);
+  const logged = withTarget(ofFlux.join("\n"), { stack: parseUrn(urn).stack });
+  return `${logged}\n`.startsWith(`${text}\n`);
 }
 
 function nextCommand(model: PreviewModel): string {

@@ -9,6 +9,7 @@ import { PluginInfo } from "@pulumi/pulumi/proto/plugin_pb";
 import { Status } from "@pulumi/pulumi/proto/status_pb";
 import { ASK_CLUSTER, KEEP_FIELDS } from "../../contract/askCluster";
 import { parseUrn } from "../../base/urn";
+import { advisedError } from "./advisedError";
 import { askCluster, keepFields } from "./askCluster";
 import { checkConfig, diffConfig, parseConfig } from "./configuration";
 import { readConfirmation } from "../../base/confirmation";
@@ -306,7 +307,7 @@ function unary<Request, Response>(
       .then(() => handler(call.request))
       .then(
         (response) => callback(null, response),
-        (error: unknown) => callback(statusOf(error)),
+        (error: unknown) => callback(statusOf(advisedError(call.request, error))),
       );
   };
 }

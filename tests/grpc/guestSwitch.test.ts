@@ -190,7 +190,7 @@ describe("a live switch", () => {
     expect(failed.message).toContain(
       "kc1 (198.18.0.21:22): the host refused every key for user root",
     );
-    expect(failed.message).toContain("pulumi-microvm authorize-keys");
+    expect(failed.message).toContain("npx pulumi-microvm --stack=test authorize-keys");
     expectUntouched(failed);
   });
 
