@@ -8,7 +8,6 @@ import { nearestProject, upward } from "../base/project";
 import { shellWord } from "../base/shell";
 import { addedPassphrase } from "./state/passphrase";
 import type { Place } from "./state/target";
-import type { Terminal } from "./terminal";
 
 const PROGRAM = "pulumi-microvm";
 
@@ -24,12 +23,6 @@ export const advice = (text: string): string => withTarget(text, current);
 
 /** The same for a file that other machines read too. */
 export const portableAdvice = (text: string): string => withTarget(text, { stack: current.stack });
-
-export const withAdvice = (terminal: Terminal): Terminal => ({
-  ...terminal,
-  print: (text) => terminal.print(advice(text)),
-  note: (text) => terminal.note(advice(text)),
-});
 
 /** What the user's shell needs to reach the place. */
 export function shellTarget({ directory, stack, hasCwd = false }: Place): Target {

@@ -5,7 +5,7 @@
 import { resolve } from "node:path";
 import { Command, InvalidArgumentError } from "commander";
 import type { ParseOptionsResult } from "commander";
-import { adviseFor, withAdvice } from "./advice";
+import { adviseFor } from "./advice";
 import type { ApplyFlags } from "./commands/apply";
 import type { CopyFlags } from "./commands/copy";
 import type { DriftFlags } from "./commands/drift";
@@ -15,6 +15,7 @@ import { addHelp } from "./help";
 import type { InitFlags } from "./init/request";
 import { projectAt, takePlace } from "./state/target";
 import type { Place, StackFlags } from "./state/target";
+import { withAdvice } from "./terminal";
 import type { Terminal } from "./terminal";
 
 /** What each command needs, besides its own arguments. */

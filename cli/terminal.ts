@@ -1,6 +1,7 @@
 /** What the program writes to people: results to stdout, progress and errors to stderr. */
 import { styleText } from "node:util";
 import { printableLines } from "../base/printable";
+import { advice } from "./advice";
 import { fitted } from "./progress/display";
 import type { Screen } from "./progress/display";
 
@@ -18,6 +19,13 @@ export interface Terminal {
   /** For lines that update. Absent if an output goes to a log. */
   screen?: Screen;
 }
+
+/** The terminal, with the target of this process in each command that it shows. */
+export const withAdvice = (terminal: Terminal): Terminal => ({
+  ...terminal,
+  print: (text) => terminal.print(advice(text)),
+  note: (text) => terminal.note(advice(text)),
+});
 
 const AFTER_MS = 1_000;
 /** Without a terminal each line stays: fewer of them. */
