@@ -18,6 +18,8 @@ const boundary = (files, forbidden, ignores = []) => ({
 });
 /** The program imports Pulumi's SDK through components/sdk/pulumi.ts, which loads only a part. */
 const WHOLE_SDK = "^@pulumi/pulumi$";
+/** The SDK's messages would reach the engine without `engineText`. */
+const RAW_MESSAGES = "^@pulumi/pulumi/(log|errors)(/|$)";
 /** The CLI reaches the provider through provider/operations.ts. */
 const INTERNALS = "^(\\.\\./)+provider/(?!operations$)";
 const up = (...names) => `^(\\.\\.?/)+(${names.join("|")})(/|$)`;
@@ -47,6 +49,24 @@ const RESOURCES = readdirSync(`${import.meta.dirname}/provider/resources`).filte
 );
 const TOP = ["cli", "support", "tools", "lab", "bench", "tests", "index"];
 const OUTSIDE = [...TOP, "components", "evaluation", "gitops", "site"];
+const NOT_IN_PROGRAM = `${up(...TOP, "provider", "library")}|${WHOLE_SDK}`;
+
+/** These forms only pack lines. The tables of tests may use them. */
+const PACKED = [
+  { selector: "SpreadElement > ArrayExpression", message: "List the elements directly." },
+  {
+    selector: "[id.type=ArrayPattern] > ArrayExpression.init:not(:has(> SpreadElement))",
+    message: "Declare each value in its own statement.",
+  },
+];
+/** Texts in Pulumi's protocol that the engine shows: logs, errors and failures of a check. */
+const UNESCAPED = [
+  "CallExpression[callee.property.name=/^(setMessage|setReason|setProperty|addReasons)$/]" +
+    ":not([arguments.0.callee.name=engineText])",
+  "CallExpression[callee.property.name=setReasonsList]" +
+    ":not([arguments.0.arguments.0.name=engineText])",
+  "VariableDeclarator[id.name=details]:not([init.callee.name=engineText])",
+].map((selector) => ({ selector, message: "Pass the text through engineText." }));
 
 const above = (lines, name) =>
   lines
@@ -88,7 +108,8 @@ export default tseslint.config(
   },
   boundary(["index.ts"], "^[.]"),
   boundary(["library.ts"], "^(?!\\./(base/compileCache|components)$)"),
-  boundary(["components/**/*.ts"], `${up(...TOP, "provider", "library")}|${WHOLE_SDK}`),
+  boundary(["components/**/*.ts"], `${NOT_IN_PROGRAM}|${RAW_MESSAGES}`),
+  boundary(["components/sdk/{messages,diagnostics}.ts"], NOT_IN_PROGRAM),
   boundary(["provider/**/*.ts"], up(...OUTSIDE)),
   ...LAYERS.slice(1)
     .flat()
@@ -120,19 +141,15 @@ export default tseslint.config(
     `${up("components", "provider", "cli", "lab")}|^@pulumi/|^node:(fs|net|child_process)`,
     ["site/load.ts"],
   ),
-  // These forms only pack lines. The tables of tests may use them.
+  { ignores: ["tests/**"], rules: { "no-restricted-syntax": ["error", ...PACKED] } },
   {
-    ignores: ["tests/**"],
-    rules: {
-      "no-restricted-syntax": [
-        "error",
-        { selector: "SpreadElement > ArrayExpression", message: "List the elements directly." },
-        {
-          selector: "[id.type=ArrayPattern] > ArrayExpression.init:not(:has(> SpreadElement))",
-          message: "Declare each value in its own statement.",
-        },
-      ],
-    },
+    files: ["provider/protocol/**/*.ts"],
+    rules: { "no-restricted-syntax": ["error", ...PACKED, ...UNESCAPED] },
+  },
+  // The engine shows the output of the program and of the provider as messages.
+  {
+    files: ["{components,provider,evaluation,gitops,site,clients}/**/*.ts"],
+    rules: { "no-console": "error" },
   },
   { files: ["**/wire.ts"], rules: { "@typescript-eslint/consistent-type-assertions": "off" } },
   // This rule does not terminate on recursive union types (a bug of typescript-eslint 8.73).

@@ -57,16 +57,16 @@ export class RegisteredResources {
   }
 
   /** Makes this process clean up after the plugin of a cluster: pluginKubeconfigs.ts. */
-  addCluster(caFingerprint: string): void {
-    this.append(this.fileOf(CLUSTERS), `${caFingerprint}\n`);
+  addCluster(cluster: string): void {
+    this.append(this.fileOf(CLUSTERS), `${cluster}\n`);
   }
 
   /** Takes the clusters of the other processes, which the engine may end in the middle of a run. */
   takeOverClusters(): void {
     for (const file of this.sharedFiles(CLUSTERS)) {
-      const fingerprints = linesOf(file);
+      const clusters = linesOf(file);
       rmSync(file, { force: true });
-      for (const one of fingerprints) this.addCluster(one);
+      for (const one of clusters) this.addCluster(one);
     }
   }
 

@@ -18,7 +18,7 @@ import type { ChangeKind, Changes } from "../../base/diff";
 import { InitFailed, ProviderError, hasReason, messageOf } from "../../base/errors";
 import { HostPool } from "../lifecycle/pool";
 import { sweepPrivateDirectories } from "../../base/privateDirectory";
-import { printableLines } from "../../base/printable";
+import { engineText } from "../../base/printable";
 import type { BoundResource, Checked, Context } from "../lifecycle/resource";
 import type { Log } from "../../base/log";
 import * as messages from "./messages";
@@ -86,9 +86,12 @@ export class Provider {
       ),
       configure: unary<messages.ConfigureRequest, pb.ConfigureResponse>((request) => {
         sweepPrivateDirectories();
-        this.pool = new HostPool(parseConfig(request.properties("args") ?? {}));
+        const config = parseConfig(request.properties("args") ?? {});
+        this.pool = new HostPool(config);
         this.registered.clear();
         this.registered.takeOverClusters();
+        // With `--target`, the engine starts the plugin `kubernetes`, but checks no `ClusterApi`.
+        if (config.cluster !== undefined) this.registered.addCluster(config.cluster.name);
         const response = new pb.ConfigureResponse();
         response.setAcceptsecrets(true);
         response.setSupportspreview(true);
@@ -270,8 +273,8 @@ function checkResponse(checked: Checked): Buffer {
   const response = new pb.CheckResponse();
   for (const { property, reason } of checked.faults) {
     const failure = new pb.CheckFailure();
-    failure.setProperty(property);
-    failure.setReason(reason);
+    failure.setProperty(engineText(property));
+    failure.setReason(engineText(reason));
     response.addFailures(failure);
   }
   return messages.checkResponse(response, checked.inputs);
@@ -314,8 +317,7 @@ function unary<Request, Response>(
 
 function statusOf(error: unknown): grpc.ServiceError {
   const code = hasReason(error, "cancelled") ? grpc.status.CANCELLED : grpc.status.UNKNOWN;
-  // It can have text of a guest or of the API. The engine shows it as it is.
-  const details = printableLines(messageOf(error));
+  const details = engineText(messageOf(error));
   const metadata = new grpc.Metadata();
   if (error instanceof InitFailed) addInitFailed(metadata, code, error);
   return Object.assign(new Error(details), { code, details, metadata });
@@ -325,13 +327,13 @@ function statusOf(error: unknown): grpc.ServiceError {
 function addInitFailed(metadata: grpc.Metadata, code: number, error: InitFailed): void {
   const detail = new ErrorResourceInitFailed();
   detail.setId(error.id);
-  detail.setReasonsList(error.reasons.map(printableLines));
+  detail.setReasonsList(error.reasons.map(engineText));
   const any = new Any();
   const bytes = messages.initFailed(detail, error.properties, error.inputs);
   any.pack(bytes, "pulumirpc.ErrorResourceInitFailed");
   const status = new Status();
   status.setCode(code);
-  status.setMessage(printableLines(error.message));
+  status.setMessage(engineText(error.message));
   status.addDetails(any);
   metadata.add("grpc-status-details-bin", Buffer.from(status.serializeBinary()));
 }
