@@ -6,6 +6,8 @@ import { removePluginKubeconfigs } from "../../../provider/protocol/pluginKubeco
 import { ensureEngine } from "../../install/engine";
 import { testIdentity } from "../../kubernetes/apiServer";
 import type { ApiServer } from "../../kubernetes/apiServer";
+import { WITHOUT_PASSPHRASE, startOwnKeyService } from "../../standIns/keyService";
+import type { RunRecord } from "../record";
 import { failure, holds, matches, same } from "../report";
 import type { Report } from "../report";
 import { Stack } from "./stack";
@@ -26,12 +28,13 @@ interface Subject {
 export async function withEngine(
   report: Report,
   api: ApiServer,
-  directory: string,
+  record: RunRecord,
   command: readonly string[],
 ): Promise<void> {
   await ensureEngine();
-  const stack = new Stack(directory, command);
-  await stack.pulumi({}, "stack", "init", "contract");
+  const keyService = await startOwnKeyService((pid) => record.addProcess(pid));
+  const stack = new Stack(record.directory, command, keyService);
+  await stack.pulumi({}, "stack", "init", "contract", WITHOUT_PASSPHRASE);
   const here = { FINGERPRINT, PORT: String(api.port), KUBECONFIG_OF: api.kubeconfig };
   const away = api.kubeconfig.replace(/server: .*/, "server: https://127.0.0.1:1");
   for (const part of [previews, skippedChanges, manualChanges, leftovers]) {

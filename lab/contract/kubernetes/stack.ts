@@ -13,7 +13,12 @@ export class Stack {
   readonly temporary: string;
   private readonly home: string;
 
-  constructor(directory: string, command: readonly string[]) {
+  /** `keyService`: the variables with which Pulumi finds its secrets provider. */
+  constructor(
+    directory: string,
+    command: readonly string[],
+    private readonly keyService: Record<string, string>,
+  ) {
     this.home = join(directory, "engine");
     this.temporary = join(directory, "temporary");
     mkdirSync(this.temporary);
@@ -55,7 +60,7 @@ export class Stack {
         HOME: this.home,
         PULUMI_HOME: this.home,
         PULUMI_BACKEND_URL: `file://${this.home}`,
-        PULUMI_CONFIG_PASSPHRASE: "contract",
+        ...this.keyService,
         PULUMI_SKIP_UPDATE_CHECK: "true",
         ...(args[0] === "stack" ? {} : { PULUMI_STACK: "contract" }),
         ...env,

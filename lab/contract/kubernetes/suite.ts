@@ -61,7 +61,7 @@ export async function kubernetesSuite(
     await otherWriters(report, subject);
     await customKinds(report, subject);
     await unreachable(report, subject);
-    await withEngine(report, api, record.directory, command);
+    await withEngine(report, api, record, command);
   } finally {
     for (const one of started) one.stop();
     await api.stop();
