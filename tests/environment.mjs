@@ -4,7 +4,12 @@
  * worker would get slower with each file.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
+import { setFlagsFromString } from "node:v8";
 import { TestEnvironment } from "jest-environment-node";
+
+// Each file loads its modules anew, so most optimized code would be dropped before it pays off.
+// V8's default is 3000.
+setFlagsFromString("--invocation-count-for-turbofan=30000");
 
 const enabled = new Set();
 const { run } = AsyncLocalStorage.prototype;
