@@ -1,4 +1,5 @@
 /** `pulumi-microvm reattach NAME`: gives a released volume back to its claim. */
+import { parseUrn } from "../../base/urn";
 import { list } from "../../contract/plural";
 import { reattachVolume, withClusterApi } from "../../provider/operations";
 import type { PodOfClaim, Reattached } from "../../provider/operations";
@@ -20,36 +21,41 @@ export function reattach(
   flags: ReattachFlags,
 ): Promise<ExitCode> {
   return withCluster(terminal, flags, async ({ context }) => {
+    const { stack } = parseUrn(context.urn);
+    const question = `Restart them in the stack ${stack}? [y/N] `;
     const confirm = async (claim: string, pods: readonly PodOfClaim[]): Promise<void> => {
-      terminal.note(restartText(claim, pods));
-      const answer = flags.yes ? "y" : await ask("Go on? [y/N] ", "Pass --yes.", context.signal);
+      terminal.note(restartText(`${claim} of ${stack}`, pods));
+      const answer = flags.yes ? "y" : await ask(question, "Pass --yes.", context.signal);
       if (!/^y(es)?$/i.test(answer)) throw new CliError("no pod was restarted", EXIT.usage);
     };
     const request = { name, confirm, status: context.status };
     const done = await withClusterApi(context, name, (api) =>
       reattachVolume(api, context, request),
     );
-    terminal.print(resultText(done));
+    terminal.print(resultText(stack, done));
     return EXIT.done;
   });
 }
 
 function restartText(claim: string, pods: readonly PodOfClaim[]): string {
-  const lines = pods.map(({ name, comesBack }) =>
-    comesBack ? `  ${name}` : `  ${name} (it has no controller, so it does not come back)`,
+  const lines = pods.map(({ name, controller }) =>
+    controller !== undefined
+      ? `  ${name}`
+      : `  ${name} (it has no controller, so it does not come back)`,
   );
   const first = `The claim ${claim} has another volume now, which is kept. These pods restart:`;
   return [first, ...lines].join("\n");
 }
 
-function resultText({ volume, size, claim, isBound, replaced }: Reattached): string {
+function resultText(stack: string, done: Reattached): string {
+  const { volume, size, claim, isBound, replaced } = done;
   if (!isBound) {
     return (
-      `The volume ${volume} is reserved for the next claim ${claim}.\n` +
+      `The volume ${volume} is reserved for the next claim ${claim} of ${stack}.\n` +
       "Bring that claim back, for example with git revert and pulumi up. If it asks for more " +
       `than ${size} or for other access modes, repeat this command then.`
     );
   }
   const kept = replaced.length === 0 ? "" : `\nKept as released: ${list(replaced)}`;
-  return `The claim ${claim} has the volume ${volume} (${size}).${kept}`;
+  return `The claim ${claim} of ${stack} has the volume ${volume} (${size}).${kept}`;
 }

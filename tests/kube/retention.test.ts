@@ -3,6 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { messageOf } from "../../base/errors";
 import { silentLog } from "../../base/log";
 import { purgeReleased } from "../../cli/commands/purge";
+import { exitCodeOf } from "../../cli/errors";
 import type { Terminal } from "../../cli/terminal";
 import type { KubeRequests } from "../../clients/kube/objectClient";
 import { FORMER_POLICY, VOLUMES, claimPath, claimText } from "../../clients/kube/volumes";
@@ -294,6 +295,42 @@ describe("reattach", () => {
     expect([await storage.read(claim), storage.fileIn(empty)]).toEqual(["old", "new"]);
   });
 
+  test("deletes nothing if a pod, the claim or the volume changes before the answer", async () => {
+    const claim = inShop("asked");
+    const old = await released(claim);
+    const volume = { name: "data", persistentVolumeClaim: { claimName: claim.name } };
+    const spec = { ...podSpec(volume), nodeName: NODE };
+    const addPod = (name: string) =>
+      storage.apply({ apiVersion: "v1", kind: "Pod", metadata: inShop(name), spec });
+    const deletePod = (name: string) => storage.delete(`/api/v1/namespaces/shop/pods/${name}`);
+    await made(claim, "new");
+    await addPod("first");
+    const changes: Record<string, () => Promise<unknown>> = {
+      "the pod second": () => addPod("second"),
+      "the pod first": () => deletePod("first").then(() => addPod("first")),
+      "the claim shop/asked": async () => {
+        for (const pod of ["first", "second"]) await deletePod(pod);
+        await storage.delete(claimPath(claim));
+        await soon("the claim is gone", async () => !(await getClaim(storage.objects, claim)));
+        await made(claim, "newer");
+        await addPod("first");
+      },
+      [`the volume ${old}`]: () =>
+        storage.objects.patch(`${VOLUMES}/${old}`, { spec: { claimRef: { uid: "other" } } }),
+    };
+    for (const [what, change] of Object.entries(changes)) {
+      const confirm = async (): Promise<void> => {
+        await change();
+        cluster.requests.length = 0;
+      };
+      const error: unknown = await reattach(old, { confirm }).catch((thrown: unknown) => thrown);
+      expect([exitCodeOf(error), messageOf(error)]).toEqual([4, expect.stringContaining(what)]);
+      expect(cluster.requests.filter((one) => !one.startsWith("GET"))).toEqual([]);
+    }
+    await reattach(old);
+    expect(await storage.read(claim)).toBe("old");
+  });
+
   test("gives a pending claim its volume, of any size", async () => {
     const claim = inShop("pending");
     await released(claim);
@@ -354,12 +391,23 @@ describe("purge", () => {
     expect(await purge("shop/purged")).toBe(false);
   });
 
+  test("erases nothing if the volume is reserved before the answer", async () => {
+    const volume = await released(inShop("wanted"));
+    const listed = await findErasable(storage.objects, volume);
+    await reattach(volume);
+    const erasing = listed && eraseVolume(storage.objects, contextOf(), listed);
+    expect(await erasing?.catch(exitCodeOf)).toBe(4);
+    expect([await policyOf(volume), storage.fileIn(volume)]).toEqual(["Retain", "old"]);
+  });
+
   test("says what to do without the node or the provisioner", async () => {
     const claim = inShop("stranded");
     const volume = await released(claim);
     const stranded = await released(inShop("left"));
     const found = await findErasable(storage.objects, volume);
     await storage.delete(`/api/v1/nodes/${NODE}`);
+    await expect(reattach(stranded)).rejects.toThrow("a worker that has left the cluster");
+    expect(await releasedOf(inShop("left"))).toMatchObject([{ state: "released" }]);
     await follow(purge(stranded), "a worker that has left the cluster");
     expect(await releasedOf(inShop("left"))).toEqual([]);
     const erasing = found && eraseVolume(storage.objects, contextOf(true, 4), found);

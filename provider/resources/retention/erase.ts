@@ -3,16 +3,16 @@
  * reclaim policy Delete. Deleting the object instead would leave the data on the disks.
  */
 import { z } from "zod";
-import { ProviderError } from "../../../base/errors";
+import { ProviderError, UnconfirmedError } from "../../../base/errors";
 import { NotYet, poll, within } from "../../../base/wait";
 import type { Limits } from "../../../base/wait";
-import { isConflict } from "../../../clients/kube/failure";
+import { isConflict, isNotFound } from "../../../clients/kube/failure";
 import type { ObjectApi } from "../../../clients/kube/objectClient";
 import {
   FORMER_POLICY,
-  allowsNode,
   claimText,
   getClaim,
+  getVolume,
   isReleased,
   isReserved,
   isRetained,
@@ -21,7 +21,7 @@ import {
   volumePath,
 } from "../../../clients/kube/volumes";
 import type { PersistentVolume } from "../../../clients/kube/volumes";
-import { onlyOne, volumesNamed } from "./released";
+import { onlyOne, refuseWithoutNode, volumesNamed } from "./released";
 
 const PROVISIONED_BY = "pv.kubernetes.io/provisioned-by";
 const ERASE_SECONDS = 300;
@@ -41,7 +41,7 @@ export async function findErasable(
   const { claimRef } = volume.spec;
   if ((await getClaim(objects, claimRef))?.metadata.uid === claimRef.uid) throw inUse(volume);
   refuseWithoutProvisioner(volume);
-  await refuseWithoutNode(objects, volume);
+  await refuseStranded(objects, volume);
   return volume;
 }
 
@@ -76,43 +76,44 @@ function refuseWithoutProvisioner({ metadata }: PersistentVolume): void {
 }
 
 /** A local provisioner erases a directory from a pod on its node. A CSI driver may need none. */
-async function refuseWithoutNode(objects: ObjectApi, volume: PersistentVolume): Promise<void> {
-  const { csi, nodeAffinity } = volume.spec;
-  if (csi !== undefined || nodeAffinity === undefined) return;
-  const nodes = await objects.list("/api/v1/nodes");
-  if (nodes.some(({ metadata }) => allowsNode(nodeAffinity, metadata.labels))) return;
-  const { name } = volume.metadata;
-  throw new ProviderError(
-    "input",
-    `the volume ${name} is on the disk of a worker that has left the cluster`,
+async function refuseStranded(objects: ObjectApi, volume: PersistentVolume): Promise<void> {
+  if (volume.spec.csi !== undefined) return;
+  const remedy =
     "Its data goes with that disk: pulumi-microvm purge --erase VM. To remove the volume from " +
-      `the list, run: kubectl delete pv ${name}`,
-  );
+    `the list, run: kubectl delete pv ${volume.metadata.name}`;
+  await refuseWithoutNode(objects, volume, remedy);
 }
 
-/** Waits until the volume is gone. Changes nothing if it has changed since it was read. */
+/**
+ * Erases the volume as it was listed, and waits until it is gone. The API server refuses the change
+ * if the volume has changed since.
+ */
 export async function eraseVolume(
   objects: ObjectApi,
   limits: Limits,
   volume: PersistentVolume,
 ): Promise<void> {
   const { name, resourceVersion, labels } = volume.metadata;
+  const changed = new UnconfirmedError(
+    `the volume ${name} has changed since it was listed; nothing was erased`,
+  );
   if (isRetained(volume)) {
     await patchObject(objects, volumePath(volume), {
       // With the label, `status` lists the volume until it is gone.
       metadata: { resourceVersion, labels: { [FORMER_POLICY]: "Retain", ...labels } },
       spec: { persistentVolumeReclaimPolicy: "Delete" },
     }).catch((error: unknown) => {
-      if (!isConflict(error)) throw error;
-      const what = `the volume ${name} has changed meanwhile; nothing was erased`;
-      throw new ProviderError("operation", what, "Repeat the command.");
+      throw isConflict(error) || isNotFound(error) ? changed : error;
     });
   }
   // The last request needs time too.
   const deadline = Math.min(within(limits, ERASE_SECONDS).deadline, limits.deadline - 2000);
   await poll({ name, signal: limits.signal, deadline, pauseMs: PAUSE_MS }, async () => {
-    const isGone = (await objects.get(volumePath(volume))) === undefined;
-    return isGone ? undefined : new NotYet(() => notErased(objects, volume));
+    const now = await getVolume(objects, name);
+    if (now === undefined) return undefined;
+    // Somebody has stopped the erasure.
+    if (isRetained(now)) throw changed;
+    return new NotYet(() => notErased(objects, volume));
   });
 }
 

@@ -11,9 +11,12 @@
  *
  * Each round reads the cluster and takes the next step. So a repeated command continues, and a
  * claim that a StatefulSet makes between the steps 3 and 4 is handled like any other.
+ *
+ * After the question, a round goes on only with the objects that it has listed. Each deletion names
+ * the UID that the round has checked, so the API server refuses it for any other object.
  */
 import { z } from "zod";
-import { ProviderError } from "../../../base/errors";
+import { ProviderError, UnconfirmedError } from "../../../base/errors";
 import { NotYet, poll } from "../../../base/wait";
 import type { Attempt, Limits } from "../../../base/wait";
 import {
@@ -41,7 +44,7 @@ import {
 import type { Claim, ClaimName, PersistentVolume } from "../../../clients/kube/volumes";
 import { parseAs } from "../../../contract/json";
 import { REATTACHING, REPLACED_BY, isReattaching, isWaiting } from "./released";
-import { onlyOne, volumesNamed } from "./released";
+import { onlyOne, refuseWithoutNode, volumesNamed } from "./released";
 import { retain } from "./retain";
 
 /** Kubernetes sets it on a volume and a claim if it has chosen the one for the other. */
@@ -55,11 +58,15 @@ const pauseMs = ({ count }: Attempt): number => Math.min(20 * count, 2000);
 /** How long one step may take. A pod can have a long grace period. */
 const STEP_SECONDS = 600;
 
+const REJOIN =
+  "No pod could mount it. Add that worker to the site again, with its name and its volumes, and " +
+  "run up. Then repeat the command.";
+
 export interface PodOfClaim {
   name: string;
   uid: string;
-  /** A controller makes it again. */
-  comesBack: boolean;
+  /** The UID of the controller that makes it again. Undefined: it has none. */
+  controller: string | undefined;
 }
 
 export interface ReattachRequest {
@@ -132,7 +139,9 @@ const podSchema = z.object({
   metadata: z.object({
     name: z.string(),
     uid: z.string(),
-    ownerReferences: z.array(z.object({ controller: z.boolean().optional() })).default([]),
+    ownerReferences: z
+      .array(z.object({ uid: z.string(), controller: z.boolean().optional() }))
+      .default([]),
   }),
   spec: z.object({
     nodeName: z.string().optional(),
@@ -150,6 +159,13 @@ interface Found {
   claim: Claim | undefined;
 }
 
+/** What the user has agreed to. */
+interface Listed {
+  volume: PersistentVolume;
+  claim: Claim;
+  pods: readonly PodOfClaim[];
+}
+
 /** What the next round waits for. Undefined: nothing is left to do. */
 type Waiting = string | undefined;
 
@@ -157,7 +173,9 @@ class Reattachment {
   private readonly objects: ObjectClient;
   private readonly name: string;
   private readonly claimName: ClaimName;
-  private isConfirmed = false;
+  private listed: Listed | undefined;
+  /** The listed claim is deleted. Its owner may make a successor, with new pods. */
+  private isClaimDeleted = false;
 
   constructor(
     private readonly api: KubeRequests,
@@ -204,16 +222,27 @@ class Reattachment {
   private async read(): Promise<Found> {
     const all = await listVolumes(this.objects);
     const claim = await getClaim(this.objects, this.claimName);
-    const volume = onlyOne(volumesNamed(all, this.name), this.name);
+    const named = volumesNamed(all, this.name);
+    if (this.listed !== undefined && named.length === 0) throw changed(`the volume ${this.name}`);
+    const volume = onlyOne(named, this.name);
     return { volume, others: all.filter((one) => one !== volume), claim };
   }
 
   private async step(found: Found): Promise<Waiting> {
     const { volume, claim } = found;
     if (claim?.metadata.uid === volume.spec.claimRef.uid) return this.finish(volume, claim);
+    this.requireAsListed(found);
     refuseUnfit(found, this.claimName);
     const isReplaced = claim !== undefined && ![this.name, ""].includes(claim.spec.volumeName);
-    const pods = isReplaced ? await this.confirmedPods() : [];
+    // Once the claim is deleted, a refusal would only leave its pods without any claim.
+    if (!isReserved(volume) || (isReplaced && claim.metadata.deletionTimestamp === undefined)) {
+      await refuseWithoutNode(this.objects, volume, REJOIN);
+    }
+    const pods = isReplaced ? await this.listPods() : [];
+    if (isReplaced && pods.length > 0 && this.listed === undefined) {
+      return this.ask({ volume, claim, pods });
+    }
+    this.requireListedPods(pods);
     if (isReplaced) await this.retainVolumeOf(claim);
     const isReady = await this.reserve(found, isReplaced ? toSaved(claim) : undefined);
     if (!isReady) return "waiting for Kubernetes to reserve the volume";
@@ -223,10 +252,49 @@ class Reattachment {
     return "waiting for Kubernetes to bind the claim";
   }
 
-  /** Lists the pods with a node that use the claim, and asks once whether they may be deleted. */
-  private async confirmedPods(): Promise<PodOfClaim[]> {
+  /** Changes nothing, because what this round has read is stale after the answer. */
+  private async ask(listed: Listed): Promise<Waiting> {
+    await this.request.confirm(claimText(this.claimName), listed.pods);
+    this.listed = listed;
+    this.isClaimDeleted = listed.claim.metadata.deletionTimestamp !== undefined;
+    return "reading the claim again";
+  }
+
+  /** Throws if the volume or the claim has changed since the question, except by this command. */
+  private requireAsListed({ volume, claim }: Found): void {
+    if (this.listed === undefined) return;
+    const { metadata, spec } = this.listed.volume;
+    const isSameVolume =
+      volume.metadata.uid === metadata.uid &&
+      volume.metadata.deletionTimestamp === undefined &&
+      isRetained(volume) &&
+      claimText(volume.spec.claimRef) === claimText(spec.claimRef) &&
+      (isReserved(volume) || volume.spec.claimRef.uid === spec.claimRef.uid);
+    if (!isSameVolume) throw changed(`the volume ${this.name}`);
+    if (this.isClaimDeleted || claim?.metadata.uid === this.listed.claim.metadata.uid) return;
+    throw changed(`the claim ${claimText(this.claimName)}`);
+  }
+
+  /** Throws for a pod that was not listed, unless it replaces one that this command has deleted. */
+  private requireListedPods(pods: readonly PodOfClaim[]): void {
+    const isListed = ({ uid, controller }: PodOfClaim): boolean =>
+      (this.listed?.pods ?? []).some(
+        (one) =>
+          one.uid === uid ||
+          (this.isClaimDeleted && controller !== undefined && one.controller === controller),
+      );
+    const other = pods.find((one) => !isListed(one));
+    if (other === undefined) return;
+    throw new UnconfirmedError(
+      `the pod ${other.name} uses the claim ${claimText(this.claimName)}, but was not listed; ` +
+        "it was not deleted",
+    );
+  }
+
+  /** The pods with a node that use the claim. */
+  private async listPods(): Promise<PodOfClaim[]> {
     const { namespace, name } = this.claimName;
-    const pods = (await this.objects.list(`/api/v1/namespaces/${namespace}/pods`))
+    return (await this.objects.list(`/api/v1/namespaces/${namespace}/pods`))
       .map((one) => podSchema.parse(one))
       .filter(({ spec }) => spec.nodeName !== undefined)
       .filter(({ spec }) =>
@@ -235,13 +303,8 @@ class Reattachment {
       .map(({ metadata }) => ({
         name: metadata.name,
         uid: metadata.uid,
-        comesBack: metadata.ownerReferences.some(({ controller }) => controller === true),
+        controller: metadata.ownerReferences.find(({ controller }) => controller === true)?.uid,
       }));
-    if (pods.length > 0 && !this.isConfirmed) {
-      await this.request.confirm(claimText(this.claimName), pods);
-      this.isConfirmed = true;
-    }
-    return pods;
   }
 
   private async retainVolumeOf(claim: Claim): Promise<void> {
@@ -291,6 +354,7 @@ class Reattachment {
     if (metadata.deletionTimestamp === undefined) {
       await this.delete(claimPath(metadata), metadata.uid);
     }
+    this.isClaimDeleted = true;
     // The scheduler gives no node to a pod whose claim is being deleted.
     for (const { name, uid } of pods) {
       await this.delete(`/api/v1/namespaces/${metadata.namespace}/pods/${name}`, uid);
@@ -358,6 +422,9 @@ class Reattachment {
     return this.api.request(this.limits, { method, path, headers, body });
   }
 }
+
+const changed = (what: string): UnconfirmedError =>
+  new UnconfirmedError(`${what} has changed since the question; no volume is lost`);
 
 /** Throws if the volume cannot become that of the claim. Pure. */
 function refuseUnfit({ volume, claim }: Found, claimName: ClaimName): void {

@@ -6,6 +6,7 @@ import { translating } from "../../../clients/kube/failure";
 import type { KubeRequests, ObjectApi } from "../../../clients/kube/objectClient";
 import {
   FORMER_POLICY,
+  allowsNode,
   claimText,
   isReleased,
   isReserved,
@@ -119,6 +120,19 @@ export function onlyOne(volumes: readonly PersistentVolume[], name: string): Per
     `several volumes had the claim ${name}: ${all.join(", ")}`,
     "Repeat the command with the name of one volume.",
   );
+}
+
+/** Throws if the volume is tied to nodes, and the cluster has none of them. */
+export async function refuseWithoutNode(
+  objects: ObjectApi,
+  { metadata: { name }, spec: { nodeAffinity } }: PersistentVolume,
+  remedy: string,
+): Promise<void> {
+  if (nodeAffinity === undefined) return;
+  const nodes = await objects.list("/api/v1/nodes");
+  if (nodes.some(({ metadata }) => allowsNode(nodeAffinity, metadata.labels))) return;
+  const what = `the volume ${name} is on the disk of a worker that has left the cluster`;
+  throw new ProviderError("input", what, remedy);
 }
 
 /** Runs the work of a command with the API. `name` is the object of its errors. */
