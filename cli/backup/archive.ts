@@ -1,5 +1,6 @@
 /** Opens a backup, and checks that a cluster can be restored from it. */
 import { X509Certificate, createHash, createPrivateKey } from "node:crypto";
+import type { Hash } from "node:crypto";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { finished, pipeline } from "node:stream/promises";
@@ -8,7 +9,7 @@ import { extract, pack } from "tar-stream";
 import type { Header } from "tar-stream";
 import { parse, parseDocument } from "yaml";
 import { z } from "zod";
-import { asError } from "../../base/errors";
+import { UnconfirmedError, asError } from "../../base/errors";
 import { startProgram } from "../../base/process";
 import type { Origin } from "../../provider/operations";
 import { install } from "../doctor/programs";
@@ -42,9 +43,14 @@ export interface Sealed {
 
 /**
  * Returns the unencrypted archive for `k0s restore` on the controller with this address. The stream
- * fails if the key is wrong or if a part of the backup is missing.
+ * fails if the key is wrong, if a part of the backup is missing, or if the content is not the
+ * verified one.
  */
-export function openBackup(sealed: Sealed, address: string): Readable {
+export function openBackup(
+  sealed: Sealed,
+  address: string,
+  verified: Pick<Verified, "sha256">,
+): Readable {
   const archive = pack();
   const copy = async (header: Header, content: Content): Promise<void> => {
     if (header.name === CONFIGURATION) {
@@ -60,20 +66,27 @@ export function openBackup(sealed: Sealed, address: string): Readable {
   const packed = createGzip({ level: constants.Z_BEST_SPEED });
   // The archive gets its end only when all of the backup has been read.
   eachEntry(sealed, copy).then(
-    () => archive.finalize(),
+    (sha256) =>
+      sha256 === verified.sha256 ? archive.finalize() : packed.destroy(changedBackup(sealed)),
     (error: unknown) => packed.destroy(asError(error)),
   );
   pipeline(archive, packed).catch(() => undefined);
   return packed;
 }
 
+export const changedBackup = ({ file }: Sealed): UnconfirmedError =>
+  new UnconfirmedError(`${file} has changed since it was checked; it was not restored`);
+
 type Content = AsyncIterable<Buffer>;
 
-/** Streams the files of the backup, without the disk of this machine. Skips unread content. */
+/**
+ * Streams the files of the backup, without the disk of this machine. Skips unread content. Returns
+ * the SHA-256 of the decrypted backup.
+ */
 async function eachEntry(
   sealed: Sealed,
   visit: (header: Header, content: Content) => Promise<void>,
-): Promise<void> {
+): Promise<string> {
   const archive = extract().on("entry", (header, source, next) => {
     // The archive reports the same errors.
     source.on("error", () => undefined);
@@ -82,7 +95,16 @@ async function eachEntry(
       .then(() => finished(content.resume()))
       .then(() => next(), next);
   });
-  await pipeline(decrypted(sealed), createGunzip(), archive);
+  const hash = createHash("sha256");
+  await pipeline(hashing(decrypted(sealed), hash), createGunzip(), archive);
+  return hash.digest("hex");
+}
+
+async function* hashing(content: Content, hash: Hash): AsyncGenerator<Buffer, void, undefined> {
+  for await (const part of content) {
+    hash.update(part);
+    yield part;
+  }
 }
 
 async function smallText({ name, size }: Header, content: Content): Promise<string> {
@@ -170,6 +192,8 @@ export interface Verified extends Origin {
   /** Size of etcd's database. */
   snapshotBytes: number;
   made: Date;
+  /** Of the decrypted backup. */
+  sha256: string;
 }
 
 /** Reads the whole backup. Fails if a cluster cannot be restored from it. */
@@ -190,9 +214,9 @@ interface Contents {
   made: Date;
 }
 
-async function read(sealed: Sealed): Promise<Contents> {
+async function read(sealed: Sealed): Promise<Contents & Pick<Verified, "sha256">> {
   const contents: Contents = { texts: new Map(), snapshotBytes: 0, made: new Date(0) };
-  await eachEntry(sealed, async (header, content) => {
+  const sha256 = await eachEntry(sealed, async (header, content) => {
     const { name, size, mtime } = header;
     if (WANTED.has(name)) contents.texts.set(name, await smallText(header, content));
     if (isSnapshot(name)) {
@@ -201,7 +225,7 @@ async function read(sealed: Sealed): Promise<Contents> {
       contents.made = mtime;
     }
   });
-  return contents;
+  return { ...contents, sha256 };
 }
 
 /** Checks the SHA-256 in the last 32 bytes of the snapshot, as etcd does. */
@@ -219,7 +243,8 @@ async function checkSnapshot(size: number, content: Content): Promise<void> {
   }
 }
 
-function checked({ texts, snapshotBytes, made }: Contents): Verified {
+function checked(contents: Contents & Pick<Verified, "sha256">): Verified {
+  const { texts, snapshotBytes, made, sha256 } = contents;
   if (snapshotBytes === 0) throw new Error("it has no snapshot of etcd");
   const missing = [...WANTED].filter((name) => !texts.has(name));
   if (missing.length > 0) throw new Error(`it has no ${missing.join(", ")}`);
@@ -237,5 +262,6 @@ function checked({ texts, snapshotBytes, made }: Contents): Verified {
     caFingerprint: new X509Certificate(textOf("pki/ca.crt")).fingerprint256,
     snapshotBytes,
     made,
+    sha256,
   };
 }

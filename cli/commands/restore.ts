@@ -1,14 +1,17 @@
 /** `pulumi-microvm restore FILE`: restores a cluster that has lost its quorum or all its data. */
-import { planRestore, restoreCluster, untilInTime } from "../../provider/operations";
+import { createHash } from "node:crypto";
+import { createReadStream } from "node:fs";
+import { pipeline } from "node:stream/promises";
+import { parseUrn } from "../../base/urn";
+import { planRestore, restoreCluster } from "../../provider/operations";
 import type { RestorePlan } from "../../provider/operations";
 import { list } from "../../contract/plural";
-import { openBackup, verifyBackup } from "../backup/archive";
+import { changedBackup, openBackup, verifyBackup } from "../backup/archive";
 import type { Sealed, Verified } from "../backup/archive";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { ask } from "../question";
 import { withCluster } from "../state/cluster";
-import type { StackCluster } from "../state/cluster";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
 import { describe, timeOf } from "./backup";
@@ -26,42 +29,51 @@ export async function restore(
   flags: RestoreFlags,
 ): Promise<ExitCode> {
   // Reads the whole backup before a host is contacted.
+  const digest = await digestOfFile(sealed.file);
   const verified = await terminal.during("reading the backup", () => verifyBackup(sealed));
-  return withCluster(terminal, flags, (cluster) =>
-    // After a wait for another operation in a guest, the cluster may work again.
-    untilInTime(cluster.context, () => planAndRestore(terminal, sealed, flags, verified, cluster)),
+  return withCluster(terminal, flags, async ({ context, caFingerprint }) => {
+    const { stack } = parseUrn(context.urn);
+    const plan = await planRestore(context, verified, caFingerprint);
+    refuseWorking(plan, flags);
+    terminal.note(losses(stack, sealed, verified, plan));
+    if (!flags.yes) await confirm(stack, verified.cluster, plan, context.signal);
+    // The archive refuses other content too, but only at its end, when k0s is stopped already.
+    if ((await digestOfFile(sealed.file)) !== digest) throw changedBackup(sealed);
+    const archive = () => openBackup(sealed, plan.target.address, verified);
+    const failed = await restoreCluster(context, plan, archive);
+    terminal.print(
+      `${plan.target.name} runs the restored cluster of ${stack}. Join the others: pulumi up`,
+    );
+    for (const [name, reason] of failed) {
+      terminal.note(`${name}: restart this VM, because its k0s did not restart: ${reason}`);
+    }
+    return failed.size === 0 ? EXIT.done : EXIT.findings;
+  });
+}
+
+/** Undefined if the file cannot be read. `verifyBackup` says why. */
+function digestOfFile(file: string): Promise<string | undefined> {
+  const hash = createHash("sha256");
+  return pipeline(createReadStream(file), hash).then(
+    () => hash.digest("hex"),
+    () => undefined,
   );
 }
 
-async function planAndRestore(
-  terminal: Terminal,
-  sealed: Sealed,
-  flags: RestoreFlags,
+function losses(
+  stack: string,
+  { file }: Sealed,
   verified: Verified,
-  { context, caFingerprint }: StackCluster,
-): Promise<ExitCode> {
-  const plan = await planRestore(context, verified, caFingerprint);
-  refuseWorking(plan, flags);
-  terminal.note(losses(sealed, verified, plan));
-  if (!flags.yes) await confirm(verified.cluster, plan, context.signal);
-  const archive = () => openBackup(sealed, plan.target.address);
-  const failed = await restoreCluster(context, plan, archive);
-  terminal.print(`${plan.target.name} runs the restored cluster. Join the others: pulumi up`);
-  for (const [name, reason] of failed) {
-    terminal.note(`${name}: restart this VM, because its k0s did not restart: ${reason}`);
-  }
-  return failed.size === 0 ? EXIT.done : EXIT.findings;
-}
-
-function losses({ file }: Sealed, verified: Verified, { target, others }: RestorePlan): string {
+  { target, others }: RestorePlan,
+): string {
   const names = [target, ...others].map(({ name }) => name).sort();
   return [
     `${file}: ${describe(verified)}`,
-    `k0s stops on ${names.join(", ")}.`,
+    `In the stack ${stack}, k0s stops on ${names.join(", ")}.`,
     `What the cluster has stored since ${timeOf(verified)} is lost.`,
     "Data of the controllers is moved to /var/lib/k0s/left-TIME there, and not deleted.",
     "Pods that are not in the backup stop, and all others restart.",
-    "The data of volumes stays on the disks.",
+    "The data of volumes stays on the disks, and their reclaim policy becomes Retain.",
     `At first, ${target.name} is the only controller of the restored cluster.`,
   ].join("\n");
 }
@@ -84,10 +96,16 @@ export function refuseWorking(
 const quorumOf = ({ answering }: Pick<RestorePlan, "answering">): string =>
   `the cluster has a quorum: the API of ${list(answering)} answers`;
 
-async function confirm(cluster: string, plan: RestorePlan, signal: AbortSignal): Promise<void> {
+async function confirm(
+  stack: string,
+  cluster: string,
+  plan: RestorePlan,
+  signal: AbortSignal,
+): Promise<void> {
   const works = plan.answering.length > 0;
+  const warning = works ? `Careful: ${quorumOf(plan)}.\n` : "";
   const answer = await ask(
-    `${works ? `Careful: ${quorumOf(plan)}.\n` : ""}Type the name of the cluster to restore it: `,
+    `${warning}Type the name of the cluster to restore it in the stack ${stack}: `,
     works ? "Pass --yes --force." : "Pass --yes.",
     signal,
   );

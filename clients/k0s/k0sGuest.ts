@@ -29,6 +29,17 @@ export interface RecordedCluster extends ClusterSettings {
   name: string;
 }
 
+/**
+ * A controller as the question of `restore` has found it. The guest refuses to stop k0s or to move
+ * its data if there is more to lose.
+ */
+export interface ListedController {
+  hadData: boolean;
+  hadQuorum: boolean;
+  /** The host names of all controllers of the cluster. */
+  controllers: readonly string[];
+}
+
 /** An identity is renewed this long before it expires. */
 const RENEW_DAYS = 60;
 /** Limit for the start of k0s, until its API answers. */
@@ -182,16 +193,18 @@ export class K0sGuest {
   /**
    * Like `setAside`, but only for data that a backup contains. Containers of a worker keep running.
    */
-  setControlPlaneAside(call: Call, reason: string): Promise<K0sFacts> {
-    return this.operate(call, "k0s-set-aside", { reason, only: "etcd pki manifests" });
+  setControlPlaneAside(call: Call, reason: string, listed: ListedController): Promise<K0sFacts> {
+    const parameters = { reason, only: "etcd pki manifests", ...listedParameters(listed) };
+    return this.operate(call, "k0s-set-aside", parameters);
   }
 
   /**
    * Stops k0s. It does not start again until `found` or `join` is called, even after a reboot.
    * Containers keep running.
    */
-  stopAndForbidStart(call: Call, reason: string): Promise<K0sFacts> {
-    return this.operate(call, "k0s-stop", { reason, pod_seconds: "" });
+  stopAndForbidStart(call: Call, reason: string, listed?: ListedController): Promise<K0sFacts> {
+    const parameters = { reason, pod_seconds: "", ...(listed && listedParameters(listed)) };
+    return this.operate(call, "k0s-stop", parameters);
   }
 
   /** Like `stopAndForbidStart`, when the whole cluster stops. Also ends the pods that use Ceph. */
@@ -288,6 +301,14 @@ export class K0sGuest {
       "Import the module k0s-node in the system of this VM, then run up again.",
     );
   }
+}
+
+function listedParameters({ hadData, hadQuorum, controllers }: ListedController): Parameters {
+  return {
+    had_data: hadData ? "yes" : "no",
+    had_quorum: hadQuorum ? "yes" : "no",
+    controllers: controllers.join(" "),
+  };
 }
 
 /** Whether the identity should be renewed. */

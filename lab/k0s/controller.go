@@ -254,6 +254,9 @@ func (c *controller) startCluster(ctx context.Context) error {
 		"kube-scheduler":          schedulerArgs(c.vars, c.config),
 		"kube-controller-manager": controllerManagerArgs(c.vars, c.config),
 	} {
+		if slices.Contains(c.flags.disabled, name) {
+			continue
+		}
 		program, err := supervise(c.vars, name, args, defaultGrace)
 		if err != nil {
 			return err

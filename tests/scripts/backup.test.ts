@@ -169,7 +169,16 @@ describe("in a guest", () => {
       box.write("k0s/leases", "k0s-ctrl-kc1\nk0s-ctrl-kc2\nk0s-endpoint-reconciler\nkw1\n");
       box.write("k0s/nodes", "kw1\t{}\nkw2\t{}\nby-hand\t\n");
       box.write("k0s/configmaps", "worker-config-default-1.36\n");
+      box.write("k0s/pv", "data Delete\nkept Retain\nscratch Delete\n");
+      box.write("k0s/pvc", "data StatefulSet\nkept \nscratch Pod\n Pod\n");
     };
+    /** The volumes that kube-controller-manager could have released for erasure. */
+    const erasable = (): string[] => [
+      ...new Set(fs.readFileSync(box.path("k0s/pv-at-start"), "utf8").match(/^\S+(?= Delete)/gm)),
+    ];
+    /** systemd starts the unit, if its condition allows that. */
+    const boot = (): void =>
+      void spawnSync(box.path("bin/systemctl"), ["start"], { env: box.environment(0) });
     const deleted = (): string[] => {
       const path = box.path("k0s/deleted");
       const lines = fs.existsSync(path) ? fs.readFileSync(path, "utf8").trim().split("\n") : [];
@@ -196,6 +205,7 @@ describe("in a guest", () => {
       fill();
       expect(start()).toMatchObject({ code: 0 });
       expect(deleted()).toEqual(OLD);
+      expect(erasable()).toEqual(["scratch"]);
       // Workers that restart now get the address of this controller.
       const patch = /^kubectl patch configmap worker-config-default-1\.36 .* --patch=(.*)$/m;
       const [, patched = ""] = patch.exec(fs.readFileSync(box.path("k0s/patched"), "utf8")) ?? [];
@@ -220,10 +230,37 @@ describe("in a guest", () => {
       expect(steps).toBeGreaterThan(5);
       for (const killAt of killPoints(steps)) {
         box.restore();
-        expect(join(killAt).killed).toBe(true);
+        join(killAt);
+        boot();
         expect(join()).toMatchObject({ code: 0 });
-        expect(deleted()).toEqual(OLD);
+        expect([deleted(), erasable()]).toEqual([OLD, ["scratch"]]);
       }
+    });
+
+    test("the cluster does not start while a volume cannot be retained", () => {
+      setAside();
+      restore();
+      fill();
+      box.write("k0s/no-patch", "");
+      const { output } = box.run("k0s-found", { ...FOUND, seconds: "1" });
+      expect(output).toMatch(/could not be retained: denied by a webhook\t.* remove \S+\/stopped /);
+      boot();
+      expect(namesIn("units")).toEqual([]);
+      fs.rmSync(box.path("data/pulumi-microvm/stopped"));
+      expect(box.run("k0s-found", FOUND)).toMatchObject({ code: 0 });
+    });
+
+    test.each([
+      ["k0s-stop", { had_quorum: "no" }, "the cluster has a quorum again"],
+      ["k0s-set-aside", { had_quorum: "no" }, "the cluster has a quorum again"],
+      ["k0s-set-aside", { had_data: "no" }, "it has got data of a cluster"],
+      ["k0s-set-aside", { controllers: "kc2 kc11" }, "the cluster has the controller kc1,"],
+    ])("%s changes nothing if the question was about %j", (name, change, says) => {
+      const listed = { had_data: "yes", had_quorum: "yes", controllers: "kc2 kc1" };
+      const given = { reason: "restore", only: "etcd", pod_seconds: "", ...listed };
+      expect(box.run(name, { ...given, ...change }).output).toContain(`fail unconfirmed\t${says}`);
+      expect([namesIn("units"), namesIn("data", "etcd")]).toEqual([["k0s.service"], ["member"]]);
+      expect(box.run(name, given)).toMatchObject({ code: 0 });
     });
 
     test("a founding after a failed restore removes nothing", () => {

@@ -3,8 +3,9 @@
  * files, and its unit, whose condition is the real one. `$BOX/k0s` has what a test decides:
  * `blocked` (status never answers), `slow` (so many calls until the API answers), `no-namespace`
  * (so many until it has kube-system), `no-kind` (so many until it knows etcdmembers), `owner` (the
- * ConfigMap of the owner), `alarms` (of etcd), `controllers`, `leases`, `nodes` and `configmaps`
- * (the lines of objects that kubectl prints).
+ * ConfigMap of the owner), `alarms` (of etcd), `controllers`, `leases`, `nodes`, `configmaps`, `pv`
+ * and `pvc` (the lines of objects that kubectl prints), `no-patch` (a webhook refuses volumes).
+ * `pv-at-start` has the lines of `pv` at each start of kube-controller-manager.
  */
 import * as fs from "node:fs";
 import { script } from "../../clients/ssh/script";
@@ -64,8 +65,14 @@ export const CA_FINGERPRINT =
 const PROGRAM = `
 PATH=$REAL_PATH
 data=$BOX/data
-running() { [ -n "$(ls "$BOX/units")" ]; }
+running() { [ -n "$(ls "$BOX/units")" ] || kill -0 "$(cat "$BOX/k0s/pid")"; } 2>/dev/null
 case "$1 $2" in
+  'controller '*)
+    case " $* " in *' --disable-components=kube-controller-manager '*) ;; *)
+      cat "$BOX/k0s/pv" >>"$BOX/k0s/pv-at-start" ;;
+    esac
+    echo $$ >"$BOX/k0s/pid"
+    exec sleep 20 ;;
   'version ') echo v1.36.3+k0s.2 ;;
   'status '*)
     [ ! -e "$BOX/k0s/blocked" ] || { trap '' TERM; while :; do sleep 1; done; }
@@ -79,7 +86,7 @@ case "$1 $2" in
         kinds=$(cat "$BOX/k0s/no-kind" 2>/dev/null || echo 0)
         [ "$kinds" -eq 0 ] || { echo $((kinds - 1)) >"$BOX/k0s/no-kind"; exit 1; }
         cat "$BOX/k0s/controllers"; exit 0 ;;
-      leases | nodes | configmaps) cat "$BOX/k0s/$3"; exit 0 ;;
+      leases | nodes | configmaps | pv | pvc) cat "$BOX/k0s/$3"; exit 0 ;;
     esac
     left=$(cat "$BOX/k0s/slow" 2>/dev/null || echo 0)
     [ "$left" -eq 0 ] || { echo $((left - 1)) >"$BOX/k0s/slow"; exit 1; }
@@ -105,7 +112,14 @@ case "$1 $2" in
     grep -q "^\${4#bootstrap-token-} " "$BOX/k0s/tokens" || exit 1
     sed -i "s|^\${4#bootstrap-token-} .*|& $6|" "$BOX/k0s/tokens" ;;
   'kubectl annotate') running || exit 1; echo "$3 $4 $5" >>"$BOX/k0s/annotated" ;;
-  'kubectl patch') running || exit 1; echo "$*" >>"$BOX/k0s/patched" ;;
+  'kubectl patch')
+    running || exit 1
+    echo "$*" >>"$BOX/k0s/patched"
+    [ "$3" = pv ] || exit 0
+    [ ! -e "$BOX/k0s/no-patch" ] || { echo 'denied by a webhook' >&2; exit 1; }
+    for name do
+      case $name in -*) ;; *) sed -i "s/^$name Delete/$name Retain/" "$BOX/k0s/pv" ;; esac
+    done ;;
   'kubectl delete')
     running || exit 1
     [ "$3" = secrets ] || { echo "$3 $4" >>"$BOX/k0s/deleted"; exit 0; }
@@ -160,6 +174,7 @@ case $1 in
     sh "$BOX/condition" "$BOX/data" "$(cat "$BOX/k0s/role")" "$BOX/k0stoken" production \\
       >>"$BOX/k0s/said" 2>&1 || exit 0
     cat "$BOX/run/k0s.env" >>"$BOX/k0s/starts"
+    cat "$BOX/k0s/pv" >>"$BOX/k0s/pv-at-start"
     mkdir -p "$BOX/data/etcd/member/snap" "$BOX/data/etcd/member/wal" "$BOX/data/pki"
     : >"$BOX/data/etcd/member/snap/db"
     : >"$BOX/data/kubelet.conf"
@@ -196,6 +211,7 @@ export function installK0s(box: Sandbox, role: "controller" | "worker" = "contro
   box.write("condition", box.moved(script("k0s-condition")));
   box.write("k0s/role", role);
   box.write("k0s/ca", CA);
+  for (const kind of ["pv", "pvc"]) box.write(`k0s/${kind}`, "");
   box.write("k0s/server", SERVER);
   box.write("k0s/client", CLIENT);
   box.write("k0s/members", '{"members":{"kc1":"https://192.0.2.21:2380"}}\n');

@@ -8,10 +8,12 @@ import { isController, isWorker } from "../../../contract/names";
 import { isForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
 import type { ClusterConfig } from "../../../base/clusterConfig";
 import type { ClusterMember } from "../../../contract/resources/config";
+import type { ListedController } from "../../../clients/k0s/k0sGuest";
 import { serverOf } from "../../../clients/k0s/kubeconfig";
-import { ProviderError, asError, messageOf } from "../../../base/errors";
+import { ProviderError, asError, hasReason, messageOf } from "../../../base/errors";
 import type { Context } from "../../lifecycle/resource";
 import { untilInTime } from "../shared/slots";
+import { BEFORE_RESTORE } from "../member/data";
 import { contact, guestOf } from "../member/view";
 import type { Contact, ControllerState, GuestPlace } from "../member/view";
 
@@ -27,9 +29,9 @@ export interface Origin {
 export type Controller = GuestPlace & Contact;
 
 export interface RestorePlan {
-  target: GuestPlace;
+  target: Controller;
   /** Controllers whose guests answer, except the target. */
-  others: GuestPlace[];
+  others: Controller[];
   /** Members that run a kubelet, except the target. */
   kubelets: GuestPlace[];
   /**
@@ -123,7 +125,7 @@ function replacementOf({ name, host }: Controller, controllers: readonly Control
 const answers = ({ k0s }: Controller): boolean => k0s?.isApiReady === true && !k0s.isRestored;
 
 /**
- * Whether a restore on the target has begun. k0s stops there first, and a mark stays until the
+ * Whether a restore on the target has begun. Its data moves first, and a mark stays until the
  * restore has ended.
  */
 const isBegun = (target: Controller): boolean =>
@@ -179,41 +181,76 @@ const placesOf = ({ members }: ClusterConfig): (ClusterMember & { name: string }
 
 /**
  * Restores the backup. Returns the members whose kubelet could not be restarted, with the reason.
- * If it throws `late`, nothing was changed, and the cluster may work again. The caller must then
- * make a new plan.
+ * Throws `unconfirmed` if a controller has more to lose than the plan says.
  */
 export async function restoreCluster(
   context: Context,
-  { target, others, kubelets }: RestorePlan,
+  plan: RestorePlan,
   archive: () => Readable,
 ): Promise<Map<string, string>> {
   const { config } = context.pool.cluster();
-  const reason = reasonOf(target);
+  const { target, kubelets } = plan;
   // Opens the archive before any change. The user may have to enter the key again, and may make a
   // mistake.
   const data = await begun(archive());
   try {
-    context.status("stopping k0s on the controllers, and setting their data aside");
-    await guestOf(context, target).setControlPlaneAside(context, reason);
-    // The restore has begun, so a wait on another controller needs no new plan.
-    await Promise.all(
-      others.map((one) =>
-        untilInTime(context, () => guestOf(context, one).setControlPlaneAside(context, reason)),
-      ),
-    );
+    await setControllersAside(context, plan);
   } catch (error) {
     data.destroy();
     throw error;
   }
   const guest = guestOf(context, target);
   context.status(`restoring the backup on ${target.name}`);
-  await guest.restore(context, data, hostNamesOf(config));
+  await guest.restore(context, data, hostNamesOf(config)).catch((error: unknown) => {
+    throw hasReason(data.errored, "unconfirmed") ? data.errored : error;
+  });
   context.status("starting k0s, and removing what belongs to members of the old cluster");
   // k0s resumes with the restored data. Without data it would not start, so it never creates
-  // another cluster.
+  // another cluster. The guest first retains all volumes: scripts/guests/k0s-retain.sh.
   await guest.join(context, { token: "", cluster: config.name });
   await guest.retireToken(context);
   return restartAndEnd(context, target, kubelets);
+}
+
+/**
+ * Stops the other controllers before any data moves, because only they can show that the cluster
+ * has a quorum without the target. If one of them refuses, `up` resumes those that have stopped.
+ */
+async function setControllersAside(context: Context, plan: RestorePlan): Promise<void> {
+  const { target, others } = plan;
+  const { config } = context.pool.cluster();
+  const stop = (one: Controller) =>
+    untilInTime(context, () =>
+      guestOf(context, one).stopAndForbidStart(context, BEFORE_RESTORE, listed(config, plan, one)),
+    );
+  const setAside = (one: Controller) =>
+    untilInTime(context, () =>
+      guestOf(context, one).setControlPlaneAside(
+        context,
+        reasonOf(target),
+        listed(config, plan, one),
+      ),
+    );
+  context.status("stopping k0s on the controllers, and setting their data aside");
+  await Promise.all(others.filter(({ k0s }) => k0s?.stopped === undefined).map(stop));
+  await setAside(target);
+  await Promise.all(others.map(setAside));
+}
+
+/** What the plan knows of one controller, and of its cluster. */
+function listed(
+  { members }: ClusterConfig,
+  { target, others }: RestorePlan,
+  { k0s }: Controller,
+): ListedController {
+  const all = [target, ...others];
+  const ofSite = all.map(({ name }) => members[name]?.hostName ?? name);
+  const ofEtcd = all.flatMap((one) => Object.keys(one.k0s?.etcdMembers ?? {}));
+  return {
+    hadData: k0s?.hasData === true,
+    hadQuorum: all.some(answers),
+    controllers: [...new Set([...ofSite, ...ofEtcd])],
+  };
 }
 
 /**

@@ -8,9 +8,12 @@ export const DESTROYED = "the cluster was destroyed";
 /** Why `K0sNode` stopped k0s for a restart. An interrupted run does not start it again. */
 export const REGISTERS_AGAIN = "its node is registered again";
 
+/** Why `restore` stopped k0s before it moved any data. */
+export const BEFORE_RESTORE = "a restore was about to begin";
+
 /** Whether `up` resumes a member that was stopped for this reason. */
 export const isResumed = (why: string): boolean =>
-  [DESTROYED, REGISTERS_AGAIN].some((reason) => why.includes(reason));
+  [DESTROYED, REGISTERS_AGAIN, BEFORE_RESTORE].some((reason) => why.includes(reason));
 
 /** Whether our unit has data to resume from, and somebody else has stopped it, or it has failed. */
 export function isIdle(k0s: K0sFacts | undefined): boolean {

@@ -1,4 +1,4 @@
-# needs: k0s-operation k0s-owner k0s-forget
+# needs: k0s-operation k0s-owner k0s-forget k0s-retain
 # Founds a cluster on this controller, or resumes it if the data is there. Records its owner, beside
 # the data and in the API, and makes our identity. docs/design.md#when-k0s-starts
 # p_cluster p_record p_stack p_project
@@ -33,6 +33,7 @@ found() {
     remove_files "$k0s_token" "$k0s_restored"
     write_file "$K0S_MARK" 0600 "$p_cluster"
   fi
+  retain_restored_volumes
   allow_start
   start_k0s
 }

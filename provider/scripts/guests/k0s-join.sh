@@ -1,4 +1,4 @@
-# needs: k0s-operation k0s-containers k0s-forget
+# needs: k0s-operation k0s-containers k0s-forget k0s-retain
 # Joins a cluster by a token. With the data of an earlier start, k0s resumes and needs no token.
 # p_token p_cluster p_record p_pod_seconds p_seconds: limit until k0s runs
 
@@ -23,6 +23,7 @@ require_condition
 require_cluster
 working
 put_token
+retain_restored_volumes
 allow_start
 start_k0s
 # A new controller first waits for its vote: RESTART_OTHERS in k0sNode/etcd.ts.

@@ -1,4 +1,4 @@
-# needs: k0s-operation k0s-containers
+# needs: k0s-operation k0s-containers k0s-listed
 # Stops k0s, and moves the state of an old membership to left-ID/ in the data directory. That is the
 # same file system, so nothing is copied. Deletes the images of containers, because they would fill
 # the disk and can be pulled again. p_reason
@@ -48,6 +48,7 @@ set_aside() {
 lock_in_time
 require_condition
 working
+require_as_listed
 remove_files "$K0S_MARK"
 forbid_start "$p_reason"
 stop_k0s_only

@@ -1,4 +1,4 @@
-# needs: k0s-operation k0s-containers
+# needs: k0s-operation k0s-containers k0s-listed
 # Stops k0s, and prevents a start until the provider founds, joins or resumes. p_reason
 # p_pod_seconds: the time for containers to end. Empty: they keep running.
 # p_cluster_ends: if set, the pods that use Ceph end. Ceph goes on for the clients on other nodes.
@@ -14,6 +14,7 @@ record_version() {
 
 lock_in_time
 working
+require_as_listed
 journal "stopping k0s: $p_reason"
 remove_files "$K0S_MARK"
 record_version

@@ -8,8 +8,22 @@ import { buffer } from "node:stream/consumers";
 import { parse } from "yaml";
 import { openBackup, verifyBackup } from "../../../cli/backup/archive";
 import { timeOf, verifyCommand } from "../../../cli/commands/backup";
+import { restore } from "../../../cli/commands/restore";
+import { exitCodeOf } from "../../../cli/errors";
+import { ask } from "../../../cli/question";
+import { withCluster } from "../../../cli/state/cluster";
+import type { Terminal } from "../../../cli/terminal";
+import { planRestore, restoreCluster } from "../../../provider/operations";
+import { contextOf } from "../provider/context";
 import { identity } from "../clients/kube/apiServer";
 import { parseCommandLine } from "./commandLine";
+
+jest.mock("../../../cli/question", () => ({ ask: jest.fn() }));
+jest.mock("../../../cli/state/cluster", () => ({ withCluster: jest.fn() }));
+jest.mock("../../../provider/resources/k0sCluster/restore", () => ({
+  planRestore: jest.fn(),
+  restoreCluster: jest.fn(),
+}));
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-backup-"));
 const at = (...path: string[]): string => join(directory, ...path);
@@ -108,7 +122,42 @@ test.each(["gnu", "pax", "ustar"])("a whole backup, with the long names of %s", 
     caFingerprint: new X509Certificate(identity.cert).fingerprint256,
     snapshotBytes: 200_032,
     made: MADE,
+    sha256: createHash("sha256")
+      .update(readFileSync(at("backup")).subarray(4, -3))
+      .digest("hex"),
   });
+});
+
+test("an archive with other content than the verified one has no end", async () => {
+  const verified = await verifyBackup(backup());
+  const archive = openBackup(backup(), "192.0.2.21", verified);
+  await expect(buffer(archive)).rejects.toMatchObject({ reason: "unconfirmed" });
+});
+
+test("restore changes nothing if the file is replaced while the question is open", async () => {
+  const made = backup();
+  const target = { name: "kc1", host: "hv1", address: "192.0.2.21" };
+  const unread = { k0s: undefined, absence: undefined, error: undefined };
+  const plan = { target: { ...target, ...unread }, others: [], kubelets: [], answering: [] };
+  const context = contextOf("urn:pulumi:prod::site::microvm:index:K0sCluster::cluster");
+  jest
+    .mocked(withCluster)
+    .mockImplementation((_terminal, _flags, work) => work({ context, caFingerprint: undefined }));
+  jest.mocked(planRestore).mockResolvedValue(plan);
+  jest.mocked(ask).mockImplementation(() => {
+    backup();
+    return Promise.resolve("production");
+  });
+  const terminal: Terminal = {
+    print: () => undefined,
+    note: () => undefined,
+    paint: (_color, text) => text,
+    during: (_what, work) => work(),
+  };
+  const flags = { directory, stack: "prod", yes: false, force: false };
+  expect(await restore(terminal, made, flags).catch(exitCodeOf)).toBe(4);
+  expect(jest.mocked(ask).mock.calls[0]?.[0]).toContain("in the stack prod");
+  expect(restoreCluster).not.toHaveBeenCalled();
 });
 
 test.each(["gnu", "pax"])(
@@ -117,8 +166,9 @@ test.each(["gnu", "pax"])(
     const old = "pulumi-microvm/archiving/k0s-backup1234567890/etcd-snapshot.db";
     const change = { "etcd-snapshot.db": undefined, [old]: snapshot() };
     const made = backup(change, format, [old, "k0s.yaml", "manifests", "pki"]);
-    expect(await verifyBackup(made)).toMatchObject({ snapshotBytes: 200_032, made: MADE });
-    const archive = openBackup(made, "2001:db8::21");
+    const verified = await verifyBackup(made);
+    expect(verified).toMatchObject({ snapshotBytes: 200_032, made: MADE });
+    const archive = openBackup(made, "2001:db8::21", verified);
     execFileSync("tar", ["-C", at("restored"), "-xz"], { input: await buffer(archive) });
     const read = (...name: string[]): Buffer => readFileSync(at("restored", ...name));
     expect(read("etcd-snapshot.db")).toEqual(readFileSync(at("files", old)));
@@ -145,10 +195,11 @@ test("its age is told", () => {
 test("one that is cut in the middle, at any place, is refused", async () => {
   const made = backup();
   const whole = readFileSync(made.file);
+  const verified = await verifyBackup(made);
   for (const part of [0, 0.001, 0.3, 0.7, 0.999]) {
     writeFileSync(made.file, whole.subarray(0, Math.max(4, Math.floor(part * whole.length))));
     expect(await reasonOf(made)).toMatch(/\/backup (is incomplete or damaged|cannot be opened): /);
-    await expect(buffer(openBackup(made, "192.0.2.21"))).rejects.toThrow();
+    await expect(buffer(openBackup(made, "192.0.2.21", verified))).rejects.toThrow();
   }
 });
 

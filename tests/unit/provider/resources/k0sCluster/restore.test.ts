@@ -15,9 +15,12 @@ import {
   restoreCluster,
 } from "../../../../../provider/resources/k0sCluster/restore";
 import type { Controller } from "../../../../../provider/resources/k0sCluster/restore";
+import { isResumed } from "../../../../../provider/resources/member/data";
 import { isBeforeUpgrade } from "../../../../../provider/resources/member/upgradeBackup";
 import { contextOf } from "../../context";
 import { EMPTY, RUNNING, address, view } from "./clusterViews";
+
+afterEach(() => jest.restoreAllMocks());
 
 test("a backup is made while a controller has an older minor version than the site", () => {
   const running = (...versions: string[]) =>
@@ -142,9 +145,26 @@ test("a backup of another CA is refused before any host is contacted", async () 
   await expect(plan(CA)).rejects.toThrow("hv1: no answer");
 });
 
-test("a restore that has begun goes on after a wait on another controller", async () => {
-  const hv1 = { address: "192.0.2.1", user: "root", hostKey: "ssh-ed25519 AAAA" };
+const hv1 = { address: "192.0.2.1", user: "root", hostKey: "ssh-ed25519 AAAA" };
+
+test("no data moves if another controller has more to lose than the plan says", async () => {
   const pool = new HostPool(configSchema.parse({ hosts: { hv1 }, agent: false, cluster: config }));
+  const aside = jest.spyOn(K0sGuest.prototype, "setControlPlaneAside");
+  const refusal = new ProviderError("unconfirmed", "the cluster has a quorum again");
+  const stop = jest.spyOn(K0sGuest.prototype, "stopAndForbidStart").mockRejectedValue(refusal);
+  const away = { k0s: { ...RUNNING, isApiReady: false, etcdMembers: undefined } };
+  const plan = planOf(config, origin, [seen(1, { k0s: EMPTY }), seen(2, away)]);
+  const archive = (): Readable => Readable.from(["k0s"]);
+  await expect(restoreCluster({ ...contextOf("urn"), pool }, plan, archive)).rejects.toBe(refusal);
+  const [, reason = "", listed] = stop.mock.calls[0] ?? [];
+  expect(listed).toEqual({ hadData: true, hadQuorum: false, controllers: ["kc1", "kc2"] });
+  expect(isResumed(reason)).toBe(true);
+  expect(aside).not.toHaveBeenCalled();
+});
+
+test("a restore goes on after a wait on a controller", async () => {
+  const pool = new HostPool(configSchema.parse({ hosts: { hv1 }, agent: false, cluster: config }));
+  jest.spyOn(K0sGuest.prototype, "stopAndForbidStart").mockResolvedValue(EMPTY);
   const aside = jest.spyOn(K0sGuest.prototype, "setControlPlaneAside").mockResolvedValue(EMPTY);
   aside.mockResolvedValueOnce(EMPTY).mockRejectedValueOnce(new ProviderError("late", "it waited"));
   jest.spyOn(K0sGuest.prototype, "restore").mockRejectedValue(new Error("the backup is read"));

@@ -1,0 +1,71 @@
+# needs: k0s-operation
+# Gives the volumes of a restored cluster the reclaim policy Retain, before the cluster runs.
+#
+# Example: the volume of shop/data had the policy Delete in the backup. Later it was retained, and a
+# commit removed the claim. After the restore, Flux deletes that claim again, and the provisioner
+# would erase the volume.
+#
+# A provisioner erases only a released volume, and only kube-controller-manager releases one. So k0s
+# first runs without it, as a child of this operation. The file `stopped` keeps the unit from
+# starting until that has succeeded, also after a crash.
+K0S_RETAIN='{"metadata":{"labels":{"pulumi-microvm/former-policy":"Delete"}},'
+K0S_RETAIN=$K0S_RETAIN'"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
+
+# Becomes k0s with the arguments of its unit, but without a kubelet and kube-controller-manager.
+exec_k0s_without_controllers() {
+  # xargs reads quotes as systemd does, and expands nothing.
+  # shellcheck disable=SC2016
+  words=$(printf '%s\n' "$k0s_command" | xargs printf '%s\n' | grep -vxF '$K0S_TOKEN_ARGUMENT')
+  set --
+  while IFS= read -r word; do set -- "$@" "$word"; done <<END
+$words
+END
+  umask 022
+  exec timeout --foreground --kill-after=120 "$((p_seconds + 120))" "$@" \
+    --token-file="$k0s_token" --enable-worker=false --disable-components=kube-controller-manager
+}
+
+# list_with KIND PATH OTHER_PATH: prints two fields of each object.
+list_with() {
+  run_k0s 60 kubectl get "$1" --all-namespaces \
+    --output='jsonpath={range .items[*]}{'"$2"'}{" "}{'"$3"'}{"\n"}{end}'
+}
+
+# Succeeds if no volume is left to retain. A generic ephemeral volume must end with its pod.
+retain_volumes() {
+  volumes=$(list_with pv .metadata.name .spec.persistentVolumeReclaimPolicy) || return 1
+  claims=$(list_with pvc .spec.volumeName '.metadata.ownerReferences[*].kind') || return 1
+  ephemeral=$(printf '%s\n' "$claims" | sed -n 's/ Pod$//p')
+  volumes=$(printf '%s\n' "$volumes" | sed -n 's/ Delete$//p' | grep -vxF "$ephemeral") || return 0
+  # Names have no blanks and no patterns.
+  # shellcheck disable=SC2086
+  run_k0s 60 kubectl patch pv $volumes --type=merge --patch="$K0S_RETAIN"
+}
+
+# retain_restored_volumes: must come before each `allow_start`. p_seconds
+retain_restored_volumes() {
+  if ! is_restored || [ ! -e "$k0s_own/stopped" ]; then return 0; fi
+  journal "retaining the volumes of the restored cluster"
+  status "retaining the volumes of the restored cluster"
+  says=$RUN/k0s-retain.log
+  # Without the descriptors of the operation, whose locks would stay with a process that is left.
+  (exec_k0s_without_controllers) </dev/null >"$says" 2>&1 3>&- 4>&- 7>&- &
+  first_k0s=$!
+  until_seconds=$(($(date +%s) + p_seconds))
+  is_retained=yes
+  until api_answers && retain_volumes >>"$says" 2>"$says.api"; do
+    if [ "$(date +%s)" -ge "$until_seconds" ] || ! kill -0 "$first_k0s" 2>/dev/null; then
+      is_retained=no
+      break
+    fi
+    sleep 0.5
+  done
+  kill "$first_k0s" 2>/dev/null || true
+  wait "$first_k0s" || true
+  cause=$(cat "$says" "$says.api" 2>/dev/null | tail -n 1)
+  rm -f "$says.api"
+  [ "$is_retained" = yes ] || fail operation \
+    "the restored cluster was not started, because its volumes could not be retained: $cause" \
+    "Check $says in the guest, and repeat the command. To start although Flux may erase volumes, \
+remove $k0s_own/stopped in the guest, and run up."
+}
