@@ -3,7 +3,7 @@ import { z } from "zod";
 import type { SiteModel } from "../site/model";
 import type { Issue } from "../site/parse/issues";
 import { deriveMacs } from "../site/vm/macs";
-import { siteError } from "./project/project";
+import { siteError, withFileOf } from "./project/project";
 import { requireSameKind } from "./project/stackKind";
 import { lastResources, lastState } from "./sdk/lastState";
 import * as pulumi from "./sdk/pulumi";
@@ -22,7 +22,7 @@ export async function withStackMacs(model: SiteModel): Promise<SiteModel> {
     // The labels do not require the state, because the provider refuses a wrong one.
     const resources = await lastResources().catch(() => []);
     requireSameKind(model, resources);
-    return withRecordedLabels(model, resources);
+    return withFileOf(model, withRecordedLabels(model, resources));
   }
   const stack = `${pulumi.getProject()}/${pulumi.getStack()}`;
   const { resources, outputs } = await lastState();
@@ -36,7 +36,7 @@ export async function withStackMacs(model: SiteModel): Promise<SiteModel> {
   );
   refuseTaken(model, macs);
   const vms = model.vms.map((vm) => ({ ...vm, mac: macs.get(vm.name) ?? vm.mac }));
-  return withRecordedLabels({ ...model, vms }, resources);
+  return withFileOf(model, withRecordedLabels({ ...model, vms }, resources));
 }
 
 function refuseTaken(model: SiteModel, macs: ReadonlyMap<string, string>): void {

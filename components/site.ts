@@ -7,6 +7,7 @@ import type { HypervisorModel, SiteModel, VmModel } from "../site/model";
 import { requireEntry } from "../evaluation/evaluate";
 import type { FlakeOutput } from "../evaluation/evaluate";
 import { COMPONENTS } from "../contract/components";
+import { CheckoutGuard } from "./behind";
 import { Cluster } from "./cluster";
 import type { ClusterOutput } from "./cluster";
 import type { K0sNode, ProviderArgs } from "./resources";
@@ -58,8 +59,12 @@ export class Site extends pulumi.ComponentResource {
     super(`${COMPONENTS}Site`, name, {}, opts);
     // The option `providers`, or a parent, may provide one.
     const given = this.getProvider("microvm:index:Hypervisor");
-    const microvm = given ?? new Provider(name, providerArgs(args), { parent: this });
-    const options = { parent: this, providers: { microvm } };
+    const guard = new CheckoutGuard(args.model, args.gitOps);
+    // The provider records the hosts and the members, and must run before it can ask the cluster.
+    const dependsOn = unlessRefused(guard.locally).then(() => []);
+    const microvm = given ?? new Provider(name, providerArgs(args), { parent: this, dependsOn });
+    const checkout = unlessRefused(guard.fully(microvm));
+    const options = { parent: this, providers: { microvm }, dependsOn: checkout.then(() => []) };
 
     const joined = new Deferred<pulumi.Resource[]>();
     const { hosts, machines } = registerHosts(args, joined.promise, options);
@@ -87,8 +92,17 @@ export class Site extends pulumi.ComponentResource {
       this.kubeconfig = cluster.kubeconfig;
     }
     if (gitOps) this.ownership = gitOps.ownership;
-    this.registerOutputs(outputsOf(this));
+    this.registerOutputs({ ...outputsOf(this), checkout });
   }
+}
+
+/**
+ * Never settles if the promise rejects, so nothing that waits for it is registered. The rejection
+ * stays unhandled, and the SDK fails the program with it. Passed on to a component instead, it
+ * would break the messages of that component, and could be lost itself.
+ */
+function unlessRefused<T>(promise: Promise<T>): Promise<T> {
+  return new Promise((resolve) => void promise.then(resolve));
 }
 
 /**

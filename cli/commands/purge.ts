@@ -21,6 +21,7 @@ import { protectsVolume } from "../../site/protection";
 import type { Protection } from "../../site/protection";
 import { eraseVm } from "../destroy/vmData";
 import { confirmName } from "../question";
+import { refuseIfBehind } from "../state/behind";
 import { CLUSTER, stackCluster } from "../state/cluster";
 import { checkAgain, protectionOfStack, readSiteIfPresent } from "../state/protection";
 import type { StackFlags, StackState } from "../state/state";
@@ -58,6 +59,7 @@ export async function purge(
     refuse(`${missing} is not confirmed; nothing was removed`, `Pass --confirm ${missing}.`);
   }
   return withHosts(terminal, flags, async (stackHosts, state) => {
+    await refuseIfBehind(terminal, flags, stackHosts, state, names);
     for (const name of new Set(names)) {
       const own = { ...flags, ...(confirmed && { confirm: name }) };
       await (erase === true ? eraseVm : purgeOne)(terminal, stackHosts, state, name, own);

@@ -1,4 +1,5 @@
 /** All objects of Flux in the cluster, read with one list call for each kind. */
+import { posix } from "node:path";
 import { HELM_RELEASES } from "../helm/helmReleases";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
 import { KUSTOMIZATIONS, fluxObject } from "./fluxObjects";
@@ -41,6 +42,21 @@ export const viewOf = (parts: readonly Part[]): FluxView =>
 /** The title of what a Kustomization reads. */
 export const sourceOf = ({ metadata, spec: { sourceRef } }: Part): string =>
   `${sourceRef.kind} ${sourceRef.namespace || metadata.namespace}/${sourceRef.name}`;
+
+/** `./a/b/` -> `a/b`. */
+export const plainPath = (path: string): string => posix.resolve("/", path).slice(1);
+
+/**
+ * The title of the GitRepository from which Flux applies this path. Undefined if there is none, or
+ * if several sources have that path.
+ */
+export function repositoryOfPath(view: FluxView, path: string): string | undefined {
+  const roots = [...view.values()].filter(
+    ({ kind, spec }) => kind === "Kustomization" && plainPath(spec.path) === plainPath(path),
+  );
+  const [source, other] = new Set(roots.map(sourceOf));
+  return other === undefined && source?.startsWith("GitRepository ") ? source : undefined;
+}
 
 export async function readFlux(
   api: ObjectApi,

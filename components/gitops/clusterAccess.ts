@@ -16,7 +16,10 @@ export interface ClusterAccess extends KubeRequests {
 /** Undefined if `parent` has no provider of ours. */
 export function clusterAccessOf(parent: pulumi.Resource): ClusterAccess | undefined {
   const provider = parent.getProvider(ASK_CLUSTER);
-  if (provider === undefined) return undefined;
+  return provider && clusterAccessThrough(provider);
+}
+
+export function clusterAccessThrough(provider: pulumi.ProviderResource): ClusterAccess {
   return {
     request: (_limits, request) => call(provider, ASK_CLUSTER, request),
     keep: (fields) => call(provider, KEEP_FIELDS, fields),

@@ -16,6 +16,13 @@ const files = new WeakMap<SiteModel, string>();
 
 export const fileOfSite = (model: SiteModel): string | undefined => files.get(model);
 
+/** Returns `changed`, which now has the file of the model that it was made from. */
+export function withFileOf(model: SiteModel, changed: SiteModel): SiteModel {
+  const file = files.get(model);
+  if (file !== undefined) files.set(changed, file);
+  return changed;
+}
+
 /** For faults that only the stack shows. A model that a program has made has no positions. */
 export function siteError(model: SiteModel, issues: readonly Issue[]): pulumi.RunError {
   const file = files.get(model);

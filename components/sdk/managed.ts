@@ -1,6 +1,7 @@
 /** Makes the classes of resources, and their types, from the declarations in contract/resources. */
 import type { OutputsOf, ResourceType } from "../../contract/resources";
 import { SECRETS } from "../../contract/resources/secrets";
+import { declare } from "./declared";
 import * as pulumi from "./pulumi";
 import { expectRegistration } from "./unfinished";
 
@@ -70,6 +71,7 @@ export function resourceClass(type: ResourceType, ...outputs: string[]): object 
       const properties = Object.fromEntries([...unset, ...Object.entries(args).map(marked)]);
       const options = secret ? pulumi.mergeOptions(opts, secret) : opts;
       super(`microvm:index:${type}`, name, properties, options);
+      declare(`microvm:index:${type}`, name, opts);
       handled(this);
     }
   };

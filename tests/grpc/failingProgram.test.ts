@@ -233,6 +233,24 @@ test.each(byName(FAILURES, ([name]) => name, ["a system", "a volume"]))(
   },
 );
 
+test("a checkout that is behind ends the program before any host is registered", async () => {
+  const file = join(directory, "site.yaml");
+  writeFileSync(file, SITE);
+  const commands = `git init -b main && git add site.yaml
+    commit() { git -c user.name=A -c user.email=a@example.org commit --allow-empty -m "$1"; }
+    commit older && git branch older && commit newer
+    git checkout older && git branch --set-upstream-to=main`;
+  const env = { ...process.env, GIT_CONFIG_GLOBAL: "/dev/null" };
+  await promisify(execFile)("sh", ["-ec", commands], { cwd: directory, env });
+  const project = JSON.stringify(join(installed, "bin", "components", "project", "project.js"));
+  const model = `const model = require(${project}).readSite({ file: ${JSON.stringify(file)} });`;
+  // This engine does not list the state, so any resource may be about to go.
+  await run(ofSite().replace(/const \{ model \} = .*/, model), FAILED);
+  expect(messages.filter((one) => one.includes("the checkout is behind"))).toHaveLength(1);
+  expect(registered.filter((one) => /microvm:index:|providers:/.test(one))).toEqual([]);
+  expect(isComplete).toBe(false);
+});
+
 test("the stack outputs of a failed VM have no values, and the program succeeds", async () => {
   failing = "microvm:index:MicroVm kw1";
   await run(ofSite(), 0);

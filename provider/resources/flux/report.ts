@@ -1,5 +1,5 @@
 /** Warns while Flux fails, or runs another tree than the checkout has. */
-import { posix, resolve } from "node:path";
+import { resolve } from "node:path";
 import { nearestProject } from "../../../base/project";
 import { within } from "../../../base/wait";
 import { standingOf } from "../../../clients/flux/checkout";
@@ -7,7 +7,7 @@ import type { Standing } from "../../../clients/flux/checkout";
 import { commitIn } from "../../../clients/flux/fluxObjects";
 import { troublesIn } from "../../../clients/flux/health";
 import type { Trouble } from "../../../clients/flux/health";
-import { readFlux, sourceOf } from "../../../clients/flux/view";
+import { plainPath, readFlux, sourceOf } from "../../../clients/flux/view";
 import type { FluxView } from "../../../clients/flux/view";
 import { FLUX_FAULT } from "../../../contract/gitops";
 import { plural, shortList } from "../../../contract/plural";
@@ -63,9 +63,6 @@ export async function reportFlux(
   const difference = standing && differenceOf(context, watched, standing, fetched);
   if (difference !== undefined) context.log.warning(context.urn, difference);
 }
-
-/** `./a/b/` -> `a/b`. */
-export const plainPath = (path: string): string => posix.resolve("/", path).slice(1);
 
 async function compare(
   { project = process.cwd() }: Context,

@@ -1,13 +1,13 @@
 /** `FluxWatch`: reports a Flux that the user has installed, as `FluxHandOver` does for ours. */
 import { isSilence } from "../../../base/errors";
 import { stoppedControllers } from "../../../clients/flux/health";
-import { readControllers, readFlux, sourceOf } from "../../../clients/flux/view";
+import { readControllers, readFlux, repositoryOfPath } from "../../../clients/flux/view";
 import { DOCS } from "../../../contract/manual";
 import { declaration } from "../../../contract/resources/fluxWatch";
 import type { Inputs, State } from "../../../contract/resources/fluxWatch";
 import type { Context, Resource } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
-import { apiOf, plainPath, reportFlux, warnOf } from "./report";
+import { apiOf, reportFlux, warnOf } from "./report";
 import { translatingForFlux } from "./sync";
 
 async function report(context: Context, { tree, path, isPushed }: Inputs): Promise<void> {
@@ -20,11 +20,8 @@ async function report(context: Context, { tree, path, isPushed }: Inputs): Promi
     context.log.warning(context.urn, `${what}\n  ${remedy}`);
   }
   warnOf(context, stoppedControllers(view, controllers));
-  const roots = all.filter(({ spec }) => plainPath(spec.path) === plainPath(path));
-  const [source = "", other] = new Set(roots.map(sourceOf));
-  // Another repository may have the same path, and other sources have no commit.
-  const isKnown = other === undefined && source.startsWith("GitRepository ");
-  await reportFlux(context, view, { tree: isKnown ? tree : undefined, source, isPushed });
+  const source = repositoryOfPath(view, path) ?? "";
+  await reportFlux(context, view, { tree: source === "" ? undefined : tree, source, isPushed });
 }
 
 export const fluxWatch: Resource<Inputs, State> = {
