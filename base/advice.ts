@@ -15,6 +15,8 @@ import { shellWord } from "./shell";
 export interface Target {
   /** As for `--stack`. */
   stack?: string | undefined;
+  /** The stack that has the configuration, if that is another one, as for a copy. */
+  configStack?: string | undefined;
   /** The project. Undefined if the user is there, or if the text is for other machines too. */
   directory?: string | undefined;
   /** What starts the CLI. Default: `npx pulumi-microvm`. */
@@ -74,7 +76,8 @@ function completed(match: RegExpExecArray, rest: string, target: Target): string
   const inDirectory = directory === undefined ? "" : ` -C ${shellWord(directory)}`;
   // The file of --site belongs to no stack, or to another one.
   const hasOwnTarget = / (?:-s|--stack|--site)[ =]/.test(rest);
-  const stack = qualified(ownStack ?? pulumiStack, hasOwnTarget ? undefined : target.stack);
+  const meant = (ofStack?.startsWith("config ") && target.configStack) || target.stack;
+  const stack = qualified(ownStack ?? pulumiStack, hasOwnTarget ? undefined : meant);
   const inStack = stack === undefined ? "" : ` --stack=${shellWord(stack)}`;
   if (ofProject !== undefined) return found.replace(" ", () => `${inDirectory} `);
   if (ofStack === undefined) return `${program}${inDirectory}${inStack}`;

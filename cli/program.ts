@@ -11,6 +11,7 @@ import type { CopyFlags } from "./commands/copy";
 import type { DriftFlags } from "./commands/drift";
 import type { PreviewFlags } from "./commands/preview";
 import type { PurgeOptions } from "./commands/purge";
+import { CliError, EXIT } from "./errors";
 import { addHelp } from "./help";
 import type { InitFlags } from "./init/request";
 import { projectAt, takePlace } from "./state/target";
@@ -140,7 +141,7 @@ function addReviewCommands(program: Command, { terminal, sharedWith, end }: Invo
     .option("--account <name>", "owner of the comment; default: the token's account")
     .option("--json", "print the report as JSON")
     .action(async (options: string[], flags: Partial<PreviewFlags>) => {
-      const { target, args } = await sharedWith(options);
+      const { target, args } = await sharedWith(options).catch(asFailedPreview);
       const given = { comment: false, json: false, ...flags, ...target };
       const { preview } = await import("./commands/preview.js");
       end(await preview(terminal, given, args));
@@ -167,7 +168,7 @@ function addReviewCommands(program: Command, { terminal, sharedWith, end }: Invo
     .option("--account <name>", "owner of the issue; default: the token's account")
     .action(async (options: string[], flags: Partial<DriftFlags>) => {
       const { drift } = await import("./commands/drift.js");
-      const { target, args } = await sharedWith(options);
+      const { target, args } = await sharedWith(options).catch(asFailedPreview);
       end(await drift(terminal, { issue: false, ...flags, ...target }, args));
     });
 
@@ -420,6 +421,12 @@ function addCheckCommands(program: Command, { terminal, place, end }: Invocation
       const { doctor } = await import("./commands/doctor.js");
       end(await doctor(terminal, { ...flags, ...place() }));
     });
+}
+
+/** Without its stack, a preview has errors. */
+function asFailedPreview(error: unknown): never {
+  if (!(error instanceof CliError) || error.exitCode !== EXIT.failed) throw error;
+  throw new CliError(error.message, EXIT.blocked, error.remedy);
 }
 
 const collect = (value: string, values: string[] = []): string[] => [...values, value];

@@ -14,14 +14,22 @@ import { sorted } from "../contract/json";
 import { NOTICES_FILE } from "../contract/notices";
 import type { Notice } from "../contract/notices";
 import { shortList } from "../contract/plural";
-import { fileOfSite } from "./project/project";
+import type { FlakeOutput } from "../evaluation/evaluate";
 import { lastUrns } from "./sdk/lastState";
 import * as pulumi from "./sdk/pulumi";
 import { plainError } from "./sdk/registration";
-import type { SiteArgs } from "./site";
 
 /** The name of an input, for messages -> its value. */
 type Sources = Record<string, unknown>;
+
+/** The part of `SiteArgs` that decides about the resources of a site. */
+export interface SiteInputs {
+  model: unknown;
+  built: FlakeOutput;
+  gitOps?:
+    | { tree?: { content: string } | undefined; manifestsDigest?: unknown; seeds: unknown }
+    | undefined;
+}
 
 const NAMES_SHOWN = 5;
 
@@ -40,9 +48,8 @@ export function programSources(project: string): Sources {
 
 const OUTSIDE = ["..", "node_modules"];
 
-/** What decides about the resources of a site. Values of the configuration may be short-lived. */
-function siteSources({ model, built, gitOps }: SiteArgs): Sources {
-  const file = fileOfSite(model) ?? "the site";
+/** Has only the keys of the configuration, because their values may be short-lived credentials. */
+function siteSources({ model, built, gitOps }: SiteInputs, file = "the site file"): Sources {
   const systems = [
     ...Object.values(built.machines).map(({ runner }) => runner.outPath),
     ...Object.values(built.hypervisors).map(({ toplevel }) => toplevel.outPath),
@@ -55,10 +62,13 @@ function siteSources({ model, built, gitOps }: SiteArgs): Sources {
   };
 }
 
-/** Throws in an `up` whose site, program or state is not that of the confirmed plan. */
-export async function bindToPlan(args: SiteArgs, program: Sources): Promise<void> {
+/**
+ * Throws in an `up` whose site, program or state is not that of the confirmed plan. `file`: as for
+ * `siteArgs`.
+ */
+export async function bindToPlan(args: SiteInputs, program: Sources, file?: string): Promise<void> {
   if ((process.env[NOTICES_FILE] ?? "") === "") return;
-  const entries = Object.entries({ ...program, ...siteSources(args) });
+  const entries = Object.entries({ ...program, ...siteSources(args, file) });
   const sources = Object.fromEntries(entries.map(([name, value]) => [name, digest(value)]));
   if (pulumi.isDryRun()) {
     writeNotice({ kind: "basis", urn: "", sources, resources: await lastUrns() });

@@ -46,7 +46,7 @@ export async function siteArgs(file?: string): Promise<SiteArgs> {
   const config = new pulumi.Config();
   const privateKey = config.getSecret("sshPrivateKey");
   const args = { model, built, privateKey, guestKeys, helm: config.get("helm"), gitOps };
-  await bindToPlan(args, program);
+  await bindToPlan(args, program, file);
   return args;
 }
 
@@ -80,7 +80,8 @@ function warnOfLinks(project: string): void {
   for (const { link, target } of treesBehindLinks(project)) {
     void pulumi.log.warn(
       `${link} links to ${target}: Pulumi reads that whole tree in each preview, which takes ` +
-        `seconds. Remove the link with \`rm ${shellWord(link)}\`. \`nix build --no-link\` makes none`,
+        `seconds. Remove the link with \`rm ${shellWord(link)}\`. ` +
+        "`nix build --no-link` makes none",
     );
   }
 }

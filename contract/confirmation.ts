@@ -16,7 +16,7 @@ const removal = z.object({
   onDelete: z.string().optional(),
   /** The identity of that image. Absent if the plan has not read the host. */
   image: z.string().optional(),
-  /** The ownership record of an object that is not in the state. */
+  /** The identity of the ownership record of an object that is not in the state. */
   record: z.string().optional(),
 });
 export type ConfirmedRemoval = z.infer<typeof removal>;

@@ -5,6 +5,8 @@
 
 /** Where microvm.nix keeps a directory for each VM. */
 export const VMS_DIRECTORY = "/var/lib/microvms";
+/** Where a host has the ownership records and the trash. */
+export const STATE_DIRECTORY = "/var/lib/pulumi-microvm";
 
 /** The preflight checks of a hypervisor, in the order in which they are reported. */
 export const CHECK_NAMES = [

@@ -4,9 +4,15 @@ import * as sdkLog from "@pulumi/pulumi/log";
 import { getStack } from "@pulumi/pulumi/metadata";
 import { withTarget } from "../../base/advice";
 import { engineText } from "../../base/printable";
+import { copyOfStack } from "../../contract/copies";
 
-const shown = (message: string): string =>
-  engineText(withTarget(message, { stack: getStack() || undefined }));
+function shown(message: string): string {
+  const stack = getStack() || undefined;
+  // `copy up` sets this variable, and gives the copy the configuration of its site's stack.
+  const isCopy = process.env["PULUMI_MICROVM_COPY_HOLDER"] !== undefined;
+  const configStack = isCopy ? copyOfStack(stack ?? "")?.of : undefined;
+  return engineText(withTarget(message, { stack, configStack }));
+}
 
 type Send = typeof sdkLog.info;
 

@@ -86,9 +86,13 @@ function excerpts(
     const b = next[to ?? -1];
     if (a === b) return [];
     if (a === undefined || b === undefined) return [undefined];
-    return Math.max(a.length, b.length) <= LONGEST_VALUE ? `${a} -> ${b}` : excerpts(a, b, finer);
+    if (Math.max(a.length, b.length) > LONGEST_VALUE) return excerpts(a, b, finer);
+    return `${asData(a)} -> ${asData(b)}`;
   });
 }
+
+/** Without quotes, a command in a value would be taken for our advice: base/advice.ts. */
+const asData = (part: string): string => (/pulumi\S* /.test(part) ? JSON.stringify(part) : part);
 
 /** The positions of one item in the old and in the new list. */
 export interface Pair {

@@ -49,8 +49,13 @@ export interface ImageFact {
   target?: string;
   /** The user of the VMs cannot read and write it. */
   isClosed?: true;
-  /** Tells this file from others: identity.sh. `idle` also changes when the file is written. */
-  identity?: { file: string; idle: string };
+}
+
+/** Tells a file from others at the same path: identity.sh. */
+export interface FileIdentity {
+  file: string;
+  /** Also changes when the file is written. */
+  idle: string;
 }
 
 export interface HostFacts extends Taken {
@@ -79,6 +84,8 @@ export interface HostFacts extends Taken {
   nixVersion: string;
   vms: ReadonlyMap<string, VmFact>;
   images: ReadonlyMap<string, ImageFact>;
+  /** Of images, and of the records of VMs and volumes, by path. Absent if there are none. */
+  identities?: ReadonlyMap<string, FileIdentity>;
   /** Absent if there are none. */
   replacedImages?: readonly ReplacedImage[];
   /** `KIND/NAME` -> the text of the record. KIND: the directory in /var/lib/pulumi-microvm. */
@@ -189,6 +196,7 @@ export function parseFacts(host: string, lines: string[], readAtSeconds: number)
     nixVersion: one("nix", "version"),
     vms: parseVms(of),
     images: parseImages(of),
+    ...(of("identity").length > 0 && { identities: parseIdentities(of) }),
     ...(of("replaced-image").length > 0 && { replacedImages: parseReplacedImages(of) }),
     records: new Map(of("record").map(([kind, name, text = ""]) => [`${kind}/${name}`, text])),
     held: new Set(of("held").map((row) => row[0] ?? "")),
@@ -223,23 +231,24 @@ function parseImages(of: Rows): Map<string, ImageFact> {
   const closed = new Set(of("closed-image").flat());
   const looked = of("blkid").length > 0;
   const links = new Map(of("link").map(([path = "", to]) => [`${VMS_DIRECTORY}/${path}`, to]));
-  const identities = new Map(
-    of("identity").map(([path, file = "", time = ""]) => [path, { file, idle: `${file}:${time}` }]),
-  );
   return new Map(
     of("image").map(([path = "", size, blocks]) => {
       const target = links.get(path);
-      const identity = identities.get(path);
       const bytes = {
         sizeBytes: Number(size),
         allocatedBytes: Number(blocks) * 512,
         ...(target !== undefined && { target }),
-        ...(identity !== undefined && { identity }),
         ...(closed.has(path) && { isClosed: true as const }),
       };
       const content = known.get(path) ?? { fsType: "", label: "" };
       return [path, looked ? { ...bytes, content } : bytes];
     }),
+  );
+}
+
+function parseIdentities(of: Rows): Map<string, FileIdentity> {
+  return new Map(
+    of("identity").map(([path = "", file = "", time]) => [path, { file, idle: `${file}:${time}` }]),
   );
 }
 

@@ -2,7 +2,9 @@
  * `onDestroy: erase`. VMs and volumes leave as always, so no rename or replacement can lose data.
  * `Hypervisor` leaves after them, and erases what they have left.
  */
+import { UnconfirmedError } from "../../../base/errors";
 import { readIfPossible } from "../../../base/files";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { ConfirmedErasure } from "../../../contract/confirmation";
 import type { Inputs, State } from "../../../contract/resources/hypervisor";
 import type { Context } from "../../lifecycle/resource";
@@ -42,12 +44,21 @@ export function describeKeptData({ host, wants, copyOf }: Inputs): string | unde
   );
 }
 
-/** Undefined if the run has no confirmation. One that does not name the host allows nothing. */
-function confirmedErasure(
-  { confirmation }: Context,
-  machineId: string,
-): ConfirmedErasure | undefined {
-  return confirmation && (confirmation.erasures[machineId] ?? { identities: [], spared: [] });
+/**
+ * What the user has confirmed for this host. Undefined if the run has no confirmation. The plan of
+ * an `up` lists no erasure, so `remedy` names the command that does.
+ */
+async function confirmedErasure(
+  context: Context,
+  { machineId }: HostFacts,
+  { host, scope, remedy }: { host: string; scope: Scope; remedy: string },
+): Promise<ConfirmedErasure | undefined> {
+  if (context.confirmation === undefined) return undefined;
+  const confirmed = context.confirmation.erasures[machineId];
+  if (confirmed !== undefined) return confirmed;
+  const listing = await listStack(context, host, scope);
+  if (listing.data.length === 0) return { identities: [], spared: [] };
+  throw new UnconfirmedError(`${host} keeps data that was not listed: ${pathsOf(listing)}`, remedy);
 }
 
 /** Releases the host. */
@@ -64,8 +75,10 @@ export async function leave(
     log.warning(urn, `${host}: nothing was erased: its machine-id or its claim has changed`);
     return release(context, host);
   }
-  const confirmed = confirmedErasure(context, facts.machineId);
-  if (copyOf !== undefined && claimedScope(facts, urn).isCopy) {
+  const claimed = claimedScope(facts, urn);
+  if (copyOf !== undefined && claimed.isCopy) {
+    const remedy = `Run: pulumi-microvm copy up HOLDER --stack ${copyOf}`;
+    const confirmed = await confirmedErasure(context, facts, { host, scope: claimed, remedy });
     await eraseCopy(context, host, confirmed?.identities);
     log.info(urn, `${host}: the copy was erased, with its retained volumes`);
     return;
@@ -74,6 +87,8 @@ export async function leave(
     log.warning(urn, `${host} has left the site and keeps its data: only a destroy erases`);
     return release(context, host);
   }
+  const request = { host, scope: scopeOf(wanted), remedy: "Run: pulumi-microvm destroy" };
+  const confirmed = await confirmedErasure(context, facts, request);
   const spared = [...(erase?.spared ?? []), ...(confirmed?.spared ?? [])];
   const scope = { ...scopeOf(wanted), spared, listed: confirmed?.identities, isRemoved: true };
   const listing = await listStack(context, host, scope);

@@ -8,6 +8,7 @@ import type { ValueMap } from "../../../base/wire";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { NOTHING_CONFIRMED, NO_IMAGE } from "../../../contract/confirmation";
 import type { Confirmation } from "../../../contract/confirmation";
+import { STATE_DIRECTORY } from "../../../contract/names";
 import { formatSize } from "../../../contract/sizes";
 
 const BYTES_PER_MIB = 1024 * 1024;
@@ -80,11 +81,12 @@ export function orphansOf(
 
 /** Binds the removal of an orphan to its record and its image, as these facts have them. */
 export function confirmationOfOrphan({ kind, name, urn }: Orphan, facts: HostFacts): Confirmation {
-  const record = facts.records.get(`${kind === "VM" ? "vms" : "volumes"}/${name}`) ?? "";
+  const key = `${kind === "VM" ? "vms" : "volumes"}/${name}`;
+  const record = facts.identities?.get(`${STATE_DIRECTORY}/${key}.json`)?.idle ?? "unknown";
   if (kind === "VM") return { ...NOTHING_CONFIRMED, removals: { [urn]: { record } } };
-  const { image: path = "", phase } = parseRecord(record) ?? {};
-  // The record of a retained volume is the same again after an `up` has used it for a while.
-  const image = facts.images.get(path)?.identity?.[phase === "retained" ? "idle" : "file"];
+  const { image: path = "", phase } = parseRecord(facts.records.get(key)) ?? {};
+  // Another orphan of the same command may still write to a volume that is not retained.
+  const image = facts.identities?.get(path)?.[phase === "retained" ? "idle" : "file"];
   const removal = { onDelete: "delete", record, image: image ?? NO_IMAGE };
   return { ...NOTHING_CONFIRMED, removals: { [urn]: removal } };
 }

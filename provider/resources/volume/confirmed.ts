@@ -11,8 +11,8 @@ import type { Inputs } from "./state";
 /** Tells the CLI which file a deletion would take. A preview only reads a volume that leaves. */
 export function reportImage(context: Context, wanted: Inputs, facts: HostFacts): void {
   if (wanted.onDelete === "retain") return;
-  const image = facts.images.get(placeOf(facts, wanted, context).image);
-  const identity = image === undefined ? NO_IMAGE : image.identity?.file;
+  const { image } = placeOf(facts, wanted, context);
+  const identity = facts.images.has(image) ? facts.identities?.get(image)?.file : NO_IMAGE;
   if (identity !== undefined) context.log.notice({ kind: "image", urn: context.urn, identity });
 }
 

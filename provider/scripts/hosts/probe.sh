@@ -173,7 +173,12 @@ probe_nix() {
   case $version in *Determinate*) fact nix flakes yes ;; esac
 }
 
+# The format of stat for the two parts of an identity: identity.sh.
+IDENTITY='identity\t%n\t%d:%i:%.9W\t%.9Y\n'
+
 probe_records() {
+  # First, so that a record is never newer in its identity than in its text.
+  look stat --printf "$IDENTITY" -- "$STATE"/vms/*.json "$STATE"/volumes/*.json
   for record in "$STATE"/hosts/*.json "$STATE"/vms/*.json "$STATE"/volumes/*.json \
     "$STATE"/closures/*.json "$STATE"/systems/*.json "$STATE"/clusters/*.json \
     "$STATE"/shares/*.json; do
@@ -218,8 +223,7 @@ probe_images() {
     if [ -f "$image" ]; then set -- "$@" "$image"; fi
   done
   [ $# -eq 0 ] && return 0
-  # The identity has the two forms of identity.sh.
-  look stat -L --printf 'image\t%n\t%s\t%b\nidentity\t%n\t%d:%i:%.9W\t%.9Y\n' -- "$@"
+  look stat -L --printf "image\\t%n\\t%s\\t%b\\n$IDENTITY" -- "$@"
   probe_contents "$@"
   closed_images "$@"
 }

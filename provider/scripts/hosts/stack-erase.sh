@@ -41,7 +41,7 @@ require_copy() {
 # this fails, or the `up` waits until the erasure has ended.
 require_released() {
   lock 9 claims
-  [ -z "$(own "$STATE"/hosts/*.json)" ] || fail foreign \
+  [ -z "$(own "$STATE"/hosts/*.json)" ] || fail unconfirmed \
     "the host is in use by this stack again; nothing was erased there" \
     "Wait until the other run has ended, and repeat this command."
 }

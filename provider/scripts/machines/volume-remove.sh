@@ -138,7 +138,6 @@ remove_volume() {
   # A stopped VM must not start meanwhile. A VM that runs without this disk keeps running.
   hold_vm || true
   refuse_late
-  [ -L "$p_image" ] || is_listed "$p_image" || refuse_unlisted
   # `purge` removes a volume that is not in the state, and must not seem to have done it.
   if vm_has_volume; then
     [ "$p_known" = yes ] || refuse_used
@@ -147,6 +146,7 @@ remove_volume() {
   fi
   if image_is_in_use "$p_image"; then refuse_used; fi
   if [ -L "$p_image" ]; then refuse_link; fi
+  is_listed "$p_image" || refuse_unlisted
   case $p_on_delete in
     trash) trash_volume ;;
     delete) delete_volume ;;

@@ -25,9 +25,9 @@ fail_unconfirmed() {
     "Repeat the command, and check what it lists."
 }
 
-# require_listed_record FILE WHAT: an `up` may have taken an orphan back into the state.
-# p_listed_record: the text of the ownership record when it was listed
+# require_listed_record FILE WHAT: an `up` that takes an orphan back writes its record anew.
+# p_listed_record: the identity of the ownership record when the orphan was listed
 require_listed_record() {
   [ -n "${p_listed_record+set}" ] || return 0
-  [ "$(cat "$1" 2>/dev/null || true)" = "$p_listed_record" ] || fail_unconfirmed "$2"
+  [ "$(identity_of "$1" idle 2>/dev/null)" = "$p_listed_record" ] || fail_unconfirmed "$2"
 }

@@ -3,11 +3,13 @@ import * as fs from "node:fs";
 import { prefixOf } from "../../../base/urn";
 import { destroy } from "../../../cli/commands/destroy";
 import { purge } from "../../../cli/commands/purge";
+import { exitCodeOf, messageOf } from "../../../cli/errors";
 import { runEngine } from "../../../cli/progress/engine";
 import { confirmName } from "../../../cli/question";
 import { readRecorded, withHosts } from "../../../cli/state/state";
 import type { StackState } from "../../../cli/state/state";
 import type { Terminal } from "../../../cli/terminal";
+import { NOTHING_CONFIRMED } from "../../../contract/confirmation";
 import { StackHosts, parseConfig } from "../../../provider/operations";
 import { GUARD, THOROUGH, soakTest } from "../../selection";
 import { box, endpointOf, expectData, host, key, newStack, operator } from "./site";
@@ -79,6 +81,7 @@ beforeEach(() => {
   printed = "";
   protect = false;
   mockSite.vms = [];
+  stack.confirmation = undefined;
   engineDoes(destroyStack);
   jest.mocked(confirmName).mockImplementation(realQuestion.confirmName);
   jest.mocked(readRecorded).mockImplementation(() => Promise.resolve(currentState()));
@@ -168,7 +171,9 @@ describe("destroy", () => {
   for (const [reason, prepare] of Object.entries(REFUSED)) {
     guardTest(`--erase erases nothing: ${reason}`, async () => {
       prepare();
-      await expect(runDestroy()).rejects.toThrow(reason);
+      const error: unknown = await runDestroy().catch((one: unknown) => one);
+      expect(messageOf(error)).toContain(reason);
+      expect(exitCodeOf(error) === 4).toBe(reason === "is in use by this stack");
       expectData();
     });
   }
@@ -286,6 +291,25 @@ describe("the host refuses what the last look at the state has missed", () => {
       await expect(runPurge([name], name === "kc1")).rejects.toMatchObject(UNCONFIRMED);
     }
     expectData();
+  });
+
+  guardTest("purge keeps a VM that an up has found again after a lost state", async () => {
+    await operator.up({ vm: STOPPED });
+    stack.state.clear();
+    jest.mocked(readRecorded).mockResolvedValue(currentState());
+    beforeAnswer(() => operator.up({ vm: STOPPED }));
+    await expect(runPurge(["kc1"], false)).rejects.toMatchObject(UNCONFIRMED);
+    await operator.expectEmptyPreview({ vm: STOPPED });
+  });
+
+  guardTest("an up that leaves the host erases nothing, and names the command for it", async () => {
+    await operator.up({ hypervisor: { erase: { spared: [] } } });
+    const removals = Object.fromEntries(currentState().resources.map(({ urn }) => [urn, {}]));
+    stack.confirmation = { ...NOTHING_CONFIRMED, removals };
+    await expect(stack.destroy()).rejects.toThrow(/not listed: .*var.img[^]*microvm destroy$/);
+    expectData();
+    await runDestroy(false);
+    expect(traces()).toEqual([]);
   });
 
   guardTest("destroy keeps a volume with another onDelete, and a new VM", async () => {

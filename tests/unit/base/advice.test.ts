@@ -5,6 +5,7 @@ import { OWN_COMMANDS, withMachine, withTarget } from "../../../base/advice";
 import { silentLog, withStack } from "../../../base/log";
 import { makeProgram } from "../../../cli/program";
 import { processTerminal } from "../../../cli/terminal";
+import { valueChange } from "../../../gitops/forecast/values";
 
 const OWN = "npx pulumi-microvm -C '/my site'";
 const PULUMI = "pulumi -C '/my site'";
@@ -99,4 +100,17 @@ test("no message of the product has a command that it misses, or a placeholder f
   expect(advice.length).toBeGreaterThan(50);
   expect(advice.filter((text) => isMissed(text) && !needsNoTarget.test(text))).toEqual([]);
   expect(advice.filter((text) => /(ssh|logs|drain) (HYPERVISOR|HOST)/.test(text))).toEqual([]);
+});
+
+test("the configuration of a copy is that of its site's stack", () => {
+  const text = "Run: pulumi config set a b, then: pulumi-microvm status";
+  expect(withTarget(text, { stack: "dev-1", configStack: "dev" })).toBe(
+    "Run: pulumi config set --stack=dev a b, then: npx pulumi-microvm --stack=dev-1 status",
+  );
+});
+
+test("a command in a changed value is data", () => {
+  const script = (last: string): string => `${"echo\n".repeat(20)}make && pulumi ${last}`;
+  const [line = ""] = valueChange("data.run", script("up"), script("refresh"));
+  expect(shown(line)).toBe('data.run changes: "make && pulumi up" -> "make && pulumi refresh"');
 });

@@ -7,7 +7,7 @@ import { z } from "zod";
 import { hasRefusedLoss, writeConfirmation } from "../../../cli/confirmation";
 import { confirmationOfPlan } from "../../../cli/preview/confirmation";
 import { bindFluxToPlan, bindToPlan } from "../../../components/confirmed";
-import type { SiteArgs } from "../../../components/site";
+import type { SiteInputs } from "../../../components/confirmed";
 import { CONFIRMATION_FILE } from "../../../contract/confirmation";
 import { NOTICES_FILE } from "../../../contract/notices";
 
@@ -38,7 +38,9 @@ async function runProgram(run: Run, isPreview: boolean): Promise<void> {
   await pulumi.runtime.setMocks(mocks, "site", run.stack, isPreview);
   const built = { machines: { a: { runner: { outPath: run.runner } } }, hypervisors: {} };
   const args = { model: { vms: run.vms }, built, gitOps: { tree: { content: run.content } } };
-  await bindToPlan(z.custom<SiteArgs>().parse(args), run.program);
+  const inputs = z.custom<SiteInputs>().parse(args);
+  await bindToPlan(inputs, run.program);
+  await bindToPlan({ ...inputs, model: "a second site" }, run.program, "second.yaml");
   bindFluxToPlan(run.deletions);
 }
 
@@ -65,7 +67,7 @@ test.each<[string, Partial<Run>]>([
 
 test.each<[string, Partial<Run>]>([
   ["the stack", { stack: "prod" }],
-  ["the site;", { vms: ["a"] }],
+  ["the site file;", { vms: ["a"] }],
   ["the systems", { runner: "/nix/store/b" }],
   ["the GitOps tree", { content: "other" }],
   ["index.js", { program: { "index.js": "two" } }],
