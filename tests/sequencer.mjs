@@ -6,12 +6,12 @@ import { entryOf, passedEntries } from "./soak/record.mjs";
  * ~/.cache/pulumi-microvm/tests-*.json has their durations.
  */
 const LONGEST = [
-  "vms/volumes",
-  "vms/qemu",
-  "hosts/operators",
-  "hosts/firstSwitch",
+  "vms/converge",
   "cli/copies",
-  "hosts/goneAndMoved",
+  "hosts/firstSwitch",
+  "vms/volumes",
+  "hosts/operators",
+  "vms/qemu",
 ].map((name) => `lab/${name}`);
 
 /** Of the other tests, those that start processes are the longest. */
@@ -23,13 +23,11 @@ const FOLDERS = ["scripts", "kube", "grpc", "unit/provider", "unit/components"];
  * build at the start.
  */
 const CLUSTERS = [
-  "clusters/members",
-  "guides/firstCluster",
+  "clusters/quorum",
   "clusters/faults",
   "gitops/bootstrap",
-  "clusters/founding",
+  "guides/firstCluster",
   "pulumi/releases",
-  "clusters/crashes",
 ].map((name) => `lab/${name}`);
 
 /** With every row, other files are the longest. */

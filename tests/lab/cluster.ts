@@ -54,6 +54,14 @@ export function clusterSite(
   };
 }
 
+/** Changes that give each of these VMs the same value. */
+export const each = (
+  names: readonly string[],
+  key: string,
+  value: unknown,
+): Record<string, unknown> =>
+  Object.fromEntries(names.map((name) => [`vms.${name}.${key}`, value]));
+
 /** Changes that remove the cluster of such a site. */
 export const NO_CLUSTER = { cluster: undefined, gitops: undefined };
 
@@ -129,6 +137,22 @@ export async function awaitNodes(controller: string, names: string[], seconds = 
 export async function awaitK0sStatus(machine: string, seconds = 90): Promise<void> {
   // `status` of a worker can block.
   await until(`k0s of ${machine}`, seconds, () => on(machine, "timeout -s KILL 5 k0s status"));
+}
+
+/** The minor version in the unit of k0s, as the guest has loaded it. */
+async function versionOf(member: string): Promise<number> {
+  const command = await on(member, "systemctl show --property=ExecStart --value k0s");
+  return Number(/-k0s-1\.(\d+)\./.exec(command)?.[1]);
+}
+
+export const versions = (names: readonly string[]): Promise<number[]> =>
+  Promise.all(names.map(versionOf));
+
+/** The names of the backups that hv1 keeps. */
+export async function keptBackups(): Promise<string[]> {
+  const directory = "/var/lib/pulumi-microvm/backups/lab";
+  const names = await on("hv1", `ls ${directory} 2>/dev/null || true`);
+  return names.split("\n").filter((name) => name !== "");
 }
 
 /** From when to when a member was down last, in seconds since 1970. */

@@ -68,7 +68,7 @@ export function clusterTakeover(site: SiteCopy): void {
     await leaveToOthers();
   });
 
-  test("its members are taken over without a restart", async () => {
+  soakTest("its members are taken over without a restart", async () => {
     const before = await starts();
     await site.set(siteOf(MEMBERS));
     await up();

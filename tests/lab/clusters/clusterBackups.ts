@@ -205,7 +205,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     expect(await mutations("c1", end)).toEqual([]);
   });
 
-  test("data is lost, a restore is killed, another one brings the cluster back", async () => {
+  soakTest("data is lost, a restore is killed, another one brings the cluster back", async () => {
     await kubectl("c1", "create configmap after --from-literal=a=b");
     for (const name of controllers) await wipeData(name);
     const [list = [], fetch = [], again, restore = [], join] = section("Restore the cluster");
@@ -216,7 +216,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     // Without the cluster.
     for (const words of [list, fetch]) await ok(run(words));
     expect(await failingUp()).toContain("no controller of the cluster answers");
-    for (const step of sampled("restore", STEPS, 1)) await killed([...restore, "--yes"], step);
+    for (const step of STEPS) await killed([...restore, "--yes"], step);
     await ok(run([...restore, "--yes"]));
     await up();
     await awaitNodes("c1", workers);
@@ -226,9 +226,11 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     await expectNoChanges();
   });
 
-  test("the state and the disks of the controllers are lost, and the guide recovers", async () => {
+  test("disks and state are lost: nothing is founded, and a restore survives a kill", async () => {
+    await kubectl("c1", "create configmap later --from-literal=a=b");
     for (const name of controllers) await loseDisk(hypervisorOf(name), name);
     await Promise.all(controllers.map(answers));
+    expect(await failingUp()).toMatch(NO_DATA);
     rmSync(at(FILE));
     await ok(pulumi("stack", "rm", "--yes", "--force", "--preserve-config", STACK));
     const stated = { ...withBackups, "cluster.caFingerprint": ca };
@@ -239,6 +241,11 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
         await site.set(stated);
         // With its preview, as a user runs it: a preview that fails records nothing in the state.
         expect(await failing(pulumi("up", "--yes", STACK))).toMatch(NO_DATA);
+        expect(await on("c1", "ls /var/lib/k0s 2>/dev/null || true")).not.toContain("etcd");
+      },
+      async () => {
+        const restore = ["pulumi-microvm", ...restoring()];
+        for (const step of sampled("restore", STEPS, 1)) await killed(restore, step);
       },
       () => ok(program(...restoring())),
       stated,
@@ -246,7 +253,8 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     ]);
     await awaitNodes("c1", workers);
     await expectMembers("c1", { controllers, workers, ca });
-    expect(await kubectl("c1", "get configmap before -o name")).toBe("configmap/before");
+    const kept = await kubectl("c1", "get configmap before later --ignore-not-found -o name");
+    expect(kept).toBe("configmap/before");
   });
 
   soakTest("a backup is killed: the next one succeeds", () => cutBackup(kill));

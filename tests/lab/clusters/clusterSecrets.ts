@@ -1,9 +1,10 @@
 /**
  * Searches the join token, the keys and the kubeconfig of a cluster in all places where they could
- * leak while it is founded and a worker joins and leaves, and proves that the search works.
+ * leak while it is founded and a worker joins, and proves that the search works.
  */
 import { gunzipSync } from "node:zlib";
 import { dummyToken } from "../../../clients/k0s/joinToken";
+import { soakTest } from "../../selection";
 import { clusterSite } from "../cluster";
 import { STACK, lab, on, pulumi, start, until } from "../lab";
 import type { SiteCopy } from "../site";
@@ -22,6 +23,8 @@ const GUESTS = ["c1", "w1"] as const;
 
 let token: string;
 let secrets: string[];
+/** The logs of the runs, and the samples of all processes during them. */
+let seen = "";
 
 /** The worker keeps each content of its token file that it sees. */
 const KEEP_TOKENS =
@@ -60,19 +63,25 @@ async function searchAll(): Promise<Record<string, string>> {
   return Object.fromEntries(found.filter(([, text]) => text !== ""));
 }
 
-/** The VMs c1 and w1 run and are not members yet. At the end, c1 is one. */
+async function watchedUp(site: SiteCopy, plain: string[]): Promise<void> {
+  await site.set(clusterSite(ONE, { plain }));
+  const run = await watched("up", "--yes", "--skip-preview", "--debug");
+  expect(run.code).toBe(0);
+  seen += run.seen;
+}
+
+/** Founds a cluster of c1 from nothing, lets w1 join, and collects their secrets. */
+export async function foundWatched(site: SiteCopy): Promise<void> {
+  await watchedUp(site, ["w1"]);
+  await on("w1", `systemd-run -q -E PATH -u keep-tokens sh -c '${KEEP_TOKENS}'`);
+  await watchedUp(site, []);
+  token = await tokenOfTheJoin();
+  secrets = await collectSecrets();
+}
+
+/** Requires `foundWatched`. */
 export function clusterSecrets(site: SiteCopy): void {
-  test("a founding, a join and a leave leave no secret anywhere", async () => {
-    await on("w1", `systemd-run -q -E PATH -u keep-tokens sh -c '${KEEP_TOKENS}'`);
-    await site.set(clusterSite(ONE));
-    const joined = await watched("up", "--yes", "--skip-preview", "--debug");
-    expect(joined.code).toBe(0);
-    token = await tokenOfTheJoin();
-    secrets = await collectSecrets();
-    await site.set(clusterSite(ONE, { plain: ["w1"] }));
-    const left = await watched("up", "--yes", "--skip-preview", "--debug");
-    expect(left.code).toBe(0);
-    const seen = joined.seen + left.seen;
+  test("a founding and a join leave no secret anywhere", async () => {
     // Proves that the samples, also from guests, and the log of the engine were collected.
     expect(seen).toContain("provider/main.js");
     expect(seen).toContain("kube-apiserver");
@@ -84,6 +93,13 @@ export function clusterSecrets(site: SiteCopy): void {
     expect(leaks(stdout, secrets)).toHaveLength(1);
   });
 
+  soakTest("a leave and another join leave none either", async () => {
+    await watchedUp(site, ["w1"]);
+    await watchedUp(site, []);
+    expect(leaks(seen, secrets)).toEqual([]);
+    expect(await searchAll()).toEqual({});
+  });
+
   test("the search would find them", async () => {
     for (const machine of [...HOSTS, ...GUESTS]) {
       await lab(["ssh", machine, "logger -t planted"], token);
@@ -93,8 +109,8 @@ export function clusterSecrets(site: SiteCopy): void {
       );
     }
     await lab(["exec", "sh", "-c", 'cat >"${PULUMI_BACKEND_URL#file://}/planted"'], token);
-    const seen = "until [ -e /run/seen ]; do sleep 0.2; done";
-    const sleeper = start(["ssh", "w1", `read -r x; sh -c "${seen}" "$x"`], `${token}\n`);
+    const wait = "until [ -e /run/seen ]; do sleep 0.2; done";
+    const sleeper = start(["ssh", "w1", `read -r x; sh -c "${wait}" "$x"`], `${token}\n`);
     await until("it is seen", 60, () =>
       Promise.resolve(leaks(processes(), secrets).length > 0 ? true : undefined),
     );

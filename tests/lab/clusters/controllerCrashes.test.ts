@@ -51,5 +51,5 @@ const PASSAGES: Passage[] = [
 
 soakDescribe("with several controllers", () => {
   useCluster(site);
-  crashRows("controller crashes", PASSAGES);
+  crashRows(PASSAGES);
 });

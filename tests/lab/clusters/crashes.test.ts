@@ -1,9 +1,5 @@
-/**
- * Crash rows with one controller: the cluster is founded, and a worker joins and leaves. Before
- * them, a founding, a join and a leave without a disturbance leave no secret anywhere.
- */
+/** Crash rows with one controller: the cluster is founded, and a worker joins and leaves. */
 import { NO_CLUSTER, clusterSite, useCluster } from "../cluster";
-import { clusterSecrets } from "./clusterSecrets";
 import { API, crashRows, joining, site, switched } from "./members/crashes";
 import type { Passage } from "./members/crashes";
 
@@ -73,8 +69,6 @@ const PASSAGES: Passage[] = [
   },
 ];
 
-useCluster(site, { ...clusterSite(ONE, { plain: ["c1", "w1"] }), ...NO_CLUSTER });
+useCluster(site);
 
-clusterSecrets(site);
-
-crashRows("cluster crashes", PASSAGES);
+crashRows(PASSAGES);

@@ -1,31 +1,36 @@
 /**
- * What goes wrong with a cluster: members that the provider refuses before it changes anything,
- * over a year certificates that expire, a full etcd, a lost state, and the loss of all data. The
- * last cluster was built by other tools.
+ * The guards of a cluster's data, in one cluster of a controller and a worker: its secrets, data of
+ * other clusters, a lost state, a destroy, and the loss of all data. The soak adds certificates
+ * that expire, a full etcd, and a cluster that other tools have built.
  */
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { blocks, read } from "../../documents";
-import { SOAK, soakTest } from "../../selection";
+import { SOAK, soakDescribe, soakTest } from "../../selection";
 import {
   WORKER_ADDRESS,
   caFingerprint,
   clusterSite,
+  each,
   expectMembers,
   expectNoTokens,
+  foundings,
   kubectl,
   nodes,
   useCluster,
   awaitNodes,
 } from "../cluster";
 import { clusterBackups } from "./clusterBackups";
+import { clusterSecrets, foundWatched } from "./clusterSecrets";
 import { clusterTakeover } from "../clusterTakeover";
 import { journalEnd, mutations } from "../journal";
 import {
   STACK,
+  STACK_NAME,
   bootId,
   destroy,
   expectNoChanges,
+  expectNoChangesInSoak,
   failingPreview,
   failingUp,
   ok,
@@ -46,13 +51,17 @@ const JOINED = clusterSite(SHAPE);
 const PLAIN = clusterSite(SHAPE, { plain: ["w1"] });
 const PKI = "/var/lib/k0s/pki";
 let ca: string;
+/** The site of the last `converge`. */
+let current = JOINED;
 
-useCluster(site, JOINED);
+useCluster(site);
 beforeAll(async () => {
+  await foundWatched(site);
   ca = await caFingerprint("c1");
 });
 
 async function converge(changes: Record<string, unknown>): Promise<void> {
+  current = changes;
   await site.set(changes);
   await up();
 }
@@ -77,6 +86,17 @@ async function refused(): Promise<string> {
   await expectNoTokens("c1");
   return text;
 }
+
+const recordedCa = async (): Promise<unknown> =>
+  (await state()).get("K0sCluster cluster")?.outputs?.["caFingerprint"];
+
+test("the cluster was founded once, and the state has its CA", async () => {
+  expect(await foundings("c1")).toBe(1);
+  expect(await recordedCa()).toBe(ca);
+  await expectSame();
+});
+
+describe("its secrets", () => clusterSecrets(site));
 
 describe("a member that wants to join", () => {
   /** Where a member has the cluster's CA. A worker has it only in its kubelet's kubeconfig. */
@@ -122,13 +142,12 @@ describe("a member that wants to join", () => {
     const foreign = await restoreForeignData("c1");
     const end = await journalEnd("c1");
     const refusal = `c1 has data of a cluster with the CA ${foreign}, not ${ca} of lab`;
-    expect(await failingPreview()).toContain(refusal);
-    await failingUp();
+    if (SOAK) expect(await failingPreview()).toContain(refusal);
+    expect(await failingUp()).toContain(refusal);
     expect(await mutations("c1", end)).toEqual([]);
     expect(await caFingerprint("c1")).toBe(foreign);
     await restoreOwnData("c1");
-    await until("the API", 60, () => kubectl("c1", "get nodes"));
-    await expectJoined();
+    await awaitNodes("c1", ["w1"]);
   });
 
   const STRANGER = { apiVersion: "v1", kind: "Node", metadata: { name: "stranger" } };
@@ -209,25 +228,58 @@ describe("what happens in a year", () => {
     const metrics = await kubectl("c1", "get --raw /metrics");
     expect(metrics).toMatch(/^apiserver_resource_objects\{/m);
   });
+});
 
-  test("a lost state is made anew, and nothing restarts", async () => {
-    const boots = [await bootId("c1"), await bootId("w1")];
+describe("a cluster that is not in the state", () => {
+  const boots = (): Promise<string[]> => Promise.all(["c1", "w1"].map(bootId));
+
+  async function loseState(): Promise<void> {
     await ok(pulumi("stack", "rm", "--yes", "--force", "--preserve-config", STACK));
     await prepareStack();
-    const first = await previewText();
-    expect(first).toContain("to create");
-    expect(first).toContain("An up takes them over with their disks.");
-    expect(first).not.toMatch(/(c1|w1): (re)?starts/);
-    await up();
-    await expectNoChanges();
-    expect([await bootId("c1"), await bootId("w1")]).toEqual(boots);
+  }
+
+  test("a lost state is made anew, and nothing restarts", async () => {
+    const before = await boots();
+    await loseState();
+    if (SOAK) {
+      const first = await previewText();
+      expect(first).toContain("to create");
+      expect(first).toContain("An up takes them over with their disks.");
+      expect(first).not.toMatch(/(c1|w1): (re)?starts/);
+    }
+    // The next test needs the disks after a destroy.
+    await converge({ ...current, ...each(["c1", "w1"], "volumes.var.onDelete", "retain") });
+    await expectNoChangesInSoak();
+    expect(await boots()).toEqual(before);
     await expectSame();
+  });
+
+  test("after a destroy, the kept disks bring the same cluster back", async () => {
+    await destroy();
+    await converge(JOINED);
+    expect(await recordedCa()).toBe(ca);
+    await awaitNodes("c1", ["w1"]);
+    await expectSame();
+  });
+
+  test("one that no stack has recorded is refused, until its CA is stated", async () => {
+    const before = await boots();
+    const owner = "configmap pulumi-microvm -n kube-system";
+    await loseState();
+    await kubectl("c1", `delete ${owner}`);
+    await on("c1", "rm /var/lib/k0s/pulumi-microvm/cluster.json");
+    await on("hv1", "rm -f /var/lib/pulumi-microvm/clusters/lab.json");
+    expect(await refused()).toContain(`set cluster.caFingerprint: ${ca}`);
+    await converge({ ...JOINED, "cluster.caFingerprint": ca });
+    expect(await recordedCa()).toBe(ca);
+    expect(await kubectl("c1", `get ${owner} -o jsonpath={.data.stack}`)).toBe(STACK_NAME);
+    expect(await boots()).toEqual(before);
   });
 });
 
-describe("a cluster that other tools have built", () => {
-  // The rows of a soak run have switched the members live.
-  if (SOAK) beforeAll(() => destroy().then(() => converge(JOINED)));
+soakDescribe("a cluster that other tools have built", () => {
+  // Earlier tests have switched the members live.
+  beforeAll(() => destroy().then(() => converge(JOINED)));
   clusterTakeover(site);
 });
 

@@ -1,5 +1,6 @@
 /** A cluster comes into being once, comes back by itself, and ends: K0sCluster in the lab. */
 import { buildPreview } from "../../../cli/preview/build";
+import { soakTest } from "../../selection";
 import {
   awaitK0sStatus,
   caFingerprint,
@@ -26,7 +27,6 @@ import {
   state,
   until,
   up,
-  expectNoChangesInSoak,
 } from "../lab";
 import { SiteCopy } from "../site";
 import { recorded } from "../previewRecording";
@@ -44,7 +44,7 @@ async function recordedCa(): Promise<unknown> {
   return (await state()).get("K0sCluster cluster")?.outputs?.["caFingerprint"];
 }
 
-test("a preview of a new cluster states its steps, to people and to programs", async () => {
+soakTest("a preview of a new cluster states its steps, to people and to programs", async () => {
   const recording = await recorded();
   expect(recording).toMatchObject({ exitCode: 0 });
   const step = "c1 creates the cluster: healthy controllers 0 -> 1 of 1, quorum 0 -> 1";
@@ -55,7 +55,7 @@ test("a preview of a new cluster states its steps, to people and to programs", a
   });
 });
 
-test("founds from nothing, and a second up is empty", async () => {
+soakTest("founds from nothing, and a second up is empty", async () => {
   await up();
   expect(await recordedCa()).toBe(await caFingerprint("c1"));
   expect(await etcdMembers("c1")).toEqual({ c1: "https://198.18.0.51:2380" });
@@ -66,7 +66,7 @@ test("founds from nothing, and a second up is empty", async () => {
   await expectNoChanges();
 });
 
-test("the kubeconfig is a secret that reaches the API", async () => {
+soakTest("the kubeconfig is a secret that reaches the API", async () => {
   const kubeconfig = await kubeconfigOutput();
   await ok(lab(["ssh", "c1", "umask 077; cat >/root/kubeconfig"], kubeconfig));
   expect(await on("c1", "k0s kubectl --kubeconfig /root/kubeconfig auth can-i '*' '*'")).toBe(
@@ -80,7 +80,7 @@ test("the kubeconfig is a secret that reaches the API", async () => {
   expect(logged).not.toContain(key);
 });
 
-test("the founder comes back after a restart, and nothing is to do", async () => {
+soakTest("the founder comes back after a restart, and nothing is to do", async () => {
   const [before, kubeconfig] = [await caFingerprint("c1"), await kubeconfigOutput()];
   expect(await programsOfGuests("hv1")).not.toEqual([]);
   await on("hv1", "systemctl stop microvm@c1");
@@ -93,7 +93,7 @@ test("the founder comes back after a restart, and nothing is to do", async () =>
 });
 
 describe("a founded cluster that ends", () => {
-  test("a destroy stops k0s, and the kept disk brings the cluster back", async () => {
+  soakTest("a destroy stops k0s, and the kept disk brings the cluster back", async () => {
     const before = await caFingerprint("c1");
     await site.set({ ...ONE, "vms.c1.volumes.var.onDelete": "retain" });
     await up();
@@ -109,7 +109,7 @@ describe("a founded cluster that ends", () => {
     await expectNoChanges();
   });
 
-  test("a wiped disk founds nothing, neither by its unit nor by an up", async () => {
+  soakTest("a wiped disk founds nothing, neither by its unit nor by an up", async () => {
     const before = await recordedCa();
     await wipeData("c1");
     await on("c1", "systemctl restart k0s");
@@ -124,7 +124,7 @@ describe("a founded cluster that ends", () => {
     expect(await on("c1", "ls -A /var/lib/k0s")).toBe("");
   });
 
-  test("a cluster that another stack founded is refused, until its CA is stated", async () => {
+  soakTest("a cluster that another stack founded is refused, until its CA is stated", async () => {
     // The cluster is given up, and somebody else founds one on the same machine.
     const all = ["state", "delete", "--yes", "--target-dependents"];
     await ok(pulumi(...all, await clusterUrn(), STACK));
@@ -146,7 +146,7 @@ describe("a founded cluster that ends", () => {
     const owner = "get configmap pulumi-microvm -n kube-system -o jsonpath={.data.stack}";
     expect(await kubectl("c1", owner)).toBe(STACK_NAME);
     expect(await foundings("c1")).toBeGreaterThan(0);
-    await expectNoChangesInSoak();
+    await expectNoChanges();
   });
 });
 

@@ -2,21 +2,27 @@
  * Members of a cluster as resources: they join, change in turn, leave, come back under their old
  * addresses, and get newer versions of k0s. Controllers change one at a time, workers up to
  * maxUnavailable, drained where they go down, also when their hypervisor reboots. The cluster stays
- * the same one all the time.
+ * the same one all the time. quorum.test.ts has the guards.
  */
 import { checkRecording } from "../../previewRecordings";
 import { soakDescribe, soakTest } from "../../selection";
 import { PROVIDER_USER, audited } from "../audit";
-import { CONTROLLER_ADDRESS, downtimes, expectNoTokens, mostDown, useCluster } from "../cluster";
+import {
+  CONTROLLER_ADDRESS,
+  downtimes,
+  each,
+  expectNoTokens,
+  mostDown,
+  useCluster,
+} from "../cluster";
 import { loggedAt } from "../journal";
-import { execute, expectNoChanges, on, up, expectNoChangesInSoak } from "../lab";
+import { execute, expectNoChanges, on, up } from "../lab";
 import { joins } from "./members/joins";
 import {
   CONTROLLERS,
   MEMBERS,
   WORKERS,
   begin,
-  each,
   expectCluster,
   expectWhole,
   flake,
@@ -32,7 +38,7 @@ import { recorded } from "../previewRecording";
 useCluster(site);
 afterAll(() => flake.remove());
 
-test("all members join from nothing by one up", async () => {
+soakTest("all members join from nothing by one up", async () => {
   await siteOf(each(MEMBERS, "memory", "264MiB"));
   await found();
   await expectCluster("c1", CONTROLLERS, WORKERS);
@@ -49,23 +55,26 @@ test("all members join from nothing by one up", async () => {
   for (const member of ["c2", "w1"]) {
     expect(await on(member, "base64 -d /etc/k0s/k0stoken | gzip -dc")).toContain("000000.0000");
   }
-  await expectNoChangesInSoak();
-});
-
-test("memory: controllers one at a time, workers two at once; a second up is empty", async () => {
-  const from = new Date();
-  await siteOf();
-  await up();
-  await expectWhole();
-  const controllers = await downtimes(CONTROLLERS);
-  expect(controllers.map(({ name }) => name)).toEqual(CONTROLLERS);
-  expect(mostDown(controllers)).toBe(1);
-  expect(mostDown(await downtimes(WORKERS))).toBe(2);
-  expect(mostDown(await downtimes(MEMBERS))).toBe(2);
-  const calls = await audited(CONTROLLERS, from, new Date());
-  for (const worker of WORKERS) expect(calls).toContain(`${PROVIDER_USER} patch nodes ${worker}`);
   await expectNoChanges();
 });
+
+soakTest(
+  "memory: controllers one at a time, workers two at once; a second up is empty",
+  async () => {
+    const from = new Date();
+    await siteOf();
+    await up();
+    await expectWhole();
+    const controllers = await downtimes(CONTROLLERS);
+    expect(controllers.map(({ name }) => name)).toEqual(CONTROLLERS);
+    expect(mostDown(controllers)).toBe(1);
+    expect(mostDown(await downtimes(WORKERS))).toBe(2);
+    expect(mostDown(await downtimes(MEMBERS))).toBe(2);
+    const calls = await audited(CONTROLLERS, from, new Date());
+    for (const worker of WORKERS) expect(calls).toContain(`${PROVIDER_USER} patch nodes ${worker}`);
+    await expectNoChanges();
+  },
+);
 
 soakTest("a preview of members that leave and change is as recorded", async () => {
   await begin();

@@ -4,7 +4,7 @@
  * the API. The next `up` converges.
  */
 import { sample } from "../../../sample";
-import { SELECTION, SOAK, soakTest } from "../../../selection";
+import { SELECTION, soakTest } from "../../../selection";
 import { ApiGate } from "../../apiGate";
 import {
   caFingerprint,
@@ -219,14 +219,10 @@ function eachStepOnce(passages: Passage[]): ReturnType<typeof rowsOf> {
   });
 }
 
-/**
- * The tests of these passages. `test:lab` runs one row, and a soak run those of `eachStepOnce`.
- * `table` and TEST_SEED select them.
- */
-export function crashRows(table: string, passages: Passage[]): void {
-  test.each(SOAK ? eachStepOnce(passages) : sample(table, rowsOf(passages), 1))(
-    `$title (${SELECTION})`,
-    ({ passage, step, cut }) => cutAt(passage, step, cut),
+/** The tests of these passages. TEST_SEED selects how each step is interrupted. */
+export function crashRows(passages: Passage[]): void {
+  soakTest.each(eachStepOnce(passages))(`$title (${SELECTION})`, ({ passage, step, cut }) =>
+    cutAt(passage, step, cut),
   );
   soakTest.each(passages)(
     `the table has every step of an undisturbed run: $title (${SELECTION})`,

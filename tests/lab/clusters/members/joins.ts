@@ -1,7 +1,7 @@
 /** Members join, get their labels and taints, leave, and come back under their old addresses. */
 import { soakTest } from "../../../selection";
 import { PROVIDER_USER, audited } from "../../audit";
-import { CONTROLLER_ADDRESS, etcdMemberObjects, kubectl, loseDisk } from "../../cluster";
+import { CONTROLLER_ADDRESS, each, etcdMemberObjects, kubectl } from "../../cluster";
 import { Gate, killAt } from "../../kill";
 import { journalEnd, mutations } from "../../journal";
 import {
@@ -14,9 +14,8 @@ import {
   on,
   preview,
   up,
-  expectNoChangesInSoak,
 } from "../../lab";
-import { CONTROLLERS, MEMBERS, WORKERS, begin, each, expectCluster, siteOf } from "./members";
+import { CONTROLLERS, MEMBERS, WORKERS, begin, expectCluster, siteOf } from "./members";
 
 const HOSTS = ["hv1", "hv2"];
 const WITHOUT_W2 = WORKERS.filter((name) => name !== "w2");
@@ -137,13 +136,6 @@ export function joins(): void {
     await expectNoChanges();
   });
 
-  test("a controller whose disk is lost is replaced by one up of the same site", async () => {
-    await loseDisk("hv1", "c3");
-    await up();
-    await expectCluster("c1", CONTROLLERS, WORKERS);
-    await expectNoChangesInSoak();
-  });
-
   soakTest("a dead controller and a dead worker are removed when they leave the site", async () => {
     await on("hv2", "systemctl stop microvm@c2 microvm@w2");
     // They also leave before the others change, which wait for members that are down.
@@ -154,14 +146,6 @@ export function joins(): void {
     await siteOf();
     await up();
     await expectCluster("c1", CONTROLLERS, WORKERS);
-  });
-
-  test("two of three controllers cannot leave in one change", async () => {
-    await siteOf({}, ["c2", "c3"]);
-    expect(await failingPreview()).toMatch(
-      /c2 and c3 would leave in one change: 2 of 3 controllers, whose quorum is 2/,
-    );
-    await siteOf();
   });
 
   // The engine removes the nodes from the state before it deletes the cluster. Only a founding

@@ -18,14 +18,6 @@ export function siteOf(changes: Record<string, unknown> = {}, without: string[] 
   return site.set({ ...clusterSite(SHAPE, { without }), ...base, ...changes });
 }
 
-/** The same value for each of the members. */
-export const each = (
-  names: readonly string[],
-  key: string,
-  value: unknown,
-): Record<string, unknown> =>
-  Object.fromEntries(names.map((name) => [`vms.${name}.${key}`, value]));
-
 export async function found(): Promise<void> {
   await up();
   ca = await caFingerprint("c1");

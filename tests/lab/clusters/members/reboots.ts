@@ -102,7 +102,7 @@ export function reboots(): void {
     await on("hv1", `${booted}/bin/switch-to-configuration boot`);
   });
 
-  test("a drain that a budget refuses leaves the host and its nodes as they were", async () => {
+  soakTest("a drain that a budget refuses leaves the host and its nodes as they were", async () => {
     await kubectl("c1", "cordon w1");
     await apply(web(2));
     await kubectl("c1", AVAILABLE);
@@ -118,38 +118,33 @@ export function reboots(): void {
     expect(await Promise.all([bootId("hv2"), bootId("c2"), bootId("w2")])).toEqual(boots);
   });
 
-  test("hv2 reboots after its members are drained, and the API answers all the time", async () => {
-    await apply(web(1));
-    const [boot, made] = [await bootId("hv2"), await podEvents()];
-    await want();
-    expect((await pulumi("preview", STACK)).text).toMatch(
-      /hv2: reboots: .*; c2, w2 and w3 are drained first, healthy controllers 3 -> 2 of 3/,
-    );
-    const asks =
-      "rm -f /run/asks /run/fails; touch /run/asks; while [ -e /run/asks ]; do " +
-      "k0s kubectl get nodes --request-timeout=20s >/dev/null 2>>/run/fails; sleep 1; done";
-    await on("c1", `systemd-run -q -E PATH --collect sh -c '${asks}'`);
-    await up();
-    expect(await on("c1", "rm /run/asks; cat /run/fails")).toBe("");
-    expect(await bootId("hv2")).not.toBe(boot);
-    await expectBack();
-    // Each pod moved once, to the only other node.
-    expect(await podNodes()).toEqual(["w1", "w1"]);
-    expect((await podEvents()).filter((name) => !made.includes(name))).toHaveLength(2);
-    const { stdout } = await pulumi("stack", "output", "hypervisors", "--json", STACK);
-    expect(JSON.parse(stdout)).toMatchObject({
-      hv1: { rebootRequired: true },
-      hv2: { rebootRequired: false },
-    });
-  });
-
-  test("a layout in which the reboot costs the quorum is refused in the preview", async () => {
-    await want({ "hypervisors.hv1.system": system("ifRequired") });
-    const text = await failingPreview();
-    expect(text).toMatch(/hv1: cannot reboot: .* quorum: c1 and c3 are 2 of its 3 controllers/);
-    expect(text).toMatch(/rebootPolicy: never for this hypervisor, or replace a controller/);
-    await want();
-  });
+  soakTest(
+    "hv2 reboots after its members are drained, and the API answers all the time",
+    async () => {
+      await apply(web(1));
+      const [boot, made] = [await bootId("hv2"), await podEvents()];
+      await want();
+      expect((await pulumi("preview", STACK)).text).toMatch(
+        /hv2: reboots: .*; c2, w2 and w3 are drained first, healthy controllers 3 -> 2 of 3/,
+      );
+      const asks =
+        "rm -f /run/asks /run/fails; touch /run/asks; while [ -e /run/asks ]; do " +
+        "k0s kubectl get nodes --request-timeout=20s >/dev/null 2>>/run/fails; sleep 1; done";
+      await on("c1", `systemd-run -q -E PATH --collect sh -c '${asks}'`);
+      await up();
+      expect(await on("c1", "rm /run/asks; cat /run/fails")).toBe("");
+      expect(await bootId("hv2")).not.toBe(boot);
+      await expectBack();
+      // Each pod moved once, to the only other node.
+      expect(await podNodes()).toEqual(["w1", "w1"]);
+      expect((await podEvents()).filter((name) => !made.includes(name))).toHaveLength(2);
+      const { stdout } = await pulumi("stack", "output", "hypervisors", "--json", STACK);
+      expect(JSON.parse(stdout)).toMatchObject({
+        hv1: { rebootRequired: true },
+        hv2: { rebootRequired: false },
+      });
+    },
+  );
 
   soakTest(
     "people drain and undrain a hypervisor; an up in between leaves it drained",

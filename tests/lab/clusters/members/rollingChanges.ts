@@ -1,18 +1,16 @@
 /** Members change in turn. One that does not come back stops the others; the next up goes on. */
 import { soakTest } from "../../../selection";
 import { PROVIDER_USER, audited } from "../../audit";
-import { CONTROLLER_ADDRESS, downtimes, mostDown, kubectl, etcdMemberObjects } from "../../cluster";
 import {
-  bootId,
-  expectNoChanges,
-  failingPreview,
-  failingUp,
-  on,
-  preview,
-  up,
-  expectNoChangesInSoak,
-} from "../../lab";
-import { CONTROLLERS, MEMBERS, WORKERS, begin, each, expectWhole, flake, siteOf } from "./members";
+  CONTROLLER_ADDRESS,
+  downtimes,
+  each,
+  mostDown,
+  kubectl,
+  etcdMemberObjects,
+} from "../../cluster";
+import { bootId, expectNoChanges, failingPreview, failingUp, on, preview, up } from "../../lab";
+import { CONTROLLERS, MEMBERS, WORKERS, begin, expectWhole, flake, siteOf } from "./members";
 
 /** Nodes that the provider made unschedulable, or schedulable again, during the work. */
 async function cordonsDuring(work: () => Promise<unknown>): Promise<string[]> {
@@ -64,15 +62,7 @@ export function rollingChanges(): void {
     await expectNoChanges();
   });
 
-  test("two of three controllers cannot be stopped", async () => {
-    await siteOf({ "vms.c1.running": false, "vms.c2.running": false });
-    expect(await failingPreview()).toMatch(
-      /c1 and c2 would be stopped: 2 of 3 controllers, whose quorum is 2/,
-    );
-    await siteOf();
-  });
-
-  test("a pod without a controller is not deleted by the restart of its node", async () => {
+  soakTest("a pod without a controller is not deleted by the restart of its node", async () => {
     await kubectl("c1", `run debug --image=web --overrides='{"spec":{"nodeName":"w1"}}'`);
     await siteOf({ "vms.w1.restart": "1" });
     expect(await failingPreview()).toMatch(/w1 cannot be drained, .*default\/debug/);
@@ -80,36 +70,21 @@ export function rollingChanges(): void {
     await siteOf();
   });
 
-  test("all members stop at once, and start again with their data and their votes", async () => {
-    const votes = await etcdMemberObjects("c1");
-    await siteOf({ "cluster.running": false });
-    await up();
-    for (const host of ["hv1", "hv2"]) {
-      expect(await on(host, "systemctl list-units -q 'microvm@*'")).toBe("");
-    }
-    await siteOf();
-    await up();
-    await expectWhole();
-    expect(await etcdMemberObjects("c1")).toEqual(votes);
-  });
-
-  test("a VM that does not come up is rolled back, and the cluster stays whole", async () => {
-    await on("hv1", "mkdir -p /srv/empty");
-    const boots = await Promise.all(["c2", "c3", ...WORKERS].map(bootId));
-    // A share below a file: the VMM fails.
-    const lost = { source: "/srv/empty", mountPoint: "/usr/bin/env/lost" };
-    const memory = each(["c1", "c2"], "memory", "272MiB");
-    await siteOf({ ...memory, "vms.c1.shares": { lost }, "vms.c1.startTimeout": "60s" });
-    const text = await failingUp();
-    expect(text).toMatch(/c1 did not|microvm@c1.service did not/);
-    expect(text).toMatch(/rolled back to/);
-    expect(text).toMatch(/c2: skipped: the change of c1 failed earlier in this run/);
-    expect(await Promise.all(["c2", "c3", ...WORKERS].map(bootId))).toEqual(boots);
-    await expectWhole();
-    await siteOf();
-    await up();
-    await expectNoChangesInSoak();
-  });
+  soakTest(
+    "all members stop at once, and start again with their data and their votes",
+    async () => {
+      const votes = await etcdMemberObjects("c1");
+      await siteOf({ "cluster.running": false });
+      await up();
+      for (const host of ["hv1", "hv2"]) {
+        expect(await on(host, "systemctl list-units -q 'microvm@*'")).toBe("");
+      }
+      await siteOf();
+      await up();
+      await expectWhole();
+      expect(await etcdMemberObjects("c1")).toEqual(votes);
+    },
+  );
 
   soakTest("a node that is not Ready again stops the others, and up goes on", async () => {
     const boots = await Promise.all(WORKERS.map(bootId));

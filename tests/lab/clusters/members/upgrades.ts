@@ -1,25 +1,15 @@
 /**
  * Upgrades of k0s, each by one minor version: controllers in turn, then workers. The provider is
- * killed, links are cut, or the power fails between two steps: in a soak run between any two steps
- * of the same upgrade. The lab has one build of Kubernetes, which reports the version that its
+ * killed, links are cut, or the power fails between any two steps of the same upgrade.
+ * The lab has one build of Kubernetes, which reports the version that its
  * closure names, so there is always another upgrade.
  */
-import { SELECTION, byName, sampled, soakTest } from "../../../selection";
+import { SELECTION, soakTest } from "../../../selection";
 import { AGE_KEY } from "../../../unit/site/cluster/cases";
 import { ApiGate } from "../../apiGate";
-import { awaitNodes, kubectl } from "../../cluster";
+import { awaitNodes, keptBackups, kubectl, versions } from "../../cluster";
 import { Gate, PROVIDER, cutLinks, gone, killOperator, signal, startUp } from "../../kill";
-import {
-  STACK,
-  cancel,
-  expectNoChanges,
-  failingPreview,
-  on,
-  pulumi,
-  reboot,
-  until,
-  up,
-} from "../../lab";
+import { STACK, cancel, expectNoChanges, pulumi, reboot, until, up } from "../../lab";
 import type { Started } from "../../lab";
 import { CONTROLLERS, WORKERS as ALL_WORKERS, begin, expectCluster, siteOf } from "./members";
 
@@ -32,21 +22,14 @@ const ON_HV1 = ["c1", "c3", "w1"];
 
 let minor = 36;
 
-function want(to: number, without: string[] = []): Promise<void> {
+function want(to: number): Promise<void> {
   const changes = {
     "cluster.k0sVersion": `1.${to}`,
     "cluster.backup": { recipients: [AGE_KEY], keep: 1 },
     "cluster.maxUnavailable": 1,
   };
-  return siteOf(changes, [...OTHERS, ...without]);
+  return siteOf(changes, OTHERS);
 }
-
-/** The minor version in the unit of k0s, as the guest has loaded it. */
-async function versionOf(member: string): Promise<number> {
-  const command = await on(member, "systemctl show --property=ExecStart --value k0s");
-  return Number(/-k0s-1\.(\d+)\./.exec(command)?.[1]);
-}
-const versions = (names: readonly string[]): Promise<number[]> => Promise.all(names.map(versionOf));
 
 /** All members have the version, no node is cordoned, and nothing is to do. */
 async function expectUpgraded(): Promise<void> {
@@ -58,13 +41,6 @@ async function expectUpgraded(): Promise<void> {
   expect(reported).toEqual(WORKERS.map(() => `v1.${minor}.3+k0s`));
   expect(await kubectl("c1", "get nodes -o jsonpath='{.items[*].spec.unschedulable}'")).toBe("");
   await expectNoChanges();
-}
-
-/** Their names on hv1. */
-async function keptBackups(): Promise<string[]> {
-  const directory = "/var/lib/pulumi-microvm/backups/lab";
-  const names = await on("hv1", `ls ${directory} 2>/dev/null || true`);
-  return names.split("\n").filter((name) => name !== "");
 }
 
 /** A deployment whose pods are evicted. */
@@ -176,20 +152,13 @@ export function upgrades(): void {
     await kubectl("c1", "wait --for=condition=Available deployment/web --timeout=60s");
   });
 
-  test("a skipped minor version is refused in the preview", async () => {
-    await want(minor + 2);
-    expect(await failingPreview()).toMatch(
-      /[cw]\d would skip a minor version, from k0s 1\.36\.3\S* to 1\.38\.3/,
-    );
-  });
-
-  test.each(byName(CUTS, ({ title }) => title, ["the provider is killed"]))(
+  soakTest.each(CUTS)(
     `an upgrade goes on when $title before a step (${SELECTION})`,
     async (cut) => {
       minor += 1;
       await want(minor);
       const earlier = await keptBackups();
-      await cutBefore(sampled(`steps when ${cut.title}`, STEPS, 1), cut);
+      await cutBefore(STEPS, cut);
       await cancel();
       await up();
       await expectUpgraded();
@@ -206,11 +175,5 @@ export function upgrades(): void {
     const order = MEMBERS.map((name) => text.indexOf(`${name} changes (k0s`));
     expect(order).toEqual([...order].sort((a, b) => a - b));
     expect(order[0]).toBeGreaterThan(0);
-  });
-
-  test("a controller that runs leaves, and takes its vote along", async () => {
-    await want(minor, ["c3"]);
-    await up();
-    await expectCluster("c1", ["c1", "c2"], WORKERS);
   });
 }
