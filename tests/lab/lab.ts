@@ -215,23 +215,10 @@ export async function prepareStack(secretsProvider = WITHOUT_PASSPHRASE): Promis
   await cancel();
 }
 
-/** Destroys the lab's stack, so that another stack can use the hosts. The volumes stay. */
-export async function releaseHosts(): Promise<void> {
-  await prepareStack();
-  await destroy();
-}
-
 /** Records of VMs and running units that a destroy has left on a host. It should be empty. */
 export function leftOn(host: string): Promise<string> {
   const units = "systemctl list-units -q 'microvm@*'";
   return on(host, `ls /var/lib/pulumi-microvm/vms 2>/dev/null; ${units}`);
-}
-
-/** Removes all volumes of destroyed stacks from the hosts, so that other stacks can have theirs. */
-export async function removeVolumes(): Promise<void> {
-  for (const host of ["hv1", "hv2"]) {
-    await on(host, "rm -rf /var/lib/microvms/* /var/lib/pulumi-microvm/volumes/*");
-  }
 }
 
 const previewSchema = z.object({

@@ -90,8 +90,12 @@ function keysIn(document: Document, key: string): string[] {
   return isMap(map) ? map.items.map((item) => String(item.key)) : [];
 }
 
-/** For scenarios that need only one of the lab's VMs, which is on hv2. */
-export const ONLY_KW2 = { "vms.kc1": undefined, "vms.kw1": undefined };
+/** For scenarios that need only one of the lab's VMs, and only its host, hv2. */
+export const ONLY_KW2 = {
+  "hypervisors.hv1": undefined,
+  "vms.kc1": undefined,
+  "vms.kw1": undefined,
+};
 
 /** A copy of the lab's site: see `labSite`. `set` replaces the values at paths. */
 export class SiteCopy {

@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { z } from "zod";
 import { CopiesProject } from "../../../lab/stack/copies";
 import { readLabSite } from "../../../lab/stack/site";
-import { soakDescribe, soakTest } from "../../selection";
+import { WITHOUT_PASSPHRASE } from "../../../lab/standIns/keyService";
+import { SOAK, soakDescribe, soakTest } from "../../selection";
 import { GITEA_CHART, LabGitOps, giteaChart, labChart } from "../gitOpsSite";
 import { Gate, send, terminate } from "../kill";
 import { MAIN, awaitBuilt, failing, lab, ok, on, start } from "../lab";
@@ -99,7 +100,9 @@ beforeAll(async () => {
   const vms = { db: vm("hv1", "198.18.0.71") };
   project.setSite("dev-3", { ...SMALL, vms, copies: undefined, onDestroy: "erase" });
   project.setSite("dev", BALANCED);
-  for (const stack of ["dev", "dev-3"]) await pulumi("stack", "init", stack);
+  // Each command makes several stacks, and each of them would derive a key from the passphrase.
+  const secrets = SOAK ? "--secrets-provider=passphrase" : WITHOUT_PASSPHRASE;
+  for (const stack of ["dev", "dev-3"]) await pulumi("stack", "init", secrets, stack);
   await project.commit();
   await pulumi("up", ...YES);
   linksBefore = await links();
@@ -196,7 +199,7 @@ describe("a copy of one VM", () => {
   beforeEach(() => project.setSite("dev", SMALL));
   afterEach(expectNothingLeft);
 
-  test("of a killed job is erased by the sweep after its expiry", async () => {
+  soakTest("of a killed job is erased by the sweep after its expiry", async () => {
     const gate = new Gate("hv1");
     await gate.install();
     try {
@@ -215,12 +218,13 @@ describe("a copy of one VM", () => {
     await expectLastingUnchanged();
   });
 
-  test("passes no data on to its next holder", async () => {
-    const { stack } = await takeWithNote("a");
-    await ok(copy("down", "a"));
+  test("is erased after its expiry, and passes no data on to its next holder", async () => {
+    const { stack } = await takeWithNote(ODD);
+    await expire(stack, ODD);
     expect(await take("b")).toMatchObject({ stack });
     expect(await hasNote()).toBe(false);
     await ok(copy("down", "b"));
+    await expectLastingUnchanged();
   });
 
   soakTest("is updated and extended by its holder, and built anew after a rebase", async () => {

@@ -23,6 +23,7 @@ import {
   destroy,
   execute,
   expectNoChanges,
+  expectNoChangesInSoak,
   failingUp,
   leftOn,
   on,
@@ -215,8 +216,8 @@ test("Flux has applied the whole tree, and what it installs runs", async () => {
   expect(await kubectl("c1", agents)).toBe("2");
 });
 
-test("a second up has nothing to do, and records the adoption", async () => {
-  await expectNoChanges();
+test("a second up records the adoption", async () => {
+  await expectNoChangesInSoak();
   await up();
   const all = await state();
   const { stdout } = await pulumi("stack", "output", "ownership", "--json", STACK);
@@ -245,7 +246,7 @@ test("a second up has nothing to do, and records the adoption", async () => {
   );
 });
 
-test("the preview of a commit has the plan of Flux that the README shows", async () => {
+soakTest("the preview of a commit has the plan of Flux that the README shows", async () => {
   const [now, shown] = [await previewOfCommit(gitOps.tree), readRecording("flux")].map(
     (recording) => buildPreview(recording, "key").model.flux?.kustomizations,
   );

@@ -20,7 +20,6 @@ import {
   on,
   previewText,
   pulumi,
-  removeVolumes,
   up,
 } from "../lab";
 import { leaks } from "../secretSearch";
@@ -79,7 +78,6 @@ soakDescribe("a repository of the playbooks", () => {
   });
   afterAll(async () => {
     await pulumi("config", "rm", "ageKey", STACK);
-    await removeVolumes();
     await gitOps.close();
   });
 

@@ -1,4 +1,7 @@
-/** The commands of "Getting started" without Flux, from a Git URL and two hosts to Ready nodes. */
+/**
+ * The commands of "Getting started" without Flux, from two hosts to Ready nodes. `init` runs from
+ * a compiled copy: firstWeek.test.ts lets npx fetch and compile the package.
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { awaitBuilt, ok } from "../lab";
@@ -7,10 +10,12 @@ import { LIMIT_MS, NewUser } from "./newUser";
 jest.setTimeout(2 * LIMIT_MS);
 
 const user = new NewUser();
-const commands = user.firstCommands.map((line) => line.replace(" --gitops", ""));
+const commands = user.firstCommands.map((line) =>
+  line.replace(/^npx .*git\+\S+ init --gitops/, `node ${user.compiledCli} init`),
+);
 
 awaitBuilt("k0s");
-beforeAll(() => user.prepare());
+beforeAll(() => user.prepare("compiled"));
 afterAll(() => user.remove());
 
 test("with the step on the hosts, at most six commands lead to Ready nodes", async () => {
@@ -21,6 +26,19 @@ test("with the step on the hosts, at most six commands lead to Ready nodes", asy
   expect(printed).toContain("kubectl --kubeconfig kubeconfig get nodes");
   const text = await ok(user.shell(others));
   expect(text).toMatch(/^kw\d+ +Ready .*\nkw\d+ +Ready /m);
+});
+
+test("a Service gets an address of the range that init has chosen", async () => {
+  const kubectl = "kubectl --kubeconfig kubeconfig";
+  const address = "jsonpath={.status.loadBalancer.ingress[0].ip}";
+  const text = await ok(
+    user.later(
+      `${kubectl} create service loadbalancer shop --tcp=80`,
+      `${kubectl} wait service/shop --for='${address}' --timeout=120s`,
+      `${kubectl} get service/shop --output='${address}'`,
+    ),
+  );
+  expect(text).toMatch(/^198\.18\.0\.\d+$/m);
 });
 
 test("the repository has the package, Git has all files, and the preview is empty", async () => {

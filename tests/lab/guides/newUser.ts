@@ -44,12 +44,14 @@ export class NewUser {
   private charts: Started | undefined;
   readonly directory = join(this.root, "first-cluster");
   readonly url = `file://${this.published}`;
+  readonly compiledCli = join(this.published, "bin", "cli", "main.js");
   readonly firstCommands = this.commandsIn(read("docs/getting-started.md"));
 
-  async prepare(): Promise<void> {
+  /** `compiled`: instead of the Git repository, there is a compiled copy with `compiledCli`. */
+  async prepare(form: "git" | "compiled" = "git"): Promise<void> {
     await gateway("replace");
     for (const folder of [this.home, this.programs, this.directory]) mkdirSync(folder);
-    await this.publish();
+    await (form === "git" ? this.publish() : this.copyCompiled());
     this.charts = await serveCharts(join(this.root, "charts"));
     await this.writePrograms();
   }
@@ -110,9 +112,22 @@ export class NewUser {
     rmSync(this.root, { recursive: true, force: true });
   }
 
-  private async publish(): Promise<void> {
+  private copySources(): void {
     const filter = (path: string): boolean => !NOT_PUBLISHED.test(relative(checkout, path));
     cpSync(checkout, this.published, { recursive: true, verbatimSymlinks: true, filter });
+  }
+
+  private async copyCompiled(): Promise<void> {
+    this.copySources();
+    cpSync(join(checkout, "bin"), join(this.published, "bin"), { recursive: true });
+    for (const part of ["templates", "bin/cli"]) useLabCharts(join(this.published, part));
+    // `npm pack` would compile the copy, even with --ignore-scripts.
+    await run(["npm", "pkg", "delete", "scripts.prepare", "--prefix", this.published]);
+    symlinkSync(join(checkout, "node_modules"), join(this.published, "node_modules"));
+  }
+
+  private async publish(): Promise<void> {
+    this.copySources();
     const author = ["-c", "user.name=lab", "-c", "user.email=lab@example.org"];
     const git = (...words: string[]) => run(["git", "-C", this.published, ...author, ...words]);
     await git("init", "--quiet");

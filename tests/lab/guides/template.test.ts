@@ -11,7 +11,7 @@ import { ENDPOINT, planOf } from "../../../lab/walkthrough/stage";
 import type { Stage } from "../../../lab/walkthrough/stage";
 import { CLUSTER_STEPS, FIRST_UP, LAST_STEPS } from "../../../lab/walkthrough/steps";
 import { terminate } from "../kill";
-import { awaitBuilt, lab, ok, on, removeVolumes, start } from "../lab";
+import { awaitBuilt, lab, ok, on, start } from "../lab";
 import type { Ended, Started } from "../lab";
 import { CHARTS, serveCharts, useLabCharts } from "./templateCharts";
 import { UserRepository } from "../userRepository";
@@ -27,7 +27,6 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await user.remove();
-  await removeVolumes();
   rmSync(scratch, { recursive: true, force: true });
 });
 

@@ -8,7 +8,7 @@ import { checkout } from "../../../lab/paths";
 import { hostKey } from "../../../lab/machines/ssh";
 import { HOSTS } from "../../../lab/machines/network";
 import { costs, type Cost } from "./accounting";
-import { execute, ok, pulumi, releaseHosts } from "../lab";
+import { execute, ok, pulumi } from "../lab";
 
 const STACK = "--stack=bench";
 const names = HOSTS.map(({ name }) => name);
@@ -16,7 +16,6 @@ const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-cost-"));
 const siteFile = join(directory, "site.yaml");
 
 beforeAll(async () => {
-  await releaseHosts();
   await ok(pulumi("stack", "select", "--create", STACK));
   await ok(pulumi("config", "set", "site", siteFile, STACK));
 });

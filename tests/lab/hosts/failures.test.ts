@@ -1,14 +1,11 @@
 /**
  * Unreachable hosts and wrong hosts: no resource is lost from the state. Hosts behind a jump host,
- * and an operator who is not root.
+ * and an operator who is not root. guards.ts has the basic cases.
  */
-import { soakTest, SOAK } from "../../selection";
+import { soakTest } from "../../selection";
 import { documented } from "../../troubleshooting";
 import { journalAfter, journalEnd } from "../journal";
 import {
-  STACK,
-  ok,
-  pulumi,
   bootId,
   expectNoChanges,
   failingPreview,
@@ -21,28 +18,12 @@ import {
   up,
 } from "../lab";
 import { SiteCopy } from "../site";
+import { OTHER_KEY } from "./guards";
 
 const site = new SiteCopy();
 beforeAll(() => site.converge());
 afterEach(() => site.reset());
 afterAll(() => site.release());
-
-const OTHER_KEY =
-  "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f";
-
-test("a wrong host key is rejected before the login; the error has both fingerprints", async () => {
-  const end = await journalEnd("hv1");
-  await site.set({ "hypervisors.hv1.ssh.hostKey": OTHER_KEY });
-  const text = await failingUp();
-  expect(text.match(/SHA256:[A-Za-z0-9+/]{43}/g)?.length).toBeGreaterThanOrEqual(2);
-  expect(text).toMatch(/the site pins SHA256:/);
-  // The refresh uses the recorded key. The other login comes from this query.
-  const logins = (await journalAfter("hv1", end, "_SYSTEMD_UNIT", "ssh.service")).filter((line) =>
-    line.startsWith("Accepted publickey"),
-  );
-  expect(logins).toHaveLength(2);
-  expect((await state()).get("MicroVm kc1")).toBeDefined();
-});
 
 soakTest("one up applies a new port, address and host key", async () => {
   await on(
@@ -91,20 +72,8 @@ describe("one hypervisor is unreachable", () => {
   beforeAll(() => link("down"));
   afterAll(async () => {
     await link("up");
-    if (SOAK) await up();
+    await up();
     await expectNoChanges();
-  });
-
-  test("a warning names it, and the state keeps all resources", async () => {
-    const before = [...(await state()).keys()].sort();
-    const outputs = (): Promise<string> => ok(pulumi("stack", "output", "--json", STACK));
-    const recorded = await outputs();
-    const [, text = ""] = (await failingUp()).split("Diagnostics:");
-    expect(text).toMatch(/Hypervisor \(hv2\):\s+warning: hv2 \(198\.18\.0\.12:22\): cannot be/);
-    expect(text.match(/warning: .*cannot be reached|unhealthy state/g)).toHaveLength(1);
-    expect(text).not.toMatch(/^\s*- (vms|hypervisors) *:/m);
-    expect(await outputs()).toBe(recorded);
-    expect([...(await state()).keys()].sort()).toEqual(before);
   });
 
   // These runs need not wait until connections time out.

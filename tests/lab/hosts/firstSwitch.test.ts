@@ -4,10 +4,10 @@
  */
 import { journalEnd, mutations } from "../journal";
 import { expectNoChanges, failingPreview, on, preview, program } from "../lab";
-import { bootId, failingUp, previewText, state, until, up } from "../lab";
+import { bootId, expectNoChangesInSoak, failingUp, previewText, state, until, up } from "../lab";
 import { soakTest } from "../../selection";
 import { GOOD, SYSTEM } from "../ownSystem";
-import { FlakeCopy, SiteCopy } from "../site";
+import { FlakeCopy, ONLY_KW2, SiteCopy } from "../site";
 
 const site = new SiteCopy();
 const flake = new FlakeCopy();
@@ -63,9 +63,7 @@ const hasAddress = async (device: string): Promise<true | undefined> =>
 const want = (changes: Record<string, unknown> = {}): Promise<void> =>
   site.set({
     flake: flake.reference,
-    "hypervisors.hv1": undefined,
-    "vms.kc1": undefined,
-    "vms.kw1": undefined,
+    ...ONLY_KW2,
     "hypervisors.hv2.system": SYSTEM,
     ...changes,
   });
@@ -92,26 +90,30 @@ test("a system that takes away the address of the card is refused", async () => 
   expect(await failingPreview()).toMatch(
     /hv2: its new system would lock the provider out.* 198\.18\.0\.12 on eno1.*Set hostIp to/s,
   );
-  await want({ ...PRIVATE, "hypervisors.hv2.system": { allowLockOut: true } });
-  expect(await preview()).toMatchObject({ "NixosSystem hv2": { op: "create" } });
 });
 
-test("doctor, preview and up accept a plain NixOS, and the switch is on trial", async () => {
+soakTest("the preview accepts a plain NixOS, and with allowLockOut also that system", async () => {
+  await want({ ...PRIVATE, "hypervisors.hv2.system": { allowLockOut: true } });
+  expect(await preview()).toMatchObject({ "NixosSystem hv2": { op: "create" } });
   await want();
-  const { text } = await program("doctor");
-  expect(text).toContain("hv2: the next up installs the site's system");
-  expect(text).not.toMatch(/hv2: (bridge|units|nix|libvirtd):/);
   expect(await preview()).toMatchObject({
     "NixosSystem hv2": { op: "create" },
     "MicroVm kw2": { op: "create" },
   });
+});
+
+test("doctor and up accept a plain NixOS, and the switch is on trial", async () => {
+  await want();
+  const { text } = await program("doctor");
+  expect(text).toContain("hv2: the next up installs the site's system");
+  expect(text).not.toMatch(/hv2: (bridge|units|nix|libvirtd):/);
   const first = await current();
   await up();
   const journal = await on("hv2", "journalctl -q -o cat -t pulumi-microvm");
   expect(journal).toContain(`switching from ${first} to ${await current()}`);
   expect(journal).toContain(`keeping ${await current()}: a fresh login reached it`);
   expect(await on("kw2", "cat /etc/hostname")).toBe("kw2");
-  await expectNoChanges();
+  await expectNoChangesInSoak();
 });
 
 test("a changed package switches the guest live, as the preview announced", async () => {
@@ -149,7 +151,11 @@ test("a system that takes the bridge down is rolled back, and the VM keeps runni
   expect(outputs).toMatchObject({ toplevel: before, profile: before, status: "ready" });
   expect(outputs?.["rolledBack"]).toMatch(/-lab-hypervisor-hv2$/);
   expect(outputs?.["rolledBack"]).not.toBe(before);
+  expect(await bootId("kw2")).toBe(boot);
+});
 
+soakTest("after the rollback, the previous site has nothing to switch", async () => {
+  const [before, boot] = [await current(), await bootId("kw2")];
   flake.write("hypervisor/start.sh", START);
   await want();
   await up();

@@ -13,7 +13,6 @@ import {
   pulumi,
   state,
   up,
-  expectNoChangesInSoak,
 } from "../lab";
 import { FlakeCopy, SiteCopy } from "../site";
 
@@ -30,7 +29,7 @@ const resourcesOf = async (name: string): Promise<string[]> =>
 describe("forget: true", () => {
   afterAll(() => link("up"));
 
-  test("takes a dead hypervisor out of the state; it can be taken in again", async () => {
+  soakTest("takes a dead hypervisor out of the state; it can be taken in again", async () => {
     const before = await bootId("kw2");
     const others = [await bootId("kc1"), await bootId("kw1")];
     await link("down");
@@ -48,7 +47,7 @@ describe("forget: true", () => {
     await site.reset();
     await up();
     expect(await bootId("kw2")).toBe(before);
-    await expectNoChangesInSoak();
+    await expectNoChanges();
   });
 });
 
@@ -118,7 +117,7 @@ const kw1RenamedTo = (name: string, more: object): Record<string, unknown> => ({
 });
 
 describe("a rename", () => {
-  test("a renamed VM restarts once and keeps its data", async () => {
+  soakTest("a renamed VM restarts once and keeps its data", async () => {
     await on("kw1", `echo precious > ${WRITTEN}; sync`);
     const others = [await bootId("kc1"), await bootId("kw2")];
     const before = await bootId("kw1");

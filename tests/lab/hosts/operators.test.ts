@@ -21,13 +21,14 @@ import {
   up,
   expectNoChangesInSoak,
 } from "../lab";
-import { FlakeCopy, SiteCopy } from "../site";
+import { FlakeCopy, ONLY_KW2, SiteCopy } from "../site";
 
 const site = new SiteCopy();
+const SHARED = { "hypervisors.hv1.shared": true };
 const OTHER = "--stack=other";
 const UP = ["up", "--yes", "--skip-preview", OTHER];
 
-beforeAll(() => site.converge());
+beforeAll(() => site.converge(SHARED));
 afterAll(() => site.release());
 
 async function makeOther(file: string): Promise<void> {
@@ -40,17 +41,17 @@ async function removeOther(): Promise<void> {
   rmSync(join(checkout, ".site", "other"), { recursive: true, force: true });
 }
 
-describe("a second stack that claims the same hosts and VMs", () => {
-  beforeAll(() => makeOther(site.file));
-  afterAll(removeOther);
+describe("a second stack that claims the same host and VM", () => {
+  const theirs = new SiteCopy(false, ONLY_KW2);
+  beforeAll(() => theirs.reset().then(() => makeOther(theirs.file)));
+  afterAll(() => removeOther().then(() => theirs.release()));
 
   test("is refused, the error names the owner, and nothing changes", async () => {
-    const ends = await Promise.all(["hv1", "hv2"].map(journalEnd));
+    const end = await journalEnd("hv2");
     expect(await failing(pulumi(...UP))).toMatch(
-      new RegExp(`this host belongs to urn:pulumi:${STACK_NAME}::\\S+::hv[12]`),
+      new RegExp(`this host belongs to urn:pulumi:${STACK_NAME}::\\S+::hv2`),
     );
-    expect(await mutations("hv1", ends[0] ?? "")).toEqual([]);
-    expect(await mutations("hv2", ends[1] ?? "")).toEqual([]);
+    expect(await mutations("hv2", end)).toEqual([]);
     await expectNoChangesInSoak();
   });
 });
@@ -58,7 +59,6 @@ describe("a second stack that claims the same hosts and VMs", () => {
 describe("two stacks that share hv1", () => {
   const theirs = new SiteCopy();
   const flake = new FlakeCopy();
-  const SHARED = { "hypervisors.hv1.shared": true };
   const kx1 = {
     hypervisor: "hv1",
     profile: "worker",
@@ -92,24 +92,25 @@ describe("two stacks that share hv1", () => {
   beforeAll(async () => {
     await setTheirs({});
     await makeOther(theirs.file);
-    await site.set(SHARED);
-    await up();
   });
   afterAll(async () => {
     await removeOther();
     flake.remove();
   });
 
-  test("onDestroy: erase leaves the host as it was", async () => {
+  test("onDestroy: erase leaves the host and the other stack as they were", async () => {
     const before = await objects();
+    const boots = await guests();
     await setTheirs({ "vms.kx1.volumes": { old: { size: "16MiB", fsType: "none" } } });
     await ok(pulumi(...UP));
+    expect((await claims()).split("\n")).toHaveLength(2);
     await setTheirs({ onDestroy: "erase" });
     const data = /onDestroy (becomes|is) erase: .*kx1\/old.img, .*kx1\/var.img, .*kx1\/etc/;
     expect(await ok(pulumi("up", "--yes", OTHER))).toMatch(data);
     expect(await objects()).toContain("/var/lib/microvms/kx1/old.img");
     expect(await ok(pulumi("destroy", "--yes", OTHER))).toMatch(data);
     expect(await objects()).toEqual(before);
+    expect(await guests()).toEqual(boots);
     await setTheirs({});
   });
 
@@ -125,7 +126,7 @@ describe("two stacks that share hv1", () => {
     await setTheirs({});
   });
 
-  test("both converge, and neither sees a change of the other", async () => {
+  soakTest("both converge, and neither sees a change of the other", async () => {
     const before = await guests();
     await ok(pulumi(...UP));
     expect(await on("hv1", "systemctl is-active microvm@kx1")).toBe("active");
@@ -143,7 +144,7 @@ describe("two stacks that share hv1", () => {
     await setTheirs({});
   });
 
-  test("the host is switched but not rebooted while a VM of the other stack runs", async () => {
+  soakTest("the host is switched but not rebooted while a VM of the other stack runs", async () => {
     await answers("kx1");
     const boot = await bootOf();
     const before = [...(await guests()), await bootId("kx1")];
@@ -158,7 +159,7 @@ describe("two stacks that share hv1", () => {
     expect([...(await guests()), await bootId("kx1")]).toEqual(before);
   });
 
-  test("a destroy leaves the VMs and the claim of the other stack", async () => {
+  soakTest("a destroy leaves the VMs and the claim of the other stack", async () => {
     const before = await guests();
     await ok(pulumi("destroy", "--yes", "--skip-preview", OTHER));
     expect(await on("hv1", "systemctl is-active microvm@kx1 || true")).toBe("inactive");

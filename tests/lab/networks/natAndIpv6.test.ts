@@ -8,17 +8,9 @@ import { join } from "node:path";
 import { followProcedure, followRemedy } from "../../remedies/follow";
 import { soakTest } from "../../selection";
 import { awaitNodes, kubectl } from "../cluster";
-import {
-  answers,
-  awaitBuilt,
-  bootId,
-  cancel,
-  execute,
-  expectNoChanges,
-  failingPreview,
-} from "../lab";
-import { failingUp, ok, on, preview, previewText, program, reboot, releaseHosts } from "../lab";
-import { removeVolumes, until, up } from "../lab";
+import { answers, awaitBuilt, bootId, execute, expectNoChanges, failingPreview } from "../lab";
+import { failingUp, ok, on, preview, previewText, program, reboot } from "../lab";
+import { until, up } from "../lab";
 import { operatorOf } from "../operator";
 import type { Changes } from "../operator";
 import { SYSTEM } from "../ownSystem";
@@ -107,22 +99,13 @@ const links = (host: string): Promise<string> => on(host, "ip -br link | cut -d 
 
 awaitBuilt("k0s");
 beforeAll(async () => {
-  await releaseHosts();
-  await removeVolumes();
   await site.use();
   flake.addModules();
   await asRouter("replace");
   await operator.up({});
 });
 afterAll(async () => {
-  await cancel();
-  await releaseHosts();
   await asRouter("delete");
-  // The hosts return to a system with the lab's own network.
-  await site.set({ ...SYSTEMS, vms: {} });
-  await up();
-  await releaseHosts();
-  await removeVolumes();
   await site.release();
   flake.remove();
   rmSync(scratch, { recursive: true, force: true });

@@ -56,7 +56,7 @@ useCluster(site);
 beforeAll(() => charts.serve(join(GITEA_CHART, "..", "cilium")));
 afterAll(() => charts.close());
 
-test("Services get addresses, the fixed one last; a second preview is empty", async () => {
+soakTest("Services get addresses, the fixed one last; a second preview is empty", async () => {
   await setSite({ "cluster.loadBalancer": RANGE });
   expect(await previewText()).toContain("microvm:index:LoadBalancer");
   await up();

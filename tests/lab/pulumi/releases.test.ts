@@ -47,10 +47,10 @@ describe.each(RELEASES)("the site of %s", (release, recording) => {
 
   beforeAll(async () => {
     project = await Project.make(mkdtempSync(join(tmpdir(), "pulumi-microvm-release-")), checkout);
-    await clearHosts();
     identity = await replay(recording, project);
     boots = await bootIds();
   });
+  // For the next release.
   afterAll(async () => {
     await clearHosts();
     await project

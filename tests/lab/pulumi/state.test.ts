@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { soakDescribe } from "../../selection";
 import { gone, signal, terminate } from "../kill";
-import { bootId, ok, releaseHosts, removeVolumes, start } from "../lab";
+import { bootId, ok, start } from "../lab";
 import type { Started } from "../lab";
 import { UserRepository } from "../userRepository";
 
@@ -22,8 +22,6 @@ soakDescribe("state in an S3-compatible store", () => {
   let running: Started | undefined;
 
   beforeAll(async () => {
-    await releaseHosts();
-    await removeVolumes();
     await user.makeByNix();
     await user.install();
     user.pointAtLab();
@@ -40,7 +38,6 @@ soakDescribe("state in an S3-compatible store", () => {
   });
   afterAll(async () => {
     await user.remove(settings);
-    await removeVolumes();
     await terminate(store);
     rmSync(scratch, { recursive: true, force: true });
   });

@@ -20,7 +20,6 @@ import {
   failingUp,
   on,
   pulumi,
-  releaseHosts,
   state,
   until,
   up,
@@ -268,7 +267,7 @@ describe("a site without a cluster", () => {
 soakDescribe("a site with a cluster", () => {
   awaitBuilt("k0s");
   beforeAll(async () => {
-    await releaseHosts();
+    await destroy();
     site = new SiteCopy(true);
     await begin();
   });

@@ -1,5 +1,10 @@
-/** Everyday use: first and second `up`, start, stop and restart of VMs, reboot of a host. */
+/**
+ * Everyday use: first and second `up`, VMs that come, change and go, and the reboot of a host. The
+ * guards of hosts and the commands of the CLI use the same VMs.
+ */
 import { soakTest } from "../../selection";
+import { commands } from "../cli/commands";
+import { hostGuards } from "../hosts/guards";
 import { journalEnd, mutations } from "../journal";
 import {
   STACK,
@@ -88,57 +93,76 @@ test("no operation misses a program, although a transient unit has only systemd'
   expect(journal).not.toContain("command not found");
 });
 
-test("a second preview and a second up have no changes", async () => {
+test("a second up has no changes", async () => {
   const boots = await bootIds();
-  const before = [await snapshot("hv1"), await snapshot("hv2")];
   const end = await journalEnd("hv1");
-  await expectNoChanges();
-  expect([await snapshot("hv1"), await snapshot("hv2")]).toEqual(before);
   expect(await up()).toMatch(/Resources:\s+\d+ unchanged/);
   expect(await mutations("hv1", end)).toEqual([]);
   expect(await bootIds()).toEqual(boots);
 });
 
-test("a preview with changes does not change the host", async () => {
-  const before = await snapshot("hv1");
-  await site.set({ "vms.kw1.running": false, "profiles.controller.memory": "320MiB" });
-  expect(Object.keys(await preview()).sort()).toEqual([
-    "Hypervisor hv1",
-    "MicroVm kc1",
-    "MicroVm kw1",
-    "NixClosure kc1",
-  ]);
-  expect(await snapshot("hv1")).toBe(before);
-  await site.reset();
+describe("a VM comes, is renamed, and goes", () => {
+  const WRITTEN = "/var/lib/data/written";
+  const kw3 = {
+    hypervisor: "hv2",
+    profile: "worker",
+    ip: "198.18.0.33",
+    mac: "02:00:00:00:00:33",
+    volumes: { var: { onDelete: "delete" } },
+  };
+  let boots: Record<string, string>;
+
+  test("a preview shows it and a VM that was stopped by hand, and changes no host", async () => {
+    await on("hv1", "systemctl stop microvm@kw1");
+    // Another unit removes this link after the stop.
+    await until("the end of the stop", 60, () =>
+      on("hv1", "[ ! -L /var/lib/microvms/kw1/booted ]"),
+    );
+    const before = [await snapshot("hv1"), await snapshot("hv2")];
+    await site.set({ "vms.kw3": kw3 });
+    const changes = await preview();
+    expect(changes).toMatchObject({
+      "MicroVm kw1": { op: "update" },
+      "MicroVm kw3": { op: "create" },
+    });
+    expect(changes["MicroVm kw1"]?.diff).toContain("running");
+    expect(Object.keys(changes).filter((name) => / (kc1|kw2)/.test(name))).toEqual([]);
+    expect([await snapshot("hv1"), await snapshot("hv2")]).toEqual(before);
+  });
+
+  test("up starts both, and no other VM restarts", async () => {
+    const others = { kc1: await bootId("kc1"), kw2: await bootId("kw2") };
+    await up();
+    expect(await on("kw3", `echo precious >${WRITTEN}; sync; hostname`)).toBe("kw3");
+    boots = await bootIds();
+    expect(boots).toMatchObject(others);
+  });
+
+  test("under its new name it restarts once, and keeps its data", async () => {
+    const end = await journalEnd("hv2");
+    await site.set({ "vms.kw9": { ...kw3, renamedFrom: "kw3", hostName: "kw3" } });
+    await up();
+    expect(await on("kw9", `cat ${WRITTEN}`)).toBe("precious");
+    const lines = await mutations("hv2", end);
+    expect(lines.filter((line) => /^(renaming|starting) k[^ ]+( to kw9)?$/.test(line))).toEqual([
+      "renaming kw3 to kw9",
+      "starting kw9",
+    ]);
+    await expectNoChanges();
+  });
+
+  test("its removal does not affect other VMs", async () => {
+    await site.reset();
+    await up();
+    const roots = "ls /nix/var/nix/gcroots/microvm | grep 'kw[39]' || true";
+    expect(await on("hv2", `ls /var/lib/microvms/kw9; ${roots}`)).toBe("etc");
+    expect(await on("hv2", "systemctl is-active microvm@kw9 || true")).toBe("inactive");
+    expect(await bootIds()).toEqual(boots);
+    await expectNoChangesInSoak();
+  });
 });
 
-test("adding and removing a VM does not affect other VMs", async () => {
-  const boots = await bootIds();
-  await site.set({
-    "vms.kw3": {
-      hypervisor: "hv2",
-      profile: "worker",
-      ip: "198.18.0.33",
-      mac: "02:00:00:00:00:33",
-      volumes: {
-        var: { size: "64MiB", fsType: "ext4", mountPoint: "/var/lib/data", onDelete: "delete" },
-      },
-    },
-  });
-  await up();
-  expect(await on("kw3", "hostname")).toBe("kw3");
-  await site.reset();
-  await up();
-  expect(
-    await on(
-      "hv2",
-      "ls /var/lib/microvms/kw3 2>/dev/null; ls /nix/var/nix/gcroots/microvm | grep kw3 || true",
-    ),
-  ).toBe("etc");
-  expect(await on("hv2", "systemctl is-active microvm@kw3 || true")).toBe("inactive");
-  expect(await bootIds()).toEqual(boots);
-  await expectNoChangesInSoak();
-});
+describe("the guards of hosts", () => hostGuards(site));
 
 soakTest("a closure can be built on the host, without a copy in the operator's store", async () => {
   const before = await bootId("kw2");
@@ -179,3 +203,5 @@ soakTest("running: true starts a VM, and restart restarts it", async () => {
   expect(after["kw1"]).not.toBe(boots["kw1"]);
   expect(after["kc1"]).toBe(boots["kc1"]);
 });
+
+describe("the CLI", () => commands(site));

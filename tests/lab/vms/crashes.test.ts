@@ -21,7 +21,7 @@ import { answers, cancel, expectNoChanges, on, reboot, state, until, up } from "
 import type { Started } from "../lab";
 import { SiteCopy, ONLY_KW2 } from "../site";
 import { stepsUpTo } from "../../sample";
-import { sampled, soakTest, SOAK } from "../../selection";
+import { soakTest } from "../../selection";
 
 const site = new SiteCopy(false, ONLY_KW2);
 const gate = new Gate("hv2");
@@ -46,8 +46,6 @@ beforeAll(async () => {
 beforeEach(async () => {
   await gate.open();
   await cancel();
-  // Only a soak run has an earlier test to clean up after.
-  if (!SOAK) return;
   await takeBack();
   await site.reset();
   await up();
@@ -75,13 +73,13 @@ interface Cut {
 }
 
 /** Stops a run at its mutations, each time from the same start. Returns the number of mutations. */
-async function cutAtEachStep(table: string, from: object, to: object, cut: Cut): Promise<number> {
+async function cutAtEachStep(from: object, to: object, cut: Cut): Promise<number> {
   await reset(from);
   await gate.stopAt(NEVER);
   await site.set({ ...to });
   await up();
   const last = (await gate.passed()).length;
-  for (const step of sampled(table, stepsUpTo(last), 1)) {
+  for (const step of stepsUpTo(last)) {
     await reset(from);
     await cutAt(step, to, cut);
   }
@@ -152,7 +150,7 @@ describe("the provider is killed", () => {
   });
 
   soakTest("at each step of an update", async () => {
-    const steps = await cutAtEachStep("update", there, changed, killed(PROVIDER));
+    const steps = await cutAtEachStep(there, changed, killed(PROVIDER));
     expect(steps).toBeGreaterThanOrEqual(2);
   });
 
@@ -167,7 +165,7 @@ describe("the provider is killed", () => {
     ["moving a volume to the trash", kept("trash"), {}, "moving volume kw7.var"],
     ["retaining a volume", kept("retain"), {}, "keeping volume kw7.var"],
   ];
-  for (const [title, from, to, text] of sampled("one step", ONE_STEP, 1)) {
+  for (const [title, from, to, text] of ONE_STEP) {
     const run = async (): Promise<void> => {
       await site.set({ ...from });
       await up();
@@ -176,9 +174,9 @@ describe("the provider is killed", () => {
       await expectNoChanges();
       // Takes the retained volume back, so that the test can delete it.
       await site.set(there);
-      if (SOAK) await up();
+      await up();
     };
-    test(`at ${title}`, run);
+    soakTest(`at ${title}`, run);
   }
 
   async function killedWhen(when: () => Promise<true | undefined>): Promise<void> {

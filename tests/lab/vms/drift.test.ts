@@ -10,7 +10,6 @@ import {
   preview,
   previewText,
   up,
-  expectNoChangesInSoak,
 } from "../lab";
 import { SiteCopy } from "../site";
 import { soakTest } from "../../selection";
@@ -21,16 +20,6 @@ afterEach(() => site.reset());
 afterAll(() => site.release());
 
 describe("drift of a VM is shown and repaired", () => {
-  test("stopped by hand", async () => {
-    await on("hv1", "systemctl stop microvm@kw1");
-    const changes = await preview();
-    expect(changes).toMatchObject({ "MicroVm kw1": { op: "update" } });
-    expect(changes["MicroVm kw1"]?.diff).toContain("running");
-    await up();
-    expect(await on("hv1", "systemctl is-active microvm@kw1")).toBe("active");
-    await expectNoChanges();
-  });
-
   soakTest(
     "stopped, and another device has taken its address: only when that is free",
     async () => {
@@ -112,10 +101,10 @@ describe("a fault that needs the operator is an error, and nothing is changed", 
       await on("hv1", mendIt);
     }
     await up();
-    await expectNoChangesInSoak();
+    await expectNoChanges();
   }
 
-  test("a volume's image is missing", async () => {
+  soakTest("a volume's image is missing", async () => {
     await on("hv1", "systemctl stop microvm@kw1");
     await refused(
       "mv /var/lib/microvms/kw1/var.img /var/lib/microvms/kept",
@@ -144,7 +133,7 @@ describe("a fault that needs the operator is an error, and nothing is changed", 
     await up();
   });
 
-  test("another machine answers with the right key", async () => {
+  soakTest("another machine answers with the right key", async () => {
     await refused(
       "cp /etc/machine-id /root/machine-id.kept; " +
         "echo ffffffffffffffffffffffffffffffff > /etc/machine-id",

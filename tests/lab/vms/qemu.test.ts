@@ -16,9 +16,9 @@ import {
 } from "../lab";
 import { SiteCopy, ONLY_KW2 } from "../site";
 import { Gate, killedAt } from "../kill";
-import { SELECTION, soakTest } from "../../selection";
+import { SELECTION, SOAK, soakTest } from "../../selection";
 
-const site = new SiteCopy(false, ONLY_KW2);
+const site = new SiteCopy(false, { ...ONLY_KW2, "vms.kw2": undefined });
 const HOST = "hv2";
 const IMAGE = "/var/lib/microvms/kq1/var.img";
 const WRITTEN = "/var/lib/data/written";
@@ -27,16 +27,26 @@ const MIB = 1024 * 1024;
 interface Wanted {
   size?: string;
   memoryTarget?: string;
-  restart?: string;
   running?: boolean;
 }
+
+/** The VM's key `restart`. A test changes it to restart the VM. */
+let restart = "0";
 
 /** The lab's site with the VM. The lab's flake uses QEMU for VMs whose name starts with `kq`. */
 function kq1({ size = "64MiB", ...more }: Wanted = {}): Record<string, unknown> {
   const volumes = { var: { size, mountPoint: "/var/lib/data", onDelete: "delete" } };
   const network = { ip: "198.18.0.41", mac: "02:00:00:00:00:41" };
   return {
-    "vms.kq1": { hypervisor: HOST, vcpu: 1, memory: "256MiB", volumes, ...network, ...more },
+    "vms.kq1": {
+      hypervisor: HOST,
+      vcpu: 1,
+      memory: "256MiB",
+      volumes,
+      restart,
+      ...network,
+      ...more,
+    },
   };
 }
 
@@ -80,7 +90,10 @@ async function look(): Promise<{ boot: string; written: string; mountedMiB: numb
   return { boot, written, mountedMiB: Number(mountedMiB) };
 }
 
-beforeAll(() => site.converge(kq1()));
+beforeAll(async () => {
+  await site.converge(kq1());
+  await on("kq1", `echo precious > ${WRITTEN}`);
+});
 afterAll(() => site.release());
 
 test("it boots its own kernel, responds on br0, and has the key from its /etc share", async () => {
@@ -100,10 +113,11 @@ test("it boots its own kernel, responds on br0, and has the key from its /etc sh
   await expectNoChangesInSoak();
 });
 
-test("it stops gracefully, and its volume is read back after the restart", async () => {
-  const before = await on("kq1", `echo precious > ${WRITTEN}; ${BOOT_ID}`);
+soakTest("it stops gracefully, and its volume is read back after the restart", async () => {
+  const before = await bootId("kq1");
   const end = await journalEnd(HOST);
-  await converge({ restart: "1" });
+  restart = "1";
+  await converge({});
   const { boot, written } = await look();
   expect(boot).not.toBe(before);
   expect(written).toBe("precious");
@@ -113,11 +127,9 @@ test("it stops gracefully, and its volume is read back after the restart", async
 });
 
 describe("memoryTarget", () => {
-  const restart = "1";
-
-  test("is applied without a restart and confirmed by query-balloon", async () => {
+  soakTest("is applied without a restart and confirmed by query-balloon", async () => {
     const before = await bootId("kq1");
-    await site.set(kq1({ restart, memoryTarget: "192MiB" }));
+    await site.set(kq1({ memoryTarget: "192MiB" }));
     expect(await preview()).toEqual({ "MicroVm kq1": { op: "update", diff: ["memoryTargetMiB"] } });
     const end = await journalEnd(HOST);
     await up();
@@ -158,14 +170,18 @@ describe("memoryTarget", () => {
 
   soakTest("can be removed, and the guest gets all of its memory back", async () => {
     const before = await bootId("kq1");
-    await converge({ restart });
+    await converge({});
     await awaitMemory(256);
     await expectNoChanges();
     expect(await bootId("kq1")).toBe(before);
   });
 
   soakTest("is a clear error for a VM whose runner has no control socket", async () => {
-    await site.set({ ...kq1({ restart }), "vms.kw2.memoryTarget": "128MiB" });
+    await site.set({
+      ...kq1({}),
+      "vms.kw2": site.get("vms.kw2"),
+      "vms.kw2.memoryTarget": "128MiB",
+    });
     expect(await failingUp()).toMatch(
       /memory target of kw2 cannot be applied: the VMM .* no control socket/,
     );
@@ -184,7 +200,7 @@ describe(`the provider is killed, and the next up continues (${SELECTION})`, () 
   ];
   soakTest.each(KILLED)("%s", async (_, wanted, text) => {
     const before = await bootId("kq1");
-    await site.set(kq1({ restart: "1", size: "64MiB", ...wanted }));
+    await site.set(kq1({ size: "64MiB", ...wanted }));
     await killedAt(gate, text);
     await expectNoChanges();
     expect(await look()).toMatchObject({ boot: before, written: "precious" });
@@ -192,13 +208,12 @@ describe(`the provider is killed, and the next up continues (${SELECTION})`, () 
 });
 
 describe("a volume", () => {
-  const restart = "1";
-
-  test("grows while its VM runs, also in the guest, and keeps its data", async () => {
+  test("grows in the running guest and keeps its data, while the balloon changes", async () => {
     const before = await bootId("kq1");
-    await converge({ restart, size: "96MiB" });
+    await converge({ size: "96MiB", memoryTarget: "192MiB" });
+    await awaitMemory(192);
     expect(await on(HOST, `stat -c %s ${IMAGE}`)).toBe(String(96 * MIB));
-    await expectNoChanges();
+    await expectNoChangesInSoak();
     const after = await look();
     expect(after).toMatchObject({ boot: before, written: "precious" });
     expect(after.mountedMiB).toBeGreaterThan(80);
@@ -207,7 +222,7 @@ describe("a volume", () => {
   soakTest("of an unreachable guest stays `growing`, and the next up finishes it", async () => {
     const hide = "mv /root/.ssh/authorized_keys /root/.ssh/kept";
     const before = await on("kq1", `${hide}; ${BOOT_ID}`);
-    await site.set(kq1({ restart, size: "128MiB" }));
+    await site.set(kq1({ size: "128MiB" }));
     const text = await up();
     expect(text).toMatch(
       /volume kq1\.var has its new size, but guest kq1 could not grow .* refused every key/,
@@ -229,8 +244,13 @@ describe("a volume", () => {
     await expectNoChanges();
   });
 
-  test("of a stopped VM passes e2fsck afterwards", async () => {
-    await converge({ restart, size: "128MiB", running: false });
+  test("has its data and passes e2fsck after a graceful stop of its VM", async () => {
+    const end = await journalEnd(HOST);
+    await converge({ size: SOAK ? "128MiB" : "96MiB", running: false });
+    const said = await consoleSince(end);
+    expect(said).toMatch(/kq1: powering off[^]*kq1: volumes are unmounted/);
+    expect(said).not.toContain("terminating on signal");
+    expect(await on(HOST, `debugfs -R 'cat /written' ${IMAGE} 2>/dev/null`)).toBe("precious");
     expect(await on(HOST, `e2fsck -f -n ${IMAGE} >/dev/null 2>&1; echo $?`)).toBe("0");
     expect(
       await on(HOST, `dumpe2fs -h ${IMAGE} 2>/dev/null | grep -c 'needs_recovery' || true`),

@@ -3,13 +3,24 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { STACK, lab, ok, on, start, until, expectNoChangesInSoak, prepareStack } from "../lab";
+import {
+  STACK,
+  lab,
+  ok,
+  on,
+  start,
+  until,
+  expectNoChangesInSoak,
+  prepareStack,
+  program,
+} from "../lab";
 import { SiteCopy, ONLY_KW2 } from "../site";
 import { terminate } from "../kill";
 import { leaks, processes, searchHost, searchOperator, watched } from "../secretSearch";
 
 const site = new SiteCopy(false, ONLY_KW2);
 const HOSTS = ["hv1", "hv2"] as const;
+const GUEST_KEY = "/etc/ssh/ssh_host_ed25519_key";
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-canary-"));
 const keyFile = join(directory, "key");
 
@@ -36,18 +47,23 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-test("a config secret is used for a change, and is found nowhere", async () => {
+test("a config secret and a guest's key are used for a change, and leak nowhere", async () => {
   const set = ["exec", "pulumi", "config", "set", "--secret", "sshPrivateKey", STACK];
   await ok(lab(set, privateKey));
   // Only the secret can log in, to copy a closure and to start a VM.
   await site.set({ "ssh.agent": false });
+  const known = (await program("guest-key", "kw2", "--ssh")).stdout.trim();
   const run = await watched("up", "--yes", "--skip-preview", "--debug");
   expect(run.code).toBe(0);
+  expect(await on("kw2", `ssh-keygen -y -f ${GUEST_KEY} | cut -d ' ' -f 1,2`)).toBe(known);
+  const text = `${await on("kw2", `cat ${GUEST_KEY}`)}\n`;
+  const ofGuest = [text.split("\n")[4] ?? "", Buffer.from(text).toString("base64")];
   // Proves that the samples and the log of the engine were collected.
   expect(run.seen).toContain("provider/main.js");
   expect(run.seen).toMatch(/"msg":"Provider\[/);
-  expect(leaks(run.seen, [canary])).toEqual([]);
-  expect(await searchOperator([canary])).toBe("");
+  expect(leaks(run.seen, [canary, ...ofGuest])).toEqual([]);
+  expect(await searchOperator([canary, ...ofGuest])).toBe("");
+  expect(await searchHost("hv2", ofGuest)).toBe(`/var/lib/microvms/kw2${GUEST_KEY}`);
   for (const host of HOSTS) expect(await searchHost(host, [canary])).toBe("");
   await expectNoChangesInSoak();
 });
