@@ -25,7 +25,7 @@ beforeAll(async () => {
 
 afterAll(() => site.release());
 
-test("a key is known before the first start, and is found nowhere else", async () => {
+soakTest("a key is known before the first start, and is found nowhere else", async () => {
   expect(await guestKey("kw1")).toMatch(/^age1\w{58}$/);
   const known = await guestKey("kw1", "--ssh");
   const run = await watched("up", "--yes", "--skip-preview");
