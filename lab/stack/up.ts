@@ -29,7 +29,7 @@ const PULUMI_LOG = /^Updating \([^]*^Duration: .*\n+/m;
 const LAB = "npm run -s lab --";
 
 /** Minutes on two cores, for the estimates. Without the internet, the programs are built. */
-const BUILD_MINUTES = { engine: 8, older: 3, required: 10, flux: 4 };
+const BUILD_MINUTES = { engine: 9, older: 2, required: 8, flux: 4 };
 const STAGE_MINUTES = 1;
 const LIMIT_SECONDS = 3600;
 

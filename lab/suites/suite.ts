@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { z } from "zod";
 import { messageOf } from "../../contract/errors";
 import { CANCELLED, attempt, handOver } from "../../support/command";
-import { ADD_ONS, ensureAddOn } from "../kubernetes/ensure";
+import { ADD_ONS, ensureAddOn, ensureK0s } from "../kubernetes/ensure";
 import { isUp } from "../machines/hosts";
 import { runTests } from "./jestRun";
 import { summed, total } from "../../support/results";
@@ -49,7 +49,7 @@ const OTHERS: Tests = {
   workers: 2,
 };
 
-/** They use programs that the contract suites build. */
+/** They use programs that the lab builds. */
 const PROGRAMS: Tests = { name: "programs", projects: ["kube", "nix", "ssh"], workers: 1 };
 
 /** The script tests with GUARD of tests/selection.ts in their titles. */
@@ -81,10 +81,7 @@ export async function testLab(): Promise<number> {
   await ensureTools();
   const processes = runTests([PROCESSES], { env: {} });
   if (CANCELLED.includes((await processes).code)) return summed(processes);
-  // The suite of k0s builds Kubernetes and runs several API servers: too much beside the scenarios.
-  const checks = Promise.all([verifyNixAndGo(), contract("k0s")])
-    .then(total)
-    .then(withAddOns);
+  const checks = verifyNixAndGo().then(withPrograms);
   const beside = after(checks).then((ended) => (ended.code === 0 ? lightContracts() : ended));
   // Jest reports the tests with other titles as skipped.
   const guards = runTests([GUARDS], { env: { TEST_GUARDS: "1" } }).then((result) => ({
@@ -121,7 +118,8 @@ export async function testSoak(words: readonly string[]): Promise<number> {
     files: ["--passWithNoTests", ...shard, ...chosen],
   };
   const isFirst = paths.length === 0 && shard.every((word) => word.startsWith("--shard=1/"));
-  const checks = isFirst ? verifyNixAndGo(true) : Promise.resolve(total([]));
+  // The suite of k0s runs several API servers: too much beside the scenarios.
+  const checks = Promise.all(isFirst ? [verifyNixAndGo(true), contract("k0s")] : []).then(total);
   const result = await inLabs(choice, checks);
   // Jest reports the rows that passed in an earlier run as skipped.
   const code = await summed(
@@ -133,9 +131,10 @@ export async function testSoak(words: readonly string[]): Promise<number> {
 }
 
 /** Waits for the last builds. Beside them, the scenarios would reach their time limits. */
-async function withAddOns(checks: Result): Promise<Result> {
+async function withPrograms(checks: Result): Promise<Result> {
   if (CANCELLED.includes(checks.code)) return checks;
   try {
+    await ensureK0s();
     for (const addOn of ADD_ONS) await ensureAddOn(addOn);
     return checks;
   } catch (error) {

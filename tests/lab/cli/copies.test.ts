@@ -385,7 +385,7 @@ describe("the lease", () => {
       send(-running.pid, "SIGKILL");
       await running.ended;
     }
-    await ok(copy("down", "a"));
+    await ok(copy("down", "a", "--unlock"));
     await expectNothingLeft();
   });
 

@@ -54,6 +54,19 @@ const KEY = "backup-key.txt";
 const FILE = "cluster.tar.gz.age";
 const OTHER_KEY = "other-key.txt";
 
+/** It would be erased with its claim. */
+const VOLUME = {
+  apiVersion: "v1",
+  kind: "PersistentVolume",
+  metadata: { name: "data" },
+  spec: {
+    accessModes: ["ReadWriteOnce"],
+    capacity: { storage: "1Mi" },
+    hostPath: { path: "/var/data" },
+    persistentVolumeReclaimPolicy: "Delete",
+  },
+};
+
 /** The keys and the backups. */
 let directory: string;
 const at = (name: string): string => join(directory, name);
@@ -151,6 +164,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     await up();
     ca = await caFingerprint("c1");
     await kubectl("c1", "create configmap before --from-literal=a=b");
+    await on("c1", `echo '${JSON.stringify(VOLUME)}' | k0s kubectl create -f -`);
     const texts: string[] = [];
     for (const words of section("Make a backup")) texts.push(await ok(run(words)));
     const [made = "", listed = "", , verified = ""] = texts;
@@ -223,6 +237,8 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     await expectMembers("c1", { controllers, workers, ca });
     const kept = await kubectl("c1", "get configmap before after --ignore-not-found -o name");
     expect(kept).toBe("configmap/before");
+    const policy = "get pv data -o jsonpath={.spec.persistentVolumeReclaimPolicy}";
+    expect(await kubectl("c1", policy)).toBe("Retain");
     await expectNoChanges();
   });
 
@@ -255,6 +271,8 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     await expectMembers("c1", { controllers, workers, ca });
     const kept = await kubectl("c1", "get configmap before later --ignore-not-found -o name");
     expect(kept).toBe("configmap/before");
+    const policy = "get pv data -o jsonpath={.spec.persistentVolumeReclaimPolicy}";
+    expect(await kubectl("c1", policy)).toBe("Retain");
   });
 
   soakTest("a backup is killed: the next one succeeds", () => cutBackup(kill));
