@@ -21,6 +21,7 @@ const mockRequireSameState = jest.fn();
 jest.mock("../../../cli/progress/engine", () => ({ runEngine: jest.fn() }));
 jest.mock("../../../cli/question", () => ({ confirmName: jest.fn() }));
 jest.mock("../../../cli/state/state", () => ({ withHosts: jest.fn(), readRecorded: jest.fn() }));
+jest.mock("../../../cli/state/behind", () => ({ refuseIfBehind: jest.fn() }));
 jest.mock("../../../cli/state/site", () => ({ readSiteQuietly: () => mockSite }));
 jest.mock("../../../cli/state/pulumi", () => ({
   ...jest.requireActual<object>("../../../cli/state/pulumi"),
