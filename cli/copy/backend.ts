@@ -203,10 +203,7 @@ export class Backend {
     await this.pulumi(stack, args, /no stack named|still has resources/);
   }
 
-  /**
-   * Removes all of Pulumi's own locks on a stack, whoever has them. It is no error if there is
-   * none.
-   */
+  /** Removes Pulumi's locks on a stack, also those of other users. Succeeds if it has no lock. */
   async cancel(stack: string): Promise<void> {
     await this.pulumi(stack, ["cancel", "--yes"], /no stack named|never been updated|\[409\]/);
   }

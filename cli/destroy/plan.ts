@@ -1,6 +1,7 @@
 /** What a destroy removes and what it keeps, from the state and the hosts. Pure. */
 import { nameOf } from "../../base/configSchema";
 import { parseUrn } from "../../base/urn";
+import { STATE_DIRECTORY } from "../../contract/names";
 import type { HostData, StateResource } from "../../provider/operations";
 import { isTheUsers } from "../copy/erase";
 import { MICRO_VM, VOLUME } from "../preview/plan";
@@ -34,7 +35,8 @@ const HYPERVISOR = "microvm:index:Hypervisor";
 const text = (value: unknown): string => (typeof value === "string" ? value : "");
 
 /** Where volume.sh puts an image: into the trash, or beside its path. */
-const IN_TRASH = /^\/var\/lib\/pulumi-microvm\/trash\/|\.trash-\w+$/;
+const isInTrash = (path: string): boolean =>
+  path.startsWith(`${STATE_DIRECTORY}/trash/`) || /\.trash-\w+$/.test(path);
 
 /** The volumes that a destroy deletes or moves to the trash. */
 export function lostVolumes({ config, resources, declared = [] }: StackState): LostVolume[] {
@@ -102,7 +104,7 @@ function addData(plan: DestroyPlan, data: HostData, volumes: readonly StateResou
   // The listing lacks the images of a VM that an erasure spares.
   const toTrash = trashed.filter((path) => erasedBy === "nobody" || !listing.data.includes(path));
   for (const image of toTrash) plan.kept.push(`${host}: ${image} (moves to the trash)`);
-  plan.hasTrash ||= toTrash.length > 0 || listing.data.some((path) => IN_TRASH.test(path));
+  plan.hasTrash ||= toTrash.length > 0 || listing.data.some(isInTrash);
   for (const kept of listing.kept) plan.kept.push(`${host}: the data of ${kept}`);
 }
 
