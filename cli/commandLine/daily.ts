@@ -1,0 +1,70 @@
+/** The commands of every day. */
+import type { Command } from "commander";
+import type { Invocation } from "./invocation";
+import { intervalSeconds, wholeNumber } from "./values";
+
+export function addDailyCommands(program: Command, invocation: Invocation): void {
+  const { terminal, plain, shared, sharedWith, end } = invocation;
+  program
+    .command("up")
+    .description("show the plan, ask, and deploy the site")
+    .argument("[pulumi-options...]", "options for pulumi preview and pulumi up, after --")
+    .option("-y, --yes", "do not ask")
+    .action(async (options: string[], { yes = false }: { yes?: boolean }) => {
+      const { up } = await import("../commands/up.js");
+      const { target, args } = await sharedWith(options);
+      end(await up(terminal, { yes, ...target }, args));
+    });
+
+  program
+    .command("kubeconfig")
+    .description("write the kubeconfig of the stack's cluster to a file with mode 0600")
+    .argument("[file]", "where to write it", "kubeconfig")
+    .action(async (file: string) => {
+      const { kubeconfig } = await import("../commands/kubeconfig.js");
+      end(await kubeconfig(terminal, file, await shared()));
+    });
+
+  program
+    .command("status")
+    .description("show the hypervisors, the VMs, the cluster, and what needs attention")
+    .option("--ownership", "also list whether Pulumi or Flux changes each object")
+    .option("--json", "print it as JSON")
+    .option("--watch [seconds]", "repeat at this interval; default: 10", intervalSeconds)
+    .action(async (flags: { json?: boolean; ownership?: boolean; watch?: number | true }) => {
+      const { json = false, ownership = false, watch } = flags;
+      const every = watch === undefined ? {} : { watch: watch === true ? 10 : watch };
+      const { status } = await import("../commands/status.js");
+      end(await status(terminal, { json, ownership, ...every, ...(await shared()) }));
+    });
+
+  program
+    .command("ssh")
+    .description("open a shell or run a command on a VM or a hypervisor")
+    .argument("<name>", "a VM or a hypervisor")
+    .argument("[command...]", "with its options; the exit code is that of the command")
+    .option("-t, --tty", "give the command a terminal, as ssh -t does")
+    .action(async (name: string, command: string[], { tty = false }: { tty?: boolean }) => {
+      const { ssh } = await import("../commands/ssh.js");
+      end(await ssh(terminal, name, command, { tty, ...(await shared()) }));
+    });
+
+  program
+    .command("logs")
+    .description("print the console of a VM, also of one that does not boot")
+    .argument("<name>", "a VM")
+    .option("-f, --follow", "print new lines until interrupted")
+    .option("-n, --lines <number>", "how many of the last lines", wholeNumber, 1000)
+    .action(
+      async (name: string, { follow = false, lines }: { follow?: boolean; lines: number }) => {
+        const { logs } = await import("../commands/logs.js");
+        end(
+          await logs({ ...terminal, print: (line) => plain.print(line) }, name, {
+            follow,
+            lines,
+            ...(await shared()),
+          }),
+        );
+      },
+    );
+}

@@ -1,0 +1,18 @@
+import type { Place, StackFlags } from "../state/target";
+import type { Terminal } from "../terminal";
+
+/** What each command needs, besides its own arguments. */
+export interface Invocation {
+  /** It gives each command in a text the target of this one. */
+  terminal: Terminal;
+  /** It leaves text as it is. */
+  plain: Terminal;
+  /** The options of the program as they are, for a command that works without a stack too. */
+  place: () => Place;
+  /** The project and the stack. A command calls this or `sharedWith`, once. */
+  shared: () => Promise<StackFlags>;
+  /** The same with options for Pulumi, which may name them too. Returns the other options. */
+  sharedWith: (options: readonly string[]) => Promise<{ target: StackFlags; args: string[] }>;
+  /** Takes the exit code of the command. */
+  end: (code: number) => void;
+}

@@ -1,0 +1,121 @@
+/** The commands that maintain hosts, volumes and backups. */
+import type { Command } from "commander";
+import type { PurgeOptions } from "../commands/purge";
+import type { Invocation } from "./invocation";
+import { collectValues, someText } from "./values";
+
+export function addMaintenanceCommands(
+  program: Command,
+  { terminal, shared, end }: Invocation,
+): void {
+  program
+    .command("reattach")
+    .description("give a released volume of the cluster back to its claim")
+    .argument("<name>", "NAMESPACE/CLAIM, or the volume, as status lists it", someText)
+    .option("--yes", "do not ask before pods restart")
+    .action(async (name: string, { yes = false }: { yes?: boolean }) => {
+      const { reattach } = await import("../commands/reattach.js");
+      end(await reattach(terminal, name, { yes, ...(await shared()) }));
+    });
+
+  program
+    .command("purge")
+    .description("remove retained or released volumes, or orphans, of this stack for good")
+    .argument("<name>", "VM, VM.VOLUME, or a released volume or its claim, as status lists it")
+    .argument("[more...]", "further names")
+    .option("--erase", "erase all data of a VM that has left the site: its volumes and its /etc")
+    .option("--host <name>", "the hypervisor, if several have an object of this name")
+    .option(
+      "--confirm <name>",
+      "the same name again, to skip the question; once for each",
+      collectValues,
+    )
+    .action(async (name: string, more: string[], flags: Partial<PurgeOptions>) => {
+      const { purge } = await import("../commands/purge.js");
+      end(await purge(terminal, [name, ...more], { ...flags, ...(await shared()) }));
+    });
+
+  program
+    .command("destroy")
+    .description("show what goes and what stays, ask, and remove the VMs and the cluster")
+    .option("--erase", "also erase the volumes, each VM's /etc, and the backups")
+    .option("--confirm <stack>", "the name of the stack, to skip the question")
+    .action(async (flags: { erase?: boolean; confirm?: string }) => {
+      const { destroy } = await import("../commands/destroy.js");
+      end(await destroy(terminal, { erase: false, ...flags, ...(await shared()) }));
+    });
+
+  program
+    .command("drain")
+    .description("drain all nodes on a hypervisor before maintenance")
+    .argument("<hypervisor>")
+    .action(async (host: string) => {
+      const { drain } = await import("../commands/drain.js");
+      end(await drain(terminal, host, await shared()));
+    });
+
+  program
+    .command("undrain")
+    .description("make the nodes on a drained hypervisor schedulable again")
+    .argument("<hypervisor>")
+    .action(async (host: string) => {
+      const { undrain } = await import("../commands/drain.js");
+      end(await undrain(terminal, host, await shared()));
+    });
+
+  program
+    .command("authorize-keys")
+    .description("after the loss of a key, bring ssh.operatorKeys into the running VMs")
+    .action(async () => {
+      const { authorizeKeys } = await import("../commands/authorizeKeys.js");
+      end(await authorizeKeys(terminal, await shared()));
+    });
+}
+
+export function addBackupCommands(program: Command, { terminal, shared, end }: Invocation): void {
+  const backups = program
+    .command("backup")
+    .description("make an encrypted backup of the stack's cluster now")
+    .action(async () => {
+      const { backup } = await import("../commands/backup.js");
+      end(await backup(terminal, await shared()));
+    });
+  backups
+    .command("list")
+    .description("list the backups on the hypervisors")
+    .action(async () => {
+      const { backupList } = await import("../commands/backup.js");
+      end(await backupList(terminal, await shared()));
+    });
+  backups
+    .command("fetch")
+    .description("copy a backup to this machine, encrypted")
+    .argument("[name]", "default: the newest")
+    .option("-o, --output <file>", "default: its name, in the current directory")
+    .action(async (name: string | undefined, flags: { output?: string }) => {
+      const { backupFetch } = await import("../commands/backup.js");
+      end(await backupFetch(terminal, name, { ...flags, ...(await shared()) }));
+    });
+  backups
+    .command("verify")
+    .description("check that a cluster can be restored from a backup; contacts no host")
+    .argument("<file>")
+    .requiredOption("--identity <file>", "the key of a recipient, from age-keygen or SSH")
+    .action(async (file: string, { identity }: { identity: string }) => {
+      const { backupVerify } = await import("../commands/backup.js");
+      end(await backupVerify(terminal, { file, identity }));
+    });
+
+  program
+    .command("restore")
+    .description("restore a cluster that has lost its quorum or its data from a backup")
+    .argument("<file>", "a backup, as backup fetch writes it")
+    .requiredOption("--identity <file>", "the key of a recipient, from age-keygen or SSH")
+    .option("--yes", "do not ask")
+    .option("--force", "with --yes: also if the cluster still has a quorum")
+    .action(async (file: string, flags: { identity: string; yes?: boolean; force?: boolean }) => {
+      const { identity, yes = false, force = false } = flags;
+      const { restore } = await import("../commands/restore.js");
+      end(await restore(terminal, { file, identity }, { yes, force, ...(await shared()) }));
+    });
+}

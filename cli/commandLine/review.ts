@@ -1,0 +1,69 @@
+/** The commands that review changes, mostly in workflows. */
+import type { Command } from "commander";
+import type { ApplyFlags } from "../commands/apply";
+import type { DriftFlags } from "../commands/drift";
+import type { PreviewFlags } from "../commands/preview";
+import { CliError, EXIT } from "../errors";
+import type { Invocation } from "./invocation";
+import { wholeNumber } from "./values";
+
+export function addReviewCommands(
+  program: Command,
+  { terminal, sharedWith, end }: Invocation,
+): void {
+  program
+    .command("preview")
+    .description("preview changes, and comment on a pull request")
+    .argument("[pulumi-options...]", "options for pulumi preview, after --")
+    .option("--out <directory>", "write comment.md, report.md and preview.json there")
+    .option("--comment", "write the comment on the pull request")
+    .option("--pull-request <number>", "default: the one of the workflow", wholeNumber)
+    .option("--account <name>", "owner of the comment; default: the token's account")
+    .option("--json", "print the report as JSON")
+    .action(async (options: string[], flags: Partial<PreviewFlags>) => {
+      const { target, args } = await sharedWith(options).catch(asFailedPreview);
+      const given = { comment: false, json: false, ...flags, ...target };
+      const { preview } = await import("../commands/preview.js");
+      end(await preview(terminal, given, args));
+    });
+
+  program
+    .command("apply")
+    .description("run pulumi up if the plan has not changed since its review")
+    .argument("[pulumi-options...]", "options for pulumi preview and pulumi up, after --")
+    .option("--hash <hash>", "hash of the reviewed plan; default: from the comment, or ask")
+    .option("--pull-request <number>", "default: the one merged with the commit", wholeNumber)
+    .option("--account <name>", "owner of the comment; default: the token's account")
+    .action(async (options: string[], flags: Omit<ApplyFlags, "directory" | "stack">) => {
+      const { apply } = await import("../commands/apply.js");
+      const { target, args } = await sharedWith(options);
+      end(await apply(terminal, { ...flags, ...target }, args));
+    });
+
+  program
+    .command("drift")
+    .description("report differences between the hosts and the recorded state")
+    .argument("[pulumi-options...]", "options for pulumi preview, after --")
+    .option("--issue", "open, update or close the drift issue of the stack")
+    .option("--account <name>", "owner of the issue; default: the token's account")
+    .action(async (options: string[], flags: Partial<DriftFlags>) => {
+      const { drift } = await import("../commands/drift.js");
+      const { target, args } = await sharedWith(options).catch(asFailedPreview);
+      end(await drift(terminal, { issue: false, ...flags, ...target }, args));
+    });
+
+  program
+    .command("queue")
+    .description("on Gitea or Forgejo, wait until earlier jobs of these workflows have ended")
+    .argument("<workflows...>", "names of their files, including that of this job")
+    .action(async (workflows: string[]) => {
+      const { queue } = await import("../commands/queue.js");
+      end(await queue(terminal, workflows));
+    });
+}
+
+/** Without its stack, a preview has errors. */
+function asFailedPreview(error: unknown): never {
+  if (!(error instanceof CliError) || error.exitCode !== EXIT.failed) throw error;
+  throw new CliError(error.message, EXIT.blocked, error.remedy);
+}

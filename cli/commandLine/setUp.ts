@@ -1,0 +1,77 @@
+/** The commands that write and check a site. */
+import { resolve } from "node:path";
+import type { Command } from "commander";
+import type { InitFlags } from "../init/request";
+import type { Invocation } from "./invocation";
+import { collectValues, wholeNumber } from "./values";
+
+export function addInitCommand(program: Command, { plain, end }: Invocation): void {
+  program
+    .command("init")
+    .description("read NixOS hosts, and write the repository of a site that fits them")
+    .argument("[hosts...]", "[USER@]HOST, as for ssh")
+    .option("--from-inventory <file>", "import the VMs of an Ansible inventory with microvm_host")
+    .option("-y, --yes", "accept the proposal; never trusts a host key")
+    .option("--cluster", "a Kubernetes cluster; default: if the hosts have room for one")
+    .option("--no-cluster", "only VMs")
+    .option("--gitops", "Flux runs the cluster, with Gitea, OpenEBS, and Ceph if it fits")
+    .option("--no-gitops", "only Cilium; the default, but a terminal asks")
+    .option("--manage-system", "replace the hosts' own configuration with one in the repository")
+    .option("--copies <count>", "a site of throw-away copies; default stack: dev", wholeNumber)
+    .option("--add", "add the hosts to the existing site")
+    .option("--name <name>", "of the project; default: that of the directory")
+    .option("--operator-key <file>", "may log in to the VMs; default: your own keys", collectValues)
+    .option("--addresses <range>", "for VMs and Services: FIRST-LAST, or ADDRESS/PREFIX")
+    .option("--host-key <fingerprint>", "trust this key, which known_hosts lacks", collectValues)
+    .option("--state-version <release>", "with --manage-system, if /etc/nixos does not have it")
+    .action(async (hosts: string[], flags: Omit<InitFlags, "directory" | "stack">) => {
+      // The directory may be missing, and a project in a parent directory is another one.
+      const { cwd = ".", stack } = program.opts<{ cwd?: string; stack?: string }>();
+      const place = { directory: resolve(cwd), ...(stack !== undefined && { stack }) };
+      const { init } = await import("../commands/init.js");
+      end(await init(plain, hosts, { ...flags, ...place }));
+    });
+}
+
+export function addGuestKeyCommand(program: Command, { terminal, shared, end }: Invocation): void {
+  program
+    .command("guest-key")
+    .description("keep the SSH host key of a VM as a secret, and print its age recipient")
+    .argument("<vms...>", "VMs of the site; a VM without a key gets a new one")
+    .option("--ssh", "print the public SSH key instead, as agenix needs it")
+    .option("--from-host", "if the VM has another key than the secret, replace the secret")
+    .action(async (vms: string[], flags: { ssh?: boolean; fromHost?: boolean }) => {
+      const { guestKey } = await import("../commands/guestKey.js");
+      end(
+        await guestKey(terminal, vms, {
+          ssh: false,
+          fromHost: false,
+          ...flags,
+          ...(await shared()),
+        }),
+      );
+    });
+}
+
+export function addCheckCommands(program: Command, { terminal, place, end }: Invocation): void {
+  program
+    .command("validate")
+    .description("check the site file, the GitOps tree and the flake; contacts no host")
+    .option("--site <file>", "default: the stack's site file")
+    .option("--no-flake", "do not evaluate the flake")
+    .option("--no-tree", "do not read the GitOps tree")
+    .action(async (flags: { site?: string; flake: boolean; tree: boolean }) => {
+      const { validate } = await import("../commands/validate.js");
+      end(await validate(terminal, { ...flags, ...place() }));
+    });
+
+  program
+    .command("doctor")
+    .description("list missing requirements of this machine and of each host, with remedies")
+    .option("--site <file>", "default: the stack's site file")
+    .option("--no-hosts", "only this machine")
+    .action(async (flags: { site?: string; hosts: boolean }) => {
+      const { doctor } = await import("../commands/doctor.js");
+      end(await doctor(terminal, { ...flags, ...place() }));
+    });
+}
