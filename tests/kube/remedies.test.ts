@@ -33,9 +33,11 @@ const setPassword = (text: string): Step<Site> =>
   byHand(`printf ${text} | pulumi config set --secret giteaPassword`);
 const COMMIT = "git add --all && git commit --allow-empty -m Change";
 
-/** Commands of a guide as steps. Each line `pulumi up` applies the site. */
+/** Commands of a guide as steps. Each line with `up` applies the site. */
 const stepsOf = (commands: string, site: Site): Step<Site>[] =>
-  commands.split(/^ *(pulumi up)$/m).map((part) => (part === "pulumi up" ? site : byHand(part)));
+  commands
+    .split(/^ *npx pulumi-microvm (up)$/m)
+    .map((part) => (part === "up" ? site : byHand(part)));
 
 const seedsOn = (node: string, timeout = "5m"): object => ({
   ...SEEDS,

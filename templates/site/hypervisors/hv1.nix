@@ -1,4 +1,4 @@
-# The hypervisor hv1, except for its hardware. `pulumi up` replaces the whole configuration of the
+# The hypervisor hv1, except for its hardware. `up` replaces the whole configuration of the
 # host with it, so add the users and services that you want to keep.
 {
   imports = [ ./hv1-hardware.nix ];

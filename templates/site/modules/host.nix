@@ -5,7 +5,7 @@
   services.openssh.enable = true;
   services.openssh.settings.PasswordAuthentication = false;
 
-  # `pulumi up` logs in to the hypervisors as root, with one of ssh.operatorKeys.
+  # `up` logs in to the hypervisors as root, with one of ssh.operatorKeys.
   users.users.root.openssh.authorizedKeys.keys = hypervisor.operatorKeys;
 
   microvm-bridge.gateway = lib.mkDefault hypervisor.gateway;

@@ -224,8 +224,8 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     for (const name of controllers) await wipeData(name);
     const [list = [], fetch = [], again, restore = [], join] = section("Restore the cluster");
     expect([again, join]).toEqual([
-      ["pulumi", "up"],
-      ["pulumi", "up"],
+      ["pulumi-microvm", "up"],
+      ["pulumi-microvm", "up"],
     ]);
     // Without the cluster.
     for (const words of [list, fetch]) await ok(run(words));
