@@ -13,3 +13,8 @@ export const IF_REINSTALLED =
   "If the host was reinstalled on purpose, set forget: true for it, run up, and remove forget. " +
   `If it had half of the controllers or more, follow ${DOCS}/recovery.md#if-a-hypervisor-is-gone ` +
   "instead.";
+
+/** How a second operator gets the state and its secrets. */
+export const JOINING = `${DOCS}/everyday.md#let-a-colleague-join`;
+
+export const LOST_STATE = `${DOCS}/recovery.md#a-lost-state`;

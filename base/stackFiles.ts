@@ -5,11 +5,18 @@ import { parseDocument } from "yaml";
 import { codeOf, ifPossible } from "../contract/errors";
 import { projectFile } from "./project";
 
+const SETTINGS = /^Pulumi\.(.+)\.ya?ml$/;
+
+/** The stacks that have a Pulumi.STACK.yaml. */
+export const stacksWithSettings = (project: string): string[] => [
+  ...new Map(filesByStack(project, SETTINGS)).keys(),
+];
+
 /** Stack -> `site` of its Pulumi.STACK.yaml, or else stacks/STACK.yaml. Only files that exist. */
 export function stackFiles(project: string): Map<string, string> {
   const name = textIn(projectFile(project) ?? "", "name") ?? "";
   const files = new Map(filesByStack(join(project, "stacks"), /^(.+)\.ya?ml$/));
-  for (const [stack, settings] of filesByStack(project, /^Pulumi\.(.+)\.ya?ml$/)) {
+  for (const [stack, settings] of filesByStack(project, SETTINGS)) {
     const site = siteIn(settings, name);
     if (site !== undefined) files.set(stack, resolve(project, site));
   }

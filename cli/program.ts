@@ -27,7 +27,7 @@ export function makeProgram(
     .description("Sets up, changes and operates a site of microVMs on NixOS hypervisors.")
     .version(version)
     .option("-C, --cwd <directory>", "the Pulumi project; default: the current directory")
-    .option("-s, --stack <name>", "the stack; default: the selected one")
+    .option("-s, --stack <name>", "default: the selected stack, or the only one")
     .showHelpAfterError("(pulumi-microvm --help lists commands and options)")
     .exitOverride();
   const place = (): Place => {

@@ -53,10 +53,11 @@ function findingOf(error: unknown, otherRemedy: string): Finding {
   return here(messageOf(error), remedy ?? otherRemedy);
 }
 
-/** Only Pulumi knows the site file of a stack. */
+/** A state that cannot be read has a finding of its own. */
 async function findSite(flags: DoctorFlags, stack?: string): Promise<StackSite | undefined> {
   if (flags.site !== undefined) return givenSite(flags, flags.site);
-  return stack === undefined ? undefined : siteFile(flags.directory, stack);
+  if (stack === undefined) return undefined;
+  return siteFile(flags.directory, stack, undefined, () => undefined);
 }
 
 /** What the site needs, here and on its hosts. */

@@ -23,7 +23,7 @@ export async function kubeconfig(
   flags: StackFlags,
 ): Promise<ExitCode> {
   const state = await readRecorded(terminal, flags.directory, flags.stack);
-  const text = recordedKubeconfig(state) ?? (await exportedKubeconfig(flags));
+  const text = recordedKubeconfig(state) ?? (await exportedKubeconfig(flags, state === undefined));
   refuseInvalid(text);
   const path = resolve(file);
   terminal.note(`Stack: ${stackName(flags.stack)}`);
@@ -95,13 +95,19 @@ export function recordedKubeconfig(state: StackState | undefined): string | unde
 }
 
 /** The stack output of a program whose cluster is in another stack. */
-async function exportedKubeconfig({ directory, stack }: StackFlags): Promise<string> {
+async function exportedKubeconfig(
+  { directory, stack }: StackFlags,
+  isStateEmpty: boolean,
+): Promise<string> {
   const args = ["stack", "output", "--json", "--show-secrets", ...stackOption(stack)];
   const outputs: unknown = JSON.parse(await pulumiText(directory, args));
   const isMap = typeof outputs === "object" && outputs !== null;
   const text: unknown = isMap && "kubeconfig" in outputs ? outputs.kubeconfig : undefined;
   if (typeof text === "string" && text !== "") return text;
-  const remedy = "Add a cluster to the site and run: pulumi up";
+  const remedy = isStateEmpty
+    ? "Its state is empty. If its VMs run, check the backend: pulumi whoami --verbose. " +
+      "Otherwise, run pulumi-microvm up."
+    : "Add a cluster to the site and run: pulumi-microvm up";
   throw new CliError("the stack has no kubeconfig", EXIT.failed, remedy);
 }
 

@@ -19,7 +19,7 @@ export interface ValidateFlags extends Place {
 
 export async function validate(terminal: Terminal, flags: ValidateFlags): Promise<ExitCode> {
   const { directory, flake, tree = true } = flags;
-  const { found, ofStack } = await findSite(flags);
+  const { found, ofStack } = await findSite(terminal, flags);
   const loaded = readWholeSite(terminal, found, { isStrict: true });
   const models = deployedModels(loaded);
   // Copies have the same modules, so one evaluation stands for all.
@@ -44,12 +44,19 @@ export async function validate(terminal: Terminal, flags: ValidateFlags): Promis
   }
 }
 
-/** `--site` without `--stack` needs no stack, and no Pulumi. */
-async function findSite(flags: ValidateFlags): Promise<{ found: StackSite; ofStack?: StackFlags }> {
+/** It needs no state. `--site` without `--stack` does not ask Pulumi at all. */
+async function findSite(
+  terminal: Terminal,
+  flags: ValidateFlags,
+): Promise<{ found: StackSite; ofStack?: StackFlags }> {
   const { directory, stack, site } = flags;
   if (site !== undefined && !stack) return { found: givenSite(flags, site) };
-  const ofStack = await resolveStack(flags);
-  return { found: await siteFile(directory, ofStack.stack, site), ofStack };
+  const ofStack = await resolveStack(flags, { needsState: false });
+  const found = await siteFile(directory, ofStack.stack, site, (error) => {
+    const why = messageOf(error).split("\n", 1).join("");
+    terminal.note(`The secrets of ${ofStack.stack} are not checked without its state (${why})`);
+  });
+  return { found, ofStack };
 }
 
 function withoutRepeats(terminal: Terminal): Terminal {

@@ -32,7 +32,11 @@ async function findingsOf(
   model: SiteModel,
 ): Promise<Finding[]> {
   const { name, shared, checks } = hypervisor;
-  if (pool.closed(name) !== undefined) return [];
+  const closed = pool.closed(name);
+  if (closed !== undefined) {
+    terminal.note(`${name} is ${closed}, so it is not checked`);
+    return [];
+  }
   try {
     const facts = await pool.get(name).read({
       urn: name,

@@ -4,6 +4,7 @@ import { outputOf } from "../../base/process";
 import { treesBehindLinks } from "../../components/project/links";
 import { OLDEST_NODE } from "../../base/version";
 import { isInNetwork } from "../../contract/ip";
+import { remedyForAccess } from "../state/access";
 import { run as runPulumi, stackOption } from "../state/pulumi";
 import { here } from "./finding";
 import type { Finding } from "./finding";
@@ -91,6 +92,7 @@ async function stackFindings(directory: string, stack: string): Promise<Finding[
   const { code, stderr } = await runPulumi(directory, args);
   if (code === 0) return [];
   const remedy =
+    remedyForAccess(stderr) ??
     "Check `pulumi whoami -v`, `pulumi stack ls`, and PULUMI_CONFIG_PASSPHRASE or its file.";
   return [here(`the stack cannot be read: ${stderr.trim()}`, remedy)];
 }

@@ -14,6 +14,7 @@ import { projectFile } from "../../base/project";
 import type { Finished, ProgramOptions, Started } from "../../base/process";
 import { shellTarget } from "../advice";
 import { CliError, EXIT, messageOf } from "../errors";
+import { NOT_LOGGED_IN, remedyForAccess } from "./access";
 import type { StackFlags } from "./target";
 
 /** Stdout of `pulumi ARGS`. Its own message is the error if it fails. */
@@ -28,7 +29,7 @@ export async function pulumiText(
   throw new CliError(
     `pulumi ${args[0] ?? ""}: ${stderr.trim() || `exit code ${code}`}`,
     EXIT.failed,
-    remedy,
+    remedyForAccess(stderr) ?? remedy,
   );
 }
 
@@ -114,8 +115,9 @@ export async function configured(
 /** The value of a key, also of a secret one. Undefined if it is not set, or without the stack. */
 export async function configuredValue(flags: StackFlags, key: string): Promise<string | undefined> {
   const entry = await configured(flags, key).catch((error: unknown) => {
-    // A free copy has no stack.
-    if (!messageOf(error).includes("no stack named")) throw error;
+    // A free copy has no stack, and neither has a clone without a backend.
+    const message = messageOf(error);
+    if (!message.includes("no stack named") && !NOT_LOGGED_IN.test(message)) throw error;
   });
   if (entry === undefined) return undefined;
   const args = ["config", "get", key, ...stackOption(flags.stack)];

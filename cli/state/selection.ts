@@ -1,32 +1,79 @@
 /** The only place that asks Pulumi which stack is selected. */
+import { z } from "zod";
+import { stackFiles, stacksWithSettings } from "../../base/stackFiles";
+import { ifPossible } from "../../contract/errors";
+import { list } from "../../contract/plural";
+import { siteOfStack } from "../../site/stack";
 import { adviseFor } from "../advice";
+import { messageOf, refuse } from "../errors";
+import { NOT_LOGGED_IN } from "./access";
 import { pulumiText } from "./pulumi";
-import { requireProject } from "./target";
+import { requireProject, stackName } from "./target";
 import type { Place, StackFlags } from "./target";
 
+const NOT_SELECTED = /no stack selected/;
+
 /**
- * The stack of the command line, else that of PULUMI_STACK, else the selected one. All later advice
- * names it.
+ * The stack of the command line, else that of PULUMI_STACK, else the selected one, else the only
+ * one. All later advice names it. `needsState`: whether a backend that fails is an error.
  */
-export async function resolveStack(place: Place): Promise<StackFlags> {
+export async function resolveStack(place: Place, { needsState = true } = {}): Promise<StackFlags> {
   const { directory, stack } = place;
   adviseFor(place);
   const stated = stack || process.env["PULUMI_STACK"];
-  const target = { ...place, stack: stated || (await selectedStack(directory)) };
+  const target = { ...place, stack: stated || (await defaultStack(directory, needsState)) };
   adviseFor(target);
   return target;
+}
+
+async function defaultStack(directory: string, needsState: boolean): Promise<string> {
+  try {
+    return await selectedStack(directory);
+  } catch (error) {
+    requireProject(directory);
+    const message = messageOf(error);
+    if (NOT_SELECTED.test(message)) return onlyStack(directory, await backendStacks(directory));
+    // Without a login, the next call of Pulumi fails, and leads to the backend.
+    if (needsState && !NOT_LOGGED_IN.test(message)) throw error;
+    return onlyStack(directory, []);
+  }
+}
+
+/** The stack that `pulumi stack select` has chosen for this clone. Throws if there is none. */
+export async function selectedStack(directory: string): Promise<string> {
+  const args = ["stack", "--show-name", "--fully-qualify-stack-names"];
+  return withoutDefaultOrganization((await pulumiText(directory, args)).trim());
+}
+
+async function backendStacks(directory: string): Promise<string[]> {
+  const args = ["stack", "ls", "--json", "--fully-qualify-stack-names"];
+  const listed: unknown = JSON.parse(await pulumiText(directory, args));
+  const stacks = z.array(z.object({ name: z.string() })).parse(listed);
+  return stacks.map(({ name }) => withoutDefaultOrganization(name));
 }
 
 /**
  * In Pulumi Cloud, the bare name could be a stack of another organization. Each other backend has
  * only one, which is called `organization`.
  */
-export async function selectedStack(directory: string): Promise<string> {
-  const remedy = "If no stack is selected, pass --stack NAME, or run: pulumi stack select NAME";
-  const args = ["stack", "--show-name", "--fully-qualify-stack-names"];
-  const name = await pulumiText(directory, args, remedy).catch((error: unknown) => {
-    requireProject(directory);
-    throw error;
-  });
-  return name.trim().replace(/^organization\/[^/]+\//, "");
+const withoutDefaultOrganization = (stack: string): string =>
+  stack.replace(/^organization\/[^/]+\//, "");
+
+/**
+ * The one stack that the backend and the repository know, apart from its copies. A stack with
+ * settings counts also if this backend lacks it, because the user may mean that one.
+ */
+async function onlyStack(directory: string, ofBackend: readonly string[]): Promise<string> {
+  const names = new Set(ofBackend.map(stackName));
+  const known = [...ofBackend, ...stacksWithSettings(directory).filter((one) => !names.has(one))];
+  const all = known.length > 0 ? known : [...stackFiles(directory).keys()];
+  const isCopy = (stack: string): boolean =>
+    ifPossible(() => siteOfStack(directory, stackName(stack)).copy) !== undefined;
+  const stacks = all.filter((stack) => !isCopy(stack)).sort();
+  const [only] = stacks;
+  if (only !== undefined && stacks.length === 1) return only;
+  return refuse(
+    `no stack is selected, and the project has ${list(stacks) || "none"}`,
+    "Pass --stack NAME, or run: pulumi stack select NAME",
+  );
 }

@@ -28,11 +28,15 @@ export function givenSite({ directory, stack }: Place, given: string): StackSite
   return siteOfStack(directory, stackName(stack), file);
 }
 
-/** As the program finds it: the stack's configuration `site`, else `stacks/STACK.yaml`. */
+/**
+ * As the program finds it: the stack's configuration `site`, else `stacks/STACK.yaml`. With
+ * `withoutState`, the files of the repository answer if Pulumi cannot, and it gets the error.
+ */
 export async function siteFile(
   directory: string,
   stack: string,
   given?: string,
+  withoutState?: (error: unknown) => void,
 ): Promise<StackSite> {
   if (given !== undefined) return givenSite({ directory, stack }, given);
   requireProject(directory);
@@ -42,7 +46,9 @@ export async function siteFile(
     // A site with copies needs no stack of its own, and a free copy has none.
     const files = stackFiles(directory);
     const file = files.get(name) ?? files.get(copyOfStack(name)?.of ?? name);
-    if (file === undefined || hasCopies(file) === false) throw error;
+    if (file !== undefined && hasCopies(file) !== false) return { value: file };
+    if (withoutState === undefined) throw error;
+    withoutState(error);
     return { value: file };
   });
   try {

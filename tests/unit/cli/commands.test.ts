@@ -206,13 +206,13 @@ describe("validate", () => {
       expect((await check()).out).toContain(`${place("sites/eu.yaml")}: 0 hypervisors`);
     });
 
-    test("is unknown if Pulumi cannot read it: no other file is checked", async () => {
+    test("comes from the stack's settings if Pulumi cannot read it", async () => {
       rmSync(place("config"));
-      const { out, failure } = await check();
-      expect(out).toBe("");
-      const remedy = "To check a file without its stack: --site FILE";
-      expect(failure).toMatchObject({ exitCode: 1, remedy });
-      expect(String(failure)).toMatch(/pulumi config: .*No such file/);
+      writeFileSync(place("Pulumi.prod.yaml"), "config: { site:site: sites/eu.yaml }");
+      const { out } = await check();
+      rmSync(place("Pulumi.prod.yaml"));
+      expect(out).toMatch(/not checked without its state \(pulumi config: .*No such file/);
+      expect(out).toContain(`${place("sites/eu.yaml")}: 0 hypervisors`);
     });
   });
 

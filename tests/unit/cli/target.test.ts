@@ -81,7 +81,7 @@ test("validate --site needs no stack, and doctor goes on without one", async () 
   expect((await run("validate", ...site, "--no-flake")).code).toBe(0);
   expect(calls()).toEqual([]);
   const { code, out } = await run("doctor", "--no-hosts");
-  expect([code, out.match(/If no stack is selected/g)?.length]).toEqual([5, 1]);
+  expect([code, out.match(/Check your login/g)?.length]).toEqual([5, 1]);
 });
 
 describe("options after --", () => {
