@@ -47,6 +47,8 @@ export const confirmationSchema = z.object({
   wipes: z.record(z.string(), z.string()),
   /** By the machine-id of the host. */
   erasures: z.record(z.string(), erasure),
+  /** True: the state was empty, and the user has not agreed to take over the VMs of its name. */
+  refusesTakeover: z.boolean().optional(),
   /** Absent if the run has no plan of the program. */
   basis: planBasis.optional(),
 });

@@ -132,6 +132,21 @@ export interface FailureNotice {
   remedy?: string;
 }
 
+/** The first attempt to connect to a hypervisor has failed. The provider may try again. */
+export interface SilenceNotice {
+  kind: "silence";
+  urn: string;
+  host: string;
+  what: string;
+}
+
+/** A hypervisor that is new to the state has VMs of this stack. */
+export interface TakeoverNotice {
+  kind: "takeover";
+  urn: string;
+  vms: string[];
+}
+
 /** The identity of the image of a volume that loses it in a deletion. */
 export interface ImageNotice {
   kind: "image";
@@ -152,6 +167,8 @@ export type Notice =
   | FluxNotice
   | FoundNotice
   | FailureNotice
+  | SilenceNotice
+  | TakeoverNotice
   | ImageNotice
   | BasisNotice;
 

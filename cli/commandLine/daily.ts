@@ -10,10 +10,11 @@ export function addDailyCommands(program: Command, invocation: Invocation): void
     .description("show the plan, ask, and deploy the site")
     .argument("[pulumi-options...]", "options for pulumi preview and pulumi up, after --")
     .option("-y, --yes", "do not ask")
-    .action(async (options: string[], { yes = false }: { yes?: boolean }) => {
+    .option("--take-over", "after the loss of the state, take over the VMs")
+    .action(async (options: string[], flags: { yes?: boolean; takeOver?: boolean }) => {
       const { up } = await import("../commands/up.js");
       const { target, args } = await sharedWith(options);
-      end(await up(terminal, { yes, ...target }, args));
+      end(await up(terminal, { yes: false, ...flags, ...target }, args));
     });
 
   program

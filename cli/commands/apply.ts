@@ -7,6 +7,7 @@ import { forgeOf, repeatedPush, workflowOf } from "../forge/environment";
 import type { Marker } from "../forge/marker";
 import { planDifference } from "../preview/hash";
 import type { PlanHash } from "../preview/hash";
+import { agreesToTakeover, allowingTakeover } from "../preview/takeover";
 import { shortName } from "../preview/urn";
 import { textSummary } from "../report/text";
 import { watchState } from "../state/pulumi";
@@ -62,9 +63,11 @@ export async function apply(
   const now = await takePreview(terminal, flags, args, "pulumi-microvm apply");
   terminal.print(textSummary(now.model, now.run, terminal));
   if (now.hash === undefined) return endAfterFailedPreview(terminal, now);
+  const takesOver = now.model.takenOverVms !== undefined;
   if (isEmpty(now)) {
     terminal.note("There is nothing to review. pulumi up records new stack outputs and aliases.");
   } else if (isReviewedHere(flags)) {
+    if (takesOver && !(await agreesToTakeover(terminal, now.model, true))) return EXIT.notReviewed;
     if (!(await isAccepted(terminal, now, PASS_HASH))) return EXIT.notReviewed;
   } else {
     const reviewed = await reviewedPlan(terminal, flags, now);
@@ -74,6 +77,7 @@ export async function apply(
     }
     terminal.note(`The plan is the one of ${reviewed.place}.`);
   }
+  if (takesOver) now.confirmation = allowingTakeover(now.confirmation);
   await requireSameState();
   return applyPlan(terminal, flags, args, now);
 }

@@ -5,6 +5,7 @@ import { writeDriftIssue } from "../forge/driftIssue";
 import { forgeOf } from "../forge/environment";
 import { marker } from "../forge/marker";
 import { hasFindings } from "../preview/findings";
+import { optionsForCommand } from "../preview/options";
 import { comment } from "../report/comment";
 import { LONGEST_COMMENT } from "../report/cut";
 import { textSummary } from "../report/text";
@@ -23,7 +24,9 @@ export async function drift(
   flags: DriftFlags,
   args: readonly string[],
 ): Promise<ExitCode> {
-  const reported = await takePreview(terminal, flags, args, "pulumi-microvm drift");
+  // A host that is off may have drift, so --continue-on-error must not leave it out.
+  const options = optionsForCommand("preview", args);
+  const reported = await takePreview(terminal, flags, options, "pulumi-microvm drift");
   const { model, run } = reported;
   terminal.print(textSummary(model, run, terminal));
   const hasDrift = hasFindings(model);

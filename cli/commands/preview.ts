@@ -2,6 +2,7 @@
 import { appendFileSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ifPossible } from "../../contract/errors";
+import { list } from "../../contract/plural";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
 import { writeComment } from "../forge/comments";
@@ -9,12 +10,20 @@ import { forgeOf, workflowOf } from "../forge/environment";
 import { marker } from "../forge/marker";
 import { buildPreview } from "../preview/build";
 import type { Preview } from "../preview/build";
+import {
+  adviceForOffHosts,
+  blockingHosts,
+  hostsClosedBySite,
+  warningsOfLeftOut,
+} from "../preview/offHosts";
+import { continuesOnError } from "../preview/options";
 import { planKey } from "../preview/planKey";
 import { runPreview } from "../preview/run";
 import { comment, wholeReport } from "../report/comment";
 import type { RunInfo } from "../report/comment";
 import { LONGEST_COMMENT } from "../report/cut";
 import { textSummary } from "../report/text";
+import { remedyForAccess } from "../state/access";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
 import { makeRoom } from "../userFile";
@@ -38,21 +47,55 @@ export interface Reported extends Preview {
   key: string | undefined;
   /** The plan that the engine saved. It contains secrets. */
   savedPlan: string;
+  /** The hypervisors that the plan has not contacted. Its `up` must leave them out too. */
+  leftOut: string[];
+  /** The hypervisors that block the plan, because they do not answer. */
+  offHosts: string[];
 }
 
-/** Runs a preview, and adds information about the run for the report. */
+/**
+ * Runs a preview, and adds information about the run for the report. With `--continue-on-error`, a
+ * plan that fails because hypervisors are off is made again without them.
+ */
 export async function takePreview(
   terminal: Terminal,
   flags: StackFlags,
   args: readonly string[],
   command: string,
 ): Promise<Reported> {
-  const { directory, stack } = flags;
+  const closed = hostsClosedBySite(flags);
+  const first = await previewWithout(terminal, flags, args, command, closed);
+  const skipped = continuesOnError(args) ? first.offHosts : [];
+  if (skipped.length > 0) terminal.note(`Planning again without ${list(skipped)}.`);
+  const plan =
+    skipped.length === 0
+      ? first
+      : await previewWithout(terminal, flags, args, command, [...closed, ...skipped]);
+  plan.model.warnings.push(...warningsOfLeftOut(plan.model, plan.leftOut, skipped));
+  return plan;
+}
+
+async function previewWithout(
+  terminal: Terminal,
+  { directory, stack }: StackFlags,
+  args: readonly string[],
+  command: string,
+  leftOut: string[],
+): Promise<Reported> {
   const key = planKey(process.env);
+  const silent: string[] = [];
+  const onSilence = (host: string, what: string): void => {
+    silent.push(host);
+    terminal.note(`${what}; trying again`);
+    if (!continuesOnError(args)) terminal.note(adviceForOffHosts([host]));
+  };
   const recording = await terminal.during("pulumi preview", () =>
-    runPreview({ directory, stack, args }),
+    runPreview({ directory, stack, args, leftOut, onSilence }),
   );
   const preview = buildPreview(recording, key);
+  for (const problem of preview.model.problems.filter(({ resource }) => resource === "")) {
+    problem.remedy ||= remedyForAccess(problem.text) ?? "";
+  }
   const { commit, jobUrl } = workflowOf(process.env);
   const run: RunInfo = {
     stack: "",
@@ -65,7 +108,15 @@ export async function takePreview(
   };
   const known = preview.model.stack;
   const full = known === "" ? fullStackName(directory, stack) : known;
-  return { ...preview, run: { ...run, stack: full }, key, stack: full, savedPlan: recording.plan };
+  return {
+    ...preview,
+    run: { ...run, stack: full },
+    key,
+    stack: full,
+    savedPlan: recording.plan,
+    leftOut,
+    offHosts: blockingHosts(preview.model, silent),
+  };
 }
 
 export async function preview(

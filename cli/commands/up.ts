@@ -2,13 +2,16 @@
 import { withTarget } from "../../base/advice";
 import { parseUrn } from "../../base/urn";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
+import { list } from "../../contract/plural";
 import { hasRefusedLoss } from "../confirmation";
 import { EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { problemsOfUp } from "../preview/build";
 import type { Diagnostic } from "../preview/events";
 import type { PreviewModel } from "../preview/model";
+import { adviceForOffHosts } from "../preview/offHosts";
 import { runUp } from "../preview/run";
+import { agreesToTakeover, allowingTakeover } from "../preview/takeover";
 import { shortName } from "../preview/urn";
 import { progressOn } from "../progress/follow";
 import { agrees } from "../question";
@@ -24,21 +27,27 @@ import type { Reported } from "./preview";
 
 export async function up(
   terminal: Terminal,
-  flags: StackFlags & { yes: boolean },
+  flags: StackFlags & { yes: boolean; takeOver?: boolean },
   args: readonly string[],
 ): Promise<ExitCode> {
   const requireSameState = await watchState(flags, "up");
   const plan = await takePreview(terminal, flags, args, "pulumi-microvm up");
   terminal.print(textSummary(plan.model, { hash: "" }, terminal));
   if (plan.hash === undefined) return endAfterFailedPreview(terminal, plan);
+  const takesOver = plan.model.takenOverVms !== undefined && flags.takeOver !== true;
+  if (takesOver && !(await agreesToTakeover(terminal, plan.model, !flags.yes))) {
+    return EXIT.notReviewed;
+  }
+  if (takesOver || flags.takeOver === true) plan.confirmation = allowingTakeover(plan.confirmation);
   const mustAsk = !flags.yes && !isEmpty(plan);
   if (mustAsk && !(await isAccepted(terminal, plan, "Pass --yes."))) return EXIT.notReviewed;
   await requireSameState();
   return applyPlan(terminal, flags, args, plan);
 }
 
-export function endAfterFailedPreview(terminal: Terminal, { model }: Reported): ExitCode {
+export function endAfterFailedPreview(terminal: Terminal, { model, offHosts }: Reported): ExitCode {
   terminal.note("Nothing was changed: the preview failed.");
+  if (offHosts.length > 0) terminal.note(adviceForOffHosts(offHosts));
   return model.problems.length > 0 ? EXIT.blocked : EXIT.failed;
 }
 
@@ -66,15 +75,16 @@ export async function applyPlan(
   terminal: Terminal,
   flags: StackFlags,
   args: readonly string[],
-  { savedPlan, model, confirmation, stack: name }: Reported,
+  { savedPlan, model, confirmation, leftOut, stack: name }: Reported,
 ): Promise<ExitCode> {
   const { directory, stack } = flags;
   const isKnown = (message: Diagnostic): boolean => isInPlan(model, message);
   const progress = terminal.screen && progressOn(terminal.screen, savedPlan, { isKnown });
-  const recording = await runUp({ directory, stack, args, confirmation }, progress);
+  const recording = await runUp({ directory, stack, args, confirmation, leftOut }, progress);
   if (recording.exitCode === 0) {
     const result = terminal.paint("green", `${name} is deployed.`);
     terminal.print(`${result} Next: ${ownCommand(flags, nextCommand(model))}`);
+    if (leftOut.length > 0) terminal.print(`Not contacted, and not changed: ${list(leftOut)}`);
     for (const text of await webLines(flags)) terminal.print(text);
     return EXIT.done;
   }

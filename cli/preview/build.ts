@@ -30,6 +30,7 @@ import {
   volumeChanges,
 } from "./plan";
 import { problemsOf, unreadOf, warningsOf } from "./problems";
+import { startsWithoutState } from "./takeover";
 import { ValueReader, at } from "./values";
 
 /** What a preview left behind. */
@@ -67,6 +68,8 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
   const losses = isWhole ? plannedLosses(log.steps, announced) : [];
   const kept = keptVolumes(log.steps);
   const addOns = newAddOns(log.steps);
+  const isFirst = startsWithoutState(log.steps);
+  const { takenOverVms } = notices;
   const model: PreviewModel = {
     stack: stackOf(log),
     isWhole,
@@ -84,6 +87,7 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
     ...fluxField(notices),
     ...(losses.length > 0 && { losses }),
     ...uncoveredField(log.steps),
+    ...(isFirst && takenOverVms.length > 0 && { takenOverVms }),
     drift: driftOf(log, isWhole),
     changes: changesOf(log.steps),
     unchanged: log.steps.filter((step) => !isChange(step)).map(({ urn }) => urn),
@@ -91,7 +95,10 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
   return {
     model: redacted(model, reader),
     hash: isWhole ? planHash(log.steps, notices.flux) : undefined,
-    confirmation: confirmationOfPlan(log.steps, recording.notices),
+    confirmation: {
+      ...confirmationOfPlan(log.steps, recording.notices),
+      ...(isFirst && { refusesTakeover: true }),
+    },
   };
 }
 

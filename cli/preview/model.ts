@@ -30,6 +30,8 @@ export interface PreviewModel {
   losses?: ChangedLoss[];
   /** The claims whose volume the `up` retains. Absent if there are none. */
   uncoveredClaims?: string[];
+  /** The VMs that an empty state takes over. Absent if there are none. */
+  takenOverVms?: string[];
   drift: Drift[];
   changes: Change[];
   /** URNs of the resources that do not change. */

@@ -12,6 +12,7 @@ import type {
   PlanNotice,
   ServiceOutage,
   ServicesNotice,
+  TakeoverNotice,
 } from "../../contract/notices";
 import { parseJson } from "../../contract/json";
 import { mergedOutages } from "../../contract/outages";
@@ -81,6 +82,11 @@ const failureNotice = z.object({
   what: z.string(),
   remedy: z.string().exactOptional(),
 }) satisfies z.ZodType<FailureNotice>;
+const takeoverNotice = z.object({
+  kind: z.literal("takeover"),
+  urn: z.string(),
+  vms: z.array(z.string()),
+}) satisfies z.ZodType<TakeoverNotice>;
 const notice = z.discriminatedUnion("kind", [
   planNotice,
   clusterNotice,
@@ -88,6 +94,7 @@ const notice = z.discriminatedUnion("kind", [
   fluxNotice,
   foundNotice,
   failureNotice,
+  takeoverNotice,
 ]);
 
 /** The plan of each resource, and each failure once. */
@@ -101,6 +108,8 @@ export interface Notices {
   /** The last plan of each resource. A program with several sites can have several. */
   flux: readonly FluxNotice[];
   findings: ReadonlyMap<string, Finding>;
+  /** The VMs of this stack on hypervisors that are new to the state. */
+  takenOverVms: string[];
 }
 
 export function parseNotices(text: string, reader: ValueReader): Notices {
@@ -109,6 +118,7 @@ export function parseNotices(text: string, reader: ValueReader): Notices {
   const flux = new Map<string, FluxNotice>();
   const services = new Map<string, ServicesNotice>();
   const findings = new Map<string, Finding>();
+  const takenOver = new Set<string>();
   let cluster: ClusterPlan | undefined;
   for (const line of text.split("\n")) {
     const parsed = notice.safeParse(parseJson(reader.redact(line)));
@@ -119,6 +129,7 @@ export function parseNotices(text: string, reader: ValueReader): Notices {
     else if (found.kind === "services") services.set(found.urn, found);
     else if (found.kind === "flux") flux.set(found.urn, found);
     else if (found.kind === "found") findings.set(found.urn, found.found);
+    else if (found.kind === "takeover") found.vms.forEach((vm) => takenOver.add(vm));
     else failures.set(JSON.stringify([found.urn, found.cause, found.what]), found);
   }
   return {
@@ -128,6 +139,7 @@ export function parseNotices(text: string, reader: ValueReader): Notices {
     services: mergedOutages([...services.values()].sort(byUrn).flatMap((one) => one.services)),
     flux: [...flux.values()].sort(byUrn),
     findings,
+    takenOverVms: [...takenOver].sort(),
   };
 }
 

@@ -6,10 +6,13 @@ import { join } from "node:path";
 import { makePrivateDirectory, removePrivateDirectory } from "../../base/privateDirectory";
 import type { Finished } from "../../base/process";
 import type { Confirmation } from "../../contract/confirmation";
+import { LEFT_OUT_HOSTS } from "../../contract/leftOutHosts";
 import { NOTICES_FILE } from "../../contract/notices";
 import { writeConfirmation } from "../confirmation";
 import { startPulumi } from "../state/pulumi";
 import type { Recording } from "./build";
+import { optionsForCommand } from "./options";
+import { watchSilences } from "./silences";
 
 interface RunOptions {
   /** The user's project. */
@@ -17,6 +20,10 @@ interface RunOptions {
   stack: string;
   /** More arguments for Pulumi. */
   args: readonly string[];
+  /** The hypervisors that this run does not contact. */
+  leftOut?: readonly string[];
+  /** Called once for each hypervisor that does not answer, as soon as that is known. */
+  onSilence?: (host: string, what: string) => void;
 }
 
 interface UpOptions extends RunOptions {
@@ -37,7 +44,8 @@ export function runPreview(options: RunOptions): Promise<Recording> {
   const command = ["preview", "--diff", "--color=never", "--non-interactive"];
   // The event log contains no secrets. The plan does, so that a changed secret changes the hash.
   // Pulumi then also prints them to stdout.
-  return record(options, "discard", (plan) => [
+  const args = optionsForCommand("preview", options.args);
+  return record({ ...options, args }, "discard", (plan) => [
     ...command,
     `--save-plan=${plan}`,
     "--show-secrets",
@@ -47,14 +55,22 @@ export function runPreview(options: RunOptions): Promise<Recording> {
 /** Without `follow`, Pulumi shows the progress. The stack outputs would hide its errors. */
 export function runUp(options: UpOptions, follow?: Follower): Promise<Recording> {
   const command = ["up", "--yes", "--skip-preview", "--non-interactive", "--suppress-outputs"];
-  if (follow === undefined || options.args.some((word) => OF_OUTPUT.test(word))) {
-    return record(options, "inherit", () => command);
+  const args = optionsForCommand("up", options.args);
+  if (follow === undefined || args.some((word) => OF_OUTPUT.test(word))) {
+    return record({ ...options, args }, "inherit", () => command);
   }
-  return record(options, "text", () => [...command, "--color=never"], follow);
+  return record({ ...options, args }, "text", () => [...command, "--color=never"], follow);
 }
 
 async function record(
-  { directory, stack, args, confirmation }: RunOptions & Partial<UpOptions>,
+  {
+    directory,
+    stack,
+    args,
+    confirmation,
+    leftOut = [],
+    onSilence,
+  }: RunOptions & Partial<UpOptions>,
   output: "discard" | "inherit" | "text",
   command: (planFile: string) => string[],
   follow?: Follower,
@@ -70,12 +86,16 @@ async function record(
       ...process.env,
       PULUMI_DEBUG_COMMANDS: "true",
       [NOTICES_FILE]: notices,
+      [LEFT_OUT_HOSTS]: leftOut.join(),
       ...(confirmation && writeConfirmation(place, confirmation)),
     };
     const words = [...command(plan), ...log, ...args];
     const pulumi = startPulumi(words, { cwd: directory, env, output });
     passSignals(pulumi.child);
-    await follow?.(events, pulumi.finished);
+    await Promise.all([
+      follow?.(events, pulumi.finished),
+      onSilence && watchSilences(notices, pulumi.finished, onSilence),
+    ]);
     const { code, stderr } = await pulumi.finished;
     const read = (file: string): string => readFileSync(file, "utf8");
     const files = { events: read(events), notices: read(notices), plan: read(plan) };

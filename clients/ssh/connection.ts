@@ -34,15 +34,20 @@ const BY_OPTIONS = /no matching|connect: failure|Address family|Invalid argument
 /** RFC 4254, section 5.1. A closed port has another reason. */
 const ADMINISTRATIVELY_PROHIBITED = 1;
 
-/** Connects to `hop`. Retries transient errors, never a rejected key or a wrong host key. */
+/**
+ * Connects to `hop`. Retries transient errors, never a rejected key or a wrong host key.
+ * `onSilence` is called at once if the first attempt does not reach it.
+ */
 export async function connect(
   name: string,
   hop: SshHop,
   config: ProviderConfig,
   wait: Wait,
+  onSilence?: (error: ProviderError) => void,
 ): Promise<Client> {
   return poll({ signal: wait.signal, pauseMs: jitter, endsInPause: true }, ({ count }) =>
     connectOnce({ name, hop, runsScripts: true }, config, wait).catch((error: unknown) => {
+      if (count === 1 && hasReason(error, "unreachable")) onSilence?.(error);
       if (!(error instanceof ProviderError) || count >= attemptsFor(error)) throw error;
       wait.failed("waiting to connect again", error);
       return new NotYet(error);

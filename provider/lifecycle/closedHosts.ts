@@ -4,13 +4,26 @@
  * can be deleted, and only from the state.
  */
 import { parseUrn } from "../../base/urn";
+import { LEFT_OUT_HOSTS } from "../../contract/leftOutHosts";
 import type { PlanNotice } from "../../contract/notices";
 import { ProviderError, hasReason } from "../../base/errors";
 import type { Cause } from "../../base/errors";
 import { ReportedElsewhere } from "../../clients/host/failures";
-import type { Closed } from "../../base/configSchema";
+import type { Closed, ProviderConfig } from "../../base/configSchema";
 import type { Context } from "./resource";
 import type { ValueMap } from "../../base/wire";
+
+const leftOutHosts = (): string[] => (process.env[LEFT_OUT_HOSTS] ?? "").split(",");
+
+/** The configuration, with `maintenance` for the hosts that the CLI leaves out of this run. */
+export function withLeftOutHosts(config: ProviderConfig): ProviderConfig {
+  const leftOut = leftOutHosts();
+  const hosts = Object.entries(config.hosts).map(
+    ([name, host]) =>
+      [name, leftOut.includes(name) ? { ...host, maintenance: true } : host] as const,
+  );
+  return { ...config, hosts: Object.fromEntries(hosts) };
+}
 
 function hostOf(inputs: ValueMap): string | undefined {
   const { host } = inputs;
@@ -41,7 +54,8 @@ export function refuseIfClosed(context: Context, inputs: ValueMap, verb: string)
     `${host} is ${how}: nothing is ${verb} there`,
     how === "forgotten"
       ? "To use the host again, remove forget: true from the hypervisor."
-      : `Remove maintenance: true from the hypervisor first.${gone}`,
+      : `Remove maintenance: true if the site has it, and run up when ${host} is back. ` +
+          `Until then, take this change out of the site.${gone}`,
   );
 }
 

@@ -78,7 +78,11 @@ export class HostPool {
   private memberChanges: Rollout | undefined;
   private addOns: ClusterReleases | undefined;
 
-  constructor(readonly config: ProviderConfig) {}
+  /** `onSilence` learns of a hypervisor that does not answer, before the attempts are over. */
+  constructor(
+    readonly config: ProviderConfig,
+    private readonly onSilence?: (host: string, error: ProviderError) => void,
+  ) {}
 
   /** The cluster of the configuration. */
   cluster(): ClusterAccess {
@@ -119,7 +123,9 @@ export class HostPool {
     const known = this.hypervisors.get(name);
     if (known !== undefined) return known;
     const config = this.configOf(name);
-    const transport = new Transport(name, (wait) => connect(name, config, this.config, wait));
+    const transport = new Transport(name, (wait) =>
+      connect(name, config, this.config, wait, (error) => this.onSilence?.(name, error)),
+    );
     const waitSeconds = config.waitTimeoutSeconds;
     const onFacts = (facts: HostFacts): void => this.renewGuests(name, facts);
     const host = new Host<HostFacts>(transport, {

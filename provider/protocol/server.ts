@@ -16,6 +16,7 @@ import { readConfirmation } from "../../base/confirmation";
 import { withItems } from "../../base/diff";
 import type { ChangeKind, Changes } from "../../base/diff";
 import { InitFailed, ProviderError, hasReason, messageOf } from "../../base/errors";
+import { withLeftOutHosts } from "../lifecycle/closedHosts";
 import { HostPool } from "../lifecycle/pool";
 import { sweepPrivateDirectories } from "../../base/privateDirectory";
 import { engineText } from "../../base/printable";
@@ -87,7 +88,9 @@ export class Provider {
       configure: unary<messages.ConfigureRequest, pb.ConfigureResponse>((request) => {
         sweepPrivateDirectories();
         const config = parseConfig(request.properties("args") ?? {});
-        this.pool = new HostPool(config);
+        this.pool = new HostPool(withLeftOutHosts(config), (host, { what }) => {
+          this.log.notice({ kind: "silence", urn: "", host, what });
+        });
         this.registered.clear();
         this.registered.takeOverClusters();
         // With `--target`, the engine starts the plugin `kubernetes`, but checks no `ClusterApi`.

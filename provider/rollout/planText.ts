@@ -200,14 +200,19 @@ export function wordsOf(reason: Reason): { what: string; remedy: string } {
         what: `other controllers are not healthy: ${list(reason.down)}`,
         remedy: remedyFor(reason, "repair them first, or remove them from the site"),
       };
-    case "too-many-down":
+    case "too-many-down": {
+      const { down, maxUnavailable, inMaintenance } = reason;
+      const remedy = remedyFor(
+        reason,
+        `repair them first, or raise cluster.maxUnavailable (${maxUnavailable})`,
+      );
+      // A host can be off for days. The quorum has its own guard.
+      const meanwhile = `, or set cluster.maxUnavailable to ${down.length + 1} until then`;
       return {
-        what: `${list(reason.down)} ${reason.down.length === 1 ? "is" : "are"} down already`,
-        remedy: remedyFor(
-          reason,
-          `repair them first, or raise cluster.maxUnavailable (${reason.maxUnavailable})`,
-        ),
+        what: `${list(down)} ${down.length === 1 ? "is" : "are"} down already`,
+        remedy: inMaintenance === undefined ? remedy : remedy + meanwhile,
       };
+    }
     case "others-down":
       return {
         what: `${list(reason.down)} ${reason.down.length === 1 ? "is" : "are"} down`,

@@ -1,12 +1,13 @@
 /** A host belongs to one stack. Its owner is recorded on the host and named in previews. */
-import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { makeRecord } from "../../base/ownership";
 import type { ValueMap } from "../../base/wire";
+import { CONFIRMATION_FILE, NOTHING_CONFIRMED } from "../../contract/confirmation";
+import { NOTICES_FILE } from "../../contract/notices";
 import type { Sandbox } from "../scripts/sandbox";
 import { documented } from "../troubleshooting";
 import { hypervisor } from "./inputs";
-import { failure } from "./providerProcess";
-import type { ProviderProcess } from "./providerProcess";
+import { ProviderProcess, failure } from "./providerProcess";
 import { CHECKS, StacksOnHost, urnOf } from "./stacksOnHost";
 
 const checks = Object.fromEntries(CHECKS.map((check) => [check, "off"]));
@@ -70,6 +71,29 @@ test("a stack without a state warns before it takes over VMs of its name", async
   expect(await lab.logged("takes them over")).toContain(
     "VMs of stack lab of project site are there: kc1, kw1.",
   );
+  expect(await lab.logged("takes them over")).toContain("another backend, use that one");
+
+  // Through the CLI, the run needs the user's agreement.
+  const [confirmation, notices] = [box.path("confirmation"), box.path("notices")];
+  const bound = await ProviderProcess.start({
+    [CONFIRMATION_FILE]: confirmation,
+    [NOTICES_FILE]: notices,
+  });
+  const create = (refusesTakeover: boolean) => {
+    writeFileSync(confirmation, JSON.stringify({ ...NOTHING_CONFIRMED, refusesTakeover }));
+    return bound.create("Hypervisor", inputs);
+  };
+  try {
+    bound.urn = lab.urn;
+    await stacks.newRun(bound);
+    expect((await failure(create(true))).message).toMatch(/did not show: kc1, kw1\n.*--take-over/);
+    expect(readFileSync(notices, "utf8")).toMatch(/"kind":"takeover".*"vms":\["kc1","kw1"]/);
+    expect(claims()).toEqual([]);
+    await create(false);
+    expect(claims()).toEqual(CLAIMED);
+  } finally {
+    await bound.stop();
+  }
 });
 
 test("if two stacks see the host free at the same time, one of them gets it", async () => {

@@ -1,4 +1,9 @@
 /** The resources of a Site: one warning for a host that cannot be read, and keys of the site. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { LEFT_OUT_HOSTS } from "../../contract/leftOutHosts";
+import { NOTICES_FILE } from "../../contract/notices";
 import { configOf, hypervisor, volume } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { keyPair, startScriptedHost } from "./scriptedHost";
@@ -58,6 +63,29 @@ test.each([false, true])(
     expect((await provider.diff("Volume", state, volume, volume)).some).toBe(!maintenance);
   },
 );
+
+test("a silent host is noticed at its first attempt, and can be left out of a run", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "notices-"));
+  const notices = join(directory, "notices");
+  const runWithout = async (hosts: string): Promise<string[]> => {
+    writeFileSync(notices, "");
+    await provider.stop();
+    provider = await ProviderProcess.start({ [NOTICES_FILE]: notices, [LEFT_OUT_HOSTS]: hosts });
+    provider.urn = inSite;
+    await provider.configure(configOf(host, operator, { port: 1 }));
+    const read = await provider.read("Volume", "hv1/kc1.var", volume, state);
+    expect(read).toMatchObject({ properties: state });
+    return readFileSync(notices, "utf8").match(/"kind":"\w+"(,"urn":"","host":"\w+")?/g) ?? [];
+  };
+  expect(await runWithout("hv10")).toEqual([
+    '"kind":"silence","urn":"","host":"hv1"',
+    '"kind":"failure"',
+  ]);
+  expect(await runWithout("hv2,hv1")).toEqual([]);
+  const { message } = await failure(provider.create("Volume", volume, true));
+  expect(message).toMatch(/nothing is created there\n.* run up when hv1 is back/);
+  rmSync(directory, { recursive: true });
+});
 
 test("a fault of Check names the key of the site, and a move is one fault", async () => {
   await provider.configure(configOf(host, operator));

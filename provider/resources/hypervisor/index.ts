@@ -6,7 +6,7 @@ import { declaration, inputs } from "../../../contract/resources/hypervisor";
 import type { Inputs, State, Verdict } from "../../../contract/resources/hypervisor";
 import { CHECK_NAMES } from "../../../contract/names";
 import type { CheckMode, CheckName } from "../../../contract/names";
-import { ProviderError } from "../../../base/errors";
+import { ProviderError, UnconfirmedError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Owner } from "../../../base/ownership";
 import type { Context, Resource } from "../../lifecycle/resource";
@@ -155,11 +155,24 @@ function requireUplink(facts: HostFacts, id: string): Pick<Inputs, "bridge" | "n
 function warnOfTakeover({ log, urn }: Context, host: string, facts: HostFacts): void {
   const vms = vmsOf(facts, urn);
   if (vms.length === 0) return;
+  log.notice({ kind: "takeover", urn, vms });
   log.warning(
     urn,
     `${host} is not in the state, but VMs of ${describeStack(urn)} are there: ${vms.join(", ")}. ` +
       "An up takes them over with their disks. This is correct if the state was lost. " +
+      "If the state is in another backend, use that one: pulumi login URL. " +
       "If they belong to another stack with the same names, first change `name` in Pulumi.yaml",
+  );
+}
+
+/** The CLI asks before a takeover. This covers VMs that its plan has not seen. */
+function refuseTakeover({ confirmation, urn }: Context, host: string, facts: HostFacts): void {
+  const vms = vmsOf(facts, urn);
+  if (confirmation?.refusesTakeover !== true || vms.length === 0) return;
+  throw new UnconfirmedError(
+    `${host} has VMs of this stack that the plan did not show: ${vms.join(", ")}`,
+    "Check that Pulumi uses the right backend: pulumi whoami --verbose. " +
+      "If the state is lost, take them over: pulumi-microvm up --take-over",
   );
 }
 
@@ -266,6 +279,7 @@ export const hypervisor: Resource<Inputs, State> = {
   async refuse(context, wanted, _observed, recorded, before) {
     const facts = await context.pool.get(wanted.host).read(context);
     if (wanted.copyOf !== undefined) await refuseInheritance(context, wanted, facts, before);
+    else if (recorded === undefined) refuseTakeover(context, wanted.host, facts);
     refuse(context, wanted, facts, recorded, before);
     // A preview does not call the provider for the removal of a VM.
     const isRemoved = (vm: string): boolean => !wanted.wants.some(({ name }) => name === vm);

@@ -15,13 +15,14 @@ const before = { ...process.env };
  * It "previews" what is in `events`, and keeps the arguments of each call in `calls`. The stack has
  * the configuration in `config`, and the state in `outputs`. `meanwhile`: the state after another
  * run, which ends during the preview. `failed-up`: the events of the next `up`, which fails.
- * `selected`: the selected stack.
+ * `selected`: the selected stack. `before`: a test's own lines of sh, which run first.
  */
 const PULUMI = `#!/bin/sh
 printf '%s\\n' "$*" >>'${place("calls")}'
 for word; do
   case $word in --event-log=*) log=\${word#*=} ;; --save-plan=*) plan=\${word#*=} ;; esac
 done
+[ ! -e '${place("before")}' ] || . '${place("before")}'
 case $1 in
   up) [ ! -e '${place("failed-up")}' ] || { mv '${place("failed-up")}' "$log"; exit 255; } ;;
   preview)
@@ -68,7 +69,7 @@ export function useStandIns(): void {
       GITHUB_SHA: "merged",
       PULUMI_MICROVM_PLAN_KEY: KEY,
     };
-    rmSync(place("calls"), { force: true });
+    for (const name of ["calls", "before"]) rmSync(place(name), { force: true });
     forge.pulls["merged"] = [{ number: 7, merged_at: "now", merge_commit_sha: "merged" }];
     writeFileSync(place("config"), "{}");
     writeFileSync(place("selected"), "organization/site/prod\n");

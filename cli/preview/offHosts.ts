@@ -1,0 +1,65 @@
+/** Hypervisors that are off: finds them in a plan, and says how to go on without them. */
+import { stackFiles } from "../../base/stackFiles";
+import { ifPossible } from "../../contract/errors";
+import { list } from "../../contract/plural";
+import { loadStackSite, siteOfStack } from "../../site/stack";
+import { stackName } from "../state/target";
+import type { StackFlags } from "../state/target";
+import type { PreviewModel, Problem } from "./model";
+import { CONTINUE_ON_ERROR } from "./options";
+
+/**
+ * The hypervisors with `maintenance` or `forget` in the site file, also by their former names. The
+ * refresh would wait for them until an `up` has recorded the key. The program reports a site file
+ * that cannot be read.
+ */
+export function hostsClosedBySite({ directory, stack }: StackFlags): string[] {
+  const name = stackName(stack);
+  const site = ifPossible(() =>
+    loadStackSite(siteOfStack(directory, name, stackFiles(directory).get(name))),
+  );
+  return (site?.model.hypervisors ?? [])
+    .filter(({ maintenance, forget }) => maintenance || forget)
+    .flatMap(({ name, renamedFrom }) => (renamedFrom === undefined ? [name] : [name, renamedFrom]));
+}
+
+/**
+ * Those of the silent hosts that block the plan. A host that has only moved to another address is
+ * silent in the refresh too, but blocks nothing.
+ */
+export function blockingHosts({ problems }: PreviewModel, silent: Iterable<string>): string[] {
+  const blocks = (host: string): boolean =>
+    problems.some(({ resource }) => resource === `Hypervisor ${host}`);
+  return [...silent].filter(blocks).sort();
+}
+
+/** The two ways to change the VMs of the other hosts. */
+export function adviceForOffHosts(hosts: readonly string[]): string {
+  return (
+    `To go on without ${list(hosts)}, set maintenance: true for ` +
+    `${hosts.length === 1 ? "it" : "them"} in the site file.\n` +
+    `For one run only: pulumi-microvm up -- ${CONTINUE_ON_ERROR}`
+  );
+}
+
+/** For each host that is left out, a warning about the changes that wait for it. */
+export function warningsOfLeftOut(
+  { machines }: PreviewModel,
+  hosts: readonly string[],
+  silent: readonly string[],
+): Problem[] {
+  return hosts.flatMap((host) => {
+    // A machine without changes has no reason.
+    const waiting = machines
+      .filter((one) => one.host === host && one.effect === "nothing" && one.reason !== "")
+      .map(({ name }) => name);
+    const parts = [
+      ...(silent.includes(host) ? ["it does not answer, and counts as in maintenance"] : []),
+      ...(waiting.length > 0 ? [`the changes of ${list(waiting)} wait until it is back`] : []),
+    ];
+    const text = `${host} is left out of this run: ${parts.join("; ")}`;
+    return parts.length === 0
+      ? []
+      : { resource: `Hypervisor ${host}`, text, remedy: "", others: 0 };
+  });
+}
