@@ -28,7 +28,7 @@ export interface Target {
 /** The commands of the CLI that work on a project. */
 export const OWN_COMMANDS = (
   "guest-key validate doctor up kubeconfig status ssh logs preview apply drift copy reattach " +
-  "purge destroy drain undrain authorize-keys backup restore"
+  "purge destroy drain undrain authorize-keys backup restore restart"
 ).split(" ");
 
 /** Pulumi's commands that work on a stack, and those that need only the project. */

@@ -31,6 +31,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   validate: ["", "--site stacks/test.yaml --no-flake"],
   doctor: ["", "--no-hosts"],
   up: ["", "--stack staging --yes"],
+  restart: ["kw1", "kc1 kc2 kc3 --yes"],
   kubeconfig: ["", "~/.kube/prod"],
   status: ["--stack prod", "--watch 5"],
   ssh: ["hv1", "kw1 journalctl -u k0s -n 50", "kw1 'cat > /root/notes' < notes", "-t kw1 top"],

@@ -52,6 +52,8 @@ export type { PodOfClaim, Reattached } from "./resources/retention/reattach";
 export { describeVolume, withClusterApi } from "./resources/retention/released";
 export type { ReleasedVolume, Retention } from "./resources/retention/released";
 export { mayBeMember } from "./resources/microVm/leavingMember";
+export { planRestart, recordedVmNames, restartVms } from "./restart";
+export type { ContextMaker, RestartPlan, VmToRestart } from "./restart";
 export { untilInTime } from "./resources/shared/slots";
 export type { Context, DestroyRequest, HostData, HostPool, StackObjects, Room };
 export type { Orphan, Stack, StateResource };

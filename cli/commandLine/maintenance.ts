@@ -9,6 +9,16 @@ export function addMaintenanceCommands(
   { terminal, shared, end }: Invocation,
 ): void {
   program
+    .command("restart")
+    .description("drain and restart VMs, in the order and with the checks of up")
+    .argument("<vms...>", "VMs of the stack; no edit of the site is applied")
+    .option("-y, --yes", "do not ask")
+    .action(async (vms: string[], { yes = false }: { yes?: boolean }) => {
+      const { restart } = await import("../commands/restart.js");
+      end(await restart(terminal, [...new Set(vms)], { yes, ...(await shared()) }));
+    });
+
+  program
     .command("reattach")
     .description("give a released volume of the cluster back to its claim")
     .argument("<name>", "NAMESPACE/CLAIM, or the volume, as status lists it", someText)

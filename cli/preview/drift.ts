@@ -20,7 +20,9 @@ export function driftOf(log: EventLog, isWhole: boolean): Drift[] {
   const read = refreshes.flatMap((refresh) => {
     const step = planned.get(refresh.urn);
     const isUpdated = step !== undefined && step.op !== "same" && isChange(step);
-    const found = ofRefresh(refresh, isWhole && isUpdated);
+    const found = ofRefresh(refresh, isWhole && isUpdated).filter(
+      ({ path }) => !(CHANGED_BY_BOOT.includes(path) && hasBootedRecorded(refresh)),
+    );
     if (!isRecordedByNode(refresh, refreshes)) return found;
     return found.filter(({ path }) => !CHANGED_BY_NODE.includes(keysOf(path)[0] ?? ""));
   });
@@ -33,6 +35,27 @@ export function driftOf(log: EventLog, isWhole: boolean): Drift[] {
 
 /** A new claim is work for the next `up`, but nothing has gone wrong. */
 const canDrift = ({ urn }: Step): boolean => parseUrn(urn).type !== RETENTION;
+
+/** The outputs that change when a VM boots a system that it had only installed, or switched to. */
+const CHANGED_BY_BOOT: readonly string[] = [
+  "booted",
+  "bootedHardware",
+  "system",
+  "address",
+  "hostName",
+  "stale",
+] satisfies (keyof VmState)[];
+
+/** Whether a VM has restarted into the runner that the last `up` installed, as `restart` does. */
+function hasBootedRecorded({ urn, before, after }: Step): boolean {
+  if (before === undefined || after === undefined) return false;
+  const { type } = parseUrn(urn);
+  const { runner, booted } = before.outputs;
+  const now = after.outputs;
+  if (now["runner"] !== runner || now["running"] !== true || now["stale"] !== false) return false;
+  if (type === "microvm:index:K0sNode") return true;
+  return type === "microvm:index:MicroVm" && booted !== runner && now["booted"] === runner;
+}
 
 /** The outputs of a member's `MicroVm` that a rolling change by its `K0sNode` outdates. */
 const CHANGED_BY_NODE: readonly unknown[] = [

@@ -30,17 +30,21 @@ const schema = z.object({
           delete: z.boolean().default(false),
           protect: z.boolean().default(false),
           retainOnDelete: z.boolean().default(false),
+          customTimeouts: z.object({ update: z.number().optional() }).nullish(),
           inputs: properties,
           outputs: properties,
         }),
       )
       .nullish(),
+    pending_operations: z.array(z.object({ type: z.string() })).nullish(),
   }),
 });
 
 export interface StackState extends Stack {
   /** The resources of all packages. Absent if the state has no site. */
   declared?: (Declared & { type: string; protect: boolean; retainOnDelete: boolean })[];
+  /** The engine has begun an update or a deletion, and has not recorded its end. */
+  isBeingUpdated?: boolean;
 }
 
 export type { StackFlags };
@@ -93,7 +97,8 @@ async function stateOfSite(
 
 /** Undefined if the state has no provider. */
 export function parseState(text: string): StackState | undefined {
-  const resources = schema.parse(JSON.parse(text)).deployment.resources ?? [];
+  const { deployment } = schema.parse(JSON.parse(text));
+  const resources = deployment.resources ?? [];
   const providers = resources.filter(({ type }) => type === PROVIDER);
   const [provider] = providers;
   if (provider === undefined) return undefined;
@@ -101,11 +106,14 @@ export function parseState(text: string): StackState | undefined {
     config: providers.map(({ inputs }) => parseConfig(mapOf(inputs))).reduce(merged),
     resources: resources
       .filter((one) => one.type.startsWith("microvm:") && !one.delete)
-      .map(({ urn, type, id, inputs, outputs }) => {
-        return { urn, type, id, inputs: mapOf(inputs), outputs: mapOf(outputs) };
+      .map(({ urn, type, id, inputs, outputs, customTimeouts }) => {
+        const limit = customTimeouts?.update ? { updateSeconds: customTimeouts.update } : {};
+        return { urn, type, id, inputs: mapOf(inputs), outputs: mapOf(outputs), ...limit };
       }),
     declared: resources.filter((one) => !one.delete),
     prefix: stackPrefix(provider.urn),
+    // An interrupted creation stays in this list, also after a later `up`.
+    isBeingUpdated: deployment.pending_operations?.some(({ type }) => type !== "creating") ?? false,
   };
 }
 

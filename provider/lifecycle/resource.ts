@@ -28,6 +28,8 @@ export interface Context extends Call {
   confirmation?: Confirmation | undefined;
   /** The user's project. Only `status` sets it: it reads without a plan, and records nothing. */
   project?: string;
+  /** Only the command `restart` sets it: the member restarts with what its host has installed. */
+  isRestart?: boolean;
 }
 
 /** A fault in the inputs of one resource: the path of the property, and the reason. */

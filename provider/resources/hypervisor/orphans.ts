@@ -20,6 +20,8 @@ export interface StateResource {
   id: string;
   inputs: ValueMap;
   outputs: ValueMap;
+  /** Its time limit for an update, from `customTimeouts`. Absent: the default of its type. */
+  updateSeconds?: number;
 }
 
 export interface Stack {

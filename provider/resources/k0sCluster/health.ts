@@ -74,7 +74,7 @@ function certificateWarnings({ members }: Inputs, view: ClusterView): string[] {
       const verb = expires.getTime() < Date.now() ? "expired" : "expire";
       return (
         `${name}: its certificates of k0s ${verb} on ${day(expires)}. A restart renews them: ` +
-        `change the text of \`restart\` for ${name} in the site, and run up`
+        `pulumi-microvm restart ${name}`
       );
     });
 }

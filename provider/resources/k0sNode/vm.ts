@@ -9,7 +9,7 @@ import type { Context } from "../../lifecycle/resource";
 import { requireMachine } from "../shared/fields";
 import { activate } from "../vm/activation";
 import { decide } from "../vm/decision";
-import { asFound, vmOf } from "../vm/memberVm";
+import { asFound, asRestarted, vmOf } from "../vm/memberVm";
 import { stateOf } from "../vm/state";
 import type { Inputs as VmInputs, State as VmState } from "../vm/state";
 import type { Inputs } from "../../../contract/resources/k0sNode";
@@ -38,7 +38,10 @@ export async function findVm(context: Context, node: Inputs): Promise<FoundVm | 
   const state = wanted && stateOf(facts, wanted, { urn: record.urn });
   if (wanted === undefined || state === undefined) return undefined;
   const own = node.imported ? asFound(wanted, state) : wanted;
-  return { wanted: own, facts, state, owner: record.urn };
+  const found = { wanted: own, facts, state, owner: record.urn };
+  if (context.isRestart !== true) return found;
+  // A restart does not record that the VM has joined.
+  return { ...found, wanted: { ...asRestarted(own, state), member: state.member || undefined } };
 }
 
 /**
@@ -49,6 +52,7 @@ export async function findVm(context: Context, node: Inputs): Promise<FoundVm | 
 export type Pending = "" | "record" | "finish" | "install" | "live" | "restart" | "start" | "stop";
 
 export function pendingOf({ wanted, state }: Pick<FoundVm, "wanted" | "state">): Pending {
+  if (wanted.restartsNow === true) return state.running ? "restart" : "start";
   if (state.member !== wanted.member) return state.running ? "record" : "";
   // An imported VM does not change. If it does not run, it may be booting.
   if (wanted.keepsSystem === true) return "";

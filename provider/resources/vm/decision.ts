@@ -76,9 +76,10 @@ function kindsOfStopped(wanted: Inputs, state: State | undefined): KindName[] {
 function kindsOfRunning(wanted: Inputs, state: State): KindName[] {
   if (!wanted.running) return ["running"];
   const tap = tapChange(state, wanted);
+  const restarts = wanted.restartsNow === true || state.restart !== wanted.restart;
   return [
     ...(state.status === RENAMING ? (["name"] as const) : []),
-    ...(state.restart === wanted.restart ? [] : (["restart"] as const)),
+    ...(restarts ? (["restart"] as const) : []),
     ...(tap === undefined ? [] : [tap]),
     ...(wanted.keepsSystem === true || runsWanted(wanted, state)
       ? []

@@ -37,3 +37,18 @@ export function asInstalled(wanted: Inputs, { runner, toplevel, restart }: State
 export function asFound(wanted: Inputs, state: State): Inputs {
   return { ...asInstalled(wanted, state), running: state.running, bridge: undefined };
 }
+
+/**
+ * The inputs of a VM that restarts with what its host has installed. After a failed `up`, that can
+ * be another system than the recorded one, with another address.
+ */
+export function asRestarted(recorded: Inputs, state: State): Inputs {
+  const isOther = state.runner !== recorded.runner && state.address !== "";
+  return {
+    ...asInstalled(recorded, state),
+    ...(isOther && { address: state.address, hostName: state.hostName }),
+    running: true,
+    memoryTargetMiB: state.memoryTargetMiB || undefined,
+    restartsNow: true,
+  };
+}

@@ -14,6 +14,8 @@ export type { State };
 export type Inputs = Declared & {
   /** What runs is not compared, and stays: see microVm/member.ts. */
   keepsSystem?: true;
+  /** It restarts although nothing differs: see `asRestarted` in memberVm.ts. */
+  restartsNow?: true;
   /** A missing tap is no reason for a restart: see tap.ts. */
   keepsTap?: boolean;
   /** The VM is a member, and gets another VMM: `K0sNode` restarts it, or it starts later. */

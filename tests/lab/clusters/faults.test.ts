@@ -96,6 +96,20 @@ test("the cluster was founded once, and the state has its CA", async () => {
   await expectSame();
 });
 
+test("restart: a worker and the controller restart in turn, and no edit is applied", async () => {
+  const boots = () => Promise.all(["c1", "w1"].map(bootId));
+  const before = await boots();
+  await site.set({ ...current, "vms.w1.memory": "272MiB" });
+  const text = await ok(program("restart", "w1", "c1", "--yes"));
+  await site.set(current);
+  expect(text).toContain("is drained, and restarts");
+  expect(text).toMatch(/c1 runs again[^]*w1 runs again/);
+  expect((await boots()).filter((boot) => before.includes(boot))).toEqual([]);
+  expect(await kubectl("c1", "get nodes -o jsonpath='{.items[*].spec.unschedulable}'")).toBe("");
+  const report: unknown = JSON.parse((await program("preview", "--json")).stdout);
+  expect(report).toMatchObject({ changes: [], drift: [] });
+});
+
 describe("its secrets", () => clusterSecrets(site));
 
 describe("a member that wants to join", () => {
@@ -182,7 +196,7 @@ describe("what happens in a year", () => {
     );
     expect(await previewText()).toMatch(words);
     expect(await status()).toMatch(words);
-    await converge({ ...JOINED, "vms.c1.restart": "certificates" });
+    await ok(program("restart", "c1", "--yes"));
     expect(await previewText()).not.toMatch(words);
     await expectNoChanges();
     await expectSame();

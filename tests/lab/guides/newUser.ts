@@ -65,7 +65,7 @@ export class NewUser {
         line
           .replace("URL", this.url)
           .replace("HOSTS", "hv1 hv2 --yes")
-          .replace(/microvm up|stack rm/, "$& --yes")
+          .replace(/microvm (up|restart)|stack rm/, "$& --yes")
           .replace(/purge --erase (\S+)/, "$& --confirm $1")
           .replace("destroy --erase", "$& --confirm prod"),
       );

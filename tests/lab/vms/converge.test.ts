@@ -11,8 +11,10 @@ import {
   bootId,
   expectNoChanges,
   lab,
+  ok,
   on,
   preview,
+  program,
   pulumi,
   reboot,
   state,
@@ -99,6 +101,16 @@ test("a second up has no changes", async () => {
   expect(await up()).toMatch(/Resources:\s+\d+ unchanged/);
   expect(await mutations("hv1", end)).toEqual([]);
   expect(await bootIds()).toEqual(boots);
+});
+
+test("restart: only the named VM restarts, and only after a yes", async () => {
+  const boots = await bootIds();
+  expect(await program("restart", "kw2")).toMatchObject({ code: 2 });
+  expect(await bootIds()).toEqual(boots);
+  expect(await ok(program("restart", "kw2", "--yes"))).toContain("kw2 runs again");
+  const after = await bootIds();
+  expect(NAMES.filter((vm) => after[vm] !== boots[vm])).toEqual(["kw2"]);
+  await expectNoChangesInSoak();
 });
 
 describe("a VM comes, is renamed, and goes", () => {

@@ -5,6 +5,7 @@
 import { PassThrough } from "node:stream";
 import { z } from "zod";
 import { NotRead, ProviderError, messageOf } from "../../../base/errors";
+import { parseUrn } from "../../../base/urn";
 import { Wait } from "../../../base/wait";
 import { pick } from "../../../base/wire";
 import type { ValueMap } from "../../../base/wire";
@@ -14,6 +15,7 @@ import { Transport } from "../../../clients/ssh/transport";
 import type { HostPool } from "../../../provider/lifecycle/pool";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { isApiStopped } from "../../../provider/lifecycle/stoppedApi";
+import type { ContextMaker, StateResource } from "../../../provider/operations";
 import { checkConfig } from "../../../provider/protocol/configuration";
 import { Stack, checked, resource } from "../../scripts/stack";
 import type { Program } from "../../scripts/stack";
@@ -127,6 +129,24 @@ class ClusterStack extends Stack {
     return this.pass(async (pool) => {
       await work(pool, this.context(pool, CLUSTER));
     });
+  }
+
+  /** Runs a command that works from the recorded resources, with a context for each URN. */
+  async withState<T>(
+    work: (contextOf: ContextMaker, resources: StateResource[]) => Promise<T>,
+  ): Promise<T | undefined> {
+    let result: T | undefined;
+    await withoutWaiting(() =>
+      this.command(async (pool, context) => {
+        pool.isChanging = true;
+        const resources = [...this.state].map(([key, recorded]) => {
+          const { urn } = this.context(pool, key);
+          return { ...recorded, urn, type: parseUrn(urn).type };
+        });
+        result = await work((urn) => ({ ...context, urn }), resources);
+      }),
+    );
+    return result;
   }
 
   private isUnread(pool: HostPool, key: string): boolean {

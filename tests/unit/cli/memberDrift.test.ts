@@ -33,3 +33,21 @@ test("everything else remains drift", () => {
   expect(driftOfVm({ ...NEW, runner: "/c" })).toContain("runner");
   expect(driftOfVm(NEW, { ...NODE, pending: "restart" })).toContain("booted");
 });
+
+describe("a VM that has restarted", () => {
+  const waiting = { ...OLD, runner: "/b", system: "/old", stale: true };
+  const paths = (found: object): string[] =>
+    build([
+      refresh("MicroVm", "web", { oldOutputs: waiting, newOutputs: { ...waiting, ...found } }),
+      END,
+    ]).model.drift.map(({ path }) => path);
+
+  test("has no drift if it has booted what the last up installed", () => {
+    expect(paths({ booted: "/b", system: "/new", stale: false })).toEqual([]);
+  });
+
+  test("has drift if it runs anything else", () => {
+    expect(paths({ booted: "/c" })).toEqual(["booted"]);
+    expect(paths({ booted: "/b", system: "/other" })).toEqual(["booted", "system"]);
+  });
+});

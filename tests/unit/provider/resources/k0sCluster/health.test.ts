@@ -24,7 +24,7 @@ test("certificates that expire in less than 60 days, with the restart that renew
   const seen = view([{ ...RUNNING, certificatesExpire: later }], { certificates });
   expect(warningsOf(wanted(3), seen)).toEqual([
     `kc2: its certificates of k0s expire on ${day(soon)}. A restart renews them: ` +
-      "change the text of `restart` for kc2 in the site, and run up",
+      "pulumi-microvm restart kc2",
   ]);
 });
 

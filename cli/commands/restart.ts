@@ -1,0 +1,135 @@
+/** `pulumi-microvm restart VM...`: shows the order of the restarts, asks, and restarts the VMs. */
+import { isRefused } from "../../base/errors";
+import { parseUrn } from "../../base/urn";
+import { list } from "../../contract/plural";
+import { planRestart, recordedVmNames, restartVms } from "../../provider/operations";
+import type { ContextMaker, RestartPlan, StackHosts, VmToRestart } from "../../provider/operations";
+import { CliError, EXIT, messageOf, refuse } from "../errors";
+import type { ExitCode } from "../errors";
+import { agrees } from "../question";
+import { clusterOf } from "../state/cluster";
+import { watchState } from "../state/pulumi";
+import { withHosts } from "../state/state";
+import type { StackFlags, StackState } from "../state/state";
+import type { Terminal } from "../terminal";
+
+/** Only a last resort: each step has its own limit. */
+const LONGEST_SECONDS = 7 * 24 * 3600;
+
+export async function restart(
+  terminal: Terminal,
+  names: readonly string[],
+  flags: StackFlags & { yes: boolean },
+): Promise<ExitCode> {
+  const requireSameState = await watchState(flags, `restart ${names.join(" ")}`);
+  return withHosts(terminal, flags, async (stackHosts, state) => {
+    requireRecordedVms(names, flags.stack, state);
+    const contextOf = contextMaker(terminal, stackHosts, state);
+    const plan = await terminal
+      .during("checking the VMs", () => planRestart(contextOf, state.resources, names))
+      .catch(asBlocked);
+    terminal.print(restartPlanText(plan, flags.stack));
+    if (!flags.yes) {
+      const question = `Restart ${list(namesIn(plan))} in ${flags.stack}?`;
+      if (!(await agrees(question, "Pass --yes.", false))) {
+        terminal.note("Nothing was changed.");
+        return EXIT.notReviewed;
+      }
+    }
+    await requireSameState();
+    await readAgain(stackHosts, contextOf(state.prefix), plan);
+    await carryOut(terminal, contextOf, plan);
+    return EXIT.done;
+  });
+}
+
+function requireRecordedVms(names: readonly string[], stack: string, state: StackState): void {
+  const known = recordedVmNames(state.resources).sort();
+  const unknown = names.filter((name) => !known.includes(name));
+  if (unknown.length > 0) {
+    const remedy =
+      known.length === 0 ? "It has none yet. Run: pulumi-microvm up" : `Its VMs: ${list(known)}`;
+    refuse(`the stack ${stack} has no VM ${list(unknown)}`, remedy);
+  }
+  // Two processes do not see each other's drains, and could take down a member each.
+  if (state.isBeingUpdated === true) {
+    throw new CliError(
+      `an up of ${stack} is running, or was interrupted; nothing was changed`,
+      EXIT.blocked,
+      "Wait until it has ended. After an interruption, first run: pulumi-microvm up",
+    );
+  }
+}
+
+/** Contexts whose progress and warnings go to the terminal, with the name of the VM. */
+function contextMaker(terminal: Terminal, stackHosts: StackHosts, state: StackState): ContextMaker {
+  const caFingerprint = state.config.cluster && clusterOf(state).caFingerprint;
+  if (caFingerprint !== undefined) stackHosts.pool.cluster().bind(caFingerprint);
+  const warn = (text: string): void => terminal.note(`warning: ${text}`);
+  return (urn) => {
+    const context = stackHosts.context(urn, (text) =>
+      terminal.note(`${parseUrn(urn).name}: ${text}`),
+    );
+    return {
+      ...context,
+      deadline: Date.now() + LONGEST_SECONDS * 1000,
+      warn,
+      log: { ...context.log, warning: (_, text) => warn(text) },
+    };
+  };
+}
+
+function asBlocked(error: unknown): never {
+  if (!isRefused(error)) throw error;
+  throw new CliError(error.what, EXIT.blocked, error.remedy);
+}
+
+const namesIn = ({ stages }: RestartPlan): string[] => stages.flat().map(({ name }) => name);
+
+function restartPlanText({ stages, clusterLines }: RestartPlan, stack: string): string {
+  const cluster = clusterLines.length === 0 ? [] : ["The cluster:", ...indented(clusterLines)];
+  return [
+    `In the stack ${stack}:`,
+    ...indented(stages.flat().map(lineOfVm)),
+    ...cluster,
+    "No edit of the site is applied.",
+  ].join("\n");
+}
+
+const indented = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
+
+function lineOfVm({ name, host, isRunning, isStale, member }: VmToRestart): string {
+  if (!isRunning) return `${name} on ${host} does not run, and starts`;
+  const hasNode = member !== undefined && member.inputs.role !== "controller";
+  const action = hasNode ? "is drained, and restarts" : "restarts";
+  const pending = isStale ? ", with an installed system or hardware that it does not run yet" : "";
+  return `${name} on ${host} ${action}${pending}`;
+}
+
+/** The question may have been open for long. The gates read the cluster again by themselves. */
+async function readAgain(
+  { pool }: StackHosts,
+  context: ReturnType<ContextMaker>,
+  { stages }: RestartPlan,
+): Promise<void> {
+  const hosts = new Set(stages.flat().map(({ host }) => host));
+  await Promise.all([...hosts].map((host) => pool.get(host).readAgain(context)));
+}
+
+async function carryOut(
+  terminal: Terminal,
+  contextOf: ContextMaker,
+  plan: RestartPlan,
+): Promise<void> {
+  const left = new Set(namesIn(plan));
+  const errors = await restartVms(contextOf, plan, (name) => {
+    left.delete(name);
+    terminal.print(`${name} runs again.`);
+  });
+  if (errors.length === 0) return;
+  throw new CliError(
+    [...new Set(errors.map(messageOf))].join("\n"),
+    EXIT.failed,
+    `To continue, run: pulumi-microvm restart ${[...left].join(" ")}`,
+  );
+}
