@@ -15,6 +15,10 @@ export const FLUX_VERBS: Readonly<Record<FluxAction, string>> = {
   create: "create",
 };
 
+/** An entry of `unread`. It is a gap only if the run takes over a cluster that exists. */
+export const NO_CLUSTER_YET =
+  "what the cluster has: it does not run yet, so each object counts as new";
+
 export const REATTACH = "pulumi-microvm reattach NAMESPACE/CLAIM";
 export const RECOVERY = `${DOCS}/recovery.md#a-deleted-claim`;
 

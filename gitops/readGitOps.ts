@@ -1,6 +1,7 @@
 /** Reads the GitOps tree of a site once per pass, before any resource is registered. */
+import { readdirSync } from "node:fs";
 import { join, relative } from "node:path";
-import { InputError } from "../contract/errors";
+import { InputError, ifPossible } from "../contract/errors";
 import type { GitOpsModel, TreeModel } from "../site/gitops/model";
 import type { Webhook } from "../contract/resources/gitSeed";
 import { readBootstrap } from "./bootstrap/bootstrap";
@@ -26,7 +27,7 @@ import { withinLimits } from "./tree/kustomize";
 import { LimitError } from "./tree/limits";
 import { sourceKeyOf } from "./tree/sources";
 import { withTree } from "./tree/tree";
-import { assumptions, unreadSuffix, unreadWarnings } from "./tree/unread";
+import { assumptions, brokenBuildsText, unreadSuffix, unreadWarnings } from "./tree/unread";
 import type { Tree, Unread } from "./tree/walk";
 import { pathOf } from "./tree/build";
 import { textsAt } from "./tree/json";
@@ -78,7 +79,7 @@ export interface GitOpsReading {
 }
 
 /**
- * Warns of what Flux could not apply. Throws an InputError with everything that is refused, except
+ * Warns of what Flux may not apply. Throws an InputError with everything that is refused, except
  * what matters only until Flux has a release: the provider refuses that.
  */
 export async function readGitOps(
@@ -118,6 +119,8 @@ export async function readGitOps(
     ...(sync && { root: sync.root.object }),
   };
   const use = async (read: Tree) => {
+    const broken = awaitsBootstrap(gitOps, repository) ? undefined : brokenBuildsText(read);
+    if (broken !== undefined) throw new InputError(broken);
     const { objects } = read;
     const source = sync?.source.name ?? FLUX_SYNC;
     const others = read.repositories;
@@ -164,6 +167,13 @@ export async function readGitOps(
   const stated = bootstrap && { bootstrap: { ...bootstrap, isRootInTree }, webhook };
   const reading = { ...repository, settings: beside, programs, tree: read.tree, reported };
   return { seeds: await required(read, reader), repository, paths, notApplied, reading, ...stated };
+}
+
+/** Whether the user installs Flux later, whose `flux bootstrap` writes the root directory. */
+function awaitsBootstrap({ flux }: GitOpsModel, { directory, path }: TreeRepository): boolean {
+  return (
+    flux === undefined && (ifPossible(() => readdirSync(join(directory, path))) ?? []).length === 0
+  );
 }
 
 /** Also reports what was not read: in the error, which it may explain, or else as warnings. */

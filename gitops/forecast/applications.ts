@@ -4,7 +4,7 @@
  * An example: a commit changes the storage class of a PersistentVolumeClaim.
  * 1. `candidatesOf` finds that the claim differs from the commit that Flux runs.
  * 2. `dryRun` sends it to the API server, which answers that the field is immutable.
- * 3. `recordChange` warns that the Kustomization will fail. With `force`, Flux deletes the claim
+ * 3. `recordChange` notes that the Kustomization will fail. With `force`, Flux deletes the claim
  *    and creates it again, so it records a loss of data instead.
  *
  * `label` is NAMESPACE/NAME of a Kustomization. `draft.unread` lists what the preview cannot tell.
@@ -44,6 +44,10 @@ import { isOfRelease, releaseDifferences, versionInCluster, whyReinstalled } fro
 /** Limits the time of a preview: each dry run costs two requests. */
 export const MOST_DRY_RUNS = 100;
 const LONGEST_MESSAGE = 300;
+
+export const CORRECT_OBJECT =
+  "Correct the object. If the field cannot change, add an object with a new name, and move any " +
+  "data to it before you remove the old one";
 
 /** An object that Flux may create or change. */
 export interface Candidate {
@@ -219,7 +223,7 @@ interface Answer {
 
 /**
  * Records one object in the plan as created, changed or moved, with the deletions that follow. If
- * the dry run was refused, it warns that the Kustomization fails, or records that `force` replaces
+ * the dry run was refused, it notes that the Kustomization fails, or records that `force` replaces
  * the object. `answer`: undefined without a dry run.
  */
 async function recordChange(
@@ -241,11 +245,10 @@ async function recordChange(
     }
     details.unshift("the API server refuses this");
     draft.refused.set(label, shown(ref));
-    draft.warnings.push(
-      `Kustomization ${label} will fail, because the API server refuses ${shown(ref)}: ${said}. ` +
-        "Correct the object. If the field cannot change, add an object with a new name, and move " +
-        "any data to it before you remove the old one",
-    );
+    const why = `the API server refuses ${shown(ref)}: ${said}`;
+    if (isCertainRefusal(draft, one, result))
+      draft.invalid.push(`Kustomization ${label} will fail, because ${why}`);
+    else draft.warnings.push(`Kustomization ${label} may fail, because ${why}. ${CORRECT_OBJECT}`);
   } else if (found !== undefined && result !== undefined) {
     await scale(draft, label, found, result);
   }
@@ -326,6 +329,21 @@ function isForced({ kustomization, content }: Candidate, found: JsonMap = {}): b
   const isMarkedSo = (object: JsonMap): boolean =>
     isMarked(object, `${KUSTOMIZE}/force`, "enabled");
   return isTrueAt(kustomization, "spec", "force") || [content.object, found].some(isMarkedSo);
+}
+
+/** The API groups of Kubernetes and of Flux. A chart in the commit can change any other schema. */
+const FIXED_GROUP =
+  /^(\w*|(networking|rbac\.authorization|storage)\.k8s\.io|\w+\.toolkit\.fluxcd\.io)$/;
+
+/**
+ * Whether Flux gets the same answer, whatever else the commit changes: the object itself is
+ * invalid. A policy, a quota or the holder of a port may be gone by then.
+ */
+function isCertainRefusal(draft: Draft, one: Candidate, { code, message }: ApiFailure): boolean {
+  const isInvalid = code === 422 || message.includes("typed patch");
+  const dependsOnOthers = /denied|already allocated/.test(message);
+  const isApplied = !staysSuspended(draft.running.get(one.label), one.kustomization);
+  return isInvalid && !dependsOnOthers && isApplied && FIXED_GROUP.test(groupOf(one.ref));
 }
 
 /**

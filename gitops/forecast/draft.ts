@@ -51,6 +51,8 @@ export class Draft {
   readonly refused = new Map<string, string>();
   /** Kustomization -> an object that it refers to, and that will not exist. */
   readonly lacking = new Map<string, string>();
+  /** The objects that the API server refuses whatever else the commit changes, with its reason. */
+  readonly invalid: string[] = [];
   readonly warnings: string[] = [];
   /** What the forecast cannot tell, each with the reason. */
   readonly unread: string[] = [];

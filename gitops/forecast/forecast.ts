@@ -8,7 +8,8 @@
  * 2. deletions.ts finds `data` in the inventory of its Kustomization, but not in the new build. So
  *    Flux will prune it. accidents.ts finds that `web` still mounts it.
  * 3. applications.ts sends `web` to the API server as a dry run, and records the new image.
- * 4. deadEnds.ts looks for references to missing objects.
+ * 4. deadEnds.ts looks for references to missing objects, and emptyClaims.ts for new claims whose
+ *    data an earlier claim has left behind.
  * 5. retention.ts tells whether the volume of `data` outlives the claim.
  * 6. verdict.ts writes the plan, and refuses the commit because of the accident.
  *
@@ -17,7 +18,7 @@
 import { ApiFailure } from "../../clients/kube/failure";
 import type { KubeRequests } from "../../clients/kube/objectClient";
 import type { FluxPlan } from "../../contract/fluxPlan";
-import { isFluxDeletion } from "../../contract/fluxPlanText";
+import { NO_CLUSTER_YET, isFluxDeletion } from "../../contract/fluxPlanText";
 import type { Build } from "../tree/build";
 import { textAt } from "../tree/json";
 import { isKustomization, keyOf, labelOf, shown } from "../tree/objects";
@@ -26,18 +27,19 @@ import type { Candidate } from "./applications";
 import { checkReferences, warningsWithoutFlux } from "./deadEnds";
 import { prune, pruneEarly } from "./deletions";
 import { Draft } from "./draft";
+import { warnOfEmptyClaims } from "./emptyClaims";
 import { KUSTOMIZATION, idOf, isRemote, isSuspended, ownerOf } from "./inventory";
 import { Live } from "./live";
 import { judgeLosses } from "./retention";
-import { maskOf, planOf, refusalOf } from "./verdict";
+import { maskOf, planOf, refusalOf, refusalOfInvalid } from "./verdict";
 import { versionsOf } from "./versions";
 import type { Delivery, Reading } from "./versions";
 
 export interface Forecast {
   plan: FluxPlan;
-  /** What the API server would refuse, and references that lead nowhere. */
+  /** What the API server may refuse, references that lead nowhere, and claims that start empty. */
   warnings: string[];
-  /** The data that Flux would delete by accident, and the remedy. */
+  /** The data that Flux would delete by accident, or what it cannot apply, and the remedy. */
   refusal?: string | undefined;
   /**
    * What Flux deletes. `identity` differs for a new object with data that has the same name, and if
@@ -69,9 +71,7 @@ export async function forecast(
     return { plan: { isPushed, losses: [], kustomizations: [], unread: [] }, warnings };
   }
   const draft = new Draft(live, running, versions);
-  if (api === undefined) {
-    draft.unread.push("what the cluster has: it does not run yet, so each object counts as new");
-  }
+  if (api === undefined) draft.unread.push(NO_CLUSTER_YET);
   // First the Kustomizations of the tree, then those outside it that remain after its deletions.
   const candidates: Candidate[] = [];
   const rest = new Map(versions.interim?.builds);
@@ -91,9 +91,10 @@ export async function forecast(
   await recordChanges(draft, candidates, running.size > 0);
   recordEarlyChanges(draft, early);
   await checkReferences(draft, reading);
+  await warnOfEmptyClaims(draft, candidates);
   const losses = await judgeLosses(draft, delivery);
   const mask = maskOf(draft);
-  const refusal = refusalOf(draft, delivery);
+  const refusal = refusalOf(draft, delivery) ?? refusalOfInvalid(draft, delivery);
   const plan = planOf(draft, losses, delivery, mask);
   const changes = plan.kustomizations.flatMap((one) => one.changes).filter(isFluxDeletion);
   const deletions = changes.map(({ object }) => ({ object, identity: "" }));

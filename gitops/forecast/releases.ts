@@ -13,7 +13,7 @@ import { helmReleaseOf } from "../../clients/helm/helmReleases";
 import { parseKubeObject } from "../../clients/kube/objectClient";
 import { valuesOf } from "../releases/values";
 import { inside } from "../tree/artifact";
-import { at, listAt, mapAt, textAt } from "../tree/json";
+import { at, isTrueAt, listAt, mapAt, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import { FLUX_GROUPS, keyOf, shown } from "../tree/objects";
 import type { Content } from "../tree/objects";
@@ -102,6 +102,7 @@ export async function versionInCluster(live: Live, release: JsonMap): Promise<Ve
  * `chart: 1.0 -> 1.1`. Secret values are only said to change. Empty if Helm gets the same.
  */
 export async function releaseDifferences(before: Release, after: Release): Promise<string[]> {
+  if (losesInput(before, after)) return [];
   const chart = chartOf(after);
   const directory = `${inside(textAt(chart, "chart"))}/`;
   const isEdited =
@@ -111,11 +112,34 @@ export async function releaseDifferences(before: Release, after: Release): Promi
   if (isDeepStrictEqual(inputs(before), inputs(after))) return lines;
   const hidden = (one: Release) => dataIn(sourcesOf(one).filter(isHidden));
   if (!isDeepStrictEqual(hidden(before), hidden(after))) lines.push("secret values change");
+  const isChartKnown = [before, after].every(hasChart);
+  const view = async (one: Release, part: keyof Content): Promise<JsonMap> => ({
+    ...(isChartKnown && chartViewOf(one, part)),
+    values: await plainValuesOf(one, part),
+  });
   const both = async (one: Release): Promise<Content> => ({
-    object: await viewOf(one, "object"),
-    redacted: await viewOf(one, "redacted"),
+    object: await view(one, "object"),
+    redacted: await view(one, "redacted"),
   });
   return [...differences(await both(before), await both(after)), ...lines];
+}
+
+/** False if the release names its chart in a `chartRef` that this version of the tree lacks. */
+const hasChart = (one: Release): boolean =>
+  at(one.content.object, "spec", "chartRef", "name") === undefined || chartRefOf(one) !== undefined;
+
+/**
+ * Whether an object that the release requires leaves the tree. Helm then upgrades nothing, and
+ * deadEnds.ts warns of the reference.
+ */
+function losesInput(before: Release, after: Release): boolean {
+  const { object } = after.content;
+  const required = listAt(object, "spec", "valuesFrom").filter(
+    (entry) => textAt(entry, "kind") === "ConfigMap" && !isTrueAt(entry, "optional"),
+  );
+  return [at(object, "spec", "chartRef"), ...required].some(
+    (entry) => referred(before, entry) !== undefined && referred(after, entry) === undefined,
+  );
 }
 
 /** Lines for new versions in Chart.yaml, which the HelmRelease of a chart in Git does not show. */
@@ -144,17 +168,13 @@ export async function plainValuesOf(
   return (await valuesOf(one.content[part], namespace, objects)).values;
 }
 
-/**
- * What Helm gets: the chart's name, its version and the values. Two of these are compared, and
- * their keys become the words of the preview.
- */
-async function viewOf(one: Release, part: keyof Content): Promise<JsonMap> {
-  const values = await plainValuesOf(one, part);
+/** The chart's name and version. Its keys become the words of the preview. */
+function chartViewOf(one: Release, part: keyof Content): JsonMap {
   const chart = chartOf(one, part);
   const pin = (key: string): string => textAt(chart, "ref", key);
   const tag = pin("semver") || pin("tag") || textAt(chart, "version");
   const version = [tag, pin("digest")].filter(Boolean).join("@") || "*";
-  return { "chart name": textAt(chart, "chart") || textAt(chart, "url"), chart: version, values };
+  return { "chart name": textAt(chart, "chart") || textAt(chart, "url"), chart: version };
 }
 
 /**

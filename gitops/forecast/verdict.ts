@@ -10,6 +10,7 @@ import { keyOf, shown } from "../tree/objects";
 import { FLUX_NAMESPACE } from "../tree/pulumiObjects";
 import type { Unread } from "../tree/walk";
 import { unreadTakerOf } from "./accidents";
+import { CORRECT_OBJECT } from "./applications";
 import { isBump, masking } from "./details";
 import type { Cause, Draft, Loss } from "./draft";
 import { HELM_RELEASE, KUSTOMIZATION, KUSTOMIZE, NAMESPACE, idOf, isKind } from "./inventory";
@@ -135,15 +136,27 @@ export function refusalOf(draft: Draft, delivery: Delivery): string | undefined 
   });
   if (accidents.length === 0) return undefined;
   const lines = accidents.map(({ loss, why }) => `  ${shown(loss.ref)}: ${causeOf(loss)}. ${why}.`);
-  const result = delivery.isPushed ? "Nothing is pushed" : "Do not push this commit";
   return [
-    `Flux would delete data that the new tree still needs. ${result}.`,
+    `Flux would delete data that the new tree still needs. ${consequenceOf(delivery)}.`,
     ...lines,
     ...new Set([...accidents.map(({ remedy }) => remedy), ...draft.accidents.map(remedyOf)]),
     "To delete the data, remove these objects from the tree in a commit of its own: " +
       `${DOCS}/flux-changes.md#refused-changes`,
   ].join("\n");
 }
+
+/** The error that stops a commit with an invalid object. Undefined if it has none. */
+export function refusalOfInvalid({ invalid }: Draft, delivery: Delivery): string | undefined {
+  if (invalid.length === 0) return undefined;
+  return [
+    `Flux cannot apply this commit. ${consequenceOf(delivery)}.`,
+    ...invalid.map((line) => `  ${line}`),
+    `${CORRECT_OBJECT}.`,
+  ].join("\n");
+}
+
+const consequenceOf = ({ isPushed }: Delivery): string =>
+  isPushed ? "Nothing is pushed" : "Do not push this commit";
 
 /**
  * Whether the commit certainly deletes Flux's own namespace. provider/resources/flux/loss.ts

@@ -28,6 +28,13 @@ type Listing = (directory: string) => Entry[];
 /** The answer of `whyAbsent` that needs no explanation. */
 export const DOES_NOT_EXIST = "does not exist; add it, or correct the path";
 
+export const UPDATE_SUBMODULES = "run git submodule update --init --recursive";
+export const IS_INCLUDED = "may be in a repository that the GitRepository includes";
+
+/** Whether this answer of `whyAbsent` is about the checkout alone. */
+export const mayExistForFlux = (why: string): boolean =>
+  why === IS_INCLUDED || why.endsWith(UPDATE_SUBMODULES);
+
 /** Paths are relative and normalized. The root is `.`. */
 export class Artifact {
   private readonly directories = new Map<string, Entry[]>([[".", []]]);

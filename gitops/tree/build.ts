@@ -5,7 +5,7 @@
 import { join, normalize, relative } from "node:path";
 import { messageOf } from "../../contract/errors";
 import type { Artifact } from "./artifact";
-import { CommandError } from "./commands";
+import { BuildError, CommandError } from "./commands";
 import { parseGoYaml, printGoYaml } from "./goYaml";
 import { at, mapAt, textAt } from "./json";
 import type { JsonMap } from "./json";
@@ -44,6 +44,8 @@ export interface Secrets {
 interface Given extends Secrets {
   artifact: Artifact;
   variables: Variables;
+  /** The sources of variables that the tree lacks. */
+  missing: readonly unknown[];
   /** A Secret with more variables, which the stack may have. */
   lacking: string | undefined;
 }
@@ -177,7 +179,7 @@ const GUESSED: Variable = { value: PLACEHOLDER, redacted: "\uFFFD" };
 
 /** SubstituteVariables of fluxcd/pkg kustomize_varsub.go. */
 function substituted(
-  { kustomization, variables, guessed, areUnknown, lacking }: Context,
+  { kustomization, variables, guessed, areUnknown, lacking, missing }: Context,
   { object, text }: Printed,
 ): { text: string; redacted: string } {
   const postBuild = at(kustomization, "spec", "postBuild");
@@ -205,7 +207,9 @@ function substituted(
   try {
     return mayGuess ? withGuesses() : both();
   } catch (error) {
-    const why = messageOf(error);
-    throw new CommandError(`a substitution in ${shown(keyOf(object))} is malformed: ${why}`);
+    const what = `a substitution in ${shown(keyOf(object))} is malformed: ${messageOf(error)}`;
+    // A source of variables that only the cluster has, or a secret, can make it work.
+    const isCertain = missing.length === 0 && (guessed?.size ?? 0) === 0;
+    throw isCertain ? new BuildError(what) : new CommandError(what);
   }
 }

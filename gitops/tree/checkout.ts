@@ -6,7 +6,13 @@ import { existsSync, lstatSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { gitCommand } from "../../base/git";
 import { upward } from "../../base/project";
-import { Artifact, DOES_NOT_EXIST, fileOnDisk, repositoryRoot } from "./artifact";
+import {
+  Artifact,
+  DOES_NOT_EXIST,
+  UPDATE_SUBMODULES,
+  fileOnDisk,
+  repositoryRoot,
+} from "./artifact";
 import type { ArtifactFile } from "./artifact";
 import type { Command } from "./commands";
 import { IGNORE_FILE, excluder, patternsIn } from "./ignore";
@@ -127,8 +133,7 @@ export class Checkout {
   private whyNotListed(path: string): string {
     const submodule = this.submoduleOf(path);
     if (submodule !== undefined && !existsSync(join(this.root, submodule, ".git"))) {
-      const remedy = "run git submodule update --init --recursive";
-      return `is in the submodule ${submodule}, which is not checked out; ${remedy}`;
+      return `is in the submodule ${submodule}, which is not checked out; ${UPDATE_SUBMODULES}`;
     }
     if (!existsSync(join(this.root, path))) return DOES_NOT_EXIST;
     const parts = upward(path).filter((one) => one !== ".");

@@ -15,6 +15,9 @@ export type Command = (
 /** A command failed, or its program is not on the PATH. */
 export class CommandError extends Error {}
 
+/** The files of the tree are wrong, so Flux fails to build them too. */
+export class BuildError extends CommandError {}
+
 /** The machine lacks the program. That says nothing about the tree. */
 export class NotInstalled extends CommandError {}
 

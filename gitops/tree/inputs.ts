@@ -4,9 +4,9 @@
  */
 import { isAbsolute, join } from "node:path";
 import { messageOf } from "../../contract/errors";
-import { KUSTOMIZATION_FILES, kustomizationFile, textOf } from "./artifact";
+import { KUSTOMIZATION_FILES, kustomizationFile, mayExistForFlux, textOf } from "./artifact";
 import type { ArtifactFile, Files } from "./artifact";
-import { CommandError, NotInstalled } from "./commands";
+import { BuildError, CommandError, NotInstalled } from "./commands";
 import { YamlError, checkLimits, parseGoYamlDocuments } from "./goYaml";
 import type { Repeated } from "./goYaml";
 import { isMap } from "./json";
@@ -67,7 +67,7 @@ export function documentsIn(file: ArtifactFile): Json[] {
     return documents;
   } catch (error) {
     if (!(error instanceof YamlError)) throw error;
-    throw new CommandError(`${file.shown}: ${messageOf(error)}`);
+    throw new BuildError(`${file.shown}: ${messageOf(error)}`);
   }
 }
 
@@ -106,6 +106,11 @@ export class Inputs {
     const [remote] = this.remotes;
     if (remote === undefined || !isOffline) return;
     throw new NotFetched(`${remote} names a remote file, which only a preview fetches`);
+  }
+
+  /** Throws a BuildError with the file and the line if a file is not YAML. */
+  requireYaml(): void {
+    for (const file of this.yaml) documentsIn(file);
   }
 
   /** `above`: the directories that include it, and its own. Returns the files of its objects. */
@@ -218,5 +223,6 @@ function placeOf({ shown, text }: Naming, entry: string): string {
 }
 
 function fault(naming: Naming, entry: string, what: string): CommandError {
-  return new CommandError(`${placeOf(naming, entry)}: ${entry} ${what}`);
+  const text = `${placeOf(naming, entry)}: ${entry} ${what}`;
+  return mayExistForFlux(what) ? new CommandError(text) : new BuildError(text);
 }

@@ -10,9 +10,16 @@ import { dirname, join } from "node:path";
 import { z } from "zod";
 import { ifPossible, messageOf } from "../../contract/errors";
 import { cacheDirectory, readEntry, removeOldest, writeCache } from "../../base/cache";
-import { DISK, DOES_NOT_EXIST, inside, kustomizationFile, manifestsIn } from "./artifact";
+import {
+  DISK,
+  DOES_NOT_EXIST,
+  inside,
+  kustomizationFile,
+  mayExistForFlux,
+  manifestsIn,
+} from "./artifact";
 import type { Artifact } from "./artifact";
-import { CommandError, NotInstalled } from "./commands";
+import { BuildError, CommandError, NotInstalled } from "./commands";
 import type { Kustomize } from "./commands";
 import { generate } from "./generate";
 import { parseGoYaml } from "./goYaml";
@@ -167,7 +174,12 @@ export class Builder {
       return await this.kustomize(join(buildRoot, directory), inputs.remotes[0]);
     } catch (error) {
       if (error instanceof LimitError || error instanceof NotInstalled) throw error;
-      throw new CommandError(messageOf(error).replaceAll(`${buildRoot}/`, ""));
+      const said = messageOf(error).replaceAll(`${buildRoot}/`, "");
+      // The server of a remote base may answer Flux, and a killed kustomize has judged nothing.
+      if (inputs.remotes.length > 0 || said.startsWith("ended by ")) throw new CommandError(said);
+      // kustomize hides the place of broken YAML in a long chain of causes.
+      inputs.requireYaml();
+      throw new BuildError(said);
     } finally {
       rmSync(buildRoot, { recursive: true, force: true });
     }
@@ -179,7 +191,8 @@ function jobOf(artifact: Artifact, kustomization: JsonMap): { job: Job; keepsOri
   if (!artifact.isDirectory(directory)) {
     const why = artifact.has(directory) ? "is a file" : artifact.whyAbsent(directory);
     const what = `spec.path ${directory} is not a directory of the tree that Git would commit`;
-    throw new CommandError(why === DOES_NOT_EXIST ? what : `${what}: it ${why}`);
+    const text = why === DOES_NOT_EXIST ? what : `${what}: it ${why}`;
+    throw mayExistForFlux(why) ? new CommandError(text) : new BuildError(text);
   }
   const path = kustomizationFile(directory, artifact.list) ?? join(directory, "kustomization.yaml");
   const file = artifact.files.get(path);

@@ -1,7 +1,7 @@
 /** Finds the files of the source that a Kustomization names, if they are files of this checkout. */
 import { join } from "node:path";
 import { upward } from "../../base/project";
-import { Artifact, inside } from "./artifact";
+import { Artifact, IS_INCLUDED, inside } from "./artifact";
 import { copyOperationsOf, generated, splitAlias } from "./artifactGenerator";
 import type { Checkout } from "./checkout";
 import { isTrueAt, listAt, mapAt, textAt, textsAt } from "./json";
@@ -124,20 +124,24 @@ export class Sources {
       sparseCheckout: textsAt(spec, "sparseCheckout").map(inside),
     });
     const files = new Map(own.files);
+    const unread: string[] = [];
     for (const include of listAt(spec, "include")) {
       const other = referenceOf(mapAt(include, "repository"), key.namespace);
       const included = await this.find(other, "", objects, level);
+      const to = textAt(include, "toPath") || other.name;
       // The root must be read before the tree can define what it includes.
       if (!("artifact" in included)) {
-        if (isSame(key, this.rootSource)) continue;
-        return included;
+        if (!isSame(key, this.rootSource)) return included;
+        unread.push(inside(to));
+        continue;
       }
-      const to = textAt(include, "toPath") || other.name;
       for (const [path, file] of included.artifact.below(inside(textAt(include, "fromPath")))) {
         files.set(inside(join(to, path)), file);
       }
     }
-    return { artifact: new Artifact(files, own.whyAbsent) };
+    const whyAbsent = (path: string): string =>
+      upward(path).some((one) => unread.includes(one)) ? IS_INCLUDED : own.whyAbsent(path);
+    return { artifact: new Artifact(files, whyAbsent) };
   }
 
   /** What a GitRepository is, if it is not the branch of this repository. */

@@ -47,6 +47,18 @@ export function unreadSuffix(tree: Tree): string {
   return unread.length === 0 ? "" : `. These Kustomizations were not read: ${listed(unread)}`;
 }
 
+/** The error for the Kustomizations that Flux certainly fails to build. Undefined: none. */
+export function brokenBuildsText({ unread, builds }: Tree): string | undefined {
+  const broken = grouped(unread.filter(({ isBroken }) => isBroken));
+  if (broken.length === 0) return undefined;
+  const isRootBuilt = (builds?.size ?? 0) > 0;
+  return [
+    "Flux cannot build the GitOps tree:",
+    ...broken.map(({ names, why }) => `  Kustomization ${names}: ${why}`),
+    ...(isRootBuilt ? ["Correct this, or set suspend: true in the Kustomization meanwhile."] : []),
+  ].join("\n");
+}
+
 /** Finds FILE:LINE of a Kustomization that names the source. Undefined: none does. */
 export type PlaceOf = (source: ObjectKey) => string | undefined;
 

@@ -1,5 +1,5 @@
 /** The variables of a Flux Kustomization: LoadVariables of fluxcd/pkg kustomize_varsub.go. */
-import { CommandError } from "./commands";
+import { BuildError } from "./commands";
 import { isTrueAt, listAt, textAt, textMapAt } from "./json";
 import type { JsonMap } from "./json";
 import { dataOf, isSame, keyOf, shown } from "./objects";
@@ -62,7 +62,7 @@ type Texts = Readonly<Record<string, string>>;
 function add(into: Map<string, Variable>, data: Texts, redacted: Texts, from?: TreeObject): void {
   for (const [name, text] of Object.entries(data)) {
     if (!NAME.test(name)) {
-      throw new CommandError(`'${name}' is not a variable name for postBuild.substituteFrom`);
+      throw new BuildError(`'${name}' is not a variable name for postBuild.substituteFrom`);
     }
     const value = text.replaceAll("\n", "");
     const isSecret = redacted[name] !== text;

@@ -7,6 +7,7 @@ import { messageOf } from "../../contract/errors";
 import type { Artifact } from "./artifact";
 import { objectsOf } from "./build";
 import type { Build, Secrets } from "./build";
+import { BuildError } from "./commands";
 import { at, isTrueAt } from "./json";
 import type { JsonMap } from "./json";
 import { isUnavailable } from "./inputs";
@@ -16,6 +17,7 @@ import { isKustomization, keyOf, labelOf, shown } from "./objects";
 import type { Content, ObjectKey, TreeObject } from "./objects";
 import { SECRETS } from "./pulumiObjects";
 import { isResourceSet, objectsOfSet } from "./resourceSet";
+import { PLACEHOLDER } from "./sops";
 import type { Source, Sources } from "./sources";
 import { lookUpVariables } from "./variables";
 import type { Lookup } from "./variables";
@@ -46,6 +48,8 @@ export interface Unread {
   why: string;
   /** Whether Flux would fail too. Also true if this machine lacks something that is needed. */
   isFault: boolean;
+  /** Flux certainly fails to build it, whatever this machine or the cluster has. */
+  isBroken?: boolean;
   /** It applies nothing to this cluster. */
   isIdle?: boolean;
   /** A preview may read it. */
@@ -131,8 +135,21 @@ async function attempt(all: Walk, one: Waiting, step: () => Promise<void>): Prom
       throw error.place === undefined ? new LimitError(error.limit, place) : error;
     }
     const kind = all.workspace.isOffline && isUnavailable(error) && UNAVAILABLE;
-    remove(all, one, { why: messageOf(error), isFault: true, ...kind });
+    const isBroken = error instanceof BuildError && !restsOnGuess(all, one);
+    remove(all, one, {
+      why: messageOf(error),
+      isFault: true,
+      ...kind,
+      ...(isBroken && { isBroken }),
+    });
   }
+}
+
+/** Whether a placeholder stands in the Kustomization, or the content of an image was assumed. */
+function restsOnGuess({ tree }: Walk, { kustomization }: Waiting): boolean {
+  if (tree.assumed?.kind === "OCIRepository") return true;
+  const hasGuesses = (tree.guessed?.size ?? 0) > 0;
+  return hasGuesses && JSON.stringify(kustomization.object).includes(PLACEHOLDER);
 }
 
 /** Starts kustomize, which needs no variables. */

@@ -197,11 +197,8 @@ test("the API server is asked within a bound, and force must not replace a claim
   await tree.edit({ root: [tree.kustomization("apps")], apps: [claim(tree, "data")] }).push();
   const changed = claim(tree, "data", { spec: { accessModes: ["ReadWriteMany"] } });
   const failing = await tree.edit({ apps: [changed, { ...tree.map("typo"), dta: {} }] }).forecast();
-  expect(failing.warnings.toSorted()).toEqual([
-    expect.stringMatching(/ConfigMap d\/typo: .*dta: field not declared/),
-    expect.stringMatching(/PersistentVolumeClaim d\/data: .*immutable/),
-  ]);
-  expect(failing.refusal).toBeUndefined();
+  expect(failing.refusal).toMatch(/ConfigMap d\/typo: .*dta: field not declared/);
+  expect(failing.refusal).toMatch(/PersistentVolumeClaim d\/data: .*immutable/);
   const many = stepsUpTo(MOST_DRY_RUNS + 20).map((index) => tree.map(`m${index}`));
   tree.edit({ root: [tree.kustomization("apps", { force: true })], apps: [...many, changed] });
   const { refusal, requests, plan } = await tree.forecast();
@@ -232,7 +229,7 @@ test("variables change objects without a commit, and no secret is shown", async 
       "delete ConfigMap e/[secret]",
     ]),
   );
-  expect(ofVariables.warnings).toEqual([expect.stringContaining("refuses ConfigMap e/labelled")]);
+  expect(ofVariables.refusal).toContain("refuses ConfigMap e/labelled");
   const { settings, ...reading } = await tree.edit({ apps: apps("${REGION}-1", "zq1") }).read();
   const alone = { ...settings, stated: [] };
   const unresolved = await withTree(tree.directory, tree.path, alone, (one) =>
@@ -242,8 +239,8 @@ test("variables change objects without a commit, and no secret is shown", async 
   expect(linesOf(ofCluster).slice(2)).toEqual(["change ConfigMap e/app", "data.token changes"]);
   const ofCommit = await tree.edit({ apps: apps("plain", "zq2") }).forecast();
   expect(linesOf(ofCommit)).toContain("change Secret e/app");
-  for (const { plan, warnings } of [ofVariables, ofCommit]) {
-    expect(JSON.stringify([plan, warnings])).not.toMatch(/zq|enE/);
+  for (const { plan, warnings, refusal } of [ofVariables, ofCommit]) {
+    expect(JSON.stringify([plan, warnings, refusal])).not.toMatch(/zq|enE/);
   }
 });
 

@@ -145,7 +145,10 @@ soakTest("nested Kustomizations that fail, wait or are suspended by the tree", a
   writeKustomization("alone", { dependsOn: [{ name: "nobody" }] });
   writeKustomization("parked", { suspend: true });
   await include("lost", "later", "alone", "parked");
-  expect(await up()).toMatch(/lost fails: ArtifactFailed: .*\n.* the files in .\/gitops\/lost/);
+  await expect(up()).rejects.toThrow("spec.path gitops/lost is not a directory");
+  await sh(`git push ${remote()}`);
+  await reconcile(SOURCE);
+  await expectStatus(/lost fails: ArtifactFailed: .*\n.* the files in .\/gitops\/lost/);
   await expectStatus(/later waits for Kustomization flux-system\/lost$/m);
   await expectStatus(/alone waits for .*nobody, which does not exist/);
   await expectStatus(/parked is suspended by the tree.*\n.*remove spec.suspend/);

@@ -19,6 +19,7 @@ beforeEach(() => {
   site = copyCase({ name: "flux-instance-chart" }, place("case"));
   rmSync(place("case/tree/prod"), { recursive: true });
   mkdirSync(place("case/tree/prod"));
+  writeFileSync(place("case/tree/prod/README.md"), "");
 });
 
 afterEach(() => jest.restoreAllMocks());

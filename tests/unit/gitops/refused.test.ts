@@ -147,12 +147,12 @@ stringData: { ca.crt: a, tls.crt: b, tls.key: c }
     const kustomization =
       "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\n" +
       "metadata: { name: apps, namespace: flux-system }\n" +
-      "spec: { path: ./none, sourceRef: { kind: GitRepository, name: flux-system } }\n";
+      "spec: { suspend: true, sourceRef: { kind: GitRepository, name: flux-system } }\n";
     const files = { ...FILES, "cluster/apps.yaml": kustomization };
     await expect(reading(files, wanted)).rejects.toThrow(
       "gitops.seeds.cilium: the tree has no HelmRelease kube-system/cillium; it has " +
-        "kube-system/cilium. These Kustomizations were not read: flux-system/apps (spec.path " +
-        "none is not a directory of the tree that Git would commit)",
+        "kube-system/cilium. These Kustomizations were not read: flux-system/apps " +
+        "(it is suspended)",
     );
   });
 });

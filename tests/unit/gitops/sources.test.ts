@@ -165,6 +165,49 @@ describe("what cannot be read", () => {
   });
 });
 
+describe("a Kustomization below the root", () => {
+  const said = (files: Record<string, string>, more: object = {}) => {
+    const all = yamlOf(kustomization("apps", "./apps", undefined, more));
+    return saidAbout(treeOf({ "cluster/all.yaml": all, ...files }));
+  };
+  const BROKEN = { "apps/a.yaml": "kind: ConfigMap\ndata: [a\n" };
+  const postBuild = { substitute: { A: "a" } };
+
+  test.each([
+    [/apps\/a.yaml: invalid YAML: .* at line 3/, BROKEN, {}],
+    [
+      /kustomization.yaml:1: b.yaml does not/,
+      { "apps/kustomization.yaml": "resources: [b.yaml]" },
+      {},
+    ],
+    [/spec.path apps is not a directory/, {}, {}],
+    [/a substitution in ConfigMap/, { "apps/a.yaml": configMap("a", { a: "${A" }) }, { postBuild }],
+  ])("is an error if Flux fails too: %s", async (why, files, more) => {
+    const { error } = await said(files, more);
+    expect(error).toMatch(
+      /Flux cannot build the GitOps tree:\n {2}Kustomization flux-system\/apps: /,
+    );
+    expect(error).toMatch(why);
+  });
+
+  test("is no error while it is suspended, or if the cluster can have what it lacks", async () => {
+    expect(await said(BROKEN, { suspend: true })).toEqual({ warnings: [], error: "" });
+    const substituteFrom = [{ kind: "ConfigMap", name: "elsewhere" }];
+    expect(
+      await said({ "apps/a.yaml": configMap("a") }, { postBuild: { substituteFrom } }),
+    ).toEqual({
+      warnings: [expect.stringContaining("names ConfigMap flux-system/elsewhere")],
+      error: "",
+    });
+  });
+});
+
+test("the root directory may be missing only until the user's own flux bootstrap", async () => {
+  const root = treeOf({ "README.md": "" });
+  expect((await saidAbout(root)).error).toMatch(/Flux cannot build[^]*spec.path cluster [^\n]*$/);
+  expect((await saidAbout(root, { branch: "main" })).error).toBe("");
+});
+
 describe("validate", () => {
   test.each([
     "resources: [https://127.0.0.1/a.yaml]",

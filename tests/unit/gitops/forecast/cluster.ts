@@ -70,6 +70,8 @@ export interface Setting {
   cluster?: JsonMap[];
   /** The manifests of each HelmRelease. */
   releases?: Record<string, JsonMap[]>;
+  /** The answer of the API server to each dry run. Default: the object. */
+  refusal?: ApiFailure;
   delivery?: Partial<Delivery>;
   /** Others have installed Flux with this root, and the tree has this path. */
   foreign?: { root: JsonMap; path: string };
@@ -200,6 +202,8 @@ export class Cluster {
   /** Serves each kind that it has an object of. A dry run changes nothing in the object. */
   private readonly api: KubeRequests = {
     request: (_, { method, path, body }) => {
+      const { refusal } = this.setting;
+      if (method === "PATCH" && refusal !== undefined) return Promise.reject(refusal);
       const found = method === "PATCH" ? String(body) : JSON.stringify(this.answer(path) ?? null);
       return found === "null"
         ? Promise.reject(new ApiFailure(404, "NotFound", "not found"))

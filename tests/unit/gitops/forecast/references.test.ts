@@ -53,6 +53,23 @@ describe("a preview", () => {
     },
   );
 
+  test("shows no change of a release whose chart or values leave the tree", async () => {
+    const chartRef = { kind: "OCIRepository", name: "wiki" };
+    const valuesFrom = [{ kind: "ConfigMap", name: "x" }];
+    const notes = release("notes", {}, { chart: null, chartRef, valuesFrom });
+    const spec = { url: "oci://registry.invalid/charts/wiki", ref: { tag: "1.0.0" } };
+    const chart = { ...source("OCIRepository", "wiki"), spec };
+    const values = map("x", { "values.yaml": "replicas: 2" });
+    const cluster = await new Cluster().apply({ root, app: [notes, chart, values] });
+    for (const left of [chart, values]) {
+      const { text, warnings } = await cluster.forecast({ app: [notes, left] });
+      expect(warnings).toEqual([expect.stringContaining("which this commit deletes")]);
+      expect(text).not.toMatch(/change HelmRelease|->/);
+    }
+    await cluster.apply({ app: [notes, values] });
+    expect((await cluster.forecast({ app: [notes, chart, values] })).text).not.toContain("->");
+  });
+
   test("accepts what only the cluster has, and what is optional or suspended", async () => {
     const valuesFrom = [
       { kind: "ConfigMap", name: "y", optional: true },
