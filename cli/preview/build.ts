@@ -4,7 +4,7 @@ import { parseUrn } from "../../base/urn";
 import { nameOf } from "../../base/configSchema";
 import type { Confirmation } from "../../contract/confirmation";
 import type { FluxPlan } from "../../contract/fluxPlan";
-import { fluxPlanLines } from "../../contract/fluxPlanText";
+import { NO_CLUSTER_YET, fluxPlanLines } from "../../contract/fluxPlanText";
 import { parseJson } from "../../contract/json";
 import { confirmationOfPlan } from "./confirmation";
 import { plannedLosses } from "./losses";
@@ -111,7 +111,12 @@ export function problemsOfUp(recording: Recording): Problem[] {
 }
 
 function fluxField(notices: Notices): { flux?: FluxPlan } {
-  const plans = notices.flux.filter((plan) => fluxPlanLines(plan).length > 0);
+  // A cluster that this run creates has nothing that the plan could miss.
+  const isFounded = notices.cluster?.steps.some(({ action }) => action === "found") === true;
+  const isGap = (what: string): boolean => !isFounded || what !== NO_CLUSTER_YET;
+  const plans = notices.flux
+    .map((plan) => ({ ...plan, unread: plan.unread.filter(isGap) }))
+    .filter((plan) => fluxPlanLines(plan).length > 0);
   const released = plans.flatMap((plan) => plan.released ?? []);
   const advice = plans.find((plan) => plan.advice !== undefined)?.advice;
   const flux = {

@@ -177,7 +177,9 @@ function created({ urn, found, after }: Step, parts: Parts, notices: Notices): V
   const hardware = { vcpu: input("hardwareParts.vcpu"), memory: input("hardwareParts.memory") };
   const reason =
     parts.kind === "VM" ? describeVm(parts.host, input("address"), hardware) : plan?.reason;
-  return { effect: "create", reason: reason ?? "it is new in the site" };
+  const isOnlyChecked = parts.kind === "hypervisor" && stepOf(parts, SYSTEM) === undefined;
+  const general = isOnlyChecked ? "it is checked, and keeps its system" : "it is new in the site";
+  return { effect: "create", reason: reason ?? general };
 }
 
 const NOTHING: Verdict = { effect: "nothing", reason: "" };

@@ -90,6 +90,8 @@ export interface VolumeChange {
   host: string;
   text: string;
   isDeleted: boolean;
+  /** The state does not have it yet. */
+  isNew?: true;
   losesData: boolean;
 }
 

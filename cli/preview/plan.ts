@@ -35,8 +35,8 @@ function changedOptions({ before, after }: Step): string[] {
 }
 
 export const isChange = (step: Step): boolean => !SILENT.includes(operationOf(step));
-export const isDeletion = ({ op }: Step): boolean => DELETING.includes(op);
-export const isCreation = ({ op }: Step): boolean => CREATING.includes(op);
+export const isDeletion = ({ op }: { op: string }): boolean => DELETING.includes(op);
+export const isCreation = ({ op }: { op: string }): boolean => CREATING.includes(op);
 export const isImport = ({ op }: Step): boolean => IMPORTING.includes(op);
 
 /** Components are not counted: nothing happens to them. */
@@ -277,7 +277,9 @@ export function volumeChanges(steps: readonly Step[]): VolumeChange[] {
       const isDeleted = isDeletion(step);
       const losesData = isDeleted ? fateOf(step).losesData : isWiped(step);
       const volume = `${textOf(inputs["vm"])}.${textOf(inputs["name"])}`;
-      return [{ volume, host: textOf(inputs["host"]), text, isDeleted, losesData }];
+      const isNew = isCreation(step) || isImport(step);
+      const host = textOf(inputs["host"]);
+      return [{ volume, host, text, isDeleted, losesData, ...(isNew && { isNew }) }];
     });
 }
 

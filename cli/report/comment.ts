@@ -19,7 +19,8 @@ import {
   warningItems,
 } from "./sections";
 import type { Section } from "./sections";
-import { headline, otherWarnings, overview, urgentWarnings } from "./overview";
+import { headline } from "./headline";
+import { otherWarnings, overview, urgentWarnings } from "./overview";
 import { uncoveredText } from "./volumes";
 
 /** Information about the run. Unknown values are empty. */

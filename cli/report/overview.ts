@@ -14,59 +14,13 @@ import type {
   UnreadHost,
 } from "../preview/model";
 import { summaryOf } from "../preview/summary";
-import { clusterHeadline, clusterOverview } from "./cluster";
+import { clusterOverview } from "./cluster";
 import { code } from "./escape";
 import { fluxChanges, fluxLosses } from "./flux";
-import { resourcesByWarning } from "./sections";
 
 /** Names in one line. The sections below have all. `Data lost` is never shortened. */
 const MOST_NAMES = 12;
 const LONGEST_OUTAGE = 1000;
-
-/** `2 blocked, 1 deletion, 3 restarts`. */
-export function headline(model: PreviewModel): string {
-  if (!model.isWhole && model.problems.length === 0) return "the preview did not end";
-  const unknown = model.isWhole && model.unread.length === 0 ? machinesWith(model, "unknown") : [];
-  const unread = model.isWhole ? model.unread.flatMap(({ resources }) => resources) : [];
-  const parts = [
-    ...counted(model.problems, "problem").map((text) => `blocked by ${text}`),
-    ...lostData(model).map((what) => `data lost in ${what}`),
-    ...clusterHeadline(model.cluster),
-    ...counted(model.unreachableServices ?? [], "Service").map((text) => `an outage of ${text}`),
-    ...counted(deleted(model), "deletion"),
-    ...counted(kept(model), "kept volume"),
-    ...counted(machinesWith(model, "reboot"), "reboot"),
-    ...counted(machinesWith(model, "restart"), "restart"),
-    ...counted(machinesWith(model, "k0sRestart"), "member").map((on) => `k0s restarts on ${on}`),
-    ...counted(machinesWith(model, "stop"), "stop"),
-    ...counted(unknown, "machine").map((text) => `an unknown effect on ${text}`),
-    ...counted(unread, "resource").map((text) => `${text} not read`),
-  ];
-  const drift = counted(driftedResources(model), "resource").map((text) => `drift of ${text}`);
-  const rest = [...fluxHeadline(model), ...drift];
-  const alerts = counted([...resourcesByWarning(urgentWarnings(model))], "warning");
-  const all = [...(parts.length > 0 ? parts : harmlessChanges(model)), ...rest];
-  const attention = alerts.map((text) => `needs attention (${text})`);
-  return [...all, ...attention].join(", ") || "no changes";
-}
-
-function harmlessChanges({ counts: { create, update, other }, flux }: PreviewModel): string[] {
-  const changes = create + update + other;
-  // Flux may restart pods.
-  const restarts = flux === undefined ? "nothing restarts" : "no machine restarts";
-  return changes === 0 ? [] : [plural(changes, "change"), restarts];
-}
-
-function fluxHeadline({ flux }: PreviewModel): string[] {
-  const all = fluxChanges(flux);
-  const others = all.filter((change) => !isFluxDeletion(change));
-  const counts = [...counted(all.filter(isFluxDeletion), "deletion"), ...counted(others, "change")];
-  return [
-    ...counted(flux?.released ?? [], "released volume"),
-    ...(all.length === 0 ? [] : [`${list(counts)} by Flux`]),
-    ...(flux?.unread.length ? ["an incomplete plan of Flux"] : []),
-  ];
-}
 
 /** `2 volumes and 1 Kubernetes object`. Empty if no data is lost. */
 export function lostData({ volumes, flux }: PreviewModel): string[] {
@@ -207,6 +161,6 @@ export function whyUnread({ text }: UnreadHost, problems: readonly Problem[]): s
   return problems.some((problem) => problem.text === text) ? "" : summaryOf(text);
 }
 
-function driftedResources({ drift: all }: PreviewModel): string[] {
+export function driftedResources({ drift: all }: PreviewModel): string[] {
   return [...new Set(all.map(({ resource }) => resource))];
 }

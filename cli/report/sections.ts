@@ -94,7 +94,8 @@ export function machineTable(machines: readonly Machine[]): Section {
   const hasPackages = machines.some(({ packages }) => packages.length > 0);
   const rows = machines.map(({ name, kind, host, effect, reason, packages }) => {
     const where = kind === "VM" && host !== "" ? ` on ${cell(host)}` : "";
-    const cells = [`${cell(name)}${where}`, EFFECT[effect], cell(reason)];
+    const isNewHost = kind === "hypervisor" && effect === "create";
+    const cells = [`${cell(name)}${where}`, isNewHost ? "used" : EFFECT[effect], cell(reason)];
     return row(hasPackages ? [...cells, packageText(packages)] : cells);
   });
   const columns = ["Machine", "Effect", "Why", ...(hasPackages ? ["Packages"] : [])];

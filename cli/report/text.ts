@@ -8,11 +8,11 @@ import type { RunInfo } from "./comment";
 import { oneLine } from "./escape";
 import { problemText } from "./failure";
 import { fluxChanges } from "./flux";
+import { headline } from "./headline";
 import {
   countsText,
   deleted,
   fateLine,
-  headline,
   kept,
   lostData,
   otherWarnings,
@@ -126,9 +126,11 @@ function machineLines({ machines, cluster }: PreviewModel, paint: Paint): string
   return [...ofMembers, ...others.map((machine) => machineLine(machine, paint, true))];
 }
 
-function machineLine({ name, effect, reason }: Machine, paint: Paint, isNamed: boolean): string {
+function machineLine(machine: Machine, paint: Paint, isNamed: boolean): string {
+  const { name, kind, effect, reason } = machine;
   const isDown = ["k0sRestart", "stop", "restart", "reboot"].includes(effect);
-  const words = WORDS[effect] ?? effect;
+  const isNewHost = kind === "hypervisor" && effect === "create";
+  const words = isNewHost ? "use host" : (WORDS[effect] ?? effect);
   const what = (isDown ? paint("yellow", words) : words) + (isNamed ? ` ${name}` : "");
   return reason === "" ? what : `${what}: ${oneLine(reason)}`;
 }

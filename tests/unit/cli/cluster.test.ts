@@ -47,7 +47,9 @@ test("what blocks, leaves or interrupts is within the first lines, beside many d
   const model = modelOf({ steps: [leaves, blocked], interruption, unread }, NODES);
   const text = comment(model, RUN);
   const head = text.split("\n").slice(0, FIRST_LINES).join("\n");
-  expect(head).toMatch(/^## .*a blocked step of the cluster, an interruption of the API, 20 del/);
+  expect(head).toMatch(
+    /^## .*1 VM leaves the cluster.*a blocked step of the cluster, an interruption of the API\n/,
+  );
   expect(head).toContain("blocked**: `kc3: etcd has no quorum; start the controllers");
   expect(head).toContain(`can be unavailable**: \`${interruption}\``);
   expect(head).toContain(`was not read**: \`${unread}\``);
@@ -72,7 +74,7 @@ test("a live switch that restarts k0s is in the headline", () => {
   const same = step("MicroVm", "kw1", { op: "same", old: inputs, new: inputs });
   const { model } = build([same, update, END], { notices });
   const text = comment(model, RUN);
-  expect(text).toMatch(/^## `site\/prod`: k0s restarts on 1 member\n/);
+  expect(text).toMatch(/^## `site\/prod`: k0s restarts on 1 VM\n/);
   expect(text).toContain("- **Members on which k0s restarts (1)**: `kw1`\n");
   expect(text).toContain(`| \`kw1\` on \`hv1\` | **live switch** | \`${reason}\` |`);
   expect(textSummary(model, RUN, terminal)).toContain(`live switch kw1: ${reason}`);

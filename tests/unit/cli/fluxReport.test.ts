@@ -43,8 +43,8 @@ test("the plan shows once, with its losses first, although no resource changes",
   const preview = previewOf({}, said("warning", fluxPlanLines(PLAN).join("\n"), urn));
   expect(preview.model.flux).toEqual(PLAN);
   expect(linesOf(preview)).toEqual([
-    "<red>site/prod: data lost in 1 Kubernetes object, 1 deletion and 1 change by Flux, " +
-      "an incomplete plan of Flux",
+    "<red>site/prod: data lost in 1 Kubernetes object, " +
+      "Flux deletes 1 object, changes 1 object and may change more",
     "Resources: 1 unchanged. Objects of Flux: 1 to delete, 1 to change",
     "<red>data lost: Flux deletes PersistentVolumeClaim shop/db (with shop)",
     "Flux makes these changes after the push:",
@@ -128,7 +128,7 @@ test("a released claim is listed with the way back, and is no lost data", () => 
   );
   const lines = linesOf(preview);
   expect(lines.slice(0, 5)).toEqual([
-    "<yellow>site/prod: 1 released volume, 1 deletion and 1 change by Flux",
+    "<yellow>site/prod: 1 volume is released, Flux deletes 1 object and changes 1 object",
     expect.stringContaining("Resources: "),
     "<yellow>volume released: Flux deletes PersistentVolumeClaim shop/db (with shop)",
     expect.stringContaining("pulumi-microvm reattach NAMESPACE/CLAIM"),

@@ -42,9 +42,9 @@ test("a warning of several resources is one line", () => {
 });
 
 test.each([
-  ["retain", "1 kept volume", "1 to keep unmanaged", "keep"],
-  ["trash", "1 deletion", "1 to delete", "<yellow>delete"],
-  ["delete", "1 deletion", "1 to delete", "<red>delete"],
+  ["retain", "1 volume is kept", "1 to keep unmanaged", "keep"],
+  ["trash", "1 volume goes to the trash", "1 to delete", "<yellow>delete"],
+  ["delete", "data lost in 1 volume", "1 to delete", "<red>delete"],
 ])("a removed volume with onDelete: %s is %s", (onDelete, title, counts, word) => {
   const removed = step("Volume", "a", { op: "delete", old: { onDelete, image: "/i" }, new: null });
   expect(linesOf(removed)).toEqual([
