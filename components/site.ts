@@ -20,6 +20,7 @@ import { lifetimeOf } from "./lifetime";
 import { MicroVm } from "./microVm";
 import type { VmOutput } from "./microVm";
 import { clusterJson, hostsJson } from "./providerInputs";
+import { digestOfSite } from "./project/project";
 import { allRegistered, dependencyOn, ifRegistered } from "./sdk/registration";
 import { Provider } from "./resources";
 
@@ -92,7 +93,8 @@ export class Site extends pulumi.ComponentResource {
       this.kubeconfig = cluster.kubeconfig;
     }
     if (gitOps) this.ownership = gitOps.ownership;
-    this.registerOutputs({ ...outputsOf(this), checkout });
+    // `status` compares the digest with the site file.
+    this.registerOutputs({ ...outputsOf(this), checkout, siteDigest: digestOfSite(args.model) });
   }
 }
 

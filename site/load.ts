@@ -1,6 +1,8 @@
 /** Reads a site file. Only this file and stack.ts have side effects in `site/`. */
+import { createHash } from "node:crypto";
 import { closeSync, fstatSync, openSync, readFileSync, readSync, statSync } from "node:fs";
 import { dirname, parse, resolve } from "node:path";
+import { parse as parseYaml } from "yaml";
 import type { Copy } from "../contract/copies";
 import { ifPossible, messageOf } from "../contract/errors";
 import { warningsOf } from "./cluster/warnings";
@@ -75,6 +77,16 @@ export function hasCopies(file: string): boolean | undefined {
   const bytes = ifPossible(() => readUpTo(file, LIMITS.bytes));
   const tree = bytes && documentOf(bytes).tree;
   return tree?.kind === "map" ? tree.entries.has("copies") : undefined;
+}
+
+/**
+ * Identifies the content of a site file, so that `status` can tell whether an `up` has seen it.
+ * Comments, quotes and layout do not count. Call it only for a file that has been loaded.
+ */
+export function siteFileDigest(file: string): string {
+  const options = { schema: "failsafe", maxAliasCount: -1, logLevel: "silent" } as const;
+  const content: unknown = parseYaml(readFileSync(file, "utf8"), options);
+  return createHash("sha256").update(JSON.stringify(content)).digest("hex");
 }
 
 function documentOf(bytes: Buffer): SiteDocument {

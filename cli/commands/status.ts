@@ -1,6 +1,6 @@
 /**
- * `pulumi-microvm status`: the current state of the hosts, as the provider reads it. Changes
- * nothing.
+ * `pulumi-microvm status`: the current state of the hosts, as the provider reads it, compared
+ * with the state, the site file and the last run. Changes nothing.
  */
 import { portableAdvice } from "../advice";
 import { parseUrn } from "../../base/urn";
@@ -11,11 +11,12 @@ import type { ExitCode } from "../errors";
 import { interruptible } from "../interrupt";
 import { layoutOf } from "../loss/layout";
 import { lossesOf } from "../loss/losses";
-import { statusOf } from "../report/status";
+import { statusOf, withUnfinished } from "../report/status";
 import type { Status } from "../report/status";
 import { statusText } from "../report/statusText";
 import { readState } from "../state/state";
 import type { StackFlags, StackState } from "../state/state";
+import { findUnfinished } from "../state/unfinished";
 import type { Terminal } from "../terminal";
 
 export interface StatusFlags extends StackFlags {
@@ -36,7 +37,10 @@ export async function status(terminal: Terminal, flags: StatusFlags): Promise<Ex
         observe(state, flags.directory, signal),
       );
       if (found === undefined) return true;
-      code = show(terminal, flags, found);
+      const unfinished = await findUnfinished(terminal, flags, state, found.vms);
+      // Ctrl-C also ends the `pulumi` that reads the history.
+      if (signal.aborted) return true;
+      code = show(terminal, flags, withUnfinished(found, unfinished));
       if (flags.watch === undefined) return true;
       await pause(flags.watch * 1000, signal);
       return signal.aborted;

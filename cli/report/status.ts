@@ -35,6 +35,8 @@ export interface Status {
   orphans: { host: string; kind: string; name: string; text: string }[];
   /** Released volumes, and claims that are not covered yet. They are no findings. */
   volumes?: Retention;
+  /** A last run that has not succeeded, and differences from the site file. Absent: none. */
+  unfinished?: string[];
   /** Nothing needs attention. */
   isFine: boolean;
 }
@@ -115,6 +117,10 @@ export function statusOf(
   };
   return { version: 1, ...found, isFine: isFine(found) };
 }
+
+/** The status with these findings, each of which needs attention. */
+export const withUnfinished = (status: Status, unfinished: string[]): Status =>
+  unfinished.length === 0 ? status : { ...status, unfinished, isFine: false };
 
 /** A new claim is work for the next `up`, but nothing has gone wrong. */
 const hasNewClaims = ({ resource, condition }: ResourceStatus): boolean =>

@@ -69,10 +69,6 @@ export function statusText(status: Status, terminal: Terminal, showsOwnership = 
     ],
   );
   const ofServices = serviceWarnings(status);
-  const verdict =
-    ofServices.length === 0
-      ? terminal.paint("green", "Everything is as recorded.")
-      : warn("The stack is as recorded, but its Services need attention.");
   const sections = [
     clusterText(status),
     titled("Hypervisors", ["NAME", "MEMORY LEFT", "DISK LEFT", "STATE", ""], hostRows),
@@ -101,9 +97,24 @@ export function statusText(status: Status, terminal: Terminal, showsOwnership = 
       warn(`${host}: ${kind} ${name} belongs to this stack, but is not in the state: ${what}`),
     ),
     ...(orphans.length === 0 ? [] : [HOW_TO_PURGE]),
-    isFine ? verdict : "",
+    ...(status.unfinished ?? []).map((text) => warn(warningText(text))),
+    isFine ? verdictText(status, terminal) : "",
   ];
   return sections.filter((section) => section !== "").join("\n\n");
+}
+
+/** For a status without findings. It does not vouch for what was not read. */
+function verdictText(status: Status, terminal: Terminal): string {
+  const warn = (words: string): string => terminal.paint("yellow", words);
+  if (serviceWarnings(status).length > 0) {
+    return warn("The stack is as recorded, but its Services need attention.");
+  }
+  const unread = [
+    ...status.hypervisors.filter(({ state }) => state !== "ok").map(({ name }) => name),
+    ...(status.volumes?.unread === undefined ? [] : ["the volumes of claims"]),
+  ];
+  if (unread.length > 0) return warn(`Not read: ${unread.join(", ")}. The rest is as recorded.`);
+  return terminal.paint("green", "Everything is as recorded.");
 }
 
 const HOW_TO_PURGE =

@@ -42,7 +42,12 @@ const schema = z.object({
 
 export interface StackState extends Stack {
   /** The resources of all packages. Absent if the state has no site. */
-  declared?: (Declared & { type: string; protect: boolean; retainOnDelete: boolean })[];
+  declared?: (Declared & {
+    type: string;
+    protect: boolean;
+    retainOnDelete: boolean;
+    outputs?: Record<string, unknown>;
+  })[];
   /** The engine has begun an update or a deletion, and has not recorded its end. */
   isBeingUpdated?: boolean;
 }

@@ -7,14 +7,16 @@ import { ifPossible } from "../../contract/errors";
 import type { SiteModel } from "../../site/model";
 import { SiteError, formatIssue } from "../../site/parse/issues";
 import type { Issue } from "../../site/parse/issues";
-import { locateIn } from "../../site/load";
+import { locateIn, siteFileDigest } from "../../site/load";
 import { loadStackSite, siteOfStack } from "../../site/stack";
 import type { StackSite } from "../../site/stack";
 
-/** The file of each site that was read. */
-const files = new WeakMap<SiteModel, string>();
+/** The file of each site that was read, and its content at that time. */
+const files = new WeakMap<SiteModel, { file: string; digest: string }>();
 
-export const fileOfSite = (model: SiteModel): string | undefined => files.get(model);
+export const fileOfSite = (model: SiteModel): string | undefined => files.get(model)?.file;
+
+export const digestOfSite = (model: SiteModel): string | undefined => files.get(model)?.digest;
 
 /** Returns `changed`, which now has the file of the model that it was made from. */
 export function withFileOf(model: SiteModel, changed: SiteModel): SiteModel {
@@ -25,7 +27,7 @@ export function withFileOf(model: SiteModel, changed: SiteModel): SiteModel {
 
 /** For faults that only the stack shows. A model that a program has made has no positions. */
 export function siteError(model: SiteModel, issues: readonly Issue[]): pulumi.RunError {
-  const file = files.get(model);
+  const file = fileOfSite(model);
   const located =
     file === undefined ? issues.map((one) => ({ ...one, file: "site" })) : locateIn(file, issues);
   return new pulumi.RunError(new SiteError(located).message);
@@ -76,7 +78,7 @@ export function readSite(site: StackSite, { refusesExamples = false } = {}): Sit
     const { model, warnings, examples } = loadStackSite(site, true);
     if (refusesExamples && examples.length > 0) throw new SiteError(examples);
     for (const warning of warnings) void pulumi.log.warn(formatIssue(warning));
-    files.set(model, shownPath(site.file));
+    files.set(model, { file: shownPath(site.file), digest: siteFileDigest(site.file) });
     return model;
   } catch (error) {
     if (error instanceof SiteError) throw new pulumi.RunError(error.message);

@@ -15,7 +15,8 @@ const before = { ...process.env };
  * It "previews" what is in `events`, and keeps the arguments of each call in `calls`. The stack has
  * the configuration in `config`, and the state in `outputs`. `meanwhile`: the state after another
  * run, which ends during the preview. `failed-up`: the events of the next `up`, which fails.
- * `selected`: the selected stack. `before`: a test's own lines of sh, which run first.
+ * `selected`: the selected stack. `history`: its runs. `before`: a test's own lines of sh, which
+ * run first.
  */
 const PULUMI = `#!/bin/sh
 printf '%s\\n' "$*" >>'${place("calls")}'
@@ -33,6 +34,7 @@ case $1 in
     exit "$(cat '${place("exit-code")}')" ;;
   stack)
     [ "$2" != --show-name ] || exec cat '${place("selected")}'
+    [ "$2" != history ] || exec cat '${place("history")}'
     cat '${place("outputs")}' ;;
   config) [ "$2" = --json ] && command -p cat '${place("config")}' ;;
 esac
@@ -72,6 +74,7 @@ export function useStandIns(): void {
     for (const name of ["calls", "before"]) rmSync(place(name), { force: true });
     forge.pulls["merged"] = [{ number: 7, merged_at: "now", merge_commit_sha: "merged" }];
     writeFileSync(place("config"), "{}");
+    writeFileSync(place("history"), "[]");
     writeFileSync(place("selected"), "organization/site/prod\n");
     pulumiPreviews([vm(1), END]);
   });

@@ -1,0 +1,30 @@
+/** How the last run of Pulumi on a stack has ended. */
+import { z } from "zod";
+import { parseJson } from "../../contract/json";
+import { pulumiText, stackOption } from "./pulumi";
+import type { StackFlags } from "./state";
+
+export interface LastRun {
+  command: "up" | "destroy";
+  /** succeeded, failed or in-progress. */
+  result: string;
+  startTime: string;
+}
+
+/** Refreshes and imports of the state can have followed the last run. */
+const MOST_ENTRIES = 10;
+
+const history = z.array(
+  z.object({ kind: z.string(), result: z.string().default(""), startTime: z.string() }),
+);
+
+/** Undefined if the stack has had none. Rejects if its history cannot be read. */
+export async function readLastRun({ directory, stack }: StackFlags): Promise<LastRun | undefined> {
+  const args = ["stack", "history", "--json", `--page-size=${MOST_ENTRIES}`, ...stackOption(stack)];
+  const entries = history.safeParse(parseJson(await pulumiText(directory, args))).data;
+  if (entries === undefined) throw new Error("pulumi stack history has printed no list");
+  const last = entries.find(({ kind }) => kind === "update" || kind === "destroy");
+  if (last === undefined) return undefined;
+  const { kind, result, startTime } = last;
+  return { command: kind === "update" ? "up" : "destroy", result, startTime };
+}

@@ -1,0 +1,62 @@
+/** What a stack still lacks by its last run and by its site file. The hosts cannot tell that. */
+import { NoSiteFile } from "../../base/project";
+import { siteFileDigest } from "../../site/load";
+import { messageOf } from "../errors";
+import type { Status } from "../report/status";
+import { unappliedParts } from "../report/unapplied";
+import type { Terminal } from "../terminal";
+import { readLastRun } from "./lastRun";
+import { readSite, siteFile } from "./site";
+import type { StackFlags, StackState } from "./state";
+
+/** Findings for `status`. A second line has the remedy. What cannot be read is a finding too. */
+export async function findUnfinished(
+  terminal: Terminal,
+  flags: StackFlags,
+  state: StackState,
+  vms: Status["vms"],
+): Promise<string[]> {
+  const unread = (what: string) => (error: unknown) => [`${what}: ${messageOf(error)}`];
+  const found = await Promise.all([
+    ofLastRun(flags, state).catch(unread("The result of the last run was not read")),
+    ofSiteFile(terminal, flags, state, vms).catch(unread("The site file was not compared")),
+  ]);
+  return found.flat();
+}
+
+async function ofLastRun(flags: StackFlags, state: StackState): Promise<string[]> {
+  // A run that was killed has no entry in the history.
+  if (state.isBeingUpdated === true) return [NOT_ENDED];
+  const last = await readLastRun(flags);
+  if (last === undefined || last.result === "succeeded") return [];
+  if (last.result !== "failed") return [NOT_ENDED];
+  const time = last.startTime.replace(/T(\d\d:\d\d).*/, " $1 UTC");
+  const remedy = `Correct its cause, and continue with: pulumi-microvm ${last.command}`;
+  return [`The last ${last.command} failed. It began at ${time}.\n${remedy}`];
+}
+
+const NOT_ENDED =
+  "The last run has not ended: it still runs, or it was killed.\n" +
+  "If it was killed, continue with: pulumi-microvm up";
+
+async function ofSiteFile(
+  terminal: Terminal,
+  { directory, stack }: StackFlags,
+  state: StackState,
+  vms: Status["vms"],
+): Promise<string[]> {
+  const site = await siteFile(directory, stack).catch((error: unknown) => {
+    // A program of the user can name its files itself.
+    if (error instanceof Error && error.cause instanceof NoSiteFile) return undefined;
+    throw error;
+  });
+  if (site === undefined) return [];
+  const model = readSite({ ...terminal, note: () => undefined }, site);
+  const parts = unappliedParts(model, siteFileDigest(site.file), state, vms);
+  if (parts.length === 0) return [];
+  return [
+    ["The stack differs from its site file.", ...parts, "See the plan: pulumi-microvm up"].join(
+      "\n",
+    ),
+  ];
+}
