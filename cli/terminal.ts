@@ -15,7 +15,7 @@ export interface Terminal {
   /** Colored if stdout is a terminal that shows colors. */
   paint(style: Style, text: string): string;
   /** Tells what is done for as long as it takes, if that is more than a second. */
-  during<T>(what: string, work: () => Promise<T>): Promise<T>;
+  during<T>(what: string | (() => string), work: () => Promise<T>): Promise<T>;
   /** For lines that update. Absent if an output goes to a log. */
   screen?: Screen;
 }
@@ -55,7 +55,7 @@ export function processTerminal(): Terminal {
       const start = Date.now();
       const say = (): void => {
         const seconds = Math.round((Date.now() - start) / 1000);
-        const line = `${what} ... ${seconds} s`;
+        const line = `${typeof what === "string" ? what : what()} ... ${seconds} s`;
         process.stderr.write(isTerminal ? `${clear}${fitted(line, process.stderr)}` : `${line}\n`);
       };
       const state: { timer: NodeJS.Timeout | undefined; isShown: boolean } = {

@@ -20,7 +20,7 @@ import { table } from "../report/table";
 import { hostConfig, readSite, readWholeSite, siteFile } from "../state/site";
 import { parseState } from "../state/state";
 import type { StackFlags } from "../state/state";
-import { webLines } from "../state/web";
+import { appLines } from "../state/web";
 import type { Terminal } from "../terminal";
 import { isOwnFile } from "../userFile";
 import { recordedKubeconfig, saveKubeconfig } from "./kubeconfig";
@@ -59,7 +59,8 @@ export async function copyUp(terminal: Terminal, holder: string, flags: CopyFlag
     // Only a tree has Services with a command.
     if (flags.json !== true && model.gitOps?.tree !== undefined) {
       const stack = run.leases.backend.qualified(copy.stack);
-      for (const line of await webLines({ directory, stack })) terminal.print(line);
+      const { lines } = await appLines(terminal, { directory, stack }, true);
+      for (const line of lines) terminal.print(line);
     }
     return EXIT.done;
   };

@@ -11,6 +11,7 @@ import { refuseProtected, refuseSpared } from "../destroy/protected";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { runEngine } from "../progress/engine";
+import { progressOutputOf } from "../progress/follow";
 import type { Shown } from "../progress/tracker";
 import { confirmName } from "../question";
 import { checkAgain, protectionOfStack, readSiteIfPresent } from "../state/protection";
@@ -56,7 +57,7 @@ export async function destroy(terminal: Terminal, flags: DestroyFlags): Promise<
         refuseSpared(state, hosts, now);
       });
       stackHosts.signal.throwIfAborted();
-      if (hasResources) await runDestroy(terminal, flags, confirmation);
+      if (hasResources) await runDestroy(terminal, flags, state, confirmation);
       for (const data of toErase) await erase(terminal, stackHosts, data);
       terminal.print(terminal.paint("green", `${stack} is destroyed.`));
     } else terminal.print(`${stack} has nothing to destroy.`);
@@ -96,15 +97,25 @@ function requestOf(
 async function runDestroy(
   terminal: Terminal,
   { directory, stack }: StackFlags,
+  { declared = [] }: StackState,
   confirmation: Confirmation,
 ): Promise<void> {
   const command = ["destroy", "--yes", "--skip-preview", "--suppress-outputs"];
   command.push("--non-interactive", "--color=never", ...stackOption(stack));
   // The provider's notes say what stays, and it does not know of --erase.
-  const shown: Shown = { command: "destroy", isKnown: ({ severity }) => severity === "info" };
+  const shown: Shown = {
+    command: "destroy",
+    planned: declared.map(({ urn }) => urn),
+    isKnown: ({ severity }) => severity === "info",
+  };
   const start = (args: string[], variables: NodeJS.ProcessEnv) =>
     startPulumi([...command, ...args], { cwd: directory, env: { ...process.env, ...variables } });
-  const { code, stderr, hasRefused } = await runEngine(terminal.screen, shown, start, confirmation);
+  const { code, stderr, hasRefused } = await runEngine(
+    progressOutputOf(terminal),
+    shown,
+    start,
+    confirmation,
+  );
   process.stderr.write(stderr);
   if (code === 0) return;
   if (hasRefused === true) {

@@ -19,6 +19,7 @@ import {
 import { continuesOnError } from "../preview/options";
 import { planKey } from "../preview/planKey";
 import { runPreview } from "../preview/run";
+import { PlanningProgress } from "../progress/planning";
 import { comment, wholeReport } from "../report/comment";
 import type { RunInfo } from "../report/comment";
 import { LONGEST_COMMENT } from "../report/cut";
@@ -89,8 +90,10 @@ async function previewWithout(
     terminal.note(`${what}; trying again`);
     if (!continuesOnError(args)) terminal.note(adviceForOffHosts([host]));
   };
-  const recording = await terminal.during("pulumi preview", () =>
-    runPreview({ directory, stack, args, leftOut, onSilence }),
+  const progress = new PlanningProgress();
+  const recording = await terminal.during(
+    () => progress.line(),
+    () => runPreview({ directory, stack, args, leftOut, onSilence }, progress.follow),
   );
   const preview = buildPreview(recording, key);
   for (const problem of preview.model.problems.filter(({ resource }) => resource === "")) {

@@ -13,14 +13,15 @@ import { adviceForOffHosts } from "../preview/offHosts";
 import { runUp } from "../preview/run";
 import { agreesToTakeover, allowingTakeover } from "../preview/takeover";
 import { shortName } from "../preview/urn";
-import { progressOn } from "../progress/follow";
+import { progressOn, progressOutputOf } from "../progress/follow";
 import { agrees } from "../question";
 import { failureText } from "../report/failure";
+import { leavesFluxFailing } from "../report/fluxAfterRun";
 import { lostData, machinesWith } from "../report/overview";
 import { textSummary } from "../report/text";
 import { ownCommand, watchState } from "../state/pulumi";
 import type { StackFlags } from "../state/state";
-import { webLines } from "../state/web";
+import { appLines } from "../state/web";
 import type { Terminal } from "../terminal";
 import { takePreview } from "./preview";
 import type { Reported } from "./preview";
@@ -75,17 +76,16 @@ export async function applyPlan(
   terminal: Terminal,
   flags: StackFlags,
   args: readonly string[],
-  { savedPlan, model, confirmation, leftOut, stack: name }: Reported,
+  plan: Reported,
 ): Promise<ExitCode> {
+  const { savedPlan, model, confirmation, leftOut } = plan;
   const { directory, stack } = flags;
   const isKnown = (message: Diagnostic): boolean => isInPlan(model, message);
-  const progress = terminal.screen && progressOn(terminal.screen, savedPlan, { isKnown });
+  const planned = model.changes.map(({ urn }) => urn);
+  const progress = progressOn(progressOutputOf(terminal), savedPlan, { isKnown, planned });
   const recording = await runUp({ directory, stack, args, confirmation, leftOut }, progress);
   if (recording.exitCode === 0) {
-    const result = terminal.paint("green", `${name} is deployed.`);
-    terminal.print(`${result} Next: ${ownCommand(flags, nextCommand(model))}`);
-    if (leftOut.length > 0) terminal.print(`Not contacted, and not changed: ${list(leftOut)}`);
-    for (const text of await webLines(flags)) terminal.print(text);
+    await printResult(terminal, flags, plan, leavesFluxFailing(recording.events));
     return EXIT.done;
   }
   const problems = problemsOfUp({ ...recording, plan: savedPlan });
@@ -94,6 +94,29 @@ export async function applyPlan(
     terminal.print(failureText(problems, (text) => terminal.paint("red", text)));
   }
   return hasRefusedLoss(recording.notices) ? EXIT.notReviewed : EXIT.failed;
+}
+
+/** The end of a run that has succeeded. The stack is "deployed" only if its apps are too. */
+async function printResult(
+  terminal: Terminal,
+  flags: StackFlags,
+  { model, leftOut, stack }: Reported,
+  isFluxFailing: boolean,
+): Promise<void> {
+  const apps = await appLines(terminal, flags, model.flux?.isPushed === true && !isFluxFailing);
+  const skipped = leftOut.length === 0 ? [] : [`Not contacted, and not changed: ${list(leftOut)}`];
+  const details = [...skipped, ...apps.lines];
+  if (apps.areReachable && !isFluxFailing) {
+    const result = terminal.paint("green", `${stack} is deployed.`);
+    const next = ownCommand(flags, nextCommand(model));
+    terminal.print([`${result} Next: ${next}`, ...details].join("\n"));
+    return;
+  }
+  const lack = isFluxFailing ? "Flux needs attention" : "an app is not ready";
+  const result = terminal.paint("yellow", `The plan is applied to ${stack}, but ${lack}.`);
+  terminal.print(
+    [...details, `${result} For the cause: ${ownCommand(flags, "status")}`].join("\n"),
+  );
 }
 
 /** Whether a message of the run only repeats the plan. */

@@ -40,16 +40,17 @@ const OF_OUTPUT = /^(-[djv]|--(diff|json|debug|verbose|logtostderr|output|show-)
 /** How many lines of stderr a report shows if the engine wrote no event. */
 const MOST_LINES = 40;
 
-export function runPreview(options: RunOptions): Promise<Recording> {
+export function runPreview(options: RunOptions, follow?: Follower): Promise<Recording> {
   const command = ["preview", "--diff", "--color=never", "--non-interactive"];
   // The event log contains no secrets. The plan does, so that a changed secret changes the hash.
   // Pulumi then also prints them to stdout.
   const args = optionsForCommand("preview", options.args);
-  return record({ ...options, args }, "discard", (plan) => [
-    ...command,
-    `--save-plan=${plan}`,
-    "--show-secrets",
-  ]);
+  return record(
+    { ...options, args },
+    "discard",
+    (plan) => [...command, `--save-plan=${plan}`, "--show-secrets"],
+    follow,
+  );
 }
 
 /** Without `follow`, Pulumi shows the progress. The stack outputs would hide its errors. */

@@ -9,9 +9,8 @@ import { hasRefusedLoss, writeConfirmation } from "../confirmation";
 import { problemsOfUp } from "../preview/build";
 import { passSignals } from "../preview/run";
 import { failureText } from "../report/failure";
-import { draw } from "./display";
-import type { Screen } from "./display";
-import { progressOn } from "./follow";
+import { displayOn, progressOn } from "./follow";
+import type { ProgressOutput } from "./follow";
 import type { Shown } from "./tracker";
 
 /** Starts Pulumi with these further arguments and variables. */
@@ -23,11 +22,11 @@ interface Ended extends Finished {
 }
 
 /**
- * Without a screen, Pulumi's log goes to stderr. The caller reports Pulumi's own stderr.
+ * Without `output`, Pulumi's log goes to stderr. The caller reports Pulumi's own stderr.
  * `confirmation`: the losses that the run may cause. Default: all.
  */
 export function runEngine(
-  screen: Screen | undefined,
+  output: ProgressOutput | undefined,
   shown: Shown,
   start: Start,
   confirmation?: Confirmation,
@@ -40,7 +39,7 @@ export function runEngine(
       ...(confirmation && writeConfirmation(directory, confirmation)),
     };
     const bound: Start = (args, more) => start(args, { ...variables, ...more });
-    const result = await (screen ? runOnScreen(screen, shown, bound, files) : runWithLog(bound));
+    const result = await (output ? runFollowed(output, shown, bound, files) : runWithLog(bound));
     return { ...result, hasRefused: hasRefusedLoss(readFileSync(files.notices, "utf8")) };
   });
 }
@@ -52,8 +51,8 @@ function runWithLog(start: Start): Promise<Finished> {
   return finished;
 }
 
-async function runOnScreen(
-  screen: Screen,
+async function runFollowed(
+  output: ProgressOutput,
   shown: Shown,
   start: Start,
   { events, notices }: { events: string; notices: string },
@@ -61,7 +60,7 @@ async function runOnScreen(
   const { child, finished } = start([`--event-log=${events}`], { PULUMI_DEBUG_COMMANDS: "true" });
   passSignals(child);
   const withoutStderr = finished.then((result) => ({ ...result, stderr: "" }));
-  await progressOn(screen, "", shown)(events, withoutStderr);
+  await progressOn(output, "", shown)(events, withoutStderr);
   const result = await finished;
   if (result.code === 0) return result;
   const problems = problemsOfUp({
@@ -71,6 +70,6 @@ async function runOnScreen(
     stderr: "",
     exitCode: result.code,
   });
-  if (problems.length > 0) draw(screen, [failureText(problems, String, shown.command)], []);
+  if (problems.length > 0) displayOn(output)([failureText(problems, String, shown.command)], []);
   return result;
 }

@@ -1,42 +1,71 @@
-/** Shows a running `pulumi up` on a terminal, in place of Pulumi's own output. */
-import { closeSync, openSync, readFileSync } from "node:fs";
-import { StringDecoder } from "node:string_decoder";
+/** Shows a running `pulumi up` on a terminal or in a log, in place of Pulumi's own output. */
 import type { Finished } from "../../base/process";
 import { parsePlanFile } from "../preview/planFile";
 import type { Follower } from "../preview/run";
 import { ValueReader } from "../preview/values";
+import type { Terminal } from "../terminal";
 import { draw } from "./display";
 import type { Screen } from "./display";
+import { GrowingFile } from "./growingFile";
 import { Tracker } from "./tracker";
 import type { Shown } from "./tracker";
 
 const EVERY_MS = 250;
 
+/** A log gets the running steps after this silence: soon if they have changed, and else rarely. */
+const SILENCE_SECONDS = { changed: 10, same: 60 };
+
+/** A screen, or the function that adds a line to a log. */
+export type ProgressOutput = Screen | ((text: string) => void);
+
+export const progressOutputOf = (terminal: Terminal): ProgressOutput =>
+  terminal.screen ?? ((text) => terminal.note(text));
+
+/** `lasting`: new lines that stay. `live`: what runs now. */
+type Display = (lasting: readonly string[], live: readonly string[]) => void;
+
+export function displayOn(output: ProgressOutput): Display {
+  if (typeof output !== "function") return (lasting, live) => draw(output, lasting, live);
+  let lastMs = Date.now();
+  let lastLive = "";
+  return (lasting, live) => {
+    for (const text of lasting) output(text);
+    if (lasting.length > 0) lastMs = Date.now();
+    const withoutSeconds = live.join("\n").replace(/\d+ s\b/g, "");
+    const seconds = SILENCE_SECONDS[withoutSeconds === lastLive ? "same" : "changed"];
+    if (live.length === 0 || Date.now() - lastMs < seconds * 1000) return;
+    output(live.join("\n"));
+    lastMs = Date.now();
+    lastLive = withoutSeconds;
+  };
+}
+
 /** `savedPlan`: that of the preview. It has the secrets to hide. */
-export function progressOn(screen: Screen, savedPlan: string, shown?: Shown): Follower {
+export function progressOn(output: ProgressOutput, savedPlan: string, shown?: Shown): Follower {
   const reader = new ValueReader(undefined);
   parsePlanFile(savedPlan, reader);
   const redact = (text: string): string => reader.redact(text);
   return async (eventLog, finished) => {
-    const tracker = new Tracker(redact, shown);
+    const tracker = new Tracker(redact, shown, typeof output === "function");
+    const display = displayOn(output);
     const start = Date.now();
-    const headline = (): string => tracker.headline(Math.round((Date.now() - start) / 1000));
-    const file = openSync(eventLog, "r");
-    const decoder = new StringDecoder();
-    // Each read continues where the previous one has ended.
-    const news = (): string[] => tracker.read(decoder.write(readFileSync(file)));
-    const update = (): void => draw(screen, news(), [headline(), ...tracker.activities()]);
+    const seconds = (): number => Math.round((Date.now() - start) / 1000);
+    const log = new GrowingFile(eventLog);
+    const news = (): string[] => tracker.read(log.news());
+    const update = (): void =>
+      display(news(), [tracker.headline(seconds()), ...tracker.activities()]);
     const timer = setInterval(update, EVERY_MS);
     const stop = (): void => clearInterval(timer);
     // Each write to a closed terminal would send another SIGTERM, and cut the engine's cleanup.
     process.once("SIGHUP", stop).once("SIGTERM", stop);
     try {
       const result = await finished;
-      draw(screen, [...news(), ...unlogged(result, tracker).map(redact), headline()], []);
+      const last = [...news(), ...unlogged(result, tracker).map(redact)];
+      display([...last, tracker.lastLine(seconds())], []);
     } finally {
       stop();
       process.off("SIGHUP", stop).off("SIGTERM", stop);
-      closeSync(file);
+      log.close();
     }
   };
 }

@@ -1,49 +1,54 @@
 /** The progress of a `pulumi up`, from its event log. Pure. */
-import { atMost, plural } from "../../contract/plural";
-import { parseUrn } from "../../base/urn";
+import { atMost } from "../../contract/plural";
 import { diagnosticsOf, parseEvents, plain } from "../preview/events";
 import type { Diagnostic, EngineEvent } from "../preview/events";
 import { SILENT } from "../preview/plan";
 import { withoutCount } from "../preview/problems";
 import { summaryOf } from "../preview/summary";
-import { isComponent, isEvaluator, shortName } from "../preview/urn";
+import { shortName } from "../preview/urn";
+import { countsAsStep, isStackUrn, stepSubject, stepVerbs } from "./subjects";
 
 const MOST_RESOURCES = 5;
-
-const DOING: Readonly<Record<string, string>> = {
-  create: "creating",
-  update: "updating",
-  delete: "removing",
-  import: "importing",
-  refresh: "reading",
-};
-
-const isStack = (urn: string): boolean => parseUrn(urn).type === "pulumi:pulumi:Stack";
 
 /** What the display says about a run. */
 export interface Shown {
   /** Pulumi's command. Default: up. */
   command?: string | undefined;
+  /** The URNs of the resources that the plan changes. Without them, the total is unknown. */
+  planned?: readonly string[];
   /** Whether the plan has shown this message already. Errors always appear. */
   isKnown?: (message: Diagnostic) => boolean;
 }
 
+interface Activity {
+  /** `creating`. */
+  doing: string;
+  /** What the provider has last said about it. */
+  status?: string;
+}
+
 export class Tracker {
-  /** URN -> what it does now, oldest first. */
-  private readonly running = new Map<string, string>();
+  /** By URN, oldest first. */
+  private readonly running = new Map<string, Activity>();
   private readonly reported = new Set<string>();
+  /** The URNs that are planned or have begun to change. */
+  private readonly steps: Set<string>;
+  private readonly done = new Set<string>();
+  private readonly failed = new Set<string>();
   private programStatus = "";
   private partialLine = "";
   private events = 0;
-  private done = 0;
-  private failed = 0;
   /** The engine has written its summary, and every event before it was read. */
   isComplete = false;
 
+  /** `listsSteps`: each finished step gets a line, because no line of a log can update. */
   constructor(
     private readonly redact: (text: string) => string,
     private readonly shown: Shown = {},
-  ) {}
+    private readonly listsSteps = false,
+  ) {
+    this.steps = new Set(shown.planned?.filter(countsAsStep));
+  }
 
   /** Takes the next part of the log. Returns the new messages that must stay on the screen. */
   read(part: string): string[] {
@@ -51,48 +56,77 @@ export class Tracker {
     const end = text.lastIndexOf("\n") + 1;
     this.partialLine = text.slice(end);
     return parseEvents(text.slice(0, end))
-      .flatMap((event) => {
-        const messages = this.messagesOf(event);
-        this.track(event);
-        return messages;
-      })
+      .flatMap((event) => [...this.messagesOf(event), ...this.track(event)])
       .filter((message) => !this.reported.has(message) && this.reported.add(message));
   }
 
+  /** `up: step 7 of 28, 95 s`. Steps can run at once, so it counts those that have ended. */
   headline(seconds: number): string {
-    const { command = "up" } = this.shown;
-    const failed = this.failed === 0 ? "" : `, ${this.failed} failed`;
-    return `pulumi ${command}: ${plural(this.done, "change")} done${failed}, ${seconds} s`;
+    const ended = this.done.size + this.failed.size;
+    const step = `step ${ended + 1}${this.total()}`;
+    const isLeft = this.shown.planned === undefined || ended < this.steps.size;
+    return this.summary(isLeft ? step : "recording the result", seconds);
   }
 
-  /** What happens now. */
+  /** `up: 28 of 28 steps done, 292 s`. */
+  lastLine(seconds: number): string {
+    const count = this.shown.planned === undefined ? this.done.size : this.steps.size;
+    const noun = count === 1 ? "step" : "steps";
+    const done = `${this.done.size}${this.total()} ${noun} done`;
+    return this.summary(this.steps.size === 0 ? "no step" : done, seconds);
+  }
+
+  /** What happens now. Steps that say what they wait for come first. */
   activities(): string[] {
-    const all = [...this.running].map(([urn, doing]) => `${shortName(urn)}: ${doing}`);
-    if (this.programStatus !== "") all.unshift(this.programStatus);
+    const isSilent = ({ status }: Activity): number => Number(status === undefined);
+    const all = [...this.running]
+      .sort(([, a], [, b]) => isSilent(a) - isSilent(b))
+      .map(([urn, { doing, status }]) => `${stepSubject(urn)}: ${status ?? doing}`);
+    if (this.programStatus !== "") all.unshift(`evaluating: ${this.programStatus}`);
     return atMost(MOST_RESOURCES, all).map((line) => `  ${line}`);
   }
 
-  private track(event: EngineEvent): void {
+  private total(): string {
+    return this.shown.planned === undefined ? "" : ` of ${this.steps.size}`;
+  }
+
+  private summary(state: string, seconds: number): string {
+    const failed = this.failed.size === 0 ? "" : `, ${this.failed.size} failed`;
+    return `${this.shown.command ?? "up"}: ${state}${failed}, ${seconds} s`;
+  }
+
+  /** Returns the line of a step that the event finishes, if steps are listed. */
+  private track(event: EngineEvent): string[] {
     if (event.summaryEvent !== undefined) this.isComplete = event.sequence === this.events;
     this.events += 1;
     const { diagnosticEvent: status, resourcePreEvent: begun, resOpFailedEvent: failed } = event;
-    if (status?.ephemeral === true) {
-      const text = this.redact(plain(status.message));
-      if (isStack(status.urn)) this.programStatus = text;
-      else if (this.running.has(status.urn)) this.running.set(status.urn, text);
-    }
+    if (status?.ephemeral === true) this.noteStatus(status.urn, this.redact(plain(status.message)));
     const step = (begun ?? failed ?? event.resOutputsEvent)?.metadata;
-    if (step === undefined) return;
+    if (step === undefined) return [];
     const { urn, op } = step;
     this.programStatus = "";
-    if (SILENT.includes(op) || isComponent(urn) || isEvaluator(urn)) return;
-    if (begun !== undefined) {
-      if (!isStack(urn)) this.running.set(urn, DOING[op] ?? op);
-      return;
+    if (!countsAsStep(urn)) return [];
+    if (SILENT.includes(op)) {
+      // The preview could not know that it stays the same.
+      if (!this.done.has(urn)) this.steps.delete(urn);
+      return [];
     }
-    this.running.delete(urn);
-    if (failed !== undefined) this.failed += 1;
-    else if (op !== "refresh") this.done += 1;
+    const { doing, done } = stepVerbs(urn, op);
+    if (begun !== undefined) this.running.set(urn, { doing });
+    else this.running.delete(urn);
+    if (op === "refresh" && failed === undefined) return [];
+    this.steps.add(urn);
+    if (begun !== undefined) return [];
+    (failed === undefined ? this.done : this.failed).add(urn);
+    const number = this.done.size + this.failed.size;
+    const result = failed === undefined ? done : "failed";
+    return this.listsSteps ? [`step ${number}${this.total()}: ${stepSubject(urn)}: ${result}`] : [];
+  }
+
+  private noteStatus(urn: string, status: string): void {
+    const activity = this.running.get(urn);
+    if (activity !== undefined) activity.status = status;
+    else if (urn !== "" && isStackUrn(urn)) this.programStatus = status;
   }
 
   private messagesOf(event: EngineEvent): string[] {
@@ -106,14 +140,13 @@ export class Tracker {
   }
 
   private lineOf({ urn, severity, text }: Diagnostic): string {
-    if (urn === "" || isStack(urn)) return severity === "info" ? text : `${severity}: ${text}`;
+    if (urn === "" || isStackUrn(urn)) return severity === "info" ? text : `${severity}: ${text}`;
     const name = shortName(urn);
     if (severity === "info") return `${name}: ${text}`;
     if (severity === "warning") return `warning ${name}: ${text}`;
     // `apply` ends with the whole error. The last status can say what a cleanup has left behind.
-    const status = this.running.get(urn);
-    const isPlain = status === undefined || Object.values(DOING).includes(status);
-    const last = isPlain ? "" : `\n  last status: ${status}`;
+    const status = this.running.get(urn)?.status;
+    const last = status === undefined ? "" : `\n  last status: ${status}`;
     return `error ${name}: ${summaryOf(withoutCount(text))}${last}`;
   }
 }

@@ -1,17 +1,45 @@
-/** The stack output `web`, for commands that hide Pulumi's own display of the outputs. */
+/**
+ * The stack output `web`, for commands that hide Pulumi's own display of the outputs. The output
+ * follows from the tree alone, so the cluster is asked whether each Service has its address.
+ */
 import { z } from "zod";
 import { parseJson } from "../../contract/json";
+import { messageOf } from "../errors";
 import { oneLine } from "../report/escape";
+import type { Terminal } from "../terminal";
+import { findUnreachableApps } from "./appAddresses";
 import { stackOption, tryPulumi } from "./pulumi";
 import type { StackFlags } from "./state";
 
 const outputs = z.object({ web: z.record(z.string(), z.string()) });
 
-/** For each Service, its name and the command that reaches it. Empty if they cannot be read. */
-export async function webLines({ directory, stack }: StackFlags): Promise<string[]> {
-  const text = await tryPulumi(directory, ["stack", "output", "--json", ...stackOption(stack)]);
+export interface AppLines {
+  /** For each Service, the command that reaches it, or why there is none. */
+  lines: string[];
+  /** False if a Service lacks its address, or if that is unknown. */
+  areReachable: boolean;
+}
+
+/** `isApplying`: Flux has just got a commit, so a Service may need a moment. */
+export async function appLines(
+  terminal: Terminal,
+  flags: StackFlags,
+  isApplying: boolean,
+): Promise<AppLines> {
+  const args = ["stack", "output", "--json", ...stackOption(flags.stack)];
+  const text = await tryPulumi(flags.directory, args);
   const web = outputs.safeParse(parseJson(text ?? "")).data?.web ?? {};
-  return Object.entries(web).map(
-    ([service, command]) => `To reach ${oneLine(service)}:\n    ${oneLine(command)}`,
+  if (Object.keys(web).length === 0) return { lines: [], areReachable: true };
+  const unreachable = await findUnreachableApps(terminal, flags, web, isApplying).catch(
+    (error: unknown) => {
+      const why = `may not have its address. The cluster was not read: ${messageOf(error)}`;
+      return new Map(Object.keys(web).map((service) => [service, why]));
+    },
   );
+  const lines = Object.entries(web).map(([service, command]) => {
+    const why = unreachable.get(service);
+    if (why === undefined) return `To reach ${oneLine(service)}:\n    ${oneLine(command)}`;
+    return terminal.paint("yellow", oneLine(`The Service ${service} ${why}`));
+  });
+  return { lines, areReachable: unreachable.size === 0 };
 }

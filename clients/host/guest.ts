@@ -101,7 +101,7 @@ export async function awaitGuest(
       );
       if (isLast && !call.signal.aborted) throw silent;
       return new NotYet(silent, () =>
-        call.status(`waiting for the guest's SSH server, ${seconds} s`),
+        call.status(`waiting until it has booted and its SSH server answers, ${seconds} s`),
       );
     }),
   );

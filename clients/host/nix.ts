@@ -26,7 +26,7 @@ export async function build(
   derivations: string[],
   roots?: string,
 ): Promise<void> {
-  call.status("building");
+  call.status("building on this machine");
   const doing = `${name}: building on this machine`;
   const root = roots === undefined ? [] : ["--add-root", join(roots, "root")];
   const failure = await run(call, doing, "nix-store", ["--realise", ...derivations, ...root]);

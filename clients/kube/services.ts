@@ -67,7 +67,7 @@ const lease = z.object({ holderIdentity: z.string().default("") });
 /** One request, and a second one if a Service has an address. Sorted by name. */
 export async function listBalancedServices(objects: ObjectApi): Promise<BalancedService[]> {
   const query = { fieldSelector: "spec.type=LoadBalancer", limit: String(PAGE) };
-  const services = (await objects.list("/api/v1/services", query)).flatMap(serviceOf);
+  const services = (await objects.list("/api/v1/services", query)).flatMap(balancedServiceOf);
   const isAnyServed = services.some(({ addresses }) => addresses.length > 0);
   const holders = isAnyServed ? await leaseHolders(objects) : new Map<string, string>();
   return services
@@ -93,7 +93,7 @@ async function leaseHolders(objects: ObjectApi): Promise<Map<string, string>> {
 }
 
 /** Empty for a Service of another type. */
-function serviceOf(object: KubeObject): BalancedService[] {
+export function balancedServiceOf(object: KubeObject): BalancedService[] {
   const { namespace, name, labels, annotations } = object.metadata;
   const { spec, status } = service.parse(object);
   if (spec.type !== "LoadBalancer") return [];

@@ -9,12 +9,14 @@ import { ProviderError, hasReason, isLinkLost } from "../../base/errors";
 import type { Call } from "../host/operation";
 import { NotYet, cancelled, poll } from "../../base/wait";
 import type { Limits } from "../../base/wait";
-import { reasonsOf } from "./reasons";
+import { findImagePull, reasonsOf } from "./reasons";
 import type { Subject } from "./reasons";
 
 const LOOK_SECONDS = 60;
 /** Additional time to find the reasons after the gate has timed out. */
 const REASONS_SECONDS = 20;
+/** A long wait asks this often whether its pods wait for an image. */
+const IMAGE_SECONDS = 10;
 
 export interface Gate {
   /** The condition in words: `DaemonSet kube-system/cilium is ready`. */
@@ -59,6 +61,7 @@ export async function awaitGates(
   const deadline = Math.min(call.deadline, Date.now() + seconds * 1000);
   const pace = { signal: call.signal, deadline, pauseMs: pollMs ?? growingPause };
   let closed: Closed[] = [];
+  let image: { pull: string | undefined; askedMs: number } = { pull: undefined, askedMs: 0 };
   await poll(pace, async ({ waitedMs }) => {
     const limits = { ...call, deadline: Math.min(deadline, Date.now() + LOOK_SECONDS * 1000) };
     const waiting = closed.map(({ gate }) => gate);
@@ -77,9 +80,15 @@ export async function awaitGates(
       const text = [`${name}: timed out after ${waited()} s waiting until:`, ...lines].join("\n  ");
       return new ProviderError("deadline", text, remedy, place);
     };
-    return new NotYet(timedOut, () =>
-      call.status(`waiting, ${waited()} s: ${closed.map(lineOf).join("; ")}`),
-    );
+    return new NotYet(timedOut, async () => {
+      if (waitedMs() - image.askedMs >= IMAGE_SECONDS * 1000) {
+        const about = closed.flatMap(({ unmet }) => unmet.about);
+        // Only the status line needs it.
+        const pull = await findImagePull(cluster.objects(limits), about).catch(() => undefined);
+        image = { pull, askedMs: waitedMs() };
+      }
+      call.status(`waiting, ${waited()} s: ${image.pull ?? closed.map(lineOf).join("; ")}`);
+    });
   });
 }
 

@@ -62,6 +62,7 @@ const event = z.object({
   type: z.string().default(""),
   reason: z.string().default(""),
   message: z.string().default(""),
+  involvedObject: z.object({ fieldPath: z.string().default("") }).prefault({}),
   lastTimestamp: z.string().nullish(),
   eventTime: z.string().nullish(),
 });
@@ -73,25 +74,48 @@ export async function reasonsOf(
   const found = await Promise.all(
     subjects.map((subject) =>
       subject.kind === "pods"
-        ? reasonsOfPods(objects, subject.namespace, subject.selector)
+        ? reasonsOfPods(objects, subject)
         : reasonsOfObject(objects, subject.object),
     ),
   );
   return [...new Set(found.flat())].map(safe);
 }
 
-async function reasonsOfPods(
+type Pods = Extract<Subject, { kind: "pods" }>;
+
+/** The first few. */
+async function unreadyPods(
   objects: ObjectApi,
-  namespace: string,
-  selector: Readonly<Record<string, string>>,
-): Promise<string[]> {
+  { namespace, selector }: Pods,
+): Promise<KubeObject[]> {
   const labelSelector = Object.entries(selector)
     .map(([key, value]) => `${key}=${value}`)
     .join(",");
   const pods = await objects.list(`/api/v1/namespaces/${namespace}/pods`, { labelSelector });
-  const unready = pods.filter((one) => !isTrue(one, "Ready")).slice(0, PODS);
+  return pods.filter((one) => !isTrue(one, "Ready")).slice(0, PODS);
+}
+
+async function reasonsOfPods(objects: ObjectApi, pods: Pods): Promise<string[]> {
+  const unready = await unreadyPods(objects, pods);
   const reasons = await Promise.all(unready.map((one) => reasonsOfPod(objects, one)));
   return reasons.flat();
+}
+
+/** The kubelet's words for an image that one of the pods still waits for. Undefined: none does. */
+export async function findImagePull(
+  objects: ObjectApi,
+  subjects: readonly Subject[],
+): Promise<string | undefined> {
+  for (const pods of subjects.filter((one) => one.kind === "pods").slice(0, PODS)) {
+    for (const one of await unreadyPods(objects, pods)) {
+      const events = await listEvents(objects, one);
+      const ofReason = (reason: string) => events.filter((it) => it.reason === reason);
+      const pulled = ofReason("Pulled").map(({ involvedObject }) => involvedObject.fieldPath);
+      const open = ofReason("Pulling").find((it) => !pulled.includes(it.involvedObject.fieldPath));
+      if (open !== undefined) return safe(open.message);
+    }
+  }
+  return undefined;
 }
 
 async function reasonsOfPod(objects: ObjectApi, object: KubeObject): Promise<string[]> {
@@ -155,21 +179,28 @@ function isBad({ type, status, message }: Condition): boolean {
   return isFault ? status === "True" : status !== "True";
 }
 
-/** The latest ones. */
-async function eventsOf(
+async function listEvents(
   objects: ObjectApi,
   { metadata: { uid, namespace } }: KubeObject,
-  of: string,
   type?: string,
-): Promise<string[]> {
+): Promise<z.infer<typeof event>[]> {
   if (uid === "" || namespace === "") return [];
   const selectors = [`involvedObject.uid=${uid}`, ...(type === undefined ? [] : [`type=${type}`])];
   const listed = await objects.list(`/api/v1/namespaces/${namespace}/events`, {
     fieldSelector: selectors.join(","),
   });
+  return listed.map((one) => event.parse(one));
+}
+
+/** The latest ones. */
+async function eventsOf(
+  objects: ObjectApi,
+  object: KubeObject,
+  of: string,
+  type?: string,
+): Promise<string[]> {
   const timeOf = (one: z.infer<typeof event>): string => one.lastTimestamp ?? one.eventTime ?? "";
-  return listed
-    .map((one) => event.parse(one))
+  return (await listEvents(objects, object, type))
     .sort((a, b) => timeOf(b).localeCompare(timeOf(a)))
     .slice(0, EVENTS)
     .map(({ reason, message }) => `${of}: event ${reason}: ${message}`);

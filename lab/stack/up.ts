@@ -24,8 +24,6 @@ export const addOnsBegun = join(stateDirectory, "add-ons-begun");
 const WITHOUT_CLUSTER = ["--exclude", "**microvm:index:K0s*::*", "--exclude-dependents"];
 const FLUX_KINDS = ["kustomizations", "helmreleases"];
 const UP = ["pulumi-microvm", "--stack", labStack, "up", "--yes"];
-/** What `up` prints between its plan and its result if there is no terminal. */
-const PULUMI_LOG = /^Updating \([^]*^Duration: .*\n+/m;
 const LAB = "npm run -s lab --";
 
 /** Minutes on two cores, for the estimates. Without the internet, the programs are built. */
@@ -81,7 +79,7 @@ async function startVms(): Promise<void> {
   say("$ pulumi-microvm up");
   const up = [...UP, "--", ...WITHOUT_CLUSTER];
   if (process.stdout.isTTY && process.stderr.isTTY) await show(...up);
-  else say((await quietly(...up)).replace(PULUMI_LOG, "").trimEnd());
+  else say((await quietly(...up)).trimEnd());
   say(`The VMs run. In another terminal: ${LAB} ssh kw1`);
 }
 

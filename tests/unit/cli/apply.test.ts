@@ -20,12 +20,6 @@ describe("apply", () => {
     ]);
   });
 
-  test("ends with the command that reaches an app", async () => {
-    writeFileSync(place("outputs"), JSON.stringify({ web: { "a/b": "curl http://192.0.2.9/" } }));
-    await review();
-    expect((await run("apply")).out).toMatch(/\nTo reach a\/b:\n +curl http:\/\/192.0.2.9\/$/);
-  });
-
   test("ends with the cause if the up fails", async () => {
     await review();
     const text = "1 error occurred:\n\t* no space";

@@ -7,6 +7,9 @@ jest.mock("../../../cli/state/pulumi", () => ({
   ...jest.requireActual<object>("../../../cli/state/pulumi"),
   tryPulumi: jest.fn(() => Promise.resolve('{ "web": { "a/b": "curl http://192.0.2.9/" } }')),
 }));
+jest.mock("../../../cli/state/appAddresses", () => ({
+  findUnreachableApps: () => Promise.resolve(new Map()),
+}));
 jest.mock("../../../cli/state/site", () => ({
   siteFile: () => ({ file: "dev.yaml" }),
   readWholeSite: () => ({

@@ -3,6 +3,7 @@ import { appendFileSync, writeFileSync } from "node:fs";
 import { runUp } from "../../../cli/preview/run";
 import { draw } from "../../../cli/progress/display";
 import { progressOn } from "../../../cli/progress/follow";
+import { PlanningProgress } from "../../../cli/progress/planning";
 import { Tracker } from "../../../cli/progress/tracker";
 import { processTerminal } from "../../../cli/terminal";
 import type { Finished } from "../../../base/process";
@@ -27,14 +28,72 @@ test("many resources take a few lines, and leave none", () => {
   const tracker = new Tracker(String);
   const vms = Array.from({ length: 30 }, (_, index) => begun(`kw${index}`));
   const idle = [componentStep("a", { op: "create" }), step("Volume", "a", { op: "same" })];
-  const ended = [refresh("Volume", "a", {}), refresh("MicroVm", "kw0", { op: "create" })];
-  expect(tracker.read(logOf(...idle, ...vms, status("one"), status("two"), ...ended))).toEqual([]);
-  expect(tracker.headline(3)).toBe("pulumi up: 1 change done, 3 s");
+  const last = [refresh("Volume", "a", {}), refresh("MicroVm", "kw0", { op: "create" })];
+  expect(tracker.read(logOf(...idle, ...vms, status("one"), status("two"), ...last))).toEqual([]);
+  expect(tracker.headline(3)).toBe("up: step 2, 3 s");
   expect(tracker.activities()).toEqual([
-    "  MicroVm kw1: two",
-    ...[2, 3, 4, 5].map((index) => `  MicroVm kw${index}: creating`),
+    "  VM kw1: two",
+    ...[2, 3, 4, 5].map((index) => `  VM kw${index}: creating`),
     "  and 24 more",
   ]);
+});
+
+const ended = (type: string, name: string, op = "create"): object => refresh(type, name, { op });
+const PLANNED = [urnOf("Hypervisor", "hv1"), KW1, urnOf("MicroVm", "kw2")];
+
+test("the steps are those of the plan, without what stays the same after all", () => {
+  const planned = [...PLANNED, "urn:pulumi:prod::site::pulumi:providers:microvm::prod"];
+  const tracker = new Tracker(String, { planned });
+  const after = (...events: object[]): string => {
+    tracker.read(logOf(...events));
+    return tracker.headline(5);
+  };
+  expect(after(refresh("MicroVm", "kw1", {}))).toBe("up: step 1 of 3, 5 s");
+  expect(after(ended("Hypervisor", "hv1"), begun("kw1"))).toBe("up: step 2 of 3, 5 s");
+  expect(after(step("MicroVm", "kw2", { op: "same" }))).toBe("up: step 2 of 2, 5 s");
+  expect(after(ended("MicroVm", "kw1"))).toBe("up: recording the result, 5 s");
+  expect(tracker.lastLine(6)).toBe("up: 2 of 2 steps done, 6 s");
+});
+
+test("a log gets each finished step, and what a long one waits for", async () => {
+  jest.useFakeTimers();
+  const lines: string[] = [];
+  const first = [ended("Hypervisor", "hv1"), begun("kw1"), status("booting, 1 s")];
+  writeFileSync(place("log"), logOf(...first));
+  const result = { code: 0, signal: null, stdout: "", stderr: "" };
+  const finished = new Promise<Finished>((done) => setTimeout(() => done(result), 100_000));
+  const follow = progressOn((text) => lines.push(text), "", { planned: PLANNED });
+  const shown = follow(place("log"), finished);
+  await jest.advanceTimersByTimeAsync(99_000);
+  appendFileSync(place("log"), logOf(ended("MicroVm", "kw1")));
+  await jest.advanceTimersByTimeAsync(1000);
+  await shown;
+  expect(lines).toEqual([
+    "step 1 of 3: host hv1: checked",
+    "up: step 2 of 3, 10 s\n  VM kw1: booting, 1 s",
+    "up: step 2 of 3, 70 s\n  VM kw1: booting, 1 s",
+    "step 2 of 3: VM kw1: created",
+    "up: 2 of 3 steps done, 100 s",
+  ]);
+});
+
+test("a preview says which of its three steps runs", () => {
+  writeFileSync(place("log"), "");
+  const progress = new PlanningProgress();
+  void progress.follow(place("log"), new Promise(() => undefined));
+  const after = (...events: object[]): string => {
+    appendFileSync(place("log"), logOf(...events));
+    return progress.line();
+  };
+  const urn = "urn:pulumi:prod::site::pulumi:pulumi:Stack::site-prod";
+  expect(after(step("MicroVm", "kw1", { op: "refresh" }))).toBe(
+    "plan: step 1 of 3: reading the hosts",
+  );
+  const started = { resourcePreEvent: { metadata: { op: "same", urn } } };
+  expect(after(started, status("1 of 3 systems done; evaluated: kw1"))).toBe(
+    "plan: step 2 of 3: evaluating the site, 1 of 3 systems done",
+  );
+  expect(after(begun("kw1"))).toBe("plan: step 3 of 3: comparing the site with the hosts");
 });
 
 test("each message stays once, wherever the log is cut", () => {
@@ -56,7 +115,7 @@ test("each message stays once, wherever the log is cut", () => {
     "error MicroVm kw1: no boot\n  last status: stays cordoned",
     "error: cannot save the state",
   ]);
-  expect(tracker.headline(1)).toContain("0 changes done, 1 failed");
+  expect(tracker.lastLine(1)).toBe("up: 0 steps done, 1 failed, 1 s");
 });
 
 test("a small terminal cuts only the lines that update, and no text controls it", () => {

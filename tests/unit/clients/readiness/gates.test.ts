@@ -191,6 +191,36 @@ describe("a wait for gates", () => {
     await expect(error).rejects.toThrow(/\n {2}volume claim gitea\/data: Bound to pvc-1$/);
   });
 
+  test("a long one says which image it waits for", async () => {
+    jest.useFakeTimers();
+    const metadata = { name: "gitea", namespace: "gitea", uid: "1" };
+    const path = "/apis/apps/v1/namespaces/gitea/deployments/gitea";
+    const event = (reason: string, fieldPath: string) => {
+      return { reason, message: `${reason} image "${fieldPath}"`, involvedObject: { fieldPath } };
+    };
+    const objects = apiWith({
+      [path]: { metadata, spec: {}, status: {} },
+      "/api/v1/namespaces/gitea/pods": { metadata },
+      "/api/v1/namespaces/gitea/events": [
+        event("Pulling", "a"),
+        event("Pulled", "a"),
+        event("Pulling", "b"),
+      ],
+    });
+    const status = jest.fn();
+    const gates = [workloadReady({ kind: "Deployment", ...metadata, path })];
+    const wait = { name: "demo", seconds: 20, pollMs: 6000, gates };
+    const call = { ...contextOf("urn"), deadline: Infinity, status };
+    const work = awaitGates(call, { objects: () => objects }, wait).catch(String);
+    await jest.advanceTimersByTimeAsync(20_000);
+    jest.useRealTimers();
+    await work;
+    expect(status.mock.calls.slice(1).flat()).toEqual([
+      "waiting, 6 s: Deployment gitea/gitea is ready: 0 of 1 pods are ready, 0 updated",
+      'waiting, 12 s: Pulling image "b"',
+    ]);
+  });
+
   test("goes on while the API does not answer", async () => {
     let looks = 0;
     const failures = [

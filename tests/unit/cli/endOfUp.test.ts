@@ -1,0 +1,90 @@
+/** `up` says "deployed", and prints the command for an app, only if that is true. */
+import { writeFileSync } from "node:fs";
+import { leavesFluxFailing } from "../../../cli/report/fluxAfterRun";
+import { awaitAddresses, findUnreachableApps } from "../../../cli/state/appAddresses";
+import { parseKubeObject } from "../../../clients/kube/objectClient";
+import { FLUX_FAULT } from "../../../contract/gitops";
+import { logOf, said, step, urnOf } from "./eventLog";
+import { place, run, useStandIns } from "./standIns";
+
+jest.mock("../../../cli/state/appAddresses", () => ({
+  ...jest.requireActual<object>("../../../cli/state/appAddresses"),
+  findUnreachableApps: jest.fn(),
+}));
+
+useStandIns();
+afterEach(() => jest.useRealTimers());
+
+const WEB = { "a/b": "curl --retry 60 http://192.0.2.9/" };
+
+describe("the last lines", () => {
+  beforeEach(() => writeFileSync(place("outputs"), JSON.stringify({ web: WEB })));
+  const find = jest.mocked(findUnreachableApps);
+
+  test("have the command of an app that has its address", async () => {
+    find.mockResolvedValue(new Map());
+    const { out } = await run("up", "--yes");
+    expect(out).toMatch(/is deployed.*\nTo reach a\/b:\n +curl .* http:\/\/192.0.2.9\/$/);
+  });
+
+  test.each([
+    ["has none", () => Promise.resolve(new Map([["a/b", "has none"]]))],
+    ["was not read: no route", () => Promise.reject(new Error("no route"))],
+  ])("say instead: %s", async (why, answer) => {
+    find.mockImplementation(answer);
+    const { out, code } = await run("up", "--yes");
+    expect(out).toMatch(new RegExp(`The Service a/b .*${why}\\n.* not ready\\. .* status$`));
+    expect([code, /deployed|curl/.test(out)]).toEqual([0, false]);
+  });
+});
+
+describe("the address of a Service", () => {
+  const balanced = (status: object): object => ({ spec: { type: "LoadBalancer" }, status });
+  const at = (ip: string): object => balanced({ loadBalancer: { ingress: [{ ip }] } });
+  const type = "cilium.io/IPAMRequestSatisfied";
+  const refused = balanced({ conditions: [{ type, status: "False", message: "it is taken" }] });
+  const { signal } = new AbortController();
+
+  function look(web: Record<string, string>, deadline: number, ...answers: (object | undefined)[]) {
+    const get = (path: string) => {
+      expect(path).toBe("/api/v1/namespaces/a/services/b");
+      const found = answers.shift();
+      return Promise.resolve(found && parseKubeObject(found));
+    };
+    return awaitAddresses(() => ({ get }), web, deadline, signal);
+  }
+
+  test.each([
+    [": Flux has not created it", undefined],
+    ["", balanced({})],
+    [": it has 192.0.2.8", at("192.0.2.8")],
+  ])("is missing%s", async (why, service) => {
+    const expected = `has not got its address 192.0.2.9${why}`;
+    expect([...(await look(WEB, 0, service))]).toEqual([["a/b", expected]]);
+  });
+
+  test("is not awaited if Cilium refuses it", async () => {
+    expect((await look(WEB, Infinity, refused)).get("a/b")).toMatch(/: it is taken$/);
+  });
+
+  test("is awaited while Flux applies the commit", async () => {
+    jest.useFakeTimers();
+    const found = look(WEB, Infinity, undefined, balanced({}), at("192.0.2.9"));
+    await jest.runAllTimersAsync();
+    expect((await found).size).toBe(0);
+  });
+
+  test("can be a port of a node", async () => {
+    const web = { "a/b (run it on hv1)": "curl http://10.0.0.2:30080/" };
+    const service = { spec: { type: "NodePort", ports: [{ nodePort: 30080 }] } };
+    expect((await look(web, 0, service)).size).toBe(0);
+  });
+});
+
+test("Flux still fails after a run, unless the hand-over has looked again", () => {
+  const fault = said("warning", `${FLUX_FAULT}apps fails`, urnOf("FluxHandOver", "flux"));
+  const handOver = (op: string): object => step("FluxHandOver", "flux", { op });
+  expect(leavesFluxFailing(logOf(fault, handOver("same")))).toBe(true);
+  expect(leavesFluxFailing(logOf(fault, handOver("update")))).toBe(false);
+  expect(leavesFluxFailing(logOf(fault, handOver("update"), fault))).toBe(true);
+});
