@@ -291,7 +291,7 @@ describe("a hypervisor's checks", () => {
     host.facts = unfit(hostWith(B, B));
     const { inputs } = await provider.check("Hypervisor", hypervisor);
     expect((await failure(provider.create("Hypervisor", inputs, true))).message).toContain(
-      "/dev/kvm is missing",
+      "neither vmx nor svm",
     );
   });
 });

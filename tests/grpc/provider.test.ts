@@ -208,7 +208,6 @@ describe("hypervisor checks", () => {
     const { message } = await failure(provider.create("Hypervisor", await checked()));
     for (const part of [
       "neither vmx nor svm",
-      "/dev/kvm is missing",
       "br0 is down",
       "eno1 is not a port",
       "flakes",
@@ -216,7 +215,7 @@ describe("hypervisor checks", () => {
     ]) {
       expect(message).toContain(part);
     }
-    expect(message.match(/Remedy:/g)?.length).toBe(7);
+    expect(message.match(/Remedy:/g)?.length).toBe(5);
   });
 
   test("a libvirtd that does not answer is a warning, with the name of the host", async () => {

@@ -22,16 +22,18 @@ const LOAD_KVM = "On the host: modprobe kvm_intel, or kvm_amd for a CPU of AMD."
 
 /** The findings of each check. A check without findings has passed. */
 export const CHECK: Record<CheckName, (facts: HostFacts, required: Requirements) => Finding[]> = {
-  kvm: (facts) => [
-    ...unless(
-      facts.kvm.has("flags"),
-      "the CPU shows neither vmx nor svm",
-      "Enable virtualization (VT-x, AMD-V) in the host's firmware. If the host is a VM itself, " +
-        "enable nested virtualization where it runs.",
-    ),
-    ...unless(facts.kvm.has("module"), "the kvm module is not loaded", LOAD_KVM),
-    ...unless(facts.kvm.has("device"), "/dev/kvm is missing", LOAD_KVM),
-  ],
+  // These are signs of one fault, so only the first is reported.
+  kvm: ({ kvm }) =>
+    [
+      ...unless(
+        kvm.has("flags"),
+        "the CPU shows neither vmx nor svm",
+        "Enable virtualization (VT-x, AMD-V) in the host's firmware. If the host is a VM itself, " +
+          "enable nested virtualization where it runs.",
+      ),
+      ...unless(kvm.has("device"), "/dev/kvm is missing", LOAD_KVM),
+      ...unless(kvm.has("module"), "the kvm module is not loaded", LOAD_KVM),
+    ].slice(0, 1),
   libvirtd: (facts, { host }) => {
     if (facts.libvirtdActive === undefined) return noAnswer("systemctl is-active libvirtd");
     if (facts.libvirtdActive !== "active") {
