@@ -5,6 +5,7 @@ import type * as provider from "@pulumi/kubernetes/provider";
 import * as pulumi from "../sdk/pulumi";
 import { lastOutputsOf } from "../sdk/lastState";
 import { handled } from "../sdk/managed";
+import { withoutCallSite } from "../sdk/callSite";
 import { loadPluginSdk } from "../sdk/pluginSdk";
 import { knownValue } from "../sdk/registration";
 import { MANAGER } from "./objectCheck";
@@ -104,7 +105,8 @@ function coreClass<Kind extends keyof typeof CORE_FILES>(kind: Kind): (typeof co
 
 /** Lets the plugin read an object. That read stays in the state until the next run. */
 export async function reachesApi(options: pulumi.CustomResourceOptions): Promise<boolean> {
-  const probe = handled(coreClass("Namespace").get("api-probe", "kube-system", options));
+  const Namespace = coreClass("Namespace");
+  const probe = handled(withoutCallSite(() => Namespace.get("api-probe", "kube-system", options)));
   return (await knownValue(probe.metadata))?.uid !== undefined;
 }
 
@@ -167,11 +169,13 @@ export function kubernetesObject(
   let object: pulumi.CustomResource;
   if (kind === "Namespace" || kind === "ConfigMap" || kind === "Secret") {
     const Class = coreClass(kind);
-    object = new Class(resourceName, args, options);
+    object = withoutCallSite(() => new Class(resourceName, args, options));
   } else {
     const file = "@pulumi/kubernetes/apiextensions/customResource";
     const { CustomResource } = loadPluginSdk<typeof custom>(file);
-    object = new CustomResource(resourceName, { apiVersion, kind, ...args }, options);
+    object = withoutCallSite(
+      () => new CustomResource(resourceName, { apiVersion, kind, ...args }, options),
+    );
   }
   const path = namespace === undefined ? name : `${namespace}/${name}`;
   const writers = object.urn.apply(() => ({ [`${kind} ${path}`]: "pulumi" }));

@@ -1,6 +1,7 @@
 /** Makes the classes of resources, and their types, from the declarations in contract/resources. */
 import type { OutputsOf, ResourceType } from "../../contract/resources";
 import { SECRETS } from "../../contract/resources/secrets";
+import { hideCallSite } from "./callSite";
 import { declare } from "./declared";
 import * as pulumi from "./pulumi";
 import { expectRegistration } from "./unfinished";
@@ -70,7 +71,12 @@ export function resourceClass(type: ResourceType, ...outputs: string[]): object 
     constructor(name: string, args: object, opts?: pulumi.CustomResourceOptions) {
       const properties = Object.fromEntries([...unset, ...Object.entries(args).map(marked)]);
       const options = secret ? pulumi.mergeOptions(opts, secret) : opts;
-      super(`microvm:index:${type}`, name, properties, options);
+      const restore = hideCallSite();
+      try {
+        super(`microvm:index:${type}`, name, properties, options);
+      } finally {
+        restore();
+      }
       declare(`microvm:index:${type}`, name, opts);
       handled(this);
     }

@@ -29,6 +29,8 @@ const installed = useInstallation();
 const messages: string[] = [];
 /** `TYPE NAME` of each resource that the program has registered. */
 const registered: string[] = [];
+/** Those of our provider that came with a position or a stack trace. */
+const located: string[] = [];
 /** Outputs of the stack. */
 let outputs: unknown;
 /** The resource that fails: `TYPE NAME`. */
@@ -77,6 +79,9 @@ beforeAll(async () => {
       response.setObject(request.getObject());
       const resource = `${request.getType()} ${request.getName()}`;
       registered.push(resource);
+      const hasFrames = (request.getStacktrace()?.getFramesList().length ?? 0) > 0;
+      const isOurs = resource.startsWith("microvm:index:");
+      if (isOurs && (hasFrames || request.hasSourceposition())) located.push(resource);
       if (resource === failing) response.setResult(Result.FAIL);
       if (resource === untargeted) response.setUnknown(true).setId("").clearObject();
       return response;
@@ -226,6 +231,8 @@ test.each(byName(FAILURES, ([name]) => name, ["a system", "a volume"]))(
       expect(registered).not.toContain(`microvm:index:${one}`);
     }
     expect(registered).toContain("microvm:index:MicroVm kw2");
+    // The engine 3.280 would print the frames under the failure.
+    expect(located).toEqual([]);
     expect(outputs).toMatchObject({
       vms: { kw1: { address: "192.0.2.31", hypervisor: "hv1" }, kw2: { running: true } },
     });
