@@ -185,12 +185,15 @@ async function finish(
     }));
   const paths = ownPaths(request, hosts);
   const packages = packagesToInstall(directory, hasProject);
+  const isAddition = request.flags.add === true;
   // The stack of a site with copies cannot be deployed, so the previous one stays selected.
-  const previous = model.copies && (await selectedStack(directory).catch(() => undefined));
+  const previous =
+    !isAddition && model.copies && (await selectedStack(directory).catch(() => undefined));
   const failures = await setUp(terminal, {
     directory,
     stack,
     hasProject,
+    isAddition,
     paths,
     packages,
     kept,
@@ -213,7 +216,7 @@ async function finish(
     other === undefined || selected !== stack
       ? ""
       : advice(` To change that: pulumi stack select ${other}`);
-  terminal.print(`The stack ${selected} is selected.${back}\n`);
+  if (!isAddition) terminal.print(`The stack ${selected} is selected.${back}\n`);
   const linesOf = ({ name }: Host): string =>
     readFileSync(join(directory, linesFile(name)), "utf8");
   terminal.print(
@@ -224,6 +227,7 @@ async function finish(
       kept: kept.map((host) => ({ host, lines: linesOf(host) })),
       managed: hosts.filter(isManaged),
       pin,
+      isAddition,
       passphraseFile: savedPassphrase(),
       ageKeyFile: gitOps !== undefined && existsSync(gitOps.keyFile) ? gitOps.keyFile : undefined,
       copies: model.copies && { stack, keyFile: gitOps?.copiesKeyFile },

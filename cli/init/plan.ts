@@ -72,7 +72,7 @@ export async function chooseVms(hosts: readonly Host[], { flags, site }: Request
     const remedy = `Omit --cluster, or first add a cluster to the site: ${DOCS}/cluster.md.`;
     throw new CliError("the site has no cluster that the hosts could join", EXIT.usage, remedy);
   }
-  const members = cluster(hosts);
+  const members = cluster(hosts, flags.storage);
   const needsCluster = flags.cluster === true || flags.gitops === true;
   // Beside another cluster, plain VMs are not what the user expects.
   const isExpected = hosts.some(
@@ -347,12 +347,12 @@ function releaseNote(
   if (own > ofFlake) {
     return (
       isManaged &&
-      `\`pulumi up\` would downgrade ${host} from NixOS ${own} to ${ofFlake}. Set the input ` +
+      `\`up\` would downgrade ${host} from NixOS ${own} to ${ofFlake}. Set the input ` +
         "nixpkgs in flake.nix to the release of the host first."
     );
   }
   const why = isManaged
-    ? "`pulumi up` refuses a switch that replaces D-Bus, as from 25.11 to 26.05."
+    ? "`up` refuses a switch that replaces D-Bus, as from 25.11 to 26.05."
     : "Our modules are not tested with older releases.";
   return (
     `${host} runs NixOS ${own}, and the flake has ${ofFlake}. ` +

@@ -8,6 +8,7 @@ import type { Facts } from "./facts";
 import type { Host } from "./hosts";
 import { firstFree } from "./lan";
 import { freeBehind } from "./nat";
+import type { StorageKind } from "./request";
 
 export type Kind = "controller" | "worker" | "vm";
 
@@ -106,12 +107,16 @@ function roundDown(mib: number, smallStep: number): number {
 const fits = (kind: Kind, room: Size): boolean =>
   SIZES[kind].least.memoryMiB <= room.memoryMiB && SIZES[kind].least.diskMiB <= room.diskMiB;
 
-/** A VM that takes this share of the room, within the limits of its kind. */
-function vmIn(host: Host, kind: Kind, room: Size, share = 1): Vm {
+/**
+ * A VM that takes this share of the room, within the limits of its kind. `allowsCeph`: a worker
+ * gets enough for Ceph if the room has it.
+ */
+function vmIn(host: Host, kind: Kind, room: Size, allowsCeph: boolean, share = 1): Vm {
   const { least, most } = SIZES[kind];
   const within = (key: "memoryMiB" | "diskMiB", mib: number, step: number): number =>
     Math.max(least[key], Math.min(most[key], roundDown(mib, step)));
-  const forCeph = kind === "worker" && room.memoryMiB >= CEPH_MEMORY_MIB ? CEPH_MEMORY_MIB : 0;
+  const isForCeph = allowsCeph && kind === "worker" && room.memoryMiB >= CEPH_MEMORY_MIB;
+  const forCeph = isForCeph ? CEPH_MEMORY_MIB : 0;
   const wanted = Math.max(forCeph, (room.memoryMiB - spareMiB(host)) * share);
   const memoryMiB = within("memoryMiB", wanted, GIB / 2);
   return {
@@ -126,26 +131,38 @@ function vmIn(host: Host, kind: Kind, room: Size, share = 1): Vm {
 }
 
 /** Three controllers if three hosts have room for one, else one. A worker wherever one fits. */
-export function cluster(all: readonly Host[]): Vm[] | undefined {
+export function cluster(all: readonly Host[], storage?: StorageKind): Vm[] | undefined {
   // Members must reach each other, and a nat network ends at its host.
   const inLan = all.filter(({ uplink }) => uplink.nat === undefined);
   const hosts = inLan.length > 0 ? inLan : all.slice(0, 1);
   const others = all.filter((host) => !hosts.includes(host));
-  return members(hosts)?.concat(others.flatMap((host) => oneOn(host, "vm")));
+  const large = members(hosts, true);
+  const copies = large?.filter(isLargeWorker).length ?? 0;
+  const hasCeph = storage === undefined ? copies > 1 : storage === "ceph";
+  return (hasCeph ? large : members(hosts, false))?.concat(
+    others.flatMap((host) => oneOn(host, "vm")),
+  );
 }
 
-/** If a worker is large enough for Ceph, the controllers must be large enough for it too. */
-function members(hosts: readonly Host[]): Vm[] | undefined {
-  const vms = membersWith(hosts, SIZES.controller.least.memoryMiB);
-  const allowsCeph = vms?.some((vm) => vm.kind === "worker" && vm.memoryMiB >= CEPH_MEMORY_MIB);
-  return allowsCeph === true ? membersWith(hosts, CEPH_CONTROLLER_MIB) : vms;
+const isLargeWorker = ({ kind, memoryMiB }: Vm): boolean =>
+  kind === "worker" && memoryMiB >= CEPH_MEMORY_MIB;
+
+/** If a worker can be large enough for Ceph, the controllers must be large enough for it too. */
+function members(hosts: readonly Host[], allowsCeph: boolean): Vm[] | undefined {
+  const vms = membersWith(hosts, SIZES.controller.least.memoryMiB, true);
+  if (vms?.some(isLargeWorker) !== true) return vms;
+  return membersWith(hosts, CEPH_CONTROLLER_MIB, allowsCeph);
 }
 
 /** The controllers and the workers. `leastMiB`: the least memory of a controller. */
-function membersWith(hosts: readonly Host[], leastMiB: number): Vm[] | undefined {
+function membersWith(
+  hosts: readonly Host[],
+  leastMiB: number,
+  allowsCeph: boolean,
+): Vm[] | undefined {
   const able = hosts
     .filter((host) => fits("controller", shareOf(host)) && shareOf(host).memoryMiB >= leastMiB)
-    .map((host) => ({ host, vms: controllerOn(host, leastMiB) }));
+    .map((host) => ({ host, vms: controllerOn(host, leastMiB, allowsCeph) }));
   // A controller goes first where it does not displace a worker.
   const cost = ({ host, vms }: (typeof able)[number]): number =>
     oneOn(host, "worker").length + 1 - vms.length;
@@ -156,17 +173,18 @@ function membersWith(hosts: readonly Host[], leastMiB: number): Vm[] | undefined
     .map((count) =>
       hosts.flatMap(
         (host) =>
-          able.slice(0, count).find((one) => one.host === host)?.vms ?? oneOn(host, "worker"),
+          able.slice(0, count).find((one) => one.host === host)?.vms ??
+          oneOn(host, "worker", allowsCeph),
       ),
     )
     .find((vms) => vms.some(({ kind }) => kind === "worker"));
 }
 
 /** A controller, and a worker if one fits beside it. */
-function controllerOn(host: Host, leastMiB: number): Vm[] {
+function controllerOn(host: Host, leastMiB: number, allowsCeph: boolean): Vm[] {
   const room = shareOf(host);
   const controllerWith = (share: number): Vm => {
-    const vm = vmIn(host, "controller", room, share);
+    const vm = vmIn(host, "controller", room, allowsCeph, share);
     return { ...vm, memoryMiB: Math.max(leastMiB, vm.memoryMiB) };
   };
   const controller = controllerWith(1 / 3);
@@ -176,12 +194,12 @@ function controllerOn(host: Host, leastMiB: number): Vm[] {
     diskMiB: room.diskMiB - controller.diskMiB,
   };
   if (!fits("worker", rest)) return [controllerWith(1)];
-  return [controller, vmIn(host, "worker", rest)];
+  return [controller, vmIn(host, "worker", rest, allowsCeph)];
 }
 
-function oneOn(host: Host, kind: Kind): Vm[] {
+function oneOn(host: Host, kind: Kind, allowsCeph = true): Vm[] {
   const room = shareOf(host);
-  return fits(kind, room) ? [vmIn(host, kind, room)] : [];
+  return fits(kind, room) ? [vmIn(host, kind, room, allowsCeph)] : [];
 }
 
 /** One VM on each host that has room for it. */

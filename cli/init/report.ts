@@ -58,6 +58,8 @@ export interface Remaining {
   kept: readonly { host: Host; lines: string }[];
   managed: readonly Host[];
   pin: GitPin | undefined;
+  /** With `--add`: the user knows the site, and needs only the steps for the new hosts. */
+  isAddition?: boolean;
   passphraseFile: string | undefined;
   /** With --gitops. */
   ageKeyFile?: string | undefined;
@@ -67,7 +69,7 @@ export interface Remaining {
   /** The file for kubectl. Absent: the default, because the repository has no other stack. */
   kubeconfig?: string | undefined;
   firstVm: string | undefined;
-  /** Of an import: what is left to do before and after the first `pulumi up`. */
+  /** Of an import: what is left to do before and after the first `up`. */
   steps?: { before: readonly string[]; after: readonly string[] } | undefined;
 }
 
@@ -80,8 +82,8 @@ const UNDO = "undo-hypervisor";
 
 /** A switch back would leave the card in the bridge. A reboot does not. */
 const TRIAL = [
-  "Then switch each of these hosts, as root, with your usual options of nixos-rebuild. In case",
-  "that cuts the host off, it REBOOTS into its previous system after five minutes:",
+  "Then switch each of these hosts, as root, with your usual options of nixos-rebuild. In case " +
+    "that cuts the host off, it REBOOTS into its previous system after five minutes:",
   indented([
     "nixos-rebuild build &&",
     `  systemd-run --unit=${UNDO} --on-active=5m systemctl reboot &&`,
@@ -89,8 +91,8 @@ const TRIAL = [
   ]),
   "Within that time, try a NEW login. If it works, cancel the reboot and keep the change:",
   indented([`systemctl stop ${UNDO}.timer && nixos-rebuild switch`]),
-  "If you deploy a host from another machine, put the module into that configuration, and see",
-  `${DOCS}/getting-started.md#prepare-the-hosts`,
+  "If you deploy a host from another machine, put the module into that configuration, and see " +
+    `${DOCS}/getting-started.md#prepare-the-hosts`,
 ].join("\n");
 
 /** A workstation keeps its cards, and its user is at the console. */
@@ -102,22 +104,23 @@ const SWITCH = [
 ].join("\n");
 
 export function remainingText(remaining: Remaining): string {
-  const { directory, kept, managed, passphraseFile, copies, steps } = remaining;
+  const { directory, kept, managed, steps, isAddition = false } = remaining;
+  const { passphraseFile, copies }: Partial<Remaining> = isAddition ? {} : remaining;
   const open = kept.filter(({ host }) => !isPrepared(host));
   const commands = [
     ...(remaining.isCurrentDirectory ? [] : [`cd ${shellWord(directory)}`]),
     ...(steps === undefined ? [] : [`${programOf(remaining)} preview`]),
-    ...firstCommands(remaining),
+    ...firstCommands(remaining).slice(0, isAddition ? 1 : undefined),
   ];
   return [
     ...kept.map(({ host, lines }) => keptText(host, lines, remaining)),
     ...(open.length > 0 ? [open.every(({ host }) => isOnWifi(host)) ? SWITCH : TRIAL] : []),
     ...managed.map(
       ({ name }) =>
-        `\`pulumi up\` REPLACES the configuration of ${name} with hypervisors/${name}.nix.\n` +
+        `\`up\` REPLACES the configuration of ${name} with hypervisors/${name}.nix.\n` +
         "Add the users, services and other settings that you want to keep to that file first.\n" +
         `hypervisors/${name}-hardware.nix mounts at boot what is mounted now, without your mount ` +
-        "options:\ncompare it with the present configuration of the host.",
+        "options: compare it with the present configuration of the host.",
     ),
     ...[...kept.map(({ host }) => host), ...managed].flatMap(({ name, facts }) => {
       const zfs = zfsCommands(facts);
@@ -148,7 +151,7 @@ export function remainingText(remaining: Remaining): string {
       ? []
       : [
           "For a cluster in each pull request with the label `cluster`, put your tests into the " +
-            `workflow\ncopy.yml, and set the forge's variable COPIES_STACK to ${copies.stack}.`,
+            `workflow copy.yml, and set the forge's variable COPIES_STACK to ${copies.stack}.`,
         ]),
     ...(steps?.before ?? []),
     `Next:\n${indented(commands)}`,

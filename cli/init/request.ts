@@ -14,6 +14,9 @@ import { otherSites } from "./otherSites";
 import type { OtherSite } from "./otherSites";
 import { gitPinOf, packageRoot } from "./pin";
 
+/** Where the volumes of apps are: on one worker with OpenEBS, or also replicated by Ceph. */
+export type StorageKind = "local" | "ceph";
+
 export interface InitFlags {
   directory: string;
   stack?: string;
@@ -22,6 +25,8 @@ export interface InitFlags {
   cluster?: boolean;
   /** Default: a question on a terminal, else no. */
   gitops?: boolean;
+  /** Default: Ceph if it can keep several copies, after a question on a terminal. */
+  storage?: StorageKind;
   manageSystem?: boolean;
   add?: boolean;
   /** `copies.count` of a new site. */
@@ -120,6 +125,7 @@ function isTaken(directory: string): boolean {
 
 function checkArguments(destinations: readonly string[], flags: InitFlags): void {
   const { stack = "prod", name, addresses, hostKey = [], stateVersion } = flags;
+  const ofFlux = flags.storage === undefined ? "--gitops" : "--storage";
   if (flags.fromInventory === undefined && destinations.length === 0) {
     refuse("init needs hosts", "Name them as [USER@]HOST, or pass --from-inventory FILE.");
   }
@@ -129,9 +135,12 @@ function checkArguments(destinations: readonly string[], flags: InitFlags): void
   if (flags.fromInventory !== undefined && flags.add === true) {
     refuse("--from-inventory does not extend a site", "Omit --add. For a second site: -s STACK");
   }
+  if (flags.storage !== undefined && flags.gitops === false) {
+    refuse("--storage needs Flux, which runs the storage", "Omit --storage or --no-gitops.");
+  }
   if (flags.gitops === true && flags.fromInventory !== undefined) {
     refuse(
-      "--gitops does not take over an imported cluster",
+      `${ofFlux} does not take over an imported cluster`,
       `Omit it, and see ${DOCS}/import.md.`,
     );
   }
@@ -142,7 +151,7 @@ function checkArguments(destinations: readonly string[], flags: InitFlags): void
     refuse(`a site has at most ${MAX_COPIES} copies`, "Lower --copies.");
   }
   if (flags.gitops === true && flags.cluster === false) {
-    refuse("--gitops needs a cluster", "Omit --gitops or --no-cluster.");
+    refuse(`${ofFlux} needs a cluster`, `Omit ${ofFlux} or --no-cluster.`);
   }
   for (const destination of destinations) {
     if (/^(ssh:\/\/)?(\w[\w.@-]*@)?[\w[][\w.:[\]-]*$/.test(destination)) continue;

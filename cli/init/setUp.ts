@@ -16,6 +16,8 @@ export interface SetUp {
   stack: string;
   /** Whether the project existed before this command. */
   hasProject: boolean;
+  /** With `--add`, the packages and the stack exist, and the selection stays as it is. */
+  isAddition: boolean;
   /** The files and folders that Git must track. Other files of the directory may be private. */
   paths: readonly string[];
   /** For `npm install`, if package.json is the user's. */
@@ -55,9 +57,11 @@ export async function setUp(terminal: Terminal, setup: SetUp): Promise<string[]>
   // Nix reads only the files that Git tracks.
   const isTracked = await step("git add", () => track(setup));
   if (isTracked) await step("nix flake lock", () => lock(setup));
-  const install = ["install", "--no-audit", "--no-fund", ...packages];
-  await step("npm install", () => outputOf("npm", install, { cwd }));
-  await step("pulumi stack init", () => ensureStack(cwd, stack, !setup.hasProject));
+  if (!setup.isAddition) {
+    const install = ["install", "--no-audit", "--no-fund", ...packages];
+    await step("npm install", () => outputOf("npm", install, { cwd }));
+    await step("pulumi stack init", () => ensureStack(cwd, stack, !setup.hasProject));
+  }
   if (isTracked) await step("git add", () => track(setup));
   return failures;
 }

@@ -81,7 +81,7 @@ const HOST_COMMENTS: Readonly<Record<string, string>> = {
   memory: "What its VMs may use together. The rest is reserved for the host.",
   build: "The machine that ran init cannot build for this platform.",
   checks: "The host had no KVM. Remove this key when it has.",
-  system: "`pulumi up` deploys its system from hypervisors/, and rolls back if no login succeeds.",
+  system: "`up` deploys its system from hypervisors/, and rolls back if no login succeeds.",
 };
 
 export function newSite(proposal: Proposal, site: NewSite): string {

@@ -82,13 +82,19 @@ export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
 const zoneOf = (vm: VmModel): string | undefined => nodeLabels(vm)[ZONE_LABEL];
 
 /** A pool needs a zone for each copy. */
-const replicasOf = ({ workers }: Ceph): number => Math.min(3, new Set(workers.map(zoneOf)).size);
+export const replicasOf = ({ workers }: Ceph): number =>
+  Math.min(3, new Set(workers.map(zoneOf)).size);
 /** Two monitors would stop if either fails. */
 const monitorsOf = (ceph: Ceph): number => (replicasOf(ceph) === 3 ? 3 : 1);
 
 export function describeCeph(ceph: Ceph): string[] {
   const { workers, sizeMiB, reasons } = ceph;
-  if (workers.length === 0) return [`There is no Ceph, because ${reasons.join("; ")}.`];
+  if (workers.length === 0) {
+    return [
+      "Each volume of an app is on the disk of one worker. " +
+        `There is no Ceph, because ${reasons.join("; ")}.`,
+    ];
+  }
   const replicas = replicasOf(ceph);
   const safety = [
     "1 copy and 1 monitor: the data is lost with that disk",

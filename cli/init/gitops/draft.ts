@@ -16,15 +16,16 @@ import type { Draft } from "../plan";
 import { templateOf } from "../repository";
 import type { Request } from "../request";
 import { COMMENTS, editedSite, insert, render } from "../siteText";
-import { VOLUME, chooseCeph, describeCeph, hasVolume, isTainted } from "./ceph";
+import { VOLUME, describeCeph, hasVolume, isTainted } from "./ceph";
 import type { Ceph } from "./ceph";
 import { TREE, clusterPath, manifestsPath } from "./prepare";
 import type { GitOps } from "./prepare";
 import { servicesOf } from "./services";
+import { chooseStorage, requireSameStorage } from "./storage";
 import { SEEDS } from "./template";
 import { APP, BY_HAND, treeOf } from "./tree";
 
-const COMMENT = "# `pulumi up` installs these add-ons. Then Flux applies gitops/: see its README.";
+const COMMENT = "# `up` installs these add-ons. Then Flux applies gitops/: see its README.";
 
 /** True if a previous run has written the site. Refuses a tree that is laid out differently. */
 export function hasTree({ gitOps }: SiteModel, request: Request): boolean {
@@ -32,6 +33,7 @@ export function hasTree({ gitOps }: SiteModel, request: Request): boolean {
   if (gitOps.flux?.manifests !== manifestsPath(request.shortStack)) {
     refuse(`${request.siteFile} already refers to a tree of your own`, "Omit --gitops.");
   }
+  requireSameStorage(gitOps.seeds, request);
   return true;
 }
 
@@ -75,7 +77,7 @@ export async function withGitOps(
 
   requireReachableApi(plan.model);
 
-  const ceph = chooseCeph(plan.model, hosts);
+  const ceph = await chooseStorage(plan.model, hosts, request.flags);
   const entries = parseDocument(plan.siteText);
   const counted = ceph.workers.filter((vm) => !hasVolume(vm) && !entries.hasIn(["vms", vm.name]));
   if (counted.length > 0) {

@@ -39,7 +39,7 @@ export async function asksForGitOps(
 ): Promise<boolean> {
   const isDecided = flags.gitops !== undefined || flags.yes === true || !process.stdin.isTTY;
   if (isDecided || site !== undefined || !vms.some(({ kind }) => kind === "worker")) return false;
-  const question = "Let Flux run the cluster, with Gitea, OpenEBS, and Ceph if it fits?";
+  const question = "Let Flux run the cluster, with Gitea and storage for its apps?";
   return agrees(question, "Pass --gitops or --no-gitops.", false);
 }
 

@@ -106,13 +106,13 @@ export function stepsBefore(vms: readonly Imported[], model: SiteModel, caFailur
     ),
     ...step(
       "These shares of /etc must move to another file system, so their VMs restart. Move one at " +
-        "a\ntime, and drain its node first:",
+        "a time, and drain its node first:",
       vms.filter(mustStop).flatMap(moveEtc),
     ),
     ...step("Start the members that are stopped:", systemctl("start", stopped)),
     ...step(
       "These VMs do not run their installed runners, so the preview refuses them. Restart one at " +
-        "a\ntime, and drain its node first:",
+        "a time, and drain its node first:",
       systemctl(
         "restart",
         vms.filter(({ guest }) => guest.isOutdated),
@@ -143,8 +143,8 @@ export function stepsAfter(vms: readonly Imported[], model: SiteModel): string[]
       }),
   );
   return [
-    "`pulumi up` takes over the VMs as they run. After it, stop using the playbooks for them.\n" +
-      "Then copy your NixOS modules to modules/, and remove import: true from one VM at a time:\n" +
+    "`up` takes over the VMs as they run. After it, stop using the playbooks for them.\n" +
+      "Then copy your NixOS modules to modules/, and remove import: true from one VM at a time: " +
       `it restarts once, with the system of the site. See ${DOCS}/import.md.`,
     ...step("Before that, label these file systems. The new systems mount them by label:", labels),
   ];

@@ -38,7 +38,12 @@ import { parseCommandLine } from "../commandLine";
 import { run } from "../standIns";
 
 const PEERS = ["192.0.2.11", "192.0.2.12", "192.0.2.13"];
-const world: { facts: Changes; questions: string[]; wantsFlux?: boolean | undefined } = {
+const world: {
+  facts: Changes;
+  questions: string[];
+  wantsFlux?: boolean | undefined;
+  wantsCeph?: boolean;
+} = {
   facts: {},
   questions: [],
 };
@@ -60,6 +65,7 @@ jest.mock("../../../../cli/init/ssh", () => ({
 jest.mock("../../../../cli/question", () => ({
   agrees(question: string, _: string, byDefault: boolean): Promise<boolean> {
     world.questions.push(question);
+    if (question.includes("Ceph")) return Promise.resolve(world.wantsCeph ?? byDefault);
     return Promise.resolve((question.includes("Flux") ? world.wantsFlux : undefined) ?? byDefault);
   },
 }));
@@ -212,6 +218,45 @@ test("a site with a controller of 1 GiB gets no Ceph, and the reason", async () 
   expect(out).toContain("There is no Ceph, because the controller kc1 has less than 1536MiB");
 });
 
+describe("the storage", () => {
+  const hasCeph = (): boolean => read("site/stacks/prod.yaml").includes("rookCeph");
+
+  test("of one host is local, unless Ceph is asked for", async () => {
+    expect((await flux("1")).out).toMatch(
+      /no Ceph, because it could keep only one copy.*--storage/,
+    );
+    expect(read("site/stacks/prod.yaml")).not.toMatch(/osd|rookCeph/);
+    expect(String((await flux("1", "--storage=ceph")).failure)).toContain("has the storage local");
+    rmSync(place("site"), { recursive: true });
+    expect((await init("1", "--yes", "--storage=ceph")).out).toContain("Ceph: 1 copy");
+    expect(hasCeph()).toBe(true);
+    expect((await init("1", "--yes", "--storage=ceph")).failure).toBeUndefined();
+  });
+
+  test("can be local on hosts that would get Ceph, and Flux stays", async () => {
+    expect((await flux("1", "2", "--storage", "local")).failure).toBeUndefined();
+    expect(volumes()).toEqual(["var 20", "var 20"]);
+    expect(site().gitOps?.flux).toBeDefined();
+    expect(read(ADD_ONS)).toContain("# - rook-ceph.yaml");
+  });
+
+  test.each([true, false])("is a question on a terminal: %s", async (wantsCeph) => {
+    process.stdin.isTTY = true;
+    world.wantsCeph = wantsCeph;
+    expect((await init("--gitops", "1", "2")).failure).toBeUndefined();
+    expect(world.questions).toContainEqual(expect.stringContaining("Ceph, which keeps 2 copies"));
+    expect(hasCeph()).toBe(wantsCeph);
+  });
+
+  test("is refused before any file if it cannot be had", async () => {
+    world.facts = memory(8);
+    expect(String((await flux("1", "--storage=ceph")).failure)).toContain("Ceph does not fit");
+    const withoutFlux = await init("1", "--storage=local", "--no-gitops");
+    expect(String(withoutFlux.failure)).toContain("--storage needs Flux");
+    expect(existsSync(place("site/stacks"))).toBe(false);
+  });
+});
+
 test("a second run resumes, and a third changes nothing", async () => {
   put("no-ageKey", "");
   expect(String((await flux("1")).failure)).toMatch(/setting the secrets failed: .*locked/);
@@ -311,7 +356,7 @@ test("a tainted worker gets neither an OSD nor Gitea", async () => {
   const document = parseDocument(read("site/stacks/prod.yaml"));
   document.setIn(["vms", "kw1", "taints"], ["gpu:NoSchedule"]);
   put("site/stacks/prod.yaml", document.toString());
-  expect((await flux("1", "2")).failure).toBeUndefined();
+  expect((await flux("1", "2", "--storage=ceph")).failure).toBeUndefined();
   expect(read(ROOK).match(/name: kw\d/g)).toEqual(["name: kw2"]);
   expect(site().gitOps?.seeds.find(({ name }) => name === "gitea")?.node).toBe("kw2");
 });
@@ -344,7 +389,8 @@ test("a later --gitops finds disk on modest hosts, and keeps one copy for each z
     .replace(/kw[12]:\n/g, "$&    labels: { topology.kubernetes.io/zone: cellar }\n")
     .replace(/kw3:\n/, "$&    labels: { topology.kubernetes.io/region: north }\n");
   put("site/stacks/prod.yaml", text);
-  expect((await flux("1", "2", "3")).out).toContain("left out: kw3 lacks the label");
+  const { out } = await flux("1", "2", "3", "--storage=ceph");
+  expect(out).toContain("left out: kw3 lacks the label");
   expect(volumes()).toEqual(["osd 10, var 20", "osd 10, var 20", "var 20"]);
   expect(rook()).toMatchObject({ spec: { values: { cephBlockPools: pools(1) } } });
 });
@@ -460,7 +506,7 @@ describe("a second stack on the same hosts", () => {
       expectNoConflict(first);
       expect(site("staging").vms).toMatchObject([
         { name: "kc2", ip: "192.0.2.203", memoryMiB: 1024, volumes: [{ sizeMiB: 4096 }] },
-        { name: "kw2", ip: "192.0.2.204", memoryMiB: 2560, volumes: [{ sizeMiB: 14336 }] },
+        { name: "kw2", ip: "192.0.2.204", memoryMiB: 3072, volumes: [{ sizeMiB: 20480 }] },
       ]);
     }
   });
@@ -606,7 +652,7 @@ test("a worker of an entry with count gets its volume for Ceph from the user", a
     git("commit", "--quiet", "--all", "--message=edit");
   };
   edit(["count"], 1);
-  expect(String((await flux("1")).failure)).toContain("an entry with count: kw1");
+  expect(String((await flux("1", "--storage=ceph")).failure)).toContain("with count: kw1");
   edit(["volumes", "osd"], { size: "32GiB", fsType: "none" });
   expect((await flux("1")).failure).toBeUndefined();
 });

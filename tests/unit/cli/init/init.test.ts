@@ -165,7 +165,15 @@ test("a second run resumes after a failed step, and --add extends the site", asy
   expect(String((await init("4", "--yes", "--add")).failure)).toMatch(/4: known_hosts lacks/);
   const trust = ["--host-key", fingerprint(keyBlob(hopOf(4).hostKey))];
   expect(String((await init("4", "--yes", ...trust)).failure)).toMatch(/prod.yaml already exists/);
-  expect((await init("4", "--yes", "--add", ...trust)).code).toBe(0);
+  const calls = read("calls");
+  rmSync(place("site/package-lock.json"));
+  const added = await init("4", "--yes", "--add", ...trust);
+  expect(added.code).toBe(0);
+  // Neither npm nor Pulumi has run, and only the new host's steps are left.
+  expect(existsSync(place("site/package-lock.json"))).toBe(false);
+  expect(read("calls")).toBe(calls);
+  expect(added.out).toMatch(/saved in hosts\/hv4.nix[^]*\n {4}npx pulumi-microvm up\s*$/);
+  expect(added.out).not.toMatch(/Keep a copy|is selected|kubectl --kubeconfig/);
   expect(site().model.vms.at(-1)).toMatchObject({
     name: "kw2",
     hypervisor: "hv4",
