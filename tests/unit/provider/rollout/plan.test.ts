@@ -1,6 +1,4 @@
 /** The steps of a cluster: their order, their quorum, and what blocks them. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import type { K0sRole } from "../../../../contract/names";
 import type { ObservedMember, Runs, WantedMember } from "../../../../clients/k0s/members";
 import { needingApi, planOf } from "../../../../provider/rollout/plan";
@@ -503,11 +501,13 @@ describe("roles", () => {
   });
 });
 
-test("the example of docs/cluster.md is such a plan", () => {
-  const page = join(__dirname, "..", "..", "..", "..", "docs", "cluster.md");
-  const plan = lines(wish("kc1 kc2 kc4 kw1 kw2"), observed("kc1 kc2 kc3 kw1-"));
-  expect(plan).toHaveLength(4);
-  expect(readFileSync(page, "utf8")).toContain(plan.join("\n"));
+test("a plan lists its steps up to the first blocked one, with the reason", () => {
+  expect(lines(wish("kc1 kc2 kc4 kw1 kw2"), observed("kc1 kc2 kc3 kw1-"))).toEqual([
+    "1. kc4 joins: healthy controllers 3 -> 4 of 4, quorum 2 -> 3",
+    "2. kw2 joins",
+    "3. blocked: kc3 is drained and leaves: healthy controllers 4 -> 3 of 3, quorum 3 -> 2",
+    "   kw1 is down already; repair them first, or raise cluster.maxUnavailable (1)",
+  ]);
 });
 
 test("the updatePolicy decides whether a new system takes a member down", () => {
