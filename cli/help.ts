@@ -24,12 +24,18 @@ Exit codes:
 const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   init: [
     "root@192.0.2.11 root@192.0.2.12 root@192.0.2.13",
-    "-C my-site --no-cluster --addresses 192.0.2.20-192.0.2.29 --yes alice@nas",
+    "--no-cluster --addresses 192.0.2.20-192.0.2.29 alice@nas",
+    "-C my-site --gitops --storage local --yes hv1 hv2",
     "--add --manage-system hv4",
   ],
   "guest-key": ["web", "web db --ssh"],
   validate: ["", "--site stacks/test.yaml --no-flake"],
   doctor: ["", "--no-hosts"],
+  completion: [
+    "bash >>~/.bashrc",
+    "zsh >>~/.zshrc",
+    "fish >~/.config/fish/conf.d/pulumi-microvm.fish",
+  ],
   up: ["", "--stack staging --yes"],
   restart: ["kw1", "kc1 kc2 kc3 --yes"],
   kubeconfig: ["", "~/.kube/prod"],

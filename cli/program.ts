@@ -11,12 +11,18 @@ import { addDailyCommands } from "./commandLine/daily";
 import type { Invocation } from "./commandLine/invocation";
 import { addBackupCommands, addMaintenanceCommands } from "./commandLine/maintenance";
 import { addReviewCommands } from "./commandLine/review";
-import { addCheckCommands, addGuestKeyCommand, addInitCommand } from "./commandLine/setUp";
+import {
+  addCheckCommands,
+  addCompletionCommands,
+  addGuestKeyCommand,
+  addInitCommand,
+} from "./commandLine/setUp";
 import { addHelp } from "./help";
 import { projectAt, takePlace } from "./state/target";
 import type { Place, StackFlags } from "./state/target";
 import { withAdvice } from "./terminal";
 import type { Terminal } from "./terminal";
+import { wrapForTerminal } from "./wrap";
 
 export function makeProgram(
   terminal: Terminal,
@@ -29,6 +35,11 @@ export function makeProgram(
     .option("-C, --cwd <directory>", "the Pulumi project; default: the current directory")
     .option("-s, --stack <name>", "default: the selected stack, or the only one")
     .showHelpAfterError("(pulumi-microvm --help lists commands and options)")
+    // With their arguments, the commands would leave no room for the descriptions.
+    .configureHelp({ subcommandTerm: (command) => command.name() })
+    .configureOutput({
+      outputError: (text, write) => write(wrapForTerminal(text, process.stderr.columns)),
+    })
     .exitOverride();
   const place = (): Place => {
     const { cwd, stack } = program.opts<{ cwd?: string; stack?: string }>();
@@ -55,6 +66,7 @@ export function makeProgram(
   addInitCommand(program.commandsGroup("Set up:"), invocation);
   addGuestKeyCommand(program, invocation);
   addCheckCommands(program, invocation);
+  addCompletionCommands(program, invocation);
   addDailyCommands(program.commandsGroup("Every day:"), invocation);
   addReviewCommands(program.commandsGroup("Review changes:"), invocation);
   addCopyCommands(program.commandsGroup("Temporary clusters:"), invocation);

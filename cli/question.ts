@@ -5,6 +5,7 @@ import { printableLines } from "../base/printable";
 import { CliError, EXIT } from "./errors";
 import { interruptible } from "./interrupt";
 import type { Terminal } from "./terminal";
+import { wrapForTerminal } from "./wrap";
 
 /** `remedy`: how to answer without a terminal. Throws if `signal` is aborted. */
 export async function ask(question: string, remedy: string, signal: AbortSignal): Promise<string> {
@@ -13,7 +14,8 @@ export async function ask(question: string, remedy: string, signal: AbortSignal)
   }
   const lines = createInterface({ input: process.stdin, output: process.stderr });
   try {
-    return (await lines.question(printableLines(advice(question)), { signal })).trim();
+    const prompt = wrapForTerminal(printableLines(advice(question)), process.stderr.columns);
+    return (await lines.question(prompt, { signal })).trim();
   } catch (error) {
     // After Ctrl-C, the cursor is still behind the question.
     process.stderr.write("\n");

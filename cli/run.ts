@@ -9,12 +9,15 @@ import { version } from "../base/version";
 import { makeProgram } from "./program";
 import { useSavedPassphrase } from "./state/passphrase";
 import { processTerminal } from "./terminal";
+import type { Terminal } from "./terminal";
+import { wrapForTerminal } from "./wrap";
 
 async function main(): Promise<number> {
   endWithout(process.stdout, process.stderr);
   useInstalledPulumi();
   const result: { code: number } = { code: EXIT.done };
-  const program = makeProgram(processTerminal(), version(), (code) => (result.code = code));
+  const terminal = withWrapping(processTerminal());
+  const program = makeProgram(terminal, version(), (code) => (result.code = code));
   // `init` must see that the user's shell lacks the setting, to print it.
   program.hook("preAction", (_, command) => {
     if (command.name() !== "init") useSavedPassphrase();
@@ -25,10 +28,18 @@ async function main(): Promise<number> {
   } catch (error) {
     // Commander has already printed its message or the requested help.
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
-    process.stderr.write(`pulumi-microvm: ${printableLines(advice(describe(error)))}\n`);
+    const text = `pulumi-microvm: ${printableLines(advice(describe(error)))}`;
+    process.stderr.write(`${wrapForTerminal(text, process.stderr.columns)}\n`);
     return exitCodeOf(error);
   }
 }
+
+/** The terminal, with each text wrapped for the output that it goes to. */
+const withWrapping = (terminal: Terminal): Terminal => ({
+  ...terminal,
+  print: (text) => terminal.print(wrapForTerminal(text, process.stdout.columns)),
+  note: (text) => terminal.note(wrapForTerminal(text, process.stderr.columns)),
+});
 
 function describe(error: unknown): string {
   // Node's error for a program that is not on the PATH.

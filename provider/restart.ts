@@ -73,6 +73,7 @@ export async function planRestart(
     names.some((name) => name === inputs["name"]),
   );
   const vms = await Promise.all(named.map((one) => checkVm(contextOf, resources, one)));
+  vms.sort((a, b) => (a.name < b.name ? -1 : 1));
   const plain = vms.filter(({ member }) => member === undefined);
   const members = vms.filter(({ member }) => member !== undefined);
   const first = plain.length === 0 ? [] : [plain];

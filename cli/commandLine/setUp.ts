@@ -1,5 +1,6 @@
 /** The commands that write and check a site. */
 import { resolve } from "node:path";
+import { Argument, Option } from "commander";
 import type { Command } from "commander";
 import type { InitFlags } from "../init/request";
 import type { Invocation } from "./invocation";
@@ -14,8 +15,13 @@ export function addInitCommand(program: Command, { plain, end }: Invocation): vo
     .option("-y, --yes", "accept the proposal; never trusts a host key")
     .option("--cluster", "a Kubernetes cluster; default: if the hosts have room for one")
     .option("--no-cluster", "only VMs")
-    .option("--gitops", "Flux runs the cluster, with Gitea, OpenEBS, and Ceph if it fits")
+    .option("--gitops", "Flux runs the cluster, with Gitea and storage for its apps")
     .option("--no-gitops", "only Cilium; the default, but a terminal asks")
+    .addOption(
+      new Option("--storage <kind>", "implies --gitops; default: ceph if it can keep two copies")
+        .choices(["local", "ceph"])
+        .implies({ gitops: true }),
+    )
     .option("--manage-system", "replace the hosts' own configuration with one in the repository")
     .option("--copies <count>", "a site of throw-away copies; default stack: dev", wholeNumber)
     .option("--add", "add the hosts to the existing site")
@@ -73,5 +79,24 @@ export function addCheckCommands(program: Command, { terminal, place, end }: Inv
     .action(async (flags: { site?: string; hosts: boolean }) => {
       const { doctor } = await import("../commands/doctor.js");
       end(await doctor(terminal, { ...flags, ...place() }));
+    });
+}
+
+export function addCompletionCommands(program: Command, { plain }: Invocation): void {
+  program
+    .command("completion")
+    .description("print the script that completes commands, VMs and stacks in a shell")
+    .addArgument(new Argument("<shell>", "your shell").choices(["bash", "zsh", "fish"]))
+    .action(async (shell: string) => {
+      const { completionScript } = await import("../commands/completion.js");
+      plain.print(completionScript(shell).trimEnd());
+    });
+
+  program
+    .command("complete", { hidden: true })
+    .argument("[words...]", "the command line up to the cursor, after --")
+    .action(async (words: string[]) => {
+      const { completionsOf } = await import("../commands/completion.js");
+      for (const line of completionsOf(program, words)) plain.print(line);
     });
 }

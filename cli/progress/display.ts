@@ -1,6 +1,7 @@
 /** Lines at the bottom of a terminal that are replaced, below text that stays. */
 import { advice } from "../advice";
 import { printable, printableLines } from "../../base/printable";
+import { wrapForTerminal } from "../wrap";
 
 export interface Screen {
   /** 0 if the terminal does not report its size. */
@@ -25,7 +26,9 @@ export function fitted(line: string, { columns }: Pick<Screen, "columns">): stri
  * written, because a character can take two columns.
  */
 export function draw(screen: Screen, lasting: readonly string[], live: readonly string[]): void {
-  const above = lasting.map((text) => `${printableLines(advice(text))}\n`).join("");
+  const above = lasting
+    .map((text) => `${wrapForTerminal(printableLines(advice(text)), screen.columns)}\n`)
+    .join("");
   const lines = live.slice(0, (screen.rows || 24) - 1).map((line) => fitted(line, screen));
   const back = lines.length > 1 ? `${CSI}${lines.length - 1}A` : "";
   screen.write(`\r${CSI}J${above}${CSI}?7l${lines.join("\n")}${CSI}?7h${back}\r`);

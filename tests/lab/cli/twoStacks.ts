@@ -140,7 +140,8 @@ export class TwoStacks {
   async ask(words: string): Promise<Asking> {
     const env = labEnvironment();
     const PATH = [join(this.root, "bin"), env["PATH"]].join(delimiter);
-    const command = `stty cols 200; exec ${process.execPath} ${MAIN} ${words}`;
+    // So wide that no line is wrapped.
+    const command = `stty cols 2000; exec ${process.execPath} ${MAIN} ${words}`;
     const inTerminal = ["env", this.backend, "NO_COLOR=1", "script", "-qefc", command, "/dev/null"];
     const [program = "", ...args] = inOperator(inTerminal);
     const child = spawn(program, args, { cwd: this.project, env: { ...env, PATH, TERM: "dumb" } });

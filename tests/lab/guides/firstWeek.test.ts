@@ -143,7 +143,7 @@ soakDescribe("a new user", () => {
     await task("Add a worker");
     expect(await listNodes()).toMatch(/^kw9 +Ready /m);
     expect(await task("Resize a VM")).toContain("memory 1536MiB -> 3GiB");
-    expect(await task("Restart a VM")).toContain("1 VM restarts");
+    expect(await task("Restart a VM")).toContain("kw9 runs again");
     user.editSite((text) => {
       const site = parseDocument(text);
       site.deleteIn(["vms", "kw9"]);

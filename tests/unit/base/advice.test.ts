@@ -83,7 +83,7 @@ test("it knows each command of the CLI that works on a project", () => {
   const names = makeProgram(processTerminal(), "0", () => undefined).commands.map((one) =>
     one.name(),
   );
-  expect([...OWN_COMMANDS, "init", "queue"].sort()).toEqual(names.sort());
+  expect([...OWN_COMMANDS, "init", "queue", "completion", "complete"].sort()).toEqual(names.sort());
 });
 
 test("no message of the product has a command that it misses, or a placeholder for a host", () => {
@@ -96,7 +96,7 @@ test("no message of the product has a command that it misses, or a placeholder f
   const lines = found.split("\n").filter((line) => !/^\s*(\/\*|\*|\/\/|#|$)/.test(line));
   const advice = lines.flatMap((line) => line.match(/(?<=[Rr]un:? |[a-z]: )`?pulumi[^"]*/g) ?? []);
   const isMissed = (text: string): boolean => shown(`run ${text}`) === `run ${text}`;
-  const needsNoTarget = /^pulumi plugin |^pulumi-microvm (does|reaches|reads) /;
+  const needsNoTarget = /^pulumi (plugin|login) |^pulumi-microvm (does|reaches|reads) /;
   expect(advice.length).toBeGreaterThan(50);
   expect(advice.filter((text) => isMissed(text) && !needsNoTarget.test(text))).toEqual([]);
   expect(advice.filter((text) => /(ssh|logs|drain) (HYPERVISOR|HOST)/.test(text))).toEqual([]);

@@ -52,7 +52,7 @@ test("a VM outside the cluster restarts alone", async () => {
   await operator.expectEmptyPreview(site);
 });
 
-test("a controller does not restart while another is down, unless that one goes first", async () => {
+test("no controller restarts while another is down, unless that one goes first", async () => {
   const operator = await operatorOf(THREE);
   operator.machines.vm("kc3").isIdle = true;
   await expect(restart(operator, "kc1")).rejects.toThrow(/kc1 cannot restart now: .*kc3/);
