@@ -1,6 +1,6 @@
 /** Finds programs on this machine, and keeps secrets out of their environment. */
 import { accessSync, constants, realpathSync, statSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { basename, delimiter, dirname, join } from "node:path";
 
 /** The engine passes the stack's configuration in the environment, with secrets decrypted. */
 export function withoutConfiguration(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
@@ -30,4 +30,10 @@ export function findProgram(name: string, path = process.env["PATH"] ?? ""): Pro
     }
   }
   return undefined;
+}
+
+/** The file in bin/ of a module that runs as a process: from a bundle, and from the sources. */
+export function compiledFile(module: string): string {
+  const top = dirname(__dirname);
+  return join(top, basename(top) === "bin" ? "" : "bin", `${module}.js`);
 }

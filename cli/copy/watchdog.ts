@@ -7,29 +7,8 @@
  */
 import { startProgram } from "../../base/process";
 import type { Started } from "../../base/process";
-
-/**
- * Reads one JSON object per line. It checks two clocks: the time of day can be set back, and the
- * monotonic clock stands still while the machine sleeps. It forgets ended processes at once,
- * because their IDs are reused, and it ends with the last one.
- */
-const PROGRAM = `
-const pids = new Set();
-let isLate = () => false;
-const send = (pid, signal) => {
-  try { process.kill(pid, signal); } catch { pids.delete(pid); }
-};
-require("node:readline").createInterface({ input: process.stdin }).on("line", (line) => {
-  const { pid, deadline } = JSON.parse(line);
-  if (pid !== undefined) pids.add(pid);
-  if (deadline === undefined) return;
-  const monotonic = performance.now() + deadline - Date.now();
-  isLate = () => Date.now() >= deadline || performance.now() >= monotonic;
-}).once("line", () => setInterval(() => {
-  for (const pid of pids) send(pid, isLate() ? "SIGKILL" : 0);
-  if (pids.size === 0) process.exit();
-}, 100));
-`;
+import { compiledFile } from "../../base/programs";
+import type { WatchdogOrder } from "./watchdogProcess";
 
 export class Watchdog {
   private readonly started: Started;
@@ -40,7 +19,11 @@ export class Watchdog {
    */
   constructor(deadline: number, pid = process.pid) {
     const options = { output: "duplex", isDetached: true } as const;
-    this.started = startProgram(process.execPath, ["-e", PROGRAM], options);
+    this.started = startProgram(
+      process.execPath,
+      [compiledFile("cli/copy/watchdogProcess")],
+      options,
+    );
     // `isRunning` reports a failed start.
     this.started.finished.catch(() => undefined);
     this.send({ pid, deadline });
@@ -67,8 +50,8 @@ export class Watchdog {
     this.started.child.kill("SIGKILL");
   }
 
-  /** Passes a process or a deadline to `PROGRAM`, as one line of JSON. */
-  private send(message: { pid?: number; deadline?: number }): void {
-    this.started.child.stdin?.write(`${JSON.stringify(message)}\n`);
+  /** Passes a process or a deadline to the watchdog's process, as one line of JSON. */
+  private send(order: WatchdogOrder): void {
+    this.started.child.stdin?.write(`${JSON.stringify(order)}\n`);
   }
 }

@@ -6,6 +6,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ProviderError } from "../../base/errors";
+import { compiledFile } from "../../base/programs";
 
 const PLUGIN = "leave-out";
 const DESCRIPTION = "Without objects of these kinds: ";
@@ -57,42 +58,19 @@ export const leftOutArgs = (kinds: readonly string[]): string[] =>
 export const leftOutOf = ({ description }: { description: string }): string[] =>
   description.startsWith(DESCRIPTION) ? description.slice(DESCRIPTION.length).split(" ") : [];
 
-/**
- * Helm has unpacked lists, and rejects an empty output. Objects that stay keep their text. Only
- * those that mention a kind are parsed.
- */
-const FILTER = String.raw`
-const { kinds, yaml } = require("./settings.json");
-const isLeftOut = (text) => {
-  if (!kinds.some((kind) => text.includes(kind.split("/").pop()))) return false;
-  const document = require(yaml).parseDocument(text);
-  return kinds.includes(document.get("apiVersion") + "/" + document.get("kind"));
-};
-const chunks = [];
-process.stdin.on("data", (chunk) => chunks.push(chunk)).on("end", () => {
-  const documents = Buffer.concat(chunks).toString().split(/(?<=\n)---\n/);
-  process.stdout.write("---\n" + documents.filter((text) => !isLeftOut(text)).join("---\n"));
-});
-`;
-
 /** Writes the post-renderer into Helm's private directory. Returns the variables that it needs. */
 export function writePostRenderer(plugins: string, kinds: readonly string[]): NodeJS.ProcessEnv {
-  const command = { command: "${FILTER_NODE}", args: ["${HELM_PLUGIN_DIR}/filter.cjs"] };
-  const files = {
-    "plugin.yaml": JSON.stringify({
-      apiVersion: "v1",
-      type: "postrenderer/v1",
-      name: PLUGIN,
-      version: "1.0.0",
-      runtime: "subprocess",
-      runtimeConfig: { platformCommand: [command] },
-    }),
-    "settings.json": JSON.stringify({ kinds, yaml: require.resolve("yaml") }),
-    "filter.cjs": FILTER,
+  const command = { command: "${FILTER_NODE}", args: ["${FILTER_FILE}", ...kinds] };
+  const manifest = {
+    apiVersion: "v1",
+    type: "postrenderer/v1",
+    name: PLUGIN,
+    version: "1.0.0",
+    runtime: "subprocess",
+    runtimeConfig: { platformCommand: [command] },
   };
   mkdirSync(join(plugins, PLUGIN));
-  for (const [name, text] of Object.entries(files))
-    writeFileSync(join(plugins, PLUGIN, name), text);
+  writeFileSync(join(plugins, PLUGIN, "plugin.yaml"), JSON.stringify(manifest));
   // Helm splits a command at its spaces before it expands variables.
-  return { FILTER_NODE: process.execPath };
+  return { FILTER_NODE: process.execPath, FILTER_FILE: compiledFile("clients/helm/postRenderer") };
 }
