@@ -32,10 +32,16 @@ test("the template uses this version, as a package and as a flake", () => {
   expect(read("templates", "site", "flake.nix")).toContain(`?ref=refs/tags/v${ours.version}"`);
 });
 
-test("the template has the SDK that the package asks for, and the same Node", () => {
-  expect(ours.peerDependencies["@pulumi/pulumi"]).toBeDefined();
-  expect(template.dependencies["@pulumi/pulumi"]).toBe(ours.peerDependencies["@pulumi/pulumi"]);
+test("the template pins the SDK that the tests run, and has the same Node", () => {
+  expect(template.dependencies["@pulumi/pulumi"]).toMatch(/^[\d.]+$/);
+  expect(template.dependencies["@pulumi/pulumi"]).toBe(ours.devDependencies["@pulumi/pulumi"]);
   expect(template.engines).toEqual(ours.engines);
+});
+
+test("the SDKs of plugins are pinned, because the program loads single files of them", () => {
+  const plugins = Object.entries(ours.dependencies).filter(([name]) => name.startsWith("@pulumi/"));
+  expect(plugins).not.toEqual([]);
+  for (const [, version] of plugins) expect(version).toMatch(/^[\d.]+$/);
 });
 
 test("the tests have the oldest supported SDK, and a newer one", () => {
