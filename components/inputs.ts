@@ -4,8 +4,8 @@ import { engineText } from "../base/printable";
 import { InputError } from "../contract/errors";
 import * as evaluation from "../evaluation/evaluate";
 import { runDirectly } from "../evaluation/nix";
-import type { Run } from "../evaluation/nix";
-import type { Report } from "../evaluation/report";
+import type { RunShell } from "../evaluation/nix";
+import type { EvaluationReport } from "../evaluation/report";
 import type { SiteModel } from "../site/model";
 import { loadPluginSdk } from "./sdk/pluginSdk";
 import * as pulumi from "./sdk/pulumi";
@@ -18,7 +18,7 @@ export function throwForEngine(error: unknown): never {
 }
 
 /** By the plugin `command`, whose errors contain all output. Loaded only when it is needed. */
-const runLocally: Run = async (command, environment) => {
+const runLocally: RunShell = async (command, environment) => {
   const local = loadPluginSdk<typeof localRun>("@pulumi/command/local/run");
   const { stdout, stderr } = await local.run({ command, environment, logging: "none" });
   return { stdout, stderr };
@@ -28,12 +28,12 @@ const runLocally: Run = async (command, environment) => {
 export function evaluateSite(
   model: SiteModel,
   directory: string,
-  run: Run = runLocally,
-  inspect: Run = runDirectly,
-  report?: Pick<Report, "progress" | "note">,
+  run: RunShell = runLocally,
+  inspect: RunShell = runDirectly,
+  report?: Pick<EvaluationReport, "progress" | "note">,
 ): Promise<evaluation.FlakeOutput> {
   const stack = pulumi.getStackResource();
-  const all: Report = {
+  const all: EvaluationReport = {
     progress: (text) =>
       report ? report.progress(text) : void pulumi.log.info(text, stack, undefined, true),
     note: (text) => (report ? report.note(text) : void pulumi.log.info(text)),

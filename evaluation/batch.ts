@@ -11,11 +11,11 @@ import { z } from "zod";
 import { readIfPossible } from "../base/files";
 import { messageOf } from "../contract/errors";
 import { outputOf } from "../base/process";
-import { Log } from "./log";
+import { NixLog } from "./log";
 import { evaluateBatch, nixMessage, nixValue } from "./nix";
-import type { References, Run } from "./nix";
+import type { NixReferences, RunShell } from "./nix";
 import { ReadCollector } from "./reads";
-import type { Recording } from "./reads";
+import type { RecordedReads } from "./reads";
 import { parseWarnings, shareableWarnings } from "./warnings";
 
 /** An entry of the flake's output. */
@@ -25,28 +25,33 @@ export interface SystemName {
 }
 
 /** A system or the outline, as Nix has computed it. */
-export interface Evaluated {
+export interface NixResult {
   /** Not validated. */
   value: unknown;
   /** What Nix printed for it. */
   warnings: string[];
   /** Those of earlier systems. A value that systems share warns only for the first of a batch. */
   inheritedWarnings: string[];
-  recording: Recording;
+  /** Undefined without the recorder. Such a result is not cached. */
+  recording: RecordedReads | undefined;
 }
 
-export type EvaluatedSystem = SystemName & Evaluated;
+export type EvaluatedSystem = SystemName & NixResult;
 
 const names = z.array(z.string());
 /** The version of the output, and the names of all systems that the flake offers. */
-export const outline = z.object({ version: z.unknown(), machines: names, hypervisors: names });
-export type Outline = z.infer<typeof outline>;
+export const outlineSchema = z.object({
+  version: z.unknown(),
+  machines: names,
+  hypervisors: names,
+});
+export type FlakeOutline = z.infer<typeof outlineSchema>;
 const entries = z.record(z.string(), z.unknown()).default({});
 const printedOutput = z.object({ version: z.unknown(), machines: entries, hypervisors: entries });
 
-export class Batch {
+export class NixBatch {
   /** Undefined until Nix has listed the systems. */
-  outline: Evaluated | undefined;
+  outline: NixResult | undefined;
   /** The systems that are not done, without those that the flake does not offer. */
   pending: SystemName[];
   /** How many systems are done. */
@@ -56,7 +61,7 @@ export class Batch {
   private readonly directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-evaluation-"));
   private readonly files = { log: join(this.directory, "log"), pid: join(this.directory, "pid") };
   private readonly marker = randomUUID();
-  private readonly log = new Log(this.files.log);
+  private readonly log = new NixLog(this.files.log);
   private readonly reads: ReadCollector;
   /** The messages for the user since the last system was done. */
   private messages = "";
@@ -64,7 +69,7 @@ export class Batch {
 
   /** Prepares the evaluation of these systems. `onDone` receives each as soon as Nix has it. */
   constructor(
-    private readonly references: References,
+    private readonly references: NixReferences,
     systems: readonly SystemName[],
     private readonly onDone: (system: EvaluatedSystem) => void,
   ) {
@@ -76,7 +81,7 @@ export class Batch {
    * Runs Nix until it ends or is stopped. Resolves to its error message if it fails. The error is
    * about `pending[0]`, or about the flake itself if there is no outline.
    */
-  async evaluate(run: Run, heapMiB: number): Promise<string | undefined> {
+  async evaluate(run: RunShell, heapMiB: number): Promise<string | undefined> {
     const { references } = this;
     const apply = selection(this.pending, this.marker);
     try {
@@ -85,13 +90,19 @@ export class Batch {
         (error: unknown) => ({ error }),
       );
       const rest = this.readLog();
-      if (!("error" in printed)) return this.readOutput(printed.stdout, printed.stderr);
+      if (this.isAmbiguous) return "its output joins several calls of mkSite";
+      if (!("error" in printed)) return this.readOutput(printed.stdout);
       if (this.isStopped) return undefined;
       // Nix has no message if a signal has ended it.
       return nixMessage(rest.includes("error:") ? rest : `${rest}${messageOf(printed.error)}`);
     } finally {
       rmSync(this.directory, { recursive: true, force: true });
     }
+  }
+
+  /** Whether the recorder may have taken the systems from the wrong call of mkSite. */
+  get isAmbiguous(): boolean {
+    return this.reads.siteCalls > 1;
   }
 
   /**
@@ -101,6 +112,7 @@ export class Batch {
   readLog(): string {
     const start = `trace: ${this.marker} `;
     for (const { text, isVerbose } of this.log.next()) {
+      if (this.isAmbiguous) break;
       if (text.startsWith(start)) {
         const value: unknown = JSON.parse(text.slice(start.length));
         if (this.outline === undefined) this.begin(value);
@@ -145,7 +157,7 @@ export class Batch {
 
   /** Takes the outline, and drops the pending systems that it does not list. */
   private begin(value: unknown): void {
-    const offered = outline.parse(value);
+    const offered = outlineSchema.parse(value);
     this.outline = this.collect(offered);
     this.pending = this.pending.filter(({ kind, name }) => offered[kind].includes(name));
   }
@@ -161,18 +173,19 @@ export class Batch {
   }
 
   /** Adds to a value the warnings and the reads that Nix has printed for it. */
-  private collect(value: unknown): Evaluated {
+  private collect(value: unknown): NixResult {
     const warnings = parseWarnings(this.messages);
     this.messages = "";
     const inheritedWarnings = [...this.inheritedWarnings];
-    return { value, warnings, inheritedWarnings, recording: this.reads.finish() };
+    const recording = this.references.recordedFile === undefined ? undefined : this.reads.finish();
+    return { value, warnings, inheritedWarnings, recording };
   }
 
   /**
    * Takes the systems from the standard output if the log lacked their traces, as with an unknown
    * version of Nix. Their reads are then unknown too. Returns a message if the output is not JSON.
    */
-  private readOutput(stdout: string, stderr: string): string | undefined {
+  private readOutput(stdout: string): string | undefined {
     if (this.outline !== undefined && this.pending.length === 0) return undefined;
     let output: z.infer<typeof printedOutput>;
     try {
@@ -180,8 +193,7 @@ export class Batch {
     } catch {
       return "nix eval did not print JSON";
     }
-    this.messages += stderr;
-    this.reads.assumeEverything();
+    this.reads.add("all", "", false);
     this.begin({
       version: output.version,
       machines: Object.keys(output.machines),

@@ -7,10 +7,10 @@ import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname } from "node:path";
 import { plural } from "../contract/plural";
-import { Batch } from "./batch";
-import type { Evaluated, EvaluatedSystem, SystemName } from "./batch";
-import type { References, Run } from "./nix";
-import { derivationsIn } from "./output";
+import { NixBatch } from "./batch";
+import type { NixResult, EvaluatedSystem, SystemName } from "./batch";
+import type { NixReferences, RunShell } from "./nix";
+import { systemDerivations } from "./output";
 
 export const MEMORY_VARIABLE = "PULUMI_MICROVM_EVALUATION_MIB";
 const DEFAULT_MIB = 3072;
@@ -25,14 +25,14 @@ const MEASURE_MS = 100;
 /** Each process evaluates nixpkgs again, which is not worth it for fewer systems. */
 const SYSTEMS_PER_PROCESS = 3;
 
-export interface Limits {
+export interface NixLimits {
   /** For all Nix processes together. Only a single system that needs more exceeds it. */
   memoryMiB: number;
   cores: number;
 }
 
 /** Reads how much memory and how many cores Nix may use. Throws if the variable is not a size. */
-export function limitsOf(environment: NodeJS.ProcessEnv = process.env): Limits {
+export function readNixLimits(environment: NodeJS.ProcessEnv = process.env): NixLimits {
   const text = environment[MEMORY_VARIABLE] ?? "";
   if (!/^([1-9]\d*)?$/.test(text)) {
     throw new Error(
@@ -46,7 +46,7 @@ export function limitsOf(environment: NodeJS.ProcessEnv = process.env): Limits {
  * Divides the systems into one list for each process that the limits allow. Neighbors stay
  * together, because similar systems share the most work.
  */
-export function split<T>(systems: readonly T[], { memoryMiB, cores }: Limits): T[][] {
+export function splitSystems<T>(systems: readonly T[], { memoryMiB, cores }: NixLimits): T[][] {
   const worthwhile = Math.ceil(systems.length / SYSTEMS_PER_PROCESS);
   const count = Math.max(1, Math.min(cores, Math.floor(memoryMiB / PROCESS_MIB), worthwhile));
   const border = (index: number): number => Math.ceil((index * systems.length) / count);
@@ -59,17 +59,17 @@ export function split<T>(systems: readonly T[], { memoryMiB, cores }: Limits): T
  * rejects with Nix's message, because a fault in a shared module would only repeat itself.
  */
 export async function evaluateSystems(
-  run: Run,
-  references: References,
+  run: RunShell,
+  references: NixReferences,
   systems: readonly SystemName[],
   onDone: (system: EvaluatedSystem) => void,
-  limits: Limits = limitsOf(),
-): Promise<Evaluated> {
-  const queue = split(systems, limits);
-  const running = new Set<Batch>();
+  limits: NixLimits = readNixLimits(),
+): Promise<NixResult> {
+  const queue = splitSystems(systems, limits);
+  const running = new Set<NixBatch>();
   const failures: Failure[] = [];
   let processes = queue.length;
-  let outline: Evaluated | undefined;
+  let outline: NixResult | undefined;
 
   // Runs one process after another, until the queue is empty.
   const work = async (): Promise<void> => {
@@ -77,7 +77,7 @@ export async function evaluateSystems(
       const next = queue.shift();
       if (next === undefined) return;
       const unwritten: EvaluatedSystem[] = [];
-      const batch = new Batch(references, next, (one) =>
+      const batch = new NixBatch(references, next, (one) =>
         isWritten(one) ? onDone(one) : unwritten.push(one),
       );
       running.add(batch);
@@ -114,7 +114,9 @@ export async function evaluateSystems(
  * background, so a process that is killed can lose some. True if the store is not visible here.
  */
 function isWritten(system: EvaluatedSystem): boolean {
-  return (derivationsIn(system) ?? []).every((one) => existsSync(one) || !existsSync(dirname(one)));
+  return (systemDerivations(system) ?? []).every(
+    (one) => existsSync(one) || !existsSync(dirname(one)),
+  );
 }
 
 /**
@@ -128,8 +130,8 @@ function heapOf(shareMiB: number): number {
 /** Waits for the work. Meanwhile reports finished systems, and enforces the limit of memory. */
 async function supervise(
   work: Promise<unknown>,
-  running: Set<Batch>,
-  limits: Limits,
+  running: Set<NixBatch>,
+  limits: NixLimits,
 ): Promise<void> {
   const ended = work.then(() => true);
   let timer: NodeJS.Timeout | undefined;
@@ -138,8 +140,9 @@ async function supervise(
     while (!(await Promise.race([ended, pause()]))) {
       const batches = [...running].filter(({ isStopped }) => !isStopped);
       for (const batch of batches) batch.readLog();
+      batches.find(({ isAmbiguous }) => isAmbiguous)?.stop();
       const uses = batches.map(async (batch) => ({ batch, memoryMiB: await batch.memoryMiB() }));
-      toStop(await Promise.all(uses), limits.memoryMiB)?.stop();
+      batchToStop(await Promise.all(uses), limits.memoryMiB)?.stop();
     }
   } finally {
     clearTimeout(timer);
@@ -151,7 +154,7 @@ async function supervise(
  * The batch to stop if the memory is nearly used up: the largest one that has finished a system.
  * Otherwise the smallest one, which loses the least work, but never the only one.
  */
-export function toStop<T extends { done: number }>(
+export function batchToStop<T extends { done: number }>(
   uses: readonly { batch: T; memoryMiB: number }[],
   limitMiB: number,
 ): T | undefined {

@@ -8,13 +8,14 @@ import { z } from "zod";
 import { cacheDirectory, readEntry, removeOldest, writeCache } from "../base/cache";
 import type { Program } from "../base/programs";
 import { messageOf } from "../contract/errors";
-import type { Evaluated, SystemName } from "./batch";
-import { Dependencies, dependency } from "./dependencies";
-import type { Dependency } from "./dependencies";
-import { hashOf, treeAt } from "./files";
+import type { NixResult, SystemName } from "./batch";
+import { ReadDigests, dependencySchema } from "./dependencies";
+import type { DigestedRead } from "./dependencies";
+import { hashJson, treeAt } from "./files";
+import type { RecordedReads } from "./reads";
 import { RECORDER_CODE } from "./recorder";
 import type { SiteInput } from "./siteInput";
-import type { Snapshot } from "./source";
+import type { FlakeSnapshot } from "./source";
 
 /** Version of the cached files. A new version does not find the files of an older one. */
 const FORMAT = 7;
@@ -25,54 +26,64 @@ const result = z.object({
   value: z.unknown(),
   warnings: z.array(z.string()),
   inheritedWarnings: z.array(z.string()),
-  dependencies: z.array(dependency),
+  dependencies: z.array(dependencySchema),
 });
-export type Result = z.infer<typeof result>;
+export type CachedResult = z.infer<typeof result>;
 const results = z.array(result);
+const proof = z.object({ isProved: z.boolean() });
 
 /** What a result is about. The outline lists the systems that the flake has. */
-export type Subject = SystemName | "outline";
+export type CacheSubject = SystemName | "outline";
 
 /** A result that is no longer valid, and why. */
-export interface Outdated {
+export interface OutdatedResult {
   value: unknown;
-  changed: Dependency[];
+  changed: DigestedRead[];
 }
 
-export class Cache {
+export class EvaluationCache {
   /** Why the cache cannot be written. Passes are slower then, but do not fail. */
   fault: string | undefined;
   private readonly directory = cacheDirectory("evaluations");
-  private readonly dependencies: Dependencies;
+  private readonly dependencies: ReadDigests;
+  private readonly toolsKey: string;
   private readonly commonKey: string;
   private isWritten = false;
 
   /** Opens the cache for the current files, and computes the part that all keys have in common. */
   constructor(
-    snapshot: Snapshot,
+    snapshot: FlakeSnapshot,
     private readonly site: SiteInput,
     nix: Program,
   ) {
     const { path, directory, inputs, revision } = snapshot;
-    const tools = [FORMAT, treeAt(RECORDER_CODE), nix, dirname(path)];
-    this.commonKey = hashOf([tools, directory, inputs, revision["submodules"]]);
-    this.dependencies = new Dependencies(snapshot, site.digest);
+    this.toolsKey = hashJson([FORMAT, treeAt(RECORDER_CODE), nix, dirname(path)]);
+    this.commonKey = hashJson([this.toolsKey, directory, inputs, revision["submodules"]]);
+    this.dependencies = new ReadDigests(snapshot, site.digest);
+  }
+
+  /** Whether the recorder sees each kind of read. Calls `prove` once for each `nix`. */
+  async seesAllReads(prove: () => Promise<boolean>): Promise<boolean> {
+    const isProved = readEntry(this.directory, this.toolsKey, proof)?.isProved ?? (await prove());
+    this.attempt(() => writeCache(this.directory, this.toolsKey, { isProved }));
+    return isProved;
   }
 
   /** The result that is valid for the current files, if there is one. */
-  find(subject: Subject): Result | undefined {
+  find(subject: CacheSubject): CachedResult | undefined {
     return this.resultsOf(subject).find((one) => this.isValid(one));
   }
 
   /** Returns a system's newest result and what has changed since, to explain an evaluation. */
-  outdated(system: SystemName): Outdated | undefined {
+  outdated(system: SystemName): OutdatedResult | undefined {
     const [last] = this.resultsOf(system);
     if (last === undefined) return undefined;
     return { value: last.value, changed: this.dependencies.changedAmong(last.dependencies) };
   }
 
   /** Stores what Nix has computed, in place of other results for the current files. */
-  store(subject: Subject, { value, warnings, inheritedWarnings, recording }: Evaluated): Result {
+  store(subject: CacheSubject, evaluated: NixResult, recording: RecordedReads): CachedResult {
+    const { value, warnings, inheritedWarnings } = evaluated;
     const dependencies = this.dependencies.of(value, recording);
     const newest = { value, warnings, inheritedWarnings, dependencies };
     const others = this.resultsOf(subject).filter((one) => !this.isValid(one));
@@ -90,12 +101,12 @@ export class Cache {
   }
 
   /** Whether a result can be reused, because all that Nix has read for it is unchanged. */
-  private isValid({ dependencies }: Result): boolean {
+  private isValid({ dependencies }: CachedResult): boolean {
     return this.dependencies.changedAmong(dependencies).length === 0;
   }
 
   /** Reads the stored results, newest first. None if their file is missing or damaged. */
-  private resultsOf(subject: Subject): Result[] {
+  private resultsOf(subject: CacheSubject): CachedResult[] {
     return readEntry(this.directory, this.keyOf(subject), results) ?? [];
   }
 
@@ -103,9 +114,9 @@ export class Cache {
    * Computes the key of a subject. A system's key has only its own part of the site, so that an
    * edit of another VM keeps it. The outline depends on the whole site.
    */
-  private keyOf(subject: Subject): string {
-    if (subject === "outline") return hashOf([this.commonKey, this.site.digest]);
-    return hashOf([this.commonKey, subject.kind, subject.name, this.site.partOf(subject)]);
+  private keyOf(subject: CacheSubject): string {
+    if (subject === "outline") return hashJson([this.commonKey, this.site.digest]);
+    return hashJson([this.commonKey, subject.kind, subject.name, this.site.partOf(subject)]);
   }
 
   /** Runs a write, and keeps its error in `fault`: a pass must also work without a cache. */

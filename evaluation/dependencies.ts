@@ -8,27 +8,27 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 import { z } from "zod";
 import { readIfPossible } from "../base/files";
 import { ifPossible } from "../contract/errors";
-import { contentAt, hashOf, treeAt, typeAt } from "./files";
-import { read } from "./reads";
-import type { Read, Recording } from "./reads";
+import { contentAt, hashJson, treeAt, typeAt } from "./files";
+import { nixReadSchema } from "./reads";
+import type { NixRead, RecordedReads } from "./reads";
 import { storeHashOf } from "./source";
-import type { Snapshot } from "./source";
+import type { FlakeSnapshot } from "./source";
 
-export const dependency = read.extend({ digest: z.string() });
-export type Dependency = z.infer<typeof dependency>;
+export const dependencySchema = nixReadSchema.extend({ digest: z.string() });
+export type DigestedRead = z.infer<typeof dependencySchema>;
 
-export class Dependencies {
+export class ReadDigests {
   /** Systems share most of their reads and derivations, so each is examined once. */
   private readonly digests = new Map<string, string>();
   private readonly cleanDerivations = new Set<string>();
 
   constructor(
-    private readonly snapshot: Snapshot,
+    private readonly snapshot: FlakeSnapshot,
     private readonly siteDigest: string,
   ) {}
 
   /** Lists the dependencies of a value that Nix has just computed, to be cached with it. */
-  of(value: unknown, { reads, derivations }: Recording): Dependency[] {
+  of(value: unknown, { reads, derivations }: RecordedReads): DigestedRead[] {
     const all = [...reads];
     const name = this.findSnapshotPath(value, derivations);
     if (name !== undefined) all.push({ kind: "snapshot", name, isInherited: false });
@@ -36,7 +36,7 @@ export class Dependencies {
   }
 
   /** The dependencies whose read would now have another result. */
-  changedAmong(dependencies: Dependency[]): Dependency[] {
+  changedAmong(dependencies: DigestedRead[]): DigestedRead[] {
     return dependencies.filter((one) => one.digest !== this.digestOf(one));
   }
 
@@ -57,15 +57,15 @@ export class Dependencies {
   }
 
   /** The digest of what a read finds in the current snapshot. It is computed once for a pass. */
-  private digestOf(one: Read): string {
+  private digestOf(one: NixRead): string {
     const key = `${one.kind} ${one.name}`;
-    const digest = this.digests.get(key) ?? hashOf([this.resultOf(one)]);
+    const digest = this.digests.get(key) ?? hashJson([this.resultOf(one)]);
     this.digests.set(key, digest);
     return digest;
   }
 
   /** Repeats a read without Nix. The value changes whenever Nix would find something else. */
-  private resultOf({ kind, name }: Read): unknown {
+  private resultOf({ kind, name }: NixRead): unknown {
     const { path, revision } = this.snapshot;
     switch (kind) {
       case "type":
@@ -82,6 +82,8 @@ export class Dependencies {
         return this.siteDigest;
       case "snapshot":
         return path;
+      case "all":
+        return [path, revision, this.siteDigest];
     }
   }
 

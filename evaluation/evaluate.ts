@@ -6,7 +6,7 @@
  *
  * 1. siteInput.ts writes the site as JSON, which overrides the flake's input `site`.
  * 2. source.ts asks Nix for the snapshot: the repository's current files in the store.
- * 3. pass.ts finds no result for kw1 in the cache, so batches.ts starts Nix on the recorder.
+ * 3. pass.ts finds no result for kw1 in the cache, so recording.ts starts Nix on the recorder.
  *    That is a flake which calls the user's flake, and prints each read of the snapshot.
  * 4. reads.ts collects `import flake.nix`, `import kw1.nix` and `type extra.nix`.
  * 5. dependencies.ts adds what each read has found: two contents, and "missing". cache.ts stores
@@ -22,24 +22,22 @@ import { decodePath } from "../site/flakePath";
 import type { SiteModel } from "../site/model";
 import { siteFiles } from "../site/siteJson";
 import type { SystemName } from "./batch";
-import { OutlineError, evaluateSystems } from "./batches";
-import { Cache } from "./cache";
+import { evaluateSystems } from "./batches";
+import { EvaluationCache } from "./cache";
 import { withScratch } from "./files";
-import { withHint } from "./hint";
+import { withNixHint } from "./hint";
 import { findProgram } from "../base/programs";
 import type { Program } from "../base/programs";
-import { causeIn } from "./nix";
-import type { References, Run } from "./nix";
-import { faultsOf, outputFrom } from "./output";
+import { nixCause } from "./nix";
+import type { RunShell } from "./nix";
+import { mismatchesWithSite, parseFlakeOutput } from "./output";
 import type { FlakeOutput } from "./output";
-import { Pass } from "./pass";
-import type { Evaluate } from "./pass";
-import type { Report } from "./report";
-import { writeRecorder } from "./recorder";
-import { secretLines, warningsOf, withoutSecrets } from "./warnings";
+import { EvaluationPass } from "./pass";
+import type { EvaluationReport } from "./report";
+import { recordedEvaluation } from "./recording";
+import { redactWarnings, mergeWarnings } from "./warnings";
 import { privateSite, writeSite } from "./siteInput";
-import { sourceOf, withoutLinks } from "./source";
-import type { Snapshot } from "./source";
+import { findSnapshot, resolveFlakeLinks } from "./source";
 import { upward } from "../base/project";
 
 export type { FlakeOutput, HypervisorSystem, Machine } from "./output";
@@ -56,9 +54,9 @@ const PLAIN_VARIABLE = "PULUMI_MICROVM_EVALUATION";
 export async function evaluateSite(
   model: SiteModel,
   directory: string,
-  run: Run,
-  inspect: Run,
-  report: Report,
+  run: RunShell,
+  inspect: RunShell,
+  report: EvaluationReport,
 ): Promise<FlakeOutput> {
   const { flake } = model;
   const files = siteFiles(model);
@@ -70,61 +68,36 @@ export async function evaluateSite(
 
   const json = await withScratch(async (scratch) => {
     const site = privateSite(directory, join(scratch, "site"), files);
-    const stated = { flake: withoutLinks(flake), site: site.reference };
-    const { snapshot, references, note, fault } = await sourceOf(inspect, stated, scratch);
+    const stated = { flake: resolveFlakeLinks(flake), site: site.reference };
+    const { snapshot, references, note, fault } = await findSnapshot(inspect, stated, scratch);
     if (note !== undefined) report.note(note);
-    const job = { systems: systemsOf(model), references, scratch, run, inspect, report };
+    const cache = snapshot && !isPlain ? new EvaluationCache(snapshot, site, nix) : undefined;
+    const pass = new EvaluationPass(systemsOf(model), report, cache);
+    let why = isPlain ? `${PLAIN_VARIABLE} is plain` : fault;
     try {
-      if (isPlain) return await plainPass(job, `${PLAIN_VARIABLE} is plain`);
-      if (snapshot === undefined) return await plainPass(job, fault ?? "");
-      return await cachedPass(job, snapshot, new Cache(snapshot, site, nix));
+      const job = snapshot && { snapshot, site: site.reference, scratch, run, inspect };
+      if (job && cache) return await pass.complete(recordedEvaluation(job, cache));
     } catch (error) {
-      const message = withHint(flake, messageOf(error));
+      why = `Nix cannot record what the flake reads (${nixCause(messageOf(error))})`;
+    }
+    // Only a plain evaluation shows whether the flake or the recorder is at fault.
+    try {
+      const plain = await pass.complete((...request) =>
+        evaluateSystems(run, references, ...request),
+      );
+      report.note(`the cache of evaluations is off: ${why}`);
+      return plain;
+    } catch (error) {
+      const message = withNixHint(flake, messageOf(error));
       throw new InputError(`${flake} could not be evaluated:\n${message}`);
     }
   });
 
   const output = parseEvaluation(json, flake);
-  requireAll(output, model);
-  const secrets = secretLines(process.env);
-  for (const text of warningsOf(output)) report.warn?.(withoutSecrets(text, secrets));
+  const faults = mismatchesWithSite(output, model);
+  if (faults.length > 0) throw new InputError(`${flake}: ${faults.join("\n  ")}`);
+  for (const text of redactWarnings(mergeWarnings(output))) report.warn?.(text);
   return output;
-}
-
-/** What a pass evaluates, and with which commands. */
-interface Job {
-  systems: SystemName[];
-  references: References;
-  scratch: string;
-  run: Run;
-  inspect: Run;
-  report: Report;
-}
-
-/** Evaluates all systems of the flake itself, and tells the user why nothing is cached. */
-async function plainPass({ systems, references, run, report }: Job, why: string): Promise<unknown> {
-  const evaluate: Evaluate = (pending, onDone) => evaluateSystems(run, references, pending, onDone);
-  const json = await new Pass(systems, evaluate, report).complete();
-  report.note(`the cache of evaluations is off: ${why}`);
-  return json;
-}
-
-/**
- * Takes the systems from the cache, and evaluates the others with the recorder. If that fails
- * before the first system, a plain pass shows whether the flake is at fault.
- */
-async function cachedPass(job: Job, snapshot: Snapshot, cache: Cache): Promise<unknown> {
-  const evaluate: Evaluate = async (pending, onDone) => {
-    const flake = await writeRecorder(job.inspect, snapshot, job.scratch);
-    const references = { flake, site: job.references.site, recordedFile: snapshot.flakeFile };
-    return evaluateSystems(job.run, references, pending, onDone);
-  };
-  try {
-    return await new Pass(job.systems, evaluate, job.report, cache).complete();
-  } catch (error) {
-    if (!(error instanceof OutlineError)) throw error;
-    return plainPass(job, `Nix cannot record what the flake reads (${causeIn(error.message)})`);
-  }
 }
 
 /** Finds `nix` on the PATH. Throws an InputError with the remedy if it is missing. */
@@ -156,7 +129,7 @@ function wantsPlain(): boolean {
 
 /** Validates an evaluation's JSON. Throws an InputError that names the flake. */
 export function parseEvaluation(json: unknown, flake: string): FlakeOutput {
-  const output = outputFrom(json);
+  const output = parseFlakeOutput(json);
   if (!("fault" in output)) return output;
   throw new InputError(`${flake}: ${output.fault}`);
 }
@@ -166,12 +139,6 @@ export function requireEntry<T>(all: Record<string, T>, name: string): T {
   const found = all[name];
   if (found === undefined) throw new Error(`${name} is not in this site`);
   return found;
-}
-
-/** Throws an InputError if the output lacks a system of the site, or contradicts the site. */
-function requireAll(output: FlakeOutput, model: SiteModel): void {
-  const faults = faultsOf(output, model);
-  if (faults.length > 0) throw new InputError(`${model.flake}: ${faults.join("\n  ")}`);
 }
 
 /** Returns a message with a remedy if a local flake has no flake.nix, before Nix fails on it. */

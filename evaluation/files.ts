@@ -7,7 +7,7 @@ import { sha256 } from "../base/hash";
 import { ifPossible } from "../contract/errors";
 
 /** The SHA-256 of a value's JSON, for keys and comparisons. */
-export const hashOf = (value: unknown): string => sha256(JSON.stringify(value));
+export const hashJson = (value: unknown): string => sha256(JSON.stringify(value));
 
 /** What is at a path, without following a link at its end. */
 export function typeAt(path: string): "directory" | "link" | "file" | "missing" {
@@ -37,14 +37,14 @@ export function contentAt(path: string): string {
       return `file ${lstatSync(path).mode & 0o100} ${sha256(readFileSync(path))}`;
     case "directory": {
       const names = readdirSync(path).sort();
-      return hashOf(names.map((name) => [name, typeAt(join(path, name))]));
+      return hashJson(names.map((name) => [name, typeAt(join(path, name))]));
     }
   }
 }
 
 /** A digest of a path with everything below it. */
 export const treeAt = (root: string): string =>
-  hashOf(["", ...pathsBelow(root)].map((path) => contentAt(join(root, path))));
+  hashJson(["", ...pathsBelow(root)].map((path) => contentAt(join(root, path))));
 
 /**
  * Calls `use` with a temporary directory, and removes it afterwards. Its path has no symbolic link,

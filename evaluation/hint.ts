@@ -19,7 +19,7 @@ const NO_FILE = [
 ];
 
 /** Appends a remedy to Nix's error message, if its cause is a known one. */
-export function withHint(flake: string, message: string): string {
+export function withNixHint(flake: string, message: string): string {
   // Warnings before the error are about other things, such as substituters and channels.
   const error = message.slice(Math.max(0, message.search(/^\s*error:/m)));
   const hint = NO_NETWORK.some((pattern) => pattern.test(error))

@@ -4,7 +4,7 @@ import { stripVTControlCharacters } from "node:util";
 import { z } from "zod";
 import { parseJson } from "../contract/json";
 
-export interface Message {
+export interface NixLogLine {
   text: string;
   /** Whether Nix prints it only with `--verbose`. */
   isVerbose: boolean;
@@ -14,14 +14,14 @@ const PREFIX = "@nix ";
 const INFO_LEVEL = 3;
 const record = z.object({ level: z.number(), msg: z.string() });
 
-export class Log {
+export class NixLog {
   /** The end of the last complete line that was read. */
   private offset = 0;
 
   constructor(private readonly file: string) {}
 
   /** Reads the messages since the last call. An incomplete last line waits for the next call. */
-  next(): Message[] {
+  next(): NixLogLine[] {
     if (!existsSync(this.file)) return [];
     const descriptor = openSync(this.file, "r");
     try {
@@ -40,7 +40,7 @@ export class Log {
  * Parses a line into its message, or into none if it only reports progress. A line of plain text is
  * from a program that Nix has started, and counts as a message.
  */
-function parseLine(line: string): Message[] {
+function parseLine(line: string): NixLogLine[] {
   const start = line.indexOf(PREFIX);
   if (start < 0) return [{ text: line, isVerbose: false }];
   if (!line.includes('"msg"')) return [];

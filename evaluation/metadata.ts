@@ -1,4 +1,5 @@
 /** What `nix flake metadata` says about a flake: its revision and its locked inputs. Pure. */
+import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 
 const locked = z.looseObject({
@@ -13,7 +14,7 @@ const locked = z.looseObject({
   path: z.string().optional(),
   url: z.string().optional(),
 });
-export type Locked = z.infer<typeof locked>;
+export type LockedTree = z.infer<typeof locked>;
 const node = z.looseObject({
   locked: locked.optional(),
   flake: z.boolean().optional(),
@@ -34,17 +35,17 @@ const metadata = z.looseObject({
   locked,
   locks: lockFile,
 });
-export type Metadata = z.infer<typeof metadata>;
+export type FlakeMetadata = z.infer<typeof metadata>;
 
 /** Parses the command's JSON. Throws if the text is something else. */
-export const parseMetadata = (text: string): Metadata => metadata.parse(JSON.parse(text));
+export const parseMetadata = (text: string): FlakeMetadata => metadata.parse(JSON.parse(text));
 
 /** Whether the flake has no input `site`. Nix then ignores the site, with only a warning. */
-export const lacksSite = ({ locks }: Metadata): boolean =>
+export const lacksSite = ({ locks }: FlakeMetadata): boolean =>
   !Object.hasOwn(locks.nodes[locks.root]?.inputs ?? {}, "site");
 
 /** Whether an input is a directory of another flake, such as `path:./tool`. */
-export function isRelative({ locked }: LockNode): boolean {
+export function isRelativeInput({ locked }: LockNode): boolean {
   return locked?.type === "path" && locked.path?.startsWith("/") === false;
 }
 
@@ -59,25 +60,28 @@ export function resolveInput(graph: LockGraph, input: string | string[]): string
 
 /**
  * Returns the locked inputs for the key of the cache. The node of `site` is emptied, because it has
- * another path in each pass. Throws if nothing identifies the content of an input.
+ * another path in each pass. Throws if nothing identifies the content of an input, or if `written`,
+ * the flake.lock, lacks a relative input: Nix gives that other attributes than the recorder does.
  */
-export function inputsOf({ locks }: Metadata): LockGraph {
+export function lockedInputs({ locks }: FlakeMetadata, written?: unknown): LockGraph {
+  const inFile = lockFile.safeParse(written).data?.nodes;
   const nodes = { ...locks.nodes, [resolveInput(locks, ["site"])]: {} };
   for (const [name, one] of Object.entries<LockNode>(nodes)) {
-    if (one.locked === undefined || isRelative(one)) continue;
-    if (!one.locked.narHash && !one.locked.rev) throw new Error(`the input ${name} has no hash`);
+    if (one.locked === undefined || one.locked.narHash || one.locked.rev) continue;
+    if (!isRelativeInput(one)) throw new Error(`the input ${name} has no hash`);
+    if (!isDeepStrictEqual(one, inFile?.[name])) throw new Error(`flake.lock lacks ${name}`);
   }
   return { ...locks, nodes };
 }
 
 /** The attributes of `self` that describe the commit. */
-export type Revision = Record<string, string | number | boolean | undefined>;
+export type SelfRevision = Record<string, string | number | boolean | undefined>;
 
 /**
  * Computes the attributes with which Nix describes the commit in `self`, so that we can call the
  * flake as Nix does. Nix leaves out `rev` while an input is overridden, as `site` always is.
  */
-export function revisionOf(tree: Locked): Revision {
+export function selfRevision(tree: LockedTree): SelfRevision {
   const { narHash, lastModified, dirtyRev, dirtyShortRev } = tree;
   const time = lastModified === undefined ? undefined : new Date(lastModified * 1000);
   const lastModifiedDate = time?.toISOString().slice(0, 19).replace(/\D/g, "");
@@ -91,7 +95,7 @@ export function withoutRelativeInputs(text: string): string {
   const nodes = new Map(Object.entries(graph.nodes));
   const inputs = new Map(Object.entries(nodes.get(graph.root)?.inputs ?? {}));
   for (const [name, target] of inputs) {
-    if (typeof target !== "string" || !isRelative(nodes.get(target) ?? {})) continue;
+    if (typeof target !== "string" || !isRelativeInput(nodes.get(target) ?? {})) continue;
     inputs.delete(name);
     nodes.delete(target);
   }

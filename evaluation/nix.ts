@@ -5,25 +5,28 @@ import { outputOf } from "../base/process";
 import { withoutConfiguration } from "../base/programs";
 import { messageOf } from "../contract/errors";
 import { plural } from "../contract/plural";
-import { OUTPUT } from "./output";
+import { FLAKE_OUTPUT } from "./output";
 
 /** What a command has printed. */
-export interface Printed {
+export interface ShellOutput {
   stdout: string;
   stderr: string;
 }
 
 /** Runs a shell command on this machine. Rejects if it fails. */
-export type Run = (command: string, environment: Record<string, string>) => Promise<Printed>;
+export type RunShell = (
+  command: string,
+  environment: Record<string, string>,
+) => Promise<ShellOutput>;
 
 /** Runs a command without a plugin, so that a pass with a cached evaluation starts none. */
-export const runDirectly: Run = async (command, environment) => {
+export const runDirectly: RunShell = async (command, environment) => {
   const env = { ...withoutConfiguration(process.env), ...environment };
   return { stdout: await outputOf("/bin/sh", ["-c", command], { env }), stderr: "" };
 };
 
 /** Passed to the commands in the environment, so that no text of the site is in a command. */
-export interface References {
+export interface NixReferences {
   flake: string;
   site: string;
   /** A file that Nix reads instead of flake.lock. */
@@ -38,7 +41,7 @@ const WITH_SITE =
   '${MICROVM_LOCK:+--reference-lock-file "$MICROVM_LOCK"}';
 
 /** Asks Nix for the flake's revision and locked inputs, with the site overridden. Returns JSON. */
-export async function metadata(run: Run, references: References): Promise<string> {
+export async function readFlakeMetadata(run: RunShell, references: NixReferences): Promise<string> {
   const { stdout } = await run(
     `exec ${NIX} flake metadata --json ${WITH_SITE} "$MICROVM_FLAKE"`,
     environmentOf(references),
@@ -55,8 +58,8 @@ const prefetched = z.object({
  * Adds the files of a flake to the store, and returns their path and hash. `cache` replaces Nix's
  * cache directory, so that Nix cannot answer with files that it remembers.
  */
-export async function prefetch(
-  run: Run,
+export async function prefetchFlake(
+  run: RunShell,
   flake: string,
   cache?: string,
 ): Promise<z.infer<typeof prefetched>> {
@@ -73,7 +76,7 @@ export async function prefetch(
  * Reads the `nixConfig` of a flake.nix as a Nix expression. Nix applies only that of the top flake,
  * so a flake that calls the user's must repeat it.
  */
-export async function nixConfigOf(run: Run, file: string): Promise<string> {
+export async function nixConfigOf(run: RunShell, file: string): Promise<string> {
   if (!readFileSync(file, "utf8").includes("nixConfig")) return "{ }";
   const apply = "flake: builtins.fromJSON (builtins.toJSON (flake.nixConfig or { }))";
   const command = `exec ${NIX} eval --file "$MICROVM_FILE" --apply '${apply}'`;
@@ -96,17 +99,19 @@ export interface BatchOptions {
 
 /**
  * Runs `nix eval`, which prints the JSON of `apply`. An error has the whole trace, which leads to
- * the user's module. The verbose messages tell which files Nix adds to the store.
+ * the user's module. The verbose messages tell which files Nix adds to the store. The recorder
+ * needs fixed store paths, which the lazy trees of Determinate Nix lack.
  */
 export function evaluateBatch(
-  run: Run,
-  references: References,
+  run: RunShell,
+  references: NixReferences,
   { apply, log, pid, heapMiB }: BatchOptions,
-): Promise<Printed> {
+): Promise<ShellOutput> {
+  const options = references.recordedFile === undefined ? "" : "--option lazy-trees false";
   return run(
     `echo $$ >"$MICROVM_PID" && exec ${NIX} eval --json --show-trace ${WITH_SITE} ` +
-      "-vv --log-format internal-json " +
-      `"$MICROVM_FLAKE#${OUTPUT}" --apply "$MICROVM_APPLY" 2>"$MICROVM_LOG"`,
+      `${options} -vv --log-format internal-json ` +
+      `"$MICROVM_FLAKE#${FLAKE_OUTPUT}" --apply "$MICROVM_APPLY" 2>"$MICROVM_LOG"`,
     {
       ...environmentOf(references),
       MICROVM_APPLY: apply.replace(/\n */g, " "),
@@ -118,12 +123,12 @@ export function evaluateBatch(
 }
 
 /** The variables from which the commands take their references, so that none needs quoting. */
-function environmentOf({ flake, site, lock = "" }: References): Record<string, string> {
+function environmentOf({ flake, site, lock = "" }: NixReferences): Record<string, string> {
   return { MICROVM_FLAKE: flake, MICROVM_SITE: site, MICROVM_LOCK: lock };
 }
 
 /** Shortens Nix's message for a note: the first line of its innermost error. */
-export const causeIn = (message: string): string =>
+export const nixCause = (message: string): string =>
   message.split("error:").at(-1)?.trim().split("\n")[0] ?? "";
 
 const FIRST_LINES = 60;

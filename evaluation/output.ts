@@ -4,7 +4,7 @@ import { DOCS } from "../contract/manual";
 import { systemAccess } from "../contract/resources/systemAccess";
 import type { SiteModel } from "../site/model";
 
-export const OUTPUT = "pulumiMicrovm";
+export const FLAKE_OUTPUT = "pulumiMicrovm";
 
 /** As in `nix build --json`, since JSON cannot have a set with `outPath`. */
 const derivation = z
@@ -65,19 +65,19 @@ export type HypervisorSystem = z.infer<typeof hypervisor>;
 export type FlakeOutput = z.infer<typeof output>;
 
 /** Validates the output. The fault lists each attribute that is not as documented. */
-export function outputFrom(json: unknown): FlakeOutput | { fault: string } {
+export function parseFlakeOutput(json: unknown): FlakeOutput | { fault: string } {
   const parsed = output.safeParse(json);
   if (parsed.success) return parsed.data;
   const faults = parsed.error.issues.map((issue) => `${issue.path.join(".")}: ${issue.message}`);
   return {
     fault:
-      `its output ${OUTPUT} is not as documented in ${DOCS}/nixos.md#the-flake-output:\n  ` +
+      `its output ${FLAKE_OUTPUT} is not as documented in ${DOCS}/nixos.md#the-flake-output:\n  ` +
       faults.join("\n  "),
   };
 }
 
 /** Lists the .drv files of all systems, which a build needs in the store. */
-export function derivationsOf({ machines, hypervisors }: FlakeOutput): string[] {
+export function outputDerivations({ machines, hypervisors }: FlakeOutput): string[] {
   return [
     ...Object.values(machines).flatMap((one) => [one.runner, one.toplevel, one.closureInfo]),
     ...Object.values(hypervisors).map((one) => one.toplevel),
@@ -85,13 +85,13 @@ export function derivationsOf({ machines, hypervisors }: FlakeOutput): string[] 
 }
 
 /** Lists the .drv files of one system that is not yet validated. Undefined if it is invalid. */
-export function derivationsIn(entry: { kind: string; value: unknown }): string[] | undefined {
-  const output = outputFrom({ version: 1, machines: {}, [entry.kind]: { one: entry.value } });
-  return "fault" in output ? undefined : derivationsOf(output);
+export function systemDerivations(entry: { kind: string; value: unknown }): string[] | undefined {
+  const output = parseFlakeOutput({ version: 1, machines: {}, [entry.kind]: { one: entry.value } });
+  return "fault" in output ? undefined : outputDerivations(output);
 }
 
 /** Compares the output with the site. Returns a message with a remedy for each mismatch. */
-export function faultsOf(output: FlakeOutput, model: SiteModel): string[] {
+export function mismatchesWithSite(output: FlakeOutput, model: SiteModel): string[] {
   const { machines, hypervisors } = output;
   const systems = model.hypervisors.filter(({ system }) => system !== undefined);
   return [
@@ -117,7 +117,7 @@ function missing(
   const absent = wanted.map(({ name }) => name).filter((name) => !Object.hasOwn(all, name));
   if (absent.length === 0) return [];
   const has = Object.keys(all).join(", ") || "none";
-  return [`${OUTPUT}.${kind} has no ${absent.join(", ")}; it has ${has}; ${remedy}`];
+  return [`${FLAKE_OUTPUT}.${kind} has no ${absent.join(", ")}; it has ${has}; ${remedy}`];
 }
 
 /** Finds VMs of another platform than their hypervisor, if the flake builds both. */
@@ -139,7 +139,7 @@ function faultsOfK0s(machines: FlakeOutput["machines"], { cluster, vms }: SiteMo
     if (role === undefined || machine === undefined) return [];
     const version = machine.k0s?.version;
     if (version === undefined) {
-      const what = `${name} has a role, but ${OUTPUT} has no k0s for it`;
+      const what = `${name} has a role, but ${FLAKE_OUTPUT} has no k0s for it`;
       return [`${what}; add ${name}.k0s, as mkSite does`];
     }
     if (version.startsWith(`${cluster.k0sVersion}.`)) return [];

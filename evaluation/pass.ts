@@ -6,43 +6,43 @@
  */
 import { existsSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
-import { outline } from "./batch";
-import type { Evaluated, EvaluatedSystem, Outline, SystemName } from "./batch";
-import type { Cache, Outdated, Result, Subject } from "./cache";
-import { derivationsIn } from "./output";
-import { needlessText, progressText, wideReadTexts } from "./report";
-import type { Report } from "./report";
-import { secretLines, withoutSecrets } from "./warnings";
+import { outlineSchema } from "./batch";
+import type { NixResult, EvaluatedSystem, FlakeOutline, SystemName } from "./batch";
+import type { EvaluationCache, OutdatedResult, CachedResult, CacheSubject } from "./cache";
+import { systemDerivations } from "./output";
+import { needlessTexts, evaluationProgress, wideReadTexts } from "./report";
+import type { EvaluationReport } from "./report";
+import { redactWarnings } from "./warnings";
 
 /** A shorter evaluation shows no progress. */
 const LONG_MS = 2_000;
 
 /** Lets Nix evaluate these systems in their order. Resolves to the outline. */
-export type Evaluate = (
+export type SystemEvaluator = (
   systems: SystemName[],
   onDone: (system: EvaluatedSystem) => void,
-) => Promise<Evaluated>;
+) => Promise<NixResult>;
 
-export class Pass {
-  private outline: (Outline & { warnings: string[] }) | undefined;
+export class EvaluationPass {
+  private outline: (FlakeOutline & { warnings: string[] }) | undefined;
   /** The keys of these three are elements of `systems`. */
-  private readonly done = new Map<SystemName, Result>();
+  private readonly done = new Map<SystemName, CachedResult>();
   private readonly cached = new Set<SystemName>();
-  private readonly outdated = new Map<SystemName, Outdated | undefined>();
+  private readonly outdated = new Map<SystemName, OutdatedResult | undefined>();
   private isLong = false;
 
   constructor(
     private readonly systems: readonly SystemName[],
-    private readonly evaluate: Evaluate,
-    private readonly report: Report,
-    private readonly cache?: Cache,
+    private readonly report: EvaluationReport,
+    private readonly cache?: EvaluationCache,
   ) {}
 
   /**
    * Gets a result for each system, and tells the user what was evaluated. Returns the flake's
-   * output with Nix's warnings, not validated. Rejects with Nix's message.
+   * output with Nix's warnings, not validated. Rejects with Nix's message, and can then be called
+   * again for the systems that are left.
    */
-  async complete(): Promise<unknown> {
+  async complete(evaluate: SystemEvaluator): Promise<unknown> {
     this.readCache();
     const timer = setTimeout(() => {
       this.isLong = true;
@@ -50,7 +50,7 @@ export class Pass {
     }, LONG_MS);
     try {
       do {
-        if (this.outline === undefined || this.pending().length > 0) await this.evaluatePending();
+        if (!this.outline || this.pending().length > 0) await this.evaluatePending(evaluate);
         this.dropUncertainWarnings();
       } while (this.pending().length > 0);
     } finally {
@@ -70,7 +70,7 @@ export class Pass {
     this.setOutline(this.cache?.find("outline"));
     for (const system of this.pending()) {
       const result = this.cache?.find(system);
-      if (result && derivationsIn({ ...system, ...result })?.every(isUsable) === true) {
+      if (result && systemDerivations({ ...system, ...result })?.every(isUsable) === true) {
         this.done.set(system, result);
         this.cached.add(system);
       } else {
@@ -83,11 +83,11 @@ export class Pass {
    * Evaluates the systems that have no result. Those that have read a changed file themselves come
    * last, so that the others do not inherit that read again.
    */
-  private async evaluatePending(): Promise<void> {
+  private async evaluatePending(evaluate: SystemEvaluator): Promise<void> {
     const rankOf = (system: SystemName): number =>
       this.outdated.get(system)?.changed.some((one) => !one.isInherited) === true ? 1 : 0;
     const pending = this.pending().sort((a, b) => rankOf(a) - rankOf(b));
-    const listed = await this.evaluate(pending, (evaluated) => {
+    const listed = await evaluate(pending, (evaluated) => {
       const { kind, name } = evaluated;
       const system = pending.find((one) => one.kind === kind && one.name === name) ?? evaluated;
       this.done.set(system, this.keep(system, evaluated));
@@ -111,16 +111,17 @@ export class Pass {
   }
 
   /** Removes secrets from the warnings of a new result, and stores it if there is a cache. */
-  private keep(subject: Subject, evaluated: Evaluated): Result {
-    const warnings = redacted(evaluated.warnings);
-    const inheritedWarnings = redacted(evaluated.inheritedWarnings);
+  private keep(subject: CacheSubject, evaluated: NixResult): CachedResult {
+    const warnings = redactWarnings(evaluated.warnings);
+    const inheritedWarnings = redactWarnings(evaluated.inheritedWarnings);
     const safe = { ...evaluated, warnings, inheritedWarnings };
-    return this.cache?.store(subject, safe) ?? { ...safe, dependencies: [] };
+    const stored = safe.recording && this.cache?.store(subject, safe, safe.recording);
+    return stored ?? { ...safe, dependencies: [] };
   }
 
   /** Remembers which systems the flake offers. Ignores a missing or malformed result. */
-  private setOutline(result: Result | undefined): void {
-    const { data } = outline.safeParse(result?.value);
+  private setOutline(result: CachedResult | undefined): void {
+    const { data } = outlineSchema.safeParse(result?.value);
     if (result && data) this.outline = { ...data, warnings: result.warnings };
   }
 
@@ -141,7 +142,7 @@ export class Pass {
 
   /** The line that tells the user how many systems are done, and from where. */
   private progress(): string {
-    return progressText(this.offered().length, [...this.cached], this.evaluated());
+    return evaluationProgress(this.offered().length, [...this.cached], this.evaluated());
   }
 
   /** Shows the progress, but only in a pass that keeps the user waiting. */
@@ -159,15 +160,13 @@ export class Pass {
     return this.isLong ? [this.progress(), ...notes] : notes;
   }
 
-  /** Names the changed file for which systems were evaluated that had only inherited its read. */
+  /** Explains why systems were evaluated that have turned out unchanged. */
   private needlessNotes(): string[] {
     const unchanged = this.evaluated().filter((one) =>
       isDeepStrictEqual(this.outdated.get(one)?.value, this.done.get(one)?.value),
     );
-    const cause = unchanged
-      .flatMap((one) => this.outdated.get(one)?.changed ?? [])
-      .find(({ kind, isInherited }) => isInherited && !["self", "site", "snapshot"].includes(kind));
-    return cause === undefined ? [] : [needlessText(cause.name, unchanged)];
+    const changed = unchanged.flatMap((one) => this.outdated.get(one)?.changed ?? []);
+    return needlessTexts(changed, unchanged);
   }
 
   /** The offered systems in Nix's order, so that the output does not depend on the cache. */
@@ -191,13 +190,7 @@ export class Pass {
       version: this.outline?.version,
       machines: entriesOf("machines"),
       hypervisors: entriesOf("hypervisors"),
-      warnings: redacted(this.warnings()),
+      warnings: redactWarnings(this.warnings()),
     };
   }
-}
-
-/** Replaces the stack's secrets in warnings, so that they are neither cached nor shown. */
-function redacted(warnings: string[]): string[] {
-  const secrets = secretLines(process.env);
-  return warnings.map((text) => withoutSecrets(text, secrets));
 }

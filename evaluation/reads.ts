@@ -16,6 +16,7 @@
 import { z } from "zod";
 import { parseJson } from "../contract/json";
 
+export const FILE_KINDS = ["type", "content", "import", "tree"] as const;
 /**
  * What was read. The first four have a path in the repository as their name.
  * - `type`: whether it exists, and as what
@@ -25,29 +26,31 @@ import { parseJson } from "../contract/json";
  * - `self`: the named attribute of `self`, such as `lastModified`
  * - `site`: the whole site
  * - `snapshot`: the store path of the repository, and so all files. The name is that of the reader
+ * - `all`: everything that can reach Nix, because this Nix does not report each read
  */
-const kind = z.enum(["type", "content", "import", "tree", "self", "site", "snapshot"]);
-export const read = z.object({
+const kind = z.enum([...FILE_KINDS, "self", "site", "snapshot", "all"]);
+export const nixReadSchema = z.object({
   kind,
   name: z.string(),
   /** It was read for an earlier system, so this one may not need it. */
   isInherited: z.boolean(),
 });
-export type Read = z.infer<typeof read>;
+export type NixRead = z.infer<typeof nixReadSchema>;
 
-export interface Recording {
-  reads: Read[];
+export interface RecordedReads {
+  reads: NixRead[];
   /** All that the process has written so far. */
   derivations: string[];
 }
 
 const TRACE = "trace: pulumi-microvm reads ";
+const SEALED = "trace: pulumi-microvm seals an output";
 const traced = z.tuple([kind, z.string(), z.boolean()]);
 /** Nix's verbose messages for `"${./file}"`, which calls no builtin, and for a derivation. */
-const ADDED = /^copied source '(.*)' -> '[^']*'$/s;
+const ADDED = /^copied source '(.*)' -> '[^']*'(?: \(hash '[^']*'\))?$/s;
 const INSTANTIATED = /^instantiated '.*' -> '([^']*)'$/;
 
-interface Seen extends Omit<Read, "isInherited"> {
+interface Seen extends Omit<NixRead, "isInherited"> {
   isOwn: boolean;
   /** The number of the last system for which Nix has reported it. */
   system: number;
@@ -60,6 +63,8 @@ export class ReadCollector {
   private system = 0;
   /** How Nix's messages name the root of the repository. */
   private root: string | undefined;
+  /** How many calls of mkSite have gone into the flake's output. */
+  siteCalls = 0;
 
   /** `flakeFile` is the first path that the recorder adds to the store. */
   constructor(private readonly flakeFile: string) {}
@@ -70,21 +75,22 @@ export class ReadCollector {
       this.add(...traced.parse(parseJson(text.slice(TRACE.length))));
       return true;
     }
+    if (text === SEALED && this.system === 0) this.siteCalls += 1;
     const derivation = INSTANTIATED.exec(text)?.[1];
     if (derivation !== undefined) this.derivations.push(derivation);
     const source = ADDED.exec(text)?.[1];
     if (source !== undefined) this.addSource(source);
-    return (derivation ?? source) !== undefined;
+    return text === SEALED || (derivation ?? source) !== undefined;
   }
 
   /**
    * Returns what the system that is now done may have read, and goes on to the next. The first call
    * is for the outline, the list of systems. Without the expected messages, everything counts.
    */
-  finish(): Recording {
+  finish(): RecordedReads {
     const isLogKnown =
       this.root !== undefined && (this.system === 0 || this.derivations.length > 0);
-    if (!isLogKnown) this.assumeEverything();
+    if (!isLogKnown) this.add("all", "", false);
     const all = [...this.seen.values()];
     // Code that reads the whole site can also read other systems, with their own modules.
     const readsSite = all.some((one) => one.kind === "site");
@@ -93,13 +99,6 @@ export class ReadCollector {
       .map(({ kind, name, system }) => ({ kind, name, isInherited: system !== this.system }));
     this.system += 1;
     return { reads, derivations: [...this.derivations] };
-  }
-
-  /** Makes the systems depend on all that they could read, because the log does not tell. */
-  assumeEverything(): void {
-    this.add("snapshot", "an unknown format of Nix's log", false);
-    this.add("site", "", false);
-    for (const name of ["lastModified", "dirtyRev"]) this.add("self", name, false);
   }
 
   /**
@@ -115,7 +114,7 @@ export class ReadCollector {
   }
 
   /** Notes a read of the current system. Once it counts for later systems, it always does. */
-  private add(kind: Read["kind"], name: string, isOwn: boolean): void {
+  add(kind: NixRead["kind"], name: string, isOwn: boolean): void {
     const key = `${kind} ${name}`;
     const wasShared = this.seen.get(key)?.isOwn === false;
     this.seen.set(key, { kind, name, isOwn: isOwn && !wasShared, system: this.system });

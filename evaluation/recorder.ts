@@ -5,22 +5,40 @@
 import { mkdtempSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { encodePath } from "../site/flakePath";
-import { isRelative, resolveInput } from "./metadata";
+import { isRelativeInput, resolveInput } from "./metadata";
 import type { LockGraph, LockNode } from "./metadata";
 import { nixConfigOf } from "./nix";
-import type { Run } from "./nix";
+import type { NixReferences, RunShell } from "./nix";
 import { storeHashOf } from "./source";
-import type { Snapshot } from "./source";
+import type { FlakeSnapshot } from "./source";
 
 /** The recorder's Nix files. The path also holds in a bundle of another top-level folder. */
 export const RECORDER_CODE = join(__dirname, "..", "evaluation", "recorder");
+const NODE_KEYS = ["inputs", "locked", "original", "flake", "parent"];
 
-/** Writes the recorder below `scratch`, and returns the reference that Nix evaluates. */
+/**
+ * What each system depends on besides its reads: its own `parts` of the site, the whole `site`, or
+ * `all` that can reach Nix. `proof` evaluates recorder/proof.nix in place of the user's flake.
+ */
+export interface RecorderOptions {
+  mode: "parts" | "site" | "all" | "proof";
+  cutsOtherHash?: boolean;
+}
+
+/** The flake and site of a pass, its temporary directory, and the commands of `evaluateSite`. */
+export interface RecorderJob {
+  snapshot: FlakeSnapshot;
+  site: string;
+  scratch: string;
+  run: RunShell;
+  inspect: RunShell;
+}
+
+/** Writes the recorder below `scratch`, and returns the references that Nix evaluates. */
 export async function writeRecorder(
-  inspect: Run,
-  snapshot: Snapshot,
-  scratch: string,
-): Promise<string> {
+  { snapshot, site, scratch, inspect }: RecorderJob,
+  options: RecorderOptions,
+): Promise<NixReferences> {
   const directory = mkdtempSync(join(scratch, "recorder-"));
   const write = (name: string, text: string): void => writeFileSync(join(directory, name), text);
   for (const name of readdirSync(RECORDER_CODE)) {
@@ -30,8 +48,8 @@ export async function writeRecorder(
   const nixConfig = await nixConfigOf(inspect, join(snapshot.path, snapshot.flakeFile));
   write("flake.nix", flakeText([...sources.keys(), "site"], nixConfig));
   write("flake.lock", lockText(sources));
-  write("settings.json", JSON.stringify(settingsOf(snapshot)));
-  return `path:${encodePath(directory)}`;
+  write("settings.json", JSON.stringify({ ...settingsOf(snapshot), ...options }));
+  return { flake: `path:${encodePath(directory)}`, site, recordedFile: snapshot.flakeFile };
 }
 
 /** The name of the recorder's input that has the files of a node. */
@@ -42,11 +60,11 @@ const sourceName = ({ nodes }: LockGraph, node: string): string =>
  * Lists the recorder's inputs with their lock entries: the user's repository, and each input of it.
  * A relative input needs none, because its files are part of another.
  */
-function sourcesOf({ path, revision, inputs }: Snapshot): Map<string, object> {
+function sourcesOf({ path, revision, inputs }: FlakeSnapshot): Map<string, object> {
   const sources = new Map<string, object>();
   sources.set("snapshot", { type: "path", path, narHash: revision["narHash"] });
   for (const [name, node] of Object.entries(inputs.nodes)) {
-    if (node.locked === undefined || isRelative(node)) continue;
+    if (node.locked === undefined || isRelativeInput(node)) continue;
     sources.set(sourceName(inputs, name), { ...node.locked, dir: undefined });
   }
   return sources;
@@ -73,7 +91,7 @@ function lockText(sources: Map<string, object>): string {
 }
 
 /** Builds settings.json: what recorder/default.nix needs to call the user's flake as Nix would. */
-function settingsOf(snapshot: Snapshot): object {
+function settingsOf(snapshot: FlakeSnapshot): object {
   const { inputs, revision, flakeFile, directory } = snapshot;
   const nodes = new Map<string, object>();
   for (const [name, node] of Object.entries(inputs.nodes)) {
@@ -91,15 +109,15 @@ function settingsOf(snapshot: Snapshot): object {
   };
 }
 
-/**
- * Describes a node of flake.lock for the recorder: where its files are, and what its inputs are.
- */
+/** Describes the files and inputs of a node of flake.lock. Throws if it has an unknown key. */
 function nodeSettings(graph: LockGraph, name: string, node: LockNode): object {
+  const unknown = Object.keys(node).find((key) => !NODE_KEYS.includes(key));
+  if (unknown !== undefined) throw new Error(`the input ${name} has \`${unknown}\``);
   const inputs = Object.entries(node.inputs ?? {}).map(([input, target]): [string, string] => [
     input,
     resolveInput(graph, target),
   ]);
-  const place = isRelative(node)
+  const place = isRelativeInput(node)
     ? { parent: parentOf(graph, name, node), path: node.locked?.path }
     : { source: sourceName(graph, name) };
   return {

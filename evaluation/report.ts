@@ -4,9 +4,10 @@
  */
 import { plural } from "../contract/plural";
 import type { SystemName } from "./batch";
-import type { Read } from "./reads";
+import { FILE_KINDS } from "./reads";
+import type { NixRead } from "./reads";
 
-export interface Report {
+export interface EvaluationReport {
   /** A state, which the next one replaces. */
   progress: (text: string) => void;
   /** A line that stays. */
@@ -18,9 +19,16 @@ export interface Report {
 }
 
 const MOST_NAMES = 6;
+const UNSEEN =
+  "this version of Nix does not report all that it reads, so any change of the repository " +
+  "repeats the evaluation; use Nix 2.26 or 2.34, or update pulumi-microvm";
 
 /** The line of progress, such as `2 of 3 systems done; evaluated: kw1; from the cache: kc1`. */
-export function progressText(all: number, cached: SystemName[], evaluated: SystemName[]): string {
+export function evaluationProgress(
+  all: number,
+  cached: SystemName[],
+  evaluated: SystemName[],
+): string {
   const parts = [`${cached.length + evaluated.length} of ${plural(all, "system")} done`];
   if (evaluated.length > 0) parts.push(`evaluated: ${namesOf(evaluated)}`);
   if (cached.length > 0) parts.push(`from the cache: ${namesOf(cached)}`);
@@ -35,8 +43,9 @@ function namesOf(systems: SystemName[]): string {
 }
 
 /** Explains why the cache helps little: one note for each kind of wide read, with its system. */
-export function wideReadTexts(systems: [SystemName, Read[] | undefined][]): string[] {
-  const texts = new Map<Read["kind"], string>();
+export function wideReadTexts(systems: [SystemName, NixRead[] | undefined][]): string[] {
+  if (systems.some(([, reads]) => reads?.some(({ kind }) => kind === "all"))) return [UNSEEN];
+  const texts = new Map<NixRead["kind"], string>();
   for (const [system, reads = []] of systems) {
     for (const read of reads) {
       const text = wideReadText(read);
@@ -48,7 +57,7 @@ export function wideReadTexts(systems: [SystemName, Read[] | undefined][]): stri
 }
 
 /** Says which edits a wide read makes slow, and how to avoid it. Undefined for other reads. */
-function wideReadText({ kind, name }: Read): string | undefined {
+function wideReadText({ kind, name }: NixRead): string | undefined {
   const effect = (what: string): string => `so any change of the ${what} repeats the evaluation`;
   if (kind === "site") {
     return (
@@ -68,8 +77,14 @@ function wideReadText({ kind, name }: Read): string | undefined {
   return undefined;
 }
 
-/** The note for an edit of a file that has evaluated systems without changing them. */
-export const needlessText = (file: string, systems: SystemName[]): string =>
-  `${file || "the top directory"} has changed, so the pass has evaluated systems that are ` +
-  `unchanged (${namesOf(systems)}); keep what only some systems need in a module of their own, ` +
-  "as in `modules.machines.NAME = ./NAME.nix;`";
+/** The note for systems that were evaluated in vain, from their reads that have changed. */
+export function needlessTexts(changed: NixRead[], systems: SystemName[]): string[] {
+  const effect = `so the pass has evaluated systems that are unchanged (${namesOf(systems)})`;
+  const file = changed.find(
+    (one) => one.isInherited && FILE_KINDS.some((kind) => kind === one.kind),
+  );
+  if (file !== undefined) return [`${file.name || "the top directory"} has changed, ${effect}`];
+  if (!changed.some(({ name }) => name === "isDirty")) return [];
+  const cause = "the flake uses `self`, which shows whether there are uncommitted changes";
+  return [`${cause}, ${effect}; the cache keeps the systems for both states`];
+}

@@ -1,42 +1,53 @@
 /** Finds the snapshot of a flake: its current files in the store, its revision and its inputs. */
 import { existsSync, mkdtempSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { basename, join, relative } from "node:path";
+import { readJson } from "../base/files";
 import { InputError, messageOf } from "../contract/errors";
 import { decodePath, encodePath } from "../site/flakePath";
 import { upward } from "../base/project";
 import { contentAt, pathsBelow, typeAt } from "./files";
-import { inputsOf, lacksSite, parseMetadata, revisionOf, withoutRelativeInputs } from "./metadata";
-import type { LockGraph, Metadata, Revision } from "./metadata";
-import { causeIn, metadata, prefetch } from "./nix";
-import type { References, Run } from "./nix";
+import {
+  lockedInputs,
+  lacksSite,
+  parseMetadata,
+  selfRevision,
+  withoutRelativeInputs,
+} from "./metadata";
+import type { LockGraph, FlakeMetadata, SelfRevision } from "./metadata";
+import { nixCause, prefetchFlake, readFlakeMetadata } from "./nix";
+import type { NixReferences, RunShell } from "./nix";
 
-export interface Snapshot {
+export interface FlakeSnapshot {
   /** The store path of the repository. An edit during the pass does not change it. */
   path: string;
   /** The flake's directory and its flake.nix, relative to `path`. */
   directory: string;
   flakeFile: string;
-  revision: Revision;
+  revision: SelfRevision;
   inputs: LockGraph;
 }
 
-export interface Source {
+export interface FlakeSource {
   /** For a plain evaluation. */
-  references: References;
+  references: NixReferences;
   /** Without it nothing is cached, and `fault` says why. */
-  snapshot?: Snapshot;
+  snapshot?: FlakeSnapshot;
   fault?: string;
   note?: string;
 }
 
 /** The hash in a snapshot's store path. A result that contains it changes with any file. */
-export const storeHashOf = ({ path }: Snapshot): string => basename(path).slice(0, 32);
+export const storeHashOf = ({ path }: FlakeSnapshot): string => basename(path).slice(0, 32);
 
 /**
  * Asks Nix for the snapshot of a flake. Rejects only if the flake has no input `site`: the
  * evaluation reports its other faults. `scratch` is a directory that lasts for the pass.
  */
-export async function sourceOf(inspect: Run, stated: References, scratch: string): Promise<Source> {
+export async function findSnapshot(
+  inspect: RunShell,
+  stated: NixReferences,
+  scratch: string,
+): Promise<FlakeSource> {
   try {
     return await identify(inspect, stated, scratch).catch(async (error: unknown) => {
       // Lix rejects the entry that Nix writes for `path:./site`, and can make its own.
@@ -47,7 +58,7 @@ export async function sourceOf(inspect: Run, stated: References, scratch: string
     });
   } catch (error) {
     if (error instanceof InputError) throw error;
-    const cause = causeIn(messageOf(error));
+    const cause = nixCause(messageOf(error));
     const remedy = "run `nix flake lock`, and check that `nix flake prefetch` works";
     return { references: stated, fault: `Nix cannot identify the flake (${cause}); ${remedy}` };
   }
@@ -58,8 +69,12 @@ export async function sourceOf(inspect: Run, stated: References, scratch: string
  * other files for this commit, the result refers to the current ones, and has a note for the user.
  * Rejects with Nix's message.
  */
-async function identify(inspect: Run, stated: References, scratch: string): Promise<Source> {
-  const found = parseMetadata(await metadata(inspect, stated));
+async function identify(
+  inspect: RunShell,
+  stated: NixReferences,
+  scratch: string,
+): Promise<FlakeSource> {
+  const found = parseMetadata(await readFlakeMetadata(inspect, stated));
   if (lacksSite(found)) throw new InputError(withoutInput(stated.flake));
   const workTree = workTreeOf(found);
   const url = workTree === undefined ? found.url : withoutRevision(found.url);
@@ -68,7 +83,7 @@ async function identify(inspect: Run, stated: References, scratch: string): Prom
   const isCurrent = stored && (workTree === undefined || hasFilesOf(workTree, stored.storePath));
   const { storePath: path, hash } = isCurrent
     ? stored
-    : await prefetch(inspect, url, workTree && mkdtempSync(join(scratch, "cache-")));
+    : await prefetchFlake(inspect, url, workTree && mkdtempSync(join(scratch, "cache-")));
   if (!existsSync(path)) throw new Error("its store is not on this machine");
 
   const { dir: directory = "", lastModified, narHash = hash } = found.locked;
@@ -76,8 +91,8 @@ async function identify(inspect: Run, stated: References, scratch: string): Prom
     path,
     directory,
     flakeFile: join(directory, "flake.nix"),
-    revision: revisionOf({ ...found.locked, narHash: hash }),
-    inputs: inputsOf(found),
+    revision: selfRevision({ ...found.locked, narHash: hash }),
+    inputs: lockedInputs(found, readJson(join(path, directory, "flake.lock"))),
   };
   if (workTree === undefined || hash === narHash) return { references: stated, snapshot };
   const flake = pathReference(path, { lastModified, dir: directory });
@@ -96,7 +111,7 @@ function hasFilesOf(workTree: string, storePath: string): boolean {
 }
 
 /** Resolves the symbolic links in the reference of a local flake, because Nix refuses them. */
-export function withoutLinks(flake: string): string {
+export function resolveFlakeLinks(flake: string): string {
   const [, scheme, stated = "", rest = ""] =
     /^((?:path|git\+file):(?:\/\/)?)?(\/[^?#]*)(.*)$/.exec(flake) ?? [];
   const path = scheme === undefined ? stated : decodePath(stated);
@@ -117,7 +132,7 @@ function pathReference(
 }
 
 /** The flake's tree if it is in the store. Nix 2.35 and lazy trees add it only on request. */
-function storedTree({ path = "", locked: { narHash } }: Metadata) {
+function storedTree({ path = "", locked: { narHash } }: FlakeMetadata) {
   return narHash !== undefined && existsSync(path) ? { storePath: path, hash: narHash } : undefined;
 }
 
@@ -125,7 +140,7 @@ function storedTree({ path = "", locked: { narHash } }: Metadata) {
  * The directory of the local repository whose working files Nix reads. Undefined for any other
  * flake, or if the user has stated a branch or a commit.
  */
-function workTreeOf({ locked, resolved = locked }: Metadata): string | undefined {
+function workTreeOf({ locked, resolved = locked }: FlakeMetadata): string | undefined {
   const path = /^file:(?:\/\/)?(\/[^?#]*)/.exec(resolved.url ?? "")?.[1];
   const isWorkTree =
     ["git", "hg"].includes(resolved.type) && !("ref" in resolved || "rev" in resolved);
@@ -140,8 +155,8 @@ const withoutRevision = (url: string): string =>
   url.replace(/(?<=[?&])(ref|rev|narHash)=[^&]*&?/g, "").replace(/[?&]$/, "");
 
 /** Reads the text of a flake's flake.lock from the store, for a Nix that refuses to parse it. */
-async function lockFileOf(inspect: Run, flake: string): Promise<string> {
-  const { storePath } = await prefetch(inspect, flake);
+async function lockFileOf(inspect: RunShell, flake: string): Promise<string> {
+  const { storePath } = await prefetchFlake(inspect, flake);
   const [path = "", query] = flake.split("?");
   const above = path.startsWith("/") ? upward(path) : [];
   const nearestWith = (name: string) => above.find((one) => existsSync(join(one, name)));

@@ -1,4 +1,5 @@
 /** The warnings of an evaluation that succeeded. Pure. */
+import { stripVTControlCharacters } from "node:util";
 import { z } from "zod";
 import type { FlakeOutput } from "./output";
 
@@ -9,15 +10,12 @@ const OTHER = new RegExp(
   "^(?:warning: |error|building |copying |fetching |unpacking |downloading |evaluating " +
     "|querying |using |these |this |waiting |\\s+/nix/store/)",
 );
-/** Colors, as the `lib.warn` of older nixpkgs uses them. */
-// eslint-disable-next-line no-control-regex -- the escape character of colors
-const COLORS = /\u001b\[[0-9;]*m/g;
 
 /** Extracts the warnings and traces of Nix code from Nix's messages, each once, for the user. */
 export function parseWarnings(stderr: string): string[] {
   const found: string[] = [];
   let isOpen = false;
-  for (const line of stderr.replace(COLORS, "").split(/\r?\n/)) {
+  for (const line of stripVTControlCharacters(stderr).split(/\r?\n/)) {
     const start = START.exec(line)?.[1];
     if (start !== undefined) found.push(start);
     else if (isOpen && !OTHER.test(line)) found.push(`${found.pop() ?? ""}\n${line}`);
@@ -30,7 +28,7 @@ export function parseWarnings(stderr: string): string[] {
  * Merges equal warnings into one text that names their systems: `kw1, kw2: TEXT`. Nix also prints
  * NixOS's `warnings` without a name, and the user should see each only once.
  */
-export function warningsOf({ machines, hypervisors, warnings }: FlakeOutput): string[] {
+export function mergeWarnings({ machines, hypervisors, warnings }: FlakeOutput): string[] {
   const all = new Map<string, { text: string; names: string[] }>();
   const add = (text: string, names: string[]): void => {
     const known = all.get(keyOf(text));
@@ -68,18 +66,14 @@ const secretKeys = json.pipe(z.array(z.string()));
 /** A line of a key, or a password. Shorter texts could be part of any text. */
 const SHORTEST_SECRET = 6;
 
-/** Lists the lines of the stack's secrets from Pulumi's variables, to hide them in warnings. */
-export function secretLines(environment: NodeJS.ProcessEnv): string[] {
-  const values = configuration.safeParse(environment["PULUMI_CONFIG"] ?? "{}");
-  const keys = secretKeys.safeParse(environment["PULUMI_CONFIG_SECRET_KEYS"] ?? "[]");
-  if (!values.success || !keys.success) return [];
-  return keys.data
-    .flatMap((key) => (values.data[key] ?? "").split("\n"))
+/** Replaces each line of the stack's secrets, which a warning has if the flake contains it. */
+export function redactWarnings(warnings: string[], environment = process.env): string[] {
+  const values = configuration.safeParse(environment["PULUMI_CONFIG"]).data ?? {};
+  const keys = secretKeys.safeParse(environment["PULUMI_CONFIG_SECRET_KEYS"]).data ?? [];
+  const secrets = keys
+    .flatMap((key) => (values[key] ?? "").split("\n"))
     .map((line) => line.trim())
     .filter((line) => line.length >= SHORTEST_SECRET);
-}
-
-/** Replaces each secret in a text. A warning has one only if the flake contains it. */
-export function withoutSecrets(text: string, secrets: string[]): string {
-  return secrets.reduce((rest, secret) => rest.replaceAll(secret, "[secret]"), text);
+  const redact = (text: string, secret: string): string => text.replaceAll(secret, "[secret]");
+  return warnings.map((text) => secrets.reduce(redact, text));
 }

@@ -6,7 +6,7 @@
 import { rejects } from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { evaluateSite } from "../../evaluation/evaluate";
-import { runDirectly, type Run } from "../../evaluation/nix";
+import { runDirectly, type RunShell } from "../../evaluation/nix";
 import { messageOf } from "../../contract/errors";
 import { say } from "../../support/progress";
 import { parseSiteWithWarnings } from "../../site/load";
@@ -16,7 +16,7 @@ import { usageOf } from "./usage";
 async function main([file = "", directory = "", result = "", error = ""]: string[]): Promise<void> {
   const { model } = parseSiteWithWarnings(readFileSync(file, "utf8"), file);
   let evaluations = 0;
-  const run: Run = (command, environment) => {
+  const run: RunShell = (command, environment) => {
     evaluations += 1;
     return runDirectly(command, environment);
   };

@@ -3,9 +3,8 @@
 #
 #   builtins.pathExists ../flag    ->    trace: pulumi-microvm reads ["type","flag",false]
 #
-# snapshot  the store path of the repository
-# hash      the hash in that path
-{ snapshot, hash }:
+# snapshot  the store path of the repository; strings.nix has the other arguments
+{ snapshot, hash, cutsOtherHash ? false, ... }:
 with builtins;
 let
   # Prints a read, and returns its last argument. With `isOwn`, it counts only for the current
@@ -14,7 +13,7 @@ let
   record = report false;
   # Records that the named builtin may depend on all files.
   recordSnapshot = name: record "snapshot" "builtins.${name}";
-  strings = import ./strings.nix { inherit hash recordSnapshot; };
+  strings = import ./strings.nix { inherit hash cutsOtherHash recordSnapshot; };
 
   # The text of a path or of a string that names one, without `..` and context.
   textOf = path: unsafeDiscardStringContext (toString (if isPath path then path else toPath path));

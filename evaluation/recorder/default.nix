@@ -6,10 +6,11 @@ sources:
 with builtins;
 let
   settings = fromJSON (readFile ./settings.json);
-  recorder = import ./builtins.nix { inherit (settings) snapshot hash; };
+  recorder = import ./builtins.nix settings;
   site = import ./site.nix {
     inherit recorder;
     inherit (sources) site;
+    byParts = settings.mode == "parts";
   };
 
   # The attributes of `self` that describe the commit.
@@ -80,8 +81,17 @@ let
 
   nodes = mapAttrs call settings.nodes // { ${settings.site} = site.input; };
 
-  # The first path that Nix adds to the store shows how its log names the repository: reads.ts.
-  probe = "${/. + "${settings.snapshot}/${settings.flakeFile}"}";
+  flakeFile = /. + "${settings.snapshot}/${settings.flakeFile}";
+  inherit (nodes.${settings.root}) outputs;
+
+  # Nix looks for pulumiMicrovm in the flake's packages first, so the other outputs stay.
+  recorded = outputs // { pulumiMicrovm = site.outputOf outputs.pulumiMicrovm; };
+  modes = {
+    all = recorder.record "all" "" recorded;
+    proof.pulumiMicrovm = recorder.import ./proof.nix flakeFile;
+  };
 in
 assert sources.snapshot.outPath == settings.snapshot;
-seq probe { pulumiMicrovm = site.outputOf nodes.${settings.root}.outputs.pulumiMicrovm; }
+assert getEnv "MICROVM_FLAKE" == "" || throw "its evaluation is not pure";
+# The first path that Nix adds to the store shows how its log names the repository: reads.ts.
+seq "${flakeFile}" modes.${settings.mode} or recorded

@@ -1,7 +1,9 @@
 # The input `site` as the user's flake gets it. mkSite gives each system only its own part of the
 # site, so it may read the site unrecorded. Any other use of the site, or of mkSite's systems, is
 # recorded as a read of the whole site. Released versions of mkSite know `unsealed` and `seal`.
-{ recorder, site }:
+#
+# byParts  false makes each system depend on the whole site
+{ recorder, site, byParts }:
 with builtins;
 let
   # Wraps a value, so that its use is recorded as a read of the whole site.
@@ -14,6 +16,9 @@ let
     hypervisors = recorded output.hypervisors;
     unsealed = output;
   };
+
+  # The attributes of two outputs have the same positions, so reads.ts counts the outputs.
+  announced = if byParts then trace "pulumi-microvm seals an output" else output: output;
 
   # Loads a module and its `imports` for one system, so that they do not count for other systems.
   # The result has the key and the file name that NixOS would give it.
@@ -50,10 +55,12 @@ in
     inherit ownModule;
     inherit (recorder) ownReadDir;
     unsealed = site;
+    outPath = recorded site.outPath;
     # Wraps mkSite's result, because code that reads one system from another depends on both.
     seal =
       result:
-      mapAttrs (_: recorded) result // { pulumiMicrovm = recordedOutput result.pulumiMicrovm; };
+      mapAttrs (_: recorded) result
+      // { pulumiMicrovm = announced (recordedOutput result.pulumiMicrovm); };
   };
 
   # Selects the output to evaluate. It is unrecorded if the flake has passed on mkSite's output
@@ -64,5 +71,5 @@ in
       ours = recordedOutput null;
       isOurs = name: unsafeGetAttrPos name output == unsafeGetAttrPos name ours;
     in
-    if all isOurs (attrNames ours) then output.unsealed else recorded output;
+    if byParts && all isOurs (attrNames ours) then output.unsealed else recorded output;
 }

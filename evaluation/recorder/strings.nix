@@ -10,8 +10,9 @@
 #   substring 0 2 "abcd-source"    ab              bc              recorded
 #
 # hash            the hash in the snapshot's path
+# cutsOtherHash   `substring` returns the result for the other hash, unrecorded: recording.ts
 # recordSnapshot  records that the named builtin depends on all files, and returns its last argument
-{ hash, recordSnapshot }:
+{ hash, cutsOtherHash, recordSnapshot }:
 with builtins;
 let
   size = stringLength hash;
@@ -35,14 +36,17 @@ let
     else
       value;
 
-  # Calls a builtin with both hashes, and records it if the results differ. Returns the real one.
+  # Calls a builtin with both hashes, and records it if the results differ.
   compare =
     name: arguments:
     let
       callWith = foldl' (function: argument: function argument) builtins.${name};
       result = callWith arguments;
+      other = callWith (swap arguments);
     in
-    if swap result == callWith (swap arguments) then result else recordSnapshot name result;
+    if swap result == other then result
+    else if cutsOtherHash && name == "substring" then other
+    else recordSnapshot name result;
 
   # Adds the check to a builtin whose last argument is the text. `first` has its other arguments,
   # and `use` is the builtin with these applied.

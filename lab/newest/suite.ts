@@ -36,7 +36,7 @@ const PARSERS: Tests = {
   workers: 1,
   options: filesOf(
     "tests/ssh/",
-    "tests/nix/(batches|build|evaluation(|Habits|Keys|Reads|Source)|flake)\\.",
+    "tests/nix/(batches|build|evaluation(|Fallbacks|Habits|Keys|Reads|Source)|flake)\\.",
     "tests/kube/(faults|seed)\\.",
     "/(gitSeed|gitops/repository|gitops/submodules|init/gitops)\\.test",
     "/(components/cluster|components/project|sdkDiagnostics|failingProgram|loading)\\.test",

@@ -21,11 +21,14 @@ let
 
   # The program caches a system by its own part of the site and its own modules, so it must not
   # depend on those of other systems here. The program adds these attributes to the site, to tell
-  # our reads from those of other code: evaluation/recorder/site.nix.
-  siteDirectory = site.unsealed or site;
-  seal = site.seal or (result: result);
-  ownModule = site.ownModule or (module: module);
-  ownReadDir = site.ownReadDir or builtins.readDir;
+  # our reads from those of other code: evaluation/recorder/site.nix. They do not apply to a site
+  # whose `outPath` the flake has replaced.
+  fileOf = name: (builtins.unsafeGetAttrPos name site).file or name;
+  added = if site ? unsealed && fileOf "outPath" == fileOf "unsealed" then site else { };
+  siteDirectory = added.unsealed or site;
+  seal = added.seal or (result: result);
+  ownModule = added.ownModule or (module: module);
+  ownReadDir = added.ownReadDir or builtins.readDir;
 
   readJson = name: builtins.fromJSON (builtins.readFile "${siteDirectory}/${name}");
 

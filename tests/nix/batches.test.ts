@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { evaluateSystems } from "../../evaluation/batches";
 import type { EvaluatedSystem } from "../../evaluation/batch";
-import type { Limits } from "../../evaluation/batches";
+import type { NixLimits } from "../../evaluation/batches";
 import { Workplace, flakeText, run } from "./flakes";
 
 const NAMES = ["a", "b", "c", "d", "e", 'f"${x}\\'];
@@ -23,7 +23,7 @@ beforeEach(() => {
 });
 afterEach(() => at.remove());
 
-function evaluate(names = NAMES, limits: Limits = ROOMY) {
+function evaluate(names = NAMES, limits: NixLimits = ROOMY) {
   const references = { flake: `path:${at.flake}`, site: `path:${at.site}` };
   const systems = names.map((name) => ({ kind: "machines" as const, name }));
   return evaluateSystems(counted, references, systems, (one) => done.push(one), limits);

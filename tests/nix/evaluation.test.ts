@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import settings = require("@pulumi/pulumi/runtime/settings");
 import { evaluateSite } from "../../components/inputs";
-import type { Run } from "../../evaluation/nix";
+import type { RunShell } from "../../evaluation/nix";
 import { plainLabModel } from "../siteFiles";
 import type { SiteModel, SystemModel } from "../../site/model";
 import { Workplace, flakeText, run } from "./flakes";
@@ -38,6 +38,7 @@ async function processesOf(site = model, directory = at.site): Promise<string[]>
 
 const ANEW = ["flake", "eval"];
 const KEPT = ["flake"];
+const FEATURES = ["--extra-experimental-features", "nix-command flakes"];
 
 function command(program: string, args: string[], directory = at.flake): string {
   const result = spawnSync(program, args, { cwd: directory, encoding: "utf8" });
@@ -108,7 +109,7 @@ describe("a cached evaluation", () => {
   test("belongs to the inspected content, also if files change before the evaluation", async () => {
     const before = await evaluated();
     at.write(`# anew\n${flakeText()}`);
-    const racing: Run = async (text, environment) => {
+    const racing: RunShell = async (text, environment) => {
       const printed = await run(text, environment);
       if (text.includes(" flake metadata ")) {
         at.write(flakeText("deployment name // { liveSwitch = true; }"));
@@ -125,10 +126,17 @@ describe("a cached evaluation", () => {
     expect((await evaluated())["kw1"]?.liveSwitch).toBe(true);
   });
 
-  test("is not used for another nix", async () => {
-    await evaluated();
+  test("is not used for another nix, which has to prove its reads once", async () => {
+    const proofs = async (): Promise<number> => {
+      const inspect = jest.fn(run);
+      await evaluateSite(model, at.site, run, inspect);
+      return inspect.mock.calls.filter(([text]) => text.includes(" eval ")).length;
+    };
+    expect(await proofs()).toBe(2);
+    at.write(`# anew\n${flakeText()}`);
+    expect(await proofs()).toBe(0);
     utimesSync(at.nix.file, 1, 1);
-    expect(await processesOf()).toEqual(ANEW);
+    expect(await proofs()).toBe(2);
   });
 
   test.each([
@@ -183,7 +191,7 @@ describe("a cached evaluation", () => {
     at.write(flakeText("deployment name // { liveSwitch = true; }"));
     await evaluated();
     const left = readdirSync(at.cache);
-    expect(left.filter((name) => name.length > 64)).toHaveLength(4);
+    expect(left.filter((name) => name.length > 64)).toHaveLength(5);
     expect(left).toContain("31.json");
     expect(left).not.toContain("32.json");
   });
@@ -206,7 +214,7 @@ test("a long evaluation shows which systems are done, and which came from the ca
     lines.push(text);
     onShown();
   };
-  const slow: Run = (text, environment) => shown.then(() => run(text, environment));
+  const slow: RunShell = (text, environment) => shown.then(() => run(text, environment));
   await evaluateSite(model, at.site, slow, run, { progress, note: () => undefined });
   expect(lines).toEqual([
     "2 of 3 systems done; from the cache: kc1, kw2",
@@ -322,7 +330,7 @@ describe("the evaluation of a flake with an input", () => {
   });
 
   test("is cached until the lock changes", async () => {
-    const lock = [`path:${at.flake}`, "--extra-experimental-features", "nix-command flakes"];
+    const lock = [`path:${at.flake}`, ...FEATURES];
     command("nix", ["flake", "lock", ...lock]);
     expect(await processesOf()).toEqual(ANEW);
     expect(await processesOf()).toEqual(KEPT);
@@ -335,6 +343,7 @@ describe("the evaluation of a flake with an input", () => {
   test("is cached until the files of an input with a relative path change", async () => {
     renameSync(join(at.directory, "other"), join(at.flake, "other"));
     at.write(readFileSync(join(at.flake, "flake.nix"), "utf8").replace(at.directory, "."));
+    command("nix", ["flake", "lock", `path:${at.flake}`, ...FEATURES]);
     expect(await processesOf()).toEqual(ANEW);
     expect(await processesOf()).toEqual(KEPT);
     writeFileSync(join(at.flake, "other", "flake.nix"), "{ outputs = _: { yes = false; }; }");
@@ -449,7 +458,7 @@ describe("an error", () => {
   test("is not cached", async () => {
     at.write(flakeText('throw "no"'));
     await failure();
-    expect(existsSync(at.cache)).toBe(false);
+    expect(kept().map((file) => readFileSync(file, "utf8"))).toEqual(['{"isProved":true}']);
     renameSync(join(at.flake, "flake.nix"), join(at.flake, "gone.nix"));
     expect(await failure()).toContain("has no flake.nix");
   });

@@ -109,11 +109,11 @@ test("the warning of a shared value stays until no system uses the value", async
   expect((await repository.pass()).output.warnings).toEqual([]);
 });
 
-test("a misspelled option in a shared module takes one evaluation", async () => {
+test("a misspelled option in a shared module takes one evaluation, and a plain one", async () => {
   repository.write("modules/worker.nix", "{ fatcs.a = 1; }");
   const counted = jest.fn(run);
   await expect(repository.pass(counted)).rejects.toThrow(/machines\.kw1: .*fatcs/s);
-  expect(counted).toHaveBeenCalledTimes(1);
+  expect(counted).toHaveBeenCalledTimes(2);
 });
 
 /** The edit changes a system, although no path names its file. */
@@ -180,7 +180,30 @@ test("a file that one VM reads evaluates later systems too, once and with a note
   expect(await edited("three")).toMatchObject({ evaluated: ["kw1"], notes: [] });
 });
 
+test("the note for a new VM with its own module has the cause, and no advice", async () => {
+  await repository.pass();
+  repository.write("kw2.nix", "{ facts.a = 1; }");
+  repository.replace("flake.nix", "hosts =", "machines.kw2 = ./kw2.nix; hosts =");
+  expect((await repository.pass()).notes).toEqual([
+    "flake.nix has changed, so the pass has evaluated systems that are unchanged (kc1, kw1, hv1)",
+  ]);
+});
+
 describe("self", () => {
+  test("costs one evaluation of the first uncommitted edit, with a note", async () => {
+    repository.replace("flake.nix", "./modules/all.nix", "inputs.self.nixosModules.base");
+    repository.replace("flake.nix", "devShells =", "nixosModules.base = { }; devShells =");
+    repository.commit();
+    await repository.pass();
+    const edited = (text: string) => {
+      addMemory("kw1");
+      repository.write("stacks/prod.yaml", text);
+      return repository.pass();
+    };
+    expect((await edited("one")).notes).toEqual([expect.stringMatching(/^the flake uses `self`/)]);
+    expect(await edited("two")).toMatchObject({ evaluated: ["kw1"], notes: [] });
+  });
+
   test("as a path names its derivation, and the remedy works", async () => {
     repository.replace("flake.nix", "inherit inputs", "inherit (inputs) self; inherit inputs");
     repository.write("modules/worker.nix", '{ self, ... }:\n{ facts.a = self + "/README.md"; }');

@@ -209,8 +209,7 @@ soakDescribe("the whole site is the key", () => {
 
   test("with a mkSite that does not know the seal", async () => {
     const file = "../input/nixos/lib/mkSite.nix";
-    repository.replace(file, "site.unsealed or site", "site");
-    repository.replace(file, "site.seal or (result: result)", "result: result");
+    repository.replace(file, /added = .*;/, "added = { };");
     repository.lock();
     await expectWholeSite();
   });

@@ -33,7 +33,7 @@ function share(expression: string, more = ""): void {
 async function pass(): Promise<{ value: string | undefined; isCached: boolean }> {
   const counted = jest.fn(run);
   const model = { ...lab, flake: `path:${at.flake}` };
-  const note = (text: string): void => expect(text).not.toMatch(/is off|unknown format/);
+  const note = (text: string): void => expect(text).not.toMatch(/is off|version of Nix/);
   const output = await evaluateSite(model, at.site, counted, run, { progress: note, note });
   return { value: output.machines["kw2"]?.hardware, isCached: counted.mock.calls.length === 0 };
 }
@@ -78,6 +78,21 @@ test.each(spread(OF_SOME_FILES, 7))(
     expect((await pass()).value).not.toBe(value);
   },
 );
+
+test("a test of a prefix or a suffix that cuts the hash ignores other files", async () => {
+  const prefix = 'substring 0 (stringLength storeDir + 3) (toString ./data) == "/run/secrets/"';
+  share(`[ (${prefix}) (substring (stringLength self - 12) 99 (toString ./data) == ".yaml") ]`);
+  const { value } = await pass();
+  write("README.md", "new");
+  expect(await pass()).toEqual({ value, isCached: true });
+});
+
+test("the digest of a prefix that cuts the hash follows any file", async () => {
+  share('hashString "md5" (substring 0 (stringLength storeDir + 9) self)');
+  const { value } = await pass();
+  write("README.md", "new");
+  expect((await pass()).value).not.toBe(value);
+});
 
 const OF_ANY_FILE = [
   "self.narHash",

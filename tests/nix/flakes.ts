@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Run } from "../../evaluation/nix";
+import type { RunShell } from "../../evaluation/nix";
 import { checkout } from "../../lab/paths";
 import { CountedNix } from "./countedNix";
 
@@ -87,7 +87,7 @@ export class Workplace {
 }
 
 /** Runs a command like the plugin `command`, with the same error. */
-export const run: Run = (command, environment) =>
+export const run: RunShell = (command, environment) =>
   new Promise((resolve, reject) => {
     const child = spawn("/bin/sh", ["-c", command], {
       env: { ...process.env, ...environment },

@@ -9,12 +9,25 @@ const withMetadata = (code: string): string => `case "$*" in *"flake metadata"*)
   exec "$node" -p 'const m = JSON.parse(process.argv[1]); ${code}; JSON.stringify(m)' "$text"
 esac`;
 
+/** The commands print the file `$log`, which has the messages of `nix eval`. */
+const withLog = (commands: string): string => `case "$*" in *" eval "*)
+  log=$0.$$; "$real" "$@" 2>"$log"; code=$?
+  { ${commands}; } >&2; exit $code
+esac`;
+
 const SCRIPTS = {
-  /** It names a store path to which it has copied nothing. */
-  "Nix 2.35": withMetadata('m.path += "-absent"'),
-  "Determinate Nix": withMetadata(
+  /** It names a store path to which it has copied nothing, and logs the hash of a source. */
+  "Nix 2.35": `${withMetadata('m.path += "-absent"')}
+${withLog(`sed "s/\\(copied source [^\\"]*\\)/\\1 (hash 'sha256-A')/" "$log"`)}`,
+  /** With lazy trees, inputs get random store paths, which the recorder rejects. */
+  "Determinate Nix": `${withMetadata(
     "delete m.path; delete m.locked.narHash; delete m.locks.nodes.site.locked.narHash",
+  )}
+case "$*" in *"lazy-trees false"*) ;; *" eval "*recorder-*) echo "error: lazy" >&2; exit 1; esac`,
+  "a warm fetcher cache": withLog(
+    'touch "$0.seen"; grep -vFxf "$0.seen" "$log"; grep "copied source" "$log" >>"$0.seen"',
   ),
+  "an input of build time": withMetadata("m.locks.nodes.microvm.buildTime = true"),
   Lix: `lock=\${MICROVM_FLAKE#path:}/flake.lock previous=
 for word; do [ "$previous" != --reference-lock-file ] || lock=$word; previous=$word; done
 case "$*" in *--override-input*)

@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { evaluateSite } from "../../components/inputs";
 import { parseEvaluation } from "../../evaluation/evaluate";
 import type { FlakeOutput } from "../../evaluation/evaluate";
-import type { Run } from "../../evaluation/nix";
+import type { RunShell } from "../../evaluation/nix";
 import { checkout } from "../../lab/paths";
 import type { SiteModel, VmModel } from "../../site/model";
 import { plainLabModel } from "../siteFiles";
@@ -148,10 +148,10 @@ export class SiteRepository {
   }
 
   /** One pass of the program. `before` runs before each evaluating process. */
-  async pass(before?: Run): Promise<Seen> {
+  async pass(before?: RunShell): Promise<Seen> {
     const asked: string[] = [];
     const notes: string[] = [];
-    const counted: Run = async (command, environment) => {
+    const counted: RunShell = async (command, environment) => {
       asked.push(environment["MICROVM_APPLY"] ?? "");
       return (before ?? run)(command, environment);
     };

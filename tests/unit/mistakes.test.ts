@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { missingFlake } from "../../evaluation/evaluate";
-import { withHint } from "../../evaluation/hint";
+import { withNixHint } from "../../evaluation/hint";
 import { siteArgs } from "../../components/program";
 import { documented, mistakes } from "../troubleshooting";
 import { SITE, faultsOf } from "./site/cases";
@@ -93,14 +93,14 @@ describe("flake not found", () => {
   ])("a file that git does not know: %s", (message) => {
     mkdirSync(join(root, ".git"));
     // A mistyped name.
-    expect(withHint(root, message)).toBe(message);
+    expect(withNixHint(root, message)).toBe(message);
     writeFileSync(join(root, "new.nix"), "");
     for (const flake of [join(root, "systems"), `git+file:${root}?dir=a`, `git+file://${root}`]) {
-      expect(withHint(flake, message)).toMatch(documented("flake not found", 1));
-      expect(withHint(flake, message)).toContain(`run: git -C ${root} add -A`);
+      expect(withNixHint(flake, message)).toMatch(documented("flake not found", 1));
+      expect(withNixHint(flake, message)).toContain(`run: git -C ${root} add -A`);
     }
-    expect(withHint(`path:${root}`, message)).toBe(message);
-    expect(withHint("github:me/site", message)).toBe(message);
+    expect(withNixHint(`path:${root}`, message)).toBe(message);
+    expect(withNixHint("github:me/site", message)).toBe(message);
   });
 
   test("a path with a space is named as it is on disk", () => {
@@ -111,23 +111,25 @@ describe("flake not found", () => {
     expect(missingFlake(`path:${root}/my%20systems`)).toBeUndefined();
     mkdirSync(join(flake, ".git"));
     const message = "error: path '/nix/store/x-source/flake.nix' does not exist";
-    expect(withHint(`git+file:${root}/my%20systems`, message)).toContain(`git -C '${flake}' add`);
+    expect(withNixHint(`git+file:${root}/my%20systems`, message)).toContain(
+      `git -C '${flake}' add`,
+    );
   });
 
   test("a machine without a network is not a matter of git", () => {
     const message =
       "warning: the group 'nixbld' specified in 'build-users-group' does not exist\nerror:\n" +
       "  error: unable to download 'https://example.org/a': Could not resolve hostname (6)";
-    expect(withHint(root, message)).toContain("Check the network");
-    expect(withHint(root, message)).not.toContain("git -C");
+    expect(withNixHint(root, message)).toContain("Check the network");
+    expect(withNixHint(root, message)).not.toContain("git -C");
   });
 
   test("another error of Nix has no hint", () => {
-    expect(withHint("/srv/site", "error: syntax error")).toBe("error: syntax error");
+    expect(withNixHint("/srv/site", "error: syntax error")).toBe("error: syntax error");
   });
 });
 
 test("a flake input that is older than the site's keys gets a remedy", () => {
   const message = "error: mkSite:\n  site.json has version 2; mkSite supports version 1";
-  expect(withHint("/srv/site", message)).toContain("Update that input");
+  expect(withNixHint("/srv/site", message)).toContain("Update that input");
 });

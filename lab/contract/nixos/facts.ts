@@ -1,5 +1,5 @@
 /** What the checks know about a site. real.ts and lab.ts are the two sources. */
-import { outputFrom, type FlakeOutput, type Machine } from "../../../evaluation/output";
+import { parseFlakeOutput, type FlakeOutput, type Machine } from "../../../evaluation/output";
 import type { Site, SiteMachine } from "./sites";
 
 export interface Unit {
@@ -39,7 +39,7 @@ export type Source = (site: Site, scratch: string) => Promise<Facts>;
 
 /** Reads the output `pulumiMicrovm` as the program does. */
 export function outputOf(json: string): FlakeOutput {
-  const output = outputFrom(JSON.parse(json));
+  const output = parseFlakeOutput(JSON.parse(json));
   if ("fault" in output) throw new Error(output.fault);
   return output;
 }

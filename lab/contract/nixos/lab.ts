@@ -1,7 +1,7 @@
 /** Facts from the lab: its flake, the files of its hosts, and their Debian root. No lab runs. */
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
-import { derivationsOf } from "../../../evaluation/output";
+import { outputDerivations } from "../../../evaluation/output";
 import { run } from "../../../support/command";
 import { debianRoot } from "../../install/debian";
 import { labSource } from "../../paths";
@@ -23,7 +23,7 @@ export async function fromTheLab(): Promise<Source> {
     const override = ["--no-write-lock-file", "--override-input", "site", `path:${scratch}`];
     const evaluate = ["nix", "eval", "--json", ...override, `path:${FLAKE}#pulumiMicrovm`];
     const output = outputOf(await run(evaluate, { env }));
-    await run(["nix-store", "--realise", ...derivationsOf(output)], { env });
+    await run(["nix-store", "--realise", ...outputDerivations(output)], { env });
 
     // lab/host/setup.sh copies the flake's etc to the hosts.
     const hypervisors = Object.entries(output.hypervisors).map(([name, { toplevel }]) =>

@@ -4,7 +4,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { Document } from "yaml";
 import { clusterJson, hostsJson } from "../../../components/providerInputs";
 import type { Machine } from "../../../evaluation/evaluate";
-import { faultsOf } from "../../../evaluation/output";
+import { mismatchesWithSite } from "../../../evaluation/output";
 import { isController } from "../../../contract/names";
 import { toMap } from "../../../base/wire";
 import type { ValueMap } from "../../../base/wire";
@@ -130,7 +130,10 @@ async function registerAnew(site: Site): Promise<Registered> {
   const model = parseSite(textOf(site), "/site.yaml");
   const built = model.vms.map((vm) => [vm.name, build(model, vm, site)] as const);
   const machines = Object.fromEntries(built);
-  const [fault] = faultsOf({ version: 1, machines, hypervisors: {}, warnings: [] }, model);
+  const [fault] = mismatchesWithSite(
+    { version: 1, machines, hypervisors: {}, warnings: [] },
+    model,
+  );
   if (fault !== undefined) throw new Error(fault);
   const requests = await requestsOf(model, machines);
   const cluster = clusterJson(model);

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { bothOf } from "../../../components/program";
 import { evaluateSite } from "../../../components/inputs";
-import type { Run } from "../../../evaluation/nix";
+import type { RunShell } from "../../../evaluation/nix";
 import * as pulumi from "../../../components/sdk/pulumi";
 import { plainLabModel } from "../../siteFiles";
 
@@ -24,12 +24,12 @@ afterEach(() => {
 });
 
 const printing =
-  (value: object): Run =>
+  (value: object): RunShell =>
   () =>
     Promise.resolve({ stdout: JSON.stringify(value), stderr: "" });
 
 /** Metadata of a flake with these inputs. */
-const withInputs = (inputs: object): Run =>
+const withInputs = (inputs: object): RunShell =>
   printing({
     url: "path:/srv/site",
     locked: { type: "path", narHash: "sha256-x" },
@@ -37,7 +37,7 @@ const withInputs = (inputs: object): Run =>
   });
 
 test("a flake without the input `site` is refused before the evaluation", async () => {
-  const run = jest.fn<ReturnType<Run>, Parameters<Run>>();
+  const run = jest.fn<ReturnType<RunShell>, Parameters<RunShell>>();
   const evaluated = evaluateSite(lab, join(directory, "site"), run, withInputs({ nixpkgs: "n" }));
   await expect(evaluated).rejects.toThrow(
     `${lab.flake}: its flake.nix has no input \`site\`, so the site file would have no effect; add`,
@@ -52,7 +52,7 @@ const note = jest.fn();
 
 /** Evaluates the site of the lab with a flake that has this output. */
 function evaluate(output: object): Promise<unknown> {
-  const inspect: Run = () => Promise.reject(new Error("no metadata"));
+  const inspect: RunShell = () => Promise.reject(new Error("no metadata"));
   const run = printing({ version: 1, ...output });
   return evaluateSite(lab, join(directory, "site"), run, inspect, { progress: note, note });
 }

@@ -23,5 +23,5 @@ test("a system inherits earlier reads, but own modules only if it can read other
 });
 
 test.each([PROBE, DERIVATION])("a log with only `%s` makes all files count", (message) => {
-  expect(lastReads([message], [])).toContainEqual(expect.stringMatching(/^snapshot /));
+  expect(lastReads([message], [])).toContain("all ");
 });

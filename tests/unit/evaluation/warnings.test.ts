@@ -1,12 +1,7 @@
 /** Which lines of an evaluation are warnings, and to which machine they belong. */
-import { outputFrom } from "../../../evaluation/output";
+import { parseFlakeOutput } from "../../../evaluation/output";
 import type { FlakeOutput } from "../../../evaluation/output";
-import {
-  parseWarnings,
-  secretLines,
-  warningsOf,
-  withoutSecrets,
-} from "../../../evaluation/warnings";
+import { parseWarnings, redactWarnings, mergeWarnings } from "../../../evaluation/warnings";
 
 test.each([
   ["evaluation warning: old option", ["old option"]],
@@ -41,13 +36,13 @@ const paths = { drvPath: "/nix/store/x.drv", outputs: { out: "/nix/store/x" } };
 const machine = { ...paths, toplevel: paths, closureInfo: paths, hardware: "" };
 
 function output(extra: object): FlakeOutput {
-  const parsed = outputFrom({ version: 1, machines: {}, ...extra });
+  const parsed = parseFlakeOutput({ version: 1, machines: {}, ...extra });
   if ("fault" in parsed) throw new Error(parsed.fault);
   return parsed;
 }
 
 test("each warning is shown once, with all machines that have it", () => {
-  const shown = warningsOf(
+  const shown = mergeWarnings(
     output({
       machines: {
         kw1: { ...machine, warnings: ["old\noption", "of kw1"] },
@@ -67,7 +62,7 @@ test("each warning is shown once, with all machines that have it", () => {
 });
 
 test("a flake without warnings is valid", () => {
-  expect(warningsOf(output({ machines: { kw1: machine } }))).toEqual([]);
+  expect(mergeWarnings(output({ machines: { kw1: machine } }))).toEqual([]);
 });
 
 test("secrets of the stack's configuration are replaced, also single lines of a key", () => {
@@ -78,9 +73,7 @@ test("secrets of the stack's configuration are replaced, also single lines of a 
     }),
     PULUMI_CONFIG_SECRET_KEYS: '["pulumi-microvm:sshPrivateKey"]',
   };
-  const secrets = secretLines(environment);
-  expect(withoutSecrets("stacks/lab.yaml has\n  c2VjcmV0 in it", secrets)).toBe(
-    "stacks/lab.yaml has\n  [secret] in it",
-  );
-  expect(secretLines({})).toEqual([]);
+  const warnings = ["stacks/lab.yaml has\n  c2VjcmV0 in it"];
+  expect(redactWarnings(warnings, environment)).toEqual(["stacks/lab.yaml has\n  [secret] in it"]);
+  expect(redactWarnings(warnings, {})).toEqual(warnings);
 });

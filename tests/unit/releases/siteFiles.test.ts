@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { faultsOf, outputFrom } from "../../../evaluation/output";
+import { mismatchesWithSite, parseFlakeOutput } from "../../../evaluation/output";
 import { loadSiteWithWarnings } from "../../../site/load";
 import { siteJson } from "../../../site/siteJson";
 import { releasesWith } from "../../releases";
@@ -44,7 +44,7 @@ describe.each(releasesWith("site.yaml"))("the site of %s", (_, recording) => {
   });
 
   test("is satisfied with the output of its flake", () => {
-    const output = outputFrom(JSON.parse(recording.read("flake-output.json")));
-    expect("fault" in output ? [output.fault] : faultsOf(output, model)).toEqual([]);
+    const output = parseFlakeOutput(JSON.parse(recording.read("flake-output.json")));
+    expect("fault" in output ? [output.fault] : mismatchesWithSite(output, model)).toEqual([]);
   });
 });
