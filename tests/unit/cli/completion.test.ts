@@ -55,6 +55,13 @@ test.each<[string, string[]]>([
   expect(offered(line)).toEqual(expected);
 });
 
+test("the package has the scripts", () => {
+  expect(JSON.parse(read("package.json"))).toHaveProperty(
+    "files",
+    expect.arrayContaining(["templates/completion"]),
+  );
+});
+
 test("outside a project, there are commands but no names", () => {
   expect(offered("resta", root)).toEqual(["restart"]);
   expect(offered("restart ", root)).toEqual([]);
