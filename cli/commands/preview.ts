@@ -10,12 +10,7 @@ import { forgeOf, workflowOf } from "../forge/environment";
 import { marker } from "../forge/marker";
 import { buildPreview } from "../preview/build";
 import type { Preview } from "../preview/build";
-import {
-  adviceForOffHosts,
-  blockingHosts,
-  hostsClosedBySite,
-  warningsOfLeftOut,
-} from "../preview/offHosts";
+import { adviceForOffHosts, hostsClosedBySite, warningsOfLeftOut } from "../preview/offHosts";
 import { continuesOnError } from "../preview/options";
 import { planKey } from "../preview/planKey";
 import { runPreview } from "../preview/run";
@@ -50,8 +45,6 @@ export interface Reported extends Preview {
   savedPlan: string;
   /** The hypervisors that the plan has not contacted. Its `up` must leave them out too. */
   leftOut: string[];
-  /** The hypervisors that block the plan, because they do not answer. */
-  offHosts: string[];
 }
 
 /**
@@ -84,9 +77,7 @@ async function previewWithout(
   leftOut: string[],
 ): Promise<Reported> {
   const key = planKey(process.env);
-  const silent: string[] = [];
   const onSilence = (host: string, what: string): void => {
-    silent.push(host);
     terminal.note(`${what}; trying again`);
     if (!continuesOnError(args)) terminal.note(adviceForOffHosts([host]));
   };
@@ -95,7 +86,7 @@ async function previewWithout(
     () => progress.line(),
     () => runPreview({ directory, stack, args, leftOut, onSilence }, progress.follow),
   );
-  const preview = buildPreview(recording, key);
+  const preview = buildPreview({ ...recording, leftOut }, key);
   for (const problem of preview.model.problems.filter(({ resource }) => resource === "")) {
     problem.remedy ||= remedyForAccess(problem.text) ?? "";
   }
@@ -118,7 +109,6 @@ async function previewWithout(
     stack: full,
     savedPlan: recording.plan,
     leftOut,
-    offHosts: blockingHosts(preview.model, silent),
   };
 }
 

@@ -29,7 +29,7 @@ import {
   uncoveredField,
   volumeChanges,
 } from "./plan";
-import { problemsOf, unreadOf, warningsOf } from "./problems";
+import { blockingHosts, problemsOf, unreadOf, warningsOf } from "./problems";
 import { startsWithoutState } from "./takeover";
 import { ValueReader, at } from "./values";
 
@@ -44,6 +44,8 @@ export interface Recording {
   /** The end of what the engine wrote to stderr. */
   stderr: string;
   exitCode: number;
+  /** The hypervisors that the run has not contacted. */
+  leftOut?: readonly string[];
 }
 
 export interface Preview {
@@ -52,6 +54,8 @@ export interface Preview {
   hash: PlanHash | undefined;
   /** What an `up` of this plan may lose. */
   confirmation: Confirmation;
+  /** The hypervisors that block the plan, because they do not answer. */
+  offHosts: string[];
 }
 
 /** `key` makes hashes of secrets that nobody can guess. Without it they are not compared. */
@@ -88,7 +92,7 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
     ...(losses.length > 0 && { losses }),
     ...uncoveredField(log.steps),
     ...(isFirst && takenOverVms.length > 0 && { takenOverVms }),
-    drift: driftOf(log, isWhole),
+    drift: driftOf(withoutHosts(log, recording.leftOut), isWhole),
     changes: changesOf(log.steps),
     unchanged: log.steps.filter((step) => !isChange(step)).map(({ urn }) => urn),
   };
@@ -99,7 +103,14 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
       ...confirmationOfPlan(log.steps, recording.notices),
       ...(isFirst && { refusesTakeover: true }),
     },
+    offHosts: blockingHosts(problems, notices.failures),
   };
+}
+
+/** The changes that wait for a host look like drift, although nothing was read there. */
+function withoutHosts(log: EventLog, hosts: readonly string[] = []): EventLog {
+  const steps = log.steps.filter(({ after }) => !hosts.includes(textOf(after?.inputs["host"])));
+  return { ...log, steps };
 }
 
 /** The errors of a `pulumi up`. `plan` is that of its preview: it has the secrets to hide. */

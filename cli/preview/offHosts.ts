@@ -1,4 +1,4 @@
-/** Hypervisors that are off: finds them in a plan, and says how to go on without them. */
+/** Hypervisors that are off: which of them a run leaves out, and what the user is told. */
 import { stackFiles } from "../../base/stackFiles";
 import { ifPossible } from "../../contract/errors";
 import { list } from "../../contract/plural";
@@ -23,16 +23,6 @@ export function hostsClosedBySite({ directory, stack }: StackFlags): string[] {
     .flatMap(({ name, renamedFrom }) => (renamedFrom === undefined ? [name] : [name, renamedFrom]));
 }
 
-/**
- * Those of the silent hosts that block the plan. A host that has only moved to another address is
- * silent in the refresh too, but blocks nothing.
- */
-export function blockingHosts({ problems }: PreviewModel, silent: Iterable<string>): string[] {
-  const blocks = (host: string): boolean =>
-    problems.some(({ resource }) => resource === `Hypervisor ${host}`);
-  return [...silent].filter(blocks).sort();
-}
-
 /** The two ways to change the VMs of the other hosts. */
 export function adviceForOffHosts(hosts: readonly string[]): string {
   return (
@@ -52,7 +42,7 @@ export function warningsOfLeftOut(
     // A machine without changes has no reason.
     const waiting = machines
       .filter((one) => one.host === host && one.effect === "nothing" && one.reason !== "")
-      .map(({ name }) => name);
+      .map(({ kind, name }) => (kind === "VM" ? name : "the host"));
     const parts = [
       ...(silent.includes(host) ? ["it does not answer, and counts as in maintenance"] : []),
       ...(waiting.length > 0 ? [`the changes of ${list(waiting)} wait until it is back`] : []),

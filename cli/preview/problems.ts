@@ -80,6 +80,20 @@ function problemOf(
   return { key: `host ${host}`, problem: { ...problem, resource: shortName(named) } };
 }
 
+/**
+ * The hypervisors whose silence is one of these problems. A host that has moved to another address
+ * is silent in the refresh too, but blocks nothing.
+ */
+export function blockingHosts(
+  problems: readonly Problem[],
+  failures: readonly FailureNotice[],
+): string[] {
+  const blocks = ({ cause, host, what }: FailureNotice): boolean =>
+    cause === "unreachable" &&
+    problems.some(({ resource, text }) => resource === `Hypervisor ${host}` && text === what);
+  return [...new Set(failures.filter(blocks).map(({ host }) => host))].sort();
+}
+
 const SUBJECT = /^(Hypervisor|K0sCluster) /;
 
 export const isUnread = ({ cause }: FailureNotice): boolean => UNREAD_CAUSES.includes(cause);

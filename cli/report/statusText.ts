@@ -56,7 +56,7 @@ export function statusText(status: Status, terminal: Terminal, showsOwnership = 
       String(vm.vcpu ?? "-"),
       sizeCell(vm.memoryMiB),
       sizeCell(vm.diskMiB),
-      running === null ? "unknown" : running ? "running" : "stopped",
+      running === null || isClosed(condition) ? "unknown" : running ? "running" : "stopped",
       [
         ...(stale ? [warn("stale: it does not run the installed system or hardware")] : []),
         ...(condition === "drifted" ? [warn(`drifted: ${keysOf("MicroVm", drifted)}`)] : []),
@@ -168,6 +168,12 @@ function memberRows(members: readonly MemberStatus[]): string[][] {
         .map((path) => `drifted: ${siteKeyOf("K0sNode", path)}`),
       ...(isNew ? [oneLine(reason)] : []),
     ];
-    return [name, k0sVersion || "-", role, state, notes.join("; ")];
+    return [
+      name,
+      k0sVersion || "-",
+      role,
+      isClosed(condition) ? "unknown" : state,
+      notes.join("; "),
+    ];
   });
 }

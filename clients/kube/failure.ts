@@ -82,6 +82,16 @@ export function noAnswer(
   causes: readonly string[],
   errors: readonly unknown[] = [],
 ): ProviderError {
+  const what = `${cluster}: no controller of the cluster answers`;
+  if (causes.length === 0) {
+    return new ProviderError(
+      "unreachable",
+      `${what}: each is on a hypervisor that is in maintenance or forgotten`,
+      "Until one is back, only VMs without a role can change: " +
+        "pulumi-microvm up -- --continue-on-error",
+      `cluster ${cluster}`,
+    );
+  }
   const remedy =
     connectionRemedy(errors) ??
     "If k0s is stopped on the controllers, up starts it, like systemctl start k0s. Otherwise, " +
@@ -90,7 +100,7 @@ export function noAnswer(
   const controller = /^[\w.-]+(?=:| \()/.exec(cause ?? "")?.[0];
   return new ProviderError(
     "unreachable",
-    `${cluster}: no controller of the cluster answers: ${causes.join("; ")}`,
+    `${what}: ${causes.join("; ")}`,
     controller === undefined ? remedy : withMachine(remedy, controller),
     `cluster ${cluster}`,
   );

@@ -124,7 +124,7 @@ test("a cluster that is away is an error with the recorded state, never a deleti
   const { message, initFailed } = await failure(
     provider.read("GitSeed", "gitea/gitea-http/platform/cluster", seed, seedState),
   );
-  expect(message).toMatch(/production: no controller of the cluster answers/);
+  expect(message).toMatch(/production: no controller of the cluster answers: .* in maintenance/);
   expect(initFailed?.properties["password"]).toEqual(new Secret(CANARY));
   expect(message).not.toContain(CANARY);
 });

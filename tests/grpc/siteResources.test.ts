@@ -87,6 +87,16 @@ test("a silent host is noticed at its first attempt, and can be left out of a ru
   rmSync(directory, { recursive: true });
 });
 
+test("a change of a hypervisor in maintenance is made by the next run that reaches it", async () => {
+  await provider.configure(configOf(host, operator, { maintenance: true }));
+  const { inputs } = await provider.check("Hypervisor", hypervisor);
+  const recorded = { machineId: "m", hostname: "hv1", verdicts: {}, ownership: "owned" };
+  expect((await provider.diff("Hypervisor", recorded, inputs, inputs)).some).toBe(false);
+  const skipped = await provider.update("Hypervisor", "hv1", recorded, inputs);
+  await provider.configure(configOf(host, operator));
+  expect((await provider.diff("Hypervisor", skipped, inputs, inputs)).some).toBe(true);
+});
+
 test("a fault of Check names the key of the site, and a move is one fault", async () => {
   await provider.configure(configOf(host, operator));
   const moved = { ...volume, host: "hv2", machineId: "f".repeat(32), fsType: "none" };

@@ -237,6 +237,8 @@ export const hypervisor: Resource<Inputs, State> = {
   settled,
   check: checkCopy,
   mirrored: [],
+  // The claim on the host still has the old inputs.
+  skipped: { ownership: "altered" },
   id: (wanted) => wanted.host,
 
   drift(wanted, state) {

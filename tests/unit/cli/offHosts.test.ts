@@ -3,13 +3,20 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { optionsForCommand } from "../../../cli/preview/options";
 import { LEFT_OUT_HOSTS } from "../../../contract/leftOutHosts";
 import { NOTICES_FILE } from "../../../contract/notices";
-import { END, logOf, said, urnOf } from "./eventLog";
-import { calls, place, pulumiPreviews, run, ups, useStandIns, vm } from "./standIns";
+import { END, logOf, said, step, urnOf } from "./eventLog";
+import type { StepParts } from "./eventLog";
+import { calls, place, pulumiPreviews, run, ups, useStandIns } from "./standIns";
 
 useStandIns();
 
 const WHAT = "hv2 (192.0.2.12:22): cannot be reached: timed out";
 const SILENCE = { kind: "silence", urn: "", host: "hv2", what: WHAT };
+const FAILURE = {
+  ...SILENCE,
+  kind: "failure",
+  urn: urnOf("Hypervisor", "hv2"),
+  cause: "unreachable",
+};
 
 /** Each run of the engine records the hosts that it leaves out. Unless hv2 is one, it fails. */
 beforeEach(() => {
@@ -19,7 +26,7 @@ beforeEach(() => {
   const script = `case $1 in up | preview)
     echo "$1:$${LEFT_OUT_HOSTS}" >>'${place("left-out")}'
     if [ -z "$${LEFT_OUT_HOSTS}" ]; then
-      echo '${JSON.stringify(SILENCE)}' >>"$${NOTICES_FILE}"
+      printf '%s\\n' '${JSON.stringify(SILENCE)}' '${JSON.stringify(FAILURE)}' >>"$${NOTICES_FILE}"
       [ ! -e '${place("off")}' ] || { cat '${place("off")}' >"$log"; exit 255; }
     fi
   esac`;
@@ -69,10 +76,12 @@ test("the first up after maintenance: true does not wait for the host", async ()
     place("stacks/prod.yaml"),
     JSON.stringify({ flake: "path:/flake", hypervisors, vms: {} }),
   );
-  pulumiPreviews([vm(1), END]);
+  const inputs = { name: "kw2", host: "hv2" };
+  const pending: StepParts = { old: inputs, new: inputs, diff: { runner: "output" } };
+  pulumiPreviews([step("MicroVm", "kw2", pending), END]);
   const { code, out } = await run("up", "--yes");
   expect([code, leftOut()]).toEqual([0, ["preview:hv2", "up:hv2"]]);
-  expect(out).not.toContain("cannot be reached");
+  expect(out).not.toMatch(/cannot be reached|drift/);
 });
 
 test.each([

@@ -309,7 +309,7 @@ describe("status", () => {
   test.each(["in maintenance", "forgotten"] as const)("a host that is %s is fine", (closed) => {
     const status = of([read("MicroVm", "kw1", { condition: closed })], { closed, reason: "x" });
     expect(status).toMatchObject({ isFine: true, hypervisors: [{ state: closed }] });
-    expect(statusText(status, terminal)).toContain(closed);
+    expect(statusText(status, terminal)).toMatch(new RegExp(`^kw1 .* unknown\\s+${closed}`, "m"));
   });
 
   test.each([
