@@ -41,9 +41,14 @@ export const isStackUrn = (urn: string): boolean => parseUrn(urn).type === "pulu
 export const countsAsStep = (urn: string): boolean =>
   !isComponent(urn) && !parseUrn(urn).type.startsWith("pulumi:");
 
-/** `VM kw1`, `system of kw1`. */
-export const stepSubject = (urn: string): string =>
-  SUBJECTS[kindOf(urn)]?.replace("#", () => parseUrn(urn).name) ?? shortName(urn);
+/** `VM kw1`, `system of kw1`, `Secret gitea-admin`. */
+export function stepSubject(urn: string): string {
+  const { type, name } = parseUrn(urn);
+  if (type.startsWith("kubernetes:")) return `${type.slice(type.lastIndexOf(":") + 1)} ${name}`;
+  // The name of a seed is that of its key in the site, and then that of its Helm release.
+  const shown = kindOf(urn) === "Seed" ? name.slice(name.indexOf("-") + 1) : name;
+  return SUBJECTS[kindOf(urn)]?.replace("#", () => shown) ?? shortName(urn);
+}
 
 /** What an operation does, and what it has done. A host is neither created nor removed. */
 export function stepVerbs(urn: string, op: string): { doing: string; done: string } {

@@ -83,6 +83,9 @@ export class Tracker {
       .sort(([, a], [, b]) => isSilent(a) - isSilent(b))
       .map(([urn, { doing, status }]) => `${stepSubject(urn)}: ${status ?? doing}`);
     if (this.programStatus !== "") all.unshift(`evaluating: ${this.programStatus}`);
+    // Between the refresh and the first step, the program runs.
+    const isStarting = all.length + this.done.size + this.failed.size === 0;
+    if (isStarting && this.shown.command !== "destroy") all.push("reading the site");
     return atMost(MOST_RESOURCES, all).map((line) => `  ${line}`);
   }
 

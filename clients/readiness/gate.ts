@@ -87,7 +87,8 @@ export async function awaitGates(
         const pull = await findImagePull(cluster.objects(limits), about).catch(() => undefined);
         image = { pull, askedMs: waitedMs() };
       }
-      call.status(`waiting, ${waited()} s: ${image.pull ?? closed.map(lineOf).join("; ")}`);
+      const awaited = image.pull ?? `until ${closed.map(lineOf).join("; ")}`;
+      call.status(`waiting, ${waited()} s: ${awaited}`);
     });
   });
 }

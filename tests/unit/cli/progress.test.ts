@@ -49,10 +49,17 @@ test("the steps are those of the plan, without what stays the same after all", (
     return tracker.headline(5);
   };
   expect(after(refresh("MicroVm", "kw1", {}))).toBe("up: step 1 of 3, 5 s");
+  expect(tracker.activities()).toEqual(["  reading the site"]);
   expect(after(ended("Hypervisor", "hv1"), begun("kw1"))).toBe("up: step 2 of 3, 5 s");
   expect(after(step("MicroVm", "kw2", { op: "same" }))).toBe("up: step 2 of 2, 5 s");
   expect(after(ended("MicroVm", "kw1"))).toBe("up: recording the result, 5 s");
   expect(tracker.lastLine(6)).toBe("up: 2 of 2 steps done, 6 s");
+});
+
+test("an add-on has the name of its release", () => {
+  const tracker = new Tracker(String);
+  tracker.read(logOf(step("Seed", "rookCeph-rook-ceph", { op: "create" })));
+  expect(tracker.activities()).toEqual(["  add-on rook-ceph: creating"]);
 });
 
 test("a log gets each finished step, and what a long one waits for", async () => {

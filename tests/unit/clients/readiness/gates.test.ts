@@ -216,7 +216,7 @@ describe("a wait for gates", () => {
     jest.useRealTimers();
     await work;
     expect(status.mock.calls.slice(1).flat()).toEqual([
-      "waiting, 6 s: Deployment gitea/gitea is ready: 0 of 1 pods are ready, 0 updated",
+      "waiting, 6 s: until Deployment gitea/gitea is ready: 0 of 1 pods are ready, 0 updated",
       'waiting, 12 s: Pulling image "b"',
     ]);
   });
