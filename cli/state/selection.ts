@@ -63,7 +63,7 @@ const withoutDefaultOrganization = (stack: string): string =>
  * The one stack that the backend and the repository know, apart from its copies. A stack with
  * settings counts also if this backend lacks it, because the user may mean that one.
  */
-async function onlyStack(directory: string, ofBackend: readonly string[]): Promise<string> {
+function onlyStack(directory: string, ofBackend: readonly string[]): string {
   const names = new Set(ofBackend.map(stackName));
   const known = [...ofBackend, ...stacksWithSettings(directory).filter((one) => !names.has(one))];
   const all = known.length > 0 ? known : [...stackFiles(directory).keys()];

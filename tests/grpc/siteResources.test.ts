@@ -87,7 +87,7 @@ test("a silent host is noticed at its first attempt, and can be left out of a ru
   rmSync(directory, { recursive: true });
 });
 
-test("a change of a hypervisor in maintenance is made by the next run that reaches it", async () => {
+test("a change of a hypervisor in maintenance is made when it is back", async () => {
   await provider.configure(configOf(host, operator, { maintenance: true }));
   const { inputs } = await provider.check("Hypervisor", hypervisor);
   const recorded = { machineId: "m", hostname: "hv1", verdicts: {}, ownership: "owned" };
