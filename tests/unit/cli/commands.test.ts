@@ -183,7 +183,7 @@ describe("validate", () => {
 
   test("shows why Pulumi does not tell the stack", async () => {
     rmSync(place("selected"));
-    const { failure } = await run("validate", "--no-flake");
+    const { failure } = await run("status");
     expect(String(failure)).toMatch(/pulumi stack: cat: .*No such file/);
   });
 
