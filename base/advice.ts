@@ -5,8 +5,9 @@
  * provider and the program add the stack, and the CLI adds the directory. Stored text therefore
  * never has the directory of one machine.
  *
- *     written   Erase it: pulumi-microvm purge kw1. Then run pulumi up.
- *     shown     Erase it: npx pulumi-microvm --stack=dev purge kw1. Then run pulumi up --stack=dev.
+ *     written   Erase it: pulumi-microvm purge kw1. If it is locked, run pulumi cancel.
+ *     shown     Erase it: npx pulumi-microvm --stack=dev purge kw1. If it is locked, run
+ *               pulumi cancel --stack=dev.
  *
  * A command for another stack names it, as in `--stack NAME`. Text in double quotes is data.
  */

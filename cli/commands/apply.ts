@@ -65,7 +65,7 @@ export async function apply(
   if (now.hash === undefined) return endAfterFailedPreview(terminal, now);
   const takesOver = now.model.takenOverVms !== undefined;
   if (isEmpty(now)) {
-    terminal.note("There is nothing to review. pulumi up records new stack outputs and aliases.");
+    terminal.note("There is nothing to review. The run records new stack outputs and aliases.");
   } else if (isReviewedHere(flags)) {
     if (takesOver && !(await agreesToTakeover(terminal, now.model, true))) return EXIT.notReviewed;
     if (!(await isAccepted(terminal, now, PASS_HASH))) return EXIT.notReviewed;

@@ -59,8 +59,8 @@ export async function authorizeKeys(terminal: Terminal, flags: StackFlags): Prom
   );
   if (results.has(AUTHORIZED)) {
     terminal.print(
-      `Run pulumi up within ${KEY_HOURS} hours. The keys expire unless the systems of the VMs ` +
-        "have them by then.",
+      `Run pulumi-microvm up within ${KEY_HOURS} hours. The keys expire unless the systems of ` +
+        "the VMs have them by then.",
     );
   }
   if (failures.size > 0) throw new CliError([...failures].join("\n"), EXIT.failed);

@@ -64,8 +64,8 @@ function refuseInvalid(text: string): void {
   throw new CliError(
     `the kubeconfig of the stack ${hasExpired ? "has expired" : "is not valid yet"}`,
     EXIT.failed,
-    "Check the clock of this machine. Then run pulumi up, which renews the kubeconfig while the " +
-      "cluster runs, and repeat this command.",
+    "Check the clock of this machine. Then run pulumi-microvm up, which renews the kubeconfig " +
+      "while the cluster runs, and repeat this command.",
   );
 }
 

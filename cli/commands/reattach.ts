@@ -52,8 +52,8 @@ function resultText(stack: string, done: Reattached): string {
   if (!isBound) {
     return (
       `The volume ${volume} is reserved for the next claim ${claim} of ${stack}.\n` +
-      "Bring that claim back, for example with git revert and pulumi up. If it asks for more " +
-      `than ${size} or for other access modes, repeat this command then.`
+      "Bring that claim back, for example with git revert and pulumi-microvm up. If it asks " +
+      `for more than ${size} or for other access modes, repeat this command then.`
     );
   }
   const kept = replaced.length === 0 ? "" : `\nKept as released: ${list(replaced)}`;

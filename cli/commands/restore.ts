@@ -42,7 +42,8 @@ export async function restore(
     const archive = () => openBackup(sealed, plan.target.address, verified);
     const failed = await restoreCluster(context, plan, archive);
     terminal.print(
-      `${plan.target.name} runs the restored cluster of ${stack}. Join the others: pulumi up`,
+      `${plan.target.name} runs the restored cluster of ${stack}. ` +
+        "Join the others: pulumi-microvm up",
     );
     for (const [name, reason] of failed) {
       terminal.note(`${name}: restart this VM, because its k0s did not restart: ${reason}`);
@@ -89,7 +90,8 @@ export function refuseWorking(
   throw new CliError(
     `${quorumOf(plan)}; nothing was changed`,
     EXIT.usage,
-    "pulumi up repairs single members. To go back to the backup all the same, pass --force too.",
+    "To repair single members, run pulumi-microvm up. To go back to the backup all the same, " +
+      "pass --force too.",
   );
 }
 

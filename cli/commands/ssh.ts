@@ -72,7 +72,7 @@ function guestHop({ config, host }: Machine, vm: KnownVm, call: Call): Promise<S
     const via = pool.get(host);
     const facts = (await via.read(call)).vms.get(name);
     if (isStopped(facts)) {
-      const remedy = `Start it with pulumi up. If that fails: pulumi-microvm logs ${name}`;
+      const remedy = `Start it with pulumi-microvm up. If that fails: pulumi-microvm logs ${name}`;
       throw new CliError(`${name} does not run on ${host}`, EXIT.failed, remedy);
     }
     const guest = { name, address: facts?.guestAddress ?? vm.address };

@@ -65,6 +65,6 @@ export function noCluster(): CliError {
   return new CliError(
     "the stack has no cluster",
     EXIT.failed,
-    "Set `cluster` and the roles of its members in the site, and run: pulumi up",
+    "Set `cluster` and the roles of its members in the site, and run: pulumi-microvm up",
   );
 }

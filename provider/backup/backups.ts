@@ -76,7 +76,7 @@ function requireBackup({ name, backup }: ClusterConfig): BackupConfig {
     "input",
     `the site has no public key to encrypt backups of ${name} with`,
     "Create a key with age-keygen, and do not store it on a host. Set its public key in the " +
-      "site, cluster.backup.recipients: [age1...], and run: pulumi up",
+      "site, cluster.backup.recipients: [age1...], and run: pulumi-microvm up",
   );
 }
 

@@ -103,7 +103,7 @@ export class RecordedInputs<I extends object> {
       "input",
       `${this.type} ${parseUrn(urn).name}: this version cannot read the recorded inputs: ` +
         faults.join("; "),
-      "Run `pulumi up` with the resource in the site: it records all inputs again. " +
+      "Run `pulumi-microvm up` with the resource in the site: it records all inputs again. " +
         `If it is gone from its host, run: pulumi state delete ${shellQuoted(urn)}`,
     );
   }

@@ -27,7 +27,7 @@ import { usesProxy } from "./proxy";
 /** The plugin takes such an API for reachable. Its reads then fail, and end the run. */
 const WITHOUT_PLUGIN =
   "Repair the controllers. If errors of kubernetes: resources end the run, they have this " +
-  "cause. To go on without them: pulumi up --exclude '**kubernetes:*/**'";
+  "cause. To go on without them: pulumi-microvm up -- --exclude '**kubernetes:*/**'";
 
 /**
  * Refuses a proxy for the API. The plugin would use it, and would skip all changes if the proxy

@@ -72,7 +72,7 @@ export function suspensionOf(wanted: SyncNames, objects: SyncObjects): ProviderE
     "operation",
     troubles.map(sentenceOf).join("\n"),
     `${remedies} Until then, up pushes no new commit. If Flux needs one first, push it by hand. ` +
-      "To change only the machines: pulumi up --exclude '**:GitSeed::*'",
+      "To change only the machines: pulumi-microvm up -- --exclude '**:GitSeed::*'",
   );
 }
 

@@ -89,7 +89,7 @@ export function planOf(
       "input",
       `the backup was made by the controller at ${address}, which is not in the site`,
       "Add a controller with this address and its previous host name to the site, and run " +
-        "pulumi up. This run fails if no controller answers. Then run the restore again.",
+        "pulumi-microvm up. This run fails if no controller answers. Then run the restore again.",
     );
   }
   const target = maker.isForgotten === true ? replacementOf(maker, controllers) : maker;
@@ -117,8 +117,8 @@ function replacementOf({ name, host }: Controller, controllers: readonly Control
   throw new ProviderError(
     "input",
     `the backup is of ${name}, and ${host} has forget: true; the site has no other controller`,
-    "Add a controller on another hypervisor, and run pulumi up. This run fails, because no " +
-      "controller answers yet. Then run the restore again.",
+    "Add a controller on another hypervisor, and run pulumi-microvm up. This run fails, because " +
+      "no controller answers yet. Then run the restore again.",
   );
 }
 
@@ -141,8 +141,8 @@ function refuseImported({ name, k0s }: Controller): void {
     "checks",
     `${name} was imported, and its k0s could create another cluster without its data; nothing ` +
       "was changed",
-    "Remove import: true from this VM, and run pulumi up to install its system. An error that no " +
-      "controller answers is expected. Then run the restore again.",
+    "Remove import: true from this VM, and run pulumi-microvm up to install its system. An error " +
+      "that no controller answers is expected. Then run the restore again.",
   );
 }
 
@@ -152,7 +152,7 @@ function refuseUnrecorded({ name, k0s }: Controller): void {
   throw new ProviderError(
     "foreign",
     `${name} has data of a cluster that the stack has not recorded; nothing was changed`,
-    "Run pulumi up. It takes the cluster over, or says why it cannot.",
+    "Run pulumi-microvm up. It takes the cluster over, or says why it cannot.",
   );
 }
 
@@ -167,8 +167,9 @@ function refuseUnseen({ name, absence, error, isForgotten }: Controller, isTarge
   throw new ProviderError(
     "guest",
     `${name}: ${absence}; nothing was changed`,
-    "Run pulumi up to start the VM. This run fails, because no controller answers yet. If the " +
-      "host is in maintenance, end the maintenance first. If it is gone, set forget: true for it.",
+    "Run pulumi-microvm up to start the VM. This run fails, because no controller answers yet. " +
+      "If the host is in maintenance, end the maintenance first. If it is gone, set forget: true " +
+      "for it.",
   );
 }
 

@@ -51,7 +51,7 @@ describe("after the loss of all data", () => {
     const operator = await operatorOf(ONE);
     operator.machines.loseData("kc1");
     operator.machines.vm("kc1").booted = undefined;
-    await followProcedure(operator, steps(operator, "Run pulumi up to start the VM", ONE));
+    await followProcedure(operator, steps(operator, "Run pulumi-microvm up to start the VM", ONE));
   });
 
   test.each([
@@ -74,7 +74,7 @@ describe("after the loss of all data", () => {
     operator.machines.loseData("kc1");
     await followProcedure(
       operator,
-      steps(operator, "run pulumi up to install its system", importing(ONE, "kw1")),
+      steps(operator, "run pulumi-microvm up to install its system", importing(ONE, "kw1")),
     );
   });
 });
@@ -86,6 +86,6 @@ test("after the loss of the quorum, imported controllers get our system", async 
   for (const name of ["kc2", "kc3"]) operator.machines.loseData(name);
   await followProcedure(
     operator,
-    steps(operator, "run pulumi up to install its system", importing(THREE, "kw1")),
+    steps(operator, "run pulumi-microvm up to install its system", importing(THREE, "kw1")),
   );
 });

@@ -116,7 +116,7 @@ test.each(["unreachable", "stopped"])(
 test("an API without etcd explains the errors of the plugin", async () => {
   api.answer = () => [500, "[+]ping ok\n[-]etcd failed: reason withheld"];
   expect(await clusterApi.observe(context(), wanted, READY)).toEqual({ status: "unreachable" });
-  expect(said.join()).toMatch(/etcd is down or has no quorum\n.*pulumi up --exclude/);
+  expect(said.join()).toMatch(/etcd is down or has no quorum\n.*pulumi-microvm up -- --exclude/);
 });
 
 test("after the site has started the API again, the next refresh asks it", async () => {
