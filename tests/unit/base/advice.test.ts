@@ -96,7 +96,7 @@ test("no message of the product has a command that it misses, or a placeholder f
   const lines = found.split("\n").filter((line) => !/^\s*(\/\*|\*|\/\/|#|$)/.test(line));
   const advice = lines.flatMap((line) => line.match(/(?<=[Rr]un:? |[a-z]: )`?pulumi[^"]*/g) ?? []);
   const isMissed = (text: string): boolean => shown(`run ${text}`) === `run ${text}`;
-  const needsNoTarget = /^pulumi (plugin|login) |^pulumi-microvm (does|reaches|reads) /;
+  const needsNoTarget = /^pulumi (plugin|login) |^pulumi-microvm (does|reaches|reads|seals) /;
   expect(advice.length).toBeGreaterThan(50);
   expect(advice.filter((text) => isMissed(text) && !needsNoTarget.test(text))).toEqual([]);
   expect(advice.filter((text) => /(ssh|logs|drain) (HYPERVISOR|HOST)/.test(text))).toEqual([]);
