@@ -17,7 +17,8 @@ export const SITE = {
   onDestroy: choice(
     ["keep", "erase"],
     "What `pulumi destroy` leaves on the hypervisors. keep (default): each VM's /etc, and its " +
-      "volumes as their onDelete says. erase: nothing. A copy always has erase.",
+      "volumes as their onDelete says. erase: none of them, except " +
+      "[protected and imported data](operations.md#erase-a-stack). A copy always has erase.",
   ),
   copies: copiesSchema.optional(),
   ssh: sshSchema.optional(),

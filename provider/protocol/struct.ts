@@ -1,8 +1,7 @@
 /**
  * Converts between the bytes of a google.protobuf.Struct and property maps. It does not use the
  * message objects of google-protobuf, because they would cost more than all other work of the
- * provider (docs/performance.md). Encoding: protobuf.dev/programming-guides/encoding and
- * google/protobuf/struct.proto.
+ * provider. Encoding: protobuf.dev/programming-guides/encoding and google/protobuf/struct.proto.
  */
 import {
   Secret,

@@ -1,6 +1,7 @@
 /** Each link of the documentation, and each page that the code names, exists with its heading. */
 import { existsSync, readdirSync } from "node:fs";
 import { dirname, join, normalize, relative } from "node:path";
+import { z } from "zod";
 import { checkout } from "../../lab/paths";
 import { EVERY_PAGE, links, read } from "../documents";
 
@@ -17,6 +18,19 @@ test.each([...EVERY_PAGE])("%s links to files and headings that exist", (page) =
   const fromCheckout = (target: string): string =>
     target.startsWith("#") ? page + target : normalize(join(dirname(page), target));
   expect([...links(text), ...pictures].map(fromCheckout).filter(isBroken)).toEqual([]);
+});
+
+test("the manual links only to files that the npm package has", () => {
+  const { files } = z
+    .object({ files: z.array(z.string()) })
+    .parse(JSON.parse(read("package.json")));
+  const isPacked = (path: string): boolean =>
+    files.some((entry) => path === entry || path.startsWith(`${entry}/`));
+  const linked = EVERY_PAGE.filter((page) => page.startsWith("docs"))
+    .flatMap((page) => links(read(page)))
+    .map((target) => join("docs", target.replace(/#.*/, "")));
+  expect(linked).toContain("CHANGELOG.md");
+  expect(linked.filter((path) => !isPacked(path))).toEqual([]);
 });
 
 test("the README links every page", () => {
