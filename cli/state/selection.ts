@@ -5,7 +5,7 @@ import { ifPossible } from "../../contract/errors";
 import { list } from "../../contract/plural";
 import { siteOfStack } from "../../site/stack";
 import { adviseFor } from "../advice";
-import { messageOf, refuse } from "../errors";
+import { CliError, EXIT, messageOf } from "../errors";
 import { NOT_LOGGED_IN } from "./access";
 import { pulumiText } from "./pulumi";
 import { requireProject, stackName } from "./target";
@@ -72,8 +72,9 @@ function onlyStack(directory: string, ofBackend: readonly string[]): string {
   const stacks = all.filter((stack) => !isCopy(stack)).sort();
   const [only] = stacks;
   if (only !== undefined && stacks.length === 1) return only;
-  return refuse(
+  throw new CliError(
     `no stack is selected, and the project has ${list(stacks) || "none"}`,
+    EXIT.failed,
     "Pass --stack NAME, or run: pulumi stack select NAME",
   );
 }
