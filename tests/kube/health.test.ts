@@ -164,7 +164,9 @@ soakTest("a value that the API server refuses is not repeated", async () => {
   );
   writeKustomization("bad");
   await include("bad");
-  await up();
+  expect(await platform.operator.refusal(site)).toContain("refuses ConfigMap default/a");
+  await sh(`git push ${remote()}`);
+  await reconcile(SOURCE);
   await expectStatus(/bad fails: .*Invalid value: a valid label/);
   expect(await status()).not.toContain("zq!");
   await sh(REVERT);
