@@ -97,6 +97,13 @@ describe("a probe", () => {
     expect(tries("exit 124")).toEqual({ answers: false, tries: 1 });
   });
 
+  test("has the time of its end, however long libvirtd takes", () => {
+    box.write("now", "1000\n");
+    replace("date", 'cat "$BOX/now"');
+    replace("virsh", 'echo 1050 >"$BOX/now"');
+    expect(probe()).toContain("clock\t1050");
+  });
+
   describe("of closures", () => {
     const root = (): string => `${box.path("store")}/${"0".repeat(32)}-runner`;
     const INVALID = (): string => `invalid\t${root()}`;

@@ -7,5 +7,5 @@ probe() {
   if [ -e "$SYSTEMS/current-system" ]; then system=$(readlink -f "$SYSTEMS/current-system"); fi
   fact system "$system"
   probe_k0s
-  fact probed
+  end_probe
 }

@@ -300,5 +300,5 @@ probe() {
   probe_images
   probe_closures
   probe_system
-  fact probed
+  end_probe
 }

@@ -26,5 +26,11 @@ probe_identity() {
   fact machine-id "$first"
   first_line /proc/sys/kernel/hostname || true
   fact hostname "$first"
+}
+
+# The clock comes last, because the provider compares it with the time at which the answer arrives.
+# A probe of a busy machine can take longer than the clocks may differ.
+end_probe() {
   fact clock "$(date +%s)"
+  fact probed
 }
