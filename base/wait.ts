@@ -38,6 +38,9 @@ export function withGrace<T extends Limits>(
   return { ...limits, signal: late.signal };
 }
 
+/** Why the signal of a wait is aborted at its deadline. Waits that it limits see this reason too. */
+const TIMED_OUT = new Error("timed out");
+
 export class Wait {
   /** Aborted when the deadline has passed or the work is cancelled. */
   readonly signal: AbortSignal;
@@ -66,7 +69,7 @@ export class Wait {
     this.deadline = deadline;
     clearTimeout(this.timer);
     const left = Math.ceil(Math.min(this.millisecondsLeft(), MAX_DELAY_MS));
-    this.timer = setTimeout(() => this.expired.abort(), left);
+    this.timer = setTimeout(() => this.expired.abort(TIMED_OUT), left);
     // A wait alone must not keep the process alive.
     this.timer.unref();
   }
@@ -89,9 +92,12 @@ export class Wait {
   /** The error of a wait that has ended. */
   over(): ProviderError {
     const when = `while ${this.now()}`;
-    return this.limits.signal.aborted
-      ? new ProviderError("cancelled", `${this.host}: cancelled ${when}`)
-      : new ProviderError("deadline", `${this.host}: timed out ${when}`, this.remedy);
+    const timedOut = `${this.host}: timed out ${when}`;
+    const { signal } = this.limits;
+    if (!signal.aborted) return new ProviderError("deadline", timedOut, this.remedy);
+    // The deadline of an outer wait ends this one as a cancellation does, but nobody has cancelled.
+    const what = signal.reason === TIMED_OUT ? timedOut : `${this.host}: cancelled ${when}`;
+    return new ProviderError("cancelled", what);
   }
 
   /** Resolves with the result of the work. Rejects if the wait ends first. */

@@ -66,3 +66,16 @@ describe("poll", () => {
     expect(work).toHaveBeenCalledTimes(2);
   });
 });
+
+test("a wait inside another says whether that one has timed out or was cancelled", async () => {
+  const endOfInner = (deadline: number, signal: AbortSignal): Promise<never> => {
+    const outer = new Wait("kc1", { deadline, signal });
+    const inner = new Wait("hv1", { deadline: Infinity, signal: outer.signal });
+    return inner.until(new Promise(() => undefined));
+  };
+  const cancellation = new AbortController();
+  await expect(endOfInner(0, cancellation.signal)).rejects.toThrow("hv1: timed out while waiting");
+  const cancelled = endOfInner(Infinity, cancellation.signal);
+  cancellation.abort();
+  await expect(cancelled).rejects.toThrow("hv1: cancelled while waiting");
+});
