@@ -83,12 +83,13 @@ probe_libvirtd() {
   if [ "$libvirtd" = active ] && libvirtd_answers; then fact libvirtd answers yes; fi
 }
 
-# A libvirtd that restarts refuses connections for a moment.
+# A libvirtd that restarts refuses connections for a moment. The command only connects: for
+# `version`, libvirtd would start QEMU to learn its features.
 libvirtd_answers() {
   tries=0
   while :; do
     code=0
-    timeout 10 virsh -c qemu:///system version >/dev/null 2>&1 || code=$?
+    timeout 10 virsh -c qemu:///system uri >/dev/null 2>&1 || code=$?
     case $code:$tries in
       0:*) return 0 ;;
       # It did not end in time, it is not installed, or it failed again.
