@@ -55,7 +55,7 @@ metadata:
   namespace: hello
   annotations:
     lbipam.cilium.io/ips: ${HELLO_IP:=""}
-    # `up` ends with the command that reaches this Service.
+    # `pulumi up` ends with the command that reaches this Service.
     pulumi-microvm/curl: enabled
 spec:
   type: ${SERVICE_TYPE:=NodePort}

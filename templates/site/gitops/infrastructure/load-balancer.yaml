@@ -7,7 +7,7 @@ metadata:
 spec:
   blocks: ${LOAD_BALANCER_BLOCKS:=[]}
 ---
-# One node answers ARP for each address. `up` gives a node this label before it stops it.
+# One node answers ARP for each address. `pulumi up` gives a node this label before it stops it.
 apiVersion: cilium.io/v2alpha1
 kind: CiliumL2AnnouncementPolicy
 metadata:
