@@ -36,7 +36,7 @@ const schema = z.object({
         }),
       )
       .nullish(),
-    pending_operations: z.array(z.object({ type: z.string() })).nullish(),
+    pending_operations: z.array(z.object({ type: z.string().optional() })).nullish(),
   }),
 });
 

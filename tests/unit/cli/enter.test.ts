@@ -113,9 +113,11 @@ test("a console cannot control the terminal, however its bytes arrive", async ()
 test("help lists the commands in the order of use, with examples that parse", async () => {
   const { out } = await run("--help");
   expect(out).toMatch(/^ {2}doctor .*^ {2}kubeconfig .*^ {2}ssh .*^ {2}preview .*^ {2}restore /ms);
-  for (const command of makeProgram(processTerminal(), "0", () => undefined).commands) {
+  const { commands } = makeProgram(processTerminal(), "0", () => undefined);
+  // Only the scripts of completion call `complete`.
+  for (const command of commands.filter((one) => one.name() !== "complete")) {
     const help = (await run(command.name(), "--help")).out;
-    const examples = [...help.matchAll(/^ {2}pulumi-microvm (.*?)(?: {2}.*)?$/gm)];
+    const examples = [...help.matchAll(/^ {2}pulumi-microvm (.*?)(?:(?: {2}| [>|]).*)?$/gm)];
     expect([command.name(), examples.length > 0]).toEqual([command.name(), true]);
     for (const [, words = ""] of examples) await parseCommandLine(words.split(" "));
   }
