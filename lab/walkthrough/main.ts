@@ -1,85 +1,103 @@
 /**
- * `npm run test:nixos`: the steps of steps.ts with a NixOS hypervisor in QEMU, NixOS guests in it,
+ * `npm run test:nixos`: the steps of route.ts with a NixOS hypervisor in QEMU, NixOS guests in it,
  * and the real k0s with its add-ons. This machine is the operator.
  */
-import { accessSync, constants, existsSync, readFileSync, rmSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { Command } from "commander";
 import { isOnPath } from "../../support/command";
 import { say, step } from "../../support/progress";
 import { Hypervisor } from "./hypervisor";
+import { QEMU, Qemu, hasNestedKvm } from "./qemu";
+import { scratchRoot } from "./repository";
+import { routeOf } from "./route";
+import type { NixosStep } from "./route";
 import { NixosSite } from "./site";
 import type { Inputs } from "./site";
-import { CLUSTER_STEPS, FIRST_UP, LAST_STEPS } from "./steps";
 
 interface Options {
   evaluate?: true;
+  cluster?: boolean;
+  directory?: string;
   nixpkgs?: string;
   microvm?: string;
   k0sNix?: string;
 }
 
-async function main({ evaluate, nixpkgs, microvm, k0sNix }: Options): Promise<void> {
-  const missing = [
-    ...["nix", "git", "ssh-keygen"].filter((program) => !isOnPath(program)),
-    ...(evaluate ? [] : missingToBoot()),
-  ];
-  if (missing.length > 0) throw new Error(`this test needs: ${missing.join("; ")}`);
+async function main(options: Options): Promise<void> {
+  const { evaluate, directory, nixpkgs, microvm, k0sNix } = options;
+  const isEmulated = !hasNestedKvm();
+  const hasCluster = options.cluster ?? !isEmulated;
+  requirePrograms(evaluate === true, hasCluster);
   const inputs: Inputs = {
     ...(nixpkgs !== undefined && { nixpkgs }),
     ...(microvm !== undefined && { microvm }),
     ...(k0sNix !== undefined && { "k0s-nix": k0sNix }),
   };
-  const site = new NixosSite();
-  process.once("exit", () => rmSync(site.root, { recursive: true, force: true }));
-  await step("making a repository from the template", () => site.make(inputs));
-  const derivation = await step("evaluating the guests and the hypervisor", () => site.evaluate());
+  const root = directory === undefined ? scratchRoot() : resolve(directory);
+  mkdirSync(root, { recursive: true });
+  const qemu = new Qemu(root, isEmulated);
+  const site = new NixosSite(root, new Hypervisor(root, qemu));
+  if (directory === undefined) {
+    process.once("exit", () => {
+      qemu.kill();
+      rmSync(root, { recursive: true, force: true });
+    });
+  }
+  await walk(site, [{ title: "installing the packed package", run: () => site.prepare(inputs) }]);
   if (evaluate) {
-    say(`test:nixos: evaluated ${derivation}; nothing was built or started`);
+    say(`test:nixos: evaluated ${await site.evaluateInstaller()}; nothing was built or started`);
     return;
   }
-  await walk(site, await step("building the hypervisor", () => site.build(derivation)));
-  say("test:nixos: all steps passed");
+  if (isEmulated) say("test:nixos: no nested KVM here, so QEMU emulates it. This takes hours.");
+  await walk(site, [{ title: "building the disk of hv1", run: buildDisk }, ...routeOf(hasCluster)]);
+  qemu.kill();
+  say(`test:nixos: all steps passed${hasCluster ? "" : ", without those of the cluster"}`);
 }
 
-async function walk(site: NixosSite, program: string): Promise<void> {
-  const hypervisor = await Hypervisor.start(program, site.root, site.keyFile);
+async function buildDisk(site: NixosSite): Promise<void> {
+  const build = ["nix", "build", "--out-link", site.hypervisor.qemu.installer];
+  await site.run([...build, `${await site.evaluateInstaller()}^out`], site.root);
+}
+
+/** Takes the steps that have not passed in this directory yet. */
+async function walk(site: NixosSite, steps: readonly NixosStep[]): Promise<void> {
+  const record = join(site.root, "passed");
+  const passed = existsSync(record) ? readFileSync(record, "utf8").split("\n") : [];
   try {
-    const hostKey = await step("booting the hypervisor", () => hypervisor.awaitBoot());
-    const stage = await site.stageOn(hypervisor, hostKey);
-    for (const { title, run } of [FIRST_UP, ...CLUSTER_STEPS, ...LAST_STEPS]) {
-      await step(title, () => run(stage));
+    for (const { title, run } of steps.filter((one) => !passed.includes(one.title))) {
+      await step(title, () => run(site));
+      appendFileSync(record, `${title}\n`);
     }
   } catch (error) {
-    say(await hypervisor.logs());
+    if (site.hypervisor.qemu.isRunning) say(await site.hypervisor.logs());
     throw error;
-  } finally {
-    await hypervisor.stop();
   }
 }
 
-function missingToBoot(): string[] {
-  const needed = ["pulumi", "helm", "ssh", "kubectl", "flux", "age-keygen"];
-  const programs = needed.filter((program) => !isOnPath(program));
-  if (process.platform !== "linux" || process.arch !== "x64") return ["Linux on x86_64"];
-  try {
-    accessSync("/dev/kvm", constants.R_OK | constants.W_OK);
-  } catch {
-    return [...programs, "access to /dev/kvm (--evaluate works without it)"];
+function requirePrograms(onlyEvaluates: boolean, hasCluster: boolean): void {
+  const missing = [
+    ...["nix", "git", "ssh-keygen"],
+    ...(onlyEvaluates ? [] : [QEMU, "qemu-img", "pulumi", "ssh"]),
+    ...(onlyEvaluates || !hasCluster ? [] : ["helm", "kubectl", "flux", "age-keygen"]),
+  ].filter((program) => !isOnPath(program));
+  if (!onlyEvaluates && (process.platform !== "linux" || process.arch !== "x64")) {
+    missing.push("Linux on x86_64");
   }
-  const isNested = ["kvm_intel", "kvm_amd"]
-    .map((name) => `/sys/module/${name}/parameters/nested`)
-    .some((file) => existsSync(file) && /^[Y1]/.test(readFileSync(file, "utf8")));
-  return isNested ? programs : [...programs, "KVM with the module parameter nested=1"];
+  if (missing.length > 0) throw new Error(`this test needs: ${missing.join(", ")}`);
 }
 
-// So that the handlers of `exit` end QEMU and remove its disk.
+// So that the handler of `exit` ends QEMU and removes its disks.
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(130));
 
 const options = new Command("npm run test:nixos --")
-  .description("Tests the packed provider with real NixOS, k0s, Ceph and Flux. Requires KVM.")
-  .option("--evaluate", "only evaluate the systems; requires no KVM")
+  .description("Tests the packed provider with real NixOS, k0s, Ceph and Flux.")
+  .option("--evaluate", "only evaluate the system of the hypervisor")
+  .option("--cluster", "also k0s and its add-ons; the default with nested KVM")
+  .option("--no-cluster", "only the hypervisor and a plain VM")
+  .option("--directory <path>", "keep the files there, and QEMU after a failure; a rerun resumes")
   .option("--nixpkgs <flake>", "default: the input of the template")
-  .option("--microvm <flake>", "default: the input of the template")
+  .option("--microvm <flake>", "default: the input of the template; hv1 fetches it too")
   .option("--k0s-nix <flake>", "default: the input of the template")
   .parse()
   .opts<Options>();

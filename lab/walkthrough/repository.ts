@@ -10,15 +10,20 @@ import { checkout } from "../paths";
 export const STACK = "prod";
 export const SITE_FILE = join("stacks", `${STACK}.yaml`);
 
-export class Repository {
-  /** Outside the checkout. */
-  readonly root = realpathSync(mkdtempSync(join(tmpdir(), "pulumi-microvm-user-")));
-  readonly directory = join(this.root, "site");
-  /** The published part of our repository: what `nix flake new` and `pulumi new` download. */
-  readonly published = join(this.root, "published");
-  readonly template = join(this.published, "templates", "site");
+/** A new directory outside the checkout. */
+export const scratchRoot = (): string =>
+  realpathSync(mkdtempSync(join(tmpdir(), "pulumi-microvm-user-")));
 
-  constructor() {
+export class Repository {
+  readonly directory: string;
+  /** The published part of our repository: what `nix flake new` and `pulumi new` download. */
+  readonly published: string;
+  readonly template: string;
+
+  constructor(readonly root = scratchRoot()) {
+    this.directory = join(root, "site");
+    this.published = join(root, "published");
+    this.template = join(this.published, "templates", "site");
     for (const part of ["flake.nix", "nixos", "provider/scripts", "templates"]) {
       cpSync(join(checkout, part), join(this.published, part), { recursive: true });
     }
@@ -35,11 +40,8 @@ export class Repository {
     return ["--cwd", this.directory, "--non-interactive", "--color=never", `--stack=${STACK}`];
   }
 
-  /** `npm pack` of the checkout, and an install of the tarball. */
-  async install(): Promise<void> {
-    await npm(checkout, "pack", "--silent", "--pack-destination", this.directory);
-    const packed = readdirSync(this.directory).find((name) => name.endsWith(".tgz")) ?? "";
-    await npm(this.directory, "install", packed, "--no-audit", "--no-fund", "--prefer-offline");
+  install(): Promise<void> {
+    return installPackage(this.directory);
   }
 
   /** Sets values of the site file, by their paths; undefined removes. */
@@ -70,6 +72,14 @@ export class Repository {
   read(file: string): string {
     return readFileSync(join(this.directory, file), "utf8");
   }
+}
+
+/** `npm pack` of the checkout, and an install of the tarball. */
+export async function installPackage(directory: string): Promise<void> {
+  await npm(checkout, "pack", "--silent", "--pack-destination", directory);
+  const packed = readdirSync(directory).find((name) => name.endsWith(".tgz")) ?? "";
+  const options = ["--prefix=.", "--no-audit", "--no-fund", "--prefer-offline"];
+  await npm(directory, "install", packed, ...options);
 }
 
 /** Without the variables by which an npm that runs this test tells its own directory. */

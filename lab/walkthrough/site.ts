@@ -1,115 +1,136 @@
-/** The template with real NixOS, set up as docs/getting-started.md describes it. */
-import { randomUUID } from "node:crypto";
-import { mkdirSync, readFileSync } from "node:fs";
+/** A repository for real NixOS, which `init` of the packed package writes. */
+import { appendFileSync, cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { CommandError, attempt } from "../../support/command";
 import { labSource } from "../paths";
-import { NAME_SERVER } from "./hypervisor";
 import type { Hypervisor } from "./hypervisor";
-import { Repository, SITE_FILE } from "./repository";
+import { ADDRESSES, LAN } from "./qemu";
+import { Repository, installPackage } from "./repository";
 import type { Stage } from "./stage";
 
 /** Input of the template's flake -> the flake reference that replaces it. */
 export type Inputs = Record<string, string>;
 
 /** The first `up` builds the guests. */
-const COMMAND_SECONDS = 3600;
-const VM = ".#nixosConfigurations.hv1.config.system.build.vm";
+const COMMAND_SECONDS = 3 * 3600;
+
+/**
+ * The VM takes its processor for one of 6 GHz, so its clock runs slowly. It then spends less time
+ * on timer interrupts, and its own time limits become longer.
+ */
+const SLOW_CLOCK = 'boot.kernelParams = [ "no-kvmclock" "tsc_early_khz=6000000" ];';
 
 export class NixosSite extends Repository {
-  readonly keyFile = join(this.root, "operator");
-  private readonly env = {
-    ...process.env,
-    NIX_CONFIG: [process.env["NIX_CONFIG"], "extra-experimental-features = nix-command flakes"]
-      .filter((line) => line !== undefined)
-      .join("\n"),
-    PULUMI_HOME: join(this.root, "pulumi"),
-    PULUMI_BACKEND_URL: `file://${join(this.root, "state")}`,
-    PULUMI_CONFIG_PASSPHRASE: randomUUID(),
-    PULUMI_SKIP_UPDATE_CHECK: "true",
-  };
+  /** What the commands have printed. */
+  readonly log = join(this.root, "commands.log");
+  /** Becomes /etc/nixos of hv1. */
+  readonly hostFiles = join(this.root, "host");
+  /** As the cache of npx. */
+  private readonly tools = join(this.root, "tools");
+  private readonly flake = join(this.tools, "node_modules/pulumi-microvm/templates/site/flake.nix");
 
-  /** Ends with a locked flake, and with a site that has a cluster, as in the template. */
-  async make(inputs: Inputs): Promise<void> {
-    await this.run(this.nixFlakeNew, this.root);
-    await this.install();
-    await this.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "", "-f", this.keyFile]);
-    this.setValues(readFileSync(`${this.keyFile}.pub`, "utf8").trim());
-    const urls = { ...inputs, "pulumi-microvm": `path:${this.published}` };
-    for (const [name, url] of Object.entries(urls)) {
+  constructor(
+    root: string,
+    readonly hypervisor: Hypervisor,
+  ) {
+    super(root);
+  }
+
+  /** Installs the packed package, and makes the user's key and the files of hv1. */
+  async prepare(inputs: Inputs): Promise<void> {
+    for (const directory of [this.tools, join(this.root, "state")]) mkdirSync(directory);
+    await installPackage(this.tools);
+    let flake = readFileSync(this.flake, "utf8");
+    for (const [name, url] of Object.entries(inputs)) {
       const text = JSON.stringify(url).replaceAll("${", "\\${");
-      this.replace("flake.nix", new RegExp(`(?<= ${name}\\.url = )".*"`), text);
+      flake = flake.replace(new RegExp(`(?<= ${name}\\.url = )".*"`), () => text);
     }
-    await this.run(["git", "init", "--quiet", "--initial-branch=main"]);
-    await this.run(["git", "add", "--all"]);
-    await this.run(["nix", "flake", "lock"]);
-    await this.run(["git", "add", "--all"]);
+    writeFileSync(this.flake, flake);
+    const { keyFile, qemu } = this.hypervisor;
+    await this.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", keyFile], this.root);
+    cpSync(join(labSource, "walkthrough", "host"), this.hostFiles, { recursive: true });
+    if (!qemu.isEmulated) writeFileSync(join(this.hostFiles, "slow.nix"), "{ }\n");
   }
 
-  /** Evaluates the members of the cluster and the hypervisor. Returns the derivation of QEMU. */
-  async evaluate(): Promise<string> {
-    await this.run(["node_modules/.bin/pulumi-microvm", "validate", "--site", SITE_FILE]);
-    const site = ["--override-input", "site", "path:.site/.validate"];
-    return this.run(["nix", "eval", "--raw", `${VM}.drvPath`, ...site]);
+  /** Evaluates installer.nix. Returns its derivation. */
+  async evaluateInstaller(): Promise<string> {
+    const values = {
+      nixpkgs: / nixpkgs\.url = "(.*)"/.exec(readFileSync(this.flake, "utf8"))?.[1] ?? "",
+      host: this.hostFiles,
+      key: readFileSync(`${this.hypervisor.keyFile}.pub`, "utf8").trim(),
+    };
+    const words = Object.entries(values).flatMap(([name, value]) => ["--argstr", name, value]);
+    const file = join(labSource, "walkthrough", "installer.nix");
+    return (await this.run(["nix-instantiate", file, ...words], this.root)).trim();
   }
 
-  /** Returns the program that starts the hypervisor. */
-  async build(derivation: string): Promise<string> {
-    const link = join(this.root, "vm");
-    await this.run(["nix", "build", "--out-link", link, `${derivation}^out`]);
-    return join(link, "bin", "run-hv1-vm");
+  /** Runs `init` for hv1 in an empty directory. Returns what it prints. */
+  init(directory: string, ...options: string[]): Promise<string> {
+    mkdirSync(directory);
+    const program = join(this.tools, "node_modules/.bin/pulumi-microvm");
+    const key = ["--operator-key", `${this.hypervisor.keyFile}.pub`];
+    const addresses = ["--addresses", `${ADDRESSES.kc1}-${LAN}.99`];
+    return this.run([program, "init", "--yes", ...key, ...addresses, ...options, "hv1"], directory);
   }
 
-  /** Creates the stack for the hypervisor, and takes the cluster out of the site. */
-  async stageOn(hypervisor: Hypervisor, hostKey: string): Promise<Stage> {
-    const pulumi = (...words: string[]): Promise<string> =>
-      this.run(["pulumi", ...words, ...this.pulumiFlags]);
-    this.edit({
-      "hypervisors.hv1.address": "127.0.0.1",
-      "hypervisors.hv1.ssh": { port: hypervisor.port, hostKey },
-      cluster: undefined,
-      gitops: undefined,
-      "vms.kc1.role": undefined,
-      "vms.kw1.role": undefined,
-    });
-    mkdirSync(join(this.root, "state"));
-    await pulumi("stack", "init");
+  /** A command of the package that `init` has installed. */
+  cli(...words: string[]): Promise<string> {
+    return this.run(["npx", "pulumi-microvm", ...words]);
+  }
+
+  /** Sets the modules that all VMs have beside the settings for emulation. */
+  setGuestModule(lines: string): void {
+    cpSync(join(this.hostFiles, "slow.nix"), join(this.directory, "modules", "slow.nix"));
+    const clock = this.hypervisor.qemu.isEmulated ? SLOW_CLOCK : "";
+    this.write("modules/guest.nix", moduleOf("./slow.nix", `${clock}\n  ${lines}`));
+  }
+
+  get stage(): Stage {
     return {
       repository: this,
       run: (command, input) => this.run(command, this.directory, input),
-      pulumi,
-      on: (machine, command) => hypervisor.on(machine, command),
-      changePackages: () => this.replace("modules/guest.nix", /pkgs\.htop/, "pkgs.hello"),
+      pulumi: (...words) => this.run(["pulumi", ...words, ...this.pulumiFlags]),
+      up: () => this.cli("up", "--yes"),
+      on: (machine, command) => this.hypervisor.on(machine, command),
+      changePackages: () => this.setGuestModule("environment.systemPackages = [ pkgs.hello ];"),
       hypervisors: ["hv1"],
+      neighbours: [],
       memory: "7GiB",
       osdSize: "10GiB",
     };
   }
 
-  /** The VMs fit into the memory and the disk of hardware.nix. */
-  private setValues(key: string): void {
-    const sized = (vcpu: number, memory: string, size: string): object => ({
-      vcpu,
-      memory,
-      volumes: { var: { size, mountPoint: "/var" } },
-    });
-    this.edit({
-      ssh: { operatorKeys: [key], identityFiles: [this.keyFile], agent: false },
-      "network.nameservers": [NAME_SERVER],
-      profiles: { controller: sized(2, "3GiB", "4GiB"), worker: sized(4, "6GiB", "24GiB") },
-      "hypervisors.hv1.nic": "eth0",
-      // QEMU starts the system. It has no boot loader that a switch could install.
-      "hypervisors.hv1.system": undefined,
-    });
-    const hardware = readFileSync(join(labSource, "walkthrough", "hardware.nix"), "utf8");
-    this.write("hypervisors/hv1-hardware.nix", hardware);
-  }
-
-  /** The error has the whole output, because Pulumi prints its errors before its summary. */
-  private async run(command: string[], cwd = this.directory, input = ""): Promise<string> {
-    const options = { cwd, input, env: this.env, timeoutSeconds: COMMAND_SECONDS };
+  /** Returns the standard output. The error has the whole output. */
+  async run(command: string[], cwd = this.directory, input = ""): Promise<string> {
+    const record = (text: string): void => appendFileSync(this.log, text);
+    record(`\n$ ${command.join(" ")}\n`);
+    const limit = { timeoutSeconds: COMMAND_SECONDS };
+    const options = { cwd, input, env: this.environment, onStderr: record, ...limit };
     const { code, stdout, stderr } = await attempt(command, options);
+    record(stdout);
     if (code === 0) return stdout;
     throw new CommandError(`${command.join(" ")}: exit code ${code}:\n${stdout}${stderr}`);
   }
+
+  /** Keeps the state, the keys and the identity of the test apart from those of the user. */
+  private get environment(): NodeJS.ProcessEnv {
+    const own = Object.entries(process.env).filter(([name]) => !/^npm_/i.test(name));
+    const features = "extra-experimental-features = nix-command flakes";
+    return {
+      ...Object.fromEntries(own),
+      NIX_CONFIG: `${process.env["NIX_CONFIG"] ?? ""}\n${features}`,
+      PULUMI_BACKEND_URL: `file://${join(this.root, "state")}`,
+      PULUMI_CONFIG_PASSPHRASE: "walkthrough",
+      PULUMI_SKIP_UPDATE_CHECK: "true",
+      PULUMI_MICROVM_SSH_CONFIG: this.hypervisor.sshConfig,
+      GIT_AUTHOR_NAME: "walkthrough",
+      GIT_AUTHOR_EMAIL: "walkthrough@example.org",
+      GIT_COMMITTER_NAME: "walkthrough",
+      GIT_COMMITTER_EMAIL: "walkthrough@example.org",
+    };
+  }
 }
+
+/** A NixOS module that imports `files`, and has the settings in `lines`. */
+export const moduleOf = (files: string, lines: string): string =>
+  `{ lib, pkgs, ... }:\n{\n  imports = [ ${files} ];\n  ${lines}\n}\n`;

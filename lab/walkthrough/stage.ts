@@ -13,18 +13,25 @@ export const ENDPOINT = "127.0.2.21";
 /** Three levels of virtualization are slow, and the nodes pull their images. */
 export const WAIT = "--timeout=600s";
 
-/** A stack without resources. Its site has the VMs kc1 and kw1 on hv1, and no cluster. */
+export const BOOT_ID = "cat /proc/sys/kernel/random/boot_id";
+export const CURRENT_SYSTEM = "readlink -f /run/current-system";
+
+/** A stack without resources or a cluster. Its site has kw1 on hv1, and kc1 for a cluster. */
 export interface Stage {
   repository: Repository;
   /** Runs a program in the repository. Returns its standard output, and throws if it fails. */
   run(command: string[], input?: string): Promise<string>;
   /** The same for Pulumi, with the packed provider. */
   pulumi(...words: string[]): Promise<string>;
+  /** The same for the command that applies the site. */
+  up(): Promise<string>;
   /** The same for a shell command, as root on a hypervisor or a guest. */
   on(machine: string, command: string): Promise<string>;
   /** Edits the flake, so that the guests get another package. */
   changePackages(): void;
   hypervisors: readonly string[];
+  /** Other VMs, which an edit of kw1 must not restart. */
+  neighbours: readonly string[];
   /** Another `memory` for kw1, with room for the requests of Ceph. */
   memory: string;
   /** Of the raw volume of kw1. */
@@ -36,7 +43,7 @@ export const kubectl = (stage: Stage, words: string): Promise<string> =>
 
 /** After each `up`, nothing is left to do. */
 export async function up(stage: Stage): Promise<void> {
-  await stage.pulumi("up", "--yes", "--skip-preview");
+  await stage.up();
   deepEqual(await planOf(stage), {});
 }
 

@@ -6,7 +6,7 @@ import { deepEqual, equal, match, notEqual } from "node:assert/strict";
 import { waitFor } from "../../support/progress";
 import { installAddOns, readVolume, gitOpsIn, writeVolume } from "./addOns";
 import { SITE_FILE } from "./repository";
-import { ENDPOINT, WAIT, kubectl, planOf, up } from "./stage";
+import { BOOT_ID, CURRENT_SYSTEM, ENDPOINT, WAIT, kubectl, planOf, up } from "./stage";
 import type { Stage } from "./stage";
 
 export interface Step {
@@ -16,19 +16,23 @@ export interface Step {
 
 export const FIRST_UP: Step = { title: "up makes the VMs", run: makeVms };
 
-/** They follow `FIRST_UP`, in this order. */
-export const CLUSTER_STEPS: readonly Step[] = [
-  { title: "an edit of the memory restarts one VM, once", run: editMemory },
-  { title: "another package is a live switch", run: switchLive },
-  { title: "with roles, the VMs form a cluster that runs a pod", run: formCluster },
-];
+export const EDIT_MEMORY: Step = {
+  title: "an edit of the memory restarts one VM, once",
+  run: editMemory,
+};
 
-/** They follow `CLUSTER_STEPS`. */
-export const LAST_STEPS: readonly Step[] = [
+export const SWITCH_LIVE: Step = { title: "another package is a live switch", run: switchLive };
+
+export const FORM_CLUSTER: Step = {
+  title: "with roles, the VMs form a cluster that runs a pod",
+  run: formCluster,
+};
+
+/** They follow `FORM_CLUSTER`, in this order. */
+export const ADD_ON_STEPS: readonly Step[] = [
   { title: "with the tree, up installs Ceph, and Flux reads from Gitea", run: installAddOns },
   { title: "Flux applies a new commit, whose pod writes to a volume of Ceph", run: writeVolume },
   { title: "the pod of the next commit reads what the first has written", run: readVolume },
-  { title: "destroy keeps only the volumes, and no unit has failed", run: destroy },
 ];
 
 async function makeVms(stage: Stage): Promise<void> {
@@ -37,18 +41,18 @@ async function makeVms(stage: Stage): Promise<void> {
 }
 
 async function editMemory(stage: Stage): Promise<void> {
-  const [kc1, kw1] = await bootIds(stage);
+  const [kw1, ...others] = await bootIds(stage);
   stage.repository.edit({ "vms.kw1.memory": stage.memory });
   const planned = Object.keys(await planOf(stage)).sort();
   deepEqual(planned, ["Hypervisor hv1", "MicroVm kw1", "NixClosure kw1"]);
   await up(stage);
-  const after = await bootIds(stage);
-  equal(after[0], kc1, "kc1 has restarted");
-  notEqual(after[1], kw1, "kw1 has not restarted");
+  const [restarted, ...after] = await bootIds(stage);
+  deepEqual(after, others, "another VM has restarted");
+  notEqual(restarted, kw1, "kw1 has not restarted");
 }
 
 async function switchLive(stage: Stage): Promise<void> {
-  const system = (): Promise<string> => stage.on("kw1", "readlink -f /run/current-system");
+  const system = (): Promise<string> => stage.on("kw1", CURRENT_SYSTEM);
   const boots = await bootIds(stage);
   const before = await system();
   stage.changePackages();
@@ -73,8 +77,8 @@ async function formCluster(stage: Stage): Promise<void> {
   await kubectl(stage, `-n kube-system rollout status deployment/coredns ${WAIT}`);
 }
 
-async function destroy(stage: Stage): Promise<void> {
-  await stage.pulumi("destroy", "--yes", "--skip-preview");
+/** After `destroy`, only the volumes are left, and no unit has failed. */
+export async function checkDestroyed(stage: Stage): Promise<void> {
   match(await stage.on("hv1", "ls /var/lib/microvms/kw1"), /var\.img/);
   for (const host of stage.hypervisors) {
     // A unit that is still stopping may fail afterwards.
@@ -91,7 +95,5 @@ async function destroy(stage: Stage): Promise<void> {
   }
 }
 
-function bootIds(stage: Stage): Promise<string[]> {
-  const read = (vm: string): Promise<string> => stage.on(vm, "cat /proc/sys/kernel/random/boot_id");
-  return Promise.all(["kc1", "kw1"].map(read));
-}
+const bootIds = (stage: Stage): Promise<string[]> =>
+  Promise.all(["kw1", ...stage.neighbours].map((vm) => stage.on(vm, BOOT_ID)));

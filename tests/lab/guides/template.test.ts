@@ -9,7 +9,14 @@ import { makeSource } from "../../../lab/kubernetes/ensure";
 import { checkout } from "../../../lab/paths";
 import { ENDPOINT, planOf } from "../../../lab/walkthrough/stage";
 import type { Stage } from "../../../lab/walkthrough/stage";
-import { CLUSTER_STEPS, FIRST_UP, LAST_STEPS } from "../../../lab/walkthrough/steps";
+import {
+  ADD_ON_STEPS,
+  EDIT_MEMORY,
+  FIRST_UP,
+  FORM_CLUSTER,
+  SWITCH_LIVE,
+  checkDestroyed,
+} from "../../../lab/walkthrough/steps";
 import { terminate } from "../kill";
 import { awaitBuilt, lab, ok, on, start } from "../lab";
 import type { Ended, Started } from "../lab";
@@ -50,9 +57,11 @@ const stage: Stage = {
     return outputOf(lab(["exec", "env", "-C", user.directory, program, ...words], input));
   },
   pulumi: (...words) => pulumi(words),
+  up: () => pulumi(["up", "--yes", "--skip-preview"]),
   on,
   changePackages: () => user.write("systems/packages.json", '{ "hello": "2.12" }\n'),
   hypervisors: HOSTS,
+  neighbours: ["kc1"],
   memory: "3GiB",
   osdSize: "16MiB",
 };
@@ -191,7 +200,8 @@ soakDescribe("the next steps", () => {
   });
   afterAll(() => Promise.all(servers.map((server) => terminate(server))));
 
-  for (const { title, run } of CLUSTER_STEPS) test(title, () => run(stage));
+  for (const { title, run } of [EDIT_MEMORY, SWITCH_LIVE, FORM_CLUSTER])
+    test(title, () => run(stage));
 
   // The preview does not know the defaults of a copied chart. The next step sets one copy.
   test("up fails for a pool with three copies on one OSD", async () => {
@@ -206,5 +216,10 @@ soakDescribe("the next steps", () => {
     );
   });
 
-  for (const { title, run } of LAST_STEPS) test(title, () => run(stage));
+  for (const { title, run } of ADD_ON_STEPS) test(title, () => run(stage));
+
+  test("destroy keeps only the volumes, and no unit has failed", async () => {
+    await pulumi(["destroy", "--yes", "--skip-preview"]);
+    await checkDestroyed(stage);
+  });
 });
