@@ -38,7 +38,7 @@ export function withGrace<T extends Limits>(
   return { ...limits, signal: late.signal };
 }
 
-/** Why the signal of a wait is aborted at its deadline. Waits that it limits see this reason too. */
+/** The reason of a wait's signal at its deadline. Waits that it limits see it too. */
 const TIMED_OUT = new Error("timed out");
 
 export class Wait {

@@ -77,7 +77,9 @@ async function walk(site: NixosSite, steps: readonly NixosStep[]): Promise<void>
 
 function requirePrograms(onlyEvaluates: boolean, hasCluster: boolean): void {
   const missing = [
-    ...["nix", "git", "ssh-keygen"],
+    "nix",
+    "git",
+    "ssh-keygen",
     ...(onlyEvaluates ? [] : [QEMU, "qemu-img", "pulumi", "ssh"]),
     ...(onlyEvaluates || !hasCluster ? [] : ["helm", "kubectl", "flux", "age-keygen"]),
   ].filter((program) => !isOnPath(program));

@@ -93,13 +93,27 @@ export class Qemu {
       "if=pflash,format=raw,file=variables.fd",
       ...Object.keys(DISK_SIZES).map((name) => `if=virtio,cache=unsafe,file=${name}`),
     ];
+    const machine = [
+      "-machine",
+      "q35",
+      "-m",
+      String(MEMORY_MIB),
+      "-nodefaults",
+      "-display",
+      "none",
+    ];
+    const devices = ["-nic", network.join(), "-device", "virtio-rng-pci"];
+    const log = ["-chardev", "file,id=log,append=on,path=console.log", "-serial", "chardev:log"];
+    const daemon = ["-daemonize", "-pidfile", this.pidFile];
     const command = [
-      ...[QEMU, "-machine", "q35", "-m", String(MEMORY_MIB), "-nodefaults", "-display", "none"],
+      QEMU,
+      ...machine,
       ...(this.isEmulated ? EMULATED : WITH_KVM),
       ...drives.flatMap((drive) => ["-drive", drive]),
-      ...["-nic", network.join(), "-device", "virtio-rng-pci"],
-      ...["-chardev", "file,id=log,append=on,path=console.log", "-serial", "chardev:log"],
-      ...["-daemonize", "-pidfile", this.pidFile, ...more],
+      ...devices,
+      ...log,
+      ...daemon,
+      ...more,
     ];
     await run(command, { cwd: this.directory });
   }
