@@ -77,7 +77,7 @@ function wideReadText({ kind, name }: NixRead): string | undefined {
   return undefined;
 }
 
-/** The note for systems that were evaluated in vain, from their reads that have changed. */
+/** The note that says which changed reads have made the pass evaluate unchanged systems. */
 export function needlessTexts(changed: NixRead[], systems: SystemName[]): string[] {
   const effect = `so the pass has evaluated systems that are unchanged (${namesOf(systems)})`;
   const file = changed.find(
