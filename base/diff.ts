@@ -1,5 +1,6 @@
 /** The difference between two property maps, by path, in the engine's terms. Pure. */
 import { isReordered, pairsOf, withReplacements } from "./lists";
+import { pairedLeaves } from "./pairedFields";
 import { containsUnknown, equal, isMap } from "./wire";
 import type { Value, ValueMap } from "./wire";
 
@@ -14,27 +15,16 @@ export type Changes = Map<string, Change>;
 /** The changes from `before` to `after`. An unknown value counts as changed. */
 export function changesBetween(before: ValueMap, after: ValueMap, inputDiff: boolean): Changes {
   const changes: Changes = new Map();
-  compare(changes, "", before, after, inputDiff);
-  return changes;
-}
-
-function compare(
-  changes: Changes,
-  prefix: string,
-  before: ValueMap,
-  after: ValueMap,
-  inputDiff: boolean,
-): void {
-  for (const key of new Set([...Object.keys(before), ...Object.keys(after)])) {
-    const path = joinPath(prefix, key);
-    const was: Value | undefined = before[key];
-    const is: Value | undefined = after[key];
-    if (isMap(was) && isMap(is)) compare(changes, path, was, is, inputDiff);
-    else if (containsUnknown(is) || !equal(was, is)) {
+  for (const { key: path, before: was, after: is } of leavesOf(before, after)) {
+    if (containsUnknown(is) || !equal(was, is)) {
       changes.set(path, { inputDiff, kind: kindOf(was, is) });
     }
   }
+  return changes;
 }
+
+const leavesOf = (before: ValueMap, after: ValueMap) =>
+  pairedLeaves<Value>({ key: "", before, after }, isMap, joinPath);
 
 /**
  * The changes for Pulumi's display, which compares a list by position. Where that would show items
@@ -42,16 +32,14 @@ function compare(
  */
 export function withItems(changes: Changes, before: ValueMap, after: ValueMap): Changes {
   const shown = new Map(changes);
-  const visit = (path: string, was: Value | undefined, is: Value | undefined): void => {
-    if (isMap(was) && isMap(is)) {
-      for (const key of Object.keys(is)) visit(joinPath(path, key), was[key], is[key]);
-    } else if (Array.isArray(was) && Array.isArray(is) && changes.get(path)?.inputDiff === true) {
+  if (changes.size === 0) return shown;
+  for (const { key: path, before: was, after: is } of leavesOf(before, after)) {
+    if (Array.isArray(was) && Array.isArray(is) && changes.get(path)?.inputDiff === true) {
       for (const [index, kind] of changedItems(was, is)) {
         shown.set(`${path}[${index}]`, { inputDiff: true, kind }).delete(path);
       }
     }
-  };
-  if (changes.size > 0) visit("", before, after);
+  }
   return shown;
 }
 

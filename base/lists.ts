@@ -2,8 +2,8 @@
 
 /** The indexes of one item in both lists. An index is absent where the item is. */
 export interface Pair {
-  from?: number;
-  to?: number;
+  from?: number | undefined;
+  to?: number | undefined;
 }
 
 /** Pairs equal keys: the items of `before` in their order, then the new items of `after`. */
@@ -33,6 +33,9 @@ export function withReplacements(pairs: readonly Pair[]): Pair[] {
 
 /** Whether the items that are in both lists have another order. */
 export function isReordered(pairs: readonly Pair[]): boolean {
-  const order = pairs.flatMap(({ from, to }) => (from === undefined ? [] : (to ?? [])));
+  const both = pairs.flatMap(({ from, to }) =>
+    from === undefined || to === undefined ? [] : [{ from, to }],
+  );
+  const order = both.sort((a, b) => a.from - b.from).map(({ to }) => to);
   return order.some((to, index) => to < (order[index - 1] ?? 0));
 }

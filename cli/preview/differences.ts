@@ -1,6 +1,7 @@
 /** The differences between two values, as a reviewer sees them. Pure. */
 import { joinPath } from "../../base/diff";
 import { isReordered, pairsOf, withReplacements } from "../../base/lists";
+import { pairedFields } from "../../base/pairedFields";
 import { at, canonical, isMap } from "./values";
 import type { Value } from "./values";
 
@@ -21,12 +22,10 @@ export function differences(
   named = path,
 ): Difference[] {
   if (isMap(before) && isMap(after)) {
-    const was = new Map(Object.entries(before));
-    const is = new Map(Object.entries(after));
-    return [...new Set([...was.keys(), ...is.keys()])]
-      .sort()
-      .flatMap((key) =>
-        differences(was.get(key), is.get(key), joinPath(path, key), joinPath(named, key)),
+    return pairedFields(before, after)
+      .sort((a, b) => (a.key < b.key ? -1 : 1))
+      .flatMap(({ key, before: was, after: is }) =>
+        differences(was, is, joinPath(path, key), joinPath(named, key)),
       );
   }
   if (Array.isArray(before) && Array.isArray(after)) return ofLists(before, after, path, named);

@@ -1,6 +1,7 @@
 /** What changes between two renderings of a release, for a preview. Pure. */
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
+import { pairedLeaves } from "../../base/pairedFields";
 import { plural, shortList } from "../../contract/plural";
 import { isWorkload, objectName } from "./manifests";
 import type { Manifest } from "./manifests";
@@ -33,7 +34,7 @@ export function changesOf(before: readonly Manifest[], after: readonly Manifest[
   }
   for (const [label, manifest] of fresh) {
     const was = old.get(label);
-    const paths = was && pathsOf(was.content, manifest.content, "");
+    const paths = was && pathsOf(was.content, manifest.content);
     if (paths === undefined) changes.added.push(`+ ${label}`);
     else if (paths.some((path) => restartsPods(manifest, path))) {
       changes.restarted.push(`${changeLine(label, paths)} (its pods restart)`);
@@ -69,18 +70,17 @@ function changeLine(label: string, paths: readonly string[]): string {
   return `~ ${label}: ${shortList(PATHS_PER_OBJECT, paths)}`;
 }
 
-function pathsOf(before: unknown, after: unknown, path: string): string[] {
+function pathsOf(before: unknown, after: unknown): string[] {
   if (isDeepStrictEqual(before, after)) return [];
-  if (isParent(before) && isParent(after)) {
-    const keys = new Set([...Object.keys(before), ...Object.keys(after)]);
-    const under = (key: string): string =>
-      Array.isArray(after) ? `${path}[${key}]` : joined(path, key);
-    return [...keys].flatMap((key) => pathsOf(before[key], after[key], under(key)));
-  }
-  return [path];
+  return pairedLeaves({ key: "", before, after }, isParent, pathBelow)
+    .filter((leaf) => !isDeepStrictEqual(leaf.before, leaf.after))
+    .map(({ key }) => key);
 }
 
-const joined = (path: string, key: string): string => (path === "" ? key : `${path}.${key}`);
+function pathBelow(path: string, key: string, parent: unknown): string {
+  if (Array.isArray(parent)) return `${path}[${key}]`;
+  return path === "" ? key : `${path}.${key}`;
+}
 
 const isParent = (value: unknown): value is Record<string, unknown> =>
   typeof value === "object" && value !== null;

@@ -6,6 +6,8 @@
  * `spec.containers[web].image: web:1 -> web:2`, and a new password only `data.password changes`.
  */
 import { isDeepStrictEqual } from "node:util";
+import { isReordered } from "../../base/lists";
+import { pairedFields } from "../../base/pairedFields";
 import { at, isMap, mapAt, scalarText, sortedJson } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import type { Content } from "../tree/objects";
@@ -47,33 +49,32 @@ export function differences(before: Side, after: Side, path = ""): string[] {
       ? valueChange(path, before.object, after.object)
       : redactedChange(path, before.redacted, after.redacted);
   }
-  const { parts, isReordered } = (areLists ? itemsOf : fieldsOf)(before, after, path);
+  const { parts, hasNewOrder } = (areLists ? itemsOf : fieldsOf)(before, after, path);
   const lines = parts.flatMap(({ old, next, path: inner }) => {
     if (isDeepStrictEqual(old.object, next.object)) return [];
     // The key may be made from a secret.
     const isHidden = path !== "" && old.redacted === undefined && next.redacted === undefined;
     return isHidden ? [`${path} changes`] : differences(old, next, inner);
   });
-  if (isReordered) lines.push(`${path} changes its order`);
+  if (hasNewOrder) lines.push(`${path} changes its order`);
   return lines.length === 0 ? [`${path} changes`] : [...new Set(lines)];
 }
 
 interface Parts {
   parts: Part[];
-  isReordered: boolean;
+  hasNewOrder: boolean;
 }
 
 /** Pairs the fields of two maps by key for their comparison, also those that only one has. */
 function fieldsOf(before: Side, after: Side, path: string): Parts {
   const old = childrenOf(before);
   const next = childrenOf(after);
-  const keys = new Set([...entriesOf(before.object).keys(), ...entriesOf(after.object).keys()]);
-  const parts = [...keys].map((key) => ({
+  const parts = pairedFields(mapAt(before.object), mapAt(after.object)).map(({ key }) => ({
     path: path === "" ? key : `${path}.${key}`,
     old: old(key),
     next: next(key),
   }));
-  return { parts, isReordered: false };
+  return { parts, hasNewOrder: false };
 }
 
 /**
@@ -108,8 +109,7 @@ function itemsOf(before: Side, after: Side, path: string): Parts {
     const name = nameOf(object) === nameOf(redacted) ? nameOf(object) : undefined;
     return { path: `${path}[${name ?? to ?? from ?? ""}]`, old, next };
   });
-  const order = pairs.flatMap(({ from, to }) => (to === undefined ? [] : (from ?? [])));
-  return { parts, isReordered: order.some((from, index) => from < (order[index - 1] ?? 0)) };
+  return { parts, hasNewOrder: isReordered(pairs) };
 }
 
 /** Returns a lookup of a child in both forms, so that each level knows what is secret. */

@@ -5,6 +5,7 @@
  * only the parts that differ are shown:
  * `data.config changes: app:1.2.0 -> app:1.3.0`.
  */
+import type { Pair } from "../../base/lists";
 import type { Json } from "../tree/json";
 
 const LONGEST_VALUE = 80;
@@ -94,12 +95,6 @@ function excerpts(
 /** Without quotes, a command in a value would be taken for our advice: base/advice.ts. */
 const asData = (part: string): string => (/pulumi\S* /.test(part) ? JSON.stringify(part) : part);
 
-/** The positions of one item in the old and in the new list. */
-export interface Pair {
-  from: number | undefined;
-  to: number | undefined;
-}
-
 /**
  * Pairs the items of an old and a new list, so that an insertion does not make all later items look
  * changed. It tries each of the `identities` in turn on the unpaired items. The rest that
@@ -137,6 +132,6 @@ export function aligned<T>(
   if (froms.length === tos.length) for (const to of tos) pair(froms.shift(), to);
   return [
     ...next.map((_, to) => ({ from: origins.get(to), to })),
-    ...[...removed.keys()].map((from) => ({ from, to: undefined })),
+    ...[...removed.keys()].map((from) => ({ from })),
   ];
 }
