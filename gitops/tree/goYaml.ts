@@ -7,6 +7,7 @@ import { Composer, Document, LineCounter, Scalar } from "yaml";
 import { isAlias, isCollection, isMap as isYamlMap, isPair, isScalar, isSeq, visit } from "yaml";
 import type { Alias, YAMLError } from "yaml";
 import { resolved, scalarOf } from "../../site/parse/goScalars";
+import { YamlAliasTargets } from "../../site/parse/yamlAliases";
 import { MANIFEST_LIMITS, tokensWithin } from "../../site/parse/yamlLimits";
 import { isMap } from "./json";
 import type { Json, JsonMap } from "./json";
@@ -28,7 +29,7 @@ export function parseGoYamlDocuments(text: string): Json[] {
   const lines = new LineCounter();
   const aliases = new Aliases(lines);
   return Array.from(documentsOf(text, lines), ({ errors: [fault], contents }) => {
-    aliases.measure(contents);
+    aliases.add(contents);
     if (fault !== undefined) throw new YamlError(fault, lines.linePos(fault.pos[0]).line);
     return valueOf(contents, aliases.targets);
   });
@@ -41,7 +42,7 @@ export function parseGoYamlDocuments(text: string): Json[] {
 export function checkLimits(text: string): Repeated {
   const lines = new LineCounter();
   const aliases = new Aliases(lines);
-  for (const { contents } of documentsOf(text, lines)) aliases.measure(contents);
+  for (const { contents } of documentsOf(text, lines)) aliases.add(contents);
   return aliases.repeated;
 }
 
@@ -67,18 +68,23 @@ interface Size {
 
 /** Finds the target of each alias, and adds up what they repeat. Visits each node once. */
 class Aliases {
-  readonly targets = new Map<Alias, unknown>();
+  readonly targets = new YamlAliasTargets();
   readonly repeated: Repeated = { aliasNodes: 0, aliasCharacters: 0 };
-  private readonly anchors = new Map<string, { node: unknown; size: Size }>();
+  private readonly anchoredSizes = new Map<unknown, Size>();
 
   constructor(private readonly lines: LineCounter) {}
 
-  measure(node: unknown, level = 0): Size {
+  add(contents: unknown): void {
+    this.targets.add(contents);
+    this.measure(contents);
+  }
+
+  private measure(node: unknown, level = 0): Size {
     if (isAlias(node)) return this.follow(node, level);
     if (!isScalar(node) && !isCollection(node)) return { nodes: 1, characters: 0, depth: 0 };
     // An alias inside of its own anchor would never end.
-    const anchored = { node, size: { nodes: Infinity, characters: 0, depth: 0 } };
-    if (node.anchor !== undefined) this.anchors.set(node.anchor, anchored);
+    const endless = { nodes: Infinity, characters: 0, depth: 0 };
+    if (node.anchor !== undefined) this.anchoredSizes.set(node, endless);
     const size = { nodes: 1, characters: isScalar(node) ? String(node.value).length : 0, depth: 0 };
     for (const item of isScalar(node) ? [] : node.items) {
       for (const part of isPair(item) ? [item.key, item.value] : [item]) {
@@ -88,12 +94,12 @@ class Aliases {
         size.depth = Math.max(size.depth, depth + 1);
       }
     }
-    return (anchored.size = size);
+    if (node.anchor !== undefined) this.anchoredSizes.set(node, size);
+    return size;
   }
 
   private follow(alias: Alias, level: number): Size {
-    const { node, size } = this.anchors.get(alias.source) ?? { size: this.measure(null) };
-    this.targets.set(alias, node);
+    const size = this.anchoredSizes.get(this.targets.get(alias)) ?? this.measure(null);
     this.repeated.aliasNodes += size.nodes;
     this.repeated.aliasCharacters += size.characters;
     const counts = { ...this.repeated, depth: level + size.depth };
@@ -105,7 +111,7 @@ class Aliases {
   }
 }
 
-function valueOf(node: unknown, targets: Aliases["targets"]): Json {
+function valueOf(node: unknown, targets: YamlAliasTargets): Json {
   if (isAlias(node)) return valueOf(targets.get(node), targets);
   if (isScalar(node)) return scalarOf(node);
   if (isSeq(node)) return node.items.map((item) => valueOf(item, targets));

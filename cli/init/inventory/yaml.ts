@@ -1,16 +1,7 @@
 /** An inventory, or a file of variables, in YAML or JSON. Pure. */
-import {
-  LineCounter,
-  isAlias,
-  isCollection,
-  isMap,
-  isNode,
-  isPair,
-  isScalar,
-  isSeq,
-  parseDocument,
-} from "yaml";
+import { LineCounter, isAlias, isMap, isNode, isScalar, isSeq, parseDocument } from "yaml";
 import type { Document } from "yaml";
+import { YamlAliasTargets } from "../../../site/parse/yamlAliases";
 import { LimitError } from "./limits";
 import type { Budget, Position } from "./limits";
 import { MAX_DEPTH, faultAt } from "./model";
@@ -29,7 +20,7 @@ export class YamlFile {
   private readonly lines = new LineCounter();
   private readonly document: Document;
   private readonly entries = new Map<unknown, readonly Entry[]>();
-  private readonly targets: Map<unknown, unknown>;
+  private readonly targets = new YamlAliasTargets();
 
   constructor(
     text: string,
@@ -44,7 +35,7 @@ export class YamlFile {
       if (!(error instanceof RangeError)) throw error;
       throw faultAt({ file }, "the YAML is nested too deeply", "Use fewer levels.");
     }
-    this.targets = targetsOf(this.document);
+    this.targets.add(this.document.contents);
   }
 
   /** Ansible tries YAML first for a file without an extension. */
@@ -151,21 +142,6 @@ export class YamlFile {
   private at(offset: number): Position {
     return { file: this.file, line: Math.max(1, this.lines.linePos(offset).line) };
   }
-}
-
-/** The node of each alias, in one pass. The library searches the whole document for each alias. */
-function targetsOf({ contents }: Document): Map<unknown, unknown> {
-  const anchors = new Map<string, unknown>();
-  const targets = new Map<unknown, unknown>();
-  const pending: unknown[] = [contents];
-  while (pending.length > 0) {
-    const node = pending.pop();
-    if (isAlias(node)) targets.set(node, anchors.get(node.source));
-    else if (isNode(node) && node.anchor !== undefined) anchors.set(node.anchor, node);
-    if (isPair(node)) pending.push(node.value, node.key);
-    else if (isCollection(node)) for (const item of node.items.toReversed()) pending.push(item);
-  }
-  return targets;
 }
 
 const isNull = (node: unknown): boolean => node === null || (isScalar(node) && node.value === null);
