@@ -9,6 +9,7 @@ import { findNewerInFlux } from "../clients/flux/followed";
 import { findNewerCommit, readCheckout, refusalOfRemovals } from "../clients/git/behind";
 import type { Checkout, NewerCommit, SitePaths } from "../clients/git/behind";
 import { ObjectClient } from "../clients/kube/objectClient";
+import { withRemedyBelow } from "../contract/faults";
 import { stopsApi } from "../contract/stoppedCluster";
 import { mapAt, textAt } from "../gitops/tree/json";
 import { isKustomization, isSame, keyOf } from "../gitops/tree/objects";
@@ -93,7 +94,7 @@ export class CheckoutGuard {
 /** Throws unless the user has allowed the rollback. */
 function refuse(newer: NewerCommit, removed: readonly string[]): void {
   const refusal = refusalOfRemovals(newer, removed);
-  if (refusal !== undefined) throw plainError(`${refusal.what}\n  ${refusal.remedy}`);
+  if (refusal !== undefined) throw plainError(withRemedyBelow(refusal.what, refusal.remedy));
 }
 
 /** What the state has and the program lacks, such as `VM web`. */

@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { shellQuoted } from "../base/shell";
+import { withRemedyBelow } from "../contract/faults";
 import { decodePath } from "../site/flakePath";
 import { upward } from "../base/project";
 import { DOCS } from "../contract/manual";
@@ -26,7 +27,7 @@ export function withNixHint(flake: string, message: string): string {
     ? "Nix cannot download an input of the flake. Check the network and the proxy of this " +
       "machine. `pulumi-microvm validate --no-flake` checks the site file without them."
     : (outdatedHint(error) ?? revisionHint(error) ?? untrackedHint(flake, error));
-  return hint === undefined ? message : `${message}\n  ${hint}`;
+  return withRemedyBelow(message, hint);
 }
 
 /** Suggests an update if the flake's mkSite is too old for the site that this program writes. */

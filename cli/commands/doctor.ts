@@ -3,6 +3,7 @@
  * nothing.
  */
 import { findProgram } from "../../base/programs";
+import { withRemedyBelow } from "../../contract/faults";
 import type { StackSite } from "../../site/stack";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
@@ -31,7 +32,7 @@ export async function doctor(terminal: Terminal, flags: DoctorFlags): Promise<Ex
   );
   findings.push(...faults, ...(await siteFindings(terminal, flags, stack)));
   for (const { where, what, remedy } of findings) {
-    terminal.print(`${terminal.paint("yellow", where)}: ${what}\n  ${remedy}`);
+    terminal.print(withRemedyBelow(`${terminal.paint("yellow", where)}: ${what}`, remedy));
   }
   if (findings.length > 0) return EXIT.findings;
   terminal.print(terminal.paint("green", "Nothing is missing."));
@@ -79,7 +80,7 @@ async function siteFindings(
       ...(gitOps === undefined ? [] : await addOnFindings(directory, stack, gitOps)),
     ];
     for (const { what, remedy } of optionalPrograms(model)) {
-      terminal.note(`optional: ${what}\n  ${remedy}`);
+      terminal.note(withRemedyBelow(`optional: ${what}`, remedy));
     }
     if (!hosts) return programs;
     const onHosts = await terminal.during("looking at the hosts", () =>

@@ -1,9 +1,9 @@
+import type { FaultAndRemedy } from "../../contract/faults";
+
 /** Something that is missing or wrong. */
-export interface Finding {
+export interface Finding extends FaultAndRemedy {
   /** `this machine`, or the name of a host. */
   where: string;
-  what: string;
-  remedy: string;
 }
 
 export const here = (what: string, remedy: string): Finding => ({

@@ -1,4 +1,5 @@
 /** Problems on a terminal. Pure. */
+import { withRemedyBelow } from "../../contract/faults";
 import { plural } from "../../contract/plural";
 import type { Problem } from "../preview/model";
 
@@ -6,7 +7,7 @@ import type { Problem } from "../preview/model";
 export function problemText(word: string, { resource, text, remedy, others }: Problem): string {
   const more = others === 0 ? "" : ` and ${others} more`;
   const where = resource === "" ? "" : `${resource}${more}: `;
-  return `${word} ${where}${text.trim()}${remedy === "" ? "" : `\n  ${remedy}`}`;
+  return withRemedyBelow(`${word} ${where}${text.trim()}`, remedy || undefined);
 }
 
 /** The end of a failed run of Pulumi. */

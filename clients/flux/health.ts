@@ -1,6 +1,7 @@
 /** Judges whether Flux does what its sources say. Previews, `up` and `status` share this. Pure. */
 import { z } from "zod";
 import { printable } from "../../base/printable";
+import type { FaultAndRemedy } from "../../contract/faults";
 import { DOCS } from "../../contract/manual";
 import { withoutValues } from "../kube/failure";
 import type { KubeObject } from "../kube/objectClient";
@@ -16,13 +17,11 @@ import type { FluxView, Part } from "./view";
  */
 const STATES = ["suspended", "failing", "pending", "blocked", "parked"] as const;
 
-export interface Trouble {
+/** An object of Flux that is not ready. `what` continues the title to a sentence. */
+export interface Trouble extends FaultAndRemedy {
   /** `KIND NAMESPACE/NAME`. */
   title: string;
   state: (typeof STATES)[number];
-  /** Continues the title to a sentence. */
-  what: string;
-  remedy: string;
 }
 type Verdict = Omit<Trouble, "title">;
 

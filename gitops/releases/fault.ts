@@ -1,5 +1,6 @@
 /** Says why a release cannot be seeded, and where: FILE:LINE. */
 import { readIfPossible } from "../../base/files";
+import type { FaultAndRemedy } from "../../contract/faults";
 import type { TreeObject } from "../tree/objects";
 import { shown } from "../tree/objects";
 import { join } from "node:path";
@@ -12,24 +13,18 @@ import { shownPath } from "../../base/project";
 /** The end of a fault that a part of the tree may explain, if it was not read. */
 export const NOT_IN_TREE = "is not in the tree";
 
-export interface Fault {
+export interface Fault extends FaultAndRemedy {
   object: TreeObject;
   /** The path of the faulty key in the object. */
   path: string[];
-  what: string;
-  /** An instruction. */
-  remedy: string;
 }
 
 /** What is wrong with a value of a chart. */
-export interface ValueFault {
+export interface ValueFault extends FaultAndRemedy {
   /** The path of the value, in the values of the chart. */
   path: string[];
-  what: string;
   /** For a value from a secret, if `what` quotes it. */
   unquoted?: string;
-  /** An instruction. */
-  remedy: string;
 }
 
 export type Problem = Omit<ValueFault, "path">;

@@ -1,8 +1,9 @@
 /** Predicts what stops or delays a drain, from the pods and budgets as they are now. Pure. */
+import type { FaultAndRemedy } from "../../contract/faults";
 import { plural, shortList } from "../../contract/plural";
 import type { Budget, Pod } from "../../clients/kube/objects";
 import { budgetsOf, canMove, isLeft, podName, refusalOf, verdictOf } from "./podRules";
-import type { DrainRules, Obstacle, Target } from "./podRules";
+import type { DrainRules, Target } from "./podRules";
 
 export const ADD_NODE =
   "No other node takes these pods. Add a worker without taints, uncordon or start one, or change " +
@@ -25,13 +26,13 @@ export interface PlannedDrain {
 
 export interface Forecast {
   /** Waiting does not remove these. */
-  refusals: Obstacle[];
+  refusals: FaultAndRemedy[];
   /** The drain waits for these, and fails if they last. */
-  delays: Obstacle[];
+  delays: FaultAndRemedy[];
 }
 
 /** An obstacle, and whether it stays until somebody acts. */
-type Finding = Obstacle & { isLasting: boolean };
+type Finding = FaultAndRemedy & { isLasting: boolean };
 
 export function forecastOf(drain: PlannedDrain): Forecast {
   const { rules, targets, leaving, budgets } = drain;
@@ -51,7 +52,7 @@ export function forecastOf(drain: PlannedDrain): Forecast {
     }),
     ...withFinalizers(ending),
   ];
-  const those = (wanted: boolean): Obstacle[] =>
+  const those = (wanted: boolean): FaultAndRemedy[] =>
     findings.flatMap(({ isLasting, ...obstacle }) => (isLasting === wanted ? [obstacle] : []));
   return { refusals: those(true), delays: those(false) };
 }

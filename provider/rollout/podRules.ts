@@ -1,4 +1,5 @@
 /** Which pods of a node a drain evicts, leaves or refuses: the rules of kubectl. Pure. */
+import type { FaultAndRemedy } from "../../contract/faults";
 import { tolerates } from "../../contract/names";
 import { plural } from "../../contract/plural";
 import type { DrainConfig } from "../../contract/resources/config";
@@ -53,14 +54,8 @@ export function nextToEnd(pods: readonly Pod[]): readonly Pod[] {
 export const podName = ({ namespace, name }: Pick<Pod, "namespace" | "name">): string =>
   `${namespace}/${name}`;
 
-/** Something that stops or delays a drain. */
-export interface Obstacle {
-  what: string;
-  remedy: string;
-}
-
 /** The pods whose eviction the site forbids, and the remedy. Undefined if there are none. */
-export function refusalOf(pods: readonly Pod[], rules: DrainRules): Obstacle | undefined {
+export function refusalOf(pods: readonly Pod[], rules: DrainRules): FaultAndRemedy | undefined {
   const those = (verdict: Verdict): string[] =>
     pods.filter((pod) => verdictOf(pod, rules) === verdict).map(podName);
   const local = those("local-storage");

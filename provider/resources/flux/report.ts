@@ -9,6 +9,7 @@ import { troublesIn } from "../../../clients/flux/health";
 import type { Trouble } from "../../../clients/flux/health";
 import { plainPath, readFlux, sourceOf } from "../../../clients/flux/view";
 import type { FluxView } from "../../../clients/flux/view";
+import { withRemedyBelow } from "../../../contract/faults";
 import { FLUX_FAULT } from "../../../contract/gitops";
 import { plural, shortList } from "../../../contract/plural";
 import type { HostPool } from "../../lifecycle/pool";
@@ -44,7 +45,7 @@ export function warnOf({ log, urn, pool }: Context, troubles: readonly Trouble[]
   const titles = troubles.map(({ title }) => title);
   warned.set(pool, titles);
   for (const one of troubles.slice(0, NAMED)) {
-    log.warning(urn, `${sentenceOf(one)}\n  ${one.remedy}`);
+    log.warning(urn, withRemedyBelow(sentenceOf(one), one.remedy));
   }
   if (troubles.length <= NAMED) return;
   const more = plural(troubles.length - NAMED, "more object");

@@ -1,6 +1,7 @@
 /** Finds changes of the controllers or the endpoint after which kubeconfigs reach no API. */
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
+import { withRemedyBelow } from "../../../contract/faults";
 import { isController } from "../../../contract/names";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 import { ProviderError } from "../../../base/errors";
@@ -42,7 +43,7 @@ export async function checkEndpoint(
   if (before === undefined) return;
   const { name, endpoint, sans } = wanted;
   const warn = (what: string, remedy: string): void =>
-    context.log.warning(context.urn, `${name}: ${what}\n  ${remedy}`);
+    context.log.warning(context.urn, withRemedyBelow(`${name}: ${what}`, remedy));
   const losses = lossesOf(context, wanted, before);
   const serving = controllersIn(wanted.members).filter(({ running }) => running !== false);
   /** The losses at the addresses of an endpoint, and whether it has no other address. */

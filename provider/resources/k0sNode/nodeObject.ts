@@ -1,6 +1,7 @@
 /** The node of a member: sets its labels and taints, ends a cordon, and removes a former node. */
 import { isDeepStrictEqual } from "node:util";
 import type { ClusterAccess } from "../../../clients/k0s/access";
+import { withRemedyBelow } from "../../../contract/faults";
 import { announceAgain, isStopping } from "../../rollout/announcements";
 import { CORDONED, uncordon } from "../../rollout/drain";
 import { isConflict } from "../../../clients/kube/failure";
@@ -84,7 +85,7 @@ export function warnOfReplacedLabels(
   if (replaced.length === 0) return;
   const what = `${wanted.name}: up replaces labels that somebody else has set on its node`;
   const remedy = "To keep them, set them in the site.";
-  context.log.warning(context.urn, `${what}: ${replaced.join(", ")}\n  ${remedy}`);
+  context.log.warning(context.urn, withRemedyBelow(`${what}: ${replaced.join(", ")}`, remedy));
 }
 
 /** The controller keeps its vote. Must be called after k0s has restarted without its kubelet. */

@@ -5,12 +5,13 @@ import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import type { Call } from "../../../clients/host/operation";
 import { openWorkers } from "../../../clients/k0s/members";
 import { translating } from "../../../clients/kube/failure";
+import type { FaultAndRemedy } from "../../../contract/faults";
+import { withRemedyBelow } from "../../../contract/faults";
 import { list } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
 import { areAllStopped } from "../../lifecycle/stoppedApi";
 import { forecastOf } from "../../rollout/drainForecast";
 import type { Forecast } from "../../rollout/drainForecast";
-import type { Obstacle } from "../../rollout/podRules";
 import { refuseAlarm } from "./alarms";
 
 /** Does nothing if the API does not answer. The change itself reports that, or repairs it. */
@@ -78,12 +79,15 @@ export function reportForecast(
   const who = list(names);
   const { timeoutSeconds } = pool.cluster().config.drain;
   for (const { what, remedy } of delays) {
-    log.warning(urn, `${who}: the drain waits up to ${timeoutSeconds} s for ${what}\n  ${remedy}`);
+    const delay = `${who}: the drain waits up to ${timeoutSeconds} s for ${what}`;
+    log.warning(urn, withRemedyBelow(delay, remedy));
   }
   if (refusals.length === 0) return;
-  const all = (key: keyof Obstacle): string[] => [...new Set(refusals.map((one) => one[key]))];
+  const all = (key: keyof FaultAndRemedy): string[] => [
+    ...new Set(refusals.map((one) => one[key])),
+  ];
   const what = `${who} cannot be drained, because of ${all("what").join("; ")}`;
   const remedy = all("remedy").join(" ");
   if (condition === undefined) throw new ProviderError("checks", what, remedy);
-  log.warning(urn, `${condition}: ${what}\n  ${remedy}`);
+  log.warning(urn, withRemedyBelow(`${condition}: ${what}`, remedy));
 }

@@ -7,6 +7,7 @@ import { stackOwnership } from "../../../base/ownership";
 import { parsePciDevices } from "../../../clients/host/facts/pciFacts";
 import type { PciDevice } from "../../../clients/host/facts/pciFacts";
 import { askTogether } from "../../../clients/host/rounds";
+import type { FaultAndRemedy } from "../../../contract/faults";
 import type { Context } from "../../lifecycle/resource";
 import { awaitsSystem } from "./obstacles";
 
@@ -24,9 +25,7 @@ export interface Around {
   nics?: readonly string[];
 }
 
-interface Fault {
-  what: string;
-  remedy: string;
+interface Fault extends FaultAndRemedy {
   /** A new system of the host may remove it. */
   isOfSystem?: true;
 }
