@@ -57,3 +57,6 @@ export function refuseNewer(what: string, text: string | undefined): void {
     "A newer release has written it: upgrade pulumi-microvm in this project.",
   );
 }
+
+/** In these phases a volume needs no image: it is not created yet, or its removal has begun. */
+export const PHASES_WITHOUT_IMAGE = ["creating", "trashing", "deleting"];

@@ -2,6 +2,8 @@
  * Typed property values: the only file that knows how Pulumi marks secrets and unknowns.
  * Source of the markers: pulumi/pulumi sdk/go/common/resource/{sig,plugin/rpc}.go.
  */
+import { isMap as isJsonMap } from "../contract/json";
+
 export const SIGNATURE_KEY = "4dabf18193072939515e22adb298388d";
 export const SECRET_SIGNATURE = "1b47061264138c4ac30d75fd1eb44270";
 const OUTPUT_SIGNATURE = "d0e6a833031e9bbcd3f4e8bde6ca49a4";
@@ -41,13 +43,7 @@ export type Plain = null | boolean | number | string | Unknown | Plain[] | { [ke
 export type PlainMap = Record<string, Plain>;
 
 export function isMap(value: Value | undefined): value is ValueMap {
-  return (
-    typeof value === "object" &&
-    value !== null &&
-    !Array.isArray(value) &&
-    !(value instanceof Secret) &&
-    !(value instanceof Unknown)
-  );
+  return !(value instanceof Secret) && !(value instanceof Unknown) && isJsonMap(value);
 }
 
 /** The value of a decoded map that Pulumi marks as a secret or an output. */

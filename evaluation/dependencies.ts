@@ -7,6 +7,7 @@ import { readlinkSync, realpathSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { z } from "zod";
 import { readIfPossible } from "../base/files";
+import { getOrCreate } from "../contract/collections";
 import { ifPossible } from "../contract/errors";
 import { contentAt, hashJson, treeAt, typeAt } from "./files";
 import { nixReadSchema } from "./reads";
@@ -59,9 +60,7 @@ export class ReadDigests {
   /** The digest of what a read finds in the current snapshot. It is computed once for a pass. */
   private digestOf(one: NixRead): string {
     const key = `${one.kind} ${one.name}`;
-    const digest = this.digests.get(key) ?? hashJson([this.resultOf(one)]);
-    this.digests.set(key, digest);
-    return digest;
+    return getOrCreate(this.digests, key, () => hashJson([this.resultOf(one)]));
   }
 
   /** Repeats a read without Nix. The value changes whenever Nix would find something else. */

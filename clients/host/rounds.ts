@@ -1,4 +1,5 @@
 /** Questions to a hypervisor that many VMs of a pass ask. They share one run of the script. */
+import { getOrCreate } from "../../contract/collections";
 import type { Hypervisor } from "./host";
 import type { Call } from "./operation";
 import { Shared } from "../../base/shared";
@@ -63,8 +64,7 @@ export async function askTogether(
   script: "address-users" | "image-writers" | "pci-devices",
   words: readonly string[],
 ): Promise<string[][]> {
-  const ofHost = ROUNDS.get(host) ?? new Map<string, Rounds>();
-  const rounds = ofHost.get(script) ?? new Rounds(host, script, "asked");
-  ROUNDS.set(host, ofHost.set(script, rounds));
+  const ofHost = getOrCreate(ROUNDS, host, () => new Map<string, Rounds>());
+  const rounds = getOrCreate(ofHost, script, () => new Rounds(host, script, "asked"));
   return (await rounds.ask(call, words)).map((line) => line.split("\t"));
 }

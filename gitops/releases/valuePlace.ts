@@ -7,6 +7,7 @@ import { LineCounter, isAlias, isMap, isScalar, isSeq, parseAllDocuments } from 
 import type { Document } from "yaml";
 import { readIfPossible } from "../../base/files";
 import { shownPath } from "../../base/project";
+import { getOrCreate } from "../../contract/collections";
 import { ifPossible } from "../../contract/errors";
 import { checkLimits, parseGoYaml } from "../tree/goYaml";
 import { atPath, scalarText, textAt } from "../tree/json";
@@ -39,11 +40,8 @@ export function valueLocator(
 ): Locate {
   const inOwnFile = locator(root);
   const parsed = new Map<string, Leaf[]>();
-  const leavesIn = (file: string): Leaf[] => {
-    const leaves = parsed.get(file) ?? leavesOf(readIfPossible(join(root, file)) ?? "");
-    parsed.set(file, leaves);
-    return leaves;
-  };
+  const leavesIn = (file: string): Leaf[] =>
+    getOrCreate(parsed, file, () => leavesOf(readIfPossible(join(root, file)) ?? ""));
   const find = (object: TreeObject, path: string[], visited: TreeObject[]): string => {
     const { made, origin } = object;
     if (origin.file === "" && origin.kustomization === "") {

@@ -2,6 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { gzipSync } from "node:zlib";
 import { z } from "zod";
+import { shellQuoted } from "../../base/shell";
 
 const common = { mode: z.string(), owner: z.string() };
 const image = z.object({ bytes: z.number(), type: z.string(), label: z.string() });
@@ -19,11 +20,9 @@ type Entry = z.infer<typeof entry>;
 export const machineFiles = z.record(z.string(), entry);
 export type MachineFiles = z.infer<typeof machineFiles>;
 
-const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
-
 /** Prints one line for each file below `roots`. `leftOut`: patterns of find's `-path`. */
 export function listingScript(roots: readonly string[], leftOut: readonly string[]): string {
-  const pruned = leftOut.map((pattern) => `-path ${quoted(pattern)} -prune -o`).join(" ");
+  const pruned = leftOut.map((pattern) => `-path ${shellQuoted(pattern)} -prune -o`).join(" ");
   return String.raw`
     for root in ${roots.join(" ")}; do
       [ ! -e "$root" ] || find "$root" ${pruned} -type d,f,l -printf '%y %m %u:%g %s %p\n'
@@ -67,8 +66,8 @@ export function writingScript(
   contentOf: (image: string) => string | undefined = () => undefined,
 ): string {
   const lines = Object.entries(files).flatMap(([path, file]) => {
-    const target = quoted(root + path);
-    if ("link" in file) return [`ln -sfn ${quoted(file.link)} ${target}`];
+    const target = shellQuoted(root + path);
+    if ("link" in file) return [`ln -sfn ${shellQuoted(file.link)} ${target}`];
     const create = creation(file, target, contentOf(path));
     return [create, `chown ${file.owner} ${target}`, `chmod ${file.mode} ${target}`];
   });
@@ -76,11 +75,13 @@ export function writingScript(
 }
 
 function creation(file: Entry, target: string, content: string | undefined): string {
-  if ("text" in file) return `printf %s ${quoted(file.text)} >${target}`;
+  if ("text" in file) return `printf %s ${shellQuoted(file.text)} >${target}`;
   if ("gzip" in file) return `echo ${file.gzip} | base64 -d | gunzip >${target}`;
   if (!("image" in file)) return `mkdir -p ${target}`;
   const { bytes, type, label } = file.image;
   const empty = `truncate -s ${bytes} ${target}`;
-  const filled = content === undefined ? "" : `-d ${quoted(content)}`;
-  return type === "" ? empty : `${empty}; mkfs.${type} -q -L ${quoted(label)} ${filled} ${target}`;
+  const filled = content === undefined ? "" : `-d ${shellQuoted(content)}`;
+  return type === ""
+    ? empty
+    : `${empty}; mkfs.${type} -q -L ${shellQuoted(label)} ${filled} ${target}`;
 }

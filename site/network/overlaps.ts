@@ -1,4 +1,5 @@
 /** Finds overlaps among many networks, without comparing each pair. Pure. */
+import { getOrCreate } from "../../contract/collections";
 import { prefixBitsOf } from "../../contract/ip";
 
 /** A prefix. The numbers are positions in the list of owners. */
@@ -21,9 +22,7 @@ export function overlapSearch<Owner>(
     for (const cidr of cidrsOf(owner)) {
       let branch = root;
       for (const bit of prefixBitsOf(cidr)) {
-        const next = branch.next.get(bit) ?? branchOf(index);
-        branch.next.set(bit, next);
-        branch = next;
+        branch = getOrCreate(branch.next, bit, () => branchOf(index));
       }
       branch.exact = Math.min(branch.exact, index);
     }

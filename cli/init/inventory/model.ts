@@ -1,4 +1,5 @@
 /** The hosts, groups and variables of an Ansible inventory, with Ansible's precedence. Pure. */
+import { getOrCreate } from "../../../contract/collections";
 import { YAML_LIMITS } from "../../../site/parse/yamlLimits";
 import { CliError, EXIT } from "../../errors";
 import { Budget, LimitError, placeOf } from "./limits";
@@ -191,11 +192,7 @@ export class Groups {
 
 export function memoized<T extends object>(compute: (key: string) => T): (key: string) => T {
   const known = new Map<string, T>();
-  return (key) => {
-    const value = known.get(key) ?? compute(key);
-    known.set(key, value);
-    return value;
-  };
+  return (key) => getOrCreate(known, key, () => compute(key));
 }
 
 const circleAt = ({ child, at }: Link): CliError =>

@@ -6,7 +6,7 @@ import type { Inputs } from "../../../contract/resources/hypervisor";
 import { ProviderError } from "../../../base/errors";
 import { otherOwnerOf, stackOwnership } from "../../../base/ownership";
 import type { Owner } from "../../../base/ownership";
-import { parseRecord } from "../../../base/record";
+import { PHASES_WITHOUT_IMAGE, parseRecord } from "../../../base/record";
 import type { OwnershipRecord } from "../../../base/record";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { pathUnder } from "../shared/renamed";
@@ -85,9 +85,6 @@ function refuseSystemRemoval({ system, bootId, records }: HostFacts, host: strin
   );
 }
 
-/** In these phases a volume needs no image. */
-const WITHOUT_IMAGE = ["creating", "trashing", "deleting"];
-
 function refuseVolumeRemoval(
   { images }: HostFacts,
   host: string,
@@ -101,7 +98,7 @@ function refuseVolumeRemoval(
     const remedy = "Move the image to the path of the link.";
     throw new ProviderError("foreign", `${what} is a link to ${found.target}`, remedy);
   }
-  if (found !== undefined || bytes === 0 || WITHOUT_IMAGE.includes(phase)) return;
+  if (found !== undefined || bytes === 0 || PHASES_WITHOUT_IMAGE.includes(phase)) return;
   throw new ProviderError(
     "data-loss",
     `${what} is missing: is its disk mounted?`,

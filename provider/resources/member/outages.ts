@@ -4,6 +4,7 @@ import { within } from "../../../base/wait";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { listPolicies } from "../../../clients/kube/servicePools";
 import { listBalancedServices } from "../../../clients/kube/services";
+import { getOrCreate } from "../../../contract/collections";
 import { outageLines } from "../../../contract/outages";
 import type { Context } from "../../lifecycle/resource";
 import { outagesOf } from "../../rollout/planOutages";
@@ -29,8 +30,7 @@ export async function reportOutages(
 ): Promise<string[]> {
   if (downtimes.length === 0) return [];
   const { pool, log, urn } = context;
-  const reading = readings.get(pool) ?? readAnnouncements(context);
-  readings.set(pool, reading);
+  const reading = getOrCreate(readings, pool, () => readAnnouncements(context));
   try {
     const services = outagesOf(pool.cluster().config, await reading, downtimes);
     if (services.length > 0) log.notice({ kind: "services", urn, services });

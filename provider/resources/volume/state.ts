@@ -2,7 +2,7 @@
 import { AS_STATED } from "../../../contract/resources/volume";
 import type { Inputs, State } from "../../../contract/resources/volume";
 import { stackPrefix } from "../../../base/urn";
-import { parseRecord } from "../../../base/record";
+import { PHASES_WITHOUT_IMAGE, parseRecord } from "../../../base/record";
 import type { OwnershipRecord } from "../../../base/record";
 import type { HostFacts, ImageFact } from "../../../clients/host/facts/hostFacts";
 import { isStopped } from "../../../clients/host/facts/vmFacts";
@@ -37,9 +37,6 @@ export function parseContent(text: string): { kind: ContentKind | undefined; det
 }
 
 export const keyOf = (wanted: Inputs): string => `${wanted.vm}.${wanted.name}`;
-
-/** Not created yet, or its removal was interrupted. The script handles both. */
-const WITHOUT_IMAGE = ["creating", "trashing", "deleting"];
 
 /** Key, VM and image of a volume on a host. */
 type Place = Pick<Inputs, "vm" | "image"> & { key: string };
@@ -143,7 +140,7 @@ export function volumesOf(facts: HostFacts, vm: string): string[] {
 }
 
 function statusOf(phase: string, hasImage: boolean, isHeld: boolean): string {
-  if (!hasImage && !WITHOUT_IMAGE.includes(phase)) return "missing";
+  if (!hasImage && !PHASES_WITHOUT_IMAGE.includes(phase)) return "missing";
   return phase === "ready" && isHeld ? "held" : phase;
 }
 
