@@ -104,7 +104,7 @@ export class HostPool {
   }
 
   /** The Helm releases of the cluster. */
-  gitOps(): ClusterReleases {
+  releases(): ClusterReleases {
     return (this.addOns ??= new ClusterReleases(this.cluster(), this.config.helm));
   }
 

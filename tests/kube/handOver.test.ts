@@ -42,9 +42,9 @@ const adopter = (name: string): ValueMap => ({
 
 /** What Flux does, but for its field manager: an upgrade by somebody else. */
 async function upgradeByFlux(name: string, version: "1.0.0" | "1.1.0"): Promise<void> {
-  const gitOps = seeds.pass(name).pool.gitOps();
+  const releases = seeds.pass(name).pool.releases();
   const target = [name, seeds.charts[version], `--namespace=${name}`];
-  await gitOps.helm.run(seeds.pass(name), gitOps.cluster, {
+  await releases.helm.run(seeds.pass(name), releases.cluster, {
     args: ["upgrade", ...target, "--server-side=true", "--force-conflicts"],
     input: "",
     secrets: [],

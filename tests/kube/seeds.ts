@@ -47,8 +47,8 @@ export class Seeds {
   pass(name: string, { urn = URN, program = this.helm.program } = {}): Context {
     const keep = (_urn: string, text: string): void => void this.said.push(text);
     const context = contextOf(`${urn}${name}`, { info: keep, warning: keep });
-    const gitOps = new ClusterReleases(this.cluster.access, program);
-    jest.spyOn(context.pool, "gitOps").mockReturnValue(gitOps);
+    const releases = new ClusterReleases(this.cluster.access, program);
+    jest.spyOn(context.pool, "releases").mockReturnValue(releases);
     this.cluster.requests.length = 0;
     return context;
   }
@@ -92,10 +92,10 @@ export class Seeds {
   /** Installed by somebody with Helm at hand. */
   async byHand(name: string): Promise<void> {
     const context = this.pass(name);
-    const gitOps = context.pool.gitOps();
+    const releases = context.pool.releases();
     const target = [name, this.charts["1.0.0"], `--namespace=${name}`, "--create-namespace"];
     const command = { args: ["install", ...target], input: "", secrets: [], doing: "by hand" };
-    await gitOps.helm.run(context, gitOps.cluster, command);
+    await releases.helm.run(context, releases.cluster, command);
   }
 }
 

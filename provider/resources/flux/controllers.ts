@@ -250,7 +250,7 @@ async function converge(
   recorded: State | undefined,
 ): Promise<State> {
   const limits = within(context, context.workSeconds);
-  const { inventory } = context.pool.gitOps();
+  const { inventory } = context.pool.releases();
   inventory.forget();
   const before = await look(context, limits, wanted, recorded);
   refuseForeign(wanted, before);

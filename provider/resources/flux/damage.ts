@@ -45,7 +45,7 @@ export async function findingsOf(
   state: State,
   manifests: readonly Manifest[],
 ): Promise<Findings> {
-  const { inventory, cluster } = context.pool.gitOps();
+  const { inventory, cluster } = context.pool.releases();
   const compared = await inventory.compare(context, manifests, PART_OF_FLUX);
   // The manifests define their own kinds, and a missing definition is reported.
   const found = { ...compared, unserved: [] };

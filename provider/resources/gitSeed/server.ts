@@ -111,7 +111,7 @@ export async function awaitsRestoring(
   const path = `/api/v1/namespaces/${namespace}/services/${service}`;
   try {
     const found = await context.pool.cluster().objects(call).get(path);
-    return found === undefined || (await context.pool.gitOps().hasDamage(call, namespace));
+    return found === undefined || (await context.pool.releases().hasDamage(call, namespace));
   } catch {
     return false;
   }
@@ -129,7 +129,7 @@ export async function isDown(context: Context, wanted: Inputs): Promise<boolean>
 }
 
 export function notPushed({ pool }: Context, { repository, node = "" }: Inputs): string {
-  const { config } = pool.gitOps().cluster;
+  const { config } = pool.releases().cluster;
   const host = config.members[memberNames(config)(node)]?.host;
   const what = `${repository}: nothing is pushed, because the node ${node} of the Git server`;
   if (host === undefined || pool.closed(host) !== "forgotten") {

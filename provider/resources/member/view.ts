@@ -274,7 +274,7 @@ export function peersOf({ controllers }: ClusterView): string[] | undefined {
 
 /** Nodes that may be down: the site stops their VMs, or closes their hypervisors. */
 export function stoppedNodes({ pool }: Context): Set<string> {
-  const { config } = pool.gitOps().cluster;
+  const { config } = pool.releases().cluster;
   const workers = Object.entries(config.members).filter(([, { role }]) => isWorker(role));
   const stopped = workers.filter(
     ([, { running, host }]) => running === false || pool.closed(host) !== undefined,

@@ -98,13 +98,13 @@ export async function applySeed(
  * new certificates, and install the newest version of a range.
  */
 async function restore(context: Context, wanted: Inputs, release: Release): Promise<void> {
-  const gitOps = context.pool.gitOps();
-  if (!isDamaged(await gitOps.inspect(context, release))) return;
-  const damage = await gitOps.inspect(context, release, parseManifests);
+  const releases = context.pool.releases();
+  if (!isDamaged(await releases.inspect(context, release))) return;
+  const damage = await releases.inspect(context, release, parseManifests);
   const whole = (one: Manifest) => asOfRelease(one, release);
   context.status(restoringText(damage));
   try {
-    await gitOps.inventory.restore(context, damage, managerOf(wanted, release), whole);
+    await releases.inventory.restore(context, damage, managerOf(wanted, release), whole);
   } catch (error) {
     if (!(error instanceof ApiFailure)) throw error;
     const secrets = [...secretsOf(context, wanted), ...secretsIn(damage.missing.map(whole))];
@@ -123,7 +123,7 @@ async function tookWrites(
 ): Promise<boolean> {
   if (gate.cephCluster === undefined) return true;
   const { namespace, name } = gate.cephCluster;
-  const objects = context.pool.gitOps().cluster.objects(context);
+  const objects = context.pool.releases().cluster.objects(context);
   const unmet = await translating(releaseName, cluster, () =>
     blockedWrites(objects, namespace, name),
   );
@@ -226,7 +226,7 @@ async function giveFields(
   { from, to }: { from: string; to: string },
 ): Promise<void> {
   if (owner === "pulumi") return;
-  const applier = new Applier(context.pool.gitOps().cluster, context, to);
+  const applier = new Applier(context.pool.releases().cluster, context, to);
   const objects = await parseManifests(manifest, namespace);
   await translating(releaseName, cluster, async () => {
     for (const { apiVersion, kind, namespace, name } of objects) {
@@ -259,16 +259,16 @@ async function runHelm(
   installed: readonly Manifest[] = [],
 ): Promise<void> {
   context.status(`${verb} chart ${chartText(chartOf(wanted))}`);
-  const gitOps = context.pool.gitOps();
+  const releases = context.pool.releases();
   try {
     const { leftOut } = await leavingOut((kinds) => {
       refuseLeavingOut(wanted, kinds, installed);
       const command = commandOf(context, wanted, verb, argsOf(kinds.length > 0));
-      return gitOps.helm.run(context, gitOps.cluster, { ...command, leftOut: kinds });
+      return releases.helm.run(context, releases.cluster, { ...command, leftOut: kinds });
     });
     if (leftOut.length > 0) context.log.warning(context.urn, leftOutText(wanted, leftOut));
   } finally {
-    gitOps.forget();
+    releases.forget();
   }
 }
 
@@ -300,7 +300,7 @@ export function secretsOf({ secretInputs = [] }: Context, { values }: Inputs): s
 async function unlock(context: Context, wanted: Inputs, release: Release): Promise<void> {
   const { namespace, name, revision } = release;
   context.status(`revision ${revision} is ${release.status}: it was interrupted`);
-  const objects = context.pool.gitOps().cluster.objects(context);
+  const objects = context.pool.releases().cluster.objects(context);
   const path = recordPath(namespace, name, revision);
   await translating(wanted.releaseName, wanted.cluster, () =>
     objects.patch(path, unlockPatch(release)).catch((error: unknown) => {
@@ -329,7 +329,7 @@ async function passGates(
       : ` If pods need the objects that were left out (${leftOut.join(", ")}), disable that ` +
         `feature in ${wanted.adopter === undefined ? "values" : "firstValues"} of the seed.`;
   await translating(wanted.releaseName, wanted.cluster, () =>
-    awaitGates(context, context.pool.gitOps().cluster, {
+    awaitGates(context, context.pool.releases().cluster, {
       name: wanted.releaseName,
       gates,
       seconds,

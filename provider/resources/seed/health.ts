@@ -12,7 +12,7 @@ import { isHandedOver, releaseKey } from "./state";
 import type { Inputs, Observed, State } from "./state";
 
 export async function findingsOf(context: Context, { release }: Observed): Promise<Findings> {
-  return release === undefined ? noFindings() : context.pool.gitOps().inspect(context, release);
+  return release === undefined ? noFindings() : context.pool.releases().inspect(context, release);
 }
 
 export async function warnOfHealth(
@@ -79,7 +79,7 @@ function remedyWithFlux({ helmRelease, release }: Observed, damage: Damage): str
 }
 
 async function unreadyIn(context: Context, { gate }: Inputs, found: Findings): Promise<Unmet[]> {
-  const objects = context.pool.gitOps().cluster.objects(context);
+  const objects = context.pool.releases().cluster.objects(context);
   const workloads = gate.workloads ? found.workloads : [];
   const stopped = stoppedNodes(context);
   const mayBeDown = stopped.size > 0 && unreadyOf(workloads).length > 0;

@@ -38,7 +38,7 @@ export async function scopesOf(
 ): Promise<Map<string, boolean>> {
   const scopes = new Map<string, boolean>();
   for (const apiVersion of new Set(kinds.map(apiVersionOf))) {
-    const served = await servedKinds(context.pool.gitOps().cluster, context, apiVersion);
+    const served = await servedKinds(context.pool.releases().cluster, context, apiVersion);
     for (const { kind, namespaced } of served) scopes.set(kindOf({ apiVersion, kind }), namespaced);
   }
   return scopes;
@@ -61,7 +61,7 @@ export function foreseeKinds(context: Context, manifests: readonly Manifest[]): 
     if (spec === undefined) continue;
     for (const { name } of spec.versions.filter(({ served }) => served)) {
       const kind = kindOf({ apiVersion: `${spec.group}/${name}`, kind: spec.names.kind });
-      context.pool.gitOps().foreseen.set(kind, spec.scope === "Namespaced");
+      context.pool.releases().foreseen.set(kind, spec.scope === "Namespaced");
     }
   }
 }

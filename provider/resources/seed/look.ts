@@ -28,12 +28,12 @@ export async function lookAt(
   wanted: Inputs,
   { again = false } = {},
 ): Promise<Observed> {
-  const gitOps = context.pool.gitOps();
+  const releases = context.pool.releases();
   const { releaseName, storageNamespace } = wanted;
   return translating(wanted.releaseName, wanted.cluster, async () => {
-    const seen = await (again ? gitOps.observeAgain(context) : gitOps.observe(context));
+    const seen = await (again ? releases.observeAgain(context) : releases.observe(context));
     const made = seen.made.get(releaseKey(wanted));
-    const release = made ?? (await gitOps.find(context, storageNamespace, releaseName));
+    const release = made ?? (await releases.find(context, storageNamespace, releaseName));
     const helmRelease = helmReleaseFor(wanted, seen);
     // An absent release is left to Flux only if the tree has a HelmRelease for it.
     const isGone = !release && !helmRelease && wanted.adopter !== undefined;
@@ -49,7 +49,7 @@ export async function lookAt(
  * Flux does not install the release.
  */
 async function findsFlux(context: Context): Promise<boolean> {
-  const objects = context.pool.gitOps().cluster.objects(context);
+  const objects = context.pool.releases().cluster.objects(context);
   if ((await objects.get(ROOT_KUSTOMIZATION)) !== undefined) return true;
   // The tree may give it another name.
   return (await objects.list(KUSTOMIZATIONS)).length > 0;
@@ -139,10 +139,10 @@ async function restartedByRevision(
   { storageNamespace, releaseName, namespace }: Inputs,
   revision: number,
 ): Promise<string[]> {
-  const gitOps = context.pool.gitOps();
+  const releases = context.pool.releases();
   const [before, after] = await Promise.all(
     [revision - 1, revision].map((one) =>
-      gitOps.record(context, storageNamespace, releaseName, one),
+      releases.record(context, storageNamespace, releaseName, one),
     ),
   );
   if (before === undefined || after === undefined) return [];
@@ -164,7 +164,7 @@ export async function versionsOf(
   context: Context,
   workloads: readonly Workload[],
 ): Promise<Versions> {
-  const objects = context.pool.gitOps().cluster.objects(context);
+  const objects = context.pool.releases().cluster.objects(context);
   const found = await Promise.all(
     workloads.map(async (workload) => {
       const object = await objects.get(workload.path);

@@ -28,7 +28,7 @@ export async function renderInCluster(
   wanted: Inputs,
   isUpgrade: boolean,
 ): Promise<Rendered> {
-  const { helm, cluster, foreseen } = context.pool.gitOps();
+  const { helm, cluster, foreseen } = context.pool.releases();
   const args = renderArgs(targetOf(wanted), { by: "server", isUpgrade });
   const command = commandOf(context, withTrust(wanted), "rendering", args);
   const { result, leftOut: absent } = await leavingOut((leftOut) =>
@@ -66,7 +66,7 @@ export async function renderForNewCluster(
   });
   if (all === undefined) return undefined;
   foreseeKinds(context, all);
-  const { foreseen } = context.pool.gitOps();
+  const { foreseen } = context.pool.releases();
   const kinds = [...new Set(all.map(kindOf))].sort();
   const leftOut = kinds.filter((kind) => !isBuiltIn(kind) && !foreseen.has(kind));
   return { manifests: all.filter((one) => !leftOut.includes(kindOf(one))), leftOut };
@@ -118,5 +118,5 @@ async function renderAlone(context: Context, wanted: Inputs, how: How): Promise<
 
 function runAlone(context: Context, wanted: Inputs, verb: string, args: string[]): Promise<string> {
   const call = { ...context, ...within(context, CHART_SECONDS) };
-  return context.pool.gitOps().helm.runAlone(call, commandOf(context, wanted, verb, args));
+  return context.pool.releases().helm.runAlone(call, commandOf(context, wanted, verb, args));
 }

@@ -70,7 +70,7 @@ async function explainRestoring(
   wanted: Inputs,
   release: Release,
 ): Promise<string | undefined> {
-  const damage = await context.pool.gitOps().inspect(context, release, parseManifests);
+  const damage = await context.pool.releases().inspect(context, release, parseManifests);
   if (!isDamaged(damage)) return undefined;
   await askCluster(context, wanted, release, damage.missing);
   return `${restoringText(damage)} from revision ${release.revision}`;
@@ -84,7 +84,7 @@ async function askCluster(
   manifests: readonly Manifest[],
 ): Promise<void> {
   const { releaseName: name, namespace } = wanted;
-  const { cluster, foreseen } = context.pool.gitOps();
+  const { cluster, foreseen } = context.pool.releases();
   const objects = manifests
     .filter((one) => !foreseen.has(kindOf(one)))
     .map((one) => asOfRelease(one, { name, namespace }));
@@ -144,7 +144,7 @@ async function changeLines(
 ): Promise<string[]> {
   const kinds = [...before, ...after].map(kindOf);
   const served = await translating(releaseName, cluster, () => scopesOf(context, kinds));
-  const scopes = new Map([...context.pool.gitOps().foreseen, ...served]);
+  const scopes = new Map([...context.pool.releases().foreseen, ...served]);
   const scoped = (one: Manifest): Manifest =>
     scopes.get(kindOf(one)) === false ? { ...one, namespace: "" } : one;
   return linesOf(changesOf(before.map(scoped), after.map(scoped))).map((line) => `  ${line}`);

@@ -36,7 +36,7 @@ export async function withStorageClass(
   const values = parseValues(withFirstValues(wanted, undefined).values);
   const persistence = claiming.safeParse(values).data?.persistence;
   if (persistence === undefined) return wanted;
-  const objects = seen && context.pool.gitOps().cluster.objects(context);
+  const objects = seen && context.pool.releases().cluster.objects(context);
   const path = `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${persistence.claimName}`;
   const storageClass = await translating(releaseName, cluster, async () => {
     const existing = await objects?.get(path);

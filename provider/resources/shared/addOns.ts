@@ -85,7 +85,7 @@ export async function warnOfUnready(
 ): Promise<void> {
   if (unready.length === 0) return;
   const about = unready.flatMap((one) => one.about);
-  const reasons = await reasonsFor(context, context.pool.gitOps().cluster, about);
+  const reasons = await reasonsFor(context, context.pool.releases().cluster, about);
   const title = `${name} is not ready: ${unready.map(({ why }) => why).join("; ")}`;
   warn(context, title, ...atMost(MOST, reasons), remedy);
 }

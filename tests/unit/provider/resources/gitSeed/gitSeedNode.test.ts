@@ -15,7 +15,7 @@ afterEach(() => bench.close());
 
 function context(): Context {
   const made = contextWith(bench.cluster, said);
-  Object.assign(made.pool, { gitOps: () => ({ cluster: bench.cluster }) });
+  Object.assign(made.pool, { releases: () => ({ cluster: bench.cluster }) });
   return made;
 }
 
@@ -117,8 +117,8 @@ test("a server that lacks objects is drift, and is seeded when it is restored", 
   const { before, commit } = await seeded();
   const { inputs } = before;
   const damaged = context();
-  const gitOps = { cluster: bench.cluster, hasDamage: () => Promise.resolve(true) };
-  Object.assign(damaged.pool, { gitOps: () => gitOps });
+  const releases = { cluster: bench.cluster, hasDamage: () => Promise.resolve(true) };
+  Object.assign(damaged.pool, { releases: () => releases });
   bench.cluster.isReady = false;
   const state = (await bound.read(damaged, "id", inputs, before.state))?.properties ?? {};
   expect([...bound.diff(state, inputs, inputs, []).keys()]).toEqual(["status"]);

@@ -47,10 +47,10 @@ export class FakeSeeds {
     const context = contextWith(this.api, this.said);
     const config = clusterSchema.parse({ name: "production", members: {}, drain: {} });
     const stream = () => Promise.reject(new Error("Helm does not run"));
-    const gitOps = new ClusterReleases(Object.assign(this.api, { config, stream }), undefined);
-    jest.spyOn(gitOps.helm, "run").mockImplementation(() => this.helm());
-    jest.spyOn(gitOps.helm, "runAlone").mockImplementation(() => this.helm());
-    Object.assign(context.pool, { gitOps: () => gitOps });
+    const releases = new ClusterReleases(Object.assign(this.api, { config, stream }), undefined);
+    jest.spyOn(releases.helm, "run").mockImplementation(() => this.helm());
+    jest.spyOn(releases.helm, "runAlone").mockImplementation(() => this.helm());
+    Object.assign(context.pool, { releases: () => releases });
     return context;
   }
 

@@ -155,7 +155,7 @@ test("a gate does not wait for nodes on a hypervisor in maintenance", () => {
     kw3: { ...worker, host: "open", hostName: "worker-3", running: false },
   };
   const config = clusterSchema.parse({ name: "production", members, drain: {} });
-  Object.assign(context.pool, { gitOps: () => ({ cluster: { config } }) });
+  Object.assign(context.pool, { releases: () => ({ cluster: { config } }) });
   expect([...stoppedNodes(context)]).toEqual(["worker-1", "worker-3"]);
 });
 
@@ -164,7 +164,7 @@ test("a preview says where the volume is, and what Flux does to the version", as
   const away = () => Promise.reject(new ProviderError("unreachable", "production: no answer"));
   const pods = "{ template: { metadata: { labels: { helm.sh/chart: demo-1.0.0 } } } }";
   const helm = { runAlone: () => Promise.resolve(MANIFEST.replace("{}", pods)) };
-  Object.assign(context.pool, { gitOps: () => ({ observe: away, helm, foreseen: new Map() }) });
+  Object.assign(context.pool, { releases: () => ({ observe: away, helm, foreseen: new Map() }) });
   const said = (more: object): Promise<string | undefined> =>
     explainSeed(context, wanted(more), undefined);
   const values = JSON.stringify({ nodeSelector: { "kubernetes.io/hostname": "worker-1" } });
@@ -186,7 +186,7 @@ test("a preview without a cluster refuses another Helm, unless Flux has the rele
   const context = contextOf("urn");
   const away = () => Promise.reject(new ProviderError("unreachable", "production: no answer"));
   const helm = new Helm("/nonexistent/helm");
-  Object.assign(context.pool, { gitOps: () => ({ observe: away, helm }) });
+  Object.assign(context.pool, { releases: () => ({ observe: away, helm }) });
   await expect(explainSeed(context, wanted(), undefined)).rejects.toThrow(/Install Helm 4 on this/);
   const status = { owner: "flux", status: "handed over", revision: 1 } as const;
   const adopted = { generations: {}, uids: {}, adopted: true, restarted: [] };
@@ -202,8 +202,8 @@ describe("a HelmRelease that the tree suspends", () => {
     const seen = { made: new Map(), helmReleases };
     const none = () => Promise.resolve(undefined);
     const cluster = { objects: () => ({ get: none, list: () => Promise.resolve([]) }) };
-    const gitOps = { observe: () => Promise.resolve(seen), find: none, cluster };
-    Object.assign(context.pool, { gitOps: () => gitOps });
+    const releases = { observe: () => Promise.resolve(seen), find: none, cluster };
+    Object.assign(context.pool, { releases: () => releases });
     const inputs = wanted({ adopter });
     return Promise.resolve(seed.refuse?.(context, inputs, undefined, undefined, undefined));
   };
