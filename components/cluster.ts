@@ -31,7 +31,7 @@ interface ClusterAddress {
 }
 
 /** Name of the resource. It is constant, because a stack has at most one cluster. */
-export const CLUSTER = "cluster";
+const CLUSTER = "cluster";
 
 export class Cluster extends pulumi.ComponentResource {
   readonly output: pulumi.Output<ClusterOutput>;
@@ -136,7 +136,7 @@ export interface ClusterArgs {
   hosts: ReadonlyMap<string, HypervisorHost>;
 }
 
-export interface NodesArgs extends ClusterArgs {
+interface NodesArgs extends ClusterArgs {
   parent: pulumi.Resource;
   resource: K0sCluster;
 }
@@ -163,7 +163,7 @@ function registerNodes(args: NodesArgs): Map<string, K0sNode> {
 }
 
 /** For `dependsOn`. Each rejects if it has failed. */
-export function joined(nodes: Iterable<[string, K0sNode]>): Promise<K0sNode>[] {
+function joined(nodes: Iterable<[string, K0sNode]>): Promise<K0sNode>[] {
   return [...nodes].map(([name, node]) => dependencyOn(node, `The member ${name}`));
 }
 
@@ -212,7 +212,7 @@ async function neededBy(machine: MicroVm, after: Dependencies): Promise<pulumi.R
 }
 
 /** The evaluation requires `k0s` of each machine with a role. */
-export function memberOf(vm: VmModel, { machines }: FlakeOutput): K0sMember | undefined {
+function memberOf(vm: VmModel, { machines }: FlakeOutput): K0sMember | undefined {
   const { name, role, hypervisor: host, ip: address, restart, running } = vm;
   const { toplevel, k0s, hardware } = requireEntry(machines, name);
   if (role === undefined || k0s === undefined) return undefined;

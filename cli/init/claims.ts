@@ -9,7 +9,7 @@ import { parseRecord, refuseNewer } from "../../base/record";
 import { describeStack } from "../../provider/operations";
 import { routerIdOf } from "../../site/cluster/virtualIp";
 import { numbersUpTo } from "../../site/vm/count";
-import { CliError, EXIT } from "../errors";
+import { CliError, EXIT, refuse } from "../errors";
 import type { Claims, Facts } from "./facts";
 import type { Host } from "./hosts";
 import { addressesIn } from "./nat";
@@ -102,9 +102,8 @@ function requireReadable({ destination, hostKey }: Hop, facts: Facts, { otherSit
   }
   const faulty = otherSites.find(({ model, text }) => !model && text.includes(hostKey));
   if (faulty === undefined) return;
-  throw new CliError(
+  refuse(
     `${faulty.path} also uses ${destination}, but has errors, so its VMs are unknown`,
-    EXIT.usage,
     `Correct them: npx pulumi-microvm validate --site ${shellWord(shownPath(faulty.file))}`,
   );
 }

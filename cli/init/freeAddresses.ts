@@ -1,5 +1,5 @@
 /** Asks the LAN, from a host, for addresses that nobody answers for. */
-import { CliError, EXIT } from "../errors";
+import { CliError, EXIT, refuse } from "../errors";
 import { freeInAll } from "./copies";
 import type { Copies } from "./copies";
 import { parseNeighbours } from "./facts";
@@ -64,9 +64,8 @@ export async function freeAddresses(
   }
   const each = copies ? ` for each of ${copies.count} copies, ${copies.addressStep} apart` : "";
   const where = range === undefined ? lan.network : "--addresses";
-  throw new CliError(
+  refuse(
     `${where} has too few free addresses: found ${free.length}, the site needs ${machines}${each}`,
-    EXIT.usage,
     "Name a range with more free addresses: --addresses FIRST-LAST",
   );
 }

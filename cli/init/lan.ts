@@ -12,7 +12,7 @@ import {
   prefixOf,
 } from "../../contract/ip";
 import { isThisMachine } from "../../site/hypervisor/thisMachine";
-import { CliError, EXIT } from "../errors";
+import { CliError, EXIT, refuse } from "../errors";
 import type { Address, Facts, Link } from "./facts";
 import { WIRED, isOnWifi, natUplink } from "./nat";
 import type { Hop } from "./ssh";
@@ -133,9 +133,8 @@ function usableUplinks({ name, facts }: { name: string; facts: Facts }, range: R
   const reasons = verdicts.flatMap(({ link, address, verdict }) =>
     typeof verdict === "string" ? [`${formatAddress(address)} on ${link.name} ${verdict}`] : [],
   );
-  throw new CliError(
+  refuse(
     `${name} has no LAN for VMs: ${reasons.join("; ") || "it has no IPv4 address"}`,
-    EXIT.usage,
     "VMs need their own addresses in a wired network of the host. Connect a card or a VLAN to a " +
       "private network, or name addresses that you own there with --addresses FIRST-LAST." +
       (verdicts.some(({ link }) => link.kind === "wireless")

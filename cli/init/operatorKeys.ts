@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { outputOf } from "../../base/process";
 import { printable } from "../../base/printable";
 import { operatorKey } from "../../site/parse/scalars";
-import { CliError, EXIT, messageOf } from "../errors";
+import { messageOf, refuse } from "../errors";
 
 /** The keys in `files`. Without files: those of the agent, or else those in ~/.ssh. */
 export async function operatorKeys(files: readonly string[]): Promise<string[]> {
@@ -13,9 +13,8 @@ export async function operatorKeys(files: readonly string[]): Promise<string[]> 
   const inAgent = keysIn(await outputOf("ssh-add", ["-L"], { timeoutMs: 10_000 }).catch(() => ""));
   const keys = inAgent.length > 0 ? inAgent : ownKeys();
   if (keys.length > 0) return distinct(keys);
-  throw new CliError(
+  refuse(
     "neither the SSH agent nor ~/.ssh has a public key",
-    EXIT.usage,
     "Pass the key that may log in to the VMs: --operator-key FILE.pub",
   );
 }
@@ -30,20 +29,20 @@ function ownKeys(): string[] {
 }
 
 function keysOfFile(file: string): string[] {
-  const refuse = (what: string): CliError =>
-    new CliError(`--operator-key ${file}: ${what}`, EXIT.usage, "Name a .pub file of SSH.");
+  const refuseFile = (what: string): never =>
+    refuse(`--operator-key ${file}: ${what}`, "Name a .pub file of SSH.");
   let text: string;
   try {
     text = readFileSync(file, "utf8");
   } catch (error) {
-    throw refuse(messageOf(error));
+    return refuseFile(messageOf(error));
   }
-  if (text.includes("PRIVATE KEY-----")) throw refuse("this is a private key");
+  if (text.includes("PRIVATE KEY-----")) refuseFile("this is a private key");
   const faulty = text
     .split("\n")
     .findIndex((line) => /^\s*[^#\s]/.test(line) && keysIn(line).length === 0);
-  if (faulty >= 0) throw refuse(`line ${faulty + 1} is not a public key`);
-  if (keysIn(text).length === 0) throw refuse("it has no key");
+  if (faulty >= 0) refuseFile(`line ${faulty + 1} is not a public key`);
+  if (keysIn(text).length === 0) refuseFile("it has no key");
   return keysIn(text);
 }
 

@@ -8,7 +8,7 @@ import { parseSiteWithWarnings } from "../../site/load";
 import type { SiteModel } from "../../site/model";
 import { SiteError } from "../../site/parse/issues";
 import { nixOf } from "../../contract/resources/network";
-import { CliError, EXIT } from "../errors";
+import { refuse } from "../errors";
 import { agrees } from "../question";
 import { isShared, notShared } from "./claims";
 import { addressesOf } from "./copies";
@@ -70,7 +70,7 @@ export async function chooseVms(hosts: readonly Host[], { flags, site }: Request
     }
     if (flags.cluster === undefined) return oneEach(hosts, "vm");
     const remedy = `Omit --cluster, or first add a cluster to the site: ${DOCS}/cluster.md.`;
-    throw new CliError("the site has no cluster that the hosts could join", EXIT.usage, remedy);
+    refuse("the site has no cluster that the hosts could join", remedy);
   }
   const members = cluster(hosts, flags.storage);
   const needsCluster = flags.cluster === true || flags.gitops === true;
@@ -133,14 +133,14 @@ export async function place(
 
 /** The values of `addressStep` that leave room beside the VMs of a copy, the largest first. */
 function widerSteps(count: number, vms: number, services: number): number[] {
-  const roomy = count * ROOMY_STEP <= MOST_SPREAD ? ROOMY_STEP : 0;
+  const roomy = count * ROOMY_STEP <= MAX_SPREAD ? ROOMY_STEP : 0;
   const steps = [Math.max(roomy, vms + services), vms + services, vms + Math.min(1, services)];
   return [...new Set(steps)].filter((step) => step > vms);
 }
 
 /** Leaves addresses for more VMs, because another step later would move those of all copies. */
 const ROOMY_STEP = 10;
-const MOST_SPREAD = 100;
+const MAX_SPREAD = 100;
 
 const PLATFORM = `${process.arch === "arm64" ? "aarch64" : "x86_64"}-${process.platform}`;
 
@@ -246,9 +246,8 @@ export function modelOf(text: string, file: string): SiteModel {
     const ofSite = error.issues.find(
       ({ path }) => path[0] === "copies" || path[1] === "loadBalancer",
     );
-    throw new CliError(
+    refuse(
       `the site would be invalid with these hosts: ${issues.join("; ")}`,
-      EXIT.usage,
       ofSite?.remedy ??
         "Correct that on the host, in your SSH configuration, or in the existing site.",
     );

@@ -3,7 +3,7 @@ import { fingerprint, keyBlob } from "../../clients/ssh/hostKey";
 import type { HypervisorModel, SshEndpoint } from "../../site/model";
 import { isHostOf, isIPv4Network } from "../../contract/ip";
 import { DOCS } from "../../contract/manual";
-import { CliError, EXIT } from "../errors";
+import { CliError, EXIT, refuse } from "../errors";
 import { agrees, answerTo } from "../question";
 import type { Terminal } from "../terminal";
 import { claimsOn, isShared } from "./claims";
@@ -48,9 +48,8 @@ export async function readHosts(
   const added = hops.filter((hop) => inSite(hop) === undefined);
   if (site !== undefined && flags.add !== true && added.length > 0) {
     const missing = added.map((hop) => hop.destination).join(", ");
-    throw new CliError(
+    refuse(
       `${request.siteFile} already exists, without ${missing}`,
-      EXIT.usage,
       `${listed.length === 0 ? "Pass --add to extend it. " : ""}For another site, use ` +
         "-C DIRECTORY or -s STACK.",
     );
@@ -147,9 +146,8 @@ function requireDistinct(
 ): void {
   const twin = others.find(({ hostKey }) => hostKey === hop.hostKey);
   if (twin !== undefined) {
-    throw new CliError(
+    refuse(
       `${twin.destination} and ${hop.destination} have the same host key`,
-      EXIT.usage,
       "Name each host once. If one is a clone of the other, give it new host keys and a " +
         "new /etc/machine-id.",
     );
@@ -188,7 +186,7 @@ function keyConfirmation(trusted: readonly string[]) {
     const remedy = `${compare}\n  If it is the same, pass: --host-key ${shown}`;
     const isTrusted =
       process.stdin.isTTY && (await agrees(`${what}\n${compare}\nIs it the same?`, remedy, false));
-    if (!isTrusted) throw new CliError(what, EXIT.usage, remedy);
+    if (!isTrusted) refuse(what, remedy);
     accepted.add(shown);
   };
 }

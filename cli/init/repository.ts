@@ -12,7 +12,7 @@ import {
 import { dirname, join } from "node:path";
 import { stringify } from "yaml";
 import { z } from "zod";
-import { CliError, EXIT, messageOf } from "../errors";
+import { CliError, EXIT, messageOf, refuse } from "../errors";
 import { PLATFORMS } from "./hosts";
 import type { Host } from "./hosts";
 import { COPY, platformModule, systemModule } from "./nixText";
@@ -173,9 +173,8 @@ export function checkFiles(directory: string, files: Files, absent: readonly str
     ...[...new Set(absent.map((path) => dirname(path)))].filter(isFile),
   ];
   if (conflicts.length === 0) return differing;
-  throw new CliError(
+  refuse(
     `${directory} already has ${conflicts.join(", ")}; init overwrites no file`,
-    EXIT.usage,
     "Move these files away, or use another directory: -C DIRECTORY",
   );
 }

@@ -8,7 +8,7 @@ import { isHostOf, isIPv4Network, networkOf, overlap } from "../../contract/ip";
 import { rangeText } from "../../contract/loadBalancer";
 import { DOCS } from "../../contract/manual";
 import { formatSize } from "../../contract/sizes";
-import { CliError, EXIT } from "../errors";
+import { refuse } from "../errors";
 import { isShared } from "./claims";
 import type { Facts } from "./facts";
 import { validName } from "./hosts";
@@ -420,5 +420,5 @@ export function insert(text: string, path: readonly string[], entries: object): 
     return below(text.slice(0, start) + text.slice(end), start, line.search(/\S/) + 2);
   }
   const remedy = "Write its entries in place, without an alias.";
-  throw new CliError(`init cannot extend ${path.join(".")} of the site`, EXIT.usage, remedy);
+  refuse(`init cannot extend ${path.join(".")} of the site`, remedy);
 }

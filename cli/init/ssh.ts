@@ -10,7 +10,7 @@ import { COMMAND, encodeStdin, script } from "../../clients/ssh/script";
 import type { Parameters } from "../../clients/ssh/script";
 import { configOptions, settingsOf } from "../../clients/ssh/userConfig";
 import type { Settings } from "../../clients/ssh/userConfig";
-import { CliError, EXIT, messageOf } from "../errors";
+import { CliError, EXIT, messageOf, refuse } from "../errors";
 import { parseAnswer } from "./facts";
 import type { Answer } from "./facts";
 import { shellWord } from "./quote";
@@ -71,7 +71,7 @@ export async function resolveHop(
 ): Promise<Hop> {
   if (depth > MAX_HOPS) {
     const remedy = "Correct ProxyJump in your SSH configuration.";
-    throw new CliError(`${destination}: the jump hosts form a loop`, EXIT.usage, remedy);
+    refuse(`${destination}: the jump hosts form a loop`, remedy);
   }
   const configuration = await configurationOf(destination);
   const { hostName, port, user, proxyJump } = configuration;
@@ -170,7 +170,7 @@ async function configurationOf(destination: string): Promise<Settings> {
     return found;
   } catch (error) {
     const remedy = "Write [USER@]HOST as for ssh, and check your SSH configuration.";
-    throw new CliError(messageOf(error), EXIT.usage, remedy);
+    refuse(messageOf(error), remedy);
   }
 }
 

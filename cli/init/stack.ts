@@ -5,7 +5,7 @@ import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { z } from "zod";
 import { isNotInstalled, outputOf } from "../../base/process";
-import { CliError, EXIT, messageOf } from "../errors";
+import { CliError, EXIT, messageOf, refuse } from "../errors";
 import { passphraseFile } from "../state/passphrase";
 import { writeWhole } from "./repository";
 
@@ -50,9 +50,8 @@ export async function requireUnusedName(scratch: string, project: string, stack:
     throw new CliError(`the stacks cannot be listed: ${messageOf(error)}`, EXIT.failed, remedy);
   });
   if (!stacks.some((name) => `/${name}`.endsWith(`/${project}/${lastPart(stack)}`))) return;
-  throw new CliError(
+  refuse(
     `Pulumi's backend already has the stack ${stack} of a project ${project}`,
-    EXIT.usage,
     "Give this project another name: --name NAME",
   );
 }

@@ -46,7 +46,7 @@ export interface PushedTree extends SiteRepository {
   branch: string;
   /** OWNER/NAME in Gitea. */
   repository: string;
-  /** As in `GitSeedArgs`. */
+  /** As in the inputs of `GitSeed`. */
   notApplied?: string[] | undefined;
   /** Absent: Flux does not read them. */
   submodules?: Submodule[] | undefined;

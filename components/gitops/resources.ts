@@ -1,6 +1,6 @@
 /** The resource classes of what runs in the cluster. components/resources.ts has the others. */
 import type { SeedChart } from "../../contract/gitops";
-import type { InputsOf } from "../../contract/resources";
+import type { InputsOf, ResourceType } from "../../contract/resources";
 import type { Writers } from "../../contract/resources/fields";
 import type { SeedGate } from "../../contract/resources/seed";
 import { resourceClass } from "../sdk/managed";
@@ -12,45 +12,32 @@ export interface Writing extends pulumi.Resource {
   readonly writers: pulumi.Output<Writers>;
 }
 
-export type ClusterApiArgs = ArgsOf<InputsOf<"ClusterApi">>;
+type Args<T extends ResourceType> = ArgsOf<InputsOf<T>>;
 
 /** The API as this machine reaches it. Objects of @pulumi/kubernetes depend on it. */
-export class ClusterApi extends resourceClass(
-  "ClusterApi",
-  "connection",
-  "status",
-)<ClusterApiArgs> {}
-
-export type GitSeedArgs = ArgsOf<InputsOf<"GitSeed">>;
+export class ClusterApi extends resourceClass("ClusterApi", "connection", "status")<
+  Args<"ClusterApi">
+> {}
 
 /** The user's repository as a branch of the Git server in the cluster. */
-export class GitSeed extends resourceClass("GitSeed", "seeded")<GitSeedArgs> {}
-
-export type FluxControllersArgs = ArgsOf<InputsOf<"FluxControllers">>;
+export class GitSeed extends resourceClass("GitSeed", "seeded")<Args<"GitSeed">> {}
 
 /** Flux's controllers and kinds, until Flux applies them itself. */
-export class FluxControllers extends resourceClass(
-  "FluxControllers",
-  "writers",
-)<FluxControllersArgs> {}
-
-export type FluxHandOverArgs = ArgsOf<InputsOf<"FluxHandOver">>;
+export class FluxControllers extends resourceClass("FluxControllers", "writers")<
+  Args<"FluxControllers">
+> {}
 
 /** Flux has applied what was pushed. */
-export class FluxHandOver extends resourceClass("FluxHandOver", "writers")<FluxHandOverArgs> {}
+export class FluxHandOver extends resourceClass("FluxHandOver", "writers")<Args<"FluxHandOver">> {}
 
 /** Reports on a Flux that Pulumi does not install. */
-export class FluxWatch extends resourceClass("FluxWatch")<ArgsOf<InputsOf<"FluxWatch">>> {}
-
-export type LoadBalancerArgs = ArgsOf<InputsOf<"LoadBalancer">>;
+export class FluxWatch extends resourceClass("FluxWatch")<Args<"FluxWatch">> {}
 
 /** The addresses of Services, for a site without a GitOps tree. */
-export class LoadBalancer extends resourceClass("LoadBalancer")<LoadBalancerArgs> {}
-
-export type VolumeRetentionArgs = ArgsOf<InputsOf<"VolumeRetention">>;
+export class LoadBalancer extends resourceClass("LoadBalancer")<Args<"LoadBalancer">> {}
 
 /** The volume of each claim outlives that claim. */
-export class VolumeRetention extends resourceClass("VolumeRetention")<VolumeRetentionArgs> {}
+export class VolumeRetention extends resourceClass("VolumeRetention")<Args<"VolumeRetention">> {}
 
 export type SeedArgs = ArgsOf<
   Omit<InputsOf<"Seed">, "chart" | "gate"> & { chart: SeedChart; gate: SeedGate },

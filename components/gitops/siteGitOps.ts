@@ -27,7 +27,7 @@ import type { GitOpsReading, GitOpsSecrets } from "../../gitops/readGitOps";
  * Gitea's default MIN_PASSWORD_LENGTH, in bytes. The first start accepts any password. At each
  * later start, the chart runs `change-password`, which requires this length.
  */
-const SHORTEST_PASSWORD = 8;
+const MIN_PASSWORD_BYTES = 8;
 
 export async function readSiteGitOps(
   gitOps: GitOpsModel,
@@ -75,9 +75,9 @@ async function withPasswordOf(
       `giteaPassword differs from the password in ${file}: pulumi config rm giteaPassword`,
     );
   }
-  if (Buffer.byteLength(password) < SHORTEST_PASSWORD) {
+  if (Buffer.byteLength(password) < MIN_PASSWORD_BYTES) {
     throw new pulumi.RunError(
-      `the password in ${file} has fewer than ${SHORTEST_PASSWORD} characters, so Gitea would ` +
+      `the password in ${file} has fewer than ${MIN_PASSWORD_BYTES} characters, so Gitea would ` +
         "not start again: write a longer one with sops",
     );
   }
@@ -86,9 +86,9 @@ async function withPasswordOf(
 
 async function requirePassword({ giteaPassword }: ClusterSecrets): Promise<void> {
   if (giteaPassword === undefined) throw new pulumi.RunError(NO_PASSWORD);
-  if (Buffer.byteLength(await valueOf(giteaPassword)) >= SHORTEST_PASSWORD) return;
+  if (Buffer.byteLength(await valueOf(giteaPassword)) >= MIN_PASSWORD_BYTES) return;
   throw new pulumi.RunError(
-    `giteaPassword has fewer than ${SHORTEST_PASSWORD} characters, so Gitea would not start ` +
+    `giteaPassword has fewer than ${MIN_PASSWORD_BYTES} characters, so Gitea would not start ` +
       `again: ${SET} giteaPassword`,
   );
 }

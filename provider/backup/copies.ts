@@ -51,7 +51,7 @@ export async function copyEarlier(copying: Copying, hosts: readonly string[]): P
 }
 
 /** Hypervisor -> the names of the backups that it keeps. */
-export type BackupsByHost = ReadonlyMap<string, readonly string[]>;
+type BackupsByHost = ReadonlyMap<string, readonly string[]>;
 
 /**
  * Whether the host has room for the copy without removing a backup that no other hypervisor has.

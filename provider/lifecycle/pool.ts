@@ -2,7 +2,7 @@
 import { ClusterAccess } from "../../clients/k0s/access";
 import type { MemberHosts } from "../../clients/k0s/access";
 import { K0sGuest } from "../../clients/k0s/k0sGuest";
-import { ProviderError, isRefused } from "../../base/errors";
+import { ProviderError } from "../../base/errors";
 import { ClusterReleases } from "../../clients/helm/releases";
 import { Faults } from "../../clients/host/faults";
 import { Rollout, RolloutQueue } from "../rollout/rollout";
@@ -64,7 +64,6 @@ export class HostPool {
     remedy: (failed) =>
       `Fix ${failed} first, or set maintenance: true for it. Maintenance allows no creation: ` +
       "take what is new on it out of the site until then.",
-    isHarmless: isRefused,
   });
 
   /** Set before the first change of this process. Previews and refreshes only read. */

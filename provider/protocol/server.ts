@@ -3,7 +3,6 @@ import { setMaxListeners } from "node:events";
 import * as grpc from "@grpc/grpc-js";
 import { Any } from "google-protobuf/google/protobuf/any_pb";
 import { Empty } from "google-protobuf/google/protobuf/empty_pb";
-import { ErrorResourceInitFailed } from "@pulumi/pulumi/proto/provider_pb";
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
 import { PluginInfo } from "@pulumi/pulumi/proto/plugin_pb";
 import { Status } from "@pulumi/pulumi/proto/status_pb";
@@ -35,7 +34,7 @@ type Handler<Request, Response> = (request: Request) => Response | Promise<Respo
 
 const READ_TIMEOUT_SECONDS = 120;
 /** Limit for a call that makes changes. Each step of the call has its own, shorter limit. */
-const LONGEST_CALL_SECONDS = 7 * 24 * 3600;
+const MAX_CALL_SECONDS = 7 * 24 * 3600;
 
 const FUNCTIONS = new Map([
   [ASK_CLUSTER, askCluster],
@@ -234,7 +233,7 @@ export class Provider {
     const urn = request.getUrn();
     const asked = request.getTimeout?.() ?? 0;
     const reading = asked > 0 ? asked : READ_TIMEOUT_SECONDS;
-    const seconds = readsOnly ? reading : LONGEST_CALL_SECONDS;
+    const seconds = readsOnly ? reading : MAX_CALL_SECONDS;
     return {
       urn,
       deadline: Date.now() + seconds * 1000,
@@ -328,7 +327,7 @@ function statusOf(error: unknown): grpc.ServiceError {
 
 /** Adds the google.rpc.Status that the engine reads (sdk/go rpcerror). */
 function addInitFailed(metadata: grpc.Metadata, code: number, error: InitFailed): void {
-  const detail = new ErrorResourceInitFailed();
+  const detail = new pb.ErrorResourceInitFailed();
   detail.setId(error.id);
   detail.setReasonsList(error.reasons.map(engineText));
   const any = new Any();

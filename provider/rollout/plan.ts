@@ -102,8 +102,8 @@ function nextMove(desired: DesiredCluster, members: Members): Move | undefined {
 }
 
 function found({ members, founder }: DesiredCluster): Move {
-  const [first] = byName(controllersOf(members));
-  return { action: "found", names: [founder ?? first?.name ?? ""] };
+  const [first] = namesOf(controllersOf(members)).sort();
+  return { action: "found", names: [founder ?? first ?? ""] };
 }
 
 function removeController(desired: DesiredCluster, members: Members): Move | undefined {
@@ -201,16 +201,12 @@ const down = (members: Members): Members => members.filter((member) => !isAvaila
 const room = ({ maxUnavailable }: DesiredCluster, members: Members): number =>
   Math.max(1, maxUnavailable - unavailable(drainedAsDown(members, [])).length);
 
-function byName<T extends { name: string }>(members: readonly T[]): T[] {
-  return [...members].sort((a, b) => (a.name < b.name ? -1 : 1));
-}
-
 function some(
   action: Action,
   members: readonly { name: string }[],
   limit: number,
 ): Move | undefined {
-  const names = namesOf(byName(members)).slice(0, limit);
+  const names = namesOf(members).sort().slice(0, limit);
   return names.length === 0 ? undefined : { action, names };
 }
 
@@ -268,7 +264,7 @@ function stepOf(
   };
 }
 
-export interface MemberChange {
+interface MemberChange {
   /** The changes in words, for the plan. Empty if nothing changes. */
   reasons: string[];
   /** Whether k0s or the VM restarts or stops. */

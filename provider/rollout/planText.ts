@@ -2,7 +2,6 @@
 import { END_CLUSTER } from "../../base/remedies";
 import type { ClusterAction, ClusterStep } from "../../contract/notices";
 import { quorumSize } from "../../clients/k0s/members";
-import type { Quorum } from "../../clients/k0s/members";
 import { DOCS } from "../../contract/manual";
 import { list } from "../../contract/plural";
 import type { Plan, Step } from "./plan";
@@ -42,8 +41,8 @@ function describeStep(step: Step): string {
   const why = reasons.length === 0 ? "" : ` (${reasons.join(", ")})`;
   const quorum = affectsQuorum(step) ? `: ${quorumChange(step)}` : "";
   const interruption = interruptsApi
-    ? `; the API can be unavailable meanwhile: ${healthOf(before)}, ` +
-      `and ${quorumSize(before.voters)} needed`
+    ? `; the API can be unavailable meanwhile: ${before.healthy} of ${before.voters} ` +
+      `controllers healthy, and ${quorumSize(before.voters)} needed`
     : "";
   return `${names.join(", ")} ${verb}${why}${quorum}${interruption}`;
 }
@@ -72,10 +71,6 @@ function quorumChange({ before, during, after }: Step): string {
   const healthy = [before.healthy, ...lowest, after.healthy].join(" -> ");
   const quorum = `quorum ${from} -> ${quorumSize(after.voters)}`;
   return `healthy controllers ${healthy} of ${after.voters}, ${quorum}`;
-}
-
-function healthOf({ healthy, voters }: Quorum): string {
-  return `${healthy} of ${voters} controllers healthy`;
 }
 
 export function sentence(reason: Reason): string {

@@ -20,8 +20,6 @@ const GATHER_MS = 500;
 const MEMBER_CHANGE: RolloutWords = {
   what: "the change",
   remedy: (failed) => `Repair ${failed}, or correct what changes in it. Then run up again.`,
-  // A change that the gate or a drain refuses has changed nothing.
-  isHarmless: isRefused,
 };
 
 /** The changes of a cluster's members that are under way. Each provider process has one. */
@@ -59,11 +57,6 @@ interface RolloutWords {
   /** The change in words, for example `the switch`. */
   what: string;
   remedy: (failed: string) => string;
-  /**
-   * Whether a failure changed nothing, so that other changes may continue. Default: every failure
-   * stops them.
-   */
-  isHarmless?: (error: unknown) => boolean;
 }
 
 /**
@@ -86,7 +79,8 @@ export class RolloutQueue {
       try {
         return await work();
       } catch (error) {
-        if (this.words.isHarmless?.(error) !== true) this.failed ??= name;
+        // A change that a check refuses has changed nothing, so the others may continue.
+        if (!isRefused(error)) this.failed ??= name;
         throw error;
       }
     };

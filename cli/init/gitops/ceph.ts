@@ -13,7 +13,7 @@ export const VOLUME = "osd";
 /** Of a worker: an OSD, a monitor, a manager and the CSI drivers, beside the other add-ons. */
 const LEAST = { vcpu: 2, memoryMiB: CEPH_MEMORY_MIB, osdMiB: 10 * GIB };
 /** Volumes start small, because they can grow and never shrink. */
-const MOST_OSD_MIB = 32 * GIB;
+const MAX_OSD_MIB = 32 * GIB;
 /** With less, the daemons request less than in the template. */
 const AMPLE_MEMORY_MIB = 8 * GIB;
 
@@ -37,7 +37,7 @@ export const hasVolume = ({ volumes }: VmModel): boolean =>
 
 /** The volumes of the site count in full, because their images are sparse or do not exist yet. */
 export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
-  const ceph: Ceph = { workers: [], sizeMiB: MOST_OSD_MIB, reasons: [] };
+  const ceph: Ceph = { workers: [], sizeMiB: MAX_OSD_MIB, reasons: [] };
   for (const { name, facts, copies: stacks = 1 } of hosts) {
     const own = vms.filter(({ hypervisor }) => hypervisor === name);
     const workers = own.filter(({ role, running }) => role === "worker" && running);

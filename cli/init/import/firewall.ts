@@ -3,6 +3,7 @@
  * is open to everyone, and the host's rule may not be. Pure.
  */
 import { addressOf, networkOf } from "../../../contract/ip";
+import { atMost } from "../../../contract/plural";
 import { printable } from "../../../base/printable";
 import type { SiteModel, VmModel } from "../../../site/model";
 import type { ListedVm } from "../inventory/machines";
@@ -32,11 +33,10 @@ export function firewallNotes(
       .some((word) => marks.has(word) || marks.has(word.replace(/:[\d-]+$/, ""))),
   );
   if (rules.length === 0) return notes;
-  const more = rules.length > MAX_RULES ? [`and ${rules.length - MAX_RULES} more`] : [];
   return [
     ...notes,
     `The site lacks these firewall rules of ${host.name}, which name its VMs or their networks:\n` +
-      indented([...rules.slice(0, MAX_RULES), ...more]),
+      indented(atMost(MAX_RULES, rules)),
   ];
 }
 

@@ -3,7 +3,7 @@ import { stringify } from "yaml";
 import { DOCS } from "../../../contract/manual";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import type { SiteModel } from "../../../site/model";
-import { CliError, EXIT } from "../../errors";
+import { CliError, refuse } from "../../errors";
 import type { Host } from "../hosts";
 import { modelOf } from "../plan";
 import { importSite } from "../siteText";
@@ -42,9 +42,8 @@ export function selectVms(hosts: readonly OfHost[], stated: SiteModel | undefine
     }
   }
   if (vms.length > 0 || stated !== undefined) return { vms, notes };
-  throw new CliError(
+  refuse(
     `no VM of the inventory can be imported:\n  ${notes.join("\n  ")}`,
-    EXIT.usage,
     "Correct that. For new VMs, run init with the hosts in place of --from-inventory.",
   );
 }

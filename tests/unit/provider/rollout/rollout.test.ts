@@ -1,5 +1,6 @@
 /** Hosts switch their systems one at a time, and no further host after a failure. */
 import { RolloutQueue } from "../../../../provider/rollout/rollout";
+import { ProviderError } from "../../../../base/errors";
 import { Limiter } from "../../../../base/limit";
 import { Wait } from "../../../../base/wait";
 
@@ -52,9 +53,9 @@ test("a change that waits within its turn does not begin after a failure", async
 });
 
 test("a failure that has changed nothing does not stop the others", async () => {
-  const words = { what: "the change", remedy: () => "", isHarmless: () => true };
-  const queue = new RolloutQueue(new Limiter(1), words);
-  const first = queue.run(wait(), () => Promise.reject(new Error("refused")), { name: "c1" });
+  const queue = newQueue();
+  const refusal = new ProviderError("checks", "refused");
+  const first = queue.run(wait(), () => Promise.reject(refusal), { name: "c1" });
   const second = queue.run(wait(), () => Promise.resolve("changed"), { name: "c2" });
   await expect(first).rejects.toThrow("refused");
   await expect(second).resolves.toBe("changed");
