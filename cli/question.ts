@@ -2,16 +2,14 @@
 import { createInterface } from "node:readline/promises";
 import { advice } from "./advice";
 import { printableLines } from "../base/printable";
-import { CliError, EXIT } from "./errors";
+import { CliError, EXIT, refuse } from "./errors";
 import { interruptible } from "./interrupt";
 import type { Terminal } from "./terminal";
 import { wrapForTerminal } from "./wrap";
 
 /** `remedy`: how to answer without a terminal. Throws if `signal` is aborted. */
 export async function ask(question: string, remedy: string, signal: AbortSignal): Promise<string> {
-  if (!process.stdin.isTTY) {
-    throw new CliError("there is no terminal to ask", EXIT.usage, remedy);
-  }
+  if (!process.stdin.isTTY) refuse("there is no terminal to ask", remedy);
   const lines = createInterface({ input: process.stdin, output: process.stderr });
   try {
     const prompt = wrapForTerminal(printableLines(advice(question)), process.stderr.columns);

@@ -5,7 +5,7 @@ import { advice } from "./advice";
 import { fitted } from "./progress/display";
 import type { Screen } from "./progress/display";
 
-type Style = "red" | "yellow" | "green" | "bold" | "dim";
+type Style = "red" | "yellow" | "green";
 
 export interface Terminal {
   /** A result. */
@@ -53,26 +53,19 @@ export function processTerminal(): Terminal {
     paint: (style, text) => styleText(style, text, { stream: process.stdout }),
     async during(what, work) {
       const start = Date.now();
-      const say = (): void => {
+      const tick = (): void => {
         const seconds = Math.round((Date.now() - start) / 1000);
         const line = `${typeof what === "string" ? what : what()} ... ${seconds} s`;
         process.stderr.write(isTerminal ? `${clear}${fitted(line, process.stderr)}` : `${line}\n`);
+        timer = setTimeout(tick, isTerminal ? EVERY_MS.terminal : EVERY_MS.log);
       };
-      const state: { timer: NodeJS.Timeout | undefined; isShown: boolean } = {
-        timer: undefined,
-        isShown: false,
-      };
-      const tick = (): void => {
-        say();
-        state.isShown = true;
-        state.timer = setTimeout(tick, isTerminal ? EVERY_MS.terminal : EVERY_MS.log);
-      };
-      state.timer = setTimeout(tick, AFTER_MS);
+      const first = setTimeout(tick, AFTER_MS);
+      let timer = first;
       try {
         return await work();
       } finally {
-        clearTimeout(state.timer);
-        if (state.isShown) process.stderr.write(clear);
+        clearTimeout(timer);
+        if (timer !== first) process.stderr.write(clear);
       }
     },
   };

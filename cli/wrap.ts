@@ -83,7 +83,7 @@ function piecesOf(line: string, room: number): Piece[] {
   return clauses.flatMap((words) => {
     const bare = words.map((word) => plain(word).trim());
     const start = bare.findIndex((word) => COMMAND_START.test(word));
-    const isCode = isComment || bare.some((word) => CODE_SIGN.test(word));
+    const isCode = isComment || bare.some(isCodeSign);
     if (start < 0 && !isCode) return prosePieces(words);
     // Before a known program, only an unknown one can have begun the command.
     const hasProse = start >= 0 && !isComment && !bare.slice(0, start).some(isCodeSign);

@@ -12,7 +12,7 @@ import { GuestLogin } from "../../clients/host/guestLogin";
 import { ownKeys } from "../../clients/ssh/ownKeys";
 import type { HostPool } from "../../provider/operations";
 import { withPool } from "../../provider/operations";
-import { CliError, EXIT, messageOf } from "../errors";
+import { CliError, EXIT, messageOf, refuse } from "../errors";
 import type { ExitCode } from "../errors";
 import { interruptible } from "../interrupt";
 import { hostConfig, readSite, siteFile } from "../state/site";
@@ -36,7 +36,7 @@ const AUTHORIZED = "accepts the keys of ssh.operatorKeys now";
 
 export async function authorizeKeys(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {
   const { directory, stack } = flags;
-  const model = readSite(terminal, await siteFile(directory, stack, undefined));
+  const model = readSite(terminal, await siteFile(directory, stack));
   const vms = vmsOf(await readState(terminal, directory, stack));
   // The state has the settings of the lost key.
   const config = await hostConfig(directory, stack, model);
@@ -100,9 +100,8 @@ async function authorize(
       });
   if (await isAccepted(1)) return "accepts your key already";
   if (!hasOwnKey(operatorKeys, await ownKeys(pool.configOf(host), pool.config, signal))) {
-    throw new CliError(
+    refuse(
       `${name} refuses your keys, and none of them is in ssh.operatorKeys`,
-      EXIT.usage,
       "Add your public key to ssh.operatorKeys in the site, and run this command again.",
     );
   }

@@ -21,7 +21,7 @@ export function backup(terminal: Terminal, flags: StackFlags): Promise<ExitCode>
   return withCluster(terminal, flags, async ({ context, caFingerprint }) => {
     if (caFingerprint === undefined) throw noCluster();
     const made = await backUp(context.pool, context);
-    terminal.print(`${made.name} (${sizeOf(made)}) is on ${made.hosts.join(" and ")}`);
+    terminal.print(`${made.name} (${mebibytes(made.bytes)}) is on ${made.hosts.join(" and ")}`);
     for (const [host, reason] of made.uncopied) {
       terminal.note(`nothing was copied from or to ${host}: ${reason}`);
     }
@@ -33,7 +33,7 @@ export function backupList(terminal: Terminal, flags: StackFlags): Promise<ExitC
   return withCluster(terminal, flags, async ({ context }) => {
     const { backups, unread } = await listBackups(context.pool, context);
     for (const one of backups) {
-      terminal.print(`${one.name}  ${sizeOf(one).padStart(9)}  ${one.hosts.join(", ")}`);
+      terminal.print(`${one.name}  ${mebibytes(one.bytes).padStart(9)}  ${one.hosts.join(", ")}`);
     }
     if (backups.length === 0) terminal.note("There is no backup. Make one: pulumi-microvm backup");
     for (const [host, reason] of unread) terminal.note(`not read: ${host}: ${reason}`);
@@ -123,7 +123,5 @@ export function timeOf({ made }: Pick<Verified, "made">): string {
   const time = made.toISOString().slice(0, 16).replace("T", " ");
   return `${time} UTC (${plural(count, unit)} ago)`;
 }
-
-const sizeOf = ({ bytes }: Backup): string => mebibytes(bytes);
 
 const mebibytes = (bytes: number): string => `${(bytes / 1024 / 1024).toFixed(1)} MiB`;

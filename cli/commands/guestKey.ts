@@ -33,7 +33,7 @@ export async function guestKey(
   flags: GuestKeyFlags,
 ): Promise<ExitCode> {
   const { directory, stack } = flags;
-  const model = readSite(terminal, await siteFile(directory, stack, undefined));
+  const model = readSite(terminal, await siteFile(directory, stack));
   const vms = [...new Set(names.map((name) => vmNamed(model.vms, name)))];
   const secrets = await readSecrets(directory, stack);
   const state = await readState(terminal, directory, stack);

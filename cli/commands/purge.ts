@@ -20,20 +20,14 @@ import {
 import { protectsVolume } from "../../site/protection";
 import type { Protection } from "../../site/protection";
 import { eraseVm } from "../destroy/vmData";
+import type { PurgeFlags } from "../destroy/vmData";
 import { confirmName } from "../question";
 import { refuseIfBehind } from "../state/behind";
 import { CLUSTER, stackCluster } from "../state/cluster";
 import { checkAgain, protectionOfStack, readSiteIfPresent } from "../state/protection";
-import type { StackFlags, StackState } from "../state/state";
+import type { StackState } from "../state/state";
 import { readRecorded, withHosts } from "../state/state";
 import type { Terminal } from "../terminal";
-
-interface PurgeFlags extends StackFlags {
-  /** The hypervisor, if several have an object of that name. */
-  host?: string;
-  /** The same name again, to skip the question. */
-  confirm?: string;
-}
 
 /** The states of members that have joined and work. */
 const JOINED = ["ready", "cordoned", "draining", "drained"];
@@ -213,7 +207,7 @@ export function choose(
   if (first !== undefined && second === undefined) return first;
   if (second !== undefined) {
     const hosts = found.map((one) => one.host).join(", ");
-    throw new CliError(`${name} is on several hosts: ${hosts}`, EXIT.usage, "Pass --host NAME.");
+    refuse(`${name} is on several hosts: ${hosts}`, "Pass --host NAME.");
   }
   const away = unread.length === 0 ? "" : `; not read: ${unread.join(", ")}`;
   throw new CliError(

@@ -2,7 +2,7 @@
  * `pulumi-microvm queue`: waits for earlier jobs of some workflows. It does the work of
  * `concurrency`, which Gitea up to 1.25 ignores.
  */
-import { CliError, EXIT } from "../errors";
+import { CliError, EXIT, refuse } from "../errors";
 import type { ExitCode } from "../errors";
 import type { Forge } from "../forge/api";
 import { forgeOf, giteaRun } from "../forge/environment";
@@ -49,9 +49,8 @@ function ownJob(running: readonly Job[], run: number, workflows: readonly string
   }
   // Finds a renamed file, for which the other workflows would not wait.
   if (!workflows.includes(own.workflow)) {
-    throw new CliError(
+    refuse(
       `this job belongs to ${own.workflow}, which is not among ${workflows.join(", ")}`,
-      EXIT.usage,
       "Name the files of all workflows that change the stack, in each of them.",
     );
   }

@@ -8,7 +8,7 @@ import type { RestorePlan } from "../../provider/operations";
 import { list } from "../../contract/plural";
 import { changedBackup, openBackup, verifyBackup } from "../backup/archive";
 import type { Sealed, Verified } from "../backup/archive";
-import { CliError, EXIT } from "../errors";
+import { CliError, EXIT, refuse } from "../errors";
 import type { ExitCode } from "../errors";
 import { ask } from "../question";
 import { withCluster } from "../state/cluster";
@@ -87,9 +87,8 @@ export function refuseWorking(
   { yes, force }: Pick<RestoreFlags, "yes" | "force">,
 ): void {
   if (plan.answering.length === 0 || !yes || force) return;
-  throw new CliError(
+  refuse(
     `${quorumOf(plan)}; nothing was changed`,
-    EXIT.usage,
     "To repair single members, run pulumi-microvm up. To go back to the backup all the same, " +
       "pass --force too.",
   );

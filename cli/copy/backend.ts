@@ -32,7 +32,12 @@ const MISSING = /no stack named/;
 /** If runs lock a stack at the same moment, all of them may fail. */
 const PACE = { attempts: 6, pauseMs: () => randomInt(50, 800) };
 
-const project = z.object({ name: z.string(), stackConfigDir: z.string().default(".") });
+const withUrl = z.object({ url: z.string() });
+const project = z.object({
+  name: z.string(),
+  stackConfigDir: z.string().default("."),
+  backend: withUrl.optional().catch(undefined),
+});
 const encryption = z.union([
   z.object({ secretsprovider: z.string() }).transform((one) => one.secretsprovider),
   z.object({ encryptionsalt: z.string() }).transform(() => "passphrase"),
@@ -99,10 +104,10 @@ export class Backend {
     const file =
       projectFile(directory) ??
       refuse(`${directory} has no Pulumi.yaml`, "Run it in your repository, or pass -C DIRECTORY.");
-    const { name, stackConfigDir } = project.parse(parse(readFileSync(file, "utf8")));
+    const { name, stackConfigDir, backend } = project.parse(parse(readFileSync(file, "utf8")));
     writeFileSync(join(scratch, "Pulumi.yaml"), stringify({ name, runtime: "nodejs" }));
     const base = stackName(stack);
-    const { url, env } = await loginOf(directory);
+    const { url, env } = await loginOf(directory, backend?.url);
     const settings = join(directory, stackConfigDir, `Pulumi.${base}${extname(file)}`);
     const prefix = stack.slice(0, -base.length);
     const isCloud = /^https?:/.test(url);
@@ -349,13 +354,13 @@ function contended(stack: string, stderr: string): NotYet {
 }
 
 /** The project's backend, and an environment that has it and the passphrase in any directory. */
-async function loginOf(directory: string): Promise<{ url: string; env: NodeJS.ProcessEnv }> {
+async function loginOf(directory: string, ofProject: string | undefined) {
   const { PULUMI_BACKEND_URL: stated, PULUMI_CONFIG_PASSPHRASE_FILE: file } = process.env;
-  const own = stated || backendOf(directory);
+  const own = stated || ofProject;
   const url = own ?? (await loggedInAt(directory));
   // Only the login to a file backend can depend on the directory.
   const passed = own !== undefined || url.startsWith("file:") ? url : undefined;
-  const env = {
+  const env: NodeJS.ProcessEnv = {
     // With parallel reads, `stack ls` hangs on PostgreSQL from about two stacks for each core on.
     ...(url.startsWith("postgres") && { PULUMI_DIY_BACKEND_PARALLEL: "1" }),
     ...process.env,
@@ -363,14 +368,6 @@ async function loginOf(directory: string): Promise<{ url: string; env: NodeJS.Pr
     ...(file && { PULUMI_CONFIG_PASSPHRASE_FILE: resolve(directory, file) }),
   };
   return { url, env };
-}
-
-const withUrl = z.object({ url: z.string() });
-
-/** The URL of the backend in Pulumi.yaml, if it has one. The private project must use the same. */
-function backendOf(directory: string): string | undefined {
-  const own: unknown = parse(readFileSync(projectFile(directory) ?? "", "utf8"));
-  return z.object({ backend: withUrl }).safeParse(own).data?.backend.url;
 }
 
 /** Asks Pulumi for the URL of its backend, if neither the environment nor the project names one. */

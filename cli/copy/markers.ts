@@ -27,9 +27,6 @@ const heartbeat = z.object({ count: z.int(), silenceSeconds: z.number().nonnegat
 
 const MARKER = /^(?<base>.+)\.run\.(?<hash>[\da-f]{16})\.[\da-f]{12}(\.[\da-f]{8})?$/;
 
-/** A short hash of a host name, which is valid in the name of a stack. */
-const machineOf = (hostName: string): string => sha256(hostName).slice(0, 8);
-
 /** The name of the holder's lock. A holder can be any text, so the name has its hash. */
 export const lockOf = (base: string, holder: string): string =>
   `${base}.lock.${sha256(holder).slice(0, 16)}`;
@@ -40,7 +37,7 @@ export const isLock = (base: string, stack: string): boolean => stack.startsWith
 /** A unique name for the marker of this command, which tells others its lock and its machine. */
 export function newMarker(lock: string): string {
   const id = randomBytes(6).toString("hex");
-  return `${lock.replace(/\.lock\.(\w+)$/, ".run.$1")}.${id}.${machineOf(hostname())}`;
+  return `${lock.replace(/\.lock\.(\w+)$/, ".run.$1")}.${id}.${sha256(hostname()).slice(0, 8)}`;
 }
 
 /** The lock that a marker belongs to. Undefined for other stacks. */

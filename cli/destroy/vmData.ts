@@ -12,8 +12,10 @@ import { readRecorded } from "../state/state";
 import type { StackFlags, StackState } from "../state/state";
 import type { Terminal } from "../terminal";
 
-interface EraseFlags extends StackFlags {
+export interface PurgeFlags extends StackFlags {
+  /** The hypervisor, if several have an object of that name. */
   host?: string;
+  /** The same name again, to skip the question. */
   confirm?: string;
 }
 
@@ -23,7 +25,7 @@ export async function eraseVm(
   stackHosts: StackHosts,
   state: StackState,
   name: string,
-  flags: EraseFlags,
+  flags: PurgeFlags,
 ): Promise<void> {
   if (!/^[a-z0-9-]+$/.test(name)) refuse(`${name} is not the name of a VM`, "Omit --erase.");
   const { stack } = parseUrn(state.prefix);

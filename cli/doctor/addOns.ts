@@ -1,5 +1,5 @@
 /** The programs that the add-ons of a site need on this machine. */
-import { gitOutput } from "../../base/git";
+import { runGit } from "../../base/git";
 import { findProgram } from "../../base/programs";
 import type { GitOpsModel, TreeModel } from "../../site/gitops/model";
 import { configuredValue } from "../state/pulumi";
@@ -40,10 +40,6 @@ async function treeFindings(tree: TreeModel): Promise<Finding[]> {
 /** Whether a file of the tree has a value that SOPS has encrypted. */
 async function isEncrypted({ directory }: TreeModel): Promise<boolean> {
   const search = ["grep", "--no-index", "--exclude-standard", "--quiet", "--fixed-strings"];
-  try {
-    await gitOutput(directory, [...search, "-e", "ENC[AES256_GCM,"]);
-    return true;
-  } catch {
-    return false;
-  }
+  const result = await runGit(directory, [...search, "-e", "ENC[AES256_GCM,"]).catch(() => null);
+  return result?.code === 0;
 }

@@ -70,19 +70,14 @@ const pullSchema = z.object({
  */
 export async function pullRequestOf(forge: Forge, commit: string): Promise<number | undefined> {
   const path = forge.inRepository(`/commits/${encodeURIComponent(commit)}`);
-  const listed = await found(() => forge.list(`${path}/pulls`, pullSchema));
-  const pulls = listed ?? [(await found(() => forge.get(`${path}/pull`, pullSchema))) ?? []].flat();
+  const listed = await forge.list(`${path}/pulls`, pullSchema).catch(ignoreNotFound);
+  const pulls =
+    listed ?? [(await forge.get(`${path}/pull`, pullSchema).catch(ignoreNotFound)) ?? []].flat();
   const merged = pulls.filter(({ merged_at: at }) => typeof at === "string" && at !== "");
   const exact = merged.find(({ merge_commit_sha: sha }) => sha === commit);
   return (exact ?? merged[0])?.number;
 }
 
-/** Undefined if there is no such thing. */
-async function found<T>(request: () => Promise<T>): Promise<T | undefined> {
-  try {
-    return await request();
-  } catch (error) {
-    if (isRefusal(error, 404)) return undefined;
-    throw error;
-  }
+function ignoreNotFound(error: unknown): undefined {
+  if (!isRefusal(error, 404)) throw error;
 }

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { z } from "zod";
 import { readJson } from "../../base/files";
-import { CliError, EXIT } from "../errors";
+import { refuse } from "../errors";
 import type { Terminal } from "../terminal";
 import { Forge } from "./api";
 
@@ -23,12 +23,12 @@ const setting = (env: NodeJS.ProcessEnv, name: string): string => env[name] ?? "
 
 /** Everything that is not known is empty: the program also runs without a workflow. */
 export function workflowOf(env: NodeJS.ProcessEnv): Workflow {
-  const pull = pullRequestOf(env["GITHUB_EVENT_PATH"]);
-  const summaryFile = env["GITHUB_STEP_SUMMARY"];
+  const pull = eventSchema.safeParse(readJson(setting(env, "GITHUB_EVENT_PATH"))).data
+    ?.pull_request;
   return {
     commit: pull?.head.sha ?? setting(env, "GITHUB_SHA"),
     jobUrl: jobUrl(env),
-    summaryFile: summaryFile === "" ? undefined : summaryFile,
+    summaryFile: env["GITHUB_STEP_SUMMARY"] || undefined,
     pullRequest: pull?.number,
   };
 }
@@ -44,11 +44,6 @@ export function repeatedPush(
   const isFirst = ["", "1"].includes(setting(env, "GITHUB_RUN_ATTEMPT"));
   if (branch === undefined || isFirst) return undefined;
   return { branch, commit: setting(env, "GITHUB_SHA") };
-}
-
-function pullRequestOf(file: string | undefined): z.infer<typeof eventSchema>["pull_request"] {
-  if (file === undefined || file === "") return undefined;
-  return eventSchema.safeParse(readJson(file)).data?.pull_request;
 }
 
 function jobUrl(env: NodeJS.ProcessEnv): string {
@@ -70,9 +65,8 @@ const isGitea = (env: NodeJS.ProcessEnv): boolean =>
 export function giteaRun(env: NodeJS.ProcessEnv): number {
   const number = setting(env, "GITHUB_RUN_NUMBER");
   if (isGitea(env) && /^\d+$/.test(number)) return Number(number);
-  throw new CliError(
+  return refuse(
     "this is not a job of Gitea or Forgejo Actions",
-    EXIT.usage,
     "On GitHub, give the workflows the same `concurrency` group instead.",
   );
 }
@@ -83,11 +77,8 @@ export function forgeOf(
   account: string | undefined,
   terminal: Pick<Terminal, "note">,
 ): Forge {
-  const required = (name: string, how: string): string => {
-    const value = setting(env, name);
-    if (value !== "") return value;
-    throw new CliError(`${name} is not set`, EXIT.usage, how);
-  };
+  const required = (name: string, how: string): string =>
+    setting(env, name) || refuse(`${name} is not set`, how);
   return new Forge({
     apiUrl: required("GITHUB_API_URL", "Workflows set it. Elsewhere: https://api.github.com"),
     repository: required("GITHUB_REPOSITORY", "Workflows set it. Elsewhere: OWNER/NAME"),

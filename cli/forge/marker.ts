@@ -4,7 +4,7 @@
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { z } from "zod";
-import { parseJson } from "../../contract/json";
+import { parseAs } from "../../contract/json";
 
 const START = "<!-- pulumi-microvm ";
 const END = " -->";
@@ -50,11 +50,10 @@ export interface Marker extends MarkerFacts {
 export function readMarker(text: string, key: string | undefined): Marker | undefined {
   const [line = ""] = text.split(/\r?\n/, 1);
   if (!line.startsWith(START) || !line.endsWith(END)) return undefined;
-  const parsed = schema.safeParse(parseJson(line.slice(START.length, -END.length)));
-  if (!parsed.success) return undefined;
-  const { signature, ...body } = parsed.data;
-  const isSigned = key === undefined || isEqual(signature, signatureOf(body, key));
-  const { kind, stack, commit, hash, entries } = body;
+  const parsed = parseAs(schema, line.slice(START.length, -END.length));
+  if (parsed === undefined) return undefined;
+  const { kind, stack, commit, hash, entries, signature } = parsed;
+  const isSigned = key === undefined || isEqual(signature, signatureOf(parsed, key));
   return { kind, stack, commit, hash, entries, isSigned };
 }
 

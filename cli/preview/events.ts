@@ -4,7 +4,7 @@
  */
 import { z } from "zod";
 import { fromEngineText } from "../../base/printable";
-import { parseJson } from "../../contract/json";
+import { parseAs } from "../../contract/json";
 import type { Finding } from "../../contract/notices";
 import { byUrn, isEvaluator, isOwn } from "./urn";
 import { ValueReader } from "./values";
@@ -146,10 +146,7 @@ export function parseEventLog(text: string, reader: ValueReader): EventLog {
 const REFRESH = "refresh";
 
 export function parseEvents(text: string): EngineEvent[] {
-  return text.split("\n").flatMap((line) => {
-    const parsed = eventSchema.safeParse(parseJson(line));
-    return parsed.success ? [parsed.data] : [];
-  });
+  return text.split("\n").flatMap((line) => parseAs(eventSchema, line) ?? []);
 }
 
 export function diagnosticsOf(event: EngineEvent): Diagnostic[] {

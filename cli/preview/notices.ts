@@ -14,7 +14,7 @@ import type {
   ServicesNotice,
   TakeoverNotice,
 } from "../../contract/notices";
-import { parseJson } from "../../contract/json";
+import { parseAs } from "../../contract/json";
 import { mergedOutages } from "../../contract/outages";
 import { byUrn } from "./urn";
 import type { ValueReader } from "./values";
@@ -121,9 +121,8 @@ export function parseNotices(text: string, reader: ValueReader): Notices {
   const takenOver = new Set<string>();
   let cluster: ClusterPlan | undefined;
   for (const line of text.split("\n")) {
-    const parsed = notice.safeParse(parseJson(reader.redact(line)));
-    if (!parsed.success) continue;
-    const found = parsed.data;
+    const found = parseAs(notice, reader.redact(line));
+    if (found === undefined) continue;
     if (found.kind === "plan") plans.set(found.urn, found);
     else if (found.kind === "cluster") cluster = planIn(found);
     else if (found.kind === "services") services.set(found.urn, found);

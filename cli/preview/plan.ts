@@ -198,40 +198,28 @@ export function fateOf(step: Step): Fate {
   if (step.isForgotten === true && type !== K0S_NODE) {
     return { fate: "it leaves the state; the host is not contacted", losesData: false };
   }
-  switch (type) {
-    case MICRO_VM:
-      return { fate: "the VM is stopped and removed", losesData: false };
-    case VOLUME:
-      return fateOfVolume(inputs);
-    case "microvm:index:NixosSystem":
-      return { fate: "the host keeps its system", losesData: false };
-    case "microvm:index:HypervisorReboot":
-      return { fate: "nothing changes on the host", losesData: false };
-    case "microvm:index:Hypervisor":
-      return { fate: "the host is released", losesData: false };
-    case "microvm:index:NixClosure":
-      return { fate: "its store paths may be collected", losesData: false };
-    case K0S_NODE:
-      return { fate: "the member leaves the cluster", losesData: false };
-    case "microvm:index:K0sCluster":
-      return { fate: "k0s stops on all members", losesData: false };
-    case "microvm:index:Seed": {
-      const then = fateOfRelease(step.before?.outputs["owner"], inputs["adopter"] !== undefined);
-      return { fate: `the release leaves the state; ${then}`, losesData: false };
-    }
-    case RETENTION:
-      return { fate: "retained volumes stay so; new ones go with their claims", losesData: false };
-    case "microvm:index:LoadBalancer":
-      return { fate: "the pool and the policy go, unless Flux applies them", losesData: false };
-    case "microvm:index:GitSeed":
-      return { fate: "the repository stays in Gitea", losesData: false };
-    case "microvm:index:FluxControllers":
-    case "microvm:index:FluxHandOver":
-      return { fate: "Flux is not uninstalled, and still applies its source", losesData: false };
-    default:
-      return { fate: "", losesData: false };
-  }
+  if (type === VOLUME) return fateOfVolume(inputs);
+  if (type !== "microvm:index:Seed") return { fate: FATES[type] ?? "", losesData: false };
+  const then = fateOfRelease(step.before?.outputs["owner"], inputs["adopter"] !== undefined);
+  return { fate: `the release leaves the state; ${then}`, losesData: false };
 }
+
+const FLUX_STAYS = "Flux is not uninstalled, and still applies its source";
+
+const FATES: Readonly<Record<string, string>> = {
+  [MICRO_VM]: "the VM is stopped and removed",
+  "microvm:index:NixosSystem": "the host keeps its system",
+  "microvm:index:HypervisorReboot": "nothing changes on the host",
+  "microvm:index:Hypervisor": "the host is released",
+  "microvm:index:NixClosure": "its store paths may be collected",
+  [K0S_NODE]: "the member leaves the cluster",
+  "microvm:index:K0sCluster": "k0s stops on all members",
+  [RETENTION]: "retained volumes stay so; new ones go with their claims",
+  "microvm:index:LoadBalancer": "the pool and the policy go, unless Flux applies them",
+  "microvm:index:GitSeed": "the repository stays in Gitea",
+  "microvm:index:FluxControllers": FLUX_STAYS,
+  "microvm:index:FluxHandOver": FLUX_STAYS,
+};
 
 function fateOfVolume({ onDelete, image }: ValueMap): Fate {
   const path = textOf(image);

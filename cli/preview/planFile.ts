@@ -3,7 +3,7 @@
  * each secret as `[secret]`; the plan has the new values. Nothing else of it is used. Pure.
  */
 import { z } from "zod";
-import { parseJson } from "../../contract/json";
+import { parseAs } from "../../contract/json";
 import type { EventLog } from "./events";
 import { Hidden, isMap } from "./values";
 import type { Value, ValueMap, ValueReader } from "./values";
@@ -27,10 +27,8 @@ export type PlannedValues = ReadonlyMap<string, ValueMap>;
 
 /** Empty for a text that is not such a plan: then secrets cannot be compared. */
 export function parsePlanFile(text: string, reader: ValueReader): PlannedValues {
-  const parsed = schema.safeParse(parseJson(text));
-  if (!parsed.success) return new Map();
   return new Map(
-    Object.entries(parsed.data.resourcePlans).map(([urn, { goal }]) => {
+    Object.entries(parseAs(schema, text)?.resourcePlans ?? {}).map(([urn, { goal }]) => {
       const { adds = {}, updates = {} } = goal?.inputDiff ?? {};
       return [urn, reader.map({ ...adds, ...updates })];
     }),

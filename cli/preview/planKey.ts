@@ -2,7 +2,7 @@
 import { scryptSync } from "node:crypto";
 import { readIfPossible } from "../../base/files";
 import { sha256 } from "../../base/hash";
-import { CliError, EXIT } from "../errors";
+import { refuse } from "../errors";
 
 const SALT = "pulumi-microvm plan key 1";
 /**
@@ -26,9 +26,8 @@ export function planKey(env: NodeJS.ProcessEnv): string | undefined {
 /** Random, so it needs no slow derivation. */
 function ofKey(key: string): string {
   if (key.length >= SHORTEST_KEY) return sha256(`${SALT}\n${key}`);
-  throw new CliError(
+  return refuse(
     `PULUMI_MICROVM_PLAN_KEY has fewer than ${SHORTEST_KEY} characters`,
-    EXIT.usage,
     "Make a random one: openssl rand -hex 32",
   );
 }

@@ -40,7 +40,7 @@ const OF_OUTPUT = /^(-[djv]|--(diff|json|debug|verbose|logtostderr|output|show-)
 /** How many lines of stderr a report shows if the engine wrote no event. */
 const MOST_LINES = 40;
 
-export function runPreview(options: RunOptions, follow?: Follower): Promise<Recording> {
+export function runPreview(options: RunOptions, follow: Follower): Promise<Recording> {
   const command = ["preview", "--diff", "--color=never", "--non-interactive"];
   // The event log contains no secrets. The plan does, so that a changed secret changes the hash.
   // Pulumi then also prints them to stdout.
@@ -53,11 +53,11 @@ export function runPreview(options: RunOptions, follow?: Follower): Promise<Reco
   );
 }
 
-/** Without `follow`, Pulumi shows the progress. The stack outputs would hide its errors. */
-export function runUp(options: UpOptions, follow?: Follower): Promise<Recording> {
+/** Runs `pulumi up` without its display of the stack outputs, which would hide its errors. */
+export function runUp(options: UpOptions, follow: Follower): Promise<Recording> {
   const command = ["up", "--yes", "--skip-preview", "--non-interactive", "--suppress-outputs"];
   const args = optionsForCommand("up", options.args);
-  if (follow === undefined || args.some((word) => OF_OUTPUT.test(word))) {
+  if (args.some((word) => OF_OUTPUT.test(word))) {
     return record({ ...options, args }, "inherit", () => command);
   }
   return record({ ...options, args }, "text", () => [...command, "--color=never"], follow);

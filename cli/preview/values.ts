@@ -4,6 +4,7 @@
  */
 import { createHmac } from "node:crypto";
 import { SECRET_SIGNATURE, SIGNATURE_KEY, isUnknown } from "../../base/wire";
+import { isMap as isObject, parseJson } from "../../contract/json";
 
 /** A secret, of which only a keyed hash is kept. Empty without a key, or without the value. */
 export class Hidden {
@@ -41,9 +42,8 @@ export class ValueReader {
     if (typeof data === "string") return isUnknown(data) ? new Unknown() : data;
     if (typeof data === "number" || typeof data === "boolean") return data;
     if (Array.isArray(data)) return data.map((item) => this.value(item));
-    if (typeof data !== "object" || data === null) return null;
-    const map = Object.fromEntries(Object.entries(data));
-    return map[SIGNATURE_KEY] === SECRET_SIGNATURE ? this.hide(map["plaintext"]) : this.map(map);
+    if (!isObject(data)) return null;
+    return data[SIGNATURE_KEY] === SECRET_SIGNATURE ? this.hide(data["plaintext"]) : this.map(data);
   }
 
   /** The text without the secrets of the values that were read before. */
@@ -75,22 +75,10 @@ export class ValueReader {
 const SHORTEST_SECRET = 6;
 
 /** The engine writes the plain value of a secret as JSON. */
-function parsed(plaintext: string): unknown {
-  try {
-    return JSON.parse(plaintext);
-  } catch {
-    return plaintext;
-  }
-}
+const parsed = (plaintext: string): unknown => parseJson(plaintext) ?? plaintext;
 
 export function isMap(value: Value | undefined): value is ValueMap {
-  return (
-    typeof value === "object" &&
-    value !== null &&
-    !Array.isArray(value) &&
-    !(value instanceof Hidden) &&
-    !(value instanceof Unknown)
-  );
+  return isObject(value) && !(value instanceof Hidden) && !(value instanceof Unknown);
 }
 
 /**

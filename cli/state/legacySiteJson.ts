@@ -14,7 +14,8 @@ export function staleSiteJsonWarnings({ flake, hypervisors }: SiteModel): string
   const directory = directoryOf(flake);
   if (directory === undefined) return [];
   const file = join(directory, "site", "site.json");
-  const stored = new Map(Object.entries(hypervisorsIn(file)));
+  // Nix builds nothing from a file that is missing or broken.
+  const stored = new Map(Object.entries(schema.safeParse(readJson(file)).data?.hypervisors ?? {}));
   return hypervisors.flatMap((host) => {
     const values = stored.get(host.name);
     const stale = KEYS.filter(
@@ -37,9 +38,4 @@ function directoryOf(flake: string): string | undefined {
   if (path === undefined) return undefined;
   const below = new URLSearchParams(query).get("dir") ?? "";
   return join(scheme === undefined ? path : decodePath(path), below);
-}
-
-/** Nix builds nothing from a file that is missing or broken. */
-function hypervisorsIn(file: string): z.infer<typeof schema>["hypervisors"] {
-  return schema.safeParse(readJson(file)).data?.hypervisors ?? {};
 }

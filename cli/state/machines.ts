@@ -77,7 +77,7 @@ export function machineOf(
 }
 
 async function ofSite(terminal: Terminal, directory: string, stack: string): Promise<Inventory> {
-  const model = readSite(terminal, await siteFile(directory, stack, undefined));
+  const model = readSite(terminal, await siteFile(directory, stack));
   // Only the copies of such a site have VMs.
   const vms = model.copies !== undefined && model.copy === undefined ? [] : model.vms;
   return {

@@ -88,7 +88,7 @@ async function stateOfSite(
   stack: string,
   fromSite: FromSite,
 ): Promise<StackState> {
-  const model = readSite(terminal, await siteFile(directory, stack, undefined));
+  const model = readSite(terminal, await siteFile(directory, stack));
   const hasCluster = fromSite === "hosts and cluster" && model.cluster !== undefined;
   return {
     config: await hostConfig(directory, stack, model, hasCluster ? clusterJson(model) : undefined),
