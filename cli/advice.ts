@@ -13,18 +13,18 @@ const PROGRAM = "pulumi-microvm";
 
 let current: Target = {};
 
-/** Sets the target of all later output. */
+/** Sets the stack and the directory that the commands in all later output get. */
 export function adviseFor(place: Place): void {
   current = shellTarget(place);
 }
 
-/** The text with the target in each of its commands. */
+/** Adds the stack and the directory of this process to each command in the text. */
 export const advice = (text: string): string => withTarget(text, current);
 
-/** The same for a file that other machines read too. */
+/** Adds only the stack, for a text that is also read on other machines. */
 export const portableAdvice = (text: string): string => withTarget(text, { stack: current.stack });
 
-/** What the user's shell needs to reach the place. */
+/** What a command needs to reach this project and stack from the user's shell. */
 export function shellTarget({ directory, stack, hasCwd = false }: Place): Target {
   return {
     stack: stack || undefined,

@@ -32,13 +32,11 @@ export class CliError extends Error {
   }
 }
 
-/** The exit code of a command that ends with this error. */
 export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof CliError) return error.exitCode;
   return hasReason(error, "unconfirmed") ? EXIT.notReviewed : EXIT.failed;
 }
 
-/** The message, with its remedy. */
 export function explain(error: unknown): string {
   const remedy = error instanceof CliError ? error.remedy : undefined;
   return messageOf(error) + (remedy === undefined ? "" : `\n  ${remedy}`);

@@ -7,7 +7,10 @@ import { withoutConfiguration } from "../base/programs";
 /** Keeps GIT_DIR and GIT_WORK_TREE, because they decide what the user's `git add` would take. */
 const asUser = (): { env: NodeJS.ProcessEnv } => ({ env: withoutConfiguration(process.env) });
 
-/** Returns a note for the user. Undefined if Git ignores the file already, or does not see it. */
+/**
+ * Makes Git ignore the file, and returns a note for the user. Undefined if Git ignores the file
+ * already, or does not see it.
+ */
 export async function keepOutOfGit(path: string): Promise<string | undefined> {
   if (!(await canBeCommitted(path))) return undefined;
   const list = await exclude(path).catch(() => undefined);

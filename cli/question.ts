@@ -7,7 +7,7 @@ import { interruptible } from "./interrupt";
 import type { Terminal } from "./terminal";
 import { wrapForTerminal } from "./wrap";
 
-/** `remedy`: how to answer without a terminal. Throws if `signal` is aborted. */
+/** Returns the user's answer. `remedy`: how to answer without a terminal. `signal` cancels it. */
 export async function ask(question: string, remedy: string, signal: AbortSignal): Promise<string> {
   if (!process.stdin.isTTY) refuse("there is no terminal to ask", remedy);
   const lines = createInterface({ input: process.stdin, output: process.stderr });
@@ -26,7 +26,7 @@ export async function ask(question: string, remedy: string, signal: AbortSignal)
 export const answerTo = (question: string, remedy: string): Promise<string> =>
   interruptible((signal) => ask(question, remedy, signal));
 
-/** `remedy`: the flag that answers it. An unclear answer repeats the question. */
+/** Asks until the answer is clear. `remedy`: the flag that answers without a terminal. */
 export async function agrees(
   question: string,
   remedy: string,

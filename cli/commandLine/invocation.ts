@@ -3,9 +3,9 @@ import type { Terminal } from "../terminal";
 
 /** What each command needs, besides its own arguments. */
 export interface Invocation {
-  /** It gives each command in a text the target of this one. */
+  /** Adds the stack and the directory to each command in a text. */
   terminal: Terminal;
-  /** It leaves text as it is. */
+  /** Prints a text as it is. */
   plain: Terminal;
   /** The options of the program as they are, for a command that works without a stack too. */
   place: () => Place;

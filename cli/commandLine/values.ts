@@ -1,7 +1,6 @@
 /** Parsers for the values of options and arguments. */
 import { InvalidArgumentError } from "commander";
 
-/** For an option that may be repeated. */
 export const collectValues = (value: string, values: string[] = []): string[] => [...values, value];
 
 export function someText(text: string): string {

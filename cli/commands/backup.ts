@@ -46,7 +46,7 @@ export interface FetchFlags extends StackFlags {
   output?: string;
 }
 
-/** `name`: as `backup list` shows it. Default: the newest. */
+/** Copies a backup to this machine. `name`: as `backup list` shows it. Default: the newest. */
 export function backupFetch(
   terminal: Terminal,
   name: string | undefined,
@@ -105,7 +105,7 @@ function openPrivately(file: string): number {
 export const verifyCommand = (file: string): string =>
   `pulumi-microvm backup verify ${shellWord(file)} --identity KEYFILE`;
 
-/** Contacts no host. */
+/** Checks that a cluster can be restored from the backup. Contacts no host. */
 export async function backupVerify(terminal: Terminal, sealed: Sealed): Promise<ExitCode> {
   const verified = await terminal.during("reading the backup", () => verifyBackup(sealed));
   terminal.print(`${sealed.file} is whole: ${describe(verified)}`);

@@ -45,7 +45,7 @@ const VALUE_KINDS: Readonly<Record<string, ValueKind>> = {
 
 const FILES = ":files";
 
-/** The lines for the last of these words, which is the one at the cursor. */
+/** The candidates for the last of these words, which is the one at the cursor. */
 export function completionsOf(program: Command, words: readonly string[]): string[] {
   const current = words.at(-1) ?? "";
   const before = words.slice(0, -1);

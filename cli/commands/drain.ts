@@ -6,6 +6,7 @@ import type { StackFlags } from "../state/state";
 import { withHosts } from "../state/state";
 import type { Terminal } from "../terminal";
 
+/** Drains the nodes on a hypervisor. Refuses if the cluster cannot work without that host. */
 export function drain(terminal: Terminal, host: string, flags: StackFlags): Promise<ExitCode> {
   return onHost(terminal, host, flags, async (wanted) => {
     const [what] = wanted.refusals();

@@ -26,7 +26,10 @@ export interface GuestKeyFlags extends StackFlags {
   ssh: boolean;
 }
 
-/** Decides for all VMs before it stores the first key, and prints a key only after it is stored. */
+/**
+ * Stores and prints the keys of the VMs. It decides for all VMs before it stores the first key, and
+ * prints a key only after it is stored.
+ */
 export async function guestKey(
   terminal: Terminal,
   names: readonly string[],

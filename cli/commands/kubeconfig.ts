@@ -87,7 +87,7 @@ function textIn(path: string): string {
   return ifPossible(() => (statSync(path).isFile() ? readFileSync(path, "utf8") : "")) ?? "";
 }
 
-/** The one of the cluster in the state. After a failed first `up`, the stack has no outputs. */
+/** Reads it from the cluster's resource. After a failed first `up`, the stack has no outputs. */
 export function recordedKubeconfig(state: StackState | undefined): string | undefined {
   const cluster = state?.resources.find(({ type }) => type === CLUSTER);
   const { kubeconfig: text } = reveal(cluster?.outputs ?? {});

@@ -218,7 +218,10 @@ export function choose(
   );
 }
 
-/** After `pulumi destroy`, no VM runs. An empty state may also come from another backend. */
+/**
+ * Refuses an orphan whose VM runs although the state is empty. After `pulumi destroy` no VM runs,
+ * so the state may be in another backend.
+ */
 export function refuseRunning({ host, name }: Orphan, { vms }: Pick<HostFacts, "vms">): void {
   const [vm = ""] = name.split(".");
   if (vms.get(vm)?.active !== "active") return;

@@ -13,14 +13,14 @@ import { NotYet, poll } from "../../base/wait";
 
 const POLL_SECONDS = 10;
 
-/** The time limit of the job ends the wait. */
+/** Waits for the earlier jobs. Only the time limit of this job cuts the wait short. */
 export async function queue(terminal: Terminal, workflows: readonly string[]): Promise<ExitCode> {
   const run = giteaRun(process.env);
   await awaitTurn(forgeOf(process.env, undefined, terminal), run, workflows);
   return EXIT.done;
 }
 
-/** A job waits only for jobs that have started before it, so two never wait for each other. */
+/** Waits for the jobs that have started before this one, so two never wait for each other. */
 export async function awaitTurn(
   forge: Forge,
   run: number,

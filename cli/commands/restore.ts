@@ -79,9 +79,7 @@ function losses(
   ].join("\n");
 }
 
-/**
- * Refuses a restore if the cluster works again. A script that runs a restore must not destroy it.
- */
+/** Keeps `restore --yes`, for example in a script, from destroying a cluster that works again. */
 export function refuseWorking(
   plan: Pick<RestorePlan, "answering">,
   { yes, force }: Pick<RestoreFlags, "yes" | "force">,

@@ -29,7 +29,7 @@ export interface SshFlags extends StackFlags {
   tty: boolean;
 }
 
-/** Returns the exit code of OpenSSH, which is that of the command. */
+/** Logs in to the machine. Returns the exit code of OpenSSH, which is that of the command. */
 export async function ssh(
   terminal: Terminal,
   name: string,
@@ -93,6 +93,7 @@ const REMOVE_KEY = [
   `LocalCommand=sh -c 'rm -f "$PULUMI_MICROVM_IDENTITY"*'`,
 ];
 
+/** Runs `ssh` with a private configuration for the target, and returns its exit code. */
 export function runOpenSsh(
   target: SshTarget,
   words: readonly string[],

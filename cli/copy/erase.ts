@@ -148,9 +148,7 @@ export function isTheUsers({ urn, type }: { urn: string; type: string }): boolea
   return !["pulumi:", "microvm:", COMPONENTS].some((ours) => type.startsWith(ours));
 }
 
-/**
- * Runs the work with connections to the hosts, outside a run of Pulumi, and closes them afterwards.
- */
+/** Runs the work with connections to the hosts, outside a run of Pulumi, and then closes them. */
 export async function onHosts<T>(
   { config, leases, signal }: Run,
   stack: string,

@@ -122,9 +122,7 @@ function parseOldLease(lease: string): Pick<StackObjects, "holderSha256" | "expi
   return { holderSha256: holder === undefined ? undefined : sha256(holder), expires };
 }
 
-/**
- * A line for the user: who holds the copy until when, or how to remove a stack without a holder.
- */
+/** One line: who holds the copy until when, or how to remove a stack without a holder. */
 export function describe({ stack, lease }: Numbered): string {
   if (lease !== undefined)
     return `${stack}: held by ${shellQuoted(lease.holder)} until ${lease.expires}`;

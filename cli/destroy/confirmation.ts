@@ -4,7 +4,7 @@ import type { HostData, StackHosts } from "../../provider/operations";
 import type { StackState } from "../state/state";
 import { lostVolumes } from "./plan";
 
-/** `hosts`: as `findStackData` has listed them. */
+/** Lists what a destroy may delete or erase. `hosts`: as `findStackData` has listed them. */
 export async function confirmationOfDestroy(
   stackHosts: StackHosts,
   state: StackState,

@@ -60,6 +60,7 @@ export function losesData(state: StackState): boolean {
   return !has("copyOf") && (has("erase") || lostVolumes(state).length > 0);
 }
 
+/** Sorts the resources and the data of a stack into removed, erased and kept. */
 export function destroyPlan(state: StackState, hosts: readonly HostData[]): DestroyPlan {
   const { config, resources, declared = [] } = state;
   const retained = declared.filter(({ retainOnDelete }) => retainOnDelete).map(({ urn }) => urn);

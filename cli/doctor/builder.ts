@@ -24,7 +24,10 @@ type Platforms = Record<
   Record<string, { system?: string | undefined }>
 >;
 
-/** `evaluate` takes long. It is called only on a machine without Linux that has a builder. */
+/**
+ * Reports each platform of the site for which Nix has no builder. `evaluate` is slow, so it is
+ * called only on a machine without Linux that has a builder.
+ */
 export async function builderFindings(
   model: SiteModel,
   evaluate: () => Promise<Platforms>,

@@ -50,6 +50,7 @@ export async function versionOf(program: string, ...args: string[]): Promise<str
   }
 }
 
+/** A finding if the program is missing (`version` is undefined) or older than `oldest`. */
 export function tooOld(
   name: string,
   version: string | undefined,
@@ -69,8 +70,8 @@ export function tooOld(
 }
 
 /**
- * Pulumi's SDK connects to the engine at 127.0.0.1. Its library grpc-js uses a proxy for that too,
- * unless an exception matches exactly (http_proxy.ts).
+ * Reports a proxy that would break Pulumi. Pulumi's SDK connects to the engine at 127.0.0.1. Its
+ * library grpc-js uses a proxy for that too, unless an exception matches exactly (http_proxy.ts).
  */
 export function proxyFindings(environment: NodeJS.ProcessEnv): Finding[] {
   const names = ["grpc_proxy", "https_proxy", "http_proxy"];

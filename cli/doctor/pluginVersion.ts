@@ -6,7 +6,7 @@ import { startProgram } from "../../base/process";
 
 const TIMEOUT_MS = 30_000;
 
-/** `4.34.2`. Undefined if the plugin does not start, or does not answer. */
+/** Returns a version such as `4.34.2`. Undefined if the plugin does not start or answer. */
 export async function versionOfPlugin(file: string): Promise<string | undefined> {
   const { child, finished } = startProgram(file, [], { output: "duplex", timeoutMs: TIMEOUT_MS });
   finished.catch(() => undefined);

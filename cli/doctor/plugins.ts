@@ -22,7 +22,10 @@ const project = z.object({
   plugins: z.object({ providers: z.array(z.object({ name: z.string() })) }),
 });
 
-/** Pulumi takes a plugin from Pulumi.yaml, from PATH, or in the exact version from its cache. */
+/**
+ * Reports missing and outdated plugins. Pulumi takes a plugin from Pulumi.yaml, from PATH, or in
+ * the exact version from its cache.
+ */
 export async function pluginFindings(
   directory: string,
   model: Pick<SiteModel, "gitOps"> | undefined,
@@ -71,7 +74,7 @@ async function ambientFindings({ name, version }: Plugin, file: string): Promise
   ];
 }
 
-/** The engine starts a plugin in the version of its npm package. */
+/** The plugin in the version of its npm package, which is the one that the engine starts. */
 export function pluginOf(name: string): Plugin {
   const manifest = readFileSync(require.resolve(`@pulumi/${name}/package.json`), "utf8");
   return { name, ...z.object({ version: z.string() }).parse(JSON.parse(manifest)) };
@@ -99,9 +102,10 @@ function notInstalled({ name, version }: Plugin): Finding {
   );
 }
 
-/** Some distributions package it separately. Pulumi looks on PATH, and beside its own file. */
+/** Reports a missing language host for Node, which some distributions package separately. */
 export async function languageHostFindings(directory: string): Promise<Finding[]> {
   const name = "pulumi-language-nodejs";
+  // Pulumi looks on PATH, and beside its own file.
   const beside = dirname(findProgram("pulumi")?.file ?? join("/", name));
   if ((findProgram(name) ?? findProgram(name, beside)) !== undefined) return [];
   // The shim of a version manager hides the real directory.

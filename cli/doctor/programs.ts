@@ -27,7 +27,7 @@ export const GET_NIX =
   "Install it with: curl -fsSL https://nixos.org/nix/install | sh -s -- --daemon\n  " +
   "To upgrade it, run as root: nix upgrade-nix. On NixOS, upgrade the system instead.";
 
-/** The command for a package of nixpkgs. Not from the user's release, which may have Helm 3. */
+/** Installs from nixos-unstable, because the user's release of nixpkgs may have Helm 3. */
 export const fromNixpkgs = (attribute: string): string =>
   "nix --extra-experimental-features 'nix-command flakes' profile install " +
   `'github:NixOS/nixpkgs/nixos-unstable#${attribute}'`;
@@ -42,7 +42,7 @@ export function missing(program: string, attribute: string, use: string): Findin
   return [here(`${program} is not on PATH: ${use}`, install(attribute))];
 }
 
-/** Programs that `up` does not run, but the operator of this site does. */
+/** Reports missing programs that `up` does not run, but the operator of this site does. */
 export function optionalPrograms({ cluster, gitOps }: SiteModel): Finding[] {
   const hasTree = gitOps?.tree !== undefined;
   const needsAge = cluster?.backup !== undefined || hasTree;

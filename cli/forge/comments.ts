@@ -38,7 +38,7 @@ export async function findComment(
     .at(-1);
 }
 
-/** Updates the existing comment, or creates one. */
+/** Updates our comment about this stack on the pull request, or creates one. */
 export async function writeComment(
   forge: Forge,
   pullRequest: number,

@@ -15,6 +15,7 @@ interface DriftIssue {
   body: string | undefined;
 }
 
+/** Opens or updates the stack's issue about drift. Without a `body`, it closes the issue. */
 export async function writeDriftIssue(
   forge: Forge,
   stack: string,

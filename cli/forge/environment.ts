@@ -21,7 +21,7 @@ export interface Workflow {
 
 const setting = (env: NodeJS.ProcessEnv, name: string): string => env[name] ?? "";
 
-/** Everything that is not known is empty: the program also runs without a workflow. */
+/** Reads the commit and the pull request of this job. Outside a workflow, the fields are empty. */
 export function workflowOf(env: NodeJS.ProcessEnv): Workflow {
   const pull = eventSchema.safeParse(readJson(setting(env, "GITHUB_EVENT_PATH"))).data
     ?.pull_request;

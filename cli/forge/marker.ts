@@ -27,8 +27,8 @@ const schema = facts.extend({ signature: z.string() });
 const MOST_ENTRIES = 500;
 
 /**
- * Leaves out all entries if there are too many, because some of them would look like the whole
- * plan.
+ * Writes the marker as an HTML comment. If there are too many entries, it leaves out all, because
+ * some of them would look like the whole plan.
  */
 export function marker(of: MarkerFacts, key: string | undefined): string {
   const entries = Object.keys(of.entries).length > MOST_ENTRIES ? {} : of.entries;

@@ -44,6 +44,7 @@ export interface Answer<T> {
 const TIMEOUT_MS = 30_000;
 const UNCERTAIN: Failure = { kind: "uncertain" };
 
+/** Sends the request once, and parses the answer. Throws a ForgeError. */
 export async function send<T>(request: Request<T>, token: string): Promise<Answer<T>> {
   const { pathname, origin } = new URL(request.url);
   const what = `${request.method} ${pathname}`;

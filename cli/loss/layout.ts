@@ -55,7 +55,7 @@ const withBackups = z.object({
   cluster: text.transform(parseJson).pipe(z.object({ backup: z.object({}) })),
 });
 
-/** Undefined for a site without a cluster. */
+/** Finds the hypervisor and the duties of each member. Undefined for a site without a cluster. */
 export function layoutOf(resources: readonly Declared[]): Layout | undefined {
   const all = <T>(type: string, schema: z.ZodType<T>): T[] =>
     resources

@@ -39,7 +39,7 @@ export interface ChangedLoss extends Loss {
   worse: Column[];
 }
 
-/** `services`: those that are announced now. */
+/** What the loss of each hypervisor would cost. `services`: those that are announced now. */
 export const lossesOf = (layout: Layout | undefined, services: string[] = []): Loss[] =>
   layout?.hypervisors.map((hypervisor) => lossOf(layout, hypervisor, services)) ?? [];
 

@@ -58,7 +58,10 @@ export interface Preview {
   offHosts: string[];
 }
 
-/** `key` makes hashes of secrets that nobody can guess. Without it they are not compared. */
+/**
+ * Turns what a preview has written into its model, hash and confirmation. `key` makes hashes of
+ * secrets that nobody can guess. Without it they are not compared.
+ */
 export function buildPreview(recording: Recording, key: string | undefined): Preview {
   const reader = new ValueReader(key);
   const values = parsePlanFile(recording.plan, reader);

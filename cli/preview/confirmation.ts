@@ -10,7 +10,10 @@ import { VOLUME, isChange, isDeletion, isRetained, isWiped, textOf } from "./pla
 const imageNotice = z.object({ kind: z.literal("image"), urn: z.string(), identity: z.string() });
 const basisNotice = planBasis.extend({ kind: z.literal("basis") });
 
-/** `notices`: as they were written. A secret that occurs in a URN must not change that URN. */
+/**
+ * Lists what the plan deletes and wipes. `notices`: without redaction, because a secret that occurs
+ * in a URN must not change that URN.
+ */
 export function confirmationOfPlan(steps: readonly Step[], notices: string): Confirmation {
   const lines = notices.split("\n");
   const found = lines.flatMap((line) => parseAs(imageNotice, line) ?? []);

@@ -12,7 +12,10 @@ import { shortName } from "./urn";
 import { Hidden, at, keysOf } from "./values";
 import type { ValueMap } from "./values";
 
-/** `isWhole`: the plan is complete, so its updates repair the drift that they touch. */
+/**
+ * Lists what has changed outside of Pulumi, from the refresh and from the planned repairs.
+ * `isWhole`: the plan is complete, so its updates repair the drift that they touch.
+ */
 export function driftOf(log: EventLog, isWhole: boolean): Drift[] {
   const steps = log.steps.filter(canDrift);
   const refreshes = log.refreshes.filter(canDrift);

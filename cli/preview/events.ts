@@ -168,7 +168,7 @@ function severityOf(text: string): Diagnostic["severity"] {
   return text === "error" || text === "warning" ? text : "info";
 }
 
-/** Without the engine's marks for colors, such as `<{%reset%}>`. */
+/** Removes the engine's marks for colors, such as `<{%reset%}>`. */
 export function plain(text: string): string {
   return fromEngineText(text).trim();
 }

@@ -7,6 +7,7 @@ import { lossesOf, worseLosses } from "../loss/losses";
 import type { ChangedLoss, Loss } from "../loss/losses";
 
 /**
+ * What the loss of each hypervisor would cost after the plan, if the plan makes that worse.
  * `steps`: of a whole plan, since a missing resource would look like a removed one. `services`:
  * those that are announced now, if the plan has read them.
  */

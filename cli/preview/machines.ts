@@ -52,6 +52,7 @@ interface Verdict {
   reason: string;
 }
 
+/** What the plan does to each VM and hypervisor, with the most serious effects first. */
 export function machinesOf(log: EventLog, notices: Notices, isWhole: boolean): Machine[] {
   return [...partsOf(log).values()]
     .map((parts) => {

@@ -39,7 +39,7 @@ export const isDeletion = ({ op }: { op: string }): boolean => DELETING.includes
 export const isCreation = ({ op }: { op: string }): boolean => CREATING.includes(op);
 export const isImport = ({ op }: Step): boolean => IMPORTING.includes(op);
 
-/** Components are not counted: nothing happens to them. */
+/** Counts the steps by operation, without components: nothing happens to them. */
 export function countsOf(steps: readonly Step[]): Counts {
   const counts: Counts = { create: 0, update: 0, delete: 0, same: 0, other: 0 };
   for (const step of steps.filter(({ urn }) => !isComponent(urn))) {
@@ -100,6 +100,7 @@ export function textOf(value: Value | undefined): string {
   return JSON.stringify(value);
 }
 
+/** The resources that the plan changes, each with its changed properties as text. */
 export function changesOf(steps: readonly Step[]): Change[] {
   return steps
     .filter(isChange)
@@ -144,7 +145,7 @@ function isContainer(value: Value | undefined): value is Value[] | ValueMap {
   return Array.isArray(value) || isMap(value);
 }
 
-/** What a reviewer looks for first comes first. */
+/** Each deletion with its effect. Lost data comes first, then volumes, then VMs. */
 export function deletionsOf(steps: readonly Step[]): Deletion[] {
   return steps
     .filter((step) => isDeletion(step) && !isComponent(step.urn))
@@ -185,7 +186,7 @@ function takeoverOf({ before }: Step, steps: readonly Step[]): Fate | undefined 
   return heir && { fate: `${shortName(heir.urn)} takes over its image`, losesData: false };
 }
 
-/** The engine does not call the provider for such a deletion. */
+/** Whether a deletion only leaves the state: the engine does not call the provider for it. */
 export const isRetained = ({ before }: Step): boolean => before?.options["retainOnDelete"] === true;
 
 /** What remains of a deleted resource. */

@@ -25,7 +25,7 @@ const schema = z.object({
 /** URN -> new values of its inputs, by name. */
 export type PlannedValues = ReadonlyMap<string, ValueMap>;
 
-/** Empty for a text that is not such a plan: then secrets cannot be compared. */
+/** Reads the new inputs of each resource. Empty for another text: secrets are then not compared. */
 export function parsePlanFile(text: string, reader: ValueReader): PlannedValues {
   return new Map(
     Object.entries(parseAs(schema, text)?.resourcePlans ?? {}).map(([urn, { goal }]) => {

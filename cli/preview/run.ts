@@ -40,6 +40,7 @@ const OF_OUTPUT = /^(-[djv]|--(diff|json|debug|verbose|logtostderr|output|show-)
 /** How many lines of stderr a report shows if the engine wrote no event. */
 const MOST_LINES = 40;
 
+/** Runs `pulumi preview`, and returns its events, notices and saved plan. */
 export function runPreview(options: RunOptions, follow: Follower): Promise<Recording> {
   const command = ["preview", "--diff", "--color=never", "--non-interactive"];
   // The event log contains no secrets. The plan does, so that a changed secret changes the hash.

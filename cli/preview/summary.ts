@@ -1,8 +1,8 @@
 /** Errors in one line. Pure. */
 
 /**
- * The first line says what failed. If it ends with a colon, the next lines say why, and may contain
- * a remedy. Another section shows the remedies.
+ * Returns the first line, which says what failed. If it ends with a colon, it adds the causes from
+ * the next lines, without their remedies. Another section shows those.
  */
 export function summaryOf(text: string): string {
   const lines = text.split("\n").map((line) => line.trim());

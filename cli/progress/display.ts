@@ -12,7 +12,7 @@ export interface Screen {
 
 const CSI = "\u001b[";
 
-/** Leaves the last column empty, because some terminals wrap there. */
+/** Cuts a line to the screen. The last column stays empty, because some terminals wrap there. */
 export function fitted(line: string, { columns }: Pick<Screen, "columns">): string {
   const width = (columns || 80) - 1;
   const characters = Array.from(printable(line));

@@ -22,8 +22,8 @@ interface Ended extends Finished {
 }
 
 /**
- * Without `output`, Pulumi's log goes to stderr. The caller reports Pulumi's own stderr.
- * `confirmation`: the losses that the run may cause. Default: all.
+ * Runs Pulumi, and shows its progress on `output`, or else its log on stderr. The caller reports
+ * Pulumi's own stderr. `confirmation`: the losses that the run may cause. Default: all.
  */
 export function runEngine(
   output: ProgressOutput | undefined,

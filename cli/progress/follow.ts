@@ -24,6 +24,7 @@ export const progressOutputOf = (terminal: Terminal): ProgressOutput =>
 /** `lasting`: new lines that stay. `live`: what runs now. */
 type Display = (lasting: readonly string[], live: readonly string[]) => void;
 
+/** Redraws a screen at each call. A log gets the running steps only after a silence. */
 export function displayOn(output: ProgressOutput): Display {
   if (typeof output !== "function") return (lasting, live) => draw(output, lasting, live);
   let lastMs = Date.now();
@@ -40,7 +41,7 @@ export function displayOn(output: ProgressOutput): Display {
   };
 }
 
-/** `savedPlan`: that of the preview. It has the secrets to hide. */
+/** Shows the progress of a run from its event log. `savedPlan` has the secrets to hide. */
 export function progressOn(output: ProgressOutput, savedPlan: string, shown?: Shown): Follower {
   const reader = new ValueReader(undefined);
   parsePlanFile(savedPlan, reader);

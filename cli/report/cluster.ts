@@ -30,7 +30,6 @@ export function clusterOverview(cluster: ClusterPlan | undefined): ClusterOvervi
   };
 }
 
-/** Parts of the headline. */
 export function clusterHeadline(cluster: ClusterPlan | undefined): string[] {
   if (cluster === undefined) return [];
   return [

@@ -61,7 +61,7 @@ export interface CommentOptions {
   kind?: Kind;
 }
 
-/** The comment without its marker. */
+/** Renders the plan as Markdown of at most `longest` bytes, without the marker. */
 export function comment(
   model: PreviewModel,
   run: RunInfo,
@@ -70,7 +70,7 @@ export function comment(
   const listing = (most: number) =>
     fit(blocks(model, run, kind, most), WORDING[kind].rest, longest);
   const text = listing(MOST_CHANGES);
-  // The other changes make room for the deletions.
+  // If the cut has dropped a deletion by Flux, list only its deletions, and no other changes.
   return text.includes(lastFluxDeletion(model.flux, MOST_CHANGES)) ? text : listing(0);
 }
 
@@ -79,6 +79,7 @@ export function wholeReport(model: PreviewModel, run: RunInfo): string {
   return fit(blocks(model, run, "preview", Number.POSITIVE_INFINITY), "", Number.POSITIVE_INFINITY);
 }
 
+/** The parts of the report in their order. Each section has a noun and an importance: `Block`. */
 function blocks(model: PreviewModel, run: RunInfo, kind: Kind, mostOfFlux: number): Block[] {
   const { problems, cluster, flux, uncoveredClaims } = model;
   const { drift, renewal } = WORDING[kind];

@@ -40,7 +40,7 @@ export function codeBlock(text: string): string {
   return `${fence}text\n${short}\n${fence}`;
 }
 
-/** Text in HTML, such as in a `<summary>`. */
+/** Escapes a text as `<code>`, for HTML such as a `<summary>`. */
 export function html(text: string): string {
   const escaped = oneLine(text).replace(/[&<>"'`|@#*_~[\]\\]/g, entity);
   return `<code>${escaped}</code>`;

@@ -41,7 +41,7 @@ function dataItem(title: string, all: readonly FluxLoss[], last: string): string
   return [`- **${title} (${all.length})**:`, ...items, last].filter(Boolean).join("\n  - ");
 }
 
-/** `most`: as in `shownChanges`. */
+/** One row for each object that Flux changes. `most`: as in `shownChanges`. */
 export function fluxTable(plan: FluxPlan | undefined, most: number): Section {
   if (plan === undefined) return { head: "", items: [] };
   const head = tableHead(["Kustomization", "Effect", "Object", "Details"]);
@@ -49,7 +49,7 @@ export function fluxTable(plan: FluxPlan | undefined, most: number): Section {
   return { head: `${whenFluxActs(plan)}:\n\n${head}`, items };
 }
 
-/** Its row of `fluxTable`. Empty if nothing is deleted. */
+/** The row of `fluxTable` with the last deletion. Empty if nothing is deleted. */
 export const lastFluxDeletion = (plan: FluxPlan | undefined, most: number): string =>
   fluxTable(plan, most).items.findLast((one) => one.includes(`**${FLUX_VERBS.delete}**`)) ?? "";
 

@@ -92,14 +92,13 @@ function problemLine({ resource, text }: Problem): string {
 export const deleted = ({ deletions, keptVolumes = [] }: PreviewModel): Deletion[] =>
   deletions.filter(({ resource }) => !keptVolumes.includes(resource));
 
-/** Pulumi calls these deletions too, because they leave the state. */
+/** The volumes that only leave the state. Pulumi calls these deletions too. */
 export const kept = ({ deletions, keptVolumes = [] }: PreviewModel): Deletion[] =>
   deletions.filter(({ resource }) => keptVolumes.includes(resource));
 
 export const fateLine = ({ resource, fate }: Deletion): string =>
   fate === "" ? resource : `${resource}: ${fate}`;
 
-/** Deletions have their own line. */
 export function volumesThatStay({ volumes }: PreviewModel): PreviewModel["volumes"] {
   return volumes.filter(({ isDeleted }) => !isDeleted);
 }

@@ -164,7 +164,7 @@ const valueOf =
   (text: string): string =>
     withUnit(resource.split(" ")[0] ?? "", path, text);
 
-/** What changed with the first drift of a resource, by name: its values are in the JSON. */
+/** Names the consequences in the first row of a resource. Only the JSON has their values. */
 function withIt(one: Drift, drift: readonly Drift[]): string {
   const same = drift.filter(({ resource }) => resource === one.resource);
   const consequences = same.filter(({ isConsequence }) => isConsequence);
@@ -174,7 +174,7 @@ function withIt(one: Drift, drift: readonly Drift[]): string {
   return ` and, with it, ${keys.join(", ")}`;
 }
 
-/** Folded: one block for each resource. */
+/** Lists the changed properties, folded, in one block for each resource. */
 export function details({ changes, keptVolumes = [], unread }: PreviewModel): Block {
   const real = changes.filter(({ urn }) => !isComponent(urn));
   const items = real.map(({ resource, op, paths }) => {

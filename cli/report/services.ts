@@ -28,6 +28,7 @@ const RANGE = "cluster.loadBalancer.range";
 const VALIDATE = "Run pulumi-microvm validate, which names what the tree lacks. Then run up.";
 const NO_CAUSE: Cause = { reason: "", remedy: "" };
 
+/** The state of each Service, with the cause and a remedy if it cannot be reached. */
 export function servicesOf(found: ServiceObservations, range: readonly string[]): ServiceStatus[] {
   const cluster = { ...found, range };
   return found.services.map((service): ServiceStatus => {

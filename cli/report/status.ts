@@ -82,7 +82,10 @@ const texts = z.record(z.string(), z.string()).catch({});
 const TYPE = "microvm:index:";
 const OWN_ROWS: ReadonlySet<string> = new Set([`${TYPE}MicroVm`, `${TYPE}K0sNode`]);
 
-/** `range`: the site's addresses for Services. With it, an unreachable Service is a finding. */
+/**
+ * Builds the status from what was observed. `range`: the site's addresses for Services. With it, an
+ * unreachable Service is a finding.
+ */
 export function statusOf(
   { hosts, resources }: Observations,
   losses: Loss[] = [],
@@ -228,7 +231,7 @@ const text = (value: unknown): string => (typeof value === "string" ? value : ""
 /** Object -> pulumi, or a controller and its object. */
 type Ownership = Record<string, string>;
 
-/** Who changes what in the cluster, in a status. */
+/** Who changes each object of the cluster. */
 function ownershipIn(resources: readonly ResourceStatus[]): Ownership {
   const found = resources.flatMap(({ observed }) =>
     Object.entries(texts.parse(observed?.["writers"])),

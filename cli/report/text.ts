@@ -23,7 +23,7 @@ import {
 import { driftInSiteWords, resourcesByWarning } from "./sections";
 import { uncoveredText } from "./volumes";
 
-/** The last line has the hash that `apply --hash` takes, in full. */
+/** Formats the plan for a terminal. The last line has the full hash, for `apply --hash`. */
 export function textSummary(
   model: PreviewModel,
   { hash }: Pick<RunInfo, "hash">,

@@ -29,7 +29,7 @@ export function withCluster<T>(
   return withHosts(terminal, flags, withContext, "hosts and cluster");
 }
 
-/** The cluster, for a command that has the hosts already. */
+/** The context for work on the cluster, for a command that has the hosts already. */
 export function stackCluster(
   terminal: Terminal,
   stackHosts: StackHosts,

@@ -20,7 +20,10 @@ export interface FoundKey {
   unread?: string;
 }
 
-/** A hypervisor may not exist before the first `up`, so one that cannot be read is no error. */
+/**
+ * Reads the key from the VM's hypervisor. That may not exist before the first `up`, so one that
+ * cannot be read is no error.
+ */
 export async function findGuestKey(
   pool: HostPool,
   state: StackState,

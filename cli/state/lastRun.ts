@@ -18,7 +18,7 @@ const history = z.array(
   z.object({ kind: z.string(), result: z.string().default(""), startTime: z.string() }),
 );
 
-/** Undefined if the stack has had none. Rejects if its history cannot be read. */
+/** Reads the last `up` or `destroy` from the history, if any. Rejects if it cannot be read. */
 export async function readLastRun({ directory, stack }: StackFlags): Promise<LastRun | undefined> {
   const args = ["stack", "history", "--json", `--page-size=${MOST_ENTRIES}`, ...stackOption(stack)];
   const entries = history.safeParse(parseJson(await pulumiText(directory, args))).data;

@@ -32,7 +32,10 @@ export interface Machine {
   vm?: KnownVm;
 }
 
-/** One of the two sources is enough: a broken site file must not lock the operator out. */
+/**
+ * Looks in the site file and in the state. One of them is enough, because a broken site file must
+ * not lock the operator out.
+ */
 export async function findMachine(
   terminal: Terminal,
   { directory, stack }: StackFlags,
@@ -56,8 +59,8 @@ export async function findMachine(
 }
 
 /**
- * The site file says how to reach a hypervisor, as in the next `up`. The state says where a VM is,
- * because a change of the site may not be applied yet. Pure.
+ * Finds the machine and the way to it. The site file says how to reach a hypervisor, as in the next
+ * `up`. The state says where a VM is, because a change of the site may not be applied yet. Pure.
  */
 export function machineOf(
   name: string,

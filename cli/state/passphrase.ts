@@ -6,7 +6,7 @@ import { join, resolve } from "node:path";
 export const configHome = (): string =>
   resolve(process.env["XDG_CONFIG_HOME"] || join(homedir(), ".config"));
 
-/** Undefined if the user has set a passphrase or a file. */
+/** Where `init` saves the passphrase. Undefined if the user has set a passphrase or a file. */
 export function passphraseFile(): string | undefined {
   const { env } = process;
   if ("PULUMI_CONFIG_PASSPHRASE" in env || env["PULUMI_CONFIG_PASSPHRASE_FILE"]) return undefined;

@@ -27,7 +27,6 @@ export async function readSiteIfPresent(
   }
 }
 
-/** What this site and this state protect. */
 export function protectionOfStack(
   site: SiteModel | undefined,
   { resources, declared = [] }: Pick<StackState, "resources" | "declared">,

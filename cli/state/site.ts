@@ -29,8 +29,8 @@ export function givenSite({ directory, stack }: Place, given: string): StackSite
 }
 
 /**
- * As the program finds it: the stack's configuration `site`, else `stacks/STACK.yaml`. With
- * `withoutState`, the files of the repository answer if Pulumi cannot, and it gets the error.
+ * Finds the file as the program does: the stack's configuration `site`, else `stacks/STACK.yaml`.
+ * With `withoutState`, the files of the repository answer if Pulumi cannot, and it gets the error.
  */
 export async function siteFile(
   directory: string,
@@ -59,7 +59,7 @@ export async function siteFile(
   }
 }
 
-/** Prints its warnings. Throws all its faults as one error. */
+/** Loads the site file, and prints its warnings. Throws all its faults as one error. */
 export const readSite = (terminal: Terminal, site: StackSite): SiteModel =>
   readWholeSite(terminal, site).model;
 
@@ -76,7 +76,10 @@ export async function readSiteQuietly(
 export const deployedModels = ({ model, copies }: LoadedSite): SiteModel[] =>
   model.copy === undefined && copies.length > 0 ? copies : [model];
 
-/** `isStrict`: refuses what a run refuses, and also prints what only a host can confirm. */
+/**
+ * Like `readSite`, with the copies of the site. `isStrict`: refuses what a run refuses, and also
+ * prints what only a host can confirm.
+ */
 export function readWholeSite(
   terminal: Terminal,
   site: StackSite,
@@ -94,7 +97,7 @@ export function readWholeSite(
   }
 }
 
-/** Uses a separate directory, so that a faulty site does not replace the site.json of a stack. */
+/** Evaluates the site in its own directory, so that a faulty one replaces no stack's site.json. */
 export function evaluateFlake(
   terminal: Terminal,
   directory: string,

@@ -57,6 +57,7 @@ export type { StackFlags };
 /** What the site gives if the state is empty. */
 export type FromSite = "hosts" | "hosts and cluster";
 
+/** Reads the stack's state. If that is empty, the result has only the hosts of the site file. */
 export async function readState(
   terminal: Terminal,
   directory: string,
@@ -67,7 +68,7 @@ export async function readState(
   return recorded ?? stateOfSite(terminal, directory, stack, fromSite);
 }
 
-/** Undefined if the state has no provider. */
+/** Exports the stack's state, with its secrets. Undefined if it has no provider. */
 export async function readRecorded(
   terminal: Terminal,
   directory: string,
@@ -100,7 +101,7 @@ async function stateOfSite(
   };
 }
 
-/** Undefined if the state has no provider. */
+/** Parses the output of `pulumi stack export`. Undefined if the state has no provider. */
 export function parseState(text: string): StackState | undefined {
   const { deployment } = schema.parse(JSON.parse(text));
   const resources = deployment.resources ?? [];

@@ -26,7 +26,7 @@ export interface StackFlags extends Place {
 /** The name without its organization and its project, as in URNs. */
 export const stackName = (stack: string): string => stack.replace(/^.*\//, "");
 
-/** As for Pulumi, the project may be in a parent directory. */
+/** Finds the Pulumi project of a directory. As for Pulumi, it may be in a parent directory. */
 export function projectAt(directory: string): string {
   if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true) {
     refuse(`there is no directory ${directory}`, "Correct -C DIRECTORY.");

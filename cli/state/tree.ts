@@ -25,7 +25,7 @@ import type { StackFlags } from "./state";
 
 type Warn = (text: string) => void;
 
-/** Prints the warnings, and throws the errors. `flags` is absent for a site without its stack. */
+/** Prints the warnings about the tree, and throws its errors. `flags`: absent without a stack. */
 export async function checkTree(
   terminal: Terminal,
   gitOps: StatedGitOps,

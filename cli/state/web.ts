@@ -20,7 +20,7 @@ export interface AppLines {
   areReachable: boolean;
 }
 
-/** `isApplying`: Flux has just got a commit, so a Service may need a moment. */
+/** Says how to reach each app. `isApplying`: Flux has a new commit, so a Service may need time. */
 export async function appLines(
   terminal: Terminal,
   flags: StackFlags,
