@@ -9,7 +9,7 @@ import { stripVTControlCharacters } from "node:util";
 import { parseJson } from "../contract/json";
 
 /** In a narrower terminal, indented text would have no room. */
-const LEAST_COLUMNS = 40;
+const MIN_COLUMNS = 40;
 
 const PROGRAMS = (
   "npx npm pulumi pulumi-microvm kubectl flux helm k0s git nix[\\w-]* ssh[\\w-]* sops age-keygen " +
@@ -40,7 +40,7 @@ const widthOf = (text: string): number => Array.from(plain(text)).length;
 
 /** `columns`: undefined or 0 for a file or a pipe, whose lines stay whole. So does JSON. */
 export function wrapForTerminal(text: string, columns: number | undefined): string {
-  if (columns === undefined || columns < LEAST_COLUMNS) return text;
+  if (columns === undefined || columns < MIN_COLUMNS) return text;
   if (/^[[{]/.test(text) && parseJson(text) !== undefined) return text;
   return text
     .split("\n")

@@ -89,10 +89,10 @@ function isReviewedHere({ hash, pullRequest }: ApplyFlags): boolean {
 
 /** Compares two hashes. The reviewed one may be shortened, as comments show it. */
 function isSamePlan(reviewed: string, now: string): boolean {
-  return reviewed.length >= SHORTEST_HASH && now.startsWith(reviewed);
+  return reviewed.length >= MIN_HASH_LENGTH && now.startsWith(reviewed);
 }
 
-const SHORTEST_HASH = 12;
+const MIN_HASH_LENGTH = 12;
 
 async function reviewedPlan(
   terminal: Terminal,

@@ -15,7 +15,7 @@ import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
 
 /** 24 days. Node's timers cannot wait much longer. */
-const LONGEST_MS = 24 * 86_400_000;
+const MAX_FOLLOW_MS = 24 * 86_400_000;
 
 export interface LogsFlags extends StackFlags {
   follow: boolean;
@@ -29,7 +29,12 @@ export async function logs(terminal: Terminal, name: string, flags: LogsFlags): 
     throw new CliError(`${name} is a hypervisor, not a VM`, EXIT.usage, remedy);
   }
   return interruptible(async (signal) => {
-    const call = { urn: name, deadline: Date.now() + LONGEST_MS, signal, status: () => undefined };
+    const call = {
+      urn: name,
+      deadline: Date.now() + MAX_FOLLOW_MS,
+      signal,
+      status: () => undefined,
+    };
     const parameters = {
       name: vm.name,
       lines: String(flags.lines),

@@ -29,10 +29,10 @@ export interface ForgeOptions {
 /** For a request with an uncertain result. */
 const ATTEMPTS = 3;
 /** For the rate limits of one request: how often, and how long in total. */
-const MOST_LIMITS = 5;
-const MOST_LIMITED_SECONDS = 600;
+const MAX_RATE_LIMITS = 5;
+const MAX_LIMITED_SECONDS = 600;
 /** An issue with more pages of comments has another problem. */
-const MOST_PAGES = 200;
+const MAX_PAGES = 200;
 
 /** The answer to a change: the comment or the issue. */
 const changed = z.union([z.object({ id: z.number() }), z.object({ number: z.number() })]);
@@ -98,7 +98,7 @@ export class Forge {
     const schema = z.array(item).nullable();
     // GitHub and Gitea name the size of a page differently. Each ignores the other's name.
     let url: string | undefined = withQuery(`${this.api}${path}`, { per_page: "100", limit: "50" });
-    for (let page = 0; url !== undefined && page < MOST_PAGES; page += 1) {
+    for (let page = 0; url !== undefined && page < MAX_PAGES; page += 1) {
       const answer: Answer<T[] | null> = await this.retried({ method: "GET", url, schema });
       items.push(...(answer.body ?? []));
       url = this.ownUrl(answer.next);
@@ -131,12 +131,12 @@ export class Forge {
   /** Repeats a request after a rate limit. */
   private async admitted<T>(request: Request<T>): Promise<Answer<T>> {
     let total = 0;
-    return poll({ attempts: MOST_LIMITS + 1 }, () =>
+    return poll({ attempts: MAX_RATE_LIMITS + 1 }, () =>
       send(request, this.options.token).catch((error: unknown) => {
         if (!(error instanceof ForgeError) || error.failure.kind !== "limited") throw error;
         const { seconds } = error.failure;
         total += seconds;
-        if (total > MOST_LIMITED_SECONDS) throw error;
+        if (total > MAX_LIMITED_SECONDS) throw error;
         return new NotYet(error, () => this.wait(seconds, error.message));
       }),
     );

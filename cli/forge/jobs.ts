@@ -26,12 +26,12 @@ export interface Job {
 }
 
 /** Bounds the search in a long history. The workflows of the template end after 6 hours. */
-const LONGEST_JOB_MS = 24 * 3600 * 1000;
+const MAX_JOB_MS = 24 * 3600 * 1000;
 
 /** The jobs that run now, the newest first. */
 export async function runningJobs(forge: Forge): Promise<Job[]> {
   const tasks: Task[] = [];
-  for (let page = 1; spanMs(tasks) < LONGEST_JOB_MS; page += 1) {
+  for (let page = 1; spanMs(tasks) < MAX_JOB_MS; page += 1) {
     const path = forge.inRepository(`/actions/tasks?limit=50&page=${page}`);
     const found = (await forge.get(path, pageSchema)).workflow_runs ?? [];
     // A job that starts in the meantime moves the others to the next page.

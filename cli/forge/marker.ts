@@ -24,14 +24,14 @@ export type MarkerFacts = Omit<z.infer<typeof facts>, "version">;
 const schema = facts.extend({ signature: z.string() });
 
 /** More entries do not fit a comment. */
-const MOST_ENTRIES = 500;
+const MAX_ENTRIES = 500;
 
 /**
  * Writes the marker as an HTML comment. If there are too many entries, it leaves out all, because
  * some of them would look like the whole plan.
  */
 export function marker(of: MarkerFacts, key: string | undefined): string {
-  const entries = Object.keys(of.entries).length > MOST_ENTRIES ? {} : of.entries;
+  const entries = Object.keys(of.entries).length > MAX_ENTRIES ? {} : of.entries;
   const body = { version: 1 as const, ...of, entries };
   const text = JSON.stringify({ ...body, signature: signatureOf(body, key) });
   // Escapes all characters that could end the HTML comment. JSON has them only in strings.

@@ -36,7 +36,7 @@ function memoryText({ workerMemoryMiB: memory }: Loss): string | undefined {
   return isBelowHalf(memory) ? `${percent}, less than half` : percent;
 }
 
-const MOST_NAMES = 12;
+const MAX_NAMES = 12;
 
 /** The sentence below the table that names the lost Services. Empty if none is lost. */
 export function lostServices(losses: readonly Loss[]): string[] {
@@ -45,7 +45,7 @@ export function lostServices(losses: readonly Loss[]): string[] {
   if (names === undefined) return [];
   const hosts = rows.map(({ hypervisor }) => hypervisor);
   const without = hosts.length === 1 ? list(hosts) : `one of ${list(hosts)}`;
-  const what = shortList(MOST_NAMES, names) || "the addresses of Services";
+  const what = shortList(MAX_NAMES, names) || "the addresses of Services";
   return [`Without ${without}, no node announces ${what}.`];
 }
 

@@ -10,7 +10,7 @@ const SALT = "pulumi-microvm plan key 1";
  * passphrase than the state does.
  */
 const COST = { N: 2 ** 15, r: 8, p: 1, maxmem: 64 * 1024 * 1024 };
-const SHORTEST_KEY = 32;
+const MIN_KEY_LENGTH = 32;
 
 /**
  * PULUMI_MICROVM_PLAN_KEY, or else the passphrase of the stack. Undefined if there is neither, for
@@ -25,9 +25,9 @@ export function planKey(env: NodeJS.ProcessEnv): string | undefined {
 
 /** Random, so it needs no slow derivation. */
 function ofKey(key: string): string {
-  if (key.length >= SHORTEST_KEY) return sha256(`${SALT}\n${key}`);
+  if (key.length >= MIN_KEY_LENGTH) return sha256(`${SALT}\n${key}`);
   return refuse(
-    `PULUMI_MICROVM_PLAN_KEY has fewer than ${SHORTEST_KEY} characters`,
+    `PULUMI_MICROVM_PLAN_KEY has fewer than ${MIN_KEY_LENGTH} characters`,
     "Make a random one: openssl rand -hex 32",
   );
 }

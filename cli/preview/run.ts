@@ -38,7 +38,7 @@ export type Follower = (eventLog: string, finished: Promise<Finished>) => Promis
 const OF_OUTPUT = /^(-[djv]|--(diff|json|debug|verbose|logtostderr|output|show-))/;
 
 /** How many lines of stderr a report shows if the engine wrote no event. */
-const MOST_LINES = 40;
+const MAX_LINES = 40;
 
 /** Runs `pulumi preview`, and returns its events, notices and saved plan. */
 export function runPreview(options: RunOptions, follow: Follower): Promise<Recording> {
@@ -101,7 +101,7 @@ async function record(
     const { code, stderr } = await pulumi.finished;
     const read = (file: string): string => readFileSync(file, "utf8");
     const files = { events: read(events), notices: read(notices), plan: read(plan) };
-    const lastLines = stderr.split("\n").slice(-MOST_LINES).join("\n");
+    const lastLines = stderr.split("\n").slice(-MAX_LINES).join("\n");
     return { ...files, stderr: lastLines, exitCode: code < 0 ? 1 : code };
   } finally {
     removePrivateDirectory(place);

@@ -64,7 +64,7 @@ export class ValueReader {
       // A text may be quoted line by line, or as JSON. Short lines are not worth hiding.
       const lines = value.split("\n").map((line) => line.trim());
       for (const part of [value, JSON.stringify(value).slice(1, -1), ...lines]) {
-        if (part.length >= SHORTEST_SECRET) this.secrets.add(part);
+        if (part.length >= MIN_SECRET_LENGTH) this.secrets.add(part);
       }
     } else if (typeof value === "object" && value !== null) {
       for (const item of Object.values(value)) this.learn(item);
@@ -72,7 +72,7 @@ export class ValueReader {
   }
 }
 
-const SHORTEST_SECRET = 6;
+const MIN_SECRET_LENGTH = 6;
 
 /** The engine writes the plain value of a secret as JSON. */
 const parsed = (plaintext: string): unknown => parseJson(plaintext) ?? plaintext;

@@ -8,7 +8,7 @@ import { summaryOf } from "../preview/summary";
 import { shortName } from "../preview/urn";
 import { countsAsStep, isStackUrn, stepSubject, stepVerbs } from "./subjects";
 
-const MOST_RESOURCES = 5;
+const MAX_RESOURCES = 5;
 
 /** What the display says about a run. */
 export interface Shown {
@@ -86,7 +86,7 @@ export class Tracker {
     // Between the refresh and the first step, the program runs.
     const isStarting = all.length + this.done.size + this.failed.size === 0;
     if (isStarting && this.shown.command !== "destroy") all.push("reading the site");
-    return atMost(MOST_RESOURCES, all).map((line) => `  ${line}`);
+    return atMost(MAX_RESOURCES, all).map((line) => `  ${line}`);
   }
 
   private total(): string {

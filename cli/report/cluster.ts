@@ -41,7 +41,7 @@ export function clusterHeadline(cluster: ClusterPlan | undefined): string[] {
 export function clusterSteps(cluster: ClusterPlan | undefined): Section {
   if (cluster === undefined) return { head: "", items: [] };
   const { unread, remark, steps } = cluster;
-  const said = [...given(unread), ...given(remark)].map((text) => `${code(text, LONGEST)}\n\n`);
+  const said = [...given(unread), ...given(remark)].map((text) => `${code(text, MAX_TEXT)}\n\n`);
   return { head: said.join(""), items: steps.map(item) };
 }
 
@@ -52,25 +52,25 @@ export function clusterLines(
 ): string[] {
   if (cluster === undefined) return [];
   const { name, steps, unread, remark } = cluster;
-  const note = (text: string): string => oneLine(`cluster ${name}: ${text}`, LONGEST);
+  const note = (text: string): string => oneLine(`cluster ${name}: ${text}`, MAX_TEXT);
   return [
     ...given(unread).map(note),
     ...(steps.length === 0 ? [] : [`cluster ${name}:`]),
     ...steps.flatMap((step, index) => [
-      `  ${index + 1}. ${oneLine(step.text, LONGEST)}`,
-      ...step.blockers.map((blocker) => `     blocked: ${oneLine(blocker, LONGEST)}`),
+      `  ${index + 1}. ${oneLine(step.text, MAX_TEXT)}`,
+      ...step.blockers.map((blocker) => `     blocked: ${oneLine(blocker, MAX_TEXT)}`),
       ...detailsOf(step).map((line) => `     ${line}`),
     ]),
     ...given(remark).map(note),
   ];
 }
 
-const LONGEST = 600;
+const MAX_TEXT = 600;
 
 function item({ text, blockers }: ClusterStep, index: number): string {
   const blocked = blockers.length === 0 ? "" : "**blocked**: ";
-  const reasons = blockers.map((blocker) => `   - ${code(blocker, LONGEST)}\n`);
-  return `${index + 1}. ${blocked}${code(text, LONGEST)}\n${reasons.join("")}`;
+  const reasons = blockers.map((blocker) => `   - ${code(blocker, MAX_TEXT)}\n`);
+  return `${index + 1}. ${blocked}${code(text, MAX_TEXT)}\n${reasons.join("")}`;
 }
 
 function blockedSteps({ steps }: ClusterPlan): ClusterStep[] {

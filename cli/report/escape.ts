@@ -3,21 +3,21 @@
  * code, in which GitHub, Gitea and Forgejo interpret no Markdown, HTML, mention or reference. Pure.
  */
 
-const LONGEST_VALUE = 300;
-const LONGEST_BLOCK = 2_000;
+const MAX_VALUE = 300;
+const MAX_BLOCK = 2_000;
 
 /** C0 and C1 controls, and those that change the direction or the width of text. */
 const INVISIBLE = /[\p{Cc}\p{Cf}\u2028\u2029]+/gu;
 
 /** One line without invisible characters, cut where it is too long. */
-export function oneLine(text: string, longest = LONGEST_VALUE): string {
+export function oneLine(text: string, longest = MAX_VALUE): string {
   const line = text.replace(INVISIBLE, " ").trim();
   const characters = Array.from(line);
   return characters.length <= longest ? line : `${characters.slice(0, longest - 1).join("")}…`;
 }
 
 /** Inline code on one line; empty for an empty text. */
-export function code(text: string, longest = LONGEST_VALUE): string {
+export function code(text: string, longest = MAX_VALUE): string {
   const line = oneLine(text, longest);
   if (line === "") return "";
   const fence = "`".repeat(longestRun(line) + 1);
@@ -27,7 +27,7 @@ export function code(text: string, longest = LONGEST_VALUE): string {
 }
 
 /** The same in a cell of a table, where a pipe would end the cell, also in code. */
-export function cell(text: string, longest = LONGEST_VALUE): string {
+export function cell(text: string, longest = MAX_VALUE): string {
   return code(text, longest).replaceAll("|", "\\|");
 }
 
@@ -35,7 +35,7 @@ export function cell(text: string, longest = LONGEST_VALUE): string {
 export function codeBlock(text: string): string {
   const lines = text.split("\n").map((line) => line.replace(INVISIBLE, " ").trimEnd());
   const whole = lines.join("\n");
-  const short = whole.length <= LONGEST_BLOCK ? whole : `${whole.slice(0, LONGEST_BLOCK)}\n…`;
+  const short = whole.length <= MAX_BLOCK ? whole : `${whole.slice(0, MAX_BLOCK)}\n…`;
   const fence = "`".repeat(Math.max(3, longestRun(short) + 1));
   return `${fence}text\n${short}\n${fence}`;
 }

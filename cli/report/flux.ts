@@ -14,7 +14,7 @@ import { row, tableHead } from "./sections";
 import type { Section } from "./sections";
 
 /** More than the kind, the namespace and the name of any object. */
-const LONGEST = 600;
+const MAX_TEXT = 600;
 
 export const fluxChanges = (plan: FluxPlan | undefined): FluxChange[] =>
   plan?.kustomizations.flatMap(({ changes }) => changes) ?? [];
@@ -35,8 +35,8 @@ export function fluxLosses(plan: FluxPlan | undefined): string {
 function dataItem(title: string, all: readonly FluxLoss[], last: string): string {
   if (all.length === 0) return "";
   const items = [...new Set(all.map(({ why }) => why))].map((cause) => {
-    const objects = all.filter(({ why }) => why === cause).map((one) => code(one.object, LONGEST));
-    return `${objects.join(",\n    ")}: ${code(cause, LONGEST)}`;
+    const objects = all.filter(({ why }) => why === cause).map((one) => code(one.object, MAX_TEXT));
+    return `${objects.join(",\n    ")}: ${code(cause, MAX_TEXT)}`;
   });
   return [`- **${title} (${all.length})**:`, ...items, last].filter(Boolean).join("\n  - ");
 }
@@ -56,13 +56,13 @@ export const lastFluxDeletion = (plan: FluxPlan | undefined, most: number): stri
 function rowsOf({ name, held, changes }: KustomizationPlan, most: number): string[] {
   const { shown, rest } = shownChanges(changes, most);
   return [
-    ...(held === "" ? [] : [["**on hold**", "", cell(held, LONGEST)]]),
+    ...(held === "" ? [] : [["**on hold**", "", cell(held, MAX_TEXT)]]),
     ...shown.map((change) => {
       const verb = FLUX_VERBS[change.action];
-      const details = change.details.map((detail) => cell(detail, LONGEST));
+      const details = change.details.map((detail) => cell(detail, MAX_TEXT));
       return [
         isFluxDeletion(change) ? `**${verb}**` : verb,
-        cell(change.object, LONGEST),
+        cell(change.object, MAX_TEXT),
         atMost(most, details).join("<br>"),
       ];
     }),
@@ -71,6 +71,6 @@ function rowsOf({ name, held, changes }: KustomizationPlan, most: number): strin
 }
 
 export function fluxUnread(plan: FluxPlan | undefined): Section {
-  const items = (plan?.unread ?? []).map((what) => `- ${code(what, LONGEST)}\n`);
+  const items = (plan?.unread ?? []).map((what) => `- ${code(what, MAX_TEXT)}\n`);
   return { head: "Flux may change or delete more than this report shows:\n\n", items };
 }

@@ -19,8 +19,8 @@ import { code } from "./escape";
 import { fluxChanges, fluxLosses } from "./flux";
 
 /** Names in one line. The sections below have all. `Data lost` is never shortened. */
-const MOST_NAMES = 12;
-const LONGEST_OUTAGE = 1000;
+const MAX_NAMES = 12;
+const MAX_OUTAGE_TEXT = 1000;
 
 /** `2 volumes and 1 Kubernetes object`. Empty if no data is lost. */
 export function lostData({ volumes, flux }: PreviewModel): string[] {
@@ -58,7 +58,7 @@ export function overview(model: PreviewModel): string {
     fluxLosses(model.flux),
     ...cluster.facts.map(([what, text]) => fact(what, text)),
     ...outageLines(model.unreachableServices ?? []).map(
-      (text) => `- **Services that can be unreachable**: ${code(text, LONGEST_OUTAGE)}`,
+      (text) => `- **Services that can be unreachable**: ${code(text, MAX_OUTAGE_TEXT)}`,
     ),
     ...cluster.lists.map(([what, names]) => line(what, names)),
     lines("Deleted", deleted(model).map(fateLine)),
@@ -127,7 +127,7 @@ export function countsText({
   return `Resources: ${parts.join(", ") || "none"}${end}${objects}`;
 }
 
-function line(what: string, items: readonly string[], most = MOST_NAMES): string {
+function line(what: string, items: readonly string[], most = MAX_NAMES): string {
   if (items.length === 0) return "";
   return `- **${what} (${items.length})**: ${shortened(items, most).join(", ")}`;
 }
@@ -142,7 +142,7 @@ function lines(what: string, items: readonly string[]): string {
   return [`- **${what} (${items.length})**:`, ...shortened(items)].join("\n  - ");
 }
 
-function shortened(items: readonly string[], most = MOST_NAMES): string[] {
+function shortened(items: readonly string[], most = MAX_NAMES): string[] {
   const all = items.map((item) => code(item, 160));
   return atMost(most, all);
 }

@@ -49,14 +49,14 @@ export function warningItems(warnings: readonly Problem[]): Section {
 }
 
 function item(where: string, text: string, remedy: string): string {
-  const how = remedy === "" ? "" : `  To do: ${code(remedy, LONGEST_REMEDY)}\n`;
-  const isShort = !text.includes("\n") && text.length <= LONGEST_LINE;
-  if (isShort) return `- ${where}: ${code(text, LONGEST_LINE)}\n${how}`;
+  const how = remedy === "" ? "" : `  To do: ${code(remedy, MAX_REMEDY)}\n`;
+  const isShort = !text.includes("\n") && text.length <= MAX_LINE;
+  if (isShort) return `- ${where}: ${code(text, MAX_LINE)}\n${how}`;
   return `- ${where}:\n\n${indented(codeBlock(folded(text)))}\n\n${how}`;
 }
 
-const LONGEST_LINE = 300;
-const LONGEST_REMEDY = 2_000;
+const MAX_LINE = 300;
+const MAX_REMEDY = 2_000;
 
 /** Blocks do not fold long lines, and the end of a line is often the remedy. */
 function folded(text: string): string {
@@ -122,7 +122,7 @@ export const row = (cells: readonly string[]): string => `| ${cells.join(" | ")}
 export const tableHead = (columns: readonly string[]): string =>
   row(columns) + row(columns.map(() => "---"));
 
-const MOST_PACKAGES = 8;
+const MAX_PACKAGES = 8;
 
 function packageText(packages: readonly PackageChange[]): string {
   const all = packages.map(({ name, from, to }) => {
@@ -130,7 +130,7 @@ function packageText(packages: readonly PackageChange[]): string {
     if (to === undefined) return cell(`- ${name} ${from}`);
     return cell(`${name} ${from} -> ${to}`);
   });
-  return atMost(MOST_PACKAGES, all).join(", ");
+  return atMost(MAX_PACKAGES, all).join(", ");
 }
 
 export function driftTable(drift: readonly Drift[], title: string): Section {

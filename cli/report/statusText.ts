@@ -13,13 +13,13 @@ import type { MemberStatus, Status } from "./status";
 import { table } from "./table";
 import { RELEASED_COLUMNS, releasedRow, retentionText } from "./volumes";
 
-const LONGEST_LINE = 1000;
+const MAX_LINE = 1000;
 
 /** Each line is cut by itself, so that a long cause does not hide the remedy. */
 const warningText = (warning: string): string =>
   warning
     .split("\n")
-    .map((line) => oneLine(line.trim(), LONGEST_LINE))
+    .map((line) => oneLine(line.trim(), MAX_LINE))
     .join("\n  ");
 
 /** `resource` begins with the type. */

@@ -56,11 +56,11 @@ export function textSummary(
     ...warningLines(urgentWarnings(model), paint),
     ...machineLines(model, paint),
     ...outageLines(model.unreachableServices ?? []).map(
-      (line) => `${paint("yellow", "can be unreachable")} ${oneLine(line, LONGEST)}`,
+      (line) => `${paint("yellow", "can be unreachable")} ${oneLine(line, MAX_TEXT)}`,
     ),
     ...(model.newAddOns ?? []).map(({ name, text }) => `new add-on ${name}: ${oneLine(text)}`),
     ...ofFlux.slice(ofData.length),
-    ...(model.uncoveredClaims ? [oneLine(uncoveredText(model.uncoveredClaims), LONGEST)] : []),
+    ...(model.uncoveredClaims ? [oneLine(uncoveredText(model.uncoveredClaims), MAX_TEXT)] : []),
     ...model.drift
       .filter(({ isConsequence }) => !isConsequence)
       .map((one) => {
@@ -95,7 +95,7 @@ function warningLines(warnings: readonly Problem[], paint: Paint): string[] {
 }
 
 /** A list of Services or claims. */
-const LONGEST = 600;
+const MAX_TEXT = 600;
 
 type Paint = Terminal["paint"];
 

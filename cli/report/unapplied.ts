@@ -6,7 +6,7 @@ import type { SiteModel } from "../../site/model";
 import type { StackState } from "../state/state";
 import type { Status } from "./status";
 
-const MOST_NAMES = 12;
+const MAX_NAMES = 12;
 
 /**
  * One sentence for each kind of difference. Empty if the stack has all of the site. `digest`: that
@@ -77,7 +77,7 @@ const without = (all: readonly string[], others: readonly string[]): string[] =>
 const named = (noun: string, names: readonly string[]): string[] =>
   names.length === 0
     ? []
-    : [`${noun}${names.length > 1 ? "s" : ""} ${shortList(MOST_NAMES, names)}`];
+    : [`${noun}${names.length > 1 ? "s" : ""} ${shortList(MAX_NAMES, names)}`];
 
 const sentence = (start: string, parts: readonly string[]): string[] =>
   parts.length === 0 ? [] : [`${start}: ${parts.join("; ")}`];

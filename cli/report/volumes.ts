@@ -3,7 +3,7 @@ import { plural, shortList } from "../../contract/plural";
 import type { ReleasedVolume, Retention } from "../../provider/operations";
 import { oneLine } from "./escape";
 
-const MOST = 20;
+const MAX_NAMES = 20;
 
 export const RELEASED_COLUMNS = ["RELEASED VOLUME", "FORMER CLAIM", "SIZE", "AGE", "SINCE", ""];
 
@@ -27,7 +27,7 @@ function ageOf(time: string, now: number): string {
 }
 
 export const uncoveredText = (claims: readonly string[]): string =>
-  `Claims whose volume the next up retains: ${shortList(MOST, claims)}`;
+  `Claims whose volume the next up retains: ${shortList(MAX_NAMES, claims)}`;
 
 /** The lines below the table. Empty if there is nothing to say. */
 export function retentionText({ released, uncovered, unbound, unread }: Retention): string {
@@ -38,7 +38,7 @@ export function retentionText({ released, uncovered, unbound, unread }: Retentio
   }
   if (uncovered.length > 0) lines.push(uncoveredText(uncovered));
   if (unbound.length > 0) {
-    lines.push(`Claims without a volume to retain yet: ${shortList(MOST, unbound)}`);
+    lines.push(`Claims without a volume to retain yet: ${shortList(MAX_NAMES, unbound)}`);
   }
   return lines.join("\n");
 }

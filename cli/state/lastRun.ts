@@ -12,7 +12,7 @@ export interface LastRun {
 }
 
 /** Refreshes and imports of the state can have followed the last run. */
-const MOST_ENTRIES = 10;
+const MAX_ENTRIES = 10;
 
 const history = z.array(
   z.object({ kind: z.string(), result: z.string().default(""), startTime: z.string() }),
@@ -20,7 +20,7 @@ const history = z.array(
 
 /** Reads the last `up` or `destroy` from the history, if any. Rejects if it cannot be read. */
 export async function readLastRun({ directory, stack }: StackFlags): Promise<LastRun | undefined> {
-  const args = ["stack", "history", "--json", `--page-size=${MOST_ENTRIES}`, ...stackOption(stack)];
+  const args = ["stack", "history", "--json", `--page-size=${MAX_ENTRIES}`, ...stackOption(stack)];
   const entries = history.safeParse(parseJson(await pulumiText(directory, args))).data;
   if (entries === undefined) throw new Error("pulumi stack history has printed no list");
   const last = entries.find(({ kind }) => kind === "update" || kind === "destroy");
