@@ -211,7 +211,7 @@ async function neededBy(machine: MicroVm, after: Dependencies): Promise<pulumi.R
   return [...made, ...(machine.volumes ?? [])];
 }
 
-/** The evaluation requires `k0s` of each machine with a role. */
+/** The VM as a member. Undefined without a role; with one, the evaluation requires `k0s`. */
 function memberOf(vm: VmModel, { machines }: FlakeOutput): K0sMember | undefined {
   const { name, role, hypervisor: host, ip: address, restart, running } = vm;
   const { toplevel, k0s, hardware } = requireEntry(machines, name);

@@ -10,7 +10,7 @@ import type { SiteModel } from "../site/model";
 import { loadPluginSdk } from "./sdk/pluginSdk";
 import * as pulumi from "./sdk/pulumi";
 
-/** Pulumi prints a RunError without its stack. Any other error may also quote a user's file. */
+/** Rethrows an InputError as a RunError, which has no stack. Escapes the stack of others. */
 export function throwForEngine(error: unknown): never {
   if (error instanceof InputError) throw new pulumi.RunError(error.message);
   if (error instanceof Error && error.stack !== undefined) error.stack = engineText(error.stack);

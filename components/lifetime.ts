@@ -10,7 +10,7 @@ export type Lifetime = Pick<Inputs, "erase" | "copyOf" | "lease"> & LeaseFields;
 
 const HOLDER_LENGTH = 200;
 
-/** `vms`: those of one hypervisor. */
+/** The lease of a copy, or what a destroy erases. `vms`: those of one hypervisor. */
 export function lifetimeOf(
   { copy, onDestroy, cluster }: SiteModel,
   vms: readonly VmModel[],

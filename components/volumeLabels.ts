@@ -10,7 +10,7 @@ const ofVolume = z.object({
 export const hasDerivedLabels = ({ vms }: SiteModel): boolean =>
   vms.some(({ volumes }) => volumes.some(({ isLabelDerived }) => isLabelDerived));
 
-/** A label cannot change, but its default has the name of the VM, which can. */
+/** Keeps the labels of deployed volumes. The default has the VM's name, which can change. */
 export function withRecordedLabels(model: SiteModel, resources: readonly unknown[]): SiteModel {
   const volumes = resources.flatMap((one) => ofVolume.safeParse(one).data?.outputs ?? []);
   const labels = new Map(volumes.map(({ vm, name, label }) => [`${vm}.${name}`, label]));

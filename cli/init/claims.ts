@@ -30,6 +30,7 @@ const hostClaim = z.object({
   virtualIp: z.string().optional(),
 });
 
+/** Collects what other stacks use on a host. Throws if a record or a site cannot be read. */
 export function claimsOn(hop: Hop, facts: Facts, repository: Repository): Claims {
   const { project, shortStack, otherSites, copies = 0 } = repository;
   requireReadable(hop, facts, repository);
@@ -108,7 +109,7 @@ function requireReadable({ destination, hostKey }: Hop, facts: Facts, { otherSit
   );
 }
 
-/** Undefined if every other stack shares these hosts. */
+/** Names the hosts that another stack uses exclusively, with the remedy. Undefined if none. */
 export function notShared(hosts: readonly Host[]): { what: string; remedy: string } | undefined {
   const owned = hosts.filter(({ facts }) => facts.claims.exclusive.length > 0);
   if (owned.length === 0) return undefined;
@@ -120,5 +121,5 @@ export function notShared(hosts: readonly Host[]): { what: string; remedy: strin
   };
 }
 
-/** A system of this stack would replace what the other stacks need. */
+/** Whether other stacks use the host. A system of this stack would replace what they need. */
 export const isShared = ({ facts }: Pick<Host, "facts">): boolean => facts.claims.stacks.length > 0;

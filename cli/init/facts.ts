@@ -71,7 +71,7 @@ const NO_CLAIMS: Claims = {
 
 export type Facts = ReturnType<typeof parseFacts>;
 
-/** Lines without the nonce are from the start-up files of a shell, and are ignored. */
+/** Groups the lines of a survey by fact. Ignores those without the nonce, such as a greeting. */
 export function parseAnswer(output: string, nonce: string): Answer {
   const answer = new Map<string, string[]>();
   for (const line of output.split(/\r?\n/)) {
@@ -262,8 +262,8 @@ const OF_CONTAINERS = [
 ];
 
 /**
- * nixos-generate-config lists all that is mounted. The mounts of containers are gone at the next
- * boot, which would then end in the emergency mode, without a network.
+ * Removes the mounts of containers from the output of nixos-generate-config. They are gone at the
+ * next boot, which would then end in the emergency mode, without a network.
  */
 function lasting(hardware: string): string {
   return hardware.replace(FILE_SYSTEM, (entry, place: string) => {

@@ -23,7 +23,7 @@ export interface Host {
 
 export const PLATFORMS = { default: "x86_64-linux", arm: "aarch64-linux" };
 
-/** The nearest valid name of a site. Empty if there is none. */
+/** Turns a text into a name that a site accepts. Empty if nothing is left of it. */
 export const validName = (text: string): string =>
   text
     .toLowerCase()
@@ -40,6 +40,7 @@ export function nameOf(hostName: string, taken: readonly string[]): string {
   return isUsable ? name : firstFree(taken, (number) => `hv${number}`);
 }
 
+/** Throws unless the host can be a hypervisor. */
 export function requireHypervisor({ destination }: Hop, facts: Facts): void {
   const refuse = (what: string, remedy: string): never => {
     throw new CliError(`${destination}: ${what}`, EXIT.usage, remedy);
@@ -65,7 +66,7 @@ export function requireHypervisor({ destination }: Hop, facts: Facts): void {
   }
 }
 
-/** A system that we write must boot, and keep the way by which we came. */
+/** Throws unless init can write a NixOS system that boots and keeps the present login. */
 export function requireManageable({ name, hop, facts, uplink }: Host): void {
   const refuse = (what: string, remedy = ""): never => {
     throw new CliError(
@@ -174,7 +175,7 @@ export function warningsOf(
   return warnings.flatMap((text) => (text === false ? [] : [`${name} ${text}`]));
 }
 
-/** Without POSIX ACLs, only the owner of a shared file can use it in a VM. */
+/** The commands that enable POSIX ACLs. Without them, only its owner can use a shared file. */
 export function zfsCommands({ volumes, store }: Facts): string[] {
   const datasets = [store, volumes].flatMap((mount) =>
     mount?.type === "zfs" && !mount.options.includes("posixacl") ? [mount.source] : [],

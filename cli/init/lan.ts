@@ -45,7 +45,7 @@ function rangeOfNetwork(cidr: string): Range {
   return { first, last: first + 2 ** (bitsOf(cidr) - prefixOf(cidr)) - 1 };
 }
 
-/** FIRST-LAST, or a network. */
+/** Parses FIRST-LAST, or a network. */
 export function parseRange(text: string): Range | undefined {
   if (isIPv4Network(text)) return rangeOfNetwork(text);
   const [first = "", last = "", ...rest] = text.split("-");

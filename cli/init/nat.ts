@@ -19,19 +19,18 @@ export const WIRED = ["card", "bond", "vlan", "veth"];
 
 const FIRST_VM = 21;
 
-/** Every IPv4 address that a text mentions. */
 export const addressesIn = (text: string): string[] => text.match(/\d+(\.\d+){3}/g) ?? [];
 
 /** The named networks that the host has, or gets from another stack. */
 export const networksOf = ({ networks, claims }: Facts) => [...networks, ...claims.networks];
 
-/** A workstation. Its address changes, and only its own configuration can join the network. */
+/** Whether the host is a workstation on Wi-Fi, which only its own configuration can join. */
 export const isOnWifi = ({ uplink }: { uplink: Uplink }): boolean =>
   uplink.link.kind === "wireless";
 
 /**
- * Undefined unless the default route uses a card with an address of its own. `taken`: the
- * text of the site, and of the networks that other new hosts get.
+ * Gives the host a nat network. Undefined unless its default route uses a card with an address.
+ * `taken`: the text of the site, and of the networks that other new hosts get.
  */
 export function natUplink(facts: Facts, taken: string): Uplink | undefined {
   const linkOf = (dev = ""): Link | undefined => facts.links.find(({ name }) => name === dev);
@@ -92,7 +91,7 @@ export function freeBehind({ cidr }: Nat, used: readonly string[], copies?: Copi
   return freeInAll(free, copies)[0] ?? refuse(`${cidr} has too few free addresses`, remedy);
 }
 
-/** An address or a route from a router advertisement returns by itself. */
+/** The static IPv6 address and gateway of a link. Those of a router advertisement are left out. */
 export const staticIPv6 = (link: Link, { routes6 }: Facts) => ({
   address: link.addresses.find(({ ip, isDynamic }) => ip.includes(":") && !isDynamic),
   gateway: routes6.find(({ dev, protocol }) => dev === link.name && protocol !== "ra")?.gateway,

@@ -26,13 +26,13 @@ function moduleText(comment: string, head: Line[], ...groups: Line[][]): string 
 /** The folder with our modules beside the module of a host that cannot fetch them. */
 export const COPY = "pulumi-microvm";
 
-/** Nix needs the program git for this, and root on a host has no key for a Git server. */
+/** The pin, if the host can fetch it: Nix needs git, and root has no key for a Git server. */
 export const fetchable = ({ facts }: Host, pin: GitPin | undefined): GitPin | undefined =>
   facts.hasGit && pin?.url.startsWith("https://") === true ? pin : undefined;
 
 /**
- * For a host that keeps its own configuration. The sources are pinned, so that it evaluates in a
- * flake as in a configuration.nix. `microvm`: a Nix expression for the source of microvm.nix.
+ * The module that a host's own configuration imports. Its sources are pinned, so it works with and
+ * without a flake. `microvm`: a Nix expression for the source of microvm.nix.
  */
 export function hostLines(host: Host, microvm: string, pin: GitPin | undefined): string {
   const { name, facts, uplink } = host;
@@ -134,7 +134,7 @@ function cardSettings({ uplink: { link, address }, facts }: Host): Line[] {
   ];
 }
 
-/** For a host whose system `up` deploys: hypervisors/NAME.nix. */
+/** The text of hypervisors/NAME.nix, for a host whose system `up` deploys. */
 export function systemModule(host: Host, inherited: Inherited): string {
   const { name, facts } = host;
   const { keyMap = "us" } = facts;
@@ -222,7 +222,7 @@ function loginLines(
   ];
 }
 
-/** For all VMs, if a host has ARM processors. */
+/** The module that gives the VMs of ARM hosts that platform. */
 export function platformModule(armHosts: readonly string[]): string {
   return moduleText(
     `A VM has the platform of its hypervisor. The default is ${PLATFORMS.default}.`,

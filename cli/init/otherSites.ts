@@ -18,7 +18,7 @@ export interface OtherSite {
   model: SiteModel | undefined;
 }
 
-/** A site with `copies` has one entry for each of them. */
+/** Reads the sites of all stacks but `own`. A site with `copies` has an entry for each copy. */
 export function otherSites(directory: string, own: string): OtherSite[] {
   const files = [...stackFiles(directory)];
   // The settings of a copy may name the file of its site too.
@@ -40,7 +40,7 @@ export function otherSites(directory: string, own: string): OtherSite[] {
     });
 }
 
-/** The entries of one machine. Its host key identifies it. */
+/** The hypervisor with this host key in each site that has it. */
 export const entriesOf = (sites: readonly OtherSite[], hostKey: string) =>
   sites.flatMap(({ model, ...site }) => {
     const entry = model?.hypervisors.find(({ endpoint }) => endpoint.hostKey === hostKey);

@@ -33,7 +33,7 @@ export function packageRoot(directory = __dirname): string {
 
 const isInstalled = (root: string): boolean => basename(dirname(root)) === "node_modules";
 
-/** Undefined for a tarball, a registry or a checkout. npx also installs with a lock file. */
+/** The commit from which npm or npx installed this package. Undefined for other sources. */
 export function gitPinOf(root: string): GitPin | undefined {
   if (!isInstalled(root)) return undefined;
   const project = dirname(dirname(root));
@@ -47,7 +47,7 @@ export function gitPinOf(root: string): GitPin | undefined {
   return parseGitPin(resolved ?? "", dependencyOf(project) ?? "");
 }
 
-/** `asked`: the dependency as it was written. npm records SSH for the large forges in any case. */
+/** Parses `resolved` of a lock file. `asked`: the dependency, as npm records SSH for forges. */
 export function parseGitPin(resolved: string, asked: string): GitPin | undefined {
   const [, location, rev] = /^(?:git\+|(?=git:))(.+)#([0-9a-f]{40,64})$/.exec(resolved) ?? [];
   if (location === undefined || rev === undefined) return undefined;
@@ -96,7 +96,7 @@ export function flakeFiles(root: string): Files {
   ]);
 }
 
-/** `npm pack` would build an installed package again, which lacks its sources. */
+/** Packs this package. `npm pack` would build an installed one again, which lacks its sources. */
 export async function tarballOf(root: string, scratch: string): Promise<Buffer> {
   if (!isInstalled(root)) {
     const options = ["--ignore-scripts", "--silent", "--pack-destination", scratch];

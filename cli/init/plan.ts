@@ -55,6 +55,7 @@ export interface Draft {
   notesWith(kept: readonly string[]): string[];
 }
 
+/** Proposes a cluster or plain VMs for the hosts. Asks the user if the flags do not decide. */
 export async function chooseVms(hosts: readonly Host[], { flags, site }: Request): Promise<Vm[]> {
   if (flags.cluster === false) return oneEach(hosts, "vm");
   if (site !== undefined) {
@@ -163,6 +164,7 @@ export const choicesOf = ({ manageSystem }: InitFlags): Choices => ({
   platform: PLATFORM,
 });
 
+/** Plans the files of a new site, or of a site that gets further hosts. */
 export function planOf(
   proposal: Proposal,
   request: Destination,
@@ -236,7 +238,7 @@ function newWorkflows(request: Destination, { copies }: SiteModel): Files {
   return new Map(files.filter(([path]) => !hasProject || (has(dirname(path)) && !has(path))));
 }
 
-/** The lines of its errors are those of a text that nobody has seen, so they are left out. */
+/** Parses a site that init has rendered. Errors have no lines: the user has not seen the text. */
 export function modelOf(text: string, file: string): SiteModel {
   try {
     return parseSiteWithWarnings(text, file).model;
@@ -254,6 +256,7 @@ export function modelOf(text: string, file: string): SiteModel {
   }
 }
 
+/** What the user must know before init writes. `kept`: the user's files that replace ours. */
 export function notesOf(
   hosts: readonly Host[],
   request: Request,

@@ -209,6 +209,7 @@ export function oneEach(hosts: readonly Host[], kind: Kind): Vm[] {
   return vms;
 }
 
+/** The error for hosts without room for VMs of these kinds. */
 export function tooSmall(hosts: readonly Host[], ...kinds: Kind[]): CliError {
   const amounts = ({ memoryMiB, diskMiB }: Size): string =>
     `${memoryMiB} MiB of memory and ${diskMiB / GIB} GiB of disk`;

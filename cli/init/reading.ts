@@ -25,6 +25,7 @@ export interface Hosts {
   fresh: Host[];
 }
 
+/** Logs in to each host, checks it, and gives it a name and an uplink. */
 export async function readHosts(
   terminal: Terminal,
   destinations: readonly string[],

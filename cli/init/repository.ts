@@ -44,7 +44,7 @@ export const templateOf = (root: string): string => join(root, "templates", "sit
 /** Never a Git URL: npm 12 refuses one by default, and each installation would compile it. */
 const PACKAGE_SPEC = `file:${TARBALL}`;
 
-/** Without its examples of a site and of a host, and without its permission for Git URLs. */
+/** The template, without its example site, its example host and the files for npm. */
 function templateFiles(root: string): Files {
   const files: Files = new Map(
     [...filesBelow(templateOf(root))].filter(
@@ -105,7 +105,7 @@ const forStack = (text: string, stack: string) => ({
   ),
 });
 
-/** A site with copies has no stack of its own that a workflow could preview or apply. */
+/** The workflows for a stack. A site with copies gets only those that manage copies. */
 export const workflowFiles = (root: string, stack: string, hasCopies: boolean) =>
   [...templateFiles(root)]
     .filter(([path]) => WORKFLOW.test(path) && /\/(copy|sweep)\.yml$/.test(path) === hasCopies)
@@ -114,6 +114,7 @@ export const workflowFiles = (root: string, stack: string, hasCopies: boolean) =
 export const vendoredFiles = (root: string): Files =>
   new Map([...flakeFiles(root)].map(([path, file]) => [`${VENDORED}/${path}`, file]));
 
+/** The system and the hardware module of each host. */
 export function systemFiles(hosts: readonly Host[], inherited: Inherited): Files {
   return new Map(
     hosts.flatMap((host) => [
@@ -146,8 +147,8 @@ export function ownPaths(
 }
 
 /**
- * A package.json that `npm install` has made may name a tarball outside the repository, or a Git
- * URL. In an existing project, a Git URL is the user's choice.
+ * The arguments for `npm install`: the vendored tarball, if package.json names one outside the
+ * repository, or a Git URL. In an existing project, a Git URL is the user's choice.
  */
 export function packagesToInstall(directory: string, hasProject: boolean): string[] {
   const dependency = dependencyOf(directory) ?? "";
@@ -189,7 +190,6 @@ function differs(file: string, content: string | Buffer): boolean {
   }
 }
 
-/** Creates the files that are missing. */
 export function writeFiles(directory: string, files: Files): void {
   for (const [path, { content, isExecutable = false }] of files) {
     const file = join(directory, path);
@@ -197,7 +197,7 @@ export function writeFiles(directory: string, files: Files): void {
   }
 }
 
-/** After a crash or on a full disk, the file is either complete or as it was. */
+/** Writes a file so that it is either complete or unchanged after a crash or on a full disk. */
 export function writeWhole(file: string, content: string | Buffer, mode: number): void {
   const partial = `${file}.${process.pid}.partial`;
   try {

@@ -48,6 +48,7 @@ const NESTED = "pulumi";
 const NAME = /^[A-Za-z0-9][\w.-]{0,99}$/;
 const NAME_REMEDY = "Use up to 100 letters, digits, '-', '_' and '.', and begin with a letter.";
 
+/** Checks the arguments, and reads what the directory already has. */
 export function requestOf(destinations: readonly string[], flags: InitFlags) {
   checkArguments(destinations, flags);
   const { directory: given, stack = flags.copies === undefined ? "prod" : "dev" } = flags;

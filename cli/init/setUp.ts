@@ -34,7 +34,7 @@ const SOURCES: Readonly<Record<string, string>> = {
   pulumi: "https://www.pulumi.com/docs/install/",
 };
 
-/** A failed step does not stop the steps that can do without it. Returns the failures. */
+/** Runs Git, Nix, npm and Pulumi, and returns the failures. Independent steps go on after one. */
 export async function setUp(terminal: Terminal, setup: SetUp): Promise<string[]> {
   const { directory: cwd, stack, packages } = setup;
   const failures: string[] = [];

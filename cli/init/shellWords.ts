@@ -2,7 +2,7 @@
 
 const PART = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\#]+)|(\s+)|(#)|(.)/gs;
 
-/** Ends at an unquoted `#`, as Python's shlex does. Undefined if a quote is not closed. */
+/** Splits a line up to an unquoted `#`, as Python's shlex does. Undefined for an open quote. */
 export function shellWords(line: string): string[] | undefined {
   const words: string[] = [];
   let word: string | undefined;

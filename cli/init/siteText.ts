@@ -144,7 +144,7 @@ export function extendedSite(
   return editedSite(text, (plain) => withEntries(plain, model, proposal, choices));
 }
 
-/** Keeps the byte order mark and the line breaks of the text. */
+/** Applies an edit, and keeps the byte order mark and the line breaks of the text. */
 export function editedSite(text: string, edit: (plain: string) => string): string {
   const mark = /^\uFEFF*/.exec(text)?.[0] ?? "";
   // The parser knows only LF and CR LF as line breaks.
@@ -236,8 +236,9 @@ function ownAddresses({ link, address, gateway }: Uplink, facts: Facts): object 
 }
 
 /**
- * On a shared host, the port is taken, or needs a switch that this stack does not make. Copies
- * cannot share one port. A workstation reaches its VMs, and must not offer them to each Wi-Fi.
+ * Whether the host forwards the API's port to a controller behind NAT. On a shared host, the port
+ * is taken, or needs a switch that this stack does not make. Copies cannot share one port. A
+ * workstation reaches its VMs, and must not offer them to each Wi-Fi.
  */
 export const forwardsApi = (host: Host): boolean =>
   !isShared(host) && host.copies === undefined && !isOnWifi(host);

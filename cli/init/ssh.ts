@@ -155,7 +155,7 @@ function failureOf({ destination, user }: Hop, answer: Answer, stderr: string): 
   return fail("the host cannot be read", "Correct that on the host, and run init again.");
 }
 
-/** ProxyJump writes USER@HOST:PORT, which ssh accepts only as a URL. */
+/** Turns USER@HOST:PORT of ProxyJump into a URL, because ssh accepts a port only there. */
 export function forSsh(destination: string): string {
   const hasPort = /^([^@:]*@)?(\[.*\]|[^:]*):\d+$/.test(destination);
   return hasPort ? `ssh://${destination}` : destination;

@@ -38,8 +38,8 @@ async function stackNames(cwd: string, args: string[], env?: NodeJS.ProcessEnv):
 }
 
 /**
- * Hypervisors know the owner of a VM by the names of its project and its stack. So a second
- * repository with these names would delete the VMs of the first.
+ * Throws if the backend has this project and stack. Hypervisors know the owner of a VM by these
+ * names, so a second repository with them would delete the VMs of the first.
  */
 export async function requireUnusedName(scratch: string, project: string, stack: string) {
   const local = isLoggedIn() ? {} : { PULUMI_BACKEND_URL: "file://~" };

@@ -24,18 +24,18 @@ import { isImportedMember } from "../../contract/names";
 
 export type Machines = Pick<SiteModel, "vms" | "hypervisors" | "cluster" | "copy">;
 
-/** Only the cluster itself knows whether an imported one has Flux. */
+/** Whether the site takes over a running cluster, which may have Flux already. */
 export const isImported = ({ vms, cluster }: Machines): boolean =>
   cluster?.caFingerprint !== undefined || vms.some(isImportedMember);
 
 export const SET = "pulumi config set --secret";
 export const NO_PASSWORD = `gitops.seeds.gitea needs a password: ${SET} giteaPassword`;
 
-/** A bootstrap may have the password in a Secret instead. */
+/** Whether the stack must have `giteaPassword`. A bootstrap may have it in a Secret instead. */
 export const needsPassword = ({ seeds, flux }: GitOpsModel): boolean =>
   seeds.some(({ name }) => name === "gitea") && flux?.bootstrap === undefined;
 
-/** Undefined if Flux clones none. */
+/** Reads the submodules that Flux clones. Undefined if it clones none. */
 export async function submodulesOf(
   gitOps: GitOpsModel,
   { repository: root, bootstrap }: GitOpsReading,
@@ -76,8 +76,8 @@ function checkManifests(file: string, text: string): void {
 }
 
 /**
- * Undefined if the manifests are a file. `ifEmpty` gets the fault of manifests without
- * an object, as the shell leaves them if `flux` fails. `isOffline`: as in `Reader`.
+ * Checks Flux's manifests, and returns their SHA-256 if they are a directory. `ifEmpty` gets the
+ * fault of manifests without an object, which a failed `flux` leaves. `isOffline`: as in `Reader`.
  */
 export async function digestOfBuild(
   gitOps: GitOpsModel,

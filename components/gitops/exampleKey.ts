@@ -5,7 +5,7 @@ import { join } from "node:path";
 /** It has the form of a key, but sops rejects its checksum. */
 export const EXAMPLE_KEY = /\bage1q{20}\w*/g;
 
-/** Warnings, because the key matters only when the user encrypts a file. */
+/** Warns if `.sops.yaml` still has the key. It matters only when a file is encrypted. */
 export function exampleKeyWarnings(tree: string): string[] {
   const file = join(tree, ".sops.yaml");
   if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) return [];

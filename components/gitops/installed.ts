@@ -17,7 +17,7 @@ async function lastObjects(): Promise<string[]> {
 export const isInstalled = async (release: string): Promise<boolean> =>
   (await lastObjects()).includes(release);
 
-/** For Flux's manifests without an object. They do no harm once Flux runs. */
+/** Throws the fault of empty manifests of Flux. Only warns if Flux runs already. */
 export async function refuseUnlessFluxRuns(site: Machines, fault: string): Promise<void> {
   const isFlux = (name: string): boolean => /^(Deployment|FluxInstance) flux-system\//.test(name);
   if (!isImported(site) && !(await lastObjects()).some(isFlux)) throw new pulumi.RunError(fault);

@@ -40,9 +40,9 @@ export interface KubernetesProviderArgs {
 }
 
 /**
- * The plugin asks the API once, at the refresh. The engine replaces its process only if an input
- * changes, so the `connection` of `ClusterApi` becomes a comment. While the site stops the API, the
- * plugin gets no server: it would wait for it, or fail at a controller without a quorum.
+ * The kubeconfig of the plugin `kubernetes`. The plugin asks the API once, and restarts only if an
+ * input changes, so the `connection` of `ClusterApi` is added as a comment. While the site stops
+ * the API, the plugin gets no server: it would wait, or fail at a controller without a quorum.
  */
 export function kubeconfigFor(
   kubeconfig: pulumi.Output<string>,
@@ -63,8 +63,8 @@ async function stoppedKubeconfig(): Promise<string> {
 }
 
 /**
- * If the API is unreachable, the plugin skips all changes without an error, even in an `up`. Every
- * object therefore depends on `ClusterApi`, which waits for the API, and objects.ts verifies it.
+ * Registers the provider. Without the API, it skips all changes without an error, even in an `up`.
+ * So every object depends on `ClusterApi`, which waits for the API, and objects.ts verifies it.
  */
 export function kubernetesProvider(
   name: string,
@@ -151,8 +151,8 @@ export function manifestOf(args: ObjectArgs): {
 }
 
 /**
- * Removing this resource does not delete the object. Deleting a namespace or a Kustomization would
- * delete everything in it.
+ * Registers an object that stays when its resource is removed. Deleting a namespace or a
+ * Kustomization would delete everything in it.
  */
 export function kubernetesObject(
   resourceName: string,

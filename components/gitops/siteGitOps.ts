@@ -29,6 +29,7 @@ import type { GitOpsReading, GitOpsSecrets } from "../../gitops/readGitOps";
  */
 const MIN_PASSWORD_BYTES = 8;
 
+/** Reads the secrets, the tree and its repository. Throws a RunError for a fault in them. */
 export async function readSiteGitOps(
   gitOps: GitOpsModel,
   site: Machines,

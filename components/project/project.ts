@@ -25,7 +25,7 @@ export function withFileOf(model: SiteModel, changed: SiteModel): SiteModel {
   return changed;
 }
 
-/** For faults that only the stack shows. A model that a program has made has no positions. */
+/** Locates issues in the site file. A model that a program has made has no positions. */
 export function siteError(model: SiteModel, issues: readonly Issue[]): pulumi.RunError {
   const file = fileOfSite(model);
   const located =

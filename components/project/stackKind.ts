@@ -9,7 +9,10 @@ const ofHost = z.object({
   outputs: z.object({ copyOf: z.string().optional() }),
 });
 
-/** `resources`: of the last state. The provider checks this too, but only for a host that stays. */
+/**
+ * Throws if a lasting stack would become a copy, or the reverse. `resources`: of the last state.
+ * The provider checks this too, but only for a host that stays.
+ */
 export function requireSameKind(model: SiteModel, resources: readonly unknown[]): void {
   const hosts = resources.flatMap((one) => ofHost.safeParse(one).data?.outputs ?? []);
   const other = hosts.find(({ copyOf }) => copyOf !== model.copy?.of);

@@ -2,8 +2,8 @@
 import type { CustomResourceOptions, ResourceOptions } from "./pulumi";
 
 /**
- * Pulumi adopts the state of the resource with the old name. A URN contains the types of the
- * parents but not their names, so a component and each of its children need an alias.
+ * The alias with which Pulumi adopts the state of the old name. A URN contains the types of the
+ * parents but not their names, so a component and each of its children need one.
  */
 export function aliasesOf(
   renamedFrom: string | undefined,
@@ -24,7 +24,7 @@ export function importOptions(
   return isImport ? { import: id, ignoreChanges } : {};
 }
 
-/** Without `protect` in the site, the option of the parent counts. */
+/** Sets `protect`, or else leaves it to the parent. */
 export function protection(isProtected: boolean): Pick<ResourceOptions, "protect"> {
   return isProtected ? { protect: true } : {};
 }

@@ -96,7 +96,6 @@ export async function copy(
   }
 }
 
-/** The names of the controllers on a hypervisor. */
 export const controllersOn = ({ members }: ClusterConfig, host: string): string[] =>
   Object.entries(members)
     .filter(([, member]) => isController(member.role) && member.host === host)

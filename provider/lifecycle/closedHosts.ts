@@ -39,7 +39,7 @@ export function isForgotten(context: Context, inputs: ValueMap): boolean {
   return closed(context, inputs) === "forgotten";
 }
 
-/** The host is not contacted. */
+/** Whether the host is in maintenance or forgotten. */
 export function isClosed(context: Context, inputs: ValueMap): boolean {
   return closed(context, inputs) !== undefined;
 }
@@ -59,7 +59,7 @@ export function refuseIfClosed(context: Context, inputs: ValueMap, verb: string)
   );
 }
 
-/** Reviewers must see that a change is planned but not made. */
+/** The notice which shows reviewers that a change is planned but not made. */
 export function planOfClosed(context: Context, inputs: ValueMap): PlanNotice {
   const reason = `${hostOf(inputs) ?? ""} is ${closed(context, inputs) ?? "open"}`;
   return { kind: "plan", urn: context.urn, effect: "nothing", reason, packages: [] };

@@ -4,7 +4,7 @@ import { parseUrn } from "../../base/urn";
 import type { ConfirmedRemoval } from "../../contract/confirmation";
 import type { Context } from "./resource";
 
-/** What was confirmed for this resource. Undefined if the run has no confirmation. */
+/** Returns what was confirmed for this resource, or throws. Undefined without a confirmation. */
 export function confirmedRemoval({ confirmation, urn }: Context): ConfirmedRemoval | undefined {
   if (confirmation === undefined) return undefined;
   const removal = confirmation.removals[urn];

@@ -35,7 +35,7 @@ export function checkShape(schema: z.ZodObject, news: ValueMap): Checked {
   return { inputs, faults };
 }
 
-/** Compares parsed inputs: a default counts as equal to the same explicit value. */
+/** Finds the immutable inputs that have changed. A default equals the same explicit value. */
 export function immutableFaults<I extends object>(
   { immutable, isRenamed }: Pick<Resource<I, object>, "immutable" | "isRenamed">,
   inputs: ValueMap,

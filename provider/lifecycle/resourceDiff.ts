@@ -14,6 +14,7 @@ interface DiffRequest {
   ignored: readonly string[];
 }
 
+/** The changed inputs and the drift. Empty if only inputs without effect have changed. */
 export function diffResource<I extends object, S extends object>(
   resource: Resource<I, S>,
   values: ResourceValues<I, S>,

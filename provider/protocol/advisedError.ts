@@ -4,7 +4,7 @@ import { withTarget } from "../../base/advice";
 import { InitFailed, ProviderError, messageOf } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
 
-/** A new error, because resources of several calls can share one. */
+/** Returns a copy of the error, because the resources of several calls can share it. */
 export function advisedError(request: unknown, error: unknown): unknown {
   const { stack } = parseUrn(urnOf(request));
   if (stack === "") return error;

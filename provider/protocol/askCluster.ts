@@ -15,6 +15,7 @@ const ANSWER_MS = 45_000;
 const questionIn = (args: ValueMap): unknown =>
   JSON.parse(z.string().parse(reveal(args)["question"]));
 
+/** Sends a request of the program to the API. Each method but GET becomes a dry run. */
 export async function askCluster(
   api: KubeRequests,
   signal: AbortSignal,
@@ -26,6 +27,7 @@ export async function askCluster(
   return send(api, signal, request);
 }
 
+/** Gives fields of an object to our manager `KEEPER`, so that an apply does not remove them. */
 export async function keepFields(
   api: KubeRequests,
   signal: AbortSignal,

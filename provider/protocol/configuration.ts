@@ -35,9 +35,9 @@ export function parseConfig(inputs: ValueMap): ProviderConfig {
 }
 
 /**
- * Keeps hosts that left the site, because the provider gets its new configuration before it removes
- * their resources. They are marked as `retired`. A renamed host replaces its old entry. The private
- * key is always marked secret.
+ * Checks the configuration, and marks the private key as secret. Hosts that left the site stay as
+ * `retired`, because the provider gets its new configuration before it removes their resources. A
+ * renamed host replaces its old entry.
  */
 export function checkConfig(news: ValueMap, olds: ValueMap | undefined): Checked {
   if (news["cluster"] === ROLES_WITHOUT_CLUSTER) return checkWithoutCluster(news, olds);
@@ -86,7 +86,7 @@ function hostsOf({ hosts }: ValueMap): z.infer<typeof hostsSchema> | undefined {
 const compared = (key: string, value: unknown): unknown =>
   key === "isUserStated" || key === "isPortStated" ? undefined : value;
 
-/** Changes of the connection settings never replace the provider. */
+/** Compares two configurations. Changes of the connection settings never replace the provider. */
 export function diffConfig(olds: ValueMap, news: ValueMap): Changes {
   const structured = (map: ValueMap): ValueMap => {
     const hosts = hostsOf(map);

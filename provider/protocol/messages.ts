@@ -85,7 +85,7 @@ export const checkResponse = (message: pb.CheckResponse, inputs: ValueMap): Buff
   responseOf(message, { 1: inputs });
 export const createResponse = (message: pb.CreateResponse, properties: ValueMap): Buffer =>
   responseOf(message, { 2: properties });
-/** Without properties: the resource does not exist any more. */
+/** Without `found`, the response says that the resource does not exist any more. */
 export const readResponse = (
   message: pb.ReadResponse,
   found?: { properties: ValueMap; inputs: ValueMap },

@@ -94,6 +94,7 @@ function describe(where: string, schema: z.ZodObject, io: "input" | "output"): D
   return { ...propertiesOf(where, json, io), types: Object.fromEntries(types) };
 }
 
+/** The entry of one resource in the package schema, and the types that it refers to. */
 export function resourceSchema(resource: BoundResource): { spec: Loose; types: Loose } {
   const { type, description, secrets } = resource;
   const inputs = describe(type, resource.inputs, "input");

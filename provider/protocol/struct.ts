@@ -34,7 +34,6 @@ const BOOLEAN = tag(4, VARINT);
 const STRUCT = tag(5, BYTES);
 const LIST = tag(6, BYTES);
 
-/** Decodes the bytes of a Struct. */
 export function decodeStruct(bytes: Uint8Array): ValueMap {
   const value = new Reader(bytes).struct(bytes.length);
   return isMap(value) ? value : {};

@@ -74,8 +74,8 @@ export interface Drain {
 }
 
 /**
- * Throws before any change if the rules forbid the drain. After a failure, the node is schedulable
- * again.
+ * Cordons a node and evicts its pods. Throws before any change if the rules forbid that. After a
+ * failure, the node is schedulable again.
  */
 export async function drain(call: Call, wanted: Drain): Promise<void> {
   const { node, rules } = wanted;

@@ -47,7 +47,7 @@ export interface Plan {
 type Move = Pick<Step, "action" | "names">;
 type Members = readonly ObservedMember[];
 
-/** `members` is undefined if there is no cluster. */
+/** Plans the steps up to the first blocked one. `members` is undefined if there is no cluster. */
 export function planOf(desired: DesiredCluster, members: Members | undefined): Plan {
   const refusals = refusalsOf(desired, members);
   if (refusals.length > 0) return { steps: [], refusals };

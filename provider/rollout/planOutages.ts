@@ -48,7 +48,7 @@ function whenOf({ action, names, reasons }: Step): string {
   return reasons.includes("stops") ? `after ${verb("stop")}` : `while ${verb("restart")}`;
 }
 
-/** Of the members `down`, which go down together. */
+/** The downtime in which the members `down` are down together. */
 export function downtimeOf(
   when: string,
   down: readonly string[],
@@ -65,7 +65,7 @@ export function downtimeOf(
   };
 }
 
-/** An entry for each Service. That of a Service that stays reachable has no occasions. */
+/** Lists when each Service is unreachable. A Service that stays reachable has no occasions. */
 export function outagesOf(
   config: Pick<ClusterConfig, "members">,
   { services, policies, nodes }: Announcements,

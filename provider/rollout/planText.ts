@@ -114,7 +114,7 @@ export const NOT_BACK = `${DOCS}/cluster.md#when-a-member-is-back`;
 /** k0s cannot be downgraded in place. */
 export const GO_BACK = `to go back, follow ${DOCS}/recovery.md#back-to-the-previous-minor-version`;
 
-/** `remedy` is an instruction, as a part of a sentence. */
+/** Puts a blocker into words. `remedy` is an instruction, as a part of a sentence. */
 export function wordsOf(reason: Reason): { what: string; remedy: string } {
   switch (reason.code) {
     case "no-controller":

@@ -35,7 +35,10 @@ export const isTainted = ({ taints }: VmModel): boolean =>
 export const hasVolume = ({ volumes }: VmModel): boolean =>
   volumes.some(({ name }) => name === VOLUME);
 
-/** The volumes of the site count in full, because their images are sparse or do not exist yet. */
+/**
+ * Picks a storage worker on each host, and the size of its raw volume. The volumes of the site
+ * count in full, because their images are sparse or do not exist yet.
+ */
 export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
   const ceph: Ceph = { workers: [], sizeMiB: MAX_OSD_MIB, reasons: [] };
   for (const { name, facts, copies: stacks = 1 } of hosts) {
@@ -81,12 +84,13 @@ export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
 
 const zoneOf = (vm: VmModel): string | undefined => nodeLabels(vm)[ZONE_LABEL];
 
-/** A pool needs a zone for each copy. */
+/** The replicas of a pool: one for each zone, and at most three. */
 export const replicasOf = ({ workers }: Ceph): number =>
   Math.min(3, new Set(workers.map(zoneOf)).size);
 /** Two monitors would stop if either fails. */
 const monitorsOf = (ceph: Ceph): number => (replicasOf(ceph) === 3 ? 3 : 1);
 
+/** The lines about storage in the summary of init. */
 export function describeCeph(ceph: Ceph): string[] {
   const { workers, sizeMiB, reasons } = ceph;
   if (workers.length === 0) {

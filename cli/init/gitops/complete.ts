@@ -21,7 +21,7 @@ export const RESUME = "Correct that, and run the same command with --gitops: it 
 const SOPS = `${TREE}/.sops.yaml`;
 const EXAMPLE_COMMENT = /^# Replace the key .*\r?\n/;
 
-/** `paths`: all that init may have written without --gitops. */
+/** Writes Flux's manifests, sets the secrets and commits. `paths`: the other files of init. */
 export async function complete(
   terminal: Terminal,
   request: Request,

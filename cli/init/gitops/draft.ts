@@ -44,6 +44,7 @@ export const unchanged = ({ text, model }: { text: string; model: SiteModel }): 
   notesWith: () => [],
 });
 
+/** Adds Flux, Gitea and storage to the draft. Refuses a site that cannot run them. */
 export async function withGitOps(
   draft: Draft,
   hosts: readonly Host[],

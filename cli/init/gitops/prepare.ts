@@ -25,14 +25,14 @@ export interface GitOps {
 
 export const TREE = "gitops";
 export const clusterPath = (stack: string): string => `clusters/${stack}`;
-/** In the tree. */
+/** The file with Flux's controllers, relative to the tree. */
 export const manifestsPath = (stack: string): string =>
   `${clusterPath(stack)}/flux-system/gotk-components.yaml`;
 
 export const textIn = (file: string): string | undefined =>
   existsSync(file) ? readFileSync(file, "utf8") : undefined;
 
-/** Asks only about a new site with a cluster. */
+/** Asks the user whether to set up Flux, but only for a new site with a cluster. */
 export async function asksForGitOps(
   vms: readonly Vm[],
   { flags, site }: Request,
@@ -45,6 +45,7 @@ export async function asksForGitOps(
 
 const PACKAGES = { git: "git", flux: "fluxcd", "age-keygen": "age" };
 
+/** Checks the programs and the Git repository, and exports Flux's manifests if necessary. */
 export async function prepare(request: Request): Promise<GitOps> {
   const { directory, project, shortStack, copies } = request;
   const missing = Object.entries(PACKAGES).filter(([name]) => findProgram(name) === undefined);

@@ -24,7 +24,7 @@ export interface Services {
   notes: string[];
 }
 
-/** Adds the keys that the site lacks. A stated range or address stays as it is. */
+/** Adds a range for Services, and the address of the first app, unless the site has them. */
 export async function servicesOf(
   plan: Plan,
   hosts: readonly Host[],

@@ -11,7 +11,7 @@ import type { Ceph } from "./ceph";
 const ONE_COPY =
   "it could keep only one copy here, which is no safer. For Ceph all the same, pass --storage ceph";
 
-/** Ceph for this site. Without workers, the site has only local volumes. */
+/** Chooses the layout of Ceph. One without workers means local volumes only. */
 export async function chooseStorage(
   site: SiteModel,
   hosts: readonly Host[],

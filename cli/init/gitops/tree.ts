@@ -58,7 +58,7 @@ const isReleased = (text: string): boolean =>
 const presentText = ({ directory }: Request, path: string): string | undefined =>
   textIn(join(directory, path))?.replaceAll("\r\n", "\n");
 
-/** Refuses to change a file that the user has edited. */
+/** Lists the files to write into the tree. Refuses to change one that the user has edited. */
 export function treeOf(request: Request, ceph: Ceph): Tree {
   const files = new Map([...addOnFiles(request, ceph), ...appFiles(request)]);
   const textOf = (path: string): string =>

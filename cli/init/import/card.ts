@@ -23,12 +23,13 @@ export interface Card extends Attachment {
   cidr: string;
 }
 
+/** The addresses of a link as CIDRs, without the dynamic ones of IPv6. */
 export const staticOf = (link: Link | undefined): string[] =>
   (link?.addresses ?? [])
     .filter(({ ip, isDynamic }) => isIPv4(ip) || !isDynamic)
     .map(formatAddress);
 
-/** A text says why a site cannot describe the card. */
+/** Finds the address and the network of a VM, or returns why a site cannot describe them. */
 export function cardOf(found: Found): Card | string {
   const { host, guest } = found;
   const { uplink } = host;

@@ -7,11 +7,11 @@ import { validName } from "../hosts";
 import { oneOrList } from "../siteText";
 import type { Imported } from "./vm";
 
-/** The groups do not tell whether a controller also runs pods. Its unit does. */
+/** The role from the VM's unit of k0s. Groups do not tell whether a controller runs pods. */
 export const roleOf = ({ listed, guest }: Imported): K0sRole | undefined =>
   listed.role === undefined ? undefined : guest.k0s?.role;
 
-/** The one that has founded the cluster comes first. */
+/** The controllers among the VMs. The founder of the cluster comes first. */
 export const controllersOf = (vms: readonly Imported[]): Imported[] =>
   vms
     .filter((vm) => isController(roleOf(vm)))
@@ -54,7 +54,7 @@ const DEFAULT_ROUTER_ID = 51;
 const DEFAULT_PODS = "10.244.0.0/16";
 const DEFAULT_SERVICES = "10.96.0.0/12";
 
-/** A text says why there is no cluster to take over. */
+/** The key `cluster` from the configuration of k0s, or why there is no cluster to take over. */
 export function clusterKeys(vms: readonly Imported[], caFingerprint: string | undefined) {
   const [first, ...others] = controllersOf(vms);
   const k0s = first?.guest.k0s;

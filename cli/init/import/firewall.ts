@@ -12,6 +12,7 @@ import type { OfHost } from "./reading";
 
 const MAX_RULES = 20;
 
+/** Notes about the forwarded ports and the firewall rules that the site lacks. */
 export function firewallNotes(
   { host, firewall }: OfHost,
   model: SiteModel,

@@ -30,6 +30,7 @@ export interface Found {
   seenAt: string | undefined;
 }
 
+/** Reads the hardware, the disks and the settings of one VM from the survey of its host. */
 export function parseGuest(answer: Answer, name: string) {
   const lines = (fact: string): readonly string[] => answer.get(`${name}/${fact}`) ?? [];
   const has = (fact: string): boolean => lines(fact).length > 0;
@@ -88,14 +89,13 @@ function k0sOf(commands: readonly string[], configuration: string) {
   return { role, isSingle, version: /-k0s-v?(\d+\.\d+)/.exec(command)?.[1], configuration };
 }
 
-/** Undefined if it is not a file. */
+/** Reads one disk image from the survey. Undefined if it is not a file. */
 export function parseImage(answer: Answer, number: number): Image | undefined {
   const first = (fact: string): string => answer.get(`${number}/${fact}`)?.[0] ?? "";
   if (first("size") === "") return undefined;
   return { bytes: Number(first("size")), type: first("type"), label: first("label") };
 }
 
-/** The address that the host has seen with a MAC. */
 export function neighbourWith(answer: Answer, mac: string): string | undefined {
   const table = z.array(z.object({ dst: z.string(), lladdr: z.string().optional() }));
   const entries = table.safeParse(parseJson(answer.get("neighbours")?.join("\n") ?? "")).data;

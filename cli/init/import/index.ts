@@ -21,7 +21,7 @@ export interface Import {
   steps(model: SiteModel): { before: string[]; after: string[] };
 }
 
-/** Also corrects the `uplink` of each host, from which its NixOS module is written. */
+/** Reads the listed VMs and their cluster. Also corrects the `uplink` of each host. */
 export async function readImport(
   terminal: Terminal,
   hosts: readonly Host[],

@@ -68,6 +68,7 @@ function namedOf(vms: readonly Imported[]) {
   });
 }
 
+/** Derives the network keys of the site, of each hypervisor and of each VM. */
 export function networksOf(hosts: readonly Host[], vms: readonly Imported[]) {
   const named = namedOf(vms);
   const cards = vms.map((vm) => {
@@ -225,7 +226,7 @@ function cardNotes(
   ].filter((note) => note !== false);
 }
 
-/** The card of a host stays out of all bridges, unless it is in one or VMs are in its LAN. */
+/** The host's uplink. Its card joins a bridge only if it is in one, or VMs are in its LAN. */
 export function uplinkFor(host: Host, vms: readonly Imported[]): Uplink {
   const { uplink } = host;
   const cards = vms.filter((vm) => vm.host === host).map(({ card }) => card);

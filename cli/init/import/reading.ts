@@ -46,7 +46,7 @@ export async function readVms(host: Host, all: readonly ListedVm[]): Promise<OfH
   };
 }
 
-/** Logs in to a controller through its hypervisor, which has its host key. */
+/** Reads the CA from the first controller that answers, through its hypervisor. */
 export async function readCa(
   vms: readonly Imported[],
   scratch: string,

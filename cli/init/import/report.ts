@@ -25,7 +25,7 @@ export function importText(hosts: readonly Host[], vms: readonly Imported[], mod
     .join("\n");
 }
 
-/** `noCluster`: why the site has none. */
+/** What the user must know about the import. `noCluster`: why the site has no cluster. */
 export function importNotes(
   hosts: readonly Host[],
   vms: readonly Imported[],

@@ -48,7 +48,7 @@ export function selectVms(hosts: readonly OfHost[], stated: SiteModel | undefine
   );
 }
 
-/** Without the cluster if a site cannot describe it: the VMs can be imported all the same. */
+/** Renders the site. A cluster that it cannot describe is left out, and the VMs stay. */
 export function siteOf(
   hosts: readonly Host[],
   vms: readonly Imported[],

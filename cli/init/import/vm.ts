@@ -13,7 +13,7 @@ export type Imported = Exclude<ReturnType<typeof describeVm>, string>;
 
 const MIB = 2 ** 20;
 
-/** A text says why the VM cannot be imported. */
+/** Derives the site entry of a VM, or returns why it cannot be imported. */
 export function describeVm(found: Found) {
   const { listed, host, guest } = found;
   const { name } = listed;

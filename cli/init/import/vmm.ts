@@ -25,7 +25,7 @@ export interface Hardware {
 export const commandOf = (lines: readonly string[]): string[] =>
   shellWords(lines.at(-1) ?? "") ?? [];
 
-/** Undefined for another program. The name of the process is that of the VM, and tells nothing. */
+/** Undefined for another VMM. The options tell which it is: the process has the VM's name. */
 export function hardwareOf(words: readonly string[]): Hardware | undefined {
   const hardware = words.includes("-smp") ? ofQemu(words) : ofCloudHypervisor(words);
   return hardware.vcpu > 0 && hardware.memoryMiB > 0 ? hardware : undefined;

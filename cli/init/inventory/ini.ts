@@ -6,6 +6,7 @@ import type { Groups, Variables } from "./model";
 
 const SECTION = /^\[([^:\]\s]+)(?::(\w+))?\]\s*(?:#.*)?$/;
 
+/** Adds the hosts, groups and variables of the file to `groups`. */
 export function parseIni(text: string, file: string, groups: Groups): void {
   let group = "ungrouped";
   let kind = "hosts";

@@ -13,7 +13,7 @@ export const placeOf = ({ file, line }: Position): string =>
 
 const SMALLER = "Use a copy of the inventory that has only the VMs and their hypervisors.";
 
-/** It also holds if Ansible could read the inventory. */
+/** An inventory above a limit. It is refused even if Ansible could read it. */
 export class LimitError extends CliError {
   override readonly name = "LimitError";
 

@@ -46,6 +46,7 @@ const SSH_PORT = 22;
 
 type ByName = ReadonlyMap<string, InventoryHost>;
 
+/** Lists the hosts that have `microvm_host`, with notes on those that are left out. */
 export function machinesOf({ hosts, unread }: Inventory, file: string): Listed {
   const byName = new Map(hosts.map((host) => [host.name, host]));
   const setting = (host: InventoryHost, key: keyof typeof FORMS): string | undefined =>
@@ -198,7 +199,7 @@ function hypervisorsOf(names: ReadonlySet<string>, logins: ReadonlyMap<string, L
   return { entryOf, hypervisors, guessed };
 }
 
-/** For a login from the hypervisor. The inventory does not tell where a forwarded port leads. */
+/** The VM as its hypervisor reaches it. The target of a forwarded port is unknown. */
 export const seenFromHypervisor = (vm: ListedVm): ListedVm =>
   vm.isBehindPort === true ? { ...vm, address: undefined, port: SSH_PORT } : vm;
 

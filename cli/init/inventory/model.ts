@@ -29,7 +29,7 @@ export interface Inventory {
   unread: string[];
 }
 
-/** `what` must not quote the file: any of its lines may have a password. */
+/** An error with its file and line. `what` must not quote the file, which may have passwords. */
 export const faultAt = (at: Position, what: string, remedy: string): CliError =>
   new CliError(`${placeOf(at)}: ${what}`, EXIT.usage, remedy);
 

@@ -64,7 +64,7 @@ const listing = z.record(
   }),
 );
 
-/** Undefined if it is missing or fails. Its errors quote the files, so they are not shown. */
+/** Runs ansible-inventory. Undefined if it fails. Its errors quote the files, and are hidden. */
 export async function listWithAnsible(path: string): Promise<InventoryHost[] | undefined> {
   const args = [
     "--list",
@@ -101,6 +101,7 @@ export async function listWithAnsible(path: string): Promise<InventoryHost[] | u
   });
 }
 
+/** Parses the inventory, its group_vars and its host_vars without Ansible. */
 export function readFiles(path: string): Inventory {
   const budget = new Budget();
   const groups = new Groups(budget);

@@ -1,7 +1,7 @@
 # needs: begin system
 # Removes the ownership record and the GC roots of the host's system. The system itself stays.
 
-# True if the trial has ended with a reboot. Until an `up` or this removal, its file stays.
+# True if the host has rebooted into its previous system. That ends a trial, but leaves its file.
 has_booted_previous() {
   [ "$trial_boot" != "$(this_boot)" ] && [ "$(current_system)" = "$previous" ]
 }
