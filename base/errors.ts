@@ -116,6 +116,11 @@ export function isSilence(error: unknown): error is ProviderError {
   return isLinkLost(error) || hasReason(error, "deadline");
 }
 
+/** For `catch`: turns a missing answer into undefined, and throws all other errors. */
+export function ignoreUnreachable(error: unknown): undefined {
+  if (!isSilence(error)) throw error;
+}
+
 /** Another machine answered, or the login was refused. The state of the right one is unknown. */
 export function isTurnedAway(error: unknown): error is ProviderError {
   return hasReason(error, "authentication", "host-key", "wrong-machine");

@@ -1,6 +1,6 @@
 /** Every wait has a deadline and can be cancelled. Its error names what it waited for. */
 import { setMaxListeners } from "node:events";
-import { ProviderError } from "./errors";
+import { ProviderError, hasReason } from "./errors";
 
 /** The deadline and the cancellation of work. Each call of the engine has them. */
 export interface Limits {
@@ -201,3 +201,14 @@ export function retry<T, E extends Error>(
 
 export const cancelled = (name: string): ProviderError =>
   new ProviderError("cancelled", `${name}: cancelled`);
+
+/** Awaits the wait, and turns its timeout into false. */
+export async function endsInTime(wait: Promise<unknown>): Promise<boolean> {
+  try {
+    await wait;
+    return true;
+  } catch (error) {
+    if (!hasReason(error, "deadline")) throw error;
+    return false;
+  }
+}

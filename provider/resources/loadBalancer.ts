@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import { ProviderError, isSilence } from "../../base/errors";
+import { ProviderError, ignoreUnreachable } from "../../base/errors";
 import { fluxWriterIn } from "../../clients/flux/writers";
 import { isOurs, ownerLabels, stackIn } from "../../clients/helm/ownership";
 import { Applier } from "../../clients/kube/apply";
@@ -103,10 +103,7 @@ function refuseOverlap({ range }: Inputs, { otherPools }: Found): void {
 
 /** Undefined if the API does not answer. A new cluster has none during its preview. */
 function lookIfPossible(context: Context, wanted: Inputs): Promise<Found | undefined> {
-  return look(context, wanted).catch((error: unknown) => {
-    if (!isSilence(error)) throw error;
-    return undefined;
-  });
+  return look(context, wanted).catch(ignoreUnreachable);
 }
 
 export const loadBalancer: Resource<Inputs, State> = {

@@ -3,7 +3,7 @@
  * exist, but they contain the add-ons and workloads. They belong to Flux, which retries failures,
  * so the wait never fails.
  */
-import { hasReason } from "../../../base/errors";
+import { endsInTime } from "../../../base/wait";
 import { troublesIn } from "../../../clients/flux/health";
 import { readFlux, sourceOf, titleOf } from "../../../clients/flux/view";
 import type { FluxView, Part } from "../../../clients/flux/view";
@@ -35,12 +35,8 @@ export async function awaitChildren(context: Context, root: string): Promise<voi
     };
     return awaitGates(context, context.pool.cluster(), { name: "Flux", gates: [gate], seconds });
   };
-  try {
-    await wait(context.workSeconds, (part) => parentOf(part) === root);
-    await wait(NESTED_SECONDS, (part) => parentOf(part) !== undefined);
-  } catch (error) {
-    if (!hasReason(error, "deadline")) throw error;
-  }
+  if (!(await endsInTime(wait(context.workSeconds, (part) => parentOf(part) === root)))) return;
+  await endsInTime(wait(NESTED_SECONDS, (part) => parentOf(part) !== undefined));
 }
 
 /** Empty also if waiting is useless: one has failed, or Flux works on none. Pure. */

@@ -1,10 +1,9 @@
 /** Refuses to install Flux into a namespace that is being deleted. */
 import { z } from "zod";
-import { ProviderError, isSilence } from "../../../base/errors";
+import { ProviderError, ignoreUnreachable } from "../../../base/errors";
 import { printable } from "../../../base/printable";
 import type { Limits } from "../../../base/wait";
 import { NAMESPACE_ENDING } from "../../../clients/kube/failure";
-import type { KubeObject } from "../../../clients/kube/objectClient";
 import type { Context } from "../../lifecycle/resource";
 
 const condition = z.object({ status: z.string(), message: z.string().default("") });
@@ -19,12 +18,8 @@ export async function refuseEndingNamespace(
   limits: Limits,
   name: string,
 ): Promise<void> {
-  let found: KubeObject | undefined;
-  try {
-    found = await pool.cluster().objects(limits).get(`/api/v1/namespaces/${name}`);
-  } catch (error) {
-    if (!isSilence(error)) throw error;
-  }
+  const objects = pool.cluster().objects(limits);
+  const found = await objects.get(`/api/v1/namespaces/${name}`).catch(ignoreUnreachable);
   if (found?.metadata["deletionTimestamp"] === undefined) return;
   const { conditions = [] } = namespaceStatus.safeParse(found.status).data ?? {};
   const causes = conditions

@@ -1,5 +1,5 @@
 /** `FluxWatch`: reports a Flux that the user has installed, as `FluxHandOver` does for ours. */
-import { isSilence } from "../../../base/errors";
+import { ignoreUnreachable } from "../../../base/errors";
 import { stoppedControllers } from "../../../clients/flux/health";
 import { readControllers, readFlux, repositoryOfPath } from "../../../clients/flux/view";
 import { DOCS } from "../../../contract/manual";
@@ -37,10 +37,8 @@ export const fluxWatch: Resource<Inputs, State> = {
 
   async observe(context, wanted, recorded) {
     if (recorded === undefined || isApiStopped(context)) return recorded;
-    await translatingForFlux(context, () => report(context, wanted)).catch((error: unknown) => {
-      // K0sCluster reports an API that does not answer.
-      if (!isSilence(error)) throw error;
-    });
+    // K0sCluster reports an API that does not answer.
+    await translatingForFlux(context, () => report(context, wanted)).catch(ignoreUnreachable);
     return recorded;
   },
 

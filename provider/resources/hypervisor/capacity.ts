@@ -1,10 +1,10 @@
 /** Compares the memory and disk space that all stacks require on a host with what it has. Pure. */
 import type { FileSystemFact, HostFacts } from "../../../clients/host/facts/hostFacts";
 import { isStopped } from "../../../clients/host/facts/vmFacts";
+import type { Inputs } from "../../../contract/resources/hypervisor";
 import { fileSystemOf } from "../shared/fileSystems";
 import { describeHolder, describeStack } from "./reservations";
 import type { Reserve, StackReservations } from "./reservations";
-import type { CheckMode } from "../../../contract/names";
 import type { VmWants } from "../../../contract/resources/vm";
 
 export interface Demand {
@@ -43,13 +43,7 @@ export function memoryShortage(facts: HostFacts, demand: Demand): string | undef
 }
 
 /** What the site wants of one host. */
-export interface MemoryPlan {
-  wants: readonly VmWants[];
-  renamedVms: Readonly<Record<string, string>>;
-  stoppedVms?: readonly string[] | undefined;
-  memoryLimitMiB?: number | undefined;
-  checks: { memory: CheckMode };
-}
+type MemoryPlan = Pick<Inputs, "wants" | "renamedVms" | "stoppedVms" | "memoryLimitMiB" | "checks">;
 
 /**
  * A warning if the VMs fit after a run, but not at each moment of it. No order can prevent that:

@@ -3,7 +3,7 @@
  * it. The records are on the host (hostRecords.ts, scripts/hosts/host-claim.sh).
  * docs/design.md#ownership explains the reasons.
  */
-import type { State } from "../../../contract/resources/hypervisor";
+import type { State, Inputs } from "../../../contract/resources/hypervisor";
 import { UNCLAIMED } from "../../../contract/resources/hypervisor";
 import { ProviderError, hasReason } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
@@ -36,7 +36,6 @@ import { hasRecords, lostRecords } from "../shared/lostRecords";
 import { renameHint } from "../shared/renamed";
 import { conflicts, describeHolder, rangeConflicts } from "./reservations";
 import type { ClusterAddresses, StackReservations } from "./reservations";
-import type { VmWants } from "../../../contract/resources/vm";
 import { NotYet, poll } from "../../../base/wait";
 
 /**
@@ -48,14 +47,9 @@ const CLAIM_ATTEMPTS = 70;
 type ClaimState = Pick<State, "ownership">;
 
 /** The claim that a stack wants on the host. */
-export interface Claim extends ReserveKeys, ClusterAddresses {
-  host: string;
-  wants: readonly VmWants[];
-  cluster?: string | undefined;
-  lease?: string | undefined;
-  leaseHolderSha256?: string | undefined;
-  leaseExpires?: string | undefined;
-}
+export type Claim = ReserveKeys &
+  ClusterAddresses &
+  Pick<Inputs, "host" | "wants" | "cluster" | "lease" | "leaseHolderSha256" | "leaseExpires">;
 
 /** A copy records no reserve, which would bind lasting stacks. */
 function termsOf(facts: HostFacts, urn: string, wanted: Claim): Terms {

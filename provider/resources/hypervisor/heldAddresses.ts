@@ -13,6 +13,7 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../../base/record";
 import { isStopped } from "../../../clients/host/facts/vmFacts";
 import { within } from "../../../base/wait";
+import type { Inputs } from "../../../contract/resources/hypervisor";
 import type { Context } from "../../lifecycle/resource";
 import { renameHint } from "../shared/renamed";
 import type { VmWants } from "../../../contract/resources/vm";
@@ -22,12 +23,7 @@ const OTHERS_SECONDS = 20;
 /** The time limit for a host that has left the site. A failed run may have left its VMs running. */
 const RETIRED_SECONDS = 5;
 
-interface HostVms {
-  host: string;
-  wants: readonly VmWants[];
-  /** VM -> its former name. */
-  renamedVms: Readonly<Record<string, string>>;
-}
+type HostVms = Pick<Inputs, "host" | "wants" | "renamedVms">;
 
 /** A running VM. */
 interface Holder {

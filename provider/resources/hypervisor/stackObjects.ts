@@ -15,9 +15,9 @@ import { parseRecord } from "../../../base/record";
 import { retry } from "../../../base/wait";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Context } from "../../lifecycle/resource";
-import { untilInTime, withLimit } from "../shared/slots";
+import { untilInTime } from "../shared/slots";
 import { stackField } from "../vm/rename";
-import { STOP_SECONDS, slotParameters } from "../vm/start";
+import { runVmStopScript } from "../vm/start";
 import { leaseOf, ownClaim, sharedName, vmsOf } from "./hostRecords";
 import { describeStack } from "./reservations";
 
@@ -216,15 +216,6 @@ async function requireListed(
  * others.
  */
 async function removeVm(context: Context, host: string, facts: HostFacts, name: string) {
-  const { pool } = context;
   const owner = { ...context, urn: parseRecord(facts.records.get(`vms/${name}`))?.urn ?? "" };
-  const operation = {
-    script: "microvm-remove",
-    machineId: facts.machineId,
-    parameters: { name, ...slotParameters(context, { host }) },
-    seconds: STOP_SECONDS,
-  };
-  await withLimit(context, pool.limitsOf(host).vms, host, name, () =>
-    untilInTime(context, () => pool.get(host).operate(owner, operation)),
-  );
+  await runVmStopScript(owner, { host, machineId: facts.machineId, name }, "microvm-remove");
 }

@@ -9,7 +9,7 @@ import { translating } from "../../../clients/kube/failure";
 import { hostNameAt, isHealthy } from "../../../clients/k0s/observed";
 import type { Context } from "../../lifecycle/resource";
 import { untilInTime } from "../shared/slots";
-import { endJoin, leaveCluster, probeGuest } from "../k0sNode/leave";
+import { endJoin, probeAndLeaveCluster } from "../k0sNode/leave";
 import type { LeavingMember } from "../k0sNode/leave";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 
@@ -48,14 +48,6 @@ async function removeIfDead(context: Context, member: LeavingMember): Promise<vo
   context.status(`${name} is dead and is removed`);
   await namingForget({ host }, async () => {
     if (!isForgotten(context, { host })) refuseIfClosed(context, { host }, "removed");
-    const wanted = { ...member, hostName };
-    const rollout = context.pool.rollout();
-    await leaveCluster({
-      call: context,
-      cluster,
-      rollout,
-      wanted,
-      ...(await probeGuest(context, wanted)),
-    });
+    await probeAndLeaveCluster(context, { ...member, hostName });
   });
 }

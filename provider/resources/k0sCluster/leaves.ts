@@ -25,14 +25,9 @@ import { isWorking } from "../k0sNode/state";
 import { refuseAlarm } from "../member/alarms";
 import { ifClusterAnswers, reportForecast } from "../member/drainCheck";
 import { readController, recordedMembers } from "../member/view";
-import type { Member } from "../member/view";
+import type { Named } from "./stop";
 
-interface Leaver extends Member {
-  name: string;
-  hostName: string;
-}
-
-interface LeavingNode extends Leaver {
+interface LeavingNode extends Named {
   node: KubeNode;
   pods: Pod[];
 }
@@ -60,7 +55,7 @@ export async function checkLeaves(
   await ifClusterAnswers(context, wanted.name, async (call) => {
     const observed = await cluster.observe(call);
     // By the address: another machine may have joined under the name of a member.
-    const leavers = gone.flatMap(([name, member]): Leaver[] => {
+    const leavers = gone.flatMap(([name, member]): Named[] => {
       const hostName = hostNameAt(member.address, observed);
       return hostName === undefined ? [] : [{ ...member, name, hostName }];
     });
@@ -80,7 +75,7 @@ export async function checkLeaves(
   });
 }
 
-function warnOfMember({ log, urn, pool }: Context, leaver: Leaver, observed: Observed): void {
+function warnOfMember({ log, urn, pool }: Context, leaver: Named, observed: Observed): void {
   const { name, role } = leaver;
   for (const kept of keptOf(leaver, observed)) {
     log.warning(urn, `${name} leaves, but ${describeKept(kept)} until its controller removes it`);
@@ -176,7 +171,7 @@ async function checkDrains(leaves: Leaves): Promise<void> {
 }
 
 /** A node counts as Ready for a while after its k0s has stopped. It is not drained then. */
-async function runsK0s(context: Context, leaver: Leaver): Promise<boolean> {
+async function runsK0s(context: Context, leaver: Named): Promise<boolean> {
   const { k0s } = await readController(context, leaver.name, leaver);
   return k0s !== undefined && !isStopped({ active: k0s.unit });
 }

@@ -229,7 +229,7 @@ function isLost(view: ClusterView): boolean {
 /** Why each controller is unavailable, if none has data. The update then refuses. */
 export const NO_DATA = "it has no data of the cluster";
 
-const areEmpty = ({ controllers }: ClusterView): boolean =>
+export const areControllersEmpty = ({ controllers }: ClusterView): boolean =>
   controllers.every(({ k0s }) => k0s?.hasData === false);
 
 function unavailableOf(
@@ -238,7 +238,7 @@ function unavailableOf(
   recorded: State | undefined,
 ): Record<string, string> {
   if (stopsApi(Object.values(wanted.members))) return {};
-  if (recorded !== undefined && areEmpty(view)) {
+  if (recorded !== undefined && areControllersEmpty(view)) {
     return Object.fromEntries(view.controllers.map(({ name }) => [name, NO_DATA]));
   }
   const before = recorded === undefined ? undefined : wanted;

@@ -12,6 +12,7 @@ import type { ClusterSettings } from "../../../base/record";
 import { AFTER_STACK_RENAME, refuseOthers, stackOwnership } from "../../../base/ownership";
 import type { Owner } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
+import { areControllersEmpty } from "./observed";
 import { isImported, planOfCluster } from "./plan";
 import {
   apiReady,
@@ -50,9 +51,7 @@ export function refuseCluster(
   refuseOldMembers(wanted, view);
   if (recorded === undefined) refuseForeign(owner, wanted, view);
   // A VM that does not run yet may have data. In that case, no new cluster is created.
-  const wouldFound =
-    recorded === undefined && view.controllers.every(({ k0s }) => k0s?.hasData === false);
-  if (wouldFound) refuseUnread(view);
+  if (recorded === undefined && areControllersEmpty(view)) refuseUnread(view);
   refuseLost(view, recorded, onLoss);
   refuseExpired(view);
   refuseNotYetValid(view);
@@ -174,12 +173,8 @@ function refuseOtherVersion({ name }: Inputs, { k0s, k0sVersion = "" }: Controll
  * A preview passes while VMs of controllers are missing, because a backup can be restored only
  * after `up` has created them.
  */
-export function refuseFounding(
-  { name, caFingerprint }: Inputs,
-  { controllers }: ClusterView,
-): void {
-  const areEmpty = controllers.every(({ k0s }) => k0s?.hasData === false);
-  if (caFingerprint === undefined || !areEmpty) return;
+export function refuseFounding({ name, caFingerprint }: Inputs, view: ClusterView): void {
+  if (caFingerprint === undefined || !areControllersEmpty(view)) return;
   throw new ProviderError(
     "foreign",
     `no controller of ${name} has data of a cluster with the CA ${caFingerprint}`,
@@ -250,8 +245,7 @@ function refuseLost(
   recorded: State | undefined,
   onLoss?: (error: ProviderError) => void,
 ): void {
-  if (recorded === undefined || withData(view).length > 0) return;
-  if (view.controllers.some(({ k0s }) => k0s === undefined)) return;
+  if (recorded === undefined || !areControllersEmpty(view)) return;
   const error = new ProviderError(
     "data-loss",
     `no controller has data of the cluster with the CA ${recorded.caFingerprint}`,

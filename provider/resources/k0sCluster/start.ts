@@ -1,7 +1,6 @@
 /** The end of a start after stop.ts. `MicroVm` has started the VMs, and an API answers. */
 import type { Inputs, State } from "../../../contract/resources/k0sCluster";
-import { hasReason } from "../../../base/errors";
-import { within } from "../../../base/wait";
+import { within, endsInTime } from "../../../base/wait";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import type { ClusterGuest } from "../../../clients/k0s/k0sGuest";
 import { isHealthy, isListed } from "../../../clients/k0s/observed";
@@ -21,7 +20,8 @@ const ASK_AFTER_SECONDS = 30;
 
 /**
  * Waits for the members that start. The API still shows their nodes as Ready from before the stop,
- * so nothing else would wait. The `K0sNode` of a member that does not return repairs or reports it.
+ * so nothing else would wait. A late member does not fail the start: its `K0sNode` repairs or
+ * reports it.
  */
 export async function finishStart(
   context: Context,
@@ -91,15 +91,4 @@ async function hasRefused(
   const k0s = await guest.readAgain(within(call, ANSWER_SECONDS)).catch(() => undefined);
   if (k0s?.unit !== "inactive") return false;
   return k0s.stopped !== undefined || (!k0s.hasData && k0s.token !== "real");
-}
-
-/** Turns the timeout of a wait into false, because a late member must not fail the start. */
-async function endsInTime(wait: Promise<unknown>): Promise<boolean> {
-  try {
-    await wait;
-    return true;
-  } catch (error) {
-    if (!hasReason(error, "deadline")) throw error;
-    return false;
-  }
 }

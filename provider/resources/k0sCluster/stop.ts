@@ -30,8 +30,8 @@ import { gateAll } from "../../rollout/gate";
 import { ifClusterAnswers } from "../member/drainCheck";
 import { apiReady, contact, guestOf, recordedMembers } from "../member/view";
 import type { ClusterView, Member } from "../member/view";
-import { untilInTime, withLimit } from "../shared/slots";
-import { STOP_SECONDS, slotParameters } from "../vm/start";
+import { untilInTime } from "../shared/slots";
+import { runVmStopScript } from "../vm/start";
 import { isImported, reportOfSteps, startedWithApi, waitingForApi } from "./plan";
 import type { Report } from "./plan";
 
@@ -215,17 +215,12 @@ async function endPods(
  */
 function stopVms(context: Context, members: readonly Named[]): Promise<void> {
   return onAll(members, async ({ name, host }) => {
-    const hypervisor = context.pool.get(host);
-    const { records, machineId } = await hypervisor.read(context);
+    const { records, machineId } = await context.pool.get(host).read(context);
     const record = records.get(`vms/${name}`);
     refuseOthers(stackOwnership(record, context), `${host}: VM ${name}`);
     // The host knows its `MicroVm` as the owner.
     const owner = { ...context, urn: parseRecord(record)?.urn ?? context.urn };
-    const parameters = { name, ...slotParameters(context, { host }) };
-    const operation = { script: "microvm-stop", machineId, parameters, seconds: STOP_SECONDS };
-    await withLimit(context, context.pool.limitsOf(host).vms, host, name, () =>
-      untilInTime(context, () => hypervisor.operate(owner, operation)),
-    );
+    await runVmStopScript(owner, { host, machineId, name }, "microvm-stop");
   });
 }
 

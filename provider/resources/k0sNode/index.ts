@@ -17,7 +17,7 @@ import type { ValueMap } from "../../../base/wire";
 import { refuseBeingDeleted, warnOfLeftovers } from "./finalizers";
 import { areAllStopped, cannotChange, isApiStopped } from "../../lifecycle/stoppedApi";
 import { slotWaitOf } from "./change";
-import { leaveCluster, probeGuest } from "./leave";
+import { probeAndLeaveCluster } from "./leave";
 import { warnOfReplacedLabels } from "./nodeObject";
 import { explainChange, explainIdle, refuseChange, refuseJoin } from "./preview";
 import { refuseImported, refuseTakenAddress, refuseTakenName } from "./refusals";
@@ -29,16 +29,8 @@ import { untilInTime } from "../shared/slots";
 import { converge } from "./converge";
 
 async function remove(context: Context, wanted: Inputs): Promise<void> {
-  const cluster = context.pool.cluster();
   const rollout = context.pool.rollout();
-  const leave = async (): Promise<void> =>
-    leaveCluster({
-      call: context,
-      cluster,
-      rollout,
-      wanted,
-      ...(await probeGuest(context, wanted)),
-    });
+  const leave = (): Promise<void> => probeAndLeaveCluster(context, wanted);
   // The wait for a slot may take hours, so this contacts the guest only afterwards.
   const work = (): Promise<void> => untilInTime(context, leave);
   const options = { name: wanted.name, onQueue: context.status };

@@ -8,7 +8,7 @@ import { registrationOf } from "../../../clients/k0s/registration";
 import { gate } from "../../rollout/gate";
 import type { NodeCluster } from "../../rollout/gate";
 import { awaitCluster, untilReachable } from "../../../clients/k0s/waiting";
-import { ProviderError, hasReason, isLinkLost, messageOf } from "../../../base/errors";
+import { ProviderError, isLinkLost, messageOf } from "../../../base/errors";
 import { warn } from "../../../clients/host/operation";
 import type { Call } from "../../../clients/host/operation";
 import { untilInTime } from "../shared/slots";
@@ -20,7 +20,7 @@ import type { Inputs } from "./state";
 import { nextStep, refuseClocks, refuseForeignData, runs } from "./steps";
 import type { Found, Step } from "./steps";
 import type { Rollout } from "../../rollout/rollout";
-import { NotYet, poll, withGrace, within } from "../../../base/wait";
+import { NotYet, poll, withGrace, within, endsInTime } from "../../../base/wait";
 import { refuseAlarm } from "../member/alarms";
 import { REGISTERS_AGAIN } from "../member/data";
 
@@ -96,7 +96,7 @@ async function takeSteps(joining: Joining): Promise<Joined> {
   throw new ProviderError(
     "operation",
     `${wanted.name}: k0s did not get into the cluster in ${MOST_STEPS} steps`,
-    checkLog(wanted),
+    checkK0sLog(wanted.name),
   );
 }
 
@@ -201,22 +201,17 @@ const ACTS: Readonly<Record<Exclude<Step, "wait">, Act>> = {
 };
 
 /** Waits until the node appears without a restart. Returns false if it does not. */
-async function registersNode(joining: Joining, { k0s }: Seen): Promise<boolean> {
+function registersNode(joining: Joining, { k0s }: Seen): Promise<boolean> {
   const { call, cluster, wanted } = joining;
   // Only the founder never had a token.
   const seconds = k0s.token === "none" ? FOUNDER_REGISTER_SECONDS : REGISTER_SECONDS;
-  try {
-    await awaitCluster(call, cluster, {
-      ...awaiting(joining),
-      seconds: Math.min(call.workSeconds, seconds),
-      what: "its node is registered",
-      until: (observed) => listedOf(wanted, observed).node !== undefined,
-    });
-    return true;
-  } catch (error) {
-    if (hasReason(error, "deadline")) return false;
-    throw error;
-  }
+  const registered = awaitCluster(call, cluster, {
+    ...awaiting(joining),
+    seconds: Math.min(call.workSeconds, seconds),
+    what: "its node is registered",
+    until: (observed) => listedOf(wanted, observed).node !== undefined,
+  });
+  return endsInTime(registered);
 }
 
 async function joinByToken(joining: Joining, seen: Seen): Promise<Joined> {
@@ -287,7 +282,7 @@ function ready(
     isVoter || !isController(wanted.role) || listedOf(wanted, observed).etcd?.memberId !== memberId;
   return awaitCluster(call, cluster, {
     ...awaiting(joining),
-    ...(isVoter && { remedy: checkLog(wanted) }),
+    ...(isVoter && { remedy: checkK0sLog(wanted.name) }),
     what: isWorker(wanted.role) ? "its node is Ready" : "it votes in etcd",
     until: (observed) => (isReady(wanted, observed) && isNew(observed)) || isInVain(observed),
     why: (observed) => listedOf(wanted, observed).node?.notReady ?? "",
@@ -312,11 +307,9 @@ async function withPodNetwork(joining: Joining, observed: Observed): Promise<Obs
   });
 }
 
-const checkLog = ({ name }: Inputs): string => checkK0sLog(name);
-
 function awaiting({ call, wanted, pollMs }: Joining) {
   const { name, role } = wanted;
-  const log = checkLog(wanted);
+  const log = checkK0sLog(name);
   const remedy = isController(role) ? `${log} If etcd lists it, ${RESTART_OTHERS}` : log;
   return { name, seconds: call.workSeconds, remedy, ...(pollMs !== undefined && { pollMs }) };
 }

@@ -255,6 +255,12 @@ export interface GuestStatus {
   silence?: string;
 }
 
+/** Removes the member from the cluster, according to what its guest reports now. */
+export async function probeAndLeaveCluster(call: Context, wanted: LeavingMember): Promise<void> {
+  const leaving = { call, cluster: call.pool.cluster(), rollout: call.pool.rollout(), wanted };
+  await leaveCluster({ ...leaving, ...(await probeGuest(call, wanted)) });
+}
+
 /** Asks the guest whether its k0s can be stopped, or has stopped already. */
 export async function probeGuest(context: Context, wanted: LeavingMember): Promise<GuestStatus> {
   const { absence, k0s, error } = await contact(context, wanted, true);

@@ -15,13 +15,12 @@ import { foreseeVm, refuse, requireImportable } from "./refusals";
 import { activate } from "../vm/activation";
 import { hasOtherKey } from "../vm/guestKey";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
-import { STOP_SECONDS, slotParameters } from "../vm/start";
+import { runVmStopScript } from "../vm/start";
 import { RENAMING, nameOnHost, stateOf } from "../vm/state";
 import type { Inputs, State } from "../vm/state";
 import { connectsTap, decide, explain, plan } from "../vm/decision";
 import { requireRecords } from "../shared/lostRecords";
 import { isFormerName, isSameMachine } from "../shared/renamed";
-import { untilInTime, withLimit } from "../shared/slots";
 import { renameFirst } from "../vm/rename";
 import type { VmDrift } from "../../../contract/changes/drift";
 import { describeVm } from "../../../contract/sizes";
@@ -260,15 +259,7 @@ export const microVm: Resource<Inputs, State> = {
     const name = nameOnHost(facts, wanted, context);
     refuseReplacedOfRemoved(host, facts, context.urn, (vm) => vm === name);
     const listed = listedParameters(confirmedRemoval(context));
-    const operation = {
-      script: "microvm-remove",
-      machineId,
-      parameters: { name, ...listed, ...slotParameters(context, wanted) },
-      seconds: STOP_SECONDS,
-    };
-    await withLimit(context, context.pool.limitsOf(host).vms, host, name, () =>
-      untilInTime(context, () => context.pool.get(host).operate(context, operation)),
-    );
+    await runVmStopScript(context, { host, machineId, name }, "microvm-remove", listed);
   },
 
   async find(context, id) {

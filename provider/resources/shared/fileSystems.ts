@@ -8,9 +8,5 @@ export function fileSystemOf(
   const above = fileSystems.filter(
     ({ mountPoint }) => mountPoint === "/" || `${path}/`.startsWith(`${mountPoint}/`),
   );
-  return above.reduce<FileSystemFact | undefined>(
-    (longest, one) =>
-      longest === undefined || one.mountPoint.length >= longest.mountPoint.length ? one : longest,
-    undefined,
-  );
+  return above.sort((a, b) => a.mountPoint.length - b.mountPoint.length).at(-1);
 }

@@ -1,23 +1,10 @@
 /** The VM of a cluster member, as `K0sNode` changes it. Has the same inputs as `MicroVm`. */
-import type { MemberVm } from "../../../contract/resources/vm";
+import type { Inputs as NodeInputs } from "../../../contract/resources/k0sNode";
 import { inputs } from "../../../contract/resources/microVm";
 import type { Inputs, State } from "./state";
 
-/** The part of a VM that `K0sNode` knows. */
-export interface Member {
-  host: string;
-  machineId: string;
-  name: string;
-  hostName: string;
-  address: string;
-  cluster: string;
-  /** The guest's system. */
-  closure: string;
-  vm?: MemberVm | undefined;
-}
-
 /** Undefined if `MicroVm` changes the VM. The memory target comes from `MicroVm`. */
-export function vmOf(member: Member, memoryTargetMiB?: number): Inputs | undefined {
+export function vmOf(member: NodeInputs, memoryTargetMiB?: number): Inputs | undefined {
   const { host, machineId, name, hostName, address, cluster, closure, vm } = member;
   if (vm === undefined) return undefined;
   const own = { host, machineId, name, hostName, address, toplevel: closure, member: cluster };

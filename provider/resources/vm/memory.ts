@@ -1,14 +1,8 @@
 /** The memory target in `MicroVm`. Pure. scripts/machines/memory.sh applies it. */
-import type { State } from "../../../contract/resources/microVm";
+import type { State, Inputs } from "../../../contract/resources/microVm";
 import { kindOf, remedyOf } from "../../../contract/changes/kinds";
 import { ProviderError } from "../../../base/errors";
 import type { VmFact } from "../../../clients/host/facts/hostFacts";
-
-interface Target {
-  host: string;
-  name: string;
-  memoryTargetMiB?: number | undefined;
-}
 
 type MemoryState = Pick<State, "memoryTargetMiB" | "memoryPending">;
 
@@ -26,7 +20,7 @@ function takesTarget(vm: VmFact | undefined): boolean {
 
 /** A target for a running VM requires a balloon, unless the VM gets another VMM: `keepsVmm`. */
 export function refuseTarget(
-  { host, name, memoryTargetMiB: target }: Target,
+  { host, name, memoryTargetMiB: target }: Inputs,
   vm: VmFact | undefined,
 ): void {
   if (target === undefined || takesTarget(vm)) return;

@@ -13,16 +13,11 @@ import { isStopped } from "../../../clients/host/facts/vmFacts";
 import type { Context } from "../../lifecycle/resource";
 import { untilInTime, withLimit } from "../shared/slots";
 import { STOP_SECONDS, slotParameters } from "./start";
-import { RENAMING } from "./state";
+import { RENAMING, type Inputs } from "./state";
 import { refuseReplaced } from "../shared/replacedImages";
 
 /** The names of a VM, and its host. */
-export interface NamedVm {
-  host: string;
-  machineId: string;
-  name: string;
-  renamedFrom?: string | undefined;
-}
+export type NamedVm = Pick<Inputs, "host" | "machineId" | "name" | "renamedFrom">;
 
 /** How the owner in each record of the same stack begins. */
 export function stackField(urn: string): string {

@@ -7,6 +7,7 @@ import { journalTail } from "../../../clients/host/reads";
 import { NotYet, poll, within } from "../../../base/wait";
 import { printable } from "../../../base/printable";
 import type { Context } from "../../lifecycle/resource";
+import { untilInTime, withLimit } from "../shared/slots";
 import { stateOf } from "./state";
 import type { Inputs, State } from "./state";
 
@@ -87,6 +88,20 @@ export function slotParameters(
   };
 }
 
+/** Runs a script that stops a VM, within the host's limit of parallel operations on VMs. */
+export async function runVmStopScript(
+  context: Context,
+  { host, machineId, name }: Pick<Inputs, "host" | "machineId" | "name">,
+  script: "microvm-stop" | "microvm-remove",
+  more: Record<string, string> = {},
+): Promise<void> {
+  const parameters = { name, ...more, ...slotParameters(context, { host }) };
+  const operation = { script, machineId, parameters, seconds: STOP_SECONDS };
+  await withLimit(context, context.pool.limitsOf(host).vms, host, name, () =>
+    untilInTime(context, () => context.pool.get(host).operate(context, operation)),
+  );
+}
+
 /** The deadline for the guest's response. Its time begins when its unit starts. */
 export function startDeadline(context: Context, facts: HostFacts, { name }: Inputs): number {
   const since = facts.vms.get(name)?.startedSeconds ?? facts.clockSeconds;
@@ -117,7 +132,8 @@ export async function settle(
   } catch (error) {
     const isDown = hasReason(error, "guest");
     if (context.signal.aborted || !isDown) throw new PartialFailure(state, asError(error));
-    if (canGoBack) throw await putBack(context, wanted, state, asError(error));
+    const what = `${wanted.name} did not come up with ${state.runner}`;
+    if (canGoBack) throw await wentBack(context, wanted, "failed", state, what, asError(error));
     throw new PartialFailure(await leaveStarted(context, wanted, state), asError(error));
   }
   return settled(context, wanted, "confirmed");
@@ -163,17 +179,6 @@ export async function settled(
   const state = stateOf(facts, wanted, context);
   if (state !== undefined) return state;
   throw new ProviderError("operation", `${wanted.host}: VM ${wanted.name} is gone`);
-}
-
-/** The error of a failed change, after its rollback. */
-async function putBack(
-  context: Context,
-  wanted: Inputs,
-  failed: State,
-  cause: Error,
-): Promise<PartialFailure> {
-  const what = `${wanted.name} did not come up with ${failed.runner}`;
-  return wentBack(context, wanted, "failed", failed, what, cause);
 }
 
 /** Rolls back to the previous runner. The error says whether the guest responds again. */

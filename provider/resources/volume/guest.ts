@@ -3,23 +3,14 @@ import { ProviderError, messageOf } from "../../../base/errors";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { readGuest } from "../../../clients/host/guestLogin";
 import type { Context } from "../../lifecycle/resource";
-import { BYTES_PER_MIB } from "./state";
-
-export interface GrowingVolume {
-  host: string;
-  vm: string;
-  name: string;
-  address?: string | undefined;
-  label: string;
-  sizeMiB: number;
-}
+import { BYTES_PER_MIB, type Inputs } from "./state";
 
 /**
  * Grows the file system to the size of its disk. Can be repeated. If the guest cannot do it, this
  * only warns and returns false: an error would keep the VM, which depends on its volumes, from
  * getting the change that repairs its guest.
  */
-export async function growInGuest(context: Context, volume: GrowingVolume): Promise<boolean> {
+export async function growInGuest(context: Context, volume: Inputs): Promise<boolean> {
   const { host, vm } = volume;
   try {
     const address = await addressOf(context, volume);
@@ -41,12 +32,12 @@ export async function growInGuest(context: Context, volume: GrowingVolume): Prom
 }
 
 /** The same run may change the address later: the guest still has the one that the host knows. */
-async function addressOf(context: Context, volume: GrowingVolume): Promise<string | undefined> {
+async function addressOf(context: Context, volume: Inputs): Promise<string | undefined> {
   const facts = await context.pool.get(volume.host).read(context);
   return facts.vms.get(volume.vm)?.guestAddress ?? volume.address;
 }
 
-async function grow(context: Context, volume: GrowingVolume, address: string): Promise<void> {
+async function grow(context: Context, volume: Inputs, address: string): Promise<void> {
   const guest = { name: volume.vm, address };
   const host = context.pool.guest(volume.host, guest);
   const { machineId } = await readGuest(host, guest, context, ANSWER_SECONDS);
