@@ -68,6 +68,7 @@ async function see(
   return { writer, status: differs ? "differs" : "ready" };
 }
 
+/** Reads whether the objects that start Flux are as the tree states, and who applies each. */
 export async function lookAtBootstrap(
   context: Context,
   wanted: Inputs,
@@ -82,6 +83,7 @@ export async function lookAtBootstrap(
   return state;
 }
 
+/** Applies the objects that start Flux, if they are missing or differ. */
 export async function applyBootstrap(context: Context, wanted: Inputs): Promise<void> {
   const applier = new Applier(context.pool.cluster(), context, MANAGER);
   for (const { title, object } of objectsOf(wanted)) {

@@ -22,7 +22,7 @@ const parentOf = ({ metadata: { labels } }: Part): string | undefined =>
   labels[`${GROUP}/name`] &&
   `Kustomization ${labels[`${GROUP}/namespace`] ?? ""}/${labels[`${GROUP}/name`] ?? ""}`;
 
-/** `root`: the title of the root Kustomization. */
+/** Waits for the Kustomizations below the root Kustomization, whose title is `root`. */
 export async function awaitChildren(context: Context, root: string): Promise<void> {
   const wait = (seconds: number, isAwaited: (part: Part) => boolean): Promise<void> => {
     const gate: Gate = {

@@ -17,7 +17,7 @@ const OF_ONE_CONTROLLER = ["Deployment", "Service", "ServiceAccount"];
 const isNeeded = ({ kind, name }: Manifest): boolean =>
   !OF_ONE_CONTROLLER.includes(kind) || NOT_RESTORED.includes(name);
 
-/** Whether only `up` can repair it. */
+/** Whether Flux lacks objects or controllers that it cannot restore itself. */
 export const needsUp = ({ owner }: State, { missing, stopped }: Damage): boolean =>
   [...missing, ...stopped].some((one) => owner !== "flux" || isNeeded(one));
 
@@ -37,8 +37,9 @@ const idOf = (one: Manifest): string =>
   [one.namespace, one.name.replaceAll(":", "__"), groupOf(one), one.kind].join("_");
 
 /**
- * If Flux applies the manifests, only what it has applied can be missing. A patch may remove an
- * object, and Flux may run another commit.
+ * Finds the missing and stopped objects of Flux's manifests. If Flux applies the manifests, only
+ * what it has applied can be missing. A patch may remove an object, and Flux may run another
+ * commit. /
  */
 export async function findingsOf(
   context: Context,

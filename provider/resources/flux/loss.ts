@@ -104,9 +104,8 @@ async function lossOfFlux(
 }
 
 /**
- * Throws if a controller would delete the root Kustomization. For a tree that does not
- * contain it. If the tree contained it before, the controller deletes it when it applies the new
- * tree, unless an annotation prevents that.
+ * Throws if a controller would delete the root Kustomization, because the tree no longer has it.
+ * Only an annotation prevents that deletion.
  */
 export async function refuseDeletedRoot(context: Context, name = FLUX_SYNC): Promise<void> {
   const objects = context.pool.cluster().objects(within(context, LOOK_SECONDS));

@@ -34,13 +34,15 @@ const warned = new WeakMap<HostPool, string[]>();
 export const apiOf = (context: Context) =>
   context.pool.cluster().objects(within(context, LOOK_SECONDS));
 
-/** What ends by itself, or what the tree asks for, is no fault. */
+/**
+ * One line about an object of Flux. What ends by itself, or what the tree asks for, is no fault.
+ */
 export function sentenceOf({ state, title, what }: Trouble): string {
   const isFault = state === "failing" || state === "suspended";
   return `${isFault ? FLUX_FAULT : "Flux: "}${title} ${what}`;
 }
 
-/** One warning for each, so that the log drops those that a run finds twice. */
+/** Logs one warning for each trouble, so that the log drops those that a run finds twice. */
 export function warnOf({ log, urn, pool }: Context, troubles: readonly Trouble[]): void {
   const titles = troubles.map(({ title }) => title);
   warned.set(pool, titles);
@@ -52,7 +54,7 @@ export function warnOf({ log, urn, pool }: Context, troubles: readonly Trouble[]
   log.warning(urn, `Flux: not ready: ${more}\n  List them: flux get all --all-namespaces`);
 }
 
-/** For a refresh and for `status`. */
+/** Warns of what fails in Flux, and if it runs another commit than the checkout has. */
 export async function reportFlux(
   context: Context,
   view: FluxView,
@@ -107,7 +109,7 @@ function differenceOf(
   );
 }
 
-/** For the end of an `up`, which does not wait for Helm releases. */
+/** Reports at the end of an `up` what is solved, what fails, and which Helm releases go on. */
 export async function reportResult(context: Context): Promise<void> {
   const { log, urn, pool } = context;
   const all = troublesIn(await readFlux(apiOf(context)));

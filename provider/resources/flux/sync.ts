@@ -49,7 +49,6 @@ export async function readSync(api: ObjectApi, names: SyncNames): Promise<SyncOb
   return { gitRepository, kustomization };
 }
 
-/** Those that exist. */
 export function partsOf({ namespace, ...names }: SyncNames, objects: SyncObjects): Part[] {
   const part = (kind: Kind, name: string, object: FluxObject | undefined): Part[] =>
     object ? [{ ...object, kind, metadata: { ...object.metadata, namespace, name } }] : [];
@@ -59,7 +58,7 @@ export function partsOf({ namespace, ...names }: SyncNames, objects: SyncObjects
   ];
 }
 
-/** The error if one of them is suspended. */
+/** The error if the GitRepository or the root Kustomization is suspended. */
 export function suspensionOf(wanted: SyncNames, objects: SyncObjects): ProviderError | undefined {
   const suspended = partsOf(wanted, objects).filter(({ spec }) => spec.suspend);
   if (suspended.length === 0) return undefined;
@@ -76,7 +75,7 @@ export function suspensionOf(wanted: SyncNames, objects: SyncObjects): ProviderE
   );
 }
 
-/** An answer of the API as an error of the provider that names Flux and the cluster. */
+/** Runs the work, and turns failures of the API into errors that name Flux and the cluster. */
 export function translatingForFlux<T>({ pool }: Context, work: () => Promise<T>): Promise<T> {
   return translating("Flux", pool.cluster().config.name, work);
 }

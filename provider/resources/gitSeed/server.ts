@@ -43,7 +43,7 @@ export const headOf = async ({ server, repository, branch }: Destination): Promi
 
 const isRejected = (error: unknown): boolean => hasReason(error, "authentication");
 
-/** Tries the previous password too. The server keeps it until `converge` has changed it. */
+/** Runs the work, and repeats it with the previous password if the new one is rejected. */
 export async function withEitherPassword<T>(
   wanted: Inputs,
   before: Inputs | undefined,
@@ -128,6 +128,7 @@ export async function isDown(context: Context, wanted: Inputs): Promise<boolean>
   }
 }
 
+/** Says that nothing is pushed because the node of the Git server is down, and what to do. */
 export function notPushed({ pool }: Context, { repository, node = "" }: Inputs): string {
   const { config } = pool.releases().cluster;
   const host = config.members[memberNames(config)(node)]?.host;

@@ -101,6 +101,7 @@ function claimOf(facts: HostFacts, owner: Owner, wanted: Claim): Ownership {
   return isHalfDone ? "altered" : found;
 }
 
+/** The output `ownership`. A host that an older release has not claimed stays `unclaimed`. */
 export function claimState(
   facts: HostFacts,
   owner: Owner,
@@ -153,8 +154,8 @@ export function refuseClaimed(
 }
 
 /**
- * Older versions allowed clusters of the same name on a shared host. Such a cluster cannot change
- * its name, so it is not refused. `before`: the claim of the last update.
+ * Warns if another stack on a shared host has a cluster of the same name. Older versions allowed
+ * that, and a cluster cannot change its name. `before`: the claim of the last update.
  */
 export function warnOfSameCluster(
   { log, urn }: Context,
@@ -286,7 +287,7 @@ export function hasClaim(owner: Owner, facts: HostFacts): boolean {
   );
 }
 
-/** On a reinstalled machine without our claim, nothing is left to do. */
+/** Removes the stack's claim from the host. A reinstalled machine has none. */
 export async function release(context: Context, hostName: string): Promise<void> {
   const host = context.pool.get(hostName);
   const facts = await host.read(context);

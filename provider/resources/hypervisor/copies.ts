@@ -12,6 +12,7 @@ import { hostRecord, sharedName } from "./hostRecords";
 import { claimedScope, listStack, notACopy } from "./stackObjects";
 import { describeStack } from "./reservations";
 
+/** Requires that a copy shares its host, and that `copyOf` of a stack never changes. */
 export function checkCopy({ copyOf, shared }: Inputs, before: Inputs | undefined): InputFault[] {
   if (before !== undefined && before.copyOf !== copyOf) {
     const was = before.copyOf === undefined ? "a lasting stack" : `a copy of ${before.copyOf}`;
@@ -22,7 +23,7 @@ export function checkCopy({ copyOf, shared }: Inputs, before: Inputs | undefined
   return [{ property: "shared", reason: "must be true for a copy." }];
 }
 
-/** The claim of a copy marks all that has its names as its own, so none of it may exist before. */
+/** Refuses a copy whose VMs or backups exist already: its claim would mark them as its own. */
 export async function refuseInheritance(
   context: Context,
   { host, wants, cluster }: Inputs,
@@ -70,7 +71,10 @@ function leftOver(urn: string, host: string): ProviderError {
 
 const anyClaim = z.object({ version: z.int(), urn: z.string(), copy: z.unknown().optional() });
 
-/** `version`: that of the records which the copy would write. Pure. */
+/**
+ * Refuses a copy that could block a lasting stack: one of an older release, or one without a claim.
+ * `version`: that of the records which the copy would write. Pure.
+ */
 export function refuseBlocking(
   urn: string,
   host: string,

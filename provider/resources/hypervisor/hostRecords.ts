@@ -100,7 +100,7 @@ export function leavingVms(facts: HostFacts, urn: string, wants: readonly VmWant
   );
 }
 
-/** Undefined unless the stack of this URN is a copy. */
+/** The holder and the expiry of a copy, for messages. Undefined if the stack is no copy. */
 export function leaseOf(facts: HostFacts, urn: string): string | undefined {
   const copy = ownClaim(facts, urn)?.copy;
   return copy && printable(Buffer.from(copy.lease, "base64").toString());
@@ -111,7 +111,7 @@ function isOfStack(text: string | undefined, urn: string): boolean {
   return record !== undefined && stackPrefix(record.urn) === stackPrefix(urn);
 }
 
-/** The VM has a record of this stack. */
+/** Whether the host has a record of this stack for the VM. */
 export function isThere(facts: HostFacts, urn: string, vm: string): boolean {
   return isOfStack(facts.records.get(`vms/${vm}`), urn);
 }

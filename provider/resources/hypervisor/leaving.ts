@@ -54,8 +54,8 @@ export function refuseRemovals(
 }
 
 /**
- * VMs that leave the site and are not ours. Only warnings: their creation may have been refused,
- * and then the state has nothing to delete.
+ * Warnings about VMs that leave the site and are not ours. They are no errors: the creation of such
+ * a VM may have been refused, and then the state has nothing to delete.
  */
 export function explainForeignRemovals(
   facts: HostFacts,

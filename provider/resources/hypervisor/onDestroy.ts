@@ -20,7 +20,7 @@ export function scopeOf({ wants, erase }: Inputs): Scope {
 
 const pathsOf = ({ data }: Listing): string => data.join(", ") || "none";
 
-/** The engine does not call the provider to preview a destroy, except for its refresh. */
+/** Says what a destroy would erase. Its preview calls the provider only for the refresh. */
 export async function describeErasure(context: Context, wanted: Inputs): Promise<string> {
   const listing = await listStack(context, wanted.host, scopeOf(wanted));
   const kept = listing.kept.length === 0 ? "" : `. It keeps ${listing.kept.join(", ")}`;
@@ -61,7 +61,7 @@ async function confirmedErasure(
   throw new UnconfirmedError(`${host} keeps data that was not listed: ${pathsOf(listing)}`, remedy);
 }
 
-/** Releases the host. */
+/** Releases the host. First erases the stack's data, for a copy or with `onDestroy: erase`. */
 export async function leave(
   context: Context,
   wanted: Inputs,

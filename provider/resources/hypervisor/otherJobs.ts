@@ -106,7 +106,7 @@ function cureOf(all: readonly Chain[], chain: Chain, { device, isBridged }: Path
     : `Begin that chain with: ${rules};`;
 }
 
-/** Warnings, because the user may be moving that service into the VM. */
+/** Warns of forwarded ports on which the host listens. That service may be moving into the VM. */
 export function takenPorts({ networks }: HostFacts, wanted: readonly HostNetwork[]): string[] {
   const texts = wanted.flatMap(({ name, forward }) =>
     forward.flatMap(({ protocol, port, to }) =>

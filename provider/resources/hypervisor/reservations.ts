@@ -73,7 +73,7 @@ export function describeStack(urn: string): string {
   return project === "" ? urn : `stack ${stack} of project ${project}`;
 }
 
-/** The same, with holder and expiry of a copy. */
+/** The stack of a claim for messages, with the holder and the expiry of a copy. */
 export function describeHolder({ urn, lease }: Pick<StackReservations, "urn" | "lease">): string {
   if (lease === undefined) return describeStack(urn);
   return `${describeStack(urn)} (a copy${lease === "" ? "" : `, ${lease}`})`;

@@ -13,7 +13,7 @@ const PAUSE_MS = 300;
 export const checkedNetworks = ({ networks, checks }: Inputs): Inputs["networks"] =>
   checks.bridge === "off" ? undefined : networks;
 
-/** Returns the facts of a host whose networks have no faults. */
+/** Repairs the named networks of the host if they have faults, and returns its facts afterwards. */
 export async function restoreNetworks(
   context: Context,
   wanted: Inputs,

@@ -54,7 +54,7 @@ export async function readSuspects(
   return Promise.all(chosen.map(({ name, member }) => readController(context, name, member)));
 }
 
-/** One warning for each member. Pure. */
+/** One warning for each member whose disk is full or nearly full. Pure. */
 export function diskWarnings(
   { members }: Inputs,
   { controllers, workers = [] }: ClusterView,

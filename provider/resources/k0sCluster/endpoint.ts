@@ -113,8 +113,8 @@ function describe(endpoint: string, lost: readonly Loss[]): string {
 }
 
 /**
- * A virtual IP that is new must be free in the LAN. `exists`: the cluster has been created. Without
- * `before`, it may have the address already.
+ * Refuses a new virtual IP that a device in the LAN has. `exists`: the cluster has been created.
+ * Without `before`, it may have the address already.
  */
 export async function refuseUsedVirtualIp(
   context: Context,

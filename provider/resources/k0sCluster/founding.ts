@@ -103,7 +103,7 @@ function mayGetQuorum({ controllers }: ClusterView, before: Inputs | undefined):
   return voters - lost.length >= quorumSize(voters);
 }
 
-/** Only a warning: the `up` must still start the controller that gets the backup. */
+/** Warns if forgotten hosts had the quorum. `up` must still start a controller for the restore. */
 export async function warnOfLostQuorum(
   context: Context,
   wanted: Inputs,

@@ -33,7 +33,7 @@ export function warningsOf(wanted: Inputs, view: ClusterView, before = wanted): 
   ];
 }
 
-/** Only this warning advises a restore: a controller that is silent may have all its data. */
+/** Advises a restore if too many controllers have lost their data. A silent one may have it. */
 export function lossWarnings({ name, members: recorded }: Inputs, view: ClusterView): string[] {
   if (apiReady(view) !== undefined) return [];
   const members = view.controllers.filter((seen) => isController(recorded[seen.name]?.role));
@@ -165,8 +165,8 @@ const day = (date: Date): string => date.toISOString().slice(0, 10);
 const METRIC = "apiserver_requested_deprecated_apis{";
 
 /**
- * `metrics`: one text per API server. `to`: the new version of k0s. Returns names such as
- * `policy/v1beta1 evictions`.
+ * The API versions in use that k0s `to` removes, such as `policy/v1beta1 evictions`. `metrics`: one
+ * text per API server.
  */
 export function removedApis(metrics: readonly string[], to: string): string[] {
   const found = metrics

@@ -41,7 +41,7 @@ interface Leaves {
   nodes: LeavingNode[];
 }
 
-/** `before`: the inputs of the last update. */
+/** Warns of the data that leaving members take along, and refuses drains that cannot end. */
 export async function checkLeaves(
   context: Context,
   wanted: Inputs,

@@ -28,6 +28,7 @@ import type { Downtime } from "../../rollout/planOutages";
 import { describePlan, linesOfStep, stepsOf } from "../../rollout/planText";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 
+/** Plans the steps from the observed members to those of the site, in order. */
 export function planOfCluster(wanted: Inputs, view: ClusterView, before: Inputs | undefined): Plan {
   const names = startedWithApi(wanted, before);
   const { desired, observed } = compared(wanted, view, before, names);
@@ -299,9 +300,7 @@ export interface Report {
   downtimes: Downtime[];
 }
 
-/**
- * Undefined if there is nothing to do. `remark`: additional text that the plan does not contain.
- */
+/** Plans the cluster, and describes the steps and a `remark`. Undefined if there are none. */
 export function reportOf(
   wanted: Inputs,
   view: ClusterView,
@@ -313,7 +312,7 @@ export function reportOf(
   return described(wanted, planOfCluster(wanted, view, before), unread, remark);
 }
 
-/** These members start together with the data that they have. The others join. */
+/** Describes a resume: the `kept` members start together with their data, and the others join. */
 export function reportOfResume(wanted: Inputs, kept: string[], remark: string): Report | undefined {
   const members = Object.entries(wanted.members).map(wantedMember);
   const resumed = members
@@ -370,7 +369,7 @@ export function isChangedLater({ members }: Inputs, { name, system }: Controller
   return closure !== undefined && closure !== system;
 }
 
-/** The VM was imported, and its `K0sNode` will install the system of the site. */
+/** Whether the VM was imported, and its `K0sNode` will install the system of the site. */
 export function getsOurUnit(wanted: Inputs, seen: ControllerState): boolean {
   return seen.k0s?.cluster === "" && isChangedLater(wanted, seen);
 }

@@ -208,8 +208,8 @@ export async function refuseToLeave(
 }
 
 /**
- * Also checks the owner that the API records. A restored backup contains that record, but not the
- * files.
+ * Refuses a cluster whose API records another owner, or whose network differs from the site. A
+ * restored backup contains that record, but not the files.
  */
 export async function refuseOwner(
   context: Context,
@@ -424,8 +424,8 @@ function refuseOtherSettings(wanted: RecordedCluster, found: ClusterSettings): v
 }
 
 /**
- * A controller that refuses the login is not down, so no plan may count it as down. Throws the
- * error of the login if it hides whether etcd has its quorum.
+ * Throws if rejected logins hide whether etcd has its quorum. A controller that rejects the login
+ * is not down, so no plan may count it as down.
  */
 export function refuseLockedOut(view: ClusterView): void {
   const errors = view.controllers.map(({ error }) => error).filter(isTurnedAway);

@@ -18,6 +18,7 @@ const RELEASE_SECONDS = 60;
 /** More than the time after which systemd kills a VMM. */
 const STOP_MS = 330_000;
 
+/** Stops k0s on all members, and removes the record of the founder. All data stays. */
 export async function removeCluster(context: Context, { name, members }: Inputs): Promise<void> {
   const all = Object.entries(members);
   const stopped = all.map(([vm, member]) =>

@@ -76,7 +76,7 @@ export function refuseOther(
   );
 }
 
-/** Refuses a restore if another controller may still run. */
+/** Chooses the controller that gets the backup. Refuses if another one may still run. Pure. */
 export function planOf(
   config: ClusterConfig,
   { address }: Origin,

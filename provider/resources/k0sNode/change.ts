@@ -58,7 +58,7 @@ export function changeInSlot<T>(
   return context.pool.rollout().queueOf(node.role).run(slotWaitOf(context, node), work, options);
 }
 
-/** Does nothing if the VM is as the site wants it. `before`: the inputs of the last change. */
+/** Applies the pending change of a member's VM. `before`: the inputs of the last change. */
 export async function changeMember(
   context: Context,
   node: Inputs,

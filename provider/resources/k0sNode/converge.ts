@@ -50,6 +50,7 @@ interface Run {
   hasBegun?: boolean;
 }
 
+/** Runs the steps that create or update a member, and returns its state. */
 export async function converge(run: Run): Promise<State> {
   const { context, wanted, recorded } = run;
   const hasApi = recorded === undefined || !isApiStopped(context);

@@ -19,7 +19,6 @@ type Kept = Deletable & { kind: "Node" | "EtcdMember"; name: string };
 /** How long the controller of a finalizer may take before it is reported. */
 const FINALIZE_SECONDS = 10;
 
-/** The objects of the member that have finalizers. */
 export function keptOf(member: Named, observed: Observed): Kept[] {
   const { node, etcd } = listedOf(member, observed);
   const all: Kept[] = [
@@ -47,6 +46,7 @@ function remedyOf(objects: readonly Kept[]): string {
   );
 }
 
+/** Refuses a member whose Node or EtcdMember is deleted, and kept only by a finalizer. */
 export function refuseBeingDeleted(member: Named, observed: Observed): void {
   const deleted = deletedOf(member, observed);
   if (deleted.length === 0) return;
@@ -85,7 +85,7 @@ export async function awaitDeletions(deleting: Deleting): Promise<Observed> {
   }
 }
 
-/** After a leave. The member has left all the same, so this is no failure. */
+/** Warns if finalizers keep the objects of a member that has left. */
 export function warnOfLeftovers(context: Context, wanted: Named): Promise<void> {
   const { pool, log, urn, workSeconds } = context;
   return ifClusterAnswers(context, wanted.name, async (call) => {

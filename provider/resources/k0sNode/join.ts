@@ -160,10 +160,11 @@ const ACTS: Readonly<Record<Exclude<Step, "wait">, Act>> = {
     return undefined;
   },
 
+  /** Restarts k0s, so that its kubelet registers the missing node. */
   async restart(joining, seen) {
     const { call, guest, wanted, onBegin } = joining;
     onBegin?.();
-    // The restart of a controller stops its API, which may be the only one.
+    // A controller first gets time to register it: a restart stops its API, maybe the only one.
     if (isController(wanted.role) && (await registersNode(joining, seen))) return undefined;
     await gate(joining, "change");
     await guest.stopAndForbidStart(call, REGISTERS_AGAIN);
@@ -176,10 +177,7 @@ const ACTS: Readonly<Record<Exclude<Step, "wait">, Act>> = {
     return undefined;
   },
 
-  /**
-   * Removes the old membership. Its data is gone, so it cannot resume, and k0s would try that for
-   * minutes.
-   */
+  /** Removes the membership of a member without data. k0s would try to resume it for minutes. */
   async remove(joining, { k0s }) {
     const { call, cluster, guest, wanted } = joining;
     await gate(joining, "remove");
@@ -271,11 +269,11 @@ async function finish(joining: Joining, seen: Seen): Promise<Joined | undefined>
   return { observed, endToken };
 }
 
-/** Waits until it is ready. A member that joins again has another id than before. */
+/** Waits until the member is ready, or until `givesUp`. A new voter must have a new etcd id. */
 function ready(
   joining: Joining,
   { isVoter, memberId }: Seen,
-  isInVain: (observed: Observed) => boolean = () => false,
+  givesUp: (observed: Observed) => boolean = () => false,
 ): Promise<Observed> {
   const { call, cluster, wanted } = joining;
   const isNew = (observed: Observed): boolean =>
@@ -284,7 +282,7 @@ function ready(
     ...awaiting(joining),
     ...(isVoter && { remedy: checkK0sLog(wanted.name) }),
     what: isWorker(wanted.role) ? "its node is Ready" : "it votes in etcd",
-    until: (observed) => (isReady(wanted, observed) && isNew(observed)) || isInVain(observed),
+    until: (observed) => (isReady(wanted, observed) && isNew(observed)) || givesUp(observed),
     why: (observed) => listedOf(wanted, observed).node?.notReady ?? "",
   });
 }

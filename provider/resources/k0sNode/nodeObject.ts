@@ -88,7 +88,7 @@ export function warnOfReplacedLabels(
   context.log.warning(context.urn, withRemedyBelow(`${what}: ${replaced.join(", ")}`, remedy));
 }
 
-/** The controller keeps its vote. Must be called after k0s has restarted without its kubelet. */
+/** Deletes the node of a controller that is no worker any more. k0s must have restarted first. */
 export async function removeFormerNode(
   context: Context,
   node: Inputs,

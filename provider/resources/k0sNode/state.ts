@@ -76,8 +76,8 @@ export function stateAfter(
 }
 
 /**
- * Undefined if the cluster does not list the member. Remaining objects of a member that left do not
- * count.
+ * The outputs of `K0sNode`. Undefined if the cluster does not list the member. Remaining objects of
+ * a member that left do not count.
  */
 export function stateOf(
   wanted: Inputs,
@@ -118,7 +118,7 @@ export function vmStateOf(
   return { pending: pendingOf(found), running, runner, stale };
 }
 
-/** An update does not end the drain of a hypervisor, so `draining` and `drained` stay. */
+/** The status after an update, which does not end the drain of a hypervisor. */
 export function statusAfter({ vm }: Inputs, state: State | undefined): string {
   if (vm?.running === false) return "stopped";
   return ["draining", "drained"].find((status) => status === state?.status) ?? "ready";

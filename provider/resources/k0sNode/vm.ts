@@ -23,7 +23,10 @@ export interface FoundVm {
   owner: string;
 }
 
-/** Undefined if the host has no such VM of this stack yet, or if only `MicroVm` changes it. */
+/**
+ * Reads the member's VM from its host. Undefined if the host has no such VM of this stack yet, or
+ * if only `MicroVm` changes it.
+ */
 export async function findVm(context: Context, node: Inputs): Promise<FoundVm | undefined> {
   const { host, machineId, name } = node;
   if (node.vm === undefined) return undefined;
@@ -83,7 +86,7 @@ function isInstalled(wanted: VmInputs, state: VmState): boolean {
   );
 }
 
-/** `before`: the inputs of the last change that succeeded. */
+/** How the change disturbs the member. `before`: the inputs of the last change that succeeded. */
 export function effectOf(
   { wanted, state }: Pick<FoundVm, "wanted" | "state">,
   node: Inputs,
@@ -122,6 +125,7 @@ interface MemberEffect {
   text: string;
 }
 
+/** Says whether k0s restarts, whether the node is drained first, and whether it leaves. */
 export function effectOnMember(
   found: Pick<FoundVm, "wanted" | "state">,
   node: Inputs,

@@ -9,14 +9,14 @@ function inWords({ mountPoint, of, isFull }: Shortage): string {
   return `its disk ${mountPoint} is nearly full: it runs out of ${of}`;
 }
 
-/** Empty if its disks have room. */
+/** Names the disks of a member that are full or nearly full. Empty if all have room. */
 export const describeDisks = (k0s: K0sFacts | undefined): string =>
   (k0s?.shortages ?? []).map(inWords).join("; ");
 
 export const hasFullDisk = (k0s: K0sFacts | undefined): boolean =>
   k0s?.shortages?.some(({ isFull }) => isFull) === true;
 
-/** A stopped VM can get a larger volume with any VMM, and its start needs no API. */
+/** How to make room. A stopped VM can get a larger volume with any VMM, and starts without API. */
 export function diskRemedy(
   { name, host }: { name: string; host: string },
   k0s: K0sFacts | undefined,

@@ -14,7 +14,7 @@ import { forecastOf } from "../../rollout/drainForecast";
 import type { Forecast } from "../../rollout/drainForecast";
 import { refuseAlarm } from "./alarms";
 
-/** Does nothing if the API does not answer. The change itself reports that, or repairs it. */
+/** Runs a short check, and skips it if the API does not answer. The change itself reports that. */
 export async function ifClusterAnswers(
   context: Context,
   who: string,

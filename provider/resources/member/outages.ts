@@ -23,7 +23,7 @@ async function readAnnouncements(context: Context): Promise<Announcements> {
   return { services, policies: await listPolicies(objects), nodes };
 }
 
-/** Sends the notice for programs, and returns the lines for people. */
+/** Lists the Services that the downtimes interrupt: in a notice, and in the returned lines. */
 export async function reportOutages(
   context: Context,
   downtimes: readonly Downtime[],

@@ -110,7 +110,7 @@ function refuseShare(context: Context, { records }: HostFacts, { host, name }: I
   );
 }
 
-/** A VM that the next update would have to stop is not imported. */
+/** Refuses to import a VM that the next update would have to stop, or whose system is unknown. */
 export function requireImportable(vm: VmFact, id: string): void {
   const installed = runsInstalled(vm, vm.current ?? "", vm.toplevel ?? vm.system ?? "");
   if (vm.active === "active" && vm.booted !== vm.current && !installed) {
@@ -131,9 +131,8 @@ export function requireImportable(vm: VmFact, id: string): void {
 }
 
 /**
- * Checks a VM that another tool has started, because it can already be a member of a cluster. Only
- * `K0sNode` drains a member and waits for its turn. `MicroVm` must not restart the VM before
- * `K0sNode` manages it. Otherwise, all such VMs would go down at the same time.
+ * Refuses to stop or restart a VM that another tool has started, and that runs k0s. Only `K0sNode`
+ * drains a member and waits for its turn. Without it, all such VMs would go down at the same time.
  */
 export async function refuseUnmanagedMember(
   context: Context,

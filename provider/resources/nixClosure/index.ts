@@ -50,7 +50,7 @@ function differing(state: State | undefined, wanted: Inputs): string[] {
     .map(([key]) => key);
 }
 
-/** `kw1: packages: ...`. The effect is the line of the VM, and the diff has the store paths. */
+/** The line of a preview: `kw1: packages: ...`. The line of the VM has the effect. */
 export function explainChange(
   wanted: Inputs,
   state: State | undefined,

@@ -8,7 +8,7 @@ import type { Context } from "../../lifecycle/resource";
 import { lockOuts } from "./lockOut";
 import type { Inputs } from "./state";
 
-/** Only reads. A system that already runs has just accepted this login. */
+/** Refuses a new system in which the provider could not log in. Only reads. */
 export async function refuseLockOut(
   context: Context,
   { host, toplevel, access }: Inputs,

@@ -21,7 +21,7 @@ export function explainSystem(
   return parts.length === 0 ? undefined : `${wanted.host}: ${parts.join("; ")}`;
 }
 
-/** The same for programs. */
+/** The effect of the change and its packages, for the JSON of a preview. */
 export function planSystem(
   wanted: Inputs,
   state: State | undefined,

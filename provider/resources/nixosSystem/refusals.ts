@@ -33,7 +33,10 @@ export function leavingMembers(facts: HostFacts, members: readonly string[]): st
   });
 }
 
-/** The host checks the VMs of others again under its lock: scripts/hosts/system-reboot.sh. */
+/**
+ * Refuses a reboot that would stop leaving members or VMs of other stacks, or lose an open image.
+ * The host checks the VMs of others again under its lock: scripts/hosts/system-reboot.sh.
+ */
 export function refuseReboot(
   { urn, pool }: Pick<Context, "urn" | "pool">,
   { host, toplevel }: { host: string; toplevel: string },
@@ -62,7 +65,7 @@ export function refuseReboot(
   );
 }
 
-/** A running D-Bus cannot be replaced. The host checks it again: scripts/hosts/system-switch.sh. */
+/** Refuses a switch to another D-Bus, which needs a reboot. system-switch.sh checks it again. */
 export function refuseOtherBus(
   { host, toplevel, bus, rebootPolicy }: Inputs,
   { system }: HostFacts,

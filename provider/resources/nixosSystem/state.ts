@@ -9,7 +9,7 @@ export type { Inputs, State };
 
 type Policy = Pick<Inputs, "rebootPolicy">;
 
-/** With `afterDrain`, what HypervisorReboot changes later in the run is left out. */
+/** The outputs of `NixosSystem`. With `afterDrain`, they omit what `HypervisorReboot` changes. */
 export function stateOf(facts: HostFacts, owner: Owner, wanted: Policy): State {
   const { current, booted, profile, rebootRequired, rolledBack } = facts.system;
   const isElsewhere = wanted.rebootPolicy === "afterDrain";
@@ -51,7 +51,7 @@ export function hasBootedOnTrial(
   return trial?.phase === "booting" && trial.toplevel === toplevel && trial.bootId !== bootId;
 }
 
-/** `owned`: the ownership record on the host is ours and unchanged. */
+/** The next step towards the wanted system. `owned`: the host's record is ours and unchanged. */
 export function nextStep(facts: HostFacts, wanted: Inputs, owned: boolean): Step {
   const { current, profile, rebootRequired } = facts.system;
   if (hasBootedOnTrial(facts, wanted.toplevel)) {

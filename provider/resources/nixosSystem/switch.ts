@@ -143,8 +143,8 @@ const isOpen = ({ system: { trial }, bootId }: HostFacts): boolean =>
   trial?.bootId === bootId && ["switching", "rolling-back"].includes(trial.phase);
 
 /**
- * The limit exceeds the host's limits for the step, so that the host reports its own error.
- * `moreSeconds`: for builds and for VMs that stop.
+ * Runs one step on the host, with a time limit above the host's own, so that the host reports its
+ * error. `moreSeconds`: for builds and for VMs that stop.
  */
 export function run(
   { context, wanted, machineId, target }: SystemTask,

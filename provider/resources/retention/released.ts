@@ -49,7 +49,10 @@ export interface Retention {
   unread?: string;
 }
 
-/** For `status`. Undefined if a site without the key has nothing to show, or the API is stopped. */
+/**
+ * Reads the retained volumes for `status`. Undefined if the API is stopped, or if a site without
+ * `retainVolumes` has nothing to show.
+ */
 export async function observeRetention(context: Context): Promise<Retention | undefined> {
   if (isApiStopped(context)) return undefined;
   const hasKey = context.pool.config.cluster?.retainVolumes === true;
@@ -60,7 +63,7 @@ export async function observeRetention(context: Context): Promise<Retention | un
   return hasKey || found.released.length > 0 ? found : undefined;
 }
 
-/** Without the key, this has only the volumes that an earlier run has retained. */
+/** Lists released volumes and unprotected claims. Without the key, only those retained earlier. */
 export async function readRetention(objects: ObjectApi, hasKey: boolean): Promise<Retention> {
   const volumes = await listVolumes(objects);
   const claims = hasKey ? await listClaims(objects) : [];

@@ -40,7 +40,7 @@ export async function readCoverage(
 const endsWithClaim = (volume: PersistentVolume): boolean =>
   volume.spec.claimRef.uid !== "" && !isReleased(volume) && !isRetained(volume);
 
-/** Pure. */
+/** Finds the volumes that would be erased with their claims, and the ephemeral claims. Pure. */
 export function coverageOf(volumes: readonly PersistentVolume[], claims: Claim[]): Coverage {
   const byUid = new Map(claims.map((claim) => [claim.metadata.uid, claim]));
   const coverage: Coverage = { uncovered: [], ephemeral: [] };

@@ -272,7 +272,7 @@ async function runHelm(
   }
 }
 
-/** `verb`: for messages, as in `installing`. */
+/** The command for Helm, with the seed's values and login. `verb`: as in `installing`. */
 export function commandOf(
   context: Context,
   wanted: Inputs,
@@ -339,7 +339,7 @@ async function passGates(
   );
 }
 
-/** Pure. `stopped`: nodes that may be down. */
+/** The conditions that a release must meet to be ready. `stopped`: nodes that may be down. */
 export function gatesOf(
   gate: Inputs["gate"],
   made: readonly Workload[],

@@ -15,6 +15,7 @@ export async function findingsOf(context: Context, { release }: Observed): Promi
   return release === undefined ? noFindings() : context.pool.releases().inspect(context, release);
 }
 
+/** Warns if the release is gone, lacks objects, or has workloads that are not ready. */
 export async function warnOfHealth(
   context: Context,
   wanted: Inputs,

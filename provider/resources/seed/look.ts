@@ -22,7 +22,7 @@ import type { Inputs, Observed, State } from "./state";
 /** The keys are names of workloads. */
 type Versions = Pick<State, "generations" | "uids">;
 
-/** `again`: read the cluster again, instead of sharing the observation of other seeds. */
+/** Reads the release and its HelmRelease. `again`: without the observation that seeds share. */
 export async function lookAt(
   context: Context,
   wanted: Inputs,
@@ -35,7 +35,7 @@ export async function lookAt(
     const made = seen.made.get(releaseKey(wanted));
     const release = made ?? (await releases.find(context, storageNamespace, releaseName));
     const helmRelease = helmReleaseFor(wanted, seen);
-    // An absent release is left to Flux only if the tree has a HelmRelease for it.
+    // Flux installs a missing release only if the tree has a HelmRelease for it.
     const isGone = !release && !helmRelease && wanted.adopter !== undefined;
     const leftOut = release && !helmRelease && !wanted.adopter ? leftOutOf(release) : [];
     const served = await scopesOf(context, leftOut);
@@ -68,9 +68,7 @@ export async function lookIfPossible(
   }
 }
 
-/**
- * Undefined if there is neither a release nor a HelmRelease, and Flux never managed the release.
- */
+/** The outputs of `Seed`. Undefined if no release exists, and Flux does not manage one. */
 export async function stateOf(
   context: Context,
   wanted: Inputs,
@@ -160,6 +158,7 @@ export async function workloadsOf(
   return workloadsIn(await parseManifests(manifest, namespace));
 }
 
+/** Reads the generation and the UID of each workload, which show a later restart. */
 export async function versionsOf(
   context: Context,
   workloads: readonly Workload[],

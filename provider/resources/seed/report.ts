@@ -32,6 +32,7 @@ import type { Inputs, Observed, State, Step } from "./state";
 import { withStorageClass } from "./storageClass";
 import { LOST_VOLUME, nodeOfVolume, pinnedNode } from "./giteaVolume";
 
+/** Says what `up` does to the release. Throws what Helm or the API server would refuse. */
 export async function explainSeed(
   context: Context,
   wanted: Inputs,

@@ -133,8 +133,8 @@ export function withFirstValues(wanted: Inputs, release: Release | undefined): I
 }
 
 /**
- * Cilium's chart fails if it has a ServiceMonitor and the cluster lacks the kind
- * (templates/validate.yaml). This value disables the check, and changes no object. Pure.
+ * Disables the check by which Cilium's chart fails if it has a ServiceMonitor and the cluster lacks
+ * that kind (templates/validate.yaml). This changes no object. Pure.
  */
 export function withTrust(wanted: Inputs): Inputs {
   const mayCheck =

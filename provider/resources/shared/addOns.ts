@@ -29,7 +29,7 @@ export function warn({ log, urn }: Context, ...lines: string[]): void {
 export const restoringText = ({ missing, stopped }: Damage): string =>
   `restores ${namesOf([...missing, ...stopped])}`;
 
-/** `remedy`: for missing objects and stopped workloads. */
+/** Warns of objects that are missing, stopped or being deleted. `remedy`: for the first two. */
 export function warnOfFindings(
   context: Context,
   name: string,
@@ -67,7 +67,7 @@ export function warnOfFindings(
   );
 }
 
-/** `down`: as in `unmetBy`. */
+/** The workloads that are not ready, each with the reason. `down`: as in `unmetBy`. */
 export function unreadyOf(workloads: readonly KubeObject[], down = 0): Unmet[] {
   return workloads.flatMap((object) => {
     const unmet = unmetBy(object, down);
@@ -76,7 +76,7 @@ export function unreadyOf(workloads: readonly KubeObject[], down = 0): Unmet[] {
   });
 }
 
-/** Reads the causes from pods, claims and events. It does not wait. */
+/** Warns of unready workloads, with the causes from pods, claims and events. Does not wait. */
 export async function warnOfUnready(
   context: Context,
   name: string,

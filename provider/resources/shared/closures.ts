@@ -86,7 +86,7 @@ export async function bring<T>(
   }
 }
 
-/** What is built on this machine has GC roots until its copy has ended. */
+/** Copies derivations, or builds here and copies the outputs. GC roots keep those until then. */
 export async function copyThere(
   context: Context,
   to: Delivery,

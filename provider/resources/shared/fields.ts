@@ -26,7 +26,7 @@ export function importable<T>(schema: z.ZodType<T>, found: object, id: string): 
   throw new ProviderError("foreign", `${id} cannot be imported as it is: ${faults.join("; ")}`);
 }
 
-/** The host key can be right although the machine is wrong, so reads check the machine-id too. */
+/** Throws if the host has another machine-id. Its host key can be right all the same. */
 export function requireMachine(facts: HostFacts, hostName: string, expected: string): void {
   if (facts.machineId === expected) return;
   throw new ProviderError(

@@ -31,7 +31,7 @@ export async function refuseObstacles(
   }
 }
 
-/** Only in a preview: an `up` changes the system of a host before its VMs. */
+/** Whether the host gets a new system before its VMs change. True only in a preview. */
 export async function awaitsSystem(context: Context, host: string): Promise<boolean> {
   const { pool } = context;
   const awaited = pool.newSystems.get(pool.nameOf(host));

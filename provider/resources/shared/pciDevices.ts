@@ -33,7 +33,7 @@ interface Fault extends FaultAndRemedy {
 /** Drivers that leave a group usable for VFIO: Documentation/driver-api/vfio.rst of Linux. */
 const HARMLESS_DRIVER = /^(pci-stub|pcieport|.*vfio[-_]pci)$/;
 
-/** Throws all faults together. Asks the host only if one of the VMs has a device. */
+/** Refuses the PCI devices that cannot be passed through, all in one error. */
 export async function refuseDevices(
   context: Context,
   host: string,

@@ -35,7 +35,7 @@ export function refuseReplaced(
   );
 }
 
-/** Before VMs are removed. `onDelete: delete` is the word that the data may go. */
+/** Refuses to remove a VM that writes to a replaced image, unless that has `onDelete: delete`. */
 export function refuseReplacedOfRemoved(
   host: string,
   facts: Facts,

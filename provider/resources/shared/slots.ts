@@ -25,9 +25,8 @@ export function withLimit<T>(
 }
 
 /**
- * Some operations change nothing if they had to wait on the host, because their provider may have
- * ended since: `fail_late` in scripts/shared/begin.sh. This provider still runs, so it sends the
- * operation again.
+ * Repeats an operation that changed nothing because it had to wait on the host. The host cannot
+ * know whether its provider has ended since: `fail_late` in scripts/shared/begin.sh.
  */
 export async function untilInTime<T>(
   { signal }: Pick<Context, "signal">,

@@ -50,7 +50,10 @@ export interface FoundVm {
   requireAllowed?: (() => Promise<void>) | undefined;
 }
 
-/** `context.urn` must be the URN of the `MicroVm`, because the host records it as the owner. */
+/**
+ * Installs the VM, and starts, stops or switches it. `context.urn` must be the URN of the
+ * `MicroVm`, because the host records it as the owner.
+ */
 export async function activate(context: Context, wanted: Inputs, found: FoundVm): Promise<State> {
   const { requireAllowed } = found;
   const once = (): Promise<State> => installAndSettle(context, wanted, found);

@@ -13,7 +13,10 @@ import { decide } from "./decision";
 import { RENAMING, nameOnHost } from "./state";
 import type { Inputs, State } from "./state";
 
-/** `recorded`: the state before this run, in which a rename may have stopped the VM. */
+/**
+ * Refuses a start if the VM's address, MAC, images or devices are in use. `recorded`: the state
+ * before this run, in which a rename may have stopped the VM.
+ */
 export async function refuseTaken(
   context: Context,
   facts: HostFacts,

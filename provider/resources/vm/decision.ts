@@ -179,7 +179,7 @@ export function explain(
   return `${wanted.name}: ${WORDS[effect]}: ${reason}`;
 }
 
-/** The same for programs. */
+/** The effect of the change and its reason, for the JSON of a preview. */
 export function plan(wanted: Inputs, state: State | undefined, before?: Inputs): Plan {
   const { effect } = decide(wanted, state);
   const waits = effect === "nothing" && explainVhost(wanted, state, before).length > 0;

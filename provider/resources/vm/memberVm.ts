@@ -3,7 +3,10 @@ import type { Inputs as NodeInputs } from "../../../contract/resources/k0sNode";
 import { inputs } from "../../../contract/resources/microVm";
 import type { Inputs, State } from "./state";
 
-/** Undefined if `MicroVm` changes the VM. The memory target comes from `MicroVm`. */
+/**
+ * The inputs of the member's VM, with the memory target of its `MicroVm`. Undefined if `MicroVm`
+ * changes the VM.
+ */
 export function vmOf(member: NodeInputs, memoryTargetMiB?: number): Inputs | undefined {
   const { host, machineId, name, hostName, address, cluster, closure, vm } = member;
   if (vm === undefined) return undefined;

@@ -6,7 +6,7 @@ import type { VmFact } from "../../../clients/host/facts/hostFacts";
 
 type MemoryState = Pick<State, "memoryTargetMiB" | "memoryPending">;
 
-/** `isFinal`: the VM runs the wanted runner. Otherwise, its next start may give it a balloon. */
+/** The outputs about the memory target. `isFinal`: no later start can give the VM a balloon. */
 export function memoryState(vm: VmFact | undefined, isFinal: boolean): MemoryState {
   return {
     memoryTargetMiB: vm?.memoryTargetMiB ?? 0,
@@ -18,7 +18,7 @@ function takesTarget(vm: VmFact | undefined): boolean {
   return vm?.vmm !== undefined && vm.hasBalloon === true;
 }
 
-/** A target for a running VM requires a balloon, unless the VM gets another VMM: `keepsVmm`. */
+/** Refuses a memory target for a running VM that has no balloon or no control socket. */
 export function refuseTarget(
   { host, name, memoryTargetMiB: target }: Inputs,
   vm: VmFact | undefined,

@@ -13,8 +13,8 @@ import type { Inputs, State } from "./state";
 const warned = new WeakSet<HostPool>();
 
 /**
- * Only reads. `before`: the keys of the last update. The flake may authorize more keys than the
- * site, so only the removal of our last key is refused.
+ * Refuses a change that removes the last key with which this run logs in. Other changes pass,
+ * because the flake may authorize more keys than the site. `before`: the keys of the last update.
  */
 export async function refuseKeyChange(
   context: Context,

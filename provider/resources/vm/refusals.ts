@@ -11,8 +11,8 @@ import { decide } from "./decision";
 import { refuseReplaced } from "../shared/replacedImages";
 
 /**
- * For a VM in the host's option `microvm.vms`. At each boot, the host installs the declared runner
- * again, so another runner would be lost. `present`: the name of the VM on the host.
+ * Refuses to change a VM in the host's option `microvm.vms`, because the host installs the declared
+ * runner again at each boot. `present`: the name of the VM on the host.
  */
 export function refuseDeclared(
   { units }: HostFacts,
@@ -32,8 +32,8 @@ export function refuseDeclared(
 }
 
 /**
- * With `--target`, the engine skips the `NixClosure` of the VM. The VM would stop, and could not
- * start without its new runner.
+ * Throws if the new runner is not on the host, as when `--target` skips the `NixClosure`. The VM
+ * would stop, and could not start again.
  */
 export function requireRunner(facts: HostFacts, wanted: Inputs, owner: Owner): void {
   const { host, name, renamedFrom = name, runner } = wanted;
@@ -60,7 +60,7 @@ export function refuseLossOfImage(
 
 const STARTS: readonly Effect[] = ["start", "restart"];
 
-/** A VM with a share whose directory is missing does not start. So it is not stopped either. */
+/** Refuses a start or a restart if the directory of a share is missing on the host. */
 export async function refuseWithoutShares(
   context: Context,
   wanted: Inputs,

@@ -143,7 +143,7 @@ export function refuseUnrecorded(
   );
 }
 
-/** `found`: the name of the VM on the host, which an interrupted rename may have left. */
+/** Throws if an interrupted rename has left the VM under a third name: `found`. */
 export function refuseElsewhere(found: string, { host, name, renamedFrom }: NamedVm): void {
   if (found === name || found === renamedFrom) return;
   throw new ProviderError(
@@ -169,7 +169,7 @@ function hasImages(facts: HostFacts, name: string): boolean {
   return [...facts.images.keys()].some((path) => path.startsWith(`${VMS_DIRECTORY}/${name}/`));
 }
 
-/** The facts after the rename. For the second caller, nothing is left to do. */
+/** Renames the VM on its host unless that is done, and returns the facts afterwards. */
 export async function renameFirst(context: Context, vm: NamedVm): Promise<HostFacts> {
   const { host: hostName, machineId, name } = vm;
   const host = context.pool.get(hostName);

@@ -78,6 +78,7 @@ export function restartSeconds({ workSeconds }: Context): number {
   return 2 * (workSeconds + STOP_SECONDS);
 }
 
+/** The parameters by which a script limits the parallel starts and stops on its host. */
 export function slotParameters(
   context: Context,
   { host }: Pick<Inputs, "host">,

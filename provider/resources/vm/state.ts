@@ -25,14 +25,14 @@ export type Inputs = Declared & {
 /** A rename: the VM must stop, move, and start under its new name. */
 export const RENAMING = "renaming";
 
-/** On the host, the VM may still have its former name. */
+/** The name that the VM has on its host, which may still be the former one. */
 export function nameOnHost(facts: HostFacts, wanted: Inputs, owner: Owner): string {
   return keyOnHost(facts, "vms", wanted.name, wanted.renamedFrom, owner);
 }
 
 /**
- * `recorded`: the address of a guest that was started before hosts recorded it, and its `restart`
- * and its cluster where the record of the host was lost.
+ * The outputs of `MicroVm`, or undefined without a VM. `recorded` supplies what the host lacks: the
+ * address of a guest that an older release started, and the contents of a lost record.
  */
 export function stateOf(
   facts: HostFacts,
@@ -71,7 +71,7 @@ export function stateOf(
   };
 }
 
-/** Started with the installed runner, or switched to its system, so the hardware is unchanged. */
+/** Whether the VM has booted the installed runner, or switched to its system on equal hardware. */
 export function runsInstalled(vm: VmFact | undefined, runner: string, toplevel: string): boolean {
   if (vm?.guestSystem !== undefined && vm.guestSystem !== toplevel) return false;
   if (vm?.booted === runner) return true;

@@ -24,7 +24,6 @@ import type { Question } from "../shared/obstacles";
 /** The states in which an image can grow. In other states, another step comes first. */
 const HAS_IMAGE = ["ready", "unrecorded"];
 
-/** The VM of the volume, for a rename. */
 export const vmOf = ({ host, machineId, vm: name, renamedFrom }: Inputs): NamedVm => ({
   host,
   machineId,

@@ -82,6 +82,7 @@ export function formerVolume(
     .at(0);
 }
 
+/** The outputs of `Volume`. Undefined if the host has neither a record nor an image. */
 export function stateOf(facts: HostFacts, wanted: Inputs, owner: Owner): State | undefined {
   const { key, vm, image: path } = placeOf(facts, wanted, owner);
   const text = facts.records.get(`volumes/${key}`);
@@ -120,7 +121,7 @@ export function lastWipe(facts: HostFacts, wanted: Inputs, owner: Owner): string
   return parseRecord(facts.records.get(`volumes/${placeOf(facts, wanted, owner).key}`))?.wipe;
 }
 
-/** The site has a new text. `before`: the inputs of the last update. */
+/** Whether `wipe` differs from both the last update and the host's record. */
 export function hasNewWipe(
   facts: HostFacts,
   wanted: Inputs,
@@ -144,7 +145,10 @@ function statusOf(phase: string, hasImage: boolean, isHeld: boolean): string {
   return phase === "ready" && isHeld ? "held" : phase;
 }
 
-/** `hadBytes`: the recorded size of the last complete image. */
+/**
+ * Compares the size, file system and label of an image with the inputs. `hadBytes`: the recorded
+ * size of the last complete image.
+ */
 export function verdict(
   { sizeBytes, content }: ImageFact,
   { fsType, label }: Pick<Inputs, "fsType" | "label">,
