@@ -20,7 +20,7 @@ export const NO_CLUSTER_YET =
   "what the cluster has: it does not run yet, so each object counts as new";
 
 export const REATTACH = "pulumi-microvm reattach NAMESPACE/CLAIM";
-export const RECOVERY = `${DOCS}/recovery.md#a-deleted-claim`;
+const RECOVERY = `${DOCS}/recovery.md#a-deleted-claim`;
 
 /** Data, the changes of each Kustomization, and what was not read. Empty for an empty plan. */
 export function fluxPlanLines(plan: FluxPlan): string[] {

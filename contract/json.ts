@@ -1,5 +1,6 @@
-/** JSON, and how Helm merges it. Imports only types. Pure. */
+/** JSON, and how Helm merges it. Pure. */
 import type { z } from "zod";
+import { ifPossible } from "./errors";
 
 export type Json = null | boolean | number | string | Json[] | JsonMap;
 export interface JsonMap {
@@ -29,13 +30,7 @@ export function sorted(value: unknown): unknown {
 }
 
 /** The parsed text. Undefined if it is not JSON, like the last line of a run that was killed. */
-export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
+export const parseJson = (text: string): unknown => ifPossible((): unknown => JSON.parse(text));
 
 /** Undefined if there is no text, or it is not JSON of this schema. */
 export function parseAs<T>(schema: z.ZodType<T>, json: string | undefined): T | undefined {

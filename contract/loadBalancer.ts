@@ -5,7 +5,7 @@
  */
 import { numberOf } from "./ip";
 
-export interface ServiceAddresses {
+interface ServiceAddresses {
   /** Each address of the range, in ascending order. */
   range: readonly string[];
   /** The fixed addresses by the name of their setting. They are in `range`. */
@@ -45,10 +45,7 @@ export const ANNOUNCEMENT_VALUES = {
  * addresses come last, because Cilium gives the first free one to a Service that asks for none. A
  * running operator ignores a new order, and appends new blocks.
  */
-export function blocksOf({
-  range,
-  addresses,
-}: ServiceAddresses): { start: string; stop: string }[] {
+function blocksOf({ range, addresses }: ServiceAddresses): { start: string; stop: string }[] {
   const fixed = Object.values(addresses);
   const ordered = [
     ...range.filter((address) => !fixed.includes(address)),

@@ -1,8 +1,8 @@
 /** Reads a site file. Only this file and stack.ts have side effects in `site/`. */
-import { createHash } from "node:crypto";
 import { closeSync, fstatSync, openSync, readFileSync, readSync, statSync } from "node:fs";
 import { dirname, parse, resolve } from "node:path";
 import { parse as parseYaml } from "yaml";
+import { sha256 } from "../base/hash";
 import type { Copy } from "../contract/copies";
 import { ifPossible, messageOf } from "../contract/errors";
 import { warningsOf } from "./cluster/warnings";
@@ -63,8 +63,7 @@ export function loadSiteWithWarnings(file: string, reader: Reader = {}): LoadedS
   try {
     bytes = readUpTo(file, LIMITS.bytes);
   } catch (error) {
-    const cause = messageOf(error);
-    const what = `the site file cannot be read: ${cause}`;
+    const what = `the site file cannot be read: ${messageOf(error)}`;
     const remedy = "correct its path: `pulumi config set site FILE`";
     throw new SiteError([{ file, path: [], code: "unreadable", what, remedy }]);
   }
@@ -86,7 +85,7 @@ export function hasCopies(file: string): boolean | undefined {
 export function siteFileDigest(file: string): string {
   const options = { schema: "failsafe", maxAliasCount: -1, logLevel: "silent" } as const;
   const content: unknown = parseYaml(readFileSync(file, "utf8"), options);
-  return createHash("sha256").update(JSON.stringify(content)).digest("hex");
+  return sha256(JSON.stringify(content));
 }
 
 function documentOf(bytes: Buffer): SiteDocument {

@@ -202,11 +202,8 @@ export function kindOf(name: KindName): Kind {
   return KINDS[name];
 }
 
-/** The effect of a change on a VM with this policy that lacks nothing for a live change. */
-export function effectOn(name: KindName, state: VmState, policy: UpdatePolicy = "live"): Effect {
-  const { vms, byPolicy } = kindOf(name);
-  return byPolicy === true ? underPolicy(vms[state], policy) : vms[state];
-}
+/** The effect of a change on a VM that lacks nothing for a live change, before its policy. */
+export const effectOn = (name: KindName, state: VmState): Effect => kindOf(name).vms[state];
 
 export function underPolicy(effect: Effect, policy: UpdatePolicy): Effect {
   const changed: Partial<Record<Effect, Effect>> = POLICIES[policy];

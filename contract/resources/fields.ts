@@ -24,8 +24,13 @@ export const caFingerprint = z
   .string()
   .regex(/^([0-9A-F]{2}:){31}[0-9A-F]{2}$/, "must be a SHA-256 fingerprint: AB:CD:...");
 
-/** Where a closure is built: on the operator's machine, or on the host. */
-export const buildPlace = z.enum(["operator", "host"]).meta({ id: "BuildPlace" });
+export const buildPlace = z
+  .enum(["operator", "host"])
+  .meta({ id: "BuildPlace" })
+  .default("operator")
+  .describe(
+    "operator (default): build on the operator's machine and copy. host: build on the host.",
+  );
 
 export const interfaceName = z
   .string()

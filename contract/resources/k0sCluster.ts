@@ -1,6 +1,6 @@
 /** The inputs and outputs of `K0sCluster`. */
 import { z } from "zod";
-import { absolutePath, caFingerprint, name, role, storePath, taint } from "./fields";
+import { absolutePath, caFingerprint, kubeName, name, role, storePath, taint } from "./fields";
 import { memberVm } from "./vm";
 import { SECRETS } from "./secrets";
 
@@ -44,10 +44,7 @@ const dataVolume = z
   .meta({ id: "K0sDataVolume" });
 
 export const inputs = z.object({
-  name: z
-    .string()
-    .regex(/^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/, "must be lower-case letters, digits and '-'")
-    .describe("Name of the cluster."),
+  name: kubeName.describe("Name of the cluster."),
   endpoint: z.string().min(1).describe("Where clients reach the API: address or DNS name."),
   virtualIp: z
     .ipv4()

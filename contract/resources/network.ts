@@ -58,6 +58,13 @@ export const hostNetwork = z
   .meta({ id: "HostNetwork" });
 export type HostNetwork = z.infer<typeof hostNetwork>;
 
+/** The port of a network's bridge. A VLAN's has the name that nixos/lib/networks.nix chooses. */
+export function portOf({ kind, nic, id, bridge }: HostNetwork): string | undefined {
+  if (kind !== "vlan") return nic;
+  const plain = `${nic}.${id}`;
+  return plain.length <= 15 ? plain : `${bridge?.slice(0, 10)}.${id}`;
+}
+
 /** As a NixOS option. The values are names, addresses and numbers, whose JSON is Nix too. */
 export function nixOf({ name, ...network }: HostNetwork): string {
   const textOf = (value: unknown): string => {

@@ -19,11 +19,7 @@ export const inputs = z.object({
   roots: z
     .record(z.string().regex(/^[a-zA-Z][a-zA-Z0-9]*$/), root)
     .describe("Name of the GC root -> what it keeps."),
-  build: buildPlace
-    .default("operator")
-    .describe(
-      "operator (default): build on the operator's machine and copy. host: build on the host.",
-    ),
+  build: buildPlace,
   packages: z
     .record(z.string(), z.string())
     .default({})

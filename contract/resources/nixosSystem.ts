@@ -12,11 +12,7 @@ export const inputs = z.object({
     .boolean()
     .default(false)
     .describe("As in Hypervisor. Without it, a host that other stacks share is refused."),
-  build: buildPlace
-    .default("operator")
-    .describe(
-      "operator (default): build on the operator's machine and copy. host: build on the host.",
-    ),
+  build: buildPlace,
   rebootPolicy: z
     .enum(["never", "ifRequired", "afterDrain"])
     .meta({ id: "RebootPolicy" })

@@ -175,16 +175,13 @@ function checkServiceSize({ path, value = "" }: Value<string>): Issue[] {
   return [{ path, code: "network", what, remedy: `use /${shortest} to /${longest}` }];
 }
 
+const UNUSED_NETWORK = "use a network that nothing else has";
+
 function overlaps({ path, value = "" }: Value<string>, others: readonly Network[]): Issue[] {
   if (!isIPv4Network(value)) return [];
   return others
     .filter(({ cidr }) => overlap(value, cidr))
-    .map(({ name }) => ({
-      path,
-      code: "network",
-      what: `${value} overlaps ${name}`,
-      remedy: "use a network that nothing else has",
-    }));
+    .map(({ name }) => wrong(path, `${value} overlaps ${name}`, UNUSED_NETWORK));
 }
 
 function inside(
@@ -338,7 +335,5 @@ function checkNetwork(
   }
   const other = others.find((one) => overlap(one, cidr));
   if (other === undefined) return [];
-  return [
-    wrong(path, `${cidr} overlaps ${networkOf(other)}`, "use a network that nothing else has"),
-  ];
+  return [wrong(path, `${cidr} overlaps ${networkOf(other)}`, UNUSED_NETWORK)];
 }

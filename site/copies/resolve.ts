@@ -11,7 +11,7 @@ import type { Path } from "../parse/issues";
 import type { Place } from "../parse/place";
 import type { SiteDraft } from "../resolve";
 
-export interface OwnAddress {
+interface OwnAddress {
   address: string;
   /** For messages. */
   owner: string;

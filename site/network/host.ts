@@ -1,15 +1,7 @@
 /** The networks of a hypervisor: its uplink, its bonds, and its part in named networks. Pure. */
 import { createHash } from "node:crypto";
-import {
-  addressOf,
-  canonical,
-  contains,
-  familyOf,
-  isCidr,
-  isHostOf,
-  isIp,
-} from "../../contract/ip";
-import { isLinkLocal, ofFamily, prefixOf } from "../../contract/ip";
+import { addressOf, canonical, contains, familyOf, isCidr, isIp } from "../../contract/ip";
+import { ofFamily, prefixOf } from "../../contract/ip";
 import type { Forward, HostNetwork } from "../../contract/resources/network";
 import { read } from "../parse/keys";
 import type { Place } from "../parse/place";
@@ -18,6 +10,7 @@ import type { VmDraft } from "../vm/resolve";
 import { staticAddresses } from "./card";
 import { bridgeOf } from "./named";
 import type { NamedDraft } from "./named";
+import { reaches } from "./rules";
 import { DHCP } from "./scalars";
 import { BOND, NETWORK, ON_HOST, UPLINK } from "./schema";
 
@@ -79,12 +72,9 @@ export function resolveHostNetworks(
 
 /** Those of the site, if the host reaches them on its uplink and is not that gateway itself. */
 function gatewaysOf(site: Place, stated: string[] | undefined, addresses: string[]): string[] {
-  const reaches = (gateway: string): boolean => {
-    const own = ofFamily(addresses, familyOf(gateway));
-    if (own === undefined || addressOf(own) === gateway) return false;
-    return isHostOf(own, gateway) || (familyOf(gateway) === 6 && isLinkLocal(gateway));
-  };
-  return stated ?? (read(NETWORK, site.at("network")).gateway.value ?? []).filter(reaches);
+  const isUsable = (gateway: string): boolean =>
+    reaches(addresses, gateway) && !addresses.map(addressOf).includes(gateway);
+  return stated ?? (read(NETWORK, site.at("network")).gateway.value ?? []).filter(isUsable);
 }
 
 function uplinkOf(site: Place, host: Place, hasLan: boolean, all: string[]): Uplink | undefined {

@@ -1,7 +1,6 @@
 /** Rules about the networks of one hypervisor. Pure. */
 import { addressOf, familyOf, isHostOf, isLinkLocal, ofFamily } from "../../contract/ip";
 import { overlap, prefixOf } from "../../contract/ip";
-import { portOf } from "../../contract/networks";
 import type { HypervisorDraft } from "../hypervisor/resolve";
 import { claim, duplicates } from "../parse/issues";
 import type { Claim, Issue } from "../parse/issues";
@@ -175,7 +174,7 @@ function checkInterfaces({
       const path = network.kind === "vlan" ? keys.named.id.path : keys.nic.path;
       const isComplete =
         network.nic !== undefined && (network.kind !== "vlan" || network.id !== undefined);
-      const value = network.kind === "vlan" ? `${network.nic}.${network.id}` : portOf(network);
+      const value = network.kind === "vlan" ? `${network.nic}.${network.id}` : network.nic;
       return isComplete ? claim({ path, value }, "the card") : [];
     }),
   ];

@@ -189,7 +189,7 @@ function itemsOf(text: string, item: z.core.$ZodType, separator: RegExp): unknow
   return lines.every((one) => accepts(item, one)) ? lines : [text];
 }
 
-export const DIGITS = /^(0|[1-9][0-9]*)$/;
+const DIGITS = /^(0|[1-9][0-9]*)$/;
 
 /** As YAML 1.1 and systemd write it: yes, on, 1. */
 function flagOf(text: string): boolean | undefined {

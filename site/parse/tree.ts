@@ -28,7 +28,7 @@ export interface Leaf extends Part {
   chartValue: unknown;
 }
 
-export interface Entry {
+interface Entry {
   key: Leaf;
   value: Tree;
 }

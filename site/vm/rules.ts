@@ -45,18 +45,12 @@ function statedSomewhere({ path, isStated }: Value<number>, key: string): Issue[
 }
 
 function checkMemory({ memoryMiB, memoryTargetMiB }: VmDraft): Issue[] {
-  const issues: Issue[] = [];
   const memory = memoryMiB.value;
   const target = memoryTargetMiB.value;
-  if (memory !== undefined && target !== undefined && target > memory) {
-    issues.push({
-      path: placeOf(memoryTargetMiB, memoryMiB),
-      code: "inconsistent",
-      what: `memoryTarget ${formatSize(target)} is more than memory ${formatSize(memory)}`,
-      remedy: "lower memoryTarget or raise memory",
-    });
-  }
-  return issues;
+  if (memory === undefined || target === undefined || target <= memory) return [];
+  const path = placeOf(memoryTargetMiB, memoryMiB);
+  const what = `memoryTarget ${formatSize(target)} is more than memory ${formatSize(memory)}`;
+  return [{ path, code: "inconsistent", what, remedy: "lower memoryTarget or raise memory" }];
 }
 
 /** The path that a conflict of two values names: in the VM if they come from different places. */

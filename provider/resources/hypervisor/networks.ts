@@ -3,9 +3,8 @@
  * so the provider can restore a network, but cannot create or change one. Pure.
  */
 import { familyOf, isLinkLocal, networkOf, overlap } from "../../../contract/ip";
-import { portOf } from "../../../contract/networks";
 import type { Card, HostNetwork } from "../../../contract/resources/network";
-import { nixOf } from "../../../contract/resources/network";
+import { nixOf, portOf } from "../../../contract/resources/network";
 import { printable } from "../../../base/printable";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Finding } from "./finding";
