@@ -10,7 +10,7 @@ export interface Span {
 
 const valueOf = (address: string): bigint => BigInt(`0b${prefixBitsOf(address).slice(1)}`);
 
-/** Of an address, a network, or `FIRST-LAST`. Undefined for other texts, and for an empty run. */
+/** Parses an address, a network, or `FIRST-LAST`. Undefined for other texts and an empty run. */
 export function spanOf(text: string): Span | undefined {
   const family = familyOf(text);
   if (isCidr(text)) {
@@ -26,7 +26,7 @@ export function spanOf(text: string): Span | undefined {
 
 type Block = Partial<Record<"cidr" | "start" | "stop", string | undefined>>;
 
-/** Of a block of Cilium. Without `stop`, it has one address. */
+/** Parses a block of Cilium's pool. Without `stop`, it has one address. */
 export const spanOfBlock = ({ cidr, start = "", stop }: Block): Span | undefined =>
   spanOf(cidr || `${start}-${stop || start}`);
 
@@ -35,7 +35,7 @@ export const sizeOf = ({ first, last }: Span): bigint => last - first + 1n;
 export const spansOverlap = (a: Span, b: Span): boolean =>
   a.family === b.family && a.first <= b.last && b.first <= a.last;
 
-/** False for a text that is no address. */
+/** Whether one of the spans has the address. False for a text that is no address. */
 export function hasAddress(spans: readonly Span[], address: string): boolean {
   const own = spanOf(address);
   return own !== undefined && spans.some((span) => spansOverlap(span, own));

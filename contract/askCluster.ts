@@ -4,7 +4,7 @@
  */
 import { z } from "zod";
 
-/** Changes nothing. */
+/** Sends one request to the Kubernetes API. It changes nothing. */
 export const ASK_CLUSTER = "microvm:index:askCluster";
 
 export const question = z.object({

@@ -4,7 +4,7 @@ import type { FluxAction, FluxChange, FluxPlan, KustomizationPlan } from "./flux
 import { DOCS } from "./manual";
 import { atMost } from "./plural";
 
-/** Of one Kustomization. Deletions do not count, and are all listed. */
+/** How many changes of one Kustomization are shown. Deletions do not count, and are all listed. */
 export const MOST_CHANGES = 20;
 
 export const FLUX_VERBS: Readonly<Record<FluxAction, string>> = {
@@ -22,7 +22,7 @@ export const NO_CLUSTER_YET =
 export const REATTACH = "pulumi-microvm reattach NAMESPACE/CLAIM";
 const RECOVERY = `${DOCS}/recovery.md#a-deleted-claim`;
 
-/** Data, the changes of each Kustomization, and what was not read. Empty for an empty plan. */
+/** The plan as text: lost data, the changes of each Kustomization, and what was not read. */
 export function fluxPlanLines(plan: FluxPlan): string[] {
   return [
     ...fluxDataLines(plan),
@@ -48,7 +48,7 @@ const printable = (line: string): string => line.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{
 export const whenFluxActs = ({ isPushed }: FluxPlan): string =>
   `Flux makes these changes ${isPushed ? "after the push" : "when its Git server has the commit"}`;
 
-/** `1 to delete, 2 to create`. */
+/** Counts the changes by action: `1 to delete, 2 to create`. */
 export function fluxCounts(changes: readonly FluxChange[]): string {
   return FLUX_ACTIONS.flatMap((action) => {
     const count = changes.filter((change) => change.action === action).length;
@@ -58,7 +58,7 @@ export function fluxCounts(changes: readonly FluxChange[]): string {
 
 export const isFluxDeletion = ({ action }: FluxChange): boolean => action === "delete";
 
-/** All deletions, and the first `most` of the other changes. */
+/** Selects the changes to show: all deletions, and the first `most` of the others. */
 export function shownChanges(
   changes: readonly FluxChange[],
   most: number,

@@ -55,12 +55,12 @@ export type SeedChart =
       version: string;
     };
 
-/** As Helm records it: the last part of an OCI path. */
+/** The name of a chart as Helm records it. In OCI, that is the last part of the path. */
 export function chartName(chart: SeedChart): string {
   return chart.kind === "oci" ? (chart.url.split("/").at(-1) ?? "") : chart.name;
 }
 
-/** Helm runs hooks of the chart for them. */
+/** The actions for which Helm runs a chart's hooks. */
 export const HELM_ACTIONS = ["install", "upgrade"] as const;
 export type HelmAction = (typeof HELM_ACTIONS)[number];
 

@@ -73,13 +73,14 @@ export class GuestKey {
   }
 }
 
+/** The 32 bytes of the public key that belongs to a raw private key. */
 export function publicOf(curve: keyof typeof PKCS8, secret: Buffer): Buffer {
   const key = Buffer.concat([Buffer.from(PKCS8[curve], "hex"), secret]);
   const pair = createPrivateKey({ key, format: "der", type: "pkcs8" });
   return createPublicKey(pair).export({ format: "der", type: "spki" }).subarray(-SEED_BYTES);
 }
 
-/** Each value after its length. */
+/** Encodes strings in SSH's wire format: each value after its length. */
 export function strings(...values: (string | Buffer)[]): Buffer {
   return Buffer.concat(
     values.flatMap((value) => [uint32(Buffer.byteLength(value)), Buffer.from(value)]),

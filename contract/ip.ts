@@ -11,20 +11,19 @@ export const familyOf = (text: string): Family => (text.includes(":") ? 6 : 4);
 export const ofFamily = (all: readonly string[], family: Family): string | undefined =>
   all.find((one) => familyOf(one) === family);
 
-/** Without the prefix length. */
+/** The address without its prefix length. */
 export const addressOf = (cidr: string): string => cidr.split("/")[0] ?? "";
 
-/** The bits of an address of this family. */
 export const bitsOf = (text: string): number => (familyOf(text) === 4 ? 32 : 128);
 
-/** Without a prefix length, the text is one address. */
+/** The prefix length. A text without one is a single address: 32 or 128. */
 export const prefixOf = (cidr: string): number => Number(cidr.split("/")[1] ?? bitsOf(cidr));
 
-/** Only four decimal numbers. The library throws inside for other texts, which is slow. */
+/** Whether it is four decimal numbers. The library throws inside for other texts, which is slow. */
 export const isIPv4 = (text: string): boolean =>
   /^\d+(\.\d+){3}$/.test(text) && IPv4.isValidFourPartDecimal(text);
 
-/** IPv6 only without a zone. */
+/** Whether it is an address of either family. An IPv6 address must have no zone. */
 export const isIp = (text: string): boolean =>
   isIPv4(text) || (IPv6.isValid(text) && !text.includes("%"));
 
@@ -33,7 +32,7 @@ export function isCidr(text: string): boolean {
   return isIp(address) && Number(prefix) <= bitsOf(address);
 }
 
-/** With room for several machines: its prefix length is 1 to 30. */
+/** Whether it is an IPv4 network with room for several machines: a prefix length of 1 to 30. */
 export const isIPv4Network = (text: string): boolean =>
   familyOf(text) === 4 && isCidr(text) && prefixOf(text) >= 1 && prefixOf(text) <= 30;
 
@@ -41,7 +40,6 @@ export const isIPv4Network = (text: string): boolean =>
 export const prefixOfMask = (mask: string): number | undefined =>
   (isIPv4(mask) ? IPv4.parse(mask).prefixLengthFromSubnetMask() : null) ?? undefined;
 
-/** An IPv4 address as a number, for ranges of addresses. */
 export const numberOf = (ip: string): number =>
   Buffer.from(IPv4.parse(ip).toByteArray()).readUInt32BE();
 
@@ -60,7 +58,7 @@ export function shifted(text: string, offset: number): string {
   return canonical(fromByteArray(bytes).toString()) + text.slice(address.length);
 }
 
-/** As `ip address` and sshd print it (RFC 5952). A prefix length stays. */
+/** The address as `ip address` and sshd print it (RFC 5952). A prefix length stays. */
 export function canonical(text: string): string {
   const address = addressOf(text);
   return familyOf(text) === 6 && isIp(address)
@@ -68,7 +66,7 @@ export function canonical(text: string): string {
     : text;
 }
 
-/** False for another family, and for a text that is no address. */
+/** Whether the network has the address. False for another family, or a text that is no address. */
 export function contains(cidr: string, address: string): boolean {
   const network = addressOf(cidr);
   if (!isIp(address) || !isIp(network) || familyOf(address) !== familyOf(network)) return false;
@@ -77,7 +75,7 @@ export function contains(cidr: string, address: string): boolean {
   );
 }
 
-/** For entries of NO_PROXY: only an IPv4 address, and only a network with its prefix length. */
+/** Like `contains`, for NO_PROXY: only for IPv4, and only for a network with a prefix length. */
 export const isInNetwork = (host: string, network: string): boolean =>
   isIPv4(host) && /^[^/]+\/\d+$/.test(network) && contains(network, host);
 
@@ -115,7 +113,7 @@ export function firstHostOf(cidr: string): string {
   return canonical((familyOf(cidr) === 4 ? new IPv4(next) : new IPv6(next)).toString());
 }
 
-/** The name of its special range, such as `linkLocal` or `multicast`. Otherwise `unicast`. */
+/** The special range of an address, such as `linkLocal` or `multicast`. Otherwise `unicast`. */
 export const rangeOf = (cidr: string): string => parse(addressOf(cidr)).range();
 
 export const isLinkLocal = (cidr: string): boolean =>

@@ -11,7 +11,7 @@ export function isMap(value: unknown): value is JsonMap {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** As Helm merges values: maps are merged, and everything else is replaced. */
+/** Merges values as Helm does: maps are merged, and everything else is replaced. */
 export function merged(base: JsonMap, over: JsonMap): JsonMap {
   const result: JsonMap = { ...base };
   for (const [key, value] of Object.entries(over)) {
@@ -32,12 +32,12 @@ export function sorted(value: unknown): unknown {
 /** The parsed text. Undefined if it is not JSON, like the last line of a run that was killed. */
 export const parseJson = (text: string): unknown => ifPossible((): unknown => JSON.parse(text));
 
-/** Undefined if there is no text, or it is not JSON of this schema. */
+/** Parses JSON with a schema. Undefined if there is no text, or it does not fit. */
 export function parseAs<T>(schema: z.ZodType<T>, json: string | undefined): T | undefined {
   return json === undefined ? undefined : schema.safeParse(parseJson(json)).data;
 }
 
-/** Empty if the JSON is not a map. Throws if the text is not JSON. */
+/** Parses values of a chart. Empty if the JSON is not a map. Throws if the text is not JSON. */
 export function parseValues(json: string): JsonMap {
   const values: unknown = JSON.parse(json);
   return isMap(values) ? values : {};

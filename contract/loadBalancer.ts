@@ -63,6 +63,7 @@ export function settingsOf(stated: ServiceAddresses): Record<string, string> {
   return { [BLOCKS_SETTING]: blocks, SERVICE_TYPE: "LoadBalancer", ...stated.addresses };
 }
 
+/** Cilium's pool with the addresses that Services can get. */
 export function poolOf(stated: ServiceAddresses) {
   return {
     apiVersion: "cilium.io/v2",

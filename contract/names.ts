@@ -31,11 +31,11 @@ export type K0sRole = (typeof K0S_ROLES)[number];
  */
 export const ROLES_WITHOUT_CLUSTER = "roles without a cluster";
 
-/** It has a vote in etcd. */
+/** Whether a member with this role has a vote in etcd. */
 export const isController = (role: K0sRole | undefined): boolean =>
   role === "controller" || role === "controller+worker";
 
-/** It has a Kubernetes node and runs pods. */
+/** Whether a member with this role has a Kubernetes node and runs pods. */
 export const isWorker = (role: K0sRole | undefined): boolean =>
   role === "worker" || role === "controller+worker";
 
@@ -46,7 +46,7 @@ interface NodeTaint {
   effect: string;
 }
 
-/** As kubectl writes it: `key=value:Effect`, or `key:Effect`. */
+/** Formats a taint as kubectl does: `key=value:Effect`, or `key:Effect`. */
 export function taintText({ key, value, effect }: NodeTaint): string {
   return value === "" ? `${key}:${effect}` : `${key}=${value}:${effect}`;
 }
@@ -91,7 +91,7 @@ export function volumeId(
   return image === defaultImage(vm, name) ? id : `${id}=${image}`;
 }
 
-/** One value for each check. */
+/** Builds a record with one value for each preflight check. */
 export function forEachCheck<T>(value: (check: CheckName) => T): Record<CheckName, T> {
   return {
     kvm: value("kvm"),
@@ -114,7 +114,7 @@ export const PCI_ADDRESS = /^[0-9a-f]{4,8}:[0-9a-f]{2}:[01][0-9a-f]\.[0-7]$/;
 /** The port of the API, on each controller and at the endpoint. */
 export const API_PORT = 6443;
 
-/** A VM that the site takes over as a member of a running cluster. */
+/** Whether the site takes the VM over as a member of a running cluster. */
 export const isImportedMember = (vm: { import: boolean; role?: K0sRole | undefined }): boolean =>
   vm.import && vm.role !== undefined;
 

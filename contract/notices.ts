@@ -102,7 +102,7 @@ export interface ServiceOutage {
   occasions: string[];
 }
 
-/** Of a resource that takes members of the cluster down. */
+/** The Services that a resource makes unreachable when it takes members of the cluster down. */
 export interface ServicesNotice {
   kind: "services";
   urn: string;
@@ -113,7 +113,7 @@ export interface ServicesNotice {
 export const FINDINGS = ["nothing", "kept", "erased"] as const;
 export type Finding = (typeof FINDINGS)[number];
 
-/** Of a VM or a volume that is new to the state, and of a volume with `wipe`. */
+/** What the host has of a VM or a volume that is new to the state, or of a volume with `wipe`. */
 export interface FoundNotice {
   kind: "found";
   urn: string;
@@ -147,7 +147,7 @@ export interface TakeoverNotice {
   vms: string[];
 }
 
-/** The identity of the image of a volume that loses it in a deletion. */
+/** The identity of the image that the deletion of a volume removes. */
 export interface ImageNotice {
   kind: "image";
   urn: string;

@@ -13,7 +13,7 @@ export function mergedOutages(all: readonly ServiceOutage[]): ServiceOutage[] {
   });
 }
 
-/** `a/b and a/c: while kc1 restarts (no API)`. Services with the same occasions share a line. */
+/** One line for all Services with the same occasions: `a/b and a/c: while kc1 restarts`. */
 export function outageLines(outages: readonly ServiceOutage[]): string[] {
   const names = new Map<string, string[]>();
   for (const { name, occasions } of outages.filter((one) => one.occasions.length > 0)) {

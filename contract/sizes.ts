@@ -2,7 +2,7 @@
 
 const LARGE_UNITS = { TiB: 1024 * 1024, GiB: 1024 };
 
-/** MiB in the largest unit that gives a whole number. */
+/** Formats MiB in the largest unit that gives a whole number. */
 export function formatSize(sizeMiB: number): string {
   for (const [unit, factor] of Object.entries(LARGE_UNITS)) {
     if (sizeMiB >= factor && sizeMiB % factor === 0) return `${sizeMiB / factor}${unit}`;
@@ -14,7 +14,7 @@ export function formatSize(sizeMiB: number): string {
 export const roughSize = (sizeMiB: number): string =>
   sizeMiB < 1024 ? `${sizeMiB}MiB` : `${Math.floor((sizeMiB * 10) / 1024) / 10}GiB`;
 
-/** A value of the input `hardwareParts`. States store the memory as `7168 MiB`. */
+/** Formats a value of the input `hardwareParts`. States store the memory as `7168 MiB`. */
 export const hardwareText = (part: string): string =>
   part.replace(/^(\d+) MiB$/, (_, mib: string) => formatSize(Number(mib)));
 

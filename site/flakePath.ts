@@ -31,7 +31,7 @@ export function isIndirect(reference: string): boolean {
   return !reference.includes(":") && !LOCAL.test(reference);
 }
 
-/** A path as `path:` and `git+file:` have it. Nix decodes it since 2.19. */
+/** Encodes a path for `path:` and `git+file:`. Nix decodes it since 2.19. */
 export function encodePath(path: string): string {
   return encodeURI(path).replace(/[?#]/g, (character) => encodeURIComponent(character));
 }

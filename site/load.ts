@@ -71,7 +71,7 @@ export function loadSiteWithWarnings(file: string, reader: Reader = {}): LoadedS
   return load(decode(bytes), file, reader);
 }
 
-/** Undefined if the file cannot be read as YAML. */
+/** Whether the file has the key `copies`. Undefined if it cannot be read as YAML. */
 export function hasCopies(file: string): boolean | undefined {
   const bytes = ifPossible(() => readUpTo(file, LIMITS.bytes));
   const tree = bytes && documentOf(bytes).tree;

@@ -20,6 +20,7 @@ import { resolveVms } from "./vm/resolve";
 
 export type SiteDraft = ReturnType<typeof resolveSite>;
 
+/** Reads each section of a file that has passed the schema. `copy`: the copy that it is for. */
 export function resolveSite(file: Place, paths: Paths, copy?: Copy) {
   const keys = read(SITE, file);
   const flake = keys.flake.value;

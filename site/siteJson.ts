@@ -5,7 +5,7 @@ import { isController } from "../contract/names";
 import { routerIdOf, vrrpPassword } from "./cluster/virtualIp";
 import type { ClusterModel, HypervisorModel, SiteModel, VmModel, VolumeModel } from "./model";
 
-/** File name -> text. */
+/** The files of the flake's input `site`: name -> text. */
 export function siteFiles(site: SiteModel): Record<string, string> {
   return { "site.json": siteJson(site), "hosts.json": hostsJson(site) };
 }

@@ -24,8 +24,8 @@ export interface StackSite {
 }
 
 /**
- * `configured`: `site` of the stack's configuration. The stack dev-2 is a copy if it has no file of
- * its own, and the site of dev has `copies`. Throws NoSiteFile.
+ * Finds a stack's site file, or throws `NoSiteFile`. `configured`: `site` of its configuration. The
+ * stack dev-2 is a copy if it has no file of its own, and the site of dev has `copies`.
  */
 export function siteOfStack(project: string, stack: string, configured?: string): StackSite {
   const ownFile = (): string => siteFileOf(project, stack, configured);
@@ -44,8 +44,9 @@ export function siteOfStack(project: string, stack: string, configured?: string)
 }
 
 /**
- * `isStrict`: for `validate` and runs. Other commands must still reach a copy that `count` no
- * longer covers, or that a new site conflicts with. Throws a SiteError.
+ * Loads a stack's site, and compares copies with the other sites. Throws a SiteError. `isStrict` is
+ * for `validate` and runs. Other commands must still reach a copy that `count` no longer covers, or
+ * that a new site conflicts with.
  */
 export function loadStackSite(site: StackSite, isStrict = false): LoadedSite {
   const { project, copy } = site;

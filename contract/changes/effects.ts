@@ -48,15 +48,14 @@ export interface Kind {
   note?: string;
 }
 
-/** The same effect on each running VM. */
+/** A row of effects: one for each state in which the VM runs, and another for a stopped VM. */
 export function onRunning(running: Effect, stopped: Effect): Kind["vms"] {
   return { running, switchedLive: running, imported: running, startFailed: running, stopped };
 }
 
-/** The same effect in each state. */
 export const always = (effect: Effect): Kind["vms"] => onRunning(effect, effect);
 
-/** The requirements of the effect `live`. */
+/** The requirements of the effect `live`, each with the reason to show if a VM lacks it. */
 export const LIVE_NEEDS = {
   flake: "the flake does not allow a live switch",
   address: "the VM has no address",

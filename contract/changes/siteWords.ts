@@ -49,8 +49,8 @@ const RULES: Readonly<Record<string, Rules>> = {
 const UNIT = /(?<=\b(?:size|memory|memoryLimit|memoryTarget|reserve))MiB$|(?<=[Tt]imeout)Seconds$/;
 
 /**
- * `ip` for the `address` of a `MicroVm`. The key is relative to the VM, volume, hypervisor or
- * cluster. A path that has no key, or the same key, stays as it is.
+ * The site key behind a property: `ip` for the `address` of a `MicroVm`. It is relative to the VM,
+ * volume, hypervisor or cluster. A path that has no key, or the same key, stays as it is.
  */
 export function siteKeyOf(type: string, path: string): string {
   const rules = Object.hasOwn(RULES, type) ? RULES[type] : undefined;
@@ -59,7 +59,7 @@ export function siteKeyOf(type: string, path: string): string {
   return hasUnit(type, path) ? key.replace(UNIT, "") : key;
 }
 
-/** `512 MiB` for the number of a `sizeMiB`. */
+/** Adds the unit in a property's name to its value: `512 MiB` for the number of a `sizeMiB`. */
 export function withUnit(type: string, path: string, value: string): string {
   if (!hasUnit(type, path) || !/^\d+(\.\d+)?$/.test(value)) return value;
   return `${value} ${path.endsWith("MiB") ? "MiB" : "s"}`;

@@ -65,7 +65,7 @@ export function portOf({ kind, nic, id, bridge }: HostNetwork): string | undefin
   return plain.length <= 15 ? plain : `${bridge?.slice(0, 10)}.${id}`;
 }
 
-/** As a NixOS option. The values are names, addresses and numbers, whose JSON is Nix too. */
+/** Writes the network as a NixOS option. The JSON of names, addresses and numbers is Nix too. */
 export function nixOf({ name, ...network }: HostNetwork): string {
   const textOf = (value: unknown): string => {
     if (Array.isArray(value)) return `[ ${value.map(textOf).join(" ")} ]`;

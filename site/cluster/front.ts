@@ -4,6 +4,7 @@ import { API_PORT } from "../../contract/names";
 import type { HypervisorDraft } from "../hypervisor/resolve";
 import type { VmDraft } from "../vm/resolve";
 
+/** Whether the hypervisor forwards this TCP port to the same port of one of the addresses. */
 export function forwards(
   { networks = [] }: HypervisorDraft,
   targets: string[],

@@ -19,6 +19,7 @@ const REMOVE = "remove loadBalancer";
 
 const pathOf = ({ origin }: ClusterDraft): Path => [...origin.path, "loadBalancer"];
 
+/** Checks that the workers can announce the range, and that its addresses and names are free. */
 export function checkLoadBalancer(site: SiteDraft, cluster: ClusterDraft): Issue[] {
   const { loadBalancer } = cluster;
   if (loadBalancer === undefined) return [];

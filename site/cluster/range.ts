@@ -10,7 +10,7 @@ import { faultOfIp } from "../parse/addresses";
 import type { Fault } from "../parse/issues";
 import { spelled, withoutComments } from "../parse/spelling";
 
-/** Each address is a block of the pool, a part of each claim, and a question to the LAN. */
+/** The size limit of a range. Each address is a block, a part of each claim, and a LAN probe. */
 export const MAX_RANGE = 256;
 
 const EXAMPLE = "write the first and the last address: 192.0.2.200-192.0.2.209";
@@ -107,7 +107,7 @@ function parseRange(text: string): string[] | (Fault & { index?: number }) {
   return numbers.size === 0 ? EMPTY : [...numbers].sort((a, b) => a - b).map(ipOfNumber);
 }
 
-/** For a text that has passed the schema. */
+/** Each address of a range, in ascending order. The text must have passed the schema. */
 export function addressesOfRange(text: string): string[] {
   const parsed = parseRange(text);
   return Array.isArray(parsed) ? parsed : [];

@@ -14,6 +14,7 @@ const MEMBER_PORTS = [8132, 9443];
 
 const isBehindNat = ({ origin }: VmDraft): boolean => origin.card.named?.kind.value === "nat";
 
+/** Checks that the members reach each other, and that clients reach an API behind NAT. */
 export function checkReachability(site: SiteDraft, cluster: ClusterDraft): Issue[] {
   const members = site.vms.filter(({ role }) => role.value !== undefined);
   // One member stands for all with the same network and host.
@@ -147,7 +148,7 @@ export function isHiddenByNat(
   return !isOpen && cidrs.some((cidr) => contains(cidr, address));
 }
 
-/** A warning: only the hypervisor reaches an address in its nat network. */
+/** Warns if the endpoint is in a nat network, where only the hypervisor reaches it. */
 export function endpointBehindNat(
   { hypervisors, copies }: SiteDraft,
   { endpoint, origin: { controllers } }: ClusterDraft,

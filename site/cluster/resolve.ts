@@ -11,6 +11,7 @@ import { API, BACKUP, CLUSTER, DRAIN, LOAD_BALANCER, NETWORKS } from "./schema";
 
 export type ClusterDraft = ReturnType<typeof resolveCluster>;
 
+/** Reads `cluster`, and derives the default endpoint from the controllers and their hosts. */
 export function resolveCluster(
   place: Place,
   vms: readonly VmDraft[],

@@ -16,6 +16,7 @@ import { checkVirtualIp } from "./virtualIp";
 /** Older versions lack learners, which controllers join as, and the leave protocol. */
 const LOWEST_MINOR = 36;
 
+/** Checks the names, labels and taints of nodes, and the cluster if the site has one. */
 export function checkCluster(site: SiteDraft): Issue[] {
   const { cluster, vms } = site;
   const ofNodes = vms.flatMap((vm) => [

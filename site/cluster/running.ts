@@ -5,7 +5,7 @@ import { mapValue } from "../parse/value";
 import type { Value } from "../parse/value";
 import { CLUSTER } from "./schema";
 
-/** The keys that `cluster.running: false` overrides in a VM with a role. */
+/** Decides whether a VM runs: `cluster.running: false` stops each VM that has a role. */
 export function runningOf(
   site: Place,
   vm: { role: Value<unknown>; running: Value<boolean, true> },

@@ -6,16 +6,17 @@ import type { SiteDraft } from "../resolve";
 import { networkOfVm, outsideOf, ownersOf } from "./freeAddress";
 import type { ClusterDraft } from "./resolve";
 
-/** The last byte, so that two clusters in one /24 differ. VRRP has no id 0. */
+/** The last byte of the virtual IP, so that two clusters in one /24 differ. VRRP has no id 0. */
 export function routerIdOf(address: string): number {
   return Number(address.split(".")[3]) || 255;
 }
 
-/** VRRP sends its 8 characters in plain text. They only keep two clusters apart. */
+/** Derives a password that only keeps two clusters apart: VRRP sends it in plain text. */
 export function vrrpPassword(cluster: string): string {
   return sha256(`vrrp ${cluster}`).slice(0, 8);
 }
 
+/** Checks that the virtual IP is a free address in the network of all controllers. */
 export function checkVirtualIp(site: SiteDraft, cluster: ClusterDraft): Issue[] {
   const { virtualIp, virtualRouterId: id } = cluster;
   if (!virtualIp.isStated && id.isStated && !id.isFaulty) {

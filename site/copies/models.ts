@@ -12,8 +12,8 @@ import { beyondCount, checkNumbers } from "./rules";
 import { MAX_COPIES } from "./schema";
 
 /**
- * For a draft without issues. `model` is copy `number`, or else the site as written. That number
- * may be beyond `count`, so that commands still reach a copy after `count` was lowered.
+ * Builds the model of each copy from a draft without issues. `model` is copy `number`, or else the
+ * site as written. A number beyond `count` lets commands reach a copy after it was lowered.
  */
 export function modelsOfCopies(
   site: SiteDraft,

@@ -15,15 +15,16 @@ import { isController } from "../../contract/names";
 import { routerIdOf } from "../cluster/virtualIp";
 import type { SiteModel, VmModel } from "../model";
 
+/** An address, a name or an id that only one site can have, in the words of a message. */
 interface Use {
   what: string;
-  /** The key of the host on which it must be unique. Absent: in the whole network. */
+  /** The SSH key of the host on which it must be unique. Absent: in the whole network. */
   host?: string | undefined;
 }
 
 const address = (text: string): string => `the address ${canonical(addressOf(text))}`;
 
-/** A larger block is taken for a network, and so is one with the size of the VMs' network. */
+/** A setting with more addresses, or with as many as the VMs' network, is a network, no pool. */
 const LARGEST_POOL = 128;
 
 /** The addresses that a setting names: single ones, or a pool as `FIRST-LAST` or as a block. */
@@ -39,38 +40,39 @@ function addressesIn(setting: string, prefixLength = 0): string[] {
   });
 }
 
+/** Lists the addresses, the VRRP router id, and the names of VMs and cluster that a site uses. */
 function usesOf({ vms, hypervisors, cluster, copies }: SiteModel): Use[] {
-  const keys = new Map(hypervisors.map(({ name, endpoint }) => [name, endpoint.hostKey]));
-  // A nat network ends at its host.
-  const near = (vm: VmModel | undefined, what: string): Use => ({
+  const hostKeys = new Map(hypervisors.map(({ name, endpoint }) => [name, endpoint.hostKey]));
+  // An address in a nat network must be unique only on its host.
+  const inNetworkOf = (vm: VmModel | undefined, what: string): Use => ({
     what,
-    host: vm?.card?.network?.kind === "nat" ? keys.get(vm.hypervisor) : undefined,
+    host: vm?.card?.network?.kind === "nat" ? hostKeys.get(vm.hypervisor) : undefined,
   });
   const controller = vms.find(({ role }) => isController(role));
   return [
     ...vms.flatMap((vm) => [
-      ...(vm.card?.addresses ?? [vm.ip]).map((one) => near(vm, address(one))),
-      { what: `the VM name ${vm.name}`, host: keys.get(vm.hypervisor) },
+      ...(vm.card?.addresses ?? [vm.ip]).map((one) => inNetworkOf(vm, address(one))),
+      { what: `the VM name ${vm.name}`, host: hostKeys.get(vm.hypervisor) },
     ]),
-    ...Object.values(copies?.addresses ?? {}).map((one) => near(vms[0], address(one))),
+    ...Object.values(copies?.addresses ?? {}).map((one) => inNetworkOf(vms[0], address(one))),
     ...(cluster?.loadBalancer?.range ?? []).map((one) => ({ what: address(one) })),
     ...[cluster?.virtualIp?.address ?? []].flat().flatMap((one) => {
       const id = cluster?.virtualRouterId ?? routerIdOf(one);
       const network = networkOf(`${one}/${controller?.prefixLength ?? 32}`);
       const uses = [address(one), `the VRRP router id ${id} in ${network}`];
-      return uses.map((what) => near(controller, what));
+      return uses.map((what) => inNetworkOf(controller, what));
     }),
-    ...(cluster ? [...keys.values()] : []).map((host) => {
+    ...(cluster ? [...hostKeys.values()] : []).map((host) => {
       return { what: `the cluster name ${cluster?.name ?? ""}`, host };
     }),
   ];
 }
 
-/** The first thing that one of `copies` and one of `others` both use. */
+/** Describes the first address, name or id that both a copy and one of `others` use. */
 export function firstClash(copies: readonly SiteModel[], others: readonly SiteModel[]) {
   const idOf = ({ what, host = "" }: Use): string => `${what} ${host}`;
   // A setting may be the address of a load balancer.
-  const further = others.flatMap(({ hypervisors, vms, cluster, gitOps }) => [
+  const mentioned = others.flatMap(({ hypervisors, vms, cluster, gitOps }) => [
     ...vms.flatMap(({ gateway, nameservers }) => [gateway ?? "", ...nameservers]),
     ...hypervisors.map(({ hostIp }) => addressOf(hostIp)),
     ...Object.values(gitOps?.settings ?? {}).flatMap((one) =>
@@ -78,7 +80,7 @@ export function firstClash(copies: readonly SiteModel[], others: readonly SiteMo
     ),
     cluster?.endpoint ?? "",
   ]);
-  const uses = [...others.flatMap(usesOf), ...further.map((one) => ({ what: address(one) }))];
+  const uses = [...others.flatMap(usesOf), ...mentioned.map((one) => ({ what: address(one) }))];
   const taken = new Set(uses.map(idOf));
   for (const model of copies) {
     const use = usesOf(model).find((one) => taken.has(idOf(one)));

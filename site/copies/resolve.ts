@@ -71,7 +71,7 @@ export function fileOfCopy(site: SiteDraft, number: number): Place {
 /** The name of a VM of a copy on its hypervisor. */
 export const vmOfCopy = (copy: Copy, vm: string): string => `${stackOfCopy(copy)}-${vm}`;
 
-/** Comes after the rules, so that their messages have the names of the file. */
+/** Gives the VMs and settings the copy's names. Call it after the rules, which quote the file. */
 export function withNamesOf(copy: Copy, model: SiteModel): SiteModel {
   const vms = model.vms.map((vm) => {
     const name = vmOfCopy(copy, vm.name);

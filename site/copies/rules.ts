@@ -22,7 +22,7 @@ export const conflict = (path: Path, what: string, remedy: string): Issue => ({
 
 const YEAR_SECONDS = 365 * 86_400;
 
-/** The keys that such a site cannot have. */
+/** Refuses the keys that a site with `copies` cannot have, and demands those that it needs. */
 export function checkCopies(site: SiteDraft): Issue[] {
   const { copies, cluster, vms, hypervisors, onDestroy, origin } = site;
   if (copies === undefined) return [];

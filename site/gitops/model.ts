@@ -3,7 +3,7 @@ import type { Model } from "../parse/value";
 import type { GitOpsDraft, ReleaseDraft, SeedDraft } from "./resolve";
 
 /**
- * `settings` has CLUSTER_NAME. `seeds` has those that are not skipped, in the order of SEED_NAMES.
+ * `settings` has CLUSTER_NAME. `seeds` lacks the skipped ones, and is in the order of `SEED_NAMES`.
  * `flux.manifests` and `flux.bootstrap` are relative to the tree.
  */
 export type GitOpsModel = Model<GitOpsDraft>;

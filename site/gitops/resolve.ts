@@ -31,6 +31,7 @@ const DEFAULT_NAMESPACES: Readonly<Record<SeedName, string>> = {
   gitea: "gitea",
 };
 
+/** Reads `gitops`, and looks up what each of its paths is in the tree. */
 export function resolveGitOps(place: Place, cluster: ClusterDraft | undefined, paths: Paths) {
   const { tree, path, ...keys } = read(GITOPS, place);
   const { manifests, bootstrap } = read(FLUX, place.at("flux"));

@@ -31,7 +31,7 @@ export interface HopDraft extends Draft<
   origin: { jumpHost: Value<string>; isInLoop: boolean; isTooFar: boolean };
 }
 
-/** `passed`: the jump hosts that are reached through this one. */
+/** Reads a jump host and those before it. `passed`: those that are reached through this one. */
 export function resolveJumpHost(site: Place, name: string, passed: readonly string[] = []) {
   const place = site.at("ssh").at("jumpHosts").at(name);
   if (place.value === undefined || passed.includes(name)) return undefined;

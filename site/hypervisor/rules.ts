@@ -8,6 +8,7 @@ import type { Value } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import type { HopDraft, HypervisorDraft } from "./resolve";
 
+/** Checks the jump hosts, and the networks and the capacity of each hypervisor. */
 export function checkHypervisors(site: SiteDraft): Issue[] {
   const { file, jumpHosts } = site.origin;
   const map = file.at("hypervisors");

@@ -24,8 +24,8 @@ interface Sources {
 }
 
 /**
- * `ip`, `prefixLength` and `gateway` are those of IPv4, if the VM has it. `card` exists only for a
- * VM with IPv6 or in a named network, so that the systems and inputs of other VMs stay as they are.
+ * Resolves a VM's addresses. `ip`, `prefixLength` and `gateway` prefer IPv4. `card` exists only
+ * with IPv6 or a named network, so that the systems and inputs of other VMs stay as they are.
  */
 export function resolveCard(stated: Value<string[], true>, sources: Sources) {
   const { name, named, cidrs, gateways, nameservers } = settingsOf(sources);

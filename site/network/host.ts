@@ -26,8 +26,8 @@ export interface Uplink {
 export type HostNetworksDraft = ReturnType<typeof resolveHostNetworks>;
 
 /**
- * `nic` and `hostIp` are empty if the host has none. `hostIp` is its static IPv4 address. A host
- * with only a LAN of IPv4 has none of the optional keys.
+ * Resolves a hypervisor's uplink, bonds and named networks. `hostIp` is its static IPv4 address. It
+ * and `nic` are empty if it has none. With only a LAN of IPv4, the optional keys are absent.
  */
 export function resolveHostNetworks(
   site: Place,
@@ -70,7 +70,7 @@ export function resolveHostNetworks(
   };
 }
 
-/** Those of the site, if the host reaches them on its uplink and is not that gateway itself. */
+/** The stated gateways, else those of the site that the host reaches and is not itself. */
 function gatewaysOf(site: Place, stated: string[] | undefined, addresses: string[]): string[] {
   const isUsable = (gateway: string): boolean =>
     reaches(addresses, gateway) && !addresses.map(addressOf).includes(gateway);
@@ -151,7 +151,7 @@ function linkLocalOf(host: string): string {
 
 type StatedForward = NonNullable<NamedDraft["forward"]["value"]>[number];
 
-/** An address applies on each host, a VM only on its own host, with each of its addresses. */
+/** Resolves an entry of `forward` on one host. A VM's name gives its addresses, if it is there. */
 export function forwardsOf(stated: StatedForward, users: readonly VmDraft[]): Forward[] {
   const { port, to, toPort = port, protocol = "tcp" } = stated;
   const targets = isIp(to)

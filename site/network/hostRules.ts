@@ -11,6 +11,7 @@ import { onlyFor, otherNetwork, reaches, wrong } from "./rules";
 
 type OnHost = HypervisorDraft["origin"]["networks"]["own"][number];
 
+/** Checks a hypervisor's uplink, bonds, interface names, addresses and forwarded ports. */
 export function checkHostNetworks(site: SiteDraft, host: HypervisorDraft): Issue[] {
   const { own } = host.origin.networks;
   const stated = site.origin.file.at("hypervisors").at(host.name).at("networks");

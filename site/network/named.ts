@@ -8,6 +8,7 @@ import { NAMED } from "./schema";
 
 export type NamedDraft = ReturnType<typeof resolveNamed>;
 
+/** Reads an entry of `networks`, and fills in the gateways of a nat or a routed network. */
 export function resolveNamed(place: Place, name: string) {
   const keys = read(NAMED, place);
   const { kind, cidr, gateway } = keys;

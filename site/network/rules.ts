@@ -22,6 +22,7 @@ type Search = (cidr: string) => NamedDraft | undefined;
 
 const isNat = ({ kind }: NamedDraft): boolean => kind.value === "nat";
 
+/** Checks each named network, and that each VM has addresses of its network. */
 export function checkNetworks(site: SiteDraft): Issue[] {
   const { networks } = site.origin;
   const cidrsOf = ({ cidr }: NamedDraft): string[] => cidr.value ?? [];
@@ -156,7 +157,7 @@ function checkAllowed(all: ReadonlyMap<string, NamedDraft>, { allowFrom }: Named
   return [{ path, code: "unknown-reference", what, remedy }];
 }
 
-/** A warning: /etc/resolv.conf often names only the stub of systemd-resolved. */
+/** Warns of loopback name servers: /etc/resolv.conf often names only systemd-resolved's stub. */
 export function loopbackNameservers({ network, vms, origin }: SiteDraft): Issue[] {
   const all = [network ?? [], origin.networks, vms].flat().map(({ nameservers }) => nameservers);
   const stated = new Map(all.map((one) => [JSON.stringify(one.statedAt), one]));

@@ -109,10 +109,11 @@ export const networks = pair(faultOfNetwork);
 export const anyNetworks = pair(faultOfAnyNetwork);
 export const hostAddresses = pair((one) => (one === DHCP ? undefined : faultOfAnyNetwork(one)));
 
-/** In canonical form, IPv4 first. null is the empty list. */
+/** Splits a value into canonical addresses, IPv4 first. null is the empty list. */
 export const listOf = (value: string | null): string[] =>
   (value === null ? [] : partsOf(value)).map(canonical).sort((a, b) => familyOf(a) - familyOf(b));
 
+/** A key with one value, or with one of each family. The model has a list. */
 export const pairKey = (type: z.ZodType<string | null>, description: string): Key<string[]> =>
   key(type, description).map(listOf);
 
@@ -152,6 +153,6 @@ function faultOfSource(value: string): Fault | undefined {
 /** A name, a network or one address. */
 export const source = spelled(nameOr(faultOfSource), { clean: cleanCidr, separator: /[\s,]+/ });
 
-/** One address becomes a network. */
+/** The canonical form of an item of `allowFrom`. One address becomes a network. */
 export const sourceOf = (value: string): string =>
   canonical(isIp(value) ? `${value}/${prefixOf(value)}` : value);

@@ -27,6 +27,7 @@ function faultOfQuad(text: string, what: string): Fault | undefined {
   return { what: `${what}: ${why}`, remedy: `write ${decimal}${text.slice(quad.length)}` };
 }
 
+/** Why the text is no IPv4 address that a machine can have. Undefined if it is one. */
 export function faultOfIp(text: string): Fault | undefined {
   const what = "is not an IPv4 address";
   const fault = faultOfQuad(text, what);
@@ -45,7 +46,7 @@ export function onlyAddress(address: string, text: string): string {
 
 const isAddress = (word: string): boolean => isIp(addressOf(word)) && !/^(0|255)\./.test(word);
 
-/** `192.0.2.1:53`, dnsmasq's `192.0.2.1#53`, `[2001:db8::1]:53`. */
+/** Splits `192.0.2.1:53`, dnsmasq's `192.0.2.1#53`, or `[2001:db8::1]:53`. */
 export function withPort(text: string): { host: string; port: string } | undefined {
   const [, plain, bracketed, port] = /^(?:([\w.-]+)|\[([\w:.]+)\])[:#](\d+)$/.exec(text) ?? [];
   const host = plain ?? bracketed;
@@ -93,6 +94,7 @@ export function faultOfMore(text: string): Fault | undefined {
   return { what: `has ${JSON.stringify(other)}, which is not an address`, remedy };
 }
 
+/** Why the text is no IPv4 network with room for several machines. Undefined if it is one. */
 export function faultOfCidr(text: string): Fault | undefined {
   const what = "is not an IPv4 network";
   const fault = faultOfQuad(text, what);
@@ -104,7 +106,7 @@ export function faultOfCidr(text: string): Fault | undefined {
   return { what: `${what}: ${why}`, remedy: `write that of your network, such as ${example}` };
 }
 
-/** From a line of `ip address` or ifconfig, or with a netmask. */
+/** Extracts ADDRESS/PREFIX from a line of `ip address` or ifconfig, or a form with a netmask. */
 export function cleanCidr(text: string): string {
   const bare = text
     .replace(/^inet6?\s+/, "")
@@ -118,7 +120,7 @@ export function cleanCidr(text: string): string {
   return address === undefined || prefix === undefined ? bare.trim() : `${address}/${prefix}`;
 }
 
-/** From `ip link`, Windows (02-00-...), Cisco (0200.c000.0221), arp of BSD (2:0:...), or bare. */
+/** Reads a MAC of `ip link`, Windows (02-00-...), Cisco (0200.c000.0221), BSD (2:0:...) or bare. */
 export function cleanMac(text: string): string {
   const bare = text.replace(/^(?:link\/)?ether\s+(\S+).*/s, "$1");
   if (/^[0-9a-f]{1,2}([:-])[0-9a-f]{1,2}(\1[0-9a-f]{1,2}){4}$/i.test(bare)) {
@@ -131,7 +133,7 @@ export function cleanMac(text: string): string {
   return bare.replace(/[.-]/g, "").replace(/..(?!$)/g, "$&:");
 }
 
-/** Without the brackets of a URL, the prefix length of `ip address`, and the last dot of dig. */
+/** Removes the brackets of a URL, the prefix length of `ip address`, and the last dot of dig. */
 export function cleanAddress(text: string): string {
   const bare = text.replace(/^\[([^\]]*)\]$/, "$1").replace(/(?<=[a-z])\.$/i, "");
   const [, ip = ""] = /^([^/]*)\/\d{1,3}$/.exec(bare) ?? [];
@@ -140,7 +142,7 @@ export function cleanAddress(text: string): string {
 
 const HOST_NAME = /^[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?$/;
 
-/** For the address at which SSH reaches a host. */
+/** Why the text is no IP address or name at which SSH can reach a host. Undefined if it is one. */
 export function faultOfAddress(text: string): Fault | undefined {
   if (isIPv6(text)) return undefined;
   const what = "is neither an IP address nor a DNS name";

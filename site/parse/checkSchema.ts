@@ -12,8 +12,8 @@ import { scalarIssue } from "./scalars";
 import { schemaBelow, spellingOf } from "./spelling";
 
 /**
- * `known`: issues of the YAML syntax; the values at their paths are ignored. `file` is undefined if
- * the value is not a map.
+ * Removes faulty values until the rest passes the schema. `known`: issues of the YAML syntax; the
+ * values at their paths are ignored. `file` is undefined if the value is not a map.
  */
 export function checkSchema(
   schema: z.ZodType,

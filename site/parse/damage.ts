@@ -140,7 +140,7 @@ const AT_EDGE = new RegExp(
   "u",
 );
 
-/** Warnings for a valid file: such a character is now a part of a key or of a free text. */
+/** Warns of an invisible or typographic character at the edge of a key or a valid value. */
 export function suspectsOf(text: string): Issue[] {
   const all = text.split("\n").map((line) => {
     const found = AT_EDGE.exec(withoutComment(line));

@@ -40,6 +40,7 @@ const SECOND_DOCUMENT: Issue = {
   remedy: "keep one document in the file",
 };
 
+/** Parses the text into a tree. A syntax error or an exceeded limit gives one issue and no tree. */
 export function parseSiteDocument(file: Decoded): SiteDocument {
   const lines = new LineCounter();
   const at = (offset: number): Position => {
@@ -96,10 +97,10 @@ const REMEDIES: Partial<Record<ErrorCode, string>> = {
   MULTILINE_IMPLICIT_KEY: `${INDENT}, with a space after the colon`,
 };
 
-/** Lines of known_hosts, and addresses with a port, that start with a character of YAML. */
+/** Matches a hashed line of known_hosts, or `[HOST]:PORT`: YAML gives `|` and `[` a meaning. */
 const NEEDS_QUOTES = /(?::|^ *-) +(?:\|1\||\[[\w.:-]+\]:\d)/;
 
-/** The name of a device has colons, commas and brackets. */
+/** Matches a pasted line of lspci, whose colons, commas and brackets break the YAML. */
 const OF_LSPCI = /^[^#]*\b[0-9a-f]{2}:[01][0-9a-f]\.[0-7] [A-Z3][^:]*: /;
 
 function syntaxIssue({ code, message }: YAMLError, line: string): Issue {

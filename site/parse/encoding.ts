@@ -11,7 +11,7 @@ export const NOT_UTF8 = {
 
 export interface Decoded {
   text: string;
-  /** Some bytes are not valid in the encoding. The text has REPLACEMENT in their place. */
+  /** Some bytes are not valid in the encoding. The text has U+FFFD in their place. */
   isLossy: boolean;
 }
 
@@ -24,7 +24,7 @@ function encodingOf(bytes: Buffer) {
   return /^(fffe|..00)/.test(start) ? "utf-16le" : "utf-8";
 }
 
-/** The text keeps its byte order mark. */
+/** Detects the encoding of a file, and decodes it. The text keeps its byte order mark. */
 export function decode(bytes: Buffer): Decoded {
   const encoding = encodingOf(bytes);
   if (encoding === "utf-32be") return fromUtf32(bytes, "readUInt32BE");
@@ -58,7 +58,7 @@ function fromUtf32(bytes: Buffer, read: "readUInt32BE" | "readUInt32LE"): Decode
   return { text, isLossy: text.includes(REPLACEMENT) };
 }
 
-/** Without a byte order mark, and with LF for each line break of YAML: CR LF, CR and LF. */
+/** Removes the byte order mark, and turns each line break of YAML (CR LF, CR) into LF. */
 export function withPlainLines(text: string): string {
   return text.replace(/^\uFEFF+/, "").replace(/\r{1,2}\n|\r/g, "\n");
 }

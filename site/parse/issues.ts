@@ -133,7 +133,7 @@ function formatPath(path: Path): string {
 
 const SHOWN_WORDS = 40;
 
-/** `did you mean x? Known: a, b` */
+/** The remedy for an unknown word: `did you mean x? known: a, b`. */
 export function suggestion(word: string, known: readonly string[]): string {
   const near = nearest(word, known);
   const shown = known.length > SHOWN_WORDS ? [...known.slice(0, SHOWN_WORDS), "..."] : known;
@@ -210,7 +210,7 @@ function ownerName(owner: Path, claim: Path): string {
   return owner.slice(isSame ? 2 : 0, isSame ? 4 : 2).join(".");
 }
 
-/** Values conflict only within one `scope`. */
+/** Prepares a value for `duplicates`. Values conflict only within one `scope`. */
 export function claim(
   { path, value }: { path: Path; value: string | number | undefined },
   what: string,

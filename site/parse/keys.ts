@@ -58,7 +58,7 @@ export function key<T>(type: z.ZodType<T>, text: string): Key<T> {
   return new Key(type.optional().describe(text), read, { ...traits, ...choicesOf(type) });
 }
 
-/** `text` names the default. */
+/** A key with the default `otherwise`. `text` must name that default. */
 export function defaulted<T>(type: z.ZodType<T>, otherwise: NoInfer<T>, text: string) {
   const { schema, read, traits } = key(type, text);
   const orDefault = (stated: unknown = otherwise) => read(stated);
@@ -75,7 +75,7 @@ export const duration = (otherwise: string, text: string) =>
 
 export const size = (text: string) => key(scalar.size, text).map(parseSize).in("MiB");
 
-/** The first word is the default, and `text` says so. */
+/** A key that takes one of the words. The first is the default, and `text` must say so. */
 export const choice = <const Word extends string>(
   words: readonly [Word, ...Word[]],
   text: string,
@@ -110,7 +110,7 @@ export type Draft<Of> = {
   ]: Of[K] extends Key<infer T, infer Always, string> ? Value<T, Always> : never;
 };
 
-/** Each value comes from the first map that states it, even if it is faulty there. */
+/** Reads each key from the first map that states it, even if the value is faulty there. */
 export function read<Of extends Keys>(keys: Of, own: Place, ...inherited: Place[]): Draft<Of>;
 export function read(keys: Keys, own: Place, ...inherited: Place[]): object {
   const values = Object.entries(keys).flatMap(([name, one]): [string, Value<unknown>][] => {

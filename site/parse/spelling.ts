@@ -30,12 +30,13 @@ export interface Spelling {
 
 const spellings = new WeakMap<z.core.$ZodType, Spelling>();
 
+/** Registers the other spellings that a value of this schema may have. */
 export function spelled<Schema extends z.ZodType>(schema: Schema, spelling: Spelling): Schema {
   spellings.set(schema, spelling);
   return schema;
 }
 
-/** A copy of a schema, as `describe` makes one, has the spelling of the original. */
+/** The spellings of a schema. A copy, as `describe` makes one, has those of the original. */
 export function spellingOf(schema: z.core.$ZodType): Spelling {
   const { parent } = schema._zod;
   return spellings.get(schema) ?? (parent === undefined ? {} : spellingOf(parent));

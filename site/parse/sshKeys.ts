@@ -56,7 +56,7 @@ const NOT_KEYS: readonly [RegExp, string, string][] = [
   [/^AAAA/, "is not an SSH public key: its type is missing", AS_IN_FILE],
 ];
 
-/** Undefined if the text is `TYPE KEY [COMMENT]`, with a whole key of one of the types. */
+/** Why the text is not `TYPE KEY [COMMENT]` with a whole key of one of the types, if it is not. */
 export function faultOfKey(text: string, types: readonly string[]): Fault | undefined {
   const [first = "", second = ""] = text.split(" ");
   if (types.includes(first) && isWhole(first, second)) return undefined;
@@ -78,21 +78,21 @@ export function faultOfKey(text: string, types: readonly string[]): Fault | unde
   };
 }
 
-/** Names the remedy for all that ssh-keyscan prints. */
+/** The fault of a text with several keys, such as the whole output of ssh-keyscan. */
 export function severalKeys(text: string): Fault | undefined {
   const count = text.split("\n").filter((line) => TYPE_AND_KEY.test(line)).length;
   if (count < 2) return undefined;
   return { what: `has ${count} keys`, remedy: "keep one line, preferably that of ssh-ed25519" };
 }
 
-/** Without comment lines, and with one space between the fields. */
+/** Removes comment lines, and leaves one space between the fields. */
 export function cleanKey(text: string): string {
   return withoutComments(text.split("\n"))
     .join("\n")
     .replace(/[ \t]+/g, " ");
 }
 
-/** Also without the host names of ssh-keyscan and known_hosts. */
+/** Like `cleanKey`, and also removes the host names of ssh-keyscan and known_hosts. */
 export function cleanHostKey(text: string): string {
   return cleanKey(text).replace(/^[\w[|*][^ \n"]* (?=(?:ssh|ecdsa)-\S+ AAAA)/, "");
 }

@@ -62,7 +62,7 @@ export class TreeBuilder {
     private readonly at: (offset: number) => Position,
   ) {}
 
-  /** Leaves out keys that have issues. Throws BeyondLimit. `near`: for a node without position. */
+  /** Leaves out keys that have issues. Throws `BeyondLimit`. `near`: the default offset. */
   build(node: unknown, path: Path, near: number): Tree {
     const offset = (isNode(node) ? node.range?.[0] : undefined) ?? near;
     if (isAlias(node)) return this.alias(node, path, offset);

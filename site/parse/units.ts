@@ -27,7 +27,7 @@ function mebibytesOf(text: string): number {
 const isAmbiguous = (text: string): boolean => SIZE.exec(text)?.[3] === "";
 const isCount = (number: number): boolean => Number.isSafeInteger(number) && number > 0;
 
-/** From the units of Kubernetes (`4Gi`), and from binary units in any case. */
+/** Converts a size in the units of Kubernetes (`4Gi`), or in binary units of any case. */
 export function cleanSize(text: string): string {
   const sizeMiB = mebibytesOf(text);
   return isCount(sizeMiB) && !isAmbiguous(text) ? formatSize(sizeMiB) : text;
@@ -77,7 +77,7 @@ function secondsOf(text: string): number {
   return parts.reduce((sum, part) => sum + part) / 1000;
 }
 
-/** From Go's `1h30m` and `1.5h`, and from systemd's `1h 30min`. */
+/** Converts Go's `1h30m` and `1.5h`, and systemd's `1h 30min`, to seconds. */
 export function cleanDuration(text: string): string {
   const seconds = secondsOf(text);
   return isCount(seconds) ? `${seconds}s` : text;

@@ -31,10 +31,10 @@ export function mapValue<T, U, Always extends boolean>(
   return { ...from, value: from.value === undefined ? undefined : convert(from.value) };
 }
 
-/** For a new key with a default: a model that an older program builds does not have it. */
+/** Makes a new key optional in the model's type: a model that an older program builds lacks it. */
 export const asOptional = <T>(from: Value<T>): Value<T, false> => ({ ...from, isAlways: false });
 
-/** For a default that depends on other values. */
+/** Fills in a default that depends on other values. */
 export function withDefault<T>(from: Value<T>, otherwise: T | undefined): Value<T, true> {
   return { ...from, isAlways: true, value: from.isStated ? from.value : otherwise };
 }
@@ -85,7 +85,7 @@ type OptionalKey<Draft> = {
 
 type Flat<T> = { [K in keyof T]: T[K] } & {};
 
-/** Only for a draft without issues. A map with the user's own keys must be inside a Value. */
+/** Strips a draft without issues to plain values. A map with the user's keys must be a `Value`. */
 export function modelOf<Draft>(draft: Draft): Model<Draft>;
 export function modelOf(draft: unknown): unknown {
   if (typeof draft !== "object" || draft === null) return draft;

@@ -22,7 +22,7 @@ const MAX_LABEL = 16;
 /** In a copy, `name` is dev-2-kw1 and `nameInSite` is kw1: site/copies/resolve.ts. */
 const NO_COPY: { nameInSite: string | undefined } = { nameInSite: undefined };
 
-/** Derived MACs are provisional here, because they depend on the stack: components/macs.ts. */
+/** Reads each VM. Derived MACs are provisional: they depend on the stack (components/macs.ts). */
 export function resolveVms(
   site: Place,
   members: readonly Member[],

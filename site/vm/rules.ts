@@ -9,6 +9,7 @@ import type { Value } from "../parse/value";
 import type { VmDraft, VolumeDraft } from "./resolve";
 import { WRITABLE_LAYER } from "./machine";
 
+/** Checks one VM's references, memory, MAC, volumes and mount points. */
 export function checkVm(file: Place, vm: VmDraft): Issue[] {
   const hypervisors = file.at("hypervisors");
   return [
@@ -148,10 +149,7 @@ function checkTag(path: Path, tag: string): Issue[] {
   return [{ path, code: "reserved", what, remedy: "use another tag" }];
 }
 
-/**
- * Checks values that must be unique within one guest: those by which it finds its disks, and mount
- * points.
- */
+/** Checks that the labels, serial numbers and mount points within one guest are unique. */
 export function checkGuest({ volumes, shares }: VmDraft): Issue[] {
   const formatted = volumes.filter(({ fsType }) => fsType.value !== "none");
   const serials = volumes.map(({ origin: { path }, name }) => {
@@ -174,6 +172,7 @@ export function checkGuest({ volumes, shares }: VmDraft): Issue[] {
   ];
 }
 
+/** Checks the PCI devices and the writable store of each VM. */
 export function checkMachines(vms: readonly VmDraft[]): Issue[] {
   return [...vms.flatMap(checkBalloon), ...vms.flatMap(checkWritableLayer), ...checkUsers(vms)];
 }
