@@ -39,7 +39,7 @@ let
   isLinkLocal = text: match "169[.]254[.].*" text != null;
   isUnnumbered = { addresses, ... }: any isLinkLocal addresses;
 
-  # As portOf in contract/networks.ts.
+  # contract/resources/network.ts derives the same name.
   portOf =
     one:
     let
