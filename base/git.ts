@@ -2,12 +2,13 @@
  * The one way to run Git in a repository of the user, with the user's configuration.
  * clients/git/gitProcess.ts works in a private repository instead, without that configuration.
  */
-import { outputOf, runProgram } from "./process";
+import { isNotInstalled, outputOf, runProgram } from "./process";
 import type { Finished, ProgramOptions } from "./process";
 import { withoutConfiguration } from "./programs";
 
 /** Git sets them for its hooks. They are wrong for a submodule, and for another repository. */
 const OF_HOOKS = ["GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE"];
+const QUERY_MS = 30_000;
 
 /** The environment of Git, and of programs that start it. It lacks the stack's secrets. */
 export function gitEnvironment(added: Record<string, string> = {}): NodeJS.ProcessEnv {
@@ -37,4 +38,16 @@ export function gitOutput(
   options: Pick<ProgramOptions, "env"> = {},
 ): Promise<string> {
   return outputOf(...gitCommand(directory, args), { env: gitEnvironment(), ...options });
+}
+
+/** The trimmed output of Git, which fetches nothing. Undefined if it fails, or is not installed. */
+export async function tryGit(directory: string, ...args: string[]): Promise<string | undefined> {
+  const env = gitEnvironment({ GIT_NO_LAZY_FETCH: "1" });
+  try {
+    const { code, stdout } = await runGit(directory, args, { env, timeoutMs: QUERY_MS });
+    return code === 0 ? stdout.trim() : undefined;
+  } catch (error) {
+    if (isNotInstalled(error)) return undefined;
+    throw error;
+  }
 }

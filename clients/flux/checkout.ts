@@ -1,9 +1,7 @@
 /** Compares the user's checkout with the commit that Flux has fetched. Contacts no server. */
-import { gitEnvironment, runGit } from "../../base/git";
-import { isNotInstalled } from "../../base/process";
+import { tryGit } from "../../base/git";
 
 const COMMIT = /^[0-9a-f]{40,64}$/;
-const GIT_MS = 30_000;
 
 export interface Standing {
   /** The commit of the checkout. */
@@ -27,25 +25,19 @@ export async function standingOf(
   { fetched, applied, paths }: Commits,
 ): Promise<Standing | undefined> {
   if (!COMMIT.test(fetched)) return undefined;
-  const env = gitEnvironment({ GIT_NO_LAZY_FETCH: "1" });
-  const git = (...args: string[]) => runGit(tree, args, { env, timeoutMs: GIT_MS });
-  const found = await git("rev-parse", "--is-shallow-repository", "HEAD").catch(
-    (error: unknown) => {
-      if (isNotInstalled(error)) return undefined;
-      throw error;
-    },
-  );
-  if (found?.code !== 0) return undefined;
-  const [isShallow, head = ""] = found.stdout.split("\n");
+  const found = await tryGit(tree, "rev-parse", "--is-shallow-repository", "HEAD");
+  if (found === undefined) return undefined;
+  const [isShallow, head = ""] = found.split("\n");
+  const holds = async (...args: string[]) => (await tryGit(tree, ...args)) !== undefined;
   const read = [".", ...paths.map((path) => `:(top,literal)${path}`)];
   const equal = new Set([fetched]);
   for (const commit of new Set([head, ...applied])) {
     if (commit === fetched || !COMMIT.test(commit)) continue;
-    const { code } = await git("diff-tree", "-r", "--quiet", fetched, commit, "--", ...read);
-    if (code === 0) equal.add(commit);
+    const isEqual = await holds("diff-tree", "-r", "--quiet", fetched, commit, "--", ...read);
+    if (isEqual) equal.add(commit);
   }
   if (equal.has(head)) return { head, relation: "same", equal };
-  const { code } = await git("merge-base", "--is-ancestor", fetched, head);
-  if (code === 0) return { head, relation: "ahead", equal };
+  const isAhead = await holds("merge-base", "--is-ancestor", fetched, head);
+  if (isAhead) return { head, relation: "ahead", equal };
   return isShallow === "true" ? undefined : { head, relation: "lacking", equal };
 }

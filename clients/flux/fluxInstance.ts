@@ -4,11 +4,12 @@
  * https://fluxcd.control-plane.io/operator/fluxinstance/
  */
 import { z } from "zod";
+import { statusConditions } from "../kube/objectClient";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
 import { ProviderError } from "../../base/errors";
 import type { Applied } from "../kube/apply";
 import type { Gate } from "../readiness/gate";
-import type { Labels } from "../helm/ownership";
+import type { Labels } from "../kube/objects";
 
 const GROUP = "fluxcd.controlplane.io";
 const KIND = "FluxInstance";
@@ -18,18 +19,6 @@ const pathIn = (namespace: string): string =>
   `/apis/${GROUP}/v1/namespaces/${namespace}/fluxinstances/${NAME}`;
 
 const withSync = z.looseObject({ spec: z.looseObject({ sync: z.looseObject({}) }) });
-
-const status = z.looseObject({
-  conditions: z
-    .array(
-      z.looseObject({
-        type: z.string(),
-        status: z.string(),
-        observedGeneration: z.number().default(0),
-      }),
-    )
-    .default([]),
-});
 
 /**
  * Whether the manifests contain a FluxInstance. Throws if it would create objects that Pulumi
@@ -66,15 +55,9 @@ export const instanceReady = (namespace: string): Gate => ({
   async look(objects) {
     const found = await objects.get(pathIn(namespace));
     if (found === undefined) return { why: "it does not exist", about: [] };
-    const isReady = status
-      .parse(found.status ?? {})
-      .conditions.some(
-        (one) =>
-          one.type === "Ready" &&
-          one.status === "True" &&
-          one.observedGeneration === found.metadata.generation,
-      );
-    if (isReady) return undefined;
+    const ready = statusConditions(found).find(({ type }) => type === "Ready");
+    const isCurrent = (ready?.observedGeneration ?? 0) === found.metadata.generation;
+    if (ready?.status === "True" && isCurrent) return undefined;
     const object = { ...found, kind: KIND };
     return { why: "the flux-operator has not finished", about: [{ kind: "object", object }] };
   },

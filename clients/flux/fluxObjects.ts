@@ -1,6 +1,7 @@
 /** Reads the state of Flux's objects. Pure. */
 import { z } from "zod";
 import { FLUX_NAMESPACE, FLUX_SYNC } from "../../contract/gitops";
+import { conditionSchema } from "../kube/objectClient";
 
 /** The annotation that requests a reconciliation. */
 export const REQUESTED_AT = "reconcile.fluxcd.io/requestedAt";
@@ -14,14 +15,6 @@ export const gitRepositoryPath = (namespace: string, name: string): string =>
 
 /** The Kustomization that applies the GitOps tree, unless the tree gives it another name. */
 export const ROOT_KUSTOMIZATION = kustomizationPath(FLUX_NAMESPACE, FLUX_SYNC);
-
-const condition = z.looseObject({
-  type: z.string(),
-  status: z.string(),
-  reason: z.string().default(""),
-  message: z.string().default(""),
-  observedGeneration: z.number().optional(),
-});
 
 const reference = z.looseObject({
   kind: z.string().default(""),
@@ -61,7 +54,7 @@ export const fluxObject = z.looseObject({
     .looseObject({
       observedGeneration: z.number().default(-1),
       lastHandledReconcileAt: z.string().default(""),
-      conditions: z.array(condition).default([]),
+      conditions: z.array(conditionSchema).default([]),
       /** Only a GitRepository has it. */
       artifact: z.looseObject({ revision: z.string() }).optional(),
       /** Only a Kustomization has these revisions. */

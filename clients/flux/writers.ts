@@ -3,7 +3,7 @@
  * the stack output `ownership` and for `pulumi-microvm status`. Pure.
  */
 import type { Writers } from "../../contract/resources/fields";
-import type { Labels } from "../helm/ownership";
+import type { Labels } from "../kube/objects";
 
 export const PULUMI = "pulumi";
 

@@ -8,8 +8,7 @@
  */
 import { basename, dirname } from "node:path";
 import { z } from "zod";
-import { gitEnvironment, runGit } from "../../base/git";
-import { isNotInstalled } from "../../base/process";
+import { tryGit } from "../../base/git";
 import { COMPONENTS } from "../../contract/components";
 import { shortList } from "../../contract/plural";
 
@@ -18,7 +17,6 @@ export const ROLL_BACK = "PULUMI_MICROVM_ROLL_BACK";
 
 const SHORT_ID = 12;
 const MAX_NAMES = 20;
-const GIT_MS = 30_000;
 
 const commitId = z.string().regex(/^[0-9a-f]{40,64}$/);
 const checkoutSchema = z.object({ commit: commitId, committedAtSeconds: z.number() });
@@ -51,8 +49,8 @@ export interface SitePaths {
 export async function readCheckout(siteFile: string): Promise<Checkout | undefined> {
   const directory = dirname(siteFile);
   const [tracked, head = ""] = await Promise.all([
-    git(directory, "ls-files", "--", `:(literal)${basename(siteFile)}`),
-    git(directory, "rev-list", "--timestamp", "--max-count=1", "HEAD", "--"),
+    tryGit(directory, "ls-files", "--", `:(literal)${basename(siteFile)}`),
+    tryGit(directory, "rev-list", "--timestamp", "--max-count=1", "HEAD", "--"),
   ]);
   if (!tracked) return undefined;
   const [seconds, commit] = head.split(" ");
@@ -86,7 +84,7 @@ export async function findNewerCommit(
 export async function lacksPublished(directory: string, commit: string): Promise<boolean> {
   const relation = await relate(directory, commit);
   if (relation === "contained" || relation === "ahead") return relation === "ahead";
-  return (await git(directory, "rev-parse", "--is-shallow-repository")) === "false";
+  return (await tryGit(directory, "rev-parse", "--is-shallow-repository")) === "false";
 }
 
 /**
@@ -96,7 +94,8 @@ export async function lacksPublished(directory: string, commit: string): Promise
 async function lacksDeployed(directory: string, deployed: Checkout): Promise<boolean> {
   const relation = await relate(directory, deployed.commit);
   if (relation === "contained" || relation === "ahead") return relation === "ahead";
-  const times = (...range: string[]) => git(directory, "rev-list", "--timestamp", ...range, "--");
+  const times = (...range: string[]) =>
+    tryGit(directory, "rev-list", "--timestamp", ...range, "--");
   // The content of a commit that was never fetched can only be in commits of a remote.
   const shared = relation === "absent" && (await times("--boundary", "HEAD", "--not", "--remotes"));
   const seconds =
@@ -106,12 +105,12 @@ async function lacksDeployed(directory: string, deployed: Checkout): Promise<boo
 
 /** A commit that this checkout once had is no news: the user has amended or rebased it. */
 async function findInUpstream(directory: string): Promise<NewerCommit | undefined> {
-  const found = await git(directory, "rev-parse", "@{upstream}", "--abbrev-ref", "@{upstream}");
+  const found = await tryGit(directory, "rev-parse", "@{upstream}", "--abbrev-ref", "@{upstream}");
   if (found === undefined) return undefined;
   const [commit = "", name = ""] = found.split("\n");
   const newer = { commit, source: `which ${name} has` };
   if ((await relate(directory, commit)) === "ahead") return newer;
-  const visited = await git(directory, "rev-list", "--walk-reflogs", "HEAD", "--");
+  const visited = await tryGit(directory, "rev-list", "--walk-reflogs", "HEAD", "--");
   if (visited?.includes(commit) === true) return undefined;
   return (await lacksPublished(directory, commit)) ? newer : undefined;
 }
@@ -125,13 +124,13 @@ async function findInUpstream(directory: string): Promise<NewerCommit | undefine
 type Relation = "contained" | "ahead" | "diverged" | "absent";
 
 async function relate(directory: string, commit: string): Promise<Relation> {
-  const files = await git(directory, "rev-parse", "--verify", `${commit}^{tree}`);
+  const files = await tryGit(directory, "rev-parse", "--verify", `${commit}^{tree}`);
   if (files === undefined) return "absent";
   const isAncestor = async (older: string, newer: string): Promise<boolean> =>
-    (await git(directory, "merge-base", "--is-ancestor", older, newer)) !== undefined;
+    (await tryGit(directory, "merge-base", "--is-ancestor", older, newer)) !== undefined;
   if (await isAncestor(commit, "HEAD")) return "contained";
   if (await isAncestor("HEAD", commit)) return "ahead";
-  const own = await git(directory, "rev-list", "--format=%T", "HEAD", `^${commit}`, "--");
+  const own = await tryGit(directory, "rev-list", "--format=%T", "HEAD", `^${commit}`, "--");
   return own?.includes(files) === true ? "contained" : "diverged";
 }
 
@@ -150,16 +149,4 @@ export function refusalOfRemovals(
       "Pull or merge that commit, and repeat the command. For a deliberate rollback, repeat it " +
       `with ${ROLL_BACK}=${short} in the environment.`,
   };
-}
-
-/** The output of Git. Undefined if it fails, or is not installed. */
-async function git(directory: string, ...args: string[]): Promise<string | undefined> {
-  const env = gitEnvironment({ GIT_NO_LAZY_FETCH: "1" });
-  try {
-    const { code, stdout } = await runGit(directory, args, { env, timeoutMs: GIT_MS });
-    return code === 0 ? stdout.trim() : undefined;
-  } catch (error) {
-    if (isNotInstalled(error)) return undefined;
-    throw error;
-  }
 }

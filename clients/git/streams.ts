@@ -1,7 +1,8 @@
 /** TCP streams to the Git server in the cluster: port-forwards to a pod of its service. */
 import type { Duplex } from "node:stream";
 import { z } from "zod";
-import type { ObjectApi } from "../kube/objectClient";
+import { isTrue } from "../kube/objectClient";
+import type { KubeObject, ObjectApi } from "../kube/objectClient";
 import type { PodPort } from "../kube/portForward";
 import { ProviderError } from "../../base/errors";
 import type { Limits } from "../../base/wait";
@@ -30,7 +31,6 @@ const serviceSchema = z.looseObject({
 
 const claim = z.looseObject({ claimName: z.string() });
 const podSchema = z.looseObject({
-  metadata: z.looseObject({ name: z.string(), deletionTimestamp: z.string().optional() }),
   spec: z.looseObject({
     containers: z
       .array(
@@ -43,13 +43,7 @@ const podSchema = z.looseObject({
       .default([]),
     volumes: z.array(z.looseObject({ persistentVolumeClaim: claim.optional() })).default([]),
   }),
-  status: z
-    .looseObject({
-      conditions: z.array(z.looseObject({ type: z.string(), status: z.string() })).default([]),
-    })
-    .prefault({}),
 });
-type Pod = z.infer<typeof podSchema>;
 
 /** Keeps using the same pod. If that pod has ended, the next stream looks for another one. */
 export class ServiceStreams implements Streams {
@@ -80,9 +74,8 @@ export class ServiceStreams implements Streams {
     const labels = Object.entries(selector).map(([key, value]) => `${key}=${value}`);
     if (labels.length === 0) throw this.absent("the service selects no pods");
     const pods = await objects.list(`${path}/pods`, { labelSelector: labels.join(",") });
-    const all = pods.map((pod) => podSchema.parse(pod));
-    const ready = all.find(isReady);
-    if (ready === undefined) throw this.absent("none of its pods is ready", claimHint(all));
+    const ready = pods.find(isReady);
+    if (ready === undefined) throw this.absent("none of its pods is ready", claimHint(pods));
     const exposed = ports.find((one) => one.port === port)?.targetPort ?? port;
     return { namespace, pod: ready.metadata.name, port: numberOf(exposed, ready, port) };
   }
@@ -97,17 +90,15 @@ export class ServiceStreams implements Streams {
   }
 }
 
-function isReady({ metadata, status }: Pod): boolean {
-  const ready = status.conditions.find(({ type }) => type === "Ready");
-  return metadata.deletionTimestamp === undefined && ready?.status === "True";
-}
+const isReady = (pod: KubeObject): boolean =>
+  pod.metadata["deletionTimestamp"] === undefined && isTrue(pod, "Ready");
 
 /**
  * The remedy for a lost volume. The volume is on one node. If it is lost, its claim remains, and
  * the pod cannot start.
  */
-function claimHint(pods: readonly Pod[]): string {
-  const volumes = pods.flatMap(({ spec }) => spec.volumes);
+function claimHint(pods: readonly KubeObject[]): string {
+  const volumes = pods.flatMap((pod) => podSchema.parse(pod).spec.volumes);
   const name = volumes.find((one) => one.persistentVolumeClaim)?.persistentVolumeClaim?.claimName;
   return name === undefined
     ? ""
@@ -115,8 +106,8 @@ function claimHint(pods: readonly Pod[]): string {
 }
 
 /** The number of a port that the service names. */
-function numberOf(exposed: string | number, pod: Pod, fallback: number): number {
+function numberOf(exposed: string | number, pod: KubeObject, fallback: number): number {
   if (typeof exposed === "number") return exposed;
-  const all = pod.spec.containers.flatMap(({ ports }) => ports);
+  const all = podSchema.parse(pod).spec.containers.flatMap(({ ports }) => ports);
   return all.find(({ name }) => name === exposed)?.containerPort ?? fallback;
 }

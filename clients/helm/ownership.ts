@@ -4,6 +4,7 @@
  */
 import { sha256 } from "../../base/hash";
 import { parseUrn } from "../../base/urn";
+import type { Labels } from "../kube/objects";
 
 export const STACK_LABEL = "pulumi-microvm/stack";
 const PROJECT_LABEL = "pulumi-microvm/project";
@@ -11,8 +12,6 @@ const PROJECT_LABEL = "pulumi-microvm/project";
 const LONGEST = 63;
 const HASH = 10;
 const VALID = /^[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?$/;
-
-export type Labels = Readonly<Record<string, string>>;
 
 /** `urn`: of any resource of the stack. */
 export function ownerLabels(urn: string): Labels {

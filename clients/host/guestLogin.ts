@@ -53,8 +53,8 @@ export class GuestLogin {
   async open(wait: Wait): Promise<Client> {
     this.pin = undefined;
     if (!this.isChanging()) await this.refuseSilent(wait);
-    return poll({ signal: wait.signal, pauseMs: RETRY_MS }, ({ waitedMs }) =>
-      this.openOnce(wait).catch((error: unknown) => {
+    const { client } = await poll({ signal: wait.signal, pauseMs: RETRY_MS }, ({ waitedMs }) =>
+      this.attempt(wait).catch((error: unknown) => {
         if (!hasReason(error, "unreachable", "busy")) throw error;
         if (waitedMs() >= SILENT_AFTER_MS) this.keepSilence(wait, error);
         if (waitedMs() >= CONNECT_MS) throw error;
@@ -62,6 +62,7 @@ export class GuestLogin {
         return new NotYet(error, () => wait.failed(doing, error));
       }),
     );
+    return client;
   }
 
   /** Fails at once if the VM does not run, or if the guest was silent a moment ago. */
@@ -86,10 +87,6 @@ export class GuestLogin {
       error: new ProviderError("unreachable", what, remedy),
       until: Date.now() + SILENT_MS,
     };
-  }
-
-  private async openOnce(wait: Wait): Promise<Client> {
-    return (await this.attempt(wait)).client;
   }
 
   /** One login, without retries. `hop` has the pinned key. */

@@ -255,15 +255,7 @@ export class ClusterAccess {
 
 /** Which controllers have an API that answers. */
 async function answeringOf(connections: readonly ApiConnection[], call: Limits): Promise<string[]> {
-  const names = await Promise.all(connections.map((one) => answers(one, call)));
-  return names.flat();
-}
-
-async function answers(connection: ApiConnection, call: Limits): Promise<string[]> {
-  try {
-    await requireReady(connection, call);
-    return [connection.endpoint.name];
-  } catch {
-    return [];
-  }
+  const checks = await Promise.allSettled(connections.map((one) => requireReady(one, call)));
+  const ready = connections.filter((_, index) => checks[index]?.status === "fulfilled");
+  return ready.map(({ endpoint }) => endpoint.name);
 }

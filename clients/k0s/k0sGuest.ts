@@ -11,6 +11,7 @@ import type { Call } from "../host/operation";
 import type { Parameters } from "../ssh/script";
 import type { Registration } from "./registration";
 import { makeRecord } from "../../base/ownership";
+import { DAY_MS } from "../../base/wait";
 import { dummyToken, parseJoinToken } from "./joinToken";
 import type { TokenRole } from "./joinToken";
 import type { Identity } from "../kube/connection";
@@ -312,17 +313,12 @@ function listedParameters({ hadData, hadQuorum, controllers }: ListedController)
 }
 
 /** Whether the identity should be renewed. */
-export function expiresSoon({ expires }: { expires: Date }, now = Date.now()): boolean {
-  return expires.getTime() - now < RENEW_DAYS * 24 * 3600 * 1000;
+export function expiresSoon({ expires }: { expires: Date }): boolean {
+  return expires.getTime() - Date.now() < RENEW_DAYS * DAY_MS;
 }
 
 function parseIdentity(lines: readonly string[]): StoredIdentity {
-  const fields = new Map(
-    lines.map((line): [string, string] => {
-      const [key = "", value = ""] = line.split("\t");
-      return [key, value];
-    }),
-  );
+  const fields = new Map(lines.map((line) => line.split("\t")).map(([key, value]) => [key, value]));
   const hasData = fields.get("data") === "yes";
   const pem = (key: string): string => Buffer.from(fields.get(key) ?? "", "base64").toString();
   const validity = validityOf(fields.get("certificate"));

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import type { ApiRequest } from "./connection";
-import { ApiFailure, isNotFound, isUnprocessable } from "./failure";
+import { ApiFailure, ifNotFound, isNotFound, isUnprocessable } from "./failure";
 import type { KubeRequests } from "./objectClient";
 import { ProviderError } from "../../base/errors";
 import { NotYet, cancelled, poll } from "../../base/wait";
@@ -145,17 +145,11 @@ export async function servedKinds(
   call: Limits,
   apiVersion: string,
 ): Promise<Kinds> {
-  try {
-    const { body } = await api.request(call, {
-      method: "GET",
-      path: groupPath(apiVersion),
-      headers: {},
-    });
-    return resourceList.parse(JSON.parse(body)).resources.filter(({ name }) => !name.includes("/"));
-  } catch (error) {
-    if (isNotFound(error)) return [];
-    throw error;
-  }
+  const request = { method: "GET", path: groupPath(apiVersion), headers: {} };
+  const answer = await api.request(call, request).catch(ifNotFound(undefined));
+  if (answer === undefined) return [];
+  const { resources } = resourceList.parse(JSON.parse(answer.body));
+  return resources.filter(({ name }) => !name.includes("/"));
 }
 
 const texts = z.record(z.string(), z.string()).default({});

@@ -9,16 +9,15 @@ import { ETCD_MEMBERS, PAGE, listNodes } from "./lists";
 import { resetNetworkProbe } from "./networkProbe";
 import { ObjectClient } from "./objectClient";
 import type { KubeObject, Query } from "./objectClient";
-import { budgetOf, node, nodeOf, podOf } from "./objects";
+import { budgetOf, nodeOf, podOf } from "./objects";
 import type { Budget, KubeNode, Pod, Taint } from "./objects";
 import { excludesStoppingNodes } from "./servicePools";
 import { listBalancedServices } from "./services";
 import type { BalancedService } from "./services";
+import { patchObject } from "./volumes";
 
 const lease = z.object({ renewTime: z.string().optional() });
 
-/** The name of the provider in an object's managedFields. */
-const MANAGER = "pulumi-microvm";
 const NODES = "/api/v1/nodes";
 /**
  * Objects of k0s's autopilot. Our clusters do not run it, but clusters that were taken over may.
@@ -84,7 +83,7 @@ export class KubeClient implements KubeApi {
       metadata: { resourceVersion, labels, annotations },
       spec: { taints, unschedulable },
     };
-    return nodeOf(node.parse(await this.patch(`${NODES}/${name}`, body)));
+    return nodeOf(await this.patch(`${NODES}/${name}`, body));
   }
 
   deleteNode(name: string): Promise<void> {
@@ -165,7 +164,7 @@ export class KubeClient implements KubeApi {
 
   private patch(path: string, body: object): Promise<KubeObject> {
     const objects = new ObjectClient(this.controllers, this.limits);
-    return objects.patch(`${path}?fieldManager=${MANAGER}`, body).finally(this.onChange);
+    return patchObject(objects, path, body).finally(this.onChange);
   }
 
   private async delete(path: string): Promise<void> {

@@ -34,7 +34,6 @@ export interface ApiRequest {
 
 export interface ApiAnswer {
   status: number;
-  headers: Record<string, string>;
   body: string;
 }
 
@@ -56,7 +55,8 @@ export interface Endpoint {
 }
 
 export class ApiConnection {
-  private readonly agent: Agent;
+  /** WebSockets use it too, and so share its connections. */
+  readonly agent: Agent;
   /** The parsed certificates and key, which all connections share. */
   private secureContext: SecureContext | undefined;
   /** When the certificate of the API expires. Undefined before the first connection. */
@@ -100,11 +100,6 @@ export class ApiConnection {
     const answer = await wait.until(sendRequest((done) => httpsRequest(options, done), body));
     if (answer.status < 500) this.successes += 1;
     return answer;
-  }
-
-  /** The agent for WebSockets, which use the same connections. */
-  get sockets(): Agent {
-    return this.agent;
   }
 
   close(): void {
@@ -177,13 +172,5 @@ export async function readAll(response: IncomingMessage): Promise<ApiAnswer> {
   let body = "";
   response.setEncoding("utf8");
   for await (const chunk of response) body += String(chunk);
-  const headers = Object.entries(response.headers).map(([key, value]): [string, string] => [
-    key,
-    String(value),
-  ]);
-  return {
-    status: response.statusCode ?? 0,
-    headers: Object.fromEntries(headers),
-    body,
-  };
+  return { status: response.statusCode ?? 0, body };
 }

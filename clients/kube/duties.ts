@@ -5,6 +5,7 @@
 import { z } from "zod";
 import { parseAs } from "../../contract/json";
 import { waitingProbe } from "./networkProbe";
+import { isTrue } from "./objectClient";
 import type { KubeObject, ObjectApi } from "./objectClient";
 import type { KubeNode } from "./objects";
 
@@ -42,10 +43,7 @@ const pod = z.object({
     ownerReferences: z.array(z.object({ kind: z.string(), name: z.string() })).default([]),
   }),
   status: z
-    .object({
-      conditions: z.array(z.object({ type: z.string(), status: z.string() })).default([]),
-      containerStatuses: z.array(z.object({ state: z.unknown() })).default([]),
-    })
+    .object({ containerStatuses: z.array(z.object({ state: z.unknown() })).default([]) })
     .prefault({}),
 });
 const running = z.object({ running: z.object({ startedAt: z.string() }) });
@@ -57,7 +55,7 @@ const running = z.object({ running: z.object({ startedAt: z.string() }) });
 function dutyOf(object: KubeObject, node: KubeNode): Duty[] {
   const { bootId = "" } = node;
   const { metadata, status } = pod.parse(object);
-  const isReady = status.conditions.some((one) => one.type === "Ready" && one.status === "True");
+  const isReady = isTrue(object, "Ready");
   if ((node.isReady && !isReady) || metadata.deletionTimestamp !== undefined) return [];
   const started = status.containerStatuses
     .map(({ state }) => running.safeParse(state).data?.running.startedAt)

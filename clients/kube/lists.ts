@@ -3,7 +3,7 @@ import type { Limits } from "../../base/wait";
 import type { Controllers } from "./controllers";
 import { withMissingDuties } from "./duties";
 import { ObjectClient } from "./objectClient";
-import { etcdMembersOf, node, nodeOf } from "./objects";
+import { etcdMembersOf, nodeOf } from "./objects";
 import type { EtcdMember, KubeNode } from "./objects";
 
 /** How many objects of a list the API sends at once. */
@@ -14,7 +14,7 @@ export const ETCD_MEMBERS = "/apis/etcd.k0sproject.io/v1beta1/etcdmembers";
 export async function listNodes(controllers: Controllers, limits: Limits): Promise<KubeNode[]> {
   const objects = new ObjectClient(controllers, limits);
   const nodes = await objects.list("/api/v1/nodes", { limit: String(PAGE) });
-  return Promise.all(nodes.map((one) => withMissingDuties(objects, nodeOf(node.parse(one)))));
+  return Promise.all(nodes.map((one) => withMissingDuties(objects, nodeOf(one))));
 }
 
 export async function listEtcdMembers(

@@ -1,4 +1,5 @@
 /** Listens on a port of 127.0.0.1 while a program uses it. Each connection gets its own stream. */
+import { once } from "node:events";
 import { createServer } from "node:net";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
@@ -27,10 +28,7 @@ export async function withLocalPort<T>(
       () => socket.destroy(),
     );
   });
-  await new Promise<void>((resolve, reject) => {
-    server.once("error", reject);
-    server.listen(0, "127.0.0.1", resolve);
-  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
   try {
     const address = server.address();
     return await work(typeof address === "object" && address !== null ? address.port : 0);

@@ -4,7 +4,7 @@
  */
 import { z } from "zod";
 import type { Limits } from "../../base/wait";
-import { isNotFound } from "./failure";
+import { ifNotFound } from "./failure";
 import type { KubeRequests, ObjectApi } from "./objectClient";
 
 const PODS = "/api/v1/namespaces/kube-system/pods";
@@ -22,9 +22,7 @@ export async function resetNetworkProbe(
 ): Promise<void> {
   const name = PREFIX + node;
   const path = `${PODS}/${name}?gracePeriodSeconds=0`;
-  await api.request(limits, { method: "DELETE", path, headers }).catch((error: unknown) => {
-    if (!isNotFound(error)) throw error;
-  });
+  await api.request(limits, { method: "DELETE", path, headers }).catch(ifNotFound(undefined));
   if (!anew) return;
   const spec = {
     nodeName: node,

@@ -32,6 +32,23 @@ export type KubeObject = z.infer<typeof kubeObject>;
 
 export const parseKubeObject = (content: unknown): KubeObject => kubeObject.parse(content);
 
+export const conditionSchema = z.object({
+  type: z.string(),
+  status: z.string(),
+  reason: z.string().default(""),
+  message: z.string().default(""),
+  observedGeneration: z.number().optional(),
+});
+export type StatusCondition = z.infer<typeof conditionSchema>;
+
+const withConditions = z.object({ conditions: z.array(conditionSchema) });
+
+export const statusConditions = ({ status }: KubeObject): StatusCondition[] =>
+  withConditions.safeParse(status).data?.conditions ?? [];
+
+export const isTrue = (object: KubeObject, type: string): boolean =>
+  statusConditions(object).some((one) => one.type === type && one.status === "True");
+
 const page = z.object({
   /** An empty list of metadata has null here. */
   items: z.array(kubeObject).nullish(),

@@ -64,7 +64,7 @@ const taint = z.object({
   effect: z.string(),
   timeAdded: z.coerce.date().optional(),
 });
-export const node = z.object({
+const node = z.object({
   metadata: z
     .object({
       name: z.string().optional(),
@@ -88,7 +88,8 @@ export const node = z.object({
     .optional(),
 });
 
-export function nodeOf({ metadata, spec, status }: z.infer<typeof node>): KubeNode {
+export function nodeOf(object: unknown): KubeNode {
+  const { metadata, spec, status } = node.parse(object);
   const ready = status?.conditions?.find(({ type }) => type === "Ready");
   const isReady = ready?.status === "True";
   const pressure = status?.conditions?.find(({ type }) => type === "DiskPressure");

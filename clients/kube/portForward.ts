@@ -39,7 +39,7 @@ export async function forwardedStream(
 }
 
 async function opened(
-  { endpoint, sockets: agent }: ApiConnection,
+  { endpoint, agent }: ApiConnection,
   path: string,
   target: string,
   signal: AbortSignal,

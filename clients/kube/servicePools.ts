@@ -3,8 +3,9 @@ import { z } from "zod";
 import { spanOfBlock } from "../../contract/addressSpans";
 import type { Span } from "../../contract/addressSpans";
 import { STOPPING } from "../../contract/loadBalancer";
+import { isTrue } from "./objectClient";
 import type { KubeObject, ObjectApi } from "./objectClient";
-import { selects } from "./objects";
+import { requirement, selects } from "./objects";
 import type { Labels, Selector } from "./objects";
 import type { BalancedService } from "./services";
 
@@ -25,15 +26,7 @@ export const NAME_LABEL = "io.kubernetes.service.name";
 const selector = z
   .object({
     matchLabels: z.record(z.string(), z.string()).default({}),
-    matchExpressions: z
-      .array(
-        z.object({
-          key: z.string(),
-          operator: z.string(),
-          values: z.array(z.string()).default([]),
-        }),
-      )
-      .default([]),
+    matchExpressions: z.array(requirement).default([]),
   })
   .catch({ matchLabels: {}, matchExpressions: [] });
 
@@ -57,9 +50,6 @@ const poolSpec = z.object({
   blocks: z.array(z.object({ cidr: text, start: text, stop: text })).catch([]),
   disabled: z.boolean().default(false),
 });
-const poolStatus = z
-  .object({ conditions: z.array(z.object({ type: z.string(), status: z.string() })) })
-  .catch({ conditions: [] });
 
 const policySpec = z.object({
   loadBalancerIPs: z.boolean().default(false),
@@ -67,16 +57,13 @@ const policySpec = z.object({
   nodeSelector: selector,
 });
 
-export function servicePoolOf({ metadata, spec, status }: KubeObject): ServicePool {
-  const { blocks, disabled } = poolSpec.parse(spec ?? {});
-  const { conditions } = poolStatus.parse(status);
+export function servicePoolOf(object: KubeObject): ServicePool {
+  const { blocks, disabled } = poolSpec.parse(object.spec ?? {});
   return {
-    name: metadata.name,
+    name: object.metadata.name,
     spans: blocks.flatMap((block) => spanOfBlock(block) ?? []),
     isDisabled: disabled,
-    hasConflict: conditions.some(
-      (one) => one.type === "cilium.io/PoolConflict" && one.status === "True",
-    ),
+    hasConflict: isTrue(object, "cilium.io/PoolConflict"),
   };
 }
 

@@ -1,6 +1,7 @@
 /** The Services of the type LoadBalancer, and the nodes that announce their addresses. */
 import { z } from "zod";
 import { PAGE } from "./lists";
+import { conditionSchema } from "./objectClient";
 import type { KubeObject, ObjectApi } from "./objectClient";
 
 /** Cilium's leases are in its own namespace, which the user can choose. */
@@ -48,16 +49,7 @@ const service = z.object({
             .default([]),
         })
         .prefault({}),
-      conditions: z
-        .array(
-          z.object({
-            type: z.string(),
-            status: z.string(),
-            reason: z.string().default(""),
-            message: z.string().default(""),
-          }),
-        )
-        .default([]),
+      conditions: z.array(conditionSchema).default([]),
     })
     .prefault({}),
 });

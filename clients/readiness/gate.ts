@@ -3,6 +3,7 @@
  * wait.
  */
 import { ApiFailure } from "../kube/failure";
+import { causeText } from "../kube/noAnswer";
 import type { ObjectApi } from "../kube/objectClient";
 import { growingPause } from "../k0s/waiting";
 import { ProviderError, hasReason, isLinkLost } from "../../base/errors";
@@ -113,16 +114,13 @@ async function look(
     const isOver = hasReason(error, "deadline");
     if (limits.signal.aborted || !(isOver || isLinkLost(error) || isRefusal(error))) throw error;
     if (isOver && known.length > 0) return known;
-    return asked.map((gate) => ({ gate, unmet: { why: whyOf(error), about: [] } }));
+    return asked.map((gate) => ({ gate, unmet: { why: causeText(error), about: [] } }));
   }
 }
 
 /** The API is starting, or does not serve a new kind yet. */
 const isRefusal = (error: unknown): error is ApiFailure =>
   error instanceof ApiFailure && error.code >= 500;
-
-const whyOf = (error: ProviderError | ApiFailure): string =>
-  error instanceof ProviderError ? error.what : error.message;
 
 /** Empty if they cannot be read. */
 export async function reasonsFor(

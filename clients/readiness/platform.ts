@@ -1,9 +1,9 @@
 /** Gates of the cluster itself: nodes, kinds, storage. */
 import { z } from "zod";
 import { plural } from "../../contract/plural";
+import { isTrue } from "../kube/objectClient";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
 import type { Gate, Unmet } from "./gate";
-import { isTrue } from "./reasons";
 
 const NODES = "/api/v1/nodes";
 const DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class";
@@ -94,7 +94,7 @@ export function cephReady(namespace: string, name: string, osds: number, needsWr
       const status = ceph.parse(object.status ?? {});
       const phase = `it is ${status.phase}${status.message === "" ? "" : `: ${status.message}`}`;
       if (status.phase !== "Ready") return { why: phase, about };
-      const found = await upOsds(objects.list.bind(objects), namespace);
+      const found = await upOsds(objects, namespace);
       if (found < osds) return { why: `${phase}, with ${plural(found, "OSD")} up`, about };
       if (!needsWrites) return undefined;
       if (isStale(object) && Date.now() - (staleSince ??= Date.now()) < STALE_MS) {
@@ -144,11 +144,9 @@ function isPoolPending(pool: KubeObject): boolean {
   return !isReady && pool.metadata["deletionTimestamp"] === undefined;
 }
 
-type List = (path: string, query: Record<string, string>) => Promise<KubeObject[]>;
-
 /** Rook runs each OSD as a Deployment of one pod. */
-async function upOsds(list: List, namespace: string): Promise<number> {
-  const labelSelector = "app=rook-ceph-osd";
+async function upOsds(objects: ObjectApi, namespace: string): Promise<number> {
   const path = `/apis/apps/v1/namespaces/${namespace}/deployments`;
-  return (await list(path, { labelSelector })).filter((one) => isTrue(one, "Available")).length;
+  const osds = await objects.list(path, { labelSelector: "app=rook-ceph-osd" });
+  return osds.filter((one) => isTrue(one, "Available")).length;
 }

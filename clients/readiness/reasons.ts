@@ -1,6 +1,7 @@
 /** Finds out why workloads are not ready, from their pods, events, claims and conditions. */
 import { z } from "zod";
-import type { KubeObject, ObjectApi } from "../kube/objectClient";
+import { isTrue, statusConditions } from "../kube/objectClient";
+import type { KubeObject, ObjectApi, StatusCondition } from "../kube/objectClient";
 import { printable } from "../../base/printable";
 
 const PODS = 3;
@@ -11,20 +12,6 @@ const MOST = 300;
 export type Subject =
   | { kind: "pods"; namespace: string; selector: Readonly<Record<string, string>> }
   | { kind: "object"; object: KubeObject };
-
-const condition = z.object({
-  type: z.string(),
-  status: z.string(),
-  reason: z.string().default(""),
-  message: z.string().default(""),
-});
-
-const conditions = z.object({ conditions: z.array(condition).default([]) }).prefault({});
-export type Condition = z.infer<typeof condition>;
-
-function conditionsOf({ status }: KubeObject): Condition[] {
-  return conditions.safeParse(status ?? {}).data?.conditions ?? [];
-}
 
 const state = z
   .object({
@@ -126,7 +113,7 @@ async function reasonsOfPod(objects: ObjectApi, object: KubeObject): Promise<str
   );
   const of = `pod ${namespace}/${name}`;
   return [
-    ...conditionsOf(object)
+    ...statusConditions(object)
       .filter((one) => one.type === "PodScheduled" && one.status !== "True")
       .map(({ reason, message }) => `${of}: ${reason}: ${message}`),
     ...[...status.initContainerStatuses, ...status.containerStatuses].flatMap((one) =>
@@ -165,7 +152,7 @@ async function reasonsOfObject(objects: ObjectApi, object: KubeObject): Promise<
   const { name, namespace } = object.metadata;
   const of = `${object.kind} ${namespace === "" ? name : `${namespace}/${name}`}`.trim();
   return [
-    ...conditionsOf(object)
+    ...statusConditions(object)
       .filter(isBad)
       .map(({ type, reason, message }) => `${of}: ${type}: ${reason}: ${message}`),
     ...(await eventsOf(objects, object, of, "Warning")),
@@ -173,7 +160,7 @@ async function reasonsOfObject(objects: ObjectApi, object: KubeObject): Promise<
 }
 
 /** Most types of conditions describe a good state, so `False` means a problem. */
-function isBad({ type, status, message }: Condition): boolean {
+function isBad({ type, status, message }: StatusCondition): boolean {
   if (message === "" || type === "Reconciling") return false;
   const isFault = /Failure|Pressure|Unavailable|Stalled/.test(type);
   return isFault ? status === "True" : status !== "True";
@@ -204,10 +191,6 @@ async function eventsOf(
     .sort((a, b) => timeOf(b).localeCompare(timeOf(a)))
     .slice(0, EVENTS)
     .map(({ reason, message }) => `${of}: event ${reason}: ${message}`);
-}
-
-export function isTrue(object: KubeObject, type: string): boolean {
-  return conditionsOf(object).some((one) => one.type === type && one.status === "True");
 }
 
 function safe(reason: string): string {

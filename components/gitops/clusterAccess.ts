@@ -39,5 +39,5 @@ async function call(
   const said = answer.parse(JSON.parse(text));
   if ("silence" in said) throw new Error(said.silence);
   if ("code" in said) throw new ApiFailure(said.code, said.reason, said.message);
-  return { ...said, headers: {} };
+  return said;
 }

@@ -5,6 +5,7 @@ import type { HostNetwork } from "../../../contract/resources/network";
 import { parseJson } from "../../../contract/json";
 import { FIREWALL_SHAPES, parseFirewall } from "./firewall";
 import type { FirewallFacts } from "./firewall";
+import { ANY } from "./vmFacts";
 import type { Rows } from "./vmFacts";
 
 /** How a tap was connected when its VM started. */
@@ -30,8 +31,6 @@ export interface NetworkFacts {
   routes: ReadonlySet<string>;
   firewall: FirewallFacts;
 }
-
-const ANY = /^/;
 
 export const NETWORK_SHAPES: readonly [string, readonly RegExp[]][] = [
   ["address", [ANY, ANY]],

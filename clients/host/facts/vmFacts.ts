@@ -136,8 +136,8 @@ export function parseVms(of: Rows): Map<string, VmFact> {
     const known = vms.get(name);
     if (known !== undefined) known.malformed = [...new Set([...(known.malformed ?? []), what])];
   }
-  addMemory(vms, of);
   addRunning(vms, of);
+  addMemory(vms, of);
   addVmms(vms, of);
   return vms;
 }
@@ -223,13 +223,12 @@ function isLinkState(text: string | undefined): text is TapFact["link"] {
 function addMemory(vms: Map<string, VmFact>, of: Rows): void {
   const targets = new Map(of("memory-target").map(([name = "", mib]) => [name, mib]));
   const told = new Map(of("memory-told").map(([name = "", words]) => [name, words]));
-  const starts = new Map(of("invocation").map(([unit = "", id]) => [unit, id]));
   for (const [name, vm] of vms) {
     const target = targets.get(name);
     // A text that is not a number differs from every target.
     if (target !== undefined) vm.memoryTargetMiB = /^\d{1,9}$/.test(target) ? Number(target) : -1;
     const [start, what] = (told.get(name) ?? "").split(" ");
-    const current = start === starts.get(`microvm@${name}.service`) ? what : undefined;
+    const current = start === vm.invocation ? what : undefined;
     vm.memoryPending = vm.active === "active" && (current ?? "all") !== (target ?? "all");
   }
 }

@@ -53,7 +53,7 @@ function connect(machines: Machines): void {
   ) {
     if (machines.hanging.has(this.endpoint.address)) return new Wait("API", limits).until(never);
     const body = (): string => JSON.stringify(machines.api.answer(this.endpoint.address, request));
-    return later(() => ({ status: 200, headers: {}, body: body() }));
+    return later(() => ({ status: 200, body: body() }));
   });
   // The mocks of the SDK print the warnings of the program.
   jest.spyOn(console, "warn").mockReturnValue();

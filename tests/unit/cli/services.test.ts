@@ -42,7 +42,7 @@ async function statusWith(lists: Lists | Error, range: string[] = RANGE, member 
   jest.spyOn(ClusterAccess.prototype, "request").mockImplementation((_, { path }) => {
     if (lists instanceof Error) return Promise.reject(lists);
     const body = JSON.stringify(listIn(lists, path) ?? { items: [] });
-    return Promise.resolve({ status: 200, headers: {}, body });
+    return Promise.resolve({ status: 200, body });
   });
   const cluster = JSON.stringify({ name: "production", members: {}, drain: {} });
   const config = parseConfig({ hosts: "{}", agent: "false", cluster });

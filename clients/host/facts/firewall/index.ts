@@ -1,5 +1,6 @@
 /** The facts that scripts/hosts/probe-firewall.sh prints. Pure. */
 import type { Family } from "../../../../contract/ip";
+import { ANY } from "../vmFacts";
 import type { Rows } from "../vmFacts";
 import type { Chain } from "./chains";
 import { parseIptables } from "./iptables";
@@ -21,8 +22,6 @@ export interface FirewallFacts {
   /** Without those on a loopback address. */
   listeners: Listener[];
 }
-
-const ANY = /^/;
 
 export const FIREWALL_SHAPES: readonly [string, readonly RegExp[]][] = [
   ["bridge-filter", [ANY]],

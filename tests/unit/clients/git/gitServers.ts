@@ -123,7 +123,6 @@ export class ClusterStandIn {
     this.requests.push(`${method} ${path}`);
     const answer = (body: object): ApiAnswer => ({
       status: 200,
-      headers: {},
       body: JSON.stringify(body),
     });
     if (path.endsWith("/services/gitea-http")) return answer(service);

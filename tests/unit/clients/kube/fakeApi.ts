@@ -43,6 +43,5 @@ export class FakeApi {
 
 const answerOf = (body: object): ApiAnswer => ({
   status: 200,
-  headers: {},
   body: JSON.stringify(body),
 });

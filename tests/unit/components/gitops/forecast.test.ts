@@ -59,7 +59,7 @@ test("the provider sends only reads and dry runs, and its answer is secret", asy
   const ask = (method: string) => {
     const question = JSON.stringify({ method, path: "/api/v1/namespaces/a", headers: {} });
     return askCluster(
-      { request: (_, { path }) => Promise.resolve({ status: 200, headers: {}, body: path }) },
+      { request: (_, { path }) => Promise.resolve({ status: 200, body: path }) },
       new AbortController().signal,
       { question },
     );

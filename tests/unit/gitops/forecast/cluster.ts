@@ -207,7 +207,7 @@ export class Cluster {
       const found = method === "PATCH" ? String(body) : JSON.stringify(this.answer(path) ?? null);
       return found === "null"
         ? Promise.reject(new ApiFailure(404, "NotFound", "not found"))
-        : Promise.resolve({ status: 200, headers: {}, body: found });
+        : Promise.resolve({ status: 200, body: found });
     },
   };
 

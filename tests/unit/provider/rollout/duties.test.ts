@@ -100,7 +100,6 @@ function world(workloads = ALL) {
   controllers.request = (_, { method, path, body }) =>
     Promise.resolve().then(() => ({
       status: 200,
-      headers: {},
       body: JSON.stringify(answer(method, path, body)),
     }));
   const api = new KubeClient(controllers, contextOf("K0sNode"));

@@ -22,7 +22,7 @@ const FACTS = parseFacts("h", [...healthyFacts().slice(0, -1), ...KERNELS, "prob
 
 const api: KubeRequests = {
   request: (_, { path }) =>
-    Promise.resolve({ status: 200, headers: {}, body: JSON.stringify(listIn(ANNOUNCED, path)) }),
+    Promise.resolve({ status: 200, body: JSON.stringify(listIn(ANNOUNCED, path)) }),
 };
 
 test.each([
