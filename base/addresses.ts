@@ -5,7 +5,7 @@ import { card } from "../contract/resources/network";
 import type { Card } from "../contract/resources/network";
 import type { VmWants } from "../contract/resources/vm";
 
-/** As the record of a VM has them. One that is not known is absent, as in older records. */
+/** The addresses in the record of a VM. An unknown one is absent, as in older records. */
 export const recordedAddresses = z.object({
   address: z.string().optional(),
   mac: z.string().optional(),

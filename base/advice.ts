@@ -54,7 +54,7 @@ const COMMAND = new RegExp(`${QUOTED}|${OWN}|${PULUMI}`, "g");
 const END = /[\n`]|[.,:;] | && /;
 const LONGEST_COMMAND = 1000;
 
-/** The text with the target in each command. It can be applied again, with more of the target. */
+/** Adds the target to each command in the text. A second call can add more of the target. */
 export function withTarget(text: string, target: Target): string {
   if (!text.includes("pulumi")) return text;
   let result = "";

@@ -19,6 +19,7 @@ export function cacheDirectory(
   return join(cache, "pulumi-microvm", name);
 }
 
+/** Reads a cached value, and marks it as used. Undefined if it is missing or invalid. */
 export function readEntry<T>(directory: string, key: string, schema: z.ZodType<T>): T | undefined {
   const file = fileOf(directory, key);
   try {
@@ -30,7 +31,7 @@ export function readEntry<T>(directory: string, key: string, schema: z.ZodType<T
   }
 }
 
-/** Writes atomically, readable for its owner alone. Throws. */
+/** Stores a value atomically, readable for its owner alone. Throws if that fails. */
 export function writeCache(directory: string, key: string, content: object): void {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const file = fileOf(directory, key);
@@ -43,7 +44,7 @@ function fileOf(directory: string, key: string): string {
   return join(directory, `${key}.json`);
 }
 
-/** Over time, this also removes unfinished files of killed runs. */
+/** Removes the least recently used files beyond the limit, also those of killed runs. */
 export function removeOldest(directory: string): void {
   const files = readdirSync(directory)
     .map((name) => join(directory, name))

@@ -6,7 +6,7 @@
 import * as modules from "node:module";
 import { join } from "node:path";
 
-/** Of this user alone: Node trusts the code that it finds there. Undefined without a home. */
+/** The cache of this user alone, because Node trusts its code. Undefined without a home. */
 export function compileCacheDirectory(): string | undefined {
   const { XDG_CACHE_HOME: cache, HOME: home } = process.env;
   if (cache !== undefined && cache !== "") return join(cache, "pulumi-microvm", "compiled");

@@ -23,6 +23,7 @@ export function nameOf({ hosts }: { hosts: Names }, name: string): string {
   return Object.keys(hosts).find((one) => hosts[one]?.renamedFrom === name) ?? name;
 }
 
+/** Finds the settings of a host by its current or its former name. Throws if it has none. */
 export function hostConfig(config: ProviderConfig, oldOrNewName: string): HostConfig {
   const name = nameOf(config, oldOrNewName);
   const host = Object.hasOwn(config.hosts, name) ? config.hosts[name] : undefined;

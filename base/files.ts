@@ -3,7 +3,6 @@ import { readFileSync } from "node:fs";
 import { ifPossible } from "../contract/errors";
 import { parseJson } from "../contract/json";
 
-/** Undefined if the file cannot be read. */
 export const readIfPossible = (file: string): string | undefined =>
   ifPossible(() => readFileSync(file, "utf8"));
 

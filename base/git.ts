@@ -31,7 +31,7 @@ export function runGit(
   return runProgram(...gitCommand(directory, args), { env: gitEnvironment(), ...options });
 }
 
-/** The standard output. Also rejects if Git fails, with its standard error as the message. */
+/** Runs Git, and returns its output. Rejects if Git fails, with its standard error. */
 export function gitOutput(
   directory: string,
   args: readonly string[],

@@ -1,6 +1,6 @@
 /** Compares lists by their items, so that a removed item does not change those after it. Pure. */
 
-/** The indexes of one item in both lists. An index is absent where the item is. */
+/** The indexes of one item in both lists. A list without the item gives no index. */
 export interface Pair {
   from?: number | undefined;
   to?: number | undefined;

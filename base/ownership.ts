@@ -53,6 +53,7 @@ export function otherOwnerOf(found: string): string | undefined {
   return /^owned by (.*)$/s.exec(found)?.[1];
 }
 
+/** Tells whose record the text is, and whether somebody has edited it. */
 export function ownership(text: string | undefined, { urn, formerUrn }: Owner): Ownership {
   if (text === undefined) return "missing";
   const record = parseRecord(text);
@@ -63,7 +64,7 @@ export function ownership(text: string | undefined, { urn, formerUrn }: Owner): 
   return record.digest === digestOf(bodyOf(text)) ? "owned" : "altered";
 }
 
-/** The same for a record that several resources of one stack write: each of them owns it. */
+/** Like `ownership`, for a record that several resources of a stack write: each owns it. */
 export function stackOwnership(text: string | undefined, { urn }: Owner): Ownership {
   if (text === undefined) return "missing";
   const record = parseRecord(text);

@@ -39,6 +39,7 @@ export interface Started {
   finished: Promise<Finished>;
 }
 
+/** Starts a program, and returns its process without waiting for its end. */
 export function startProgram(
   program: string,
   args: readonly string[],
@@ -79,7 +80,7 @@ export async function runProgram(...command: Parameters<typeof startProgram>): P
   return startProgram(...command).finished;
 }
 
-/** The standard output. Also rejects if the program fails, with its standard error as message. */
+/** Runs a program, and returns its output. Rejects if it fails, with its standard error. */
 export async function outputOf(...command: Parameters<typeof startProgram>): Promise<string> {
   const { code, signal, stdout, stderr } = await runProgram(...command);
   if (code === 0) return stdout;

@@ -2,7 +2,7 @@
 import { accessSync, constants, realpathSync, statSync } from "node:fs";
 import { basename, delimiter, dirname, join } from "node:path";
 
-/** The engine passes the stack's configuration in the environment, with secrets decrypted. */
+/** Removes the variables in which the engine passes the configuration, with secrets decrypted. */
 export function withoutConfiguration(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const kept = Object.entries(environment).filter(([name]) => !name.startsWith("PULUMI_CONFIG"));
   return Object.fromEntries(kept);
@@ -32,7 +32,7 @@ export function findProgram(name: string, path = process.env["PATH"] ?? ""): Pro
   return undefined;
 }
 
-/** The file in bin/ of a module that runs as a process: from a bundle, and from the sources. */
+/** The path in bin/ of a module that runs as a process. Works in a bundle and in the sources. */
 export function compiledFile(module: string): string {
   const top = dirname(__dirname);
   return join(top, basename(top) === "bin" ? "" : "bin", `${module}.js`);

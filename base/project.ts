@@ -56,7 +56,7 @@ export function nearestProject(directory: string): string | undefined {
   return upward(directory).find((one) => projectFile(one) !== undefined);
 }
 
-/** The path from the project of this process. It is the same in every checkout. */
+/** The path relative to the project of this process, which is the same in every checkout. */
 export const fromProject = (path: string): string =>
   relative(nearestProject(process.cwd()) ?? ".", path);
 

@@ -11,7 +11,7 @@ export interface Urn extends StackName {
   name: string;
 }
 
-/** A part that the text lacks is empty. Only the name can contain `::`. */
+/** Splits a URN into its parts. A missing part is empty. Only the name can contain `::`. */
 export function parseUrn(urn: string): Urn {
   const [stack = "", project = "", types = "", ...name] = urn
     .replace(/^urn:pulumi:/, "")
@@ -23,7 +23,7 @@ export function parseUrn(urn: string): Urn {
 export const prefixOf = ({ stack, project }: StackName): string =>
   `urn:pulumi:${stack}::${project}::`;
 
-/** The same for the stack of a URN. Other text, as in an edited record, stays as it is. */
+/** The start of a URN that names its stack. Other text, as in an edited record, is unchanged. */
 export function stackPrefix(urn: string): string {
   const prefix = prefixOf(parseUrn(urn));
   return urn.startsWith(prefix) ? prefix : urn;

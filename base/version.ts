@@ -4,7 +4,7 @@ import { join } from "node:path";
 /** As `engines` in package.json. */
 export const OLDEST_NODE = 22;
 
-/** package.json is two directories above this file, and also above each bundle that contains it. */
+/** Reads package.json, which is two directories above this file and above each bundle. */
 export function version(): string {
   const text = readFileSync(join(__dirname, "..", "..", "package.json"), "utf8");
   // Without zod, which takes longer to load than all of `--help`.

@@ -19,7 +19,7 @@ export interface Commits {
   paths: readonly string[];
 }
 
-/** Undefined if this machine cannot tell: it lacks Git, the checkout or its history. */
+/** Compares HEAD with the fetched commit. Undefined without Git, the checkout or its history. */
 export async function standingOf(
   tree: string,
   { fetched, applied, paths }: Commits,

@@ -50,6 +50,7 @@ export async function instanceOf(
   return isMade ? objects.get(pathIn(namespace)) : undefined;
 }
 
+/** Waits until the flux-operator has made the current spec of the FluxInstance Ready. */
 export const instanceReady = (namespace: string): Gate => ({
   what: `${KIND} ${namespace}/${NAME} is Ready`,
   async look(objects) {

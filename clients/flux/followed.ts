@@ -8,8 +8,8 @@ import { commitIn } from "./fluxObjects";
 import { readFlux, repositoryOfPath } from "./view";
 
 /**
- * `tree`: the GitOps tree, and the directory in it that Flux applies. Also undefined if that is
- * unknown, because a removal may be what repairs a cluster that does not answer.
+ * Finds a commit that Flux follows and the checkout lacks. Also undefined if that is unknown,
+ * because a removal may repair a cluster that does not answer. `path`: what Flux applies.
  */
 export async function findNewerInFlux(
   api: ObjectApi,

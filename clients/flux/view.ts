@@ -58,6 +58,7 @@ export function repositoryOfPath(view: FluxView, path: string): string | undefin
   return other === undefined && source?.startsWith("GitRepository ") ? source : undefined;
 }
 
+/** Lists the objects of these kinds in all namespaces. Default: all kinds of Flux. */
 export async function readFlux(
   api: ObjectApi,
   kinds: readonly Kind[] = Object.keys(KINDS).filter(isKind),

@@ -19,8 +19,8 @@ const CONTROLLERS = [
 ] as const;
 
 /**
- * Example: `kustomize-controller: Kustomization flux-system/apps`. Undefined if no controller of
- * Flux applies the object.
+ * Names the controller of Flux that applies an object, if one does. Example: `kustomize-controller:
+ * Kustomization flux-system/apps`.
  */
 export function fluxWriterIn(labels: Labels): string | undefined {
   for (const [group, controller, kind] of CONTROLLERS) {
@@ -41,7 +41,7 @@ export function controllerOf(writer: string): (typeof CONTROLLERS)[number][1] | 
 const nameOf = (kind: string, { namespace, name }: { namespace: string; name: string }): string =>
   `${kind} ${namespace}/${name}`;
 
-/** `otherwise`: who changes the objects that no controller of Flux applies. */
+/** Maps each object to who changes it. `otherwise`: for objects that Flux does not apply. */
 export function writersOf(
   kind: string,
   objects: readonly { metadata: { namespace: string; name: string; labels: Labels } }[],
@@ -68,7 +68,7 @@ interface ReleaseNames {
   adopter?: { namespace: string; name: string } | undefined;
 }
 
-/** `status`: the status in Helm's record. */
+/** Tells who changes a Helm release and its HelmRelease. `status`: from Helm's record. */
 export function releaseWriters(
   { releaseName, storageNamespace, adopter }: ReleaseNames,
   isHandedOver: boolean,

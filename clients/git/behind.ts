@@ -45,7 +45,7 @@ export interface SitePaths {
   tree: string | undefined;
 }
 
-/** Undefined if Git does not track the file. */
+/** Reads the HEAD of the site file's repository. Undefined if Git does not track the file. */
 export async function readCheckout(siteFile: string): Promise<Checkout | undefined> {
   const directory = dirname(siteFile);
   const [tracked, head = ""] = await Promise.all([

@@ -218,7 +218,6 @@ async function fromRepository(directory: string, question: readonly string[]): P
   }
 }
 
-/** The root of the checkout that a directory is in. */
 export const checkoutOf = (directory: string): Promise<string> =>
   fromRepository(directory, ["--show-toplevel"]);
 

@@ -22,7 +22,7 @@ const SETTINGS = {
   "advice.detachedHead": "false",
 } as const;
 
-/** `directory`: a private directory that is also Git's home. `account`: the login to the server. */
+/** Runs Git with the private `directory` as its home, and `account` as its login. */
 export class Git {
   constructor(
     private readonly directory: string,

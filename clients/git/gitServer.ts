@@ -222,6 +222,7 @@ function foreignOwner(title: string, user: string, owner: string): ProviderError
   );
 }
 
+/** The error for a login that the Git server rejects. `title`: the server, for the message. */
 export function wrongPassword(title: string, user: string): ProviderError {
   return new ProviderError(
     "authentication",

@@ -45,7 +45,7 @@ const podSchema = z.looseObject({
   }),
 });
 
-/** Keeps using the same pod. If that pod has ended, the next stream looks for another one. */
+/** Opens streams to one ready pod of a Service. After a failure, it looks for a pod again. */
 export class ServiceStreams implements Streams {
   private found: PodPort | undefined;
 

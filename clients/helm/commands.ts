@@ -24,15 +24,13 @@ export interface Applying extends CommandTarget {
   timeoutSeconds: number;
 }
 
-/** `replaces`: the release was uninstalled, but its history was kept. */
+/** The arguments of `helm install`. `replaces`: an uninstalled release has kept its history. */
 export function installArgs(applying: Applying, replaces = false): string[] {
   const more = replaces ? ["--replace"] : [];
   return [...applyArgs("install", applying), "--create-namespace", ...more];
 }
 
-/**
- * Uses `--reset-values`. Without it, an upgrade with empty values would keep the previous values.
- */
+/** The arguments of `helm upgrade`. Without the reset, empty values would keep the old ones. */
 export function upgradeArgs(applying: Applying): string[] {
   return [...applyArgs("upgrade", applying), "--reset-values"];
 }

@@ -28,7 +28,10 @@ export interface DryRun {
   secrets: readonly string[];
 }
 
-/** Skips objects whose kind is missing, or is defined by another of the objects. */
+/**
+ * Applies the objects as a dry run, and returns what the API rejects. Skips objects whose kind is
+ * missing, or is defined by another of the objects.
+ */
 export async function refusalsOf(
   api: KubeRequests,
   call: Limits,
@@ -92,6 +95,7 @@ function isCertain(
   }
 }
 
+/** Collects the values of all Secrets, encoded and decoded, so that messages can hide them. */
 export function secretsIn(objects: readonly Applied[]): string[] {
   return objects
     .filter(({ kind }) => kind === "Secret")

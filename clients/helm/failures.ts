@@ -97,6 +97,7 @@ const REMEDIES: readonly [RegExp, string][] = [
   ],
 ];
 
+/** Makes the error for a failed command of Helm. `complained`: its standard error. */
 export function helmFailure(
   doing: string,
   complained: string,
@@ -117,7 +118,7 @@ function errorIn(complained: string): string {
   return error.replace(/Use --debug flag to render out invalid YAML/, "").trim();
 }
 
-/** Also hides the base64 form that Helm writes into the data of a Secret. */
+/** Hides each secret in the text, also in the base64 form that Helm writes into a Secret. */
 export function withoutSecrets(text: string, secrets: readonly string[]): string {
   return secrets
     .filter((secret) => secret.length >= SHORTEST_SECRET)

@@ -196,9 +196,6 @@ function environmentIn(directory: string, kubeconfig: string): NodeJS.ProcessEnv
   };
 }
 
-// Writes the login to a chart's source into Helm's own files. Command-line options would show the
-// password in the process list.
-
 export interface SourceLogin extends ChartLogin {
   chart: SeedChart;
 }
@@ -207,7 +204,10 @@ export interface SourceLogin extends ChartLogin {
 const DOCKER_HUB = "https://index.docker.io/v1/";
 const OF_DOCKER_HUB = ["docker.io", "registry-1.docker.io"];
 
-/** `configuration`: HELM_CONFIG_HOME, a private directory. */
+/**
+ * Writes the login to a chart's source into `configuration`, a private HELM_CONFIG_HOME.
+ * Command-line options would show the password in the process list.
+ */
 export function writeLogin(configuration: string, login: SourceLogin): void {
   const { chart, username, password, passCredentials = false } = login;
   if (chart.kind === "repository") {

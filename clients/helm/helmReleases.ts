@@ -45,7 +45,7 @@ export interface HelmRelease {
   revisions: number[];
 }
 
-/** Undefined if its release is in another cluster. */
+/** Parses a HelmRelease of Flux. Undefined if its release is in another cluster. */
 export function helmReleaseOf(object: KubeObject): HelmRelease | undefined {
   const { name, namespace, labels } = object.metadata;
   const { spec, status } = helmRelease.parse(object);

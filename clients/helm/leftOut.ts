@@ -48,13 +48,13 @@ export async function leavingOut<T>(
   }
 }
 
-/** The description keeps the kinds in the release's record, where `helm history` shows them. */
+/** The flags that leave these kinds out, and record them where `helm history` shows them. */
 export const leftOutArgs = (kinds: readonly string[]): string[] =>
   kinds.length === 0
     ? []
     : [`--post-renderer=${PLUGIN}`, `--description=${DESCRIPTION}${kinds.join(" ")}`];
 
-/** The kinds that a revision lacks. */
+/** Reads from the description of a revision which kinds it has left out. */
 export const leftOutOf = ({ description }: { description: string }): string[] =>
   description.startsWith(DESCRIPTION) ? description.slice(DESCRIPTION.length).split(" ") : [];
 

@@ -26,7 +26,7 @@ export interface Manifest {
   content: unknown;
 }
 
-/** `namespace`: of the release, for objects that state none. */
+/** Parses a YAML stream of objects. Those without a namespace get `namespace`. */
 export async function parseManifests(text: string, namespace: string): Promise<Manifest[]> {
   return (await yamlDocuments(text)).flatMap(objectsIn).map((one) => manifestOf(one, namespace));
 }

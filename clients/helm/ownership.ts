@@ -13,18 +13,17 @@ const LONGEST = 63;
 const HASH = 10;
 const VALID = /^[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?$/;
 
-/** `urn`: of any resource of the stack. */
+/** The labels that mark a release as created by the stack of `urn`. */
 export function ownerLabels(urn: string): Labels {
   const { stack, project } = parseUrn(urn);
   return { [STACK_LABEL]: labelValue(stack), [PROJECT_LABEL]: labelValue(project) };
 }
 
-/** Whether the stack of `urn` created the release. */
 export function isOurs(labels: Labels, urn: string): boolean {
   return Object.entries(ownerLabels(urn)).every(([key, value]) => labels[key] === value);
 }
 
-/** `PROJECT/STACK`. Undefined if no stack created the release. */
+/** The stack that created a release, as `PROJECT/STACK`. Undefined if no stack did. */
 export function stackIn(labels: Labels): string | undefined {
   const stack = labels[STACK_LABEL];
   return stack && `${labels[PROJECT_LABEL] ?? ""}/${stack}`;

@@ -48,7 +48,7 @@ export interface Release {
   secret: KubeObject;
 }
 
-/** Undefined if the Secret is not a readable record. */
+/** Decodes the record of a release from its Secret. Undefined if it is unreadable. */
 export function releaseOf(secret: KubeObject): Release | undefined {
   const { labels, namespace } = secret.metadata;
   const parsed = stored.safeParse(decoded(secret));

@@ -20,7 +20,7 @@ export function keyParameters(operatorKeys: readonly string[], now: Date): Recor
   };
 }
 
-/** `call.urn` must be the URN of the `MicroVm`, because only its owner may do this. */
+/** Lets these keys log in to a guest for `KEY_HOURS`. `call.urn` must be the owning `MicroVm`. */
 export async function authorizeInGuest(
   host: Hypervisor,
   call: Call,

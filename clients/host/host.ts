@@ -33,7 +33,7 @@ export interface HostOptions<F extends Taken> {
   unreachableSeconds?: number;
 }
 
-/** A hypervisor, or a guest that is reached through one. Both use the same code. */
+/** Reads and changes a hypervisor, or a guest that is reached through one. */
 export class Host<F extends Taken> {
   private readonly facts: FactsCache<F>;
 

@@ -87,7 +87,7 @@ export function hasIdentity({ hasData, identity }: Having): boolean {
   return !isFuture(identity.begins) && identity.expires.getTime() > Date.now();
 }
 
-/** `found`: the CA of a controller. Accepts any CA as long as none is recorded. */
+/** Whether a controller has the recorded CA. Any CA matches as long as none is recorded. */
 export function isOfCluster(recorded: string | undefined, found: string | undefined): boolean {
   return recorded === undefined || found === recorded;
 }

@@ -92,7 +92,6 @@ export function controllersOf<T extends { role: K0sRole }>(members: readonly T[]
   return members.filter(({ role }) => isController(role));
 }
 
-/** Members that run only workloads. */
 export function workersOf<T extends { role: K0sRole }>(members: readonly T[]): T[] {
   return members.filter(({ role }) => !isController(role));
 }

@@ -12,6 +12,7 @@ export interface Registration {
  */
 const TOPOLOGY = /^topology\.(kubernetes\.io\/(zone|region)$|rook\.io\/)/;
 
+/** Selects all taints and the topology labels of a node, for the flags of its kubelet. */
 export function registrationOf({
   taints = [],
   labels = {},

@@ -124,6 +124,7 @@ export class Applier {
   }
 }
 
+/** The path of an object in the API. A kind without namespaces ignores `namespace`. */
 export function objectPath(
   apiVersion: string,
   kind: Kinds[number],

@@ -37,7 +37,6 @@ export interface ApiAnswer {
   body: string;
 }
 
-/** A controller, and how to reach its API. */
 /** A client certificate with all rights, in PEM. Secret: it is kept only in memory. */
 export interface Identity {
   ca: string;
@@ -47,6 +46,7 @@ export interface Identity {
   expires: Date;
 }
 
+/** A controller, and how to reach its API. */
 export interface Endpoint {
   name: string;
   address: string;

@@ -72,7 +72,7 @@ const onNode = ({ name }: KubeNode): Record<string, string> => ({
   fieldSelector: `spec.nodeName=${name}`,
 });
 
-/** Empty in a cluster without Cilium and Rook. */
+/** Lists the ready pods of Cilium and Ceph on a node, as duties. Empty without those add-ons. */
 export async function workingDuties(objects: ObjectApi, node: KubeNode): Promise<Duty[]> {
   const hasDuty = ({ metadata }: KubeObject): boolean =>
     Object.entries(metadata.labels).some((label) => LABELS.includes(label.join("=")));
@@ -80,7 +80,7 @@ export async function workingDuties(objects: ObjectApi, node: KubeNode): Promise
   return pods.filter(hasDuty).flatMap((one) => dutyOf(one, node));
 }
 
-/** A damaged annotation counts as removed. */
+/** Reads the duties from the node's annotation. A damaged one counts as removed. */
 export function recordedDuties({ annotations }: KubeNode): Duty[] {
   return parseAs(z.array(duty), annotations[DUTIES]) ?? [];
 }

@@ -40,7 +40,7 @@ export class ApiFailure extends Error {
   }
 }
 
-/** `body`: a Status object of Kubernetes, or the text of a proxy. */
+/** Makes the error for a failed request. `body`: a Status object, or the text of a proxy. */
 export function failureOf(code: number, body: string): ApiFailure {
   const { message, reason, details } = parsed(body);
   const causes = (details?.causes ?? []).map((one) => one.reason);
@@ -76,7 +76,7 @@ function remedyOf(error: ApiFailure): string | undefined {
   return isNamespaceEnding(error) ? NAMESPACE_ENDING : undefined;
 }
 
-/** Each cause begins with the name of its controller. `errors`: those of the connections. */
+/** The error if no controller answers. Each cause begins with the name of its controller. */
 export function noAnswer(
   cluster: string,
   causes: readonly string[],
@@ -106,7 +106,7 @@ export function noAnswer(
   );
 }
 
-/** Kubernetes quotes the values that it rejects, and they may derive from secrets. */
+/** Removes the rejected values that Kubernetes quotes, because they may derive from secrets. */
 export function withoutValues(message: string): string {
   return message
     .replace(/(for bound claims)\n[^]*/, "$1")

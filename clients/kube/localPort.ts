@@ -11,6 +11,7 @@ export interface Streams {
   open(limits: Limits): Promise<Duplex>;
 }
 
+/** Runs the work with a local port that forwards to `streams`, and then closes all connections. */
 export async function withLocalPort<T>(
   streams: Streams,
   limits: Limits,

@@ -36,7 +36,7 @@ export async function resetNetworkProbe(
 
 const withoutAddress = z.object({ phase: z.literal("Pending"), podIP: z.undefined().optional() });
 
-/** The node's probe in words, if it waits for its address. */
+/** Names the node's probe pod if it still waits for its address. Otherwise empty. */
 export async function waitingProbe(objects: ObjectApi, node: string): Promise<string[]> {
   const pod = await objects.get(`${PODS}/${PREFIX}${node}`);
   const waits = withoutAddress.safeParse(pod?.status).success;

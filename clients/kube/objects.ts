@@ -117,7 +117,7 @@ const taintOf = ({ key, value, effect, timeAdded }: z.infer<typeof taint>): Tain
   ...(timeAdded !== undefined && { timeAdded: timeAdded.toISOString() }),
 });
 
-/** `key=value:Effect`, or `key:Effect`. */
+/** Parses `key=value:Effect` or `key:Effect`. */
 export function parseTaint(text: string): Taint {
   const [, key = "", value = "", effect = ""] = /^([^=:]+)(?:=([^:]*))?:(\w+)$/.exec(text) ?? [];
   return { key, value, effect };
@@ -324,10 +324,7 @@ export function budgetOf(object: unknown): Budget {
   };
 }
 
-/**
- * Follows the rules of Kubernetes: all requirements must match, and an empty selector matches
- * everything.
- */
+/** Whether the labels meet all requirements. An empty selector matches all, as in Kubernetes. */
 export function selects({ matchLabels, matchExpressions }: Selector, labels: Labels): boolean {
   return (
     Object.entries(matchLabels).every(([key, value]) => labels[key] === value) &&

@@ -25,7 +25,7 @@ const ERROR = 1;
 /** The first message of each channel contains the number of the port. */
 const PORT_BYTES = 2;
 
-/** Throws if the API server cannot reach the node. Later failures end the stream with an error. */
+/** Opens a stream to a pod. Throws if its node is unreachable. Later failures end the stream. */
 export async function forwardedStream(
   limits: Limits,
   connection: ApiConnection,

@@ -10,7 +10,7 @@ const READY_SECONDS = 10;
 /** The API server runs, but cannot serve objects. */
 export class NotReady extends Error {}
 
-/** Throws why the API is not ready. */
+/** Asks /readyz, and throws the reason if the API is not ready. */
 export async function requireReady(connection: ApiConnection, limits: Limits): Promise<void> {
   const request = { method: "GET", path: "/readyz", headers: {} };
   const { status, body } = await connection.request(within(limits, READY_SECONDS), request);

@@ -67,12 +67,12 @@ export function servicePoolOf(object: KubeObject): ServicePool {
   };
 }
 
-/** Without the pools that have no address. */
+/** Lists Cilium's pools that have at least one address. */
 export async function listPools(objects: ObjectApi): Promise<ServicePool[]> {
   return (await objects.list(POOLS)).map(servicePoolOf).filter(({ spans }) => spans.length > 0);
 }
 
-/** Only the policies that announce the addresses of load balancers. */
+/** Lists Cilium's policies that announce the addresses of load balancers. */
 export async function listPolicies(objects: ObjectApi): Promise<AnnouncementPolicy[]> {
   const policies = (await objects.list(POLICIES)).map(({ spec }) => policySpec.parse(spec ?? {}));
   return policies.filter(({ loadBalancerIPs }) => loadBalancerIPs);

@@ -56,7 +56,7 @@ const service = z.object({
 
 const lease = z.object({ holderIdentity: z.string().default("") });
 
-/** One request, and a second one if a Service has an address. Sorted by name. */
+/** Lists the Services by name. If one has an address, a second request finds their nodes. */
 export async function listBalancedServices(objects: ObjectApi): Promise<BalancedService[]> {
   const query = { fieldSelector: "spec.type=LoadBalancer", limit: String(PAGE) };
   const services = (await objects.list("/api/v1/services", query)).flatMap(balancedServiceOf);
@@ -84,7 +84,7 @@ async function leaseHolders(objects: ObjectApi): Promise<Map<string, string>> {
   return holders;
 }
 
-/** Empty for a Service of another type. */
+/** Parses a Service of the type LoadBalancer. Empty for another type. */
 export function balancedServiceOf(object: KubeObject): BalancedService[] {
   const { namespace, name, labels, annotations } = object.metadata;
   const { spec, status } = service.parse(object);

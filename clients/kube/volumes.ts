@@ -76,7 +76,6 @@ export interface ClaimName {
   name: string;
 }
 
-/** `NAMESPACE/NAME`. */
 export const claimText = ({ namespace, name }: ClaimName): string => `${namespace}/${name}`;
 
 export const claimsPath = (namespace: string): string =>
@@ -116,11 +115,11 @@ export const volumePath = ({ metadata }: PersistentVolume): string => `${VOLUMES
 export const isRetained = ({ spec }: PersistentVolume): boolean =>
   spec.persistentVolumeReclaimPolicy === "Retain";
 
-/** Its claim was deleted. The phase alone may be stale, because a controller writes it later. */
+/** Whether its claim was deleted. The phase alone may be stale: a controller writes it later. */
 export const isReleased = ({ spec, status }: PersistentVolume): boolean =>
   status.phase === "Released" && spec.claimRef.uid !== "";
 
-/** It waits for the next claim with the name in its `claimRef`. */
+/** Whether it waits for the next claim with the name in its `claimRef`. */
 export const isReserved = ({ spec: { claimRef } }: PersistentVolume): boolean =>
   claimRef.name !== "" && claimRef.uid === "";
 

@@ -122,7 +122,7 @@ async function look(
 const isRefusal = (error: unknown): error is ApiFailure =>
   error instanceof ApiFailure && error.code >= 500;
 
-/** Empty if they cannot be read. */
+/** Like `reasonsOf`, with its own time limit. Empty if the reasons cannot be read. */
 export async function reasonsFor(
   call: Call,
   cluster: GateCluster,

@@ -8,7 +8,7 @@ import type { Gate, Unmet } from "./gate";
 const NODES = "/api/v1/nodes";
 const DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class";
 
-/** `stopped`: nodes that may be down. */
+/** Open if all nodes are Ready, except those in `stopped`. */
 export const nodesReady = (stopped: ReadonlySet<string>): Gate => ({
   what: "all nodes are Ready",
   async look(objects) {
@@ -24,13 +24,12 @@ export const nodesReady = (stopped: ReadonlySet<string>): Gate => ({
   },
 });
 
-/** How many of these nodes are not Ready. */
 export async function countDown(objects: ObjectApi, names: ReadonlySet<string>): Promise<number> {
   const nodes = await objects.list(NODES);
   return nodes.filter((node) => names.has(node.metadata.name) && !isTrue(node, "Ready")).length;
 }
 
-/** `name`: `helmreleases.helm.toolkit.fluxcd.io` */
+/** Open if the API serves the CRD, for example `helmreleases.helm.toolkit.fluxcd.io`. */
 export const crdEstablished = (name: string): Gate => ({
   what: `CRD ${name} is established`,
   async look(objects) {
@@ -46,7 +45,7 @@ const CLASSES = "/apis/storage.k8s.io/v1/storageclasses";
 const isDefault = ({ metadata }: KubeObject): boolean =>
   metadata.annotations[DEFAULT_CLASS] === "true";
 
-/** Of several default classes, Kubernetes uses the newest. */
+/** Finds the default StorageClass. Of several, Kubernetes uses the newest. */
 export async function findDefaultClass(objects: ObjectApi): Promise<KubeObject | undefined> {
   const created = ({ metadata }: KubeObject): number =>
     Date.parse(String(metadata["creationTimestamp"]));
@@ -78,7 +77,7 @@ const ceph = z.object({
 /** Rook 1.16 may never record the generation of a changed CephCluster. */
 const STALE_MS = 120_000;
 
-/** A CephCluster is Ready even without any OSD, and with pools that take no write. */
+/** Open if Ceph has its OSDs and takes writes. A CephCluster can be Ready without either. */
 export function cephReady(namespace: string, name: string, osds: number, needsWrites = true): Gate {
   let staleSince: number | undefined;
   return {

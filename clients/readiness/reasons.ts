@@ -54,6 +54,7 @@ const event = z.object({
   eventTime: z.string().nullish(),
 });
 
+/** Collects the bad conditions and the warning events of the subjects, one line for each. */
 export async function reasonsOf(
   objects: ObjectApi,
   subjects: readonly Subject[],

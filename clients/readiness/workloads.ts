@@ -43,8 +43,8 @@ export function workloadReady(wanted: Workload, stopped: ReadonlySet<string> = n
 }
 
 /**
- * `down`: the number of nodes that may be down. Kubernetes also counts the pods that a DaemonSet
- * should have there. Pure.
+ * Why not all pods are ready and updated. Undefined if they are. `down`: the number of nodes that
+ * may be down, whose pods Kubernetes still counts for a DaemonSet. Pure.
  */
 export function unmetBy(object: KubeObject, down = 0): Unmet | undefined {
   const { spec, status } = workload.parse(object);

@@ -23,7 +23,7 @@ export const MESSAGE_BYTES = 32 * 1024;
 
 export type Send = (type: number, ...fields: Buffer[]) => void;
 
-/** It closes when the host has closed it and its output has been read. */
+/** A session or a tunnel. It closes when the host has closed it and its output has been read. */
 export class Channel extends Duplex {
   readonly stderr = new Readable({ read: () => undefined });
   /** Null until the command has ended, and if a signal or a lost connection has ended it. */

@@ -38,7 +38,7 @@ const DOING: Record<Stage, string> = {
   authenticating: "logging in to",
 };
 
-/** sshd ends a connection after MaxAuthTries keys. The other keys get a new connection. */
+/** Logs in on one route. After sshd's MaxAuthTries, the other keys get a new connection. */
 export async function handshake(peer: Peer, keys: Keyring, wait: Wait): Promise<Client> {
   const { name, hostKey, route, advice } = peer;
   for (let offer = await keys.next(wait.signal); ;) {

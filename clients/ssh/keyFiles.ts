@@ -20,9 +20,10 @@ export interface KeyFile {
 
 export const MISSING = "does not exist";
 
-/** OpenSSH rejects carriage returns, and a key without a last line break. */
+/** Removes carriage returns and adds a last line break, as OpenSSH requires. */
 export const keyText = (text: string): string => `${text.trim().replaceAll("\r", "")}\n`;
 
+/** Reads a key and its public part. A missing or unusable file gives a `problem`, not an error. */
 export function readKeyFile(name: string): KeyFile {
   let file: KeyFile;
   try {
@@ -37,6 +38,7 @@ export function readKeyFile(name: string): KeyFile {
   return { ...file, publicKey: file.publicKey ?? readPublicKey(`${name}.pub`) };
 }
 
+/** Parses a private key in OpenSSH's format or in PEM. `problem` says why it cannot sign. */
 export function parseKeyFile(name: string, text: string): KeyFile {
   const shared = publicKeyIn(text);
   if (shared !== undefined) {
@@ -61,7 +63,7 @@ function pemKeyIn(text: string): { publicKey?: PublicKey | undefined; isEncrypte
   }
 }
 
-/** Undefined if the file has no key or certificate. */
+/** Reads a public key or a certificate. Undefined if the file has neither. */
 export function readPublicKey(file: string): PublicKey | undefined {
   return ifPossible(() => publicKeyIn(readFileSync(file, "utf8")));
 }

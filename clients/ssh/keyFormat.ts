@@ -4,7 +4,7 @@ import { MAGIC, strings, uint32 } from "../../contract/guestKey";
 
 export { strings, uint32 };
 
-/** Its methods throw a RangeError at the end of the bytes. */
+/** Reads the fields of SSH's binary format. Throws a RangeError at the end of the bytes. */
 export class Reader {
   constructor(private rest: Buffer) {}
 
@@ -50,7 +50,7 @@ function withoutCertificate(name: string): string {
 
 export const isSecurityKey = (type: string): boolean => type.startsWith("sk-");
 
-/** Undefined if it is damaged. */
+/** Parses the bytes of a public key or a certificate. Undefined if they are damaged. */
 export function parseBlob(blob: Buffer): PublicKey | undefined {
   return unlessCut(() => {
     const reader = new Reader(blob);
@@ -71,7 +71,7 @@ export function parseBlob(blob: Buffer): PublicKey | undefined {
 
 const PRIVATE_KEY = /-----BEGIN OPENSSH PRIVATE KEY-----([^-]+)-----END/;
 
-/** From `TYPE BASE64`. */
+/** Parses `TYPE BASE64`. */
 export function publicKeyIn(text: string): PublicKey | undefined {
   return parseBlob(Buffer.from(text.trim().split(/\s+/)[1] ?? "", "base64"));
 }
@@ -105,7 +105,7 @@ export function blobOf({ kty, crv = "", e, n, x, y }: JsonWebKey): Buffer {
   return strings(`ecdsa-sha2-${curve}`, curve, point);
 }
 
-/** As in a file KEY.pub. */
+/** Formats a key as in a file KEY.pub. */
 export const lineOf = ({ type, blob }: PublicKey): string => `${type} ${blob.toString("base64")}\n`;
 
 function unlessCut<T>(read: () => T): T | undefined {

@@ -69,7 +69,7 @@ export function wrongKeyIn({ shown }: Progress, hostKey: string): string | undef
   return shown === fingerprint(keyBlob(hostKey)) ? undefined : shown;
 }
 
-/** The error that the caller sees. */
+/** Turns a failed login into an error with its cause and its remedy. */
 export function loginError(
   where: string,
   { user, hostKey, proxy }: Pick<Route, "user" | "proxy"> & { hostKey: string },

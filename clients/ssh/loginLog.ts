@@ -33,10 +33,14 @@ const STAGES: readonly [Stage, RegExp][] = [
 const NO_MESSAGE = /^(debug\d|OpenSSH_|\*\* |$)|UNKNOWN port/;
 const LAST_LINES = 5;
 
-/** OpenSSH looks for a key only after the host has proved its own. No host knows this directory. */
+/**
+ * Whether OpenSSH has looked for a key in `directory`, which it does only after the host has proved
+ * its own. No host knows that directory, so none can forge the line.
+ */
 export const hasSoughtKey = (log: string, directory: string): boolean =>
   new RegExp(`(no such identity|Will attempt key): .*${basename(directory)}`).test(log);
 
+/** Reads how far a login has come, and which keys it has used. */
 export function progressIn(log: string): Progress {
   const all = (words: RegExp): string[] =>
     [...log.matchAll(words)].map(([, text = ""]) => printable(text));

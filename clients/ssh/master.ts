@@ -44,7 +44,7 @@ export interface MasterOptions {
   signal: AbortSignal;
 }
 
-/** Returns the control socket, whose end also ends the master. Undefined if the login failed. */
+/** Logs in, and returns the control socket, whose end ends the master. Undefined on failure. */
 export async function startMaster(options: MasterOptions): Promise<Socket | undefined> {
   const { directory, needsUserShell, onLog, signal } = options;
   if (signal.aborted) return undefined;

@@ -5,7 +5,7 @@ import { Keyring, keysOf } from "./authentication";
 import { logins } from "./routes";
 import { NO_KEYS } from "./userConfig";
 
-/** In base64, as in authorized_keys. Call it after a login, which reads the user's settings. */
+/** Lists the keys in base64. Call it after a login, which reads the user's settings. */
 export async function ownKeys(
   hop: SshHop,
   config: ProviderConfig,

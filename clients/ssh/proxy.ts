@@ -16,7 +16,7 @@ const MOST_JUMPS = 8;
 /** Nobody can answer a question, and an unknown key is never accepted. */
 const STRICT = ["BatchMode=yes", "StrictHostKeyChecking=yes", "ControlMaster=no", "LogLevel=ERROR"];
 
-/** `pins`: the hosts of the site. Rejects if the settings cannot be followed. */
+/** Makes the proxy command, or rejects if the settings are unusable. `pins`: the site's hosts. */
 export async function proxyOf(settings: Settings, pins: SshHop[]): Promise<Proxy | undefined> {
   const { proxyJump, proxyCommand, passesDescriptor } = settings;
   if (proxyJump !== undefined) {

@@ -45,7 +45,7 @@ const FAULTS: readonly { words: RegExp; reason: Cause; what: string; remedy: str
   },
 ];
 
-/** `stderr`: already printable. Undefined if it shows no known cause. */
+/** Recognizes a failure of sudo or the login shell in `stderr`, which must be printable. */
 export function shellError(name: string, stderr: string): ProviderError | undefined {
   const lines = stderr.split("\n").map((line) => line.trim());
   for (const { words, reason, what, remedy } of FAULTS) {

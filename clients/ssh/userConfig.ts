@@ -83,7 +83,7 @@ export function argumentsOf({ host, user, port }: Destination): string[] {
   return [...login, ...(port === undefined ? [] : ["-p", String(port)]), "--", host];
 }
 
-/** Undefined without OpenSSH, or if the user has turned it off. Rejects if `ssh -G` fails. */
+/** Runs `ssh -G`, and rejects if it fails. Undefined without OpenSSH, or if it is turned off. */
 export async function readSettings(to: Destination): Promise<Settings | undefined> {
   return process.env[CONFIG_VARIABLE] === "none" ? undefined : settingsOf(to);
 }

@@ -70,7 +70,7 @@ export interface Shortage {
   isFull: boolean;
 }
 
-/** Shares that are still available. Below the first one, a kubelet begins to evict pods. */
+/** The free share of a file system. Below NEARLY_FULL, a kubelet begins to evict pods. */
 const NEARLY_FULL = 0.15;
 const FULL = 0.01;
 
@@ -89,10 +89,7 @@ const alarmName = z
 /** etcd leaves out the list if there are no alarms. */
 const alarmList = z.object({ alarms: z.array(z.object({ alarm: alarmName })).default([]) });
 
-/**
- * `lines`: the fields of the probe's `k0s` lines, without the word `k0s`. Undefined if the guest
- * has no unit k0s.
- */
+/** Parses the probe's `k0s` lines, without that word. Undefined if the guest has no unit k0s. */
 export function parseK0sFacts(lines: readonly (readonly string[])[]): K0sFacts | undefined {
   const fields = new Map(lines.map(([key = "", value = ""]) => [key, value]));
   const field = (key: string): string | undefined => fields.get(key);

@@ -20,6 +20,7 @@ export interface LoginFacts {
   homeKeys: string[];
 }
 
+/** Parses how the provider's session reaches the host, and which user it has. */
 export function parseLogin(lines: readonly string[]): LoginFacts {
   const of = (kind: string): string[] =>
     lines.filter((line) => line.startsWith(`${kind}\t`)).map((line) => line.slice(kind.length + 1));

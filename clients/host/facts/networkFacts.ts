@@ -42,7 +42,7 @@ export const NETWORK_SHAPES: readonly [string, readonly RegExp[]][] = [
   ...FIREWALL_SHAPES,
 ];
 
-/** Undefined if the host has printed no address, and so none of these facts. */
+/** Parses addresses, networks, taps and firewall. Undefined if the host printed no address. */
 export function parseNetworks(of: Rows): NetworkFacts | undefined {
   if (of("address").length === 0) return undefined;
   const taps = of("joined").map(([tap = "", words = ""]): [string, TapJoin] => {

@@ -18,6 +18,7 @@ export const OPEN_IMAGE_SHAPES: readonly [string, readonly RegExp[]][] = [
   ["closed-image", [/^\//]],
 ];
 
+/** Lists the images that were replaced or deleted while their VM has them open. */
 export function parseReplacedImages(of: Rows): ReplacedImage[] {
   return of("replaced-image").map(([key = "", path = "", descriptor = "", name = ""]) => ({
     key,

@@ -21,6 +21,7 @@ export interface PciDevice {
 const stated = (field: string | undefined): string | undefined =>
   field === "-" ? undefined : field;
 
+/** Lists the PCI devices with their IOMMU group, their driver and their users. */
 export function parsePciDevices(answer: readonly (readonly string[])[]): PciDevice[] {
   const rows = answer.map((row) => row.map(printable));
   const about = (kind: string, subject?: string): string[][] =>

@@ -42,7 +42,7 @@ export const SYSTEM_SHAPES: [string, RegExp[]][] = [
 /** A change of these parts requires a reboot, as in NixOS's system.autoUpgrade.allowReboot. */
 const BOOT_PARTS = ["kernel", "initrd", "kernel-modules"];
 
-/** `one` returns the field of a kind, or of a kind and a key; empty if there is none. */
+/** Parses the host's NixOS systems. `one` returns the field of a kind and a key, or is empty. */
 export function parseSystem(one: (kind: string, key?: string) => string): SystemFact {
   const systemAt = (key: string): string => {
     const target = one("system", key);

@@ -105,6 +105,7 @@ export function malformedOfGuest([kind = "", vm = ""]: readonly string[]): strin
   return what === undefined || !PLAIN.test(vm) ? undefined : [MALFORMED, vm, what];
 }
 
+/** Collects the facts of each VM on the host, by the name of the VM. */
 export function parseVms(of: Rows): Map<string, VmFact> {
   const vms = new Map<string, VmFact>();
   const autostart = new Set(of("autostart").map((row) => row[0]));

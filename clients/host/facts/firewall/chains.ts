@@ -57,7 +57,7 @@ export const applies = ({ conditions }: Rule): Condition =>
 
 export const hasReversePath: Condition = (packet) => (packet.failsReversePath ? false : undefined);
 
-/** For a rule about the sender or the receiver. */
+/** Whether the packet's sender or receiver is in the range. Only a mismatch can be known. */
 export function hasAddressIn({ elsewhere = [] }: Packet, range: string): Answer {
   if (!isIp(range) && !isCidr(range)) return undefined;
   const covers = (one: string): boolean =>

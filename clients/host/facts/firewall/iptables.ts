@@ -13,7 +13,7 @@ const TARGETS = new Map<string, Action>([
 /** Mark -> the rules that set it. Tailscale accepts what it has marked. */
 type Markers = Map<string, Rule[]>;
 
-/** A table without its last line was cut off, and is left out. */
+/** Parses the chains of all tables. A table without its last line was cut off, and is left out. */
 export function parseIptables(lines: readonly string[]): Chain[] {
   const complete: Chain[] = [];
   const chains = new Map<string, Chain>();

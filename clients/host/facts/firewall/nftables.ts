@@ -25,7 +25,7 @@ const listOf = (value: unknown): unknown[] => (Array.isArray(value) ? value : [v
 
 const objectsOf = (json: string) => ruleset.safeParse(parseJson(json)).data?.nftables ?? [];
 
-/** The chains that see IPv4. Output that was cut off has none. */
+/** Parses the chains that see IPv4. Output that was cut off has none. */
 export function parseNftables(json: string): Chain[] {
   const active = new Set<string>();
   const chains = new Map<string, Chain>();
