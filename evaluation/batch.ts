@@ -85,8 +85,7 @@ export class NixBatch {
     const { references } = this;
     const apply = selection(this.pending, this.marker);
     try {
-      const printed = await evaluateBatch(run, references, { ...this.files, apply, heapMiB }).then(
-        (result) => result,
+      const printed = await evaluateBatch(run, references, { ...this.files, apply, heapMiB }).catch(
         (error: unknown) => ({ error }),
       );
       const rest = this.readLog();

@@ -4,7 +4,7 @@ import { stripVTControlCharacters } from "node:util";
 import { z } from "zod";
 import { parseJson } from "../contract/json";
 
-export interface NixLogLine {
+interface NixLogLine {
   text: string;
   /** Whether Nix prints it only with `--verbose`. */
   isVerbose: boolean;

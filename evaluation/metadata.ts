@@ -14,7 +14,7 @@ const locked = z.looseObject({
   path: z.string().optional(),
   url: z.string().optional(),
 });
-export type LockedTree = z.infer<typeof locked>;
+type LockedTree = z.infer<typeof locked>;
 const node = z.looseObject({
   locked: locked.optional(),
   flake: z.boolean().optional(),

@@ -3,12 +3,11 @@ import { readFileSync } from "node:fs";
 import { z } from "zod";
 import { outputOf } from "../base/process";
 import { withoutConfiguration } from "../base/programs";
-import { messageOf } from "../contract/errors";
 import { plural } from "../contract/plural";
 import { FLAKE_OUTPUT } from "./output";
 
 /** What a command has printed. */
-export interface ShellOutput {
+interface ShellOutput {
   stdout: string;
   stderr: string;
 }
@@ -87,7 +86,7 @@ export async function nixConfigOf(run: RunShell, file: string): Promise<string> 
 export const nixValue = (value: unknown): string =>
   `builtins.fromJSON "${JSON.stringify(value).replace(/["\\$]/g, "\\$&")}"`;
 
-export interface BatchOptions {
+interface BatchOptions {
   /** A Nix function of the output, without comments. It is passed as one line. */
   apply: string;
   /** Files that receive the messages and the process ID of Nix. */
@@ -138,8 +137,7 @@ const LAST_LINES = 140;
  * Nix's own message without the command before it. A long trace is cut in the middle, since the
  * error is at one end and the machine's name at the other; which one depends on Nix's version.
  */
-export function nixMessage(error: unknown): string {
-  const message = messageOf(error);
+export function nixMessage(message: string): string {
   const words = message.replace(/^.*?running "(?:[^"\\]|\\.)*":\n/s, "").trim();
   const lines = words.split("\n");
   const left = lines.length - FIRST_LINES - LAST_LINES;

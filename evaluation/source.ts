@@ -27,7 +27,7 @@ export interface FlakeSnapshot {
   inputs: LockGraph;
 }
 
-export interface FlakeSource {
+interface FlakeSource {
   /** For a plain evaluation. */
   references: NixReferences;
   /** Without it nothing is cached, and `fault` says why. */

@@ -28,7 +28,7 @@ import type { ReadSeed } from "./seeds";
 import type { TreeContext } from "./releases/context";
 
 /** The Secrets that the program creates. */
-export interface MadeSecrets {
+interface MadeSecrets {
   ageKey?: unknown;
   clusterSecrets?: unknown;
 }
@@ -45,7 +45,7 @@ export async function conflictFaults(
   // Objects without a Kustomization belong to Pulumi.
   const applied = tree.objects.filter(({ origin }) => origin.kustomization !== "");
   const objects = applied.filter((one) => made.some((own) => isSame(own, one))).map(objectFault);
-  const stated = statedBy(seeds);
+  const stated = seeds.flatMap(statedBy);
   // If there are no such releases, nothing needs to be decrypted.
   const toCompare = stated.length === 0 ? [] : applied.filter(isHelmRelease);
   const read = await Promise.all([
@@ -116,11 +116,8 @@ interface Stated {
 }
 
 /** The releases that the site defines itself, instead of the tree. */
-function statedBy(seeds: readonly ReadSeed[]): Stated[] {
-  const all = seeds.flatMap(({ name, releases }) =>
-    releases.map(({ release }) => ({ seed: name, release })),
-  );
-  return all.filter(({ release }) => release.adopter === undefined);
+function statedBy({ name: seed, releases }: ReadSeed): Stated[] {
+  return releases.flatMap(({ release }) => (release.adopter ? [] : { seed, release }));
 }
 
 /**

@@ -25,13 +25,14 @@ import type { Programs } from "./tree/commands";
 import { isUnavailable } from "./tree/inputs";
 import { withinLimits } from "./tree/kustomize";
 import { LimitError } from "./tree/limits";
+import { namespaced } from "./tree/settle";
 import { sourceKeyOf } from "./tree/sources";
 import { withTree } from "./tree/tree";
 import { assumptions, brokenBuildsText, unreadSuffix, unreadWarnings } from "./tree/unread";
 import type { Tree, Unread } from "./tree/walk";
 import { pathOf } from "./tree/build";
 import { textsAt } from "./tree/json";
-import { FLUX_GROUPS, groupOf, isSame, keyOf } from "./tree/objects";
+import { isKustomization, isSame, keyOf } from "./tree/objects";
 import { FLUX_NAMESPACE, FLUX_SYNC } from "./tree/pulumiObjects";
 import type { ObjectKey } from "./tree/objects";
 
@@ -57,7 +58,7 @@ export interface Reader {
 }
 
 /** The repository that the tree is in. */
-export interface TreeRepository {
+interface TreeRepository {
   /** The repository's root, or the tree's root if the tree is in no Git repository. */
   directory: string;
   /** `path` of the root Kustomization, relative to the root. */
@@ -243,10 +244,7 @@ async function pathsRead(
 ): Promise<string[]> {
   const skipped = unread.filter(({ isFault }) => !isFault).map((one) => one.kustomization);
   const followed = objects.filter(
-    (one) =>
-      one.kind === "Kustomization" &&
-      groupOf(one) === FLUX_GROUPS.kustomize &&
-      !skipped.includes(`${one.namespace}/${one.name}`),
+    (one) => isKustomization(one) && !skipped.includes(namespaced(one)),
   );
   const built = followed.map(async ({ read }) => {
     const { object } = await read();

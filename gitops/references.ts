@@ -89,7 +89,7 @@ async function madeBy({ objects, root = {} }: Tree): Promise<(key: ObjectKey) =>
     (hasGenerator && key.kind === "ExternalArtifact");
 }
 
-export const isDependency = ({ path }: Reference): boolean => path[1] === "dependsOn";
+const isDependency = ({ path }: Reference): boolean => path[1] === "dependsOn";
 
 /**
  * The open references that other checks report: the source of a Kustomization, which the reader

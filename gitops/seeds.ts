@@ -11,7 +11,7 @@ import { at, isMap, merged, sortedJson } from "./tree/json";
 import type { Json, JsonMap } from "./tree/json";
 import { shown } from "./tree/objects";
 import type { TreeObject } from "./tree/objects";
-import { plainObjects } from "./tree/settle";
+import { namespaced, plainObjects } from "./tree/settle";
 import { unlessUnread } from "./tree/unread";
 import { cephMisfits } from "./releases/ceph/fit";
 import { diskFaults, osdsOf } from "./releases/cephDisks";
@@ -276,7 +276,7 @@ async function fromTree(
   const all = tree.objects.filter(isHelmRelease);
   const found = all.find((one) => one.namespace === namespace && one.name === name);
   if (found === undefined) {
-    const has = all.map((one) => `${one.namespace}/${one.name}`).join(", ") || "none";
+    const has = all.map(namespaced).join(", ") || "none";
     const what = `the tree has no HelmRelease ${namespace}/${name}; it has ${has}`;
     return { faults: [`${key}: ${what}`], warnings: [] };
   }
@@ -319,14 +319,11 @@ function inOrder(releases: readonly ReadRelease[]): ReadRelease[] {
   const place = (one: ReadRelease, above: readonly ReadRelease[]): void => {
     if (ordered.includes(one) || above.includes(one)) return;
     for (const other of releases) {
-      if (one.dependsOn.includes(labelOf(other))) place(other, [...above, one]);
+      const { adopter } = other.release;
+      if (adopter && one.dependsOn.includes(namespaced(adopter))) place(other, [...above, one]);
     }
     ordered.push(one);
   };
   for (const one of releases) place(one, []);
   return ordered;
-}
-
-function labelOf({ release: { adopter } }: ReadRelease): string {
-  return adopter === undefined ? "" : `${adopter.namespace}/${adopter.name}`;
 }

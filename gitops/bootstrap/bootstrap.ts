@@ -12,10 +12,11 @@ import type { Fault } from "../releases/fault";
 import { pathOf } from "../tree/build";
 import type { Programs } from "../tree/commands";
 import { substitute } from "../tree/substitute";
-import { at, isTrueAt, merged, textAt } from "../tree/json";
+import { isTrueAt, merged, textAt } from "../tree/json";
 import { dataOf, isKustomization, isSame, keyOf, shown } from "../tree/objects";
 import { AGE_SECRET, FLUX_SYNC, SECRETS, SETTINGS } from "../tree/pulumiObjects";
 import { PLACEHOLDER } from "../tree/sops";
+import { sourceKeyOf } from "../tree/sources";
 import { variableSources } from "../tree/variables";
 import { statedObjects } from "./files";
 import type { StatedObject } from "./files";
@@ -35,7 +36,7 @@ export interface Bootstrap {
 }
 
 /** Both are in `objects`. */
-export interface StatedSync {
+interface StatedSync {
   root: StatedObject;
   source: StatedObject;
 }
@@ -153,12 +154,10 @@ function syncIn(
     });
     return { faults: faults.length > 0 ? faults : objects.flatMap(secondOwnerFaults) };
   }
-  const reference = at(root.object, "spec", "sourceRef");
-  const namespace = textAt(reference, "namespace") || root.namespace;
-  const key = { kind: "GitRepository", namespace, name: textAt(reference, "name") };
+  const key = sourceKeyOf(root.object);
   const source = objects.find((one) => isSame(one, key));
   if (source === undefined) {
-    const what = `the bootstrap does not have its GitRepository ${namespace}/${key.name}`;
+    const what = `the bootstrap does not have its GitRepository ${key.namespace}/${key.name}`;
     const remedy = "add that file to gitops.flux.bootstrap";
     return { faults: [{ object: root, path: ["spec", "sourceRef"], what, remedy }] };
   }

@@ -78,7 +78,7 @@ export const isBehindHost = ({ card }: VmModel): boolean =>
 
 /** Undefined: the site has no worker, so nothing runs. */
 export function factsOf(site: Machines, subjects: readonly Subject[]): Facts | undefined {
-  const { vms, hypervisors, cluster, copies } = site;
+  const { vms, cluster } = site;
   const workers = vms.filter(({ role }) => isWorker(role));
   if (cluster === undefined || workers.length === 0) return undefined;
   const families = [cluster, cluster.dualStack ?? []].flat();
@@ -86,11 +86,9 @@ export function factsOf(site: Machines, subjects: readonly Subject[]): Facts | u
   const pool = wordsOf(at(cilium, "ipam", "operator", "clusterPoolIPv4PodCIDRList"));
   const ofBgp = subjects.filter(({ type }) => type.includes("BGP"));
   return {
-    vms,
-    hypervisors,
+    ...site,
     cluster,
     workers,
-    ...(copies && { copies }),
     links: [...new Set(workers.flatMap(cidrsOf).map(networkOf))],
     pods: [
       ...(textAt(cilium, "ipam", "mode") === "kubernetes" ? [] : pool),

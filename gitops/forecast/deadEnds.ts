@@ -78,7 +78,7 @@ const locatorOf = ({ directory, tree }: Reading): Locate =>
  * will exist, or may: only a certain absence is reported.
  */
 async function absenceOf(draft: Draft, { from, to }: Reference): Promise<string | undefined> {
-  const { live, running, wanted, deleted, versions } = draft;
+  const { running, wanted, deleted, versions } = draft;
   const ref = refOf(to);
   const root = running.get(versions.root);
   if (wanted.has(idOf(ref)) || (root && isSame(sourceKeyOf(root), to))) return undefined;
@@ -92,9 +92,7 @@ async function absenceOf(draft: Draft, { from, to }: Reference): Promise<string 
   if (deleted.has(idOf(ref))) return "this commit deletes";
   // A chart that is not installed yet can make it.
   if (to.kind === "ConfigMap" && running.size === 0) return undefined;
-  const found = await live
-    .find(ref, "metadata")
-    .catch((error: unknown) => draft.noteUnreadableKind(ref, error));
+  const found = await draft.lookUp(ref, "metadata");
   return found === undefined ? "neither the tree nor the cluster has" : undefined;
 }
 

@@ -155,9 +155,7 @@ function outcomeOf(facts: Facts): Outcome {
 async function drop(draft: Draft, departure: Departure): Promise<void> {
   const { label, ref, cause, orphaned } = departure;
   // Null: its kind cannot be read, so nothing is known that keeps it.
-  const found = await draft.live
-    .find(ref, "applied")
-    .catch((error: unknown) => draft.noteUnreadableKind(ref, error));
+  const found = await draft.lookUp(ref, "applied");
   if (found === undefined) return;
   const effect = effectOfLastApply(draft, departure);
   const rivals = rivalsOf(draft, departure);

@@ -119,7 +119,7 @@ export async function orphansOf(draft: Draft, ref: Ref): Promise<JsonMap[]> {
   const orphans: JsonMap[] = [];
   for (const one of await ownedBy(draft, ref)) {
     const others = ownersOf(one).filter((owner) => !refersTo(owner, ref));
-    const found = await Promise.all(others.map((owner) => lookUp(draft, owner)));
+    const found = await Promise.all(others.map((owner) => draft.lookUp(owner, "metadata")));
     const stays = found.some((owner) => owner && !draft.deleted.has(idOf(keyOf(owner))));
     if (!stays) orphans.push(one);
   }
@@ -150,7 +150,7 @@ async function chainsOfOwners(draft: Draft): Promise<JsonMap[]> {
     // Every restart of its pod deletes such a claim, so the workload holds no data in it.
     if (isEphemeral(one)) continue;
     for (const owner of ownersOf(one)) {
-      const found = await lookUp(draft, owner);
+      const found = await draft.lookUp(owner, "metadata");
       if (found) all.add(found);
     }
   }
@@ -179,11 +179,3 @@ function refersTo(owner: Ref, ref: Ref): boolean {
     [ref.namespace, owner.namespace].includes("") || ref.namespace === owner.namespace;
   return owner.kind === ref.kind && owner.name === ref.name && isInScope;
 }
-
-/**
- * Reads an owner from the cluster. Undefined if it is gone, and null if its kind cannot be read.
- */
-const lookUp = (draft: Draft, owner: Ref): Promise<JsonMap | undefined | null> =>
-  draft.live
-    .find(owner, "metadata")
-    .catch((error: unknown) => draft.noteUnreadableKind(owner, error));

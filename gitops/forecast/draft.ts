@@ -125,6 +125,11 @@ export class Draft {
     return null;
   }
 
+  /** Reads an object from the cluster. Undefined: it is gone. Null: its kind cannot be read. */
+  lookUp(ref: Ref, part: "metadata" | "applied"): Promise<JsonMap | undefined | null> {
+    return this.live.find(ref, part).catch((error: unknown) => this.noteUnreadableKind(ref, error));
+  }
+
   /**
    * Records a change for the plan. It replaces an earlier one of the object, but never hides a
    * deletion.

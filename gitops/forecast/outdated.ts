@@ -23,7 +23,7 @@ import type { Live } from "./live";
 type Running = ReadonlyMap<string, JsonMap>;
 
 /** What replaces the objects of the tree in a read of the interim version. */
-export interface OldInputs {
+interface OldInputs {
   kustomizations: JsonMap[];
   /** Their ConfigMaps and Secrets, as the cluster has them. */
   variables: Content[];

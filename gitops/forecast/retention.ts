@@ -13,7 +13,7 @@ import { CLAIM, VOLUME, idOf, isKind } from "./inventory";
 import type { Ref } from "./inventory";
 import type { Delivery } from "./versions";
 
-export interface Retention {
+interface Retention {
   /** `avoidable`: it is lost, but `cluster.retainVolumes` and an `up` would keep it. */
   data: "released" | "avoidable" | "lost";
   /** The deleted volume or storage that has the data. */

@@ -3,7 +3,7 @@
  * a guest finds by the serial number of the virtual disk. Pure.
  */
 import { volumeSerial } from "../../contract/names";
-import type { VmModel } from "../../site/model";
+import type { HypervisorModel, VmModel } from "../../site/model";
 import type { LabelledVm } from "../../site/vm/nodeLabels";
 import { at, isTrueAt, listAt, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
@@ -27,11 +27,7 @@ export interface DiskOwner
   volumes: readonly { name: string; fsType: string }[];
 }
 
-interface DiskHost {
-  name: string;
-  maintenance: boolean;
-  forget: boolean;
-}
+type DiskHost = Pick<HypervisorModel, "name" | "maintenance" | "forget">;
 
 export function disksOf(vms: readonly DiskOwner[], hypervisors: readonly DiskHost[]): Disks {
   const isClosed = ({ maintenance, forget }: DiskHost): boolean => maintenance || forget;

@@ -28,7 +28,7 @@ export interface Sources {
   others?: readonly string[] | undefined;
 }
 
-export type ChartResult = FoundChart | { faults: Fault[] };
+type ChartResult = FoundChart | { faults: Fault[] };
 
 export interface FoundChart {
   chart: SeedChart;
@@ -42,7 +42,7 @@ export interface FoundChart {
   paths?: string[];
 }
 
-type Refuse = (path: string[], what: string, remedy: string) => ChartResult;
+type Refuse = (path: string[], what: string, remedy: string) => { faults: Fault[] };
 
 export async function chartOf(
   sources: Sources,
@@ -200,20 +200,12 @@ async function sourceOf(
     namespace: textAt(reference, "namespace") || namespace,
     name: textAt(reference, "name"),
   };
-  const source = objects.find(
-    (one) =>
-      groupOf(one) === FLUX_GROUPS.source &&
-      one.kind === key.kind &&
-      one.namespace === key.namespace &&
-      one.name === key.name,
-  );
-  if (source !== undefined) {
-    const content = await source.read();
-    if (isSecretAt(content)) return { faults: [hasSecret(source)] };
-    return { source, object: content.object };
+  const source = objects.find((one) => groupOf(one) === FLUX_GROUPS.source && isSame(one, key));
+  if (source === undefined) {
+    return refuse(path, `${shown(key)} ${NOT_IN_TREE}`, "add it, or correct the name");
   }
-  const result = refuse(path, `${shown(key)} ${NOT_IN_TREE}`, "add it, or correct the name");
-  return "faults" in result ? result : { faults: [] };
+  const content = await source.read();
+  return isSecretAt(content) ? { faults: [hasSecret(source)] } : { source, object: content.object };
 }
 
 /** The URL of a chart is plain in the state and in the arguments of Helm. */
@@ -228,24 +220,24 @@ function hasSecret(object: TreeObject): Fault {
 
 /** Helm needs the same login and the same CA, before Flux has them. */
 async function accessTo(
-  { source, object }: FoundSource,
-  { objects }: Sources,
+  found: FoundSource,
+  sources: Sources,
 ): Promise<(Pick<FoundChart, "login"> & { ca: string | undefined }) | { faults: Fault[] }> {
   const refused = (key: string, what: string, remedy: string): { faults: Fault[] } => ({
-    faults: [{ object: source, path: ["spec", key], what, remedy }],
+    faults: [{ object: found.source, path: ["spec", key], what, remedy }],
   });
-  if (!["", "generic"].includes(textAt(object, "spec", "provider"))) {
+  if (!["", "generic"].includes(textAt(found.object, "spec", "provider"))) {
     const remedy = "use secretRef or a path of this repository, or skip the seed";
     return refused("provider", "charts behind a cloud's login cannot be seeded", remedy);
   }
   let ca: string | undefined;
   try {
-    ca = await caOf(source, object, objects);
+    ca = await caOf(found, sources);
   } catch (error) {
     return refused("certSecretRef", messageOf(error), "correct certSecretRef, or skip the seed");
   }
   try {
-    const login = await loginOf(source, object, objects);
+    const login = await loginOf(found, sources);
     return { ca, ...(login && { login }) };
   } catch (error) {
     return refused("secretRef", messageOf(error), "add it, or correct secretRef");
@@ -287,28 +279,20 @@ const DOCKER_CONFIG = ".dockerconfigjson";
 const DOCKER_HUB = ["docker.io", "index.docker.io", "registry-1.docker.io"];
 
 /** Undefined: the source needs none. Rejects with what is missing. */
-async function loginOf(
-  object: TreeObject,
-  source: JsonMap,
-  objects: readonly TreeObject[],
-): Promise<ChartLogin | undefined> {
-  const secret = await secretOf("secretRef", object, source, objects);
+async function loginOf(found: FoundSource, sources: Sources): Promise<ChartLogin | undefined> {
+  const secret = await secretOf("secretRef", found, sources);
   if (secret === undefined) return undefined;
   const { name, data } = secret;
-  const url = textAt(source, "spec", "url");
+  const url = textAt(found.object, "spec", "url");
   const login = loginIn(data) ?? loginIn(entryFor(url, data[DOCKER_CONFIG] ?? ""));
-  const passCredentials = isTrueAt(source, "spec", "passCredentials");
+  const passCredentials = isTrueAt(found.object, "spec", "passCredentials");
   if (login !== undefined) return { ...login, ...(passCredentials && { passCredentials }) };
   throw new Error(`${name} has no username and password for ${url}`);
 }
 
 /** In PEM. Undefined: the source has a public certificate. Rejects a client certificate. */
-async function caOf(
-  object: TreeObject,
-  source: JsonMap,
-  objects: readonly TreeObject[],
-): Promise<string | undefined> {
-  const secret = await secretOf("certSecretRef", object, source, objects);
+async function caOf(found: FoundSource, sources: Sources): Promise<string | undefined> {
+  const secret = await secretOf("certSecretRef", found, sources);
   if (secret === undefined) return undefined;
   const { name, data } = secret;
   if ("tls.crt" in data || "tls.key" in data) {
@@ -322,12 +306,11 @@ async function caOf(
 /** The Secret that a field of the source names. Undefined: the source does not have the field. */
 async function secretOf(
   field: "secretRef" | "certSecretRef",
-  { namespace }: TreeObject,
-  source: JsonMap,
-  objects: readonly TreeObject[],
+  { source: { namespace }, object }: FoundSource,
+  { objects }: Sources,
 ): Promise<{ name: string; data: Record<string, string> } | undefined> {
-  if (at(source, "spec", field) === undefined) return undefined;
-  const key = { kind: "Secret", namespace, name: textAt(source, "spec", field, "name") };
+  if (at(object, "spec", field) === undefined) return undefined;
+  const key = { kind: "Secret", namespace, name: textAt(object, "spec", field, "name") };
   const secret = objects.find((one) => isSame(one, key));
   if (secret === undefined) throw new Error(`${shown(key)} ${NOT_IN_TREE}`);
   return { name: shown(key), data: dataOf((await secret.read()).object) };

@@ -22,7 +22,7 @@ export interface ReadRelease {
   paths?: string[];
 }
 
-export interface ReleaseReading {
+interface ReleaseReading {
   /** With faults, its chart and its values may be incomplete. Absent: its names are at fault. */
   read?: ReadRelease;
   faults: Fault[];
@@ -92,7 +92,7 @@ function dependenciesOf({ namespace }: TreeObject, object: JsonMap): string[] {
 // Whether helm-controller can adopt what Helm installs before it: the names must agree, and nothing
 // may change the manifests after Helm has rendered them (helm-controller, state.go). Pure.
 
-export interface Names {
+interface Names {
   releaseName: string;
   namespace: string;
   storageNamespace: string;

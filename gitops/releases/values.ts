@@ -34,7 +34,7 @@ interface Layer extends Entry {
 }
 
 /** A reference that cannot be resolved. */
-export interface ValuesFault {
+interface ValuesFault {
   /** Its position in `valuesFrom`. */
   index: number;
   what: string;
@@ -91,7 +91,7 @@ function added(values: JsonMap, last: JsonMap, reference: Json, text: string): J
   const path = textAt(reference, "targetPath");
   if (path !== "") {
     const all = merged(values, last);
-    setPath(all, path, text, isTrueAt(reference, "literal"));
+    setAt(all, stepsOf(path), isTrueAt(reference, "literal") ? text : valueOf(text), path);
     return all;
   }
   const parsed = parseGoYaml(text);
@@ -105,11 +105,6 @@ function added(values: JsonMap, last: JsonMap, reference: Json, text: string): J
 // Pure.
 
 type Step = string | number;
-
-/** Sets the text at the path, in place, as Helm does. `isLiteral` takes the text as it is. */
-function setPath(values: JsonMap, path: string, text: string, isLiteral: boolean): void {
-  setAt(values, stepsOf(path), isLiteral ? text : valueOf(text), path);
-}
 
 /** `a.b\.c[0]` */
 function stepsOf(path: string): Step[] {
@@ -127,7 +122,7 @@ function stepsOf(path: string): Step[] {
 /** Helm's limit for the index of a list (strvals MaxIndex). */
 const MAX_INDEX = 65536;
 
-/** Helm fails if the path leads through a value that is neither a map nor a list. */
+/** Sets a value in place, as Helm does. The path may lead only through maps and lists. */
 function setAt(inner: Json | undefined, steps: readonly Step[], value: Json, path: string): Json {
   const [step, ...rest] = steps;
   if (step === undefined) return value;

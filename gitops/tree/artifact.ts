@@ -1,7 +1,7 @@
 /** The files that a source of Flux gives to its Kustomizations. Nothing is copied for that. */
 import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
-import { shownPath } from "../../base/project";
+import { shownPath, upward } from "../../base/project";
 import { parseGoYaml } from "./goYaml";
 import type { Json } from "./json";
 import { inPlace, requireWithin } from "./limits";
@@ -109,9 +109,7 @@ export function textOf(content: Buffer): string {
 
 /** The root of the Git repository that a directory is in. Undefined if it is in none. */
 export function repositoryRoot(directory: string): string | undefined {
-  if (existsSync(join(directory, ".git"))) return directory;
-  const parent = dirname(directory);
-  return parent === directory ? undefined : repositoryRoot(parent);
+  return upward(directory).find((one) => existsSync(join(one, ".git")));
 }
 
 const onDisk: Listing = (directory) =>

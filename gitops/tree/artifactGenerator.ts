@@ -14,7 +14,7 @@ import { listAt, mapAt, merged, textAt, textsAt } from "./json";
 import type { Json, JsonMap } from "./json";
 import { requireWithin } from "./limits";
 
-export interface CopyOperation {
+interface CopyOperation {
   alias: string;
   from: string;
   to: string;

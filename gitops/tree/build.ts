@@ -50,7 +50,7 @@ interface Given extends Secrets {
   lacking: string | undefined;
 }
 
-export interface Built {
+interface Built {
   objects: TreeObject[];
   /**
    * Flux does not apply them, but does not delete them either. Also CustomResourceDefinitions,

@@ -19,7 +19,7 @@ import { IGNORE_FILE, excluder, patternsIn } from "./ignore";
 import { requireWithin } from "./limits";
 
 /** The fields of a GitRepository that select files. */
-export interface Selection {
+interface Selection {
   ignore?: string;
   /** Default: true. */
   recurseSubmodules?: boolean;

@@ -9,7 +9,7 @@ import type { Json, JsonMap } from "./json";
 const KUSTOMIZATION = { apiVersion: "kustomize.config.k8s.io/v1beta1", kind: "Kustomization" };
 const ORIGIN = "originAnnotations";
 
-export interface Generated {
+interface Generated {
   kustomization: JsonMap;
   /** Flux too would annotate objects with their origin. */
   keepsOrigin: boolean;

@@ -31,7 +31,7 @@ const DEFAULTS = [
   "**/.flux.yaml",
 ];
 
-export interface Pattern {
+interface Pattern {
   /** For messages. */
   source: string;
   /** The directory to which it applies: empty, or with a slash at its end. */

@@ -40,7 +40,7 @@ const INLINE = ["patches.patch", "patchesJson6902.patch", "patch", "patches", "j
 const REMOTE = /^(git::|(https?|ssh|file):\/\/|[a-z][a-z0-9-]*@|github\.com[/:])/i;
 
 /** A kustomization file, or the configuration of a plugin. */
-export interface Naming {
+interface Naming {
   content: Json;
   /** What its paths are relative to. */
   directory: string;

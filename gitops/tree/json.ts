@@ -58,6 +58,14 @@ export function isTrueAt(value: Json | undefined, ...keys: string[]): boolean {
   return at(value, ...keys) === true;
 }
 
+/** A copy in which `change` has replaced each text, at any depth. Keys stay. */
+export function mapJsonStrings(value: Json, change: (text: string) => string): Json {
+  if (Array.isArray(value)) return value.map((item) => mapJsonStrings(item, change));
+  if (!isMap(value)) return typeof value === "string" ? change(value) : value;
+  const entries = Object.entries(value);
+  return Object.fromEntries(entries.map(([key, item]) => [key, mapJsonStrings(item, change)]));
+}
+
 /** JSON with sorted keys, so that equal values have equal texts. */
 export function sortedJson(value: Json): string {
   return JSON.stringify(sorted(value));

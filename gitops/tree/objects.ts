@@ -10,7 +10,7 @@ export interface ObjectKey {
 }
 
 /** Where an object comes from. */
-export interface Origin {
+interface Origin {
   /** Relative to the root. Empty if kustomize does not say. */
   file: string;
   /** NAMESPACE/NAME of the Flux Kustomization that applies it. */

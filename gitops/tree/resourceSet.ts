@@ -2,7 +2,7 @@
  * The objects that the flux-operator makes from `resources` of a ResourceSet. Of its templates,
  * only `<< inputs.NAME >>` is evaluated. Pure.
  */
-import { at, isMap, listAt, textAt } from "./json";
+import { at, isMap, listAt, mapJsonStrings, textAt } from "./json";
 import type { Json, JsonMap } from "./json";
 import { requireWithin } from "./limits";
 import { groupOf, isSecretAt, keyOf, shown } from "./objects";
@@ -28,7 +28,9 @@ export async function objectsOfSet(
   const isDynamic = listAt(spec, "inputsFrom").length > 0;
   const inputs = stated.length > 0 || isDynamic ? stated : [{}];
   requireWithin("buildFiles", inputs.length * resources.length, shown(set));
-  const all = inputs.flatMap((one) => resources.map((item) => filled(item, one))).filter(isMap);
+  const all = inputs
+    .flatMap((one) => mapJsonStrings(resources, (text) => filled(text, one)))
+    .filter(isMap);
   const isKnown = (object: JsonMap): boolean => !/<<.*>>/.test(JSON.stringify(object));
   const unknown = [
     ...(isDynamic ? resources : all.filter((one) => !isKnown(one))).map((one) => at(one, "kind")),
@@ -46,14 +48,8 @@ export async function objectsOfSet(
   return { objects, isComplete: !RELEVANT.test(JSON.stringify(unknown)) };
 }
 
-function filled(value: Json, inputs: Json): Json {
-  if (Array.isArray(value)) return value.map((item) => filled(item, inputs));
-  if (isMap(value)) {
-    const entries = Object.entries(value);
-    return Object.fromEntries(entries.map(([key, item]) => [key, filled(item, inputs)]));
-  }
-  if (typeof value !== "string") return value;
-  return value.replace(INPUT, (all, path: string) => {
+function filled(text: string, inputs: Json): string {
+  return text.replace(INPUT, (all, path: string) => {
     const input = at(inputs, ...path.slice(1).split("."));
     return input === undefined || typeof input === "object" ? all : String(input);
   });

@@ -19,7 +19,8 @@ export interface Start {
   given: readonly TreeObject[];
 }
 
-export const namespaced = ({ namespace, name }: ObjectKey): string => `${namespace}/${name}`;
+export const namespaced = ({ namespace, name }: Omit<ObjectKey, "kind">): string =>
+  `${namespace}/${name}`;
 
 /** False for the objects of Pulumi and of the bootstrap. */
 export const isApplied = ({ origin }: TreeObject): boolean => origin.kustomization !== "";

@@ -5,7 +5,7 @@ import { withPrivateDirectory } from "../../base/privateDirectory";
 import { CommandError, NotInstalled } from "./commands";
 import type { Command } from "./commands";
 import { checkLimits, parseGoYaml } from "./goYaml";
-import { at, isMap, mapAt, textAt, textMapAt } from "./json";
+import { at, isMap, mapAt, mapJsonStrings, textAt, textMapAt } from "./json";
 import type { Json, JsonMap } from "./json";
 import { isMarked } from "./objects";
 import type { Lock, Seal } from "./recipients";
@@ -123,16 +123,10 @@ export const mayWorkElsewhere = (error: unknown, ageKey: string | undefined): bo
 
 /** An encrypted object with placeholders for its values. SOPS does not encrypt keys. */
 export function withPlaceholders(object: JsonMap): JsonMap {
-  const replaced = (value: Json): Json => {
-    if (Array.isArray(value)) return value.map(replaced);
-    if (isMap(value)) return replacedIn(value);
-    return typeof value === "string" && value.startsWith("ENC[") ? PLACEHOLDER : value;
-  };
-  const replacedIn = (map: JsonMap): JsonMap =>
-    Object.fromEntries(Object.entries(map).map(([key, value]) => [key, replaced(value)]));
+  const replaced = mapJsonStrings(object, (text) => (text.startsWith("ENC[") ? PLACEHOLDER : text));
   const encoded = Buffer.from(PLACEHOLDER).toString("base64");
   const data = entriesOf(object).map(({ key }): [string, Json] => [key, encoded]);
-  return { ...replacedIn(object), ...(data.length > 0 && { data: Object.fromEntries(data) }) };
+  return { ...mapAt(replaced), ...(data.length > 0 && { data: Object.fromEntries(data) }) };
 }
 
 /** The object in plain text. Rejects with the message of sops. */

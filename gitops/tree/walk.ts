@@ -59,7 +59,7 @@ export interface Unread {
 }
 
 /** What a walk needs beside the root Kustomization. */
-export interface Workspace {
+interface Workspace {
   sources: Sources;
   builder: Builder;
   secrets: Secrets;

@@ -11,7 +11,7 @@ import type { Facts, Placed } from "../facts";
 import { requestsOf } from "./requests";
 import type { ServiceRequest } from "./requests";
 
-export const POOL = "CiliumLoadBalancerIPPool";
+const POOL = "CiliumLoadBalancerIPPool";
 export const POLICY = "CiliumL2AnnouncementPolicy";
 const METAL_LB_POOL = "IPAddressPool";
 
