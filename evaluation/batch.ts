@@ -49,6 +49,7 @@ export type FlakeOutline = z.infer<typeof outlineSchema>;
 const entries = z.record(z.string(), z.unknown()).default({});
 const printedOutput = z.object({ version: z.unknown(), machines: entries, hypervisors: entries });
 
+/** One process of Nix, with the systems that it has done and those that are pending. */
 export class NixBatch {
   /** Undefined until Nix has listed the systems. */
   outline: NixResult | undefined;

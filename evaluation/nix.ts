@@ -24,7 +24,7 @@ export const runDirectly: RunShell = async (command, environment) => {
   return { stdout: await outputOf("/bin/sh", ["-c", command], { env }), stderr: "" };
 };
 
-/** Passed to the commands in the environment, so that no text of the site is in a command. */
+/** The flake and the site for Nix. They pass in the environment, so none is in a command. */
 export interface NixReferences {
   flake: string;
   site: string;

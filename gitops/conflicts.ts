@@ -33,6 +33,7 @@ interface MadeSecrets {
   clusterSecrets?: unknown;
 }
 
+/** Returns a message with a remedy for each object or release that would have two writers. */
 export async function conflictFaults(
   { tree, locate }: TreeContext,
   gitOps: GitOpsModel,

@@ -35,7 +35,7 @@ interface Finding extends Problem {
   isCertain: boolean;
 }
 
-/** For a site whose Flux gets its keys from Pulumi. */
+/** Compares the recipients of each encrypted object with the keys that Pulumi gives Flux. */
 export function checkDecryption(
   { objects, locate }: { objects: readonly TreeObject[]; locate: Locate },
   keys: Keys,

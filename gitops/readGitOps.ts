@@ -80,8 +80,8 @@ export interface GitOpsReading {
 }
 
 /**
- * Warns of what Flux may not apply. Throws an InputError with everything that is refused, except
- * what matters only until Flux has a release: the provider refuses that.
+ * Reads the tree, the bootstrap and the seeds, and warns of what Flux may not apply. Throws an
+ * InputError with all faults. The provider refuses those that matter only until Flux has a release.
  */
 export async function readGitOps(
   gitOps: StatedGitOps,
@@ -177,7 +177,7 @@ function awaitsBootstrap({ flux }: GitOpsModel, { directory, path }: TreeReposit
   );
 }
 
-/** Also reports what was not read: in the error, which it may explain, or else as warnings. */
+/** Reads the seeds, and names the unread parts of the tree: in the last fault, or as warnings. */
 async function seedsIn(
   context: TreeContext,
   { seeds, siteFile, site }: StatedGitOps,
@@ -196,7 +196,7 @@ async function seedsIn(
   return { ...read, faults: [...read.faults.slice(0, -1), ...last], warnings };
 }
 
-/** For `validate`, if it lacks a part of the tree or a secret that a preview has. */
+/** Turns faults into warnings, for a `validate` that lacks a part of the tree or a secret. */
 function asWarnings(read: SeedsReading): SeedsReading {
   const { seeds, faults, untilAdopted, warnings } = read;
   const all = [...faults, ...untilAdopted, ...read.unlessInstalled.map(({ fault }) => fault)];

@@ -110,7 +110,7 @@ export async function reportedReferences(
 export const isAmong = (all: readonly Reference[], { from, to }: Reference): boolean =>
   all.some((other) => isSame(other.from, from) && isSame(other.to, to));
 
-/** The warnings that need no cluster. Empty if a part of the tree was not read. */
+/** Warns of references that the tree cannot resolve. Empty if a part of it was not read. */
 export async function referenceWarnings(
   {
     tree,
@@ -134,7 +134,7 @@ export async function referenceWarnings(
   );
 }
 
-/** `absence` ends the sentence `it depends on X, which ...`. */
+/** Writes the first few warnings. `absence` ends the sentence `it depends on X, which ...`. */
 export function formatReferences(
   locate: Locate,
   all: readonly (Reference & { absence: string })[],
@@ -153,7 +153,7 @@ export function formatReferences(
   return [...warnings.slice(0, MOST_WARNINGS), ...more];
 }
 
-/** For the reader's warnings about a source that the tree does not define. */
+/** Returns a function that finds FILE:LINE of the first Kustomization that names a source. */
 export function sourcePlaces({ tree, locate }: TreeContext): PlaceOf {
   return (source) => {
     const labels = [

@@ -19,7 +19,7 @@ export interface SiteRepository {
 
 export const DETACHED = "its HEAD is detached: check out a branch";
 
-/** `followed`: the branch in the cluster to which the checkout is pushed. */
+/** Reads the commit of a checkout, and why it cannot be pushed to the branch `followed`. */
 export async function inspectRepository(
   directory: string,
   paths: readonly string[] = [],
@@ -72,8 +72,8 @@ export async function inspectRepository(
 }
 
 /**
- * Without a kustomization file, Flux applies all files below a path. If such a submodule is not
- * checked out, nothing reads it. Flux would then stop cloning it, and delete its objects.
+ * Whether a submodule is not checked out, although Flux applies all files below it for lack of a
+ * kustomization file. Nothing would read it, so Flux would stop cloning it and delete its objects.
  */
 function isScannedButEmpty(root: string, submodule: string, paths: readonly string[]): boolean {
   const has = (...parts: string[]): boolean => existsSync(join(root, ...parts));
@@ -97,9 +97,7 @@ function otherBranch(branch: string, followed = branch): string[] {
 
 type Git = (...args: string[]) => Promise<string>;
 
-/**
- * Adds files that kustomization files refer to outside of these paths: bases, components, patches.
- */
+/** Adds the bases, components and patches that kustomization files name outside of these paths. */
 async function withNamed(git: Git, paths: readonly string[]): Promise<string[]> {
   const plain = ["--no-color", "--no-column", "--no-line-number", "--full-name", "--null"];
   const files = KUSTOMIZATION_FILES.map((name) => `:(top,glob)**/${name}`);

@@ -47,7 +47,7 @@ export interface SeedsReading {
   unlessInstalled: { release: string; fault: string }[];
 }
 
-/** Absent: the site has no tree. */
+/** Reads and checks the releases of each seed. Without `context`, the site has no tree. */
 export async function readSeeds(
   seeds: readonly SeedModel[],
   context: TreeContext | undefined,
@@ -174,13 +174,13 @@ async function missingDrivers(
   ];
 }
 
-/** As Helm gets them. */
+/** The values of a release with its overrides, as Helm gets them. */
 function valuesOf({ release: { values, overrides = "{}" } }: ReadRelease): JsonMap {
   const parts = [values, overrides].map((text): unknown => JSON.parse(text));
   return parts.filter(isMap).reduce(merged, {});
 }
 
-/** The add-on sets what k0s requires as defaults, so only the stated values are checked. */
+/** Checks a release that the site states: only its own values, since the add-on sets the rest. */
 function fromSite(
   said: Say,
   stated: ReleaseModel,
@@ -195,7 +195,7 @@ function fromSite(
   };
 }
 
-/** `first`: values of the site, for the time before Flux has the release. */
+/** Adds and checks `first`: the site's values for the time before Flux has the release. */
 function withOverrides(
   result: Result,
   said: Say,
@@ -215,7 +215,7 @@ function withOverrides(
   };
 }
 
-/** Helm merges maps. Any other value replaces all that is below its path. */
+/** Whether these values set the path. Helm merges maps; any other value replaces all below it. */
 function decides(value: Json | undefined, [key, ...rest]: readonly string[]): boolean {
   return key !== undefined && isMap(value) ? decides(at(value, key), rest) : value !== undefined;
 }
@@ -311,9 +311,7 @@ function refusedFor(read: ReadRelease, faults: string[]): ReadRelease {
   return { ...read, release: { ...read.release, adopter: { ...adopter, faults } } };
 }
 
-/**
- * Puts each release after its dependencies in the same seed. Otherwise keeps the order of the site.
- */
+/** Puts each release after its dependencies in the same seed, and else keeps the site's order. */
 function inOrder(releases: readonly ReadRelease[]): ReadRelease[] {
   const ordered: ReadRelease[] = [];
   const place = (one: ReadRelease, above: readonly ReadRelease[]): void => {

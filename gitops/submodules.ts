@@ -37,6 +37,7 @@ async function urlsOf(checkout: string, commit: string): Promise<Map<string, str
   return new Map(paths.map(([key, path]) => [path, values.get(key.replace(/path$/, "url")) ?? ""]));
 }
 
+/** Lists the submodules of a commit, and checks that each can be pushed and Flux can fetch it. */
 export async function readSubmodules(
   root: string,
   commit: string,

@@ -68,8 +68,8 @@ export const ageSecretOf = (sync: StatedSync | undefined): string =>
   textAt(sync?.root.object, "spec", "decryption", "secretRef", "name") || AGE_SECRET;
 
 /**
- * Undefined if the site has no bootstrap. `directory`: the root of the repository. `path`: of the
- * root Kustomization in it. Throws an InputError with all faults.
+ * Reads and checks the objects of `gitops.flux.bootstrap`, if there is one. Throws an InputError
+ * with all faults. `directory` is the repository's root, and `path` that of the root Kustomization.
  */
 export async function readBootstrap(
   gitOps: GitOpsModel,
@@ -98,6 +98,7 @@ export async function readBootstrap(
   return { objects, sync, ...ageKeyIn(objects, sync), administrator, giteaNamespace };
 }
 
+/** Throws an InputError that lists the faults with their files and lines, if there are any. */
 export function refuseBootstrap(directory: string, faults: readonly Fault[]): void {
   if (faults.length === 0) return;
   const lines = faults.map((fault) => formatFault(locator(directory), fault));
@@ -105,8 +106,8 @@ export function refuseBootstrap(directory: string, faults: readonly Fault[]): vo
 }
 
 /**
- * Flux cannot start with a variable in the path of a Kustomization or in the URL of its source.
- * `${name}` is filled as Flux does it later. `{{ name }}` of kluctl is filled from the site.
+ * Fills the variables in the path of a Kustomization or the URL of its source, with which Flux
+ * cannot start. `${name}` is filled as Flux does it, and `{{ name }}` of kluctl from the site.
  */
 function withPlainPlace(
   stated: StatedObject,
@@ -186,7 +187,7 @@ function secondOwnerFaults(object: StatedObject): Fault[] {
   return [{ object, path: [], what, remedy: "add that file to gitops.flux.bootstrap" }];
 }
 
-/** What the root Kustomization waits for, but only it could apply. */
+/** Finds what the root Kustomization waits for, but only it could apply. */
 function lackFaults(
   root: StatedObject,
   objects: readonly StatedObject[],

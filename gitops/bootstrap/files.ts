@@ -30,7 +30,7 @@ interface Reader {
   guessed: Set<string> | undefined;
 }
 
-/** `paths` are absolute. Nothing that is decrypted is written to a file. */
+/** Reads and decrypts the objects in these absolute paths. No plain text is written to a file. */
 export async function statedObjects(
   reader: Reader,
   paths: readonly string[],

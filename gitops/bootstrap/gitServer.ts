@@ -33,7 +33,7 @@ export function giteaOf({ seeds }: GitOpsModel) {
   return { namespace, releaseName, port: typeof port === "number" ? port : undefined };
 }
 
-/** The Secret in Gitea's namespace with the entries that `existingSecret` of the chart requires. */
+/** Reads the login from the Secret in Gitea's namespace that suits the chart's `existingSecret`. */
 export function administratorIn(
   objects: readonly StatedObject[],
   namespace: string,
@@ -46,7 +46,7 @@ export function administratorIn(
   return undefined;
 }
 
-/** Undefined if the URL does not name the Service of a Gitea chart. */
+/** Splits the URL of a GitRepository. Undefined if it names no Service of a Gitea chart. */
 function addressOf(source: StatedObject) {
   const url = textAt(source.object, "spec", "url");
   const [start, service = "", namespace = "", , , port = ":80"] = SERVICE_URL.exec(url) ?? [];
@@ -56,7 +56,7 @@ function addressOf(source: StatedObject) {
   return { namespace, releaseName, port: Number(port.slice(1)), repository };
 }
 
-/** `source`: the GitRepository of the bootstrap, which may choose the port. */
+/** The repository's URL inside the cluster. The bootstrap's `source` may choose the port. */
 export function giteaUrl(gitOps: GitOpsModel, source?: StatedObject): string {
   const { namespace, releaseName, port = source && addressOf(source)?.port } = giteaOf(gitOps);
   const { owner = "", name = "" } = gitOps.repository ?? {};
@@ -67,7 +67,7 @@ export function giteaUrl(gitOps: GitOpsModel, source?: StatedObject): string {
 /** The prefixes of the tokens of GitHub and GitLab. */
 const FOREIGN_TOKEN = /^(gh[pous]_|github_pat_|glpat-|gldt-)/;
 
-/** `name`: of the Secret with which Flux logs in. */
+/** Checks that Flux can log in to Gitea with the bootstrap's Secret of this name. */
 export function loginFaults(objects: readonly StatedObject[], name: string): Fault[] {
   const key = { kind: "Secret", namespace: FLUX_NAMESPACE, name };
   const object = objects.find((one) => isSame(one, key));
@@ -82,7 +82,7 @@ export function loginFaults(objects: readonly StatedObject[], name: string): Fau
   return [{ object, path: [], what, remedy }];
 }
 
-/** Flux must read the branch that `up` pushes. */
+/** Checks that a GitRepository reads the repository and the branch that `up` pushes. */
 export function sourceFaults(object: StatedObject, gitOps: GitOpsModel): Fault[] {
   const { namespace, releaseName, port } = giteaOf(gitOps);
   const repository = `${gitOps.repository?.owner ?? ""}/${gitOps.repository?.name ?? ""}`;

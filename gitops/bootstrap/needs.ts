@@ -34,6 +34,7 @@ interface Start {
   mayHaveKey: boolean;
 }
 
+/** Warns of second roots, other Git servers, missing keys, and settings without effect. */
 export async function startWarnings(
   { tree, locate }: TreeContext,
   gitOps: GitOpsModel,
@@ -104,7 +105,7 @@ async function otherSyncs(tree: Tree, gitOps: GitOpsModel, start: Start): Promis
 
 const KEY = ["spec", "decryption", "secretRef", "name"];
 
-/** kustomize-controller fails without the Secret, also if nothing is encrypted (ImportKeys). */
+/** Finds missing Secrets for decryption. Flux fails even if nothing is encrypted (ImportKeys). */
 async function missingKeys({ objects }: Tree, { bootstrap, mayHaveKey }: Start): Promise<Fault[]> {
   const ours = { kind: "Secret", namespace: FLUX_NAMESPACE, name: ageSecretOf(bootstrap?.sync) };
   // An ExternalSecret or a SealedSecret makes a Secret.

@@ -19,7 +19,7 @@ const isIn = (networks: readonly string[], text: string): boolean =>
 const isOutside = (networks: readonly string[], text: string): boolean =>
   (isIp(text) || isCidr(text)) && rangeOf(text) !== "unspecified" && !isIn(networks, text);
 
-/** Local addresses have their own check. */
+/** Checks that Cilium's host of the API is one of this cluster. Local ones have their own check. */
 export const apiHost = eachWord((host, facts) => {
   const { cluster } = facts;
   const controllers = controllersOf(facts);
@@ -64,7 +64,10 @@ export const podNetwork = eachWord((network, facts) =>
 /** The defaults of k3s and RKE2, and of Talos and Flannel. */
 const USUAL_PODS = ["10.42.0.0/16", "10.244.0.0/16"];
 
-/** Such a list can have any network, so only a well-known one counts as a pod network. */
+/**
+ * Finds the default pod network of another distribution in a list that lacks ours. Such a list can
+ * have any network, so only a well-known one counts as a pod network.
+ */
 export const trustedNetworks: Check = (value, facts, whole) => {
   if (wordsOf(value).some((one) => isIn(facts.pods, one))) return [];
   const isStale = (one: string): boolean => USUAL_PODS.includes(one) && !isIn(facts.links, one);
@@ -104,7 +107,7 @@ export const bgpPeer = eachWord((address, { links, isMultihop, workers }) => {
   return { what: "is in no network of a worker", remedy };
 });
 
-/** An address, a network, or `FIRST-LAST`. */
+/** Checks that an address, a network or `FIRST-LAST` for Services is free and reachable. */
 export const announced = eachWord((range, facts) => {
   const { links, hasBgp, hasArp, workers, cluster } = facts;
   const [first = "", last = ""] = range.split("-");
@@ -125,7 +128,7 @@ export const announced = eachWord((range, facts) => {
   return { what, remedy: `choose free addresses of ${some(links)}` };
 });
 
-/** Of Cilium: `cidr`, or `start` and `stop`. */
+/** Applies `announced` to each block of a Cilium pool: `cidr`, or `start` and `stop`. */
 export const poolBlocks: Check = (value, facts, whole) =>
   [value].flat().flatMap((block, index) => {
     const cidr = textAt(block, "cidr");
@@ -134,7 +137,7 @@ export const poolBlocks: Check = (value, facts, whole) =>
     return announced(range, facts, whole).map((one) => ({ ...one, path }));
   });
 
-/** A Service may share the address of a worker, unless it is announced: services/pools.ts. */
+/** The addresses that no Service may take. services/pools.ts checks those of the workers. */
 function takenAddresses({ vms, workers, hypervisors, cluster }: Facts) {
   const others = vms.filter((vm) => !workers.includes(vm));
   return [

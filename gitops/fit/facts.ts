@@ -50,10 +50,10 @@ export interface Facts extends Machines {
   hasArp: boolean;
 }
 
-/** `path`: of the faulty part in the value. It never quotes the value, which can be a secret. */
+/** A problem at `path` in a value. It never quotes the value, which can be a secret. */
 export type Finding = Problem & { path?: string[] };
 
-/** `whole`: the content of the subject. */
+/** Tests one value against the site. `whole` is the object or the Helm values that contain it. */
 export type Check = (value: Json, facts: Facts, whole: JsonMap) => Finding[];
 
 /** Checks a scalar, each item of a list, and each word of `a, b`. */
@@ -72,11 +72,11 @@ export const wordsOf = (value: Json | undefined): string[] =>
 export const cidrsOf = ({ card, ip, prefixLength }: VmModel): string[] =>
   card?.addresses ?? [`${ip}/${prefixLength}`];
 
-/** Whether its network ends at its hypervisor. */
+/** Whether the VM is in a nat or routed network, which ARP does not leave. */
 export const isBehindHost = ({ card }: VmModel): boolean =>
   card?.network?.kind === "nat" || card?.network?.kind === "routed";
 
-/** Undefined: the site has no worker, so nothing runs. */
+/** Collects the site's networks and the tree's announcements. Undefined without workers. */
 export function factsOf(site: Machines, subjects: readonly Subject[]): Facts | undefined {
   const { vms, cluster } = site;
   const workers = vms.filter(({ role }) => isWorker(role));

@@ -15,14 +15,14 @@ const OF_HARDWARE = /^\W*(bond|team|br|vmbr|vlan|lan|en|eth|em\d|p\d|ib|wl)/;
 /** PCI slots that a VM may fill before its card, beside those of its volumes and shares. */
 const OTHER_SLOTS = 10;
 
-/** The name of a VM's card depends on its hypervisor program and on its slot. */
+/** Lists the names that a worker's card can have. They depend on the hypervisor and the slot. */
 function cardNames({ workers }: Facts): string[] {
   const slots = Math.max(...workers.map(({ volumes, shares }) => volumes.length + shares.length));
   const bySlot = Array.from({ length: slots + OTHER_SLOTS }, (_, n) => [`ens${n}`, `enp0s${n}`]);
   return ["eth0", ...bySlot.flat()];
 }
 
-/** One pattern of a list must match. */
+/** Builds a check that at least one pattern of a value can match the card of a worker. */
 function cardCheck(
   patternsOf: (value: Json) => string[],
   matches: (pattern: string, name: string) => boolean,
@@ -41,7 +41,7 @@ function cardCheck(
   };
 }
 
-/** `+` at the end stands for any text. */
+/** Checks Cilium's patterns of cards, in which `+` at the end stands for any text. */
 export const ciliumCards = cardCheck(
   wordsOf,
   (pattern, name) =>
@@ -61,7 +61,7 @@ export const cards = cardCheck(
   "name the card that `ip link` shows on a worker",
 );
 
-/** The JSON of a CNI plugin. */
+/** Checks the card that the JSON of a CNI plugin names as `master`. */
 export const cniCards: Check = (value, facts, whole) =>
   cards(/"master"\s*:\s*"([^"]*)"/.exec(scalarText(value))?.[1] ?? "", facts, whole);
 
@@ -105,7 +105,7 @@ export const labelsOf = (vm: VmModel): Record<string, string> => ({
 export const isKnownLabel = ({ isImported, workers }: Facts, key: string): boolean =>
   !isImported && (OF_MACHINES.test(key) || workers.some((vm) => key in labelsOf(vm)));
 
-/** Without `wanted`, any value will do. */
+/** Checks that a worker has the label with a wanted value. Without `wanted`, any value will do. */
 function label(facts: Facts, path: string[], key: string, wanted?: string[]): Finding[] {
   const values = [...new Set(facts.workers.flatMap((vm) => labelsOf(vm)[key] ?? []))];
   if (!isKnownLabel(facts, key) || values.some((one) => wanted?.includes(one) ?? true)) return [];
@@ -118,7 +118,7 @@ function label(facts: Facts, path: string[], key: string, wanted?: string[]): Fi
 
 export const nodeName = eachWord((name, facts) => label(facts, [], HOST_NAME, [name])[0]);
 
-/** A map of labels, or a LabelSelector. */
+/** Checks that a map of labels, or a LabelSelector, selects a worker. */
 export const nodeSelector: Check = (value, facts) => [
   ...[[], ["matchLabels"]].flatMap((path) =>
     Object.entries(textMapAt(value, ...path)).flatMap(([key, text]) =>
@@ -135,7 +135,7 @@ export const nodeSelector: Check = (value, facts) => [
   }),
 ];
 
-/** A list of selectors, of which one must match. */
+/** Checks that at least one selector of a list selects a worker. */
 export const anySelector: Check = (value, facts, whole) => {
   const all = listAt(value).map((one) => nodeSelector(mapAt(one), facts, whole));
   if (all.some(({ length }) => length === 0)) return [];

@@ -63,6 +63,7 @@ const LAST_KEYS = new Set(RULES.map(({ keys }) => keys.at(-1)));
 /** A secret that is not available, or a template. */
 const UNKNOWN = new RegExp(String.raw`\b${PLACEHOLDER}\b|\$[{(]|\{\{`);
 
+/** Applies each row of `TABLE` to the matching values of an object or a chart, at any depth. */
 export function tableFaults({ type, content }: Subject, facts: Facts): ValueFault[] {
   const check = (value: Json, path: string[], names: string[]): ValueFault[] => {
     if (!LAST_KEYS.has(names.at(-1)) || UNKNOWN.test(JSON.stringify(value))) return [];

@@ -19,8 +19,8 @@ import { inventoryOf, mayServe } from "./services/inventory";
 import { tableFaults } from "./table";
 
 /**
- * `seeds` have had the checks of their charts. `ofRange`: places a fault of
- * `cluster.loadBalancer`. Nothing is decrypted for a warning.
+ * Checks the seeds and all unencrypted objects of the tree against the site. `seeds` have had the
+ * checks of their charts. `ofRange` formats a fault of `cluster.loadBalancer`.
  */
 export async function fitWarnings(
   site: Machines,

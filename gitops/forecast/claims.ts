@@ -10,9 +10,7 @@ import type { Kind } from "./inventory";
 
 export const STATEFUL_SET: Kind = { apiVersion: "apps/v1", kind: "StatefulSet" };
 
-/**
- * Whether the claim is a generic ephemeral volume. It ends with its pod, so it has no lasting data.
- */
+/** Whether the claim is a generic ephemeral volume, whose data ends with its pod. */
 export const isEphemeral = (claim: JsonMap): boolean =>
   listAt(claim, "metadata", "ownerReferences").some(
     (owner) => textAt(owner, "kind") === "Pod" && isTrueAt(owner, "controller"),

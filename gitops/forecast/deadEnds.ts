@@ -31,10 +31,7 @@ const API_VERSIONS: Readonly<Record<string, string>> = {
   ConfigMap: "v1",
 };
 
-/**
- * Adds the API version, which a reference lacks and a lookup needs. Unlisted kinds are sources of
- * Flux.
- */
+/** Adds the API version that a lookup needs. Unlisted kinds are sources of Flux. */
 const refOf = (key: ObjectKey): Ref => ({
   ...key,
   apiVersion: API_VERSIONS[key.kind] ?? `${FLUX_GROUPS.source}/v1`,

@@ -35,9 +35,7 @@ function selects(target: Json | undefined, object: JsonMap): boolean {
   );
 }
 
-/**
- * Whether labels or annotations satisfy a rule's selector, such as `app=web,tier in (a,b),!test`.
- */
+/** Whether labels or annotations satisfy a selector, such as `app=web,tier in (a,b),!test`. */
 function hasLabels(selector: string, labels: Readonly<Record<string, string>>): boolean {
   const terms = selector.split(/,(?![^(]*\))/).filter((term) => term.trim() !== "");
   return terms.every((term) => {

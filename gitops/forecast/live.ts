@@ -124,9 +124,7 @@ export class Live {
   }
 }
 
-/**
- * Returns the value of the key. Only the first call makes and stores it, so no work is repeated.
- */
+/** Returns the value of the key. Only the first call makes and stores it. */
 export function remembered<T>(known: Map<string, T>, key: string, make: () => T): T {
   const value = known.get(key) ?? make();
   known.set(key, value);

@@ -29,9 +29,7 @@ interface OldInputs {
   variables: Content[];
 }
 
-/**
- * A Kustomization of the cluster as the new tree has it. Undefined if the tree does not build it.
- */
+/** A Kustomization of the cluster as the new tree has it, if the tree builds it. */
 const nextOf = (one: JsonMap, { builds }: Tree): JsonMap | undefined =>
   builds?.get(labelOf(one))?.kustomization.object;
 

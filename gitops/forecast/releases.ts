@@ -32,10 +32,7 @@ export interface Release {
 
 const indexes = new WeakMap<Version, Map<string, Content>>();
 
-/**
- * Finds an object that the release refers to, in the same version of the tree, which it indexes
- * once.
- */
+/** Finds an object that the release refers to, in the same version of the tree. */
 function referred({ content, version }: Release, reference: Json | undefined): Content | undefined {
   let index = indexes.get(version);
   if (index === undefined) {
@@ -49,10 +46,7 @@ function referred({ content, version }: Release, reference: Json | undefined): C
 
 /** The object that supplies the chart, if the release names one in `chartRef`. */
 const chartRefOf = (one: Release) => referred(one, at(one.content.object, "spec", "chartRef"));
-/**
- * The ConfigMaps and Secrets of `valuesFrom` that this version has. Their changes upgrade the
- * release.
- */
+/** The ConfigMaps and Secrets of `valuesFrom` in this version. A change upgrades the release. */
 const sourcesOf = (one: Release): Content[] =>
   listAt(one.content.object, "spec", "valuesFrom").flatMap((entry) => referred(one, entry) ?? []);
 
@@ -177,10 +171,7 @@ function chartViewOf(one: Release, part: keyof Content): JsonMap {
   return { "chart name": textAt(chart, "chart") || textAt(chart, "url"), chart: version };
 }
 
-/**
- * Whether a line of `differences` repeats what `releaseDifferences` says, so that it can be
- * omitted.
- */
+/** Whether a line of `differences` only repeats what `releaseDifferences` says. */
 export const isOfRelease = (line: string): boolean =>
   /^spec\.(values|chart\.spec\.(chart|version))\b/.test(line);
 

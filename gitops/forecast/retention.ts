@@ -22,9 +22,7 @@ interface Retention {
 
 export interface JudgedLoss extends Loss, Retention {}
 
-/**
- * Adds to each deleted object whether its data survives, so that the plan can list the two apart.
- */
+/** Adds to each deleted object whether its data survives. The plan lists the two apart. */
 export async function judgeLosses(draft: Draft, delivery: Delivery): Promise<JudgedLoss[]> {
   const judged: JudgedLoss[] = [];
   for (const loss of draft.losses.values()) {

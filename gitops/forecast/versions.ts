@@ -80,10 +80,7 @@ export interface Versions {
   ahead: string | undefined;
 }
 
-/**
- * Limits the builds of old commits. Kustomizations that are suspended or fail stay at older
- * commits.
- */
+/** Limits the builds of old commits, at which suspended or failing Kustomizations stay. */
 const MOST_COMMITS = 4;
 
 /**

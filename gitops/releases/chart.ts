@@ -44,6 +44,7 @@ export interface FoundChart {
 
 type Refuse = (path: string[], what: string, remedy: string) => { faults: Fault[] };
 
+/** Follows `chart` or `chartRef` of a HelmRelease to a chart for Helm, or says why it cannot. */
 export async function chartOf(
   sources: Sources,
   release: TreeObject,
@@ -218,7 +219,7 @@ function hasSecret(object: TreeObject): Fault {
   };
 }
 
-/** Helm needs the same login and the same CA, before Flux has them. */
+/** Reads the login and the CA of a source, which Helm needs before Flux has them. */
 async function accessTo(
   found: FoundSource,
   sources: Sources,
@@ -278,7 +279,7 @@ function read(file: string): JsonMap {
 const DOCKER_CONFIG = ".dockerconfigjson";
 const DOCKER_HUB = ["docker.io", "index.docker.io", "registry-1.docker.io"];
 
-/** Undefined: the source needs none. Rejects with what is missing. */
+/** Reads the login of a source, if it needs one. Rejects with what is missing. */
 async function loginOf(found: FoundSource, sources: Sources): Promise<ChartLogin | undefined> {
   const secret = await secretOf("secretRef", found, sources);
   if (secret === undefined) return undefined;
@@ -290,7 +291,7 @@ async function loginOf(found: FoundSource, sources: Sources): Promise<ChartLogin
   throw new Error(`${name} has no username and password for ${url}`);
 }
 
-/** In PEM. Undefined: the source has a public certificate. Rejects a client certificate. */
+/** Reads the CA of a source in PEM, if it has its own. Rejects a client certificate. */
 async function caOf(found: FoundSource, sources: Sources): Promise<string | undefined> {
   const secret = await secretOf("certSecretRef", found, sources);
   if (secret === undefined) return undefined;

@@ -17,6 +17,7 @@ import { valuesOf } from "./values";
 
 const CHART = "flux-instance";
 
+/** Finds each FluxInstance with `sync`, also in the values of a HelmRelease. */
 export async function syncFaults(
   applied: readonly TreeObject[],
   objects: readonly TreeObject[],
@@ -88,7 +89,7 @@ async function ofRelease(release: TreeObject, objects: readonly TreeObject[]): P
   return [other ?? fault(release, path, stated, "instance.commonMetadata")];
 }
 
-/** Empty if its source is not known. */
+/** The name of a HelmRelease's chart, also through `chartRef`. Empty if its source is unknown. */
 export async function chartNameOf(
   { namespace }: TreeObject,
   release: JsonMap,

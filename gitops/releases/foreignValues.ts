@@ -29,6 +29,7 @@ const NO_CNI = "the containerd of k0s would not find Cilium, and start no pod";
 const BALANCER_PORT = "7443";
 const OTHER_PORTS: Readonly<Record<string, string>> = { 7445: "Talos", 6444: "k3s" };
 
+/** Finds paths, addresses and disks in the values of a well-known chart that k0s VMs lack. */
 export function foreignFaults(chart: string, values: JsonMap, network?: Network): ValueFault[] {
   const ofKubelet = (path: string[]): ValueFault[] =>
     otherDirectory(values, path, KUBELET_DIRECTORY, NO_KUBELET);
@@ -81,7 +82,7 @@ const PHYSICAL = /\b(nvme|mmcblk|(sd|xvd)[a-z[.]|(ata|scsi|wwn|usb)-)/;
 export const isPhysicalDisk = (text: string): boolean =>
   PHYSICAL.test(text) && !/virtio|\bvd/.test(text);
 
-/** Only a warning, because a NixOS module can pass a physical disk to a VM. */
+/** Finds names of physical disks. Only a warning, since a NixOS module can pass one to a VM. */
 function physicalDisks(values: JsonMap): ValueFault[] {
   const within = (selection: JsonMap, path: string[]): ValueFault[] => {
     const filters = ["deviceFilter", "devicePathFilter"].map((key) => ({

@@ -56,7 +56,7 @@ function nested([key = "", ...rest]: string[], value: Json): JsonMap {
   return { [key]: rest.length === 0 ? value : nested(rest, value) };
 }
 
-/** For a release without the defaults of the add-on. Each value has at most one fault. */
+/** Finds the values that k0s requires, but a release lacks or has wrong: one fault for each. */
 export function k0sFaults(chart: SeedChart, values: JsonMap, network?: Network): ValueFault[] {
   const missing = missingValues(chart, values, network);
   const isNew = ({ path }: ValueFault): boolean =>
@@ -90,7 +90,7 @@ function missingValues(chart: SeedChart, values: JsonMap, network?: Network): Va
   }
 }
 
-/** The pods of Cilium read their ConfigMap only when they start. A stated `false` is accepted. */
+/** Finds Cilium's unset `rollOut` values. Without them, its pods keep an old ConfigMap. */
 export function stalePods(chart: SeedChart, values: JsonMap): ValueFault[] {
   const missing = [["rollOutCiliumPods"], ["operator", "rollOutPods"], ["envoy", "rollOutPods"]]
     .filter((path) => at(values, ...path) === undefined)

@@ -36,6 +36,7 @@ const UNREAD: SeedChart = { kind: "path", path: "unread", name: "unread", versio
 export const isHelmRelease = (object: TreeObject): boolean =>
   object.kind === "HelmRelease" && groupOf(object) === FLUX_GROUPS.helm;
 
+/** Reads the chart, the values and the names of a HelmRelease, and why it cannot be seeded. */
 export async function readRelease(
   sources: Sources,
   locate: Locate,
@@ -98,7 +99,7 @@ interface Names {
   storageNamespace: string;
 }
 
-/** GetReleaseName, GetReleaseNamespace and GetStorageNamespace of HelmRelease v2. */
+/** The release name and the namespaces of a HelmRelease, with Flux's defaults (GetReleaseName). */
 export function namesOf({ namespace, name }: TreeObject, object: JsonMap): Names {
   const target = textAt(object, "spec", "targetNamespace");
   const composed = target === "" ? name : `${target}-${name}`;

@@ -7,6 +7,7 @@ import { formatFault } from "./fault";
 import type { Locate, Say } from "./fault";
 import type { Values } from "./values";
 
+/** Returns a function that formats a fault of a value, with the file and line that set it. */
 export function inValues(
   locate: Locate,
   release: TreeObject,

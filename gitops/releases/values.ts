@@ -40,6 +40,7 @@ interface ValuesFault {
   what: string;
 }
 
+/** Merges `valuesFrom` and `values` of a HelmRelease, and lists the references that fail. */
 export async function valuesOf(
   release: JsonMap,
   namespace: string,

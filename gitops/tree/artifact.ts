@@ -35,7 +35,7 @@ export const IS_INCLUDED = "may be in a repository that the GitRepository includ
 export const mayExistForFlux = (why: string): boolean =>
   why === IS_INCLUDED || why.endsWith(UPDATE_SUBMODULES);
 
-/** Paths are relative and normalized. The root is `.`. */
+/** The files of a source as a tree. Paths are relative and normalized. The root is `.`. */
 export class Artifact {
   private readonly directories = new Map<string, Entry[]>([[".", []]]);
 
@@ -76,9 +76,10 @@ export class Artifact {
   }
 }
 
-/** A path of an object as a path of an artifact. It cannot leave the root (securejoin). */
+/** Makes a path relative to the root of an artifact, which it cannot leave (securejoin). */
 export const inside = (path: string): string => relative("/", join("/", path)) || ".";
 
+/** Describes a file of the checkout. It is read on first use, and only once. */
 export function fileOnDisk(root: string, origin: string): ArtifactFile {
   let content: Buffer | undefined;
   return {
@@ -100,14 +101,13 @@ export function readYamlFile(file: string): Json {
   return inPlace(shownPath(file), () => parseGoYaml(textOf(readLimited(file))));
 }
 
-/** Go's parser also reads UTF-16 with a byte order mark. */
+/** Decodes UTF-8, or UTF-16 with a byte order mark, as Go's parser of YAML does. */
 export function textOf(content: Buffer): string {
   const mark = content.subarray(0, 2).toString("hex");
   const encoding = { fffe: "utf-16le", feff: "utf-16be" }[mark];
   return new TextDecoder(encoding).decode(content);
 }
 
-/** The root of the Git repository that a directory is in. Undefined if it is in none. */
 export function repositoryRoot(directory: string): string | undefined {
   return upward(directory).find((one) => existsSync(join(one, ".git")));
 }

@@ -25,7 +25,7 @@ interface CopyOperation {
 const CAPTURE = /\{(\w+)\}/g;
 const isGlob = (path: string): boolean => /[*?[\]]/.test(path);
 
-/** `@alias/path` */
+/** Splits `@alias/path`. */
 export function splitAlias(text: string): { alias: string; path: string } {
   const [, alias = "", path = ""] = /^@([^/]*)\/(.*)$/s.exec(text) ?? [];
   return { alias, path };
@@ -71,7 +71,7 @@ function capturesOf(source: Artifact, pattern: string): JsonMap[] {
   });
 }
 
-/** `title`: of the generator. Throws a CommandError where source-watcher would fail. */
+/** Makes an artifact of the generator `title`. Throws a CommandError where source-watcher fails. */
 export function generated(
   title: string,
   copies: readonly (CopyOperation & { source: Artifact })[],

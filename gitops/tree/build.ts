@@ -72,7 +72,7 @@ export interface Build {
 
 const ORIGIN_KEY = "config.kubernetes.io/origin";
 
-/** Throws if a substitution is malformed. */
+/** Turns kustomize's output into the objects that Flux applies. Throws on a bad substitution. */
 export function objectsOf(content: Content, output: Output, given: Given): Built {
   const { object: kustomization } = content;
   const { namespace, name } = keyOf(kustomization);
@@ -123,7 +123,7 @@ function secretNamesOf(context: Context, { object }: Printed): string[] {
     .flatMap(({ text, redacted }) => (text === redacted ? [] : [text]));
 }
 
-/** Relative to the root; a path cannot leave it (securejoin). */
+/** `spec.path` of a Kustomization, relative to the root, which it cannot leave (securejoin). */
 export function pathOf(kustomization: JsonMap): string {
   const path = normalize(`/${textAt(kustomization, "spec", "path")}`);
   return relative("/", path);

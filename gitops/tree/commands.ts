@@ -5,7 +5,7 @@ import { isNotInstalled, outputOf } from "../../base/process";
 import { findProgram } from "../../base/programs";
 import { LimitError, TREE_LIMITS } from "./limits";
 
-/** What the command has printed to stdout. Rejects with what it printed to stderr. */
+/** Runs a program, and resolves to its stdout. Rejects with its stderr. */
 export type Command = (
   program: string,
   args: readonly string[],

@@ -15,7 +15,10 @@ interface Generated {
   keepsOrigin: boolean;
 }
 
-/** `exists` is about paths relative to the directory. `own` is what the directory has, if any. */
+/**
+ * Combines the `spec` of a Flux Kustomization with `own`, the directory's file, or else with a list
+ * of its manifests. `exists` takes paths relative to the directory.
+ */
 export function generate(
   own: JsonMap | undefined,
   manifests: readonly string[],

@@ -7,7 +7,7 @@ const TOKEN = new RegExp(String.raw`\[(\^|(?!\^))((?:${RANGE.source})+)\]|\\.|[^
 const codeOf = (character: string): number => character.replace(/^\\/, "").codePointAt(0) ?? 0;
 const literal = (character: string): string => `\\u{${codeOf(character).toString(16)}}`;
 
-/** Wildcards also match a slash. A malformed pattern matches nothing. */
+/** Compiles a pattern to a test. Wildcards also match a slash. A malformed one matches nothing. */
 export function glob(pattern: string): (text: string) => boolean {
   const tokens = [...pattern.matchAll(TOKEN)];
   if (tokens.map(([token]) => token).join("") !== pattern) return () => false;

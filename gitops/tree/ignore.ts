@@ -40,7 +40,7 @@ interface Pattern {
   matches: (names: readonly string[]) => boolean;
 }
 
-/** `source`: the name of the text. */
+/** Parses the lines of a .sourceignore. `source`: the name of the text, for messages. */
 export function patternsIn(text: string, source: string, below = ""): Pattern[] {
   return text.split(/\r?\n|\r$/).flatMap((line, index) => {
     const isPattern = !line.startsWith("#") && line.trim() !== "";

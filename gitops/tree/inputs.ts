@@ -59,6 +59,7 @@ export const isUnavailable = (error: unknown): boolean =>
 const parsed = new WeakMap<ArtifactFile, Json[]>();
 const checked = new WeakMap<ArtifactFile, Repeated>();
 
+/** Parses a file once. Throws a BuildError with its name if it is not YAML. */
 export function documentsIn(file: ArtifactFile): Json[] {
   try {
     const parse = (): Json[] => parseGoYamlDocuments(textOf(file.read()));

@@ -20,7 +20,7 @@ export function atPath(value: Json | undefined, keys: readonly string[]): Json |
   );
 }
 
-/** Empty for null, a map and a list. */
+/** A scalar as text. Empty for null, a map and a list. */
 export const scalarText = (value: Json | undefined): string =>
   value === undefined || typeof value === "object" ? "" : String(value);
 

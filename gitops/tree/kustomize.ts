@@ -62,7 +62,7 @@ export interface Output {
   files: string[];
 }
 
-/** For a directory on the disk that has a kustomization file, and is built as it is. */
+/** Wraps kustomize, so that it first checks the limits of a directory on the disk. */
 export function withinLimits(kustomize: Kustomize, isOffline = false): Kustomize {
   return async (absolute) => {
     const directory = inside(absolute);

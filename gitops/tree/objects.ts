@@ -52,7 +52,7 @@ export function keyOf(object: JsonMap): ObjectKey & { apiVersion: string } {
   };
 }
 
-/** NAMESPACE/NAME. */
+/** NAMESPACE/NAME of an object. */
 export function labelOf(object: JsonMap): string {
   const { namespace, name } = keyOf(object);
   return `${namespace}/${name}`;
@@ -80,7 +80,7 @@ export function isMarked(object: JsonMap, key: string, value: string): boolean {
   );
 }
 
-/** What kustomize-controller does not apply, or does not change (apply, ExclusionSelector). */
+/** Whether kustomize-controller neither applies nor changes the object (ExclusionSelector). */
 export function isExcluded(object: JsonMap): boolean {
   const group = FLUX_GROUPS.kustomize;
   return (

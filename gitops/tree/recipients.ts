@@ -41,7 +41,7 @@ export function lockOf(entry: string, file: Json | undefined): Lock {
 
 const FLAT_KEY = /^sops_(?:key_groups__list_(\d+)__map_)?(\w+?)__list_\d+__map_(\w+)=(.*)/;
 
-/** In a dotenv file, the name of each value has its path. */
+/** Reads the recipients from a dotenv file, in which the name of each value has its path. */
 export function lockOfLines(entry: string, lines: readonly string[]): Lock {
   const groups = new Map<string, KeyGroup>();
   for (const line of lines) {

@@ -17,7 +17,7 @@ const RELEVANT = /\b(Kustomization|HelmRelease|GitRepository|ArtifactGenerator|F
 export const isResourceSet = (one: TreeObject): boolean =>
   one.kind === "ResourceSet" && groupOf(one) === OPERATOR_GROUP;
 
-/** `isComplete`: no object that matters is left out. */
+/** Fills the resources of a set with its inputs. `isComplete`: none that matters is left out. */
 export async function objectsOfSet(
   set: TreeObject,
 ): Promise<{ objects: TreeObject[]; isComplete: boolean }> {

@@ -22,10 +22,10 @@ export interface Start {
 export const namespaced = ({ namespace, name }: Omit<ObjectKey, "kind">): string =>
   `${namespace}/${name}`;
 
-/** False for the objects of Pulumi and of the bootstrap. */
+/** Whether a Kustomization applies the object. False for those of Pulumi and the bootstrap. */
 export const isApplied = ({ origin }: TreeObject): boolean => origin.kustomization !== "";
 
-/** `findRoot` looks at the first walk, and returns a better root Kustomization. */
+/** Walks the tree until its variables are stable. `findRoot` may correct the first walk's root. */
 export async function settled(
   first: Start,
   walk: (start: Start) => Promise<Tree>,
@@ -97,7 +97,7 @@ async function versionOf({ kind, isEncrypted, origin, read }: TreeObject): Promi
   return JSON.stringify((await read()).object["data"] ?? {});
 }
 
-/** The content of those that need no key. */
+/** Reads the content of the objects that are not encrypted. */
 export function plainObjects(objects: readonly TreeObject[]) {
   const plain = objects.filter(({ isEncrypted }) => isEncrypted !== true);
   return Promise.all(plain.map(async (one) => ({ one, object: (await one.read()).object })));

@@ -129,7 +129,7 @@ export function withPlaceholders(object: JsonMap): JsonMap {
   return { ...mapAt(replaced), ...(data.length > 0 && { data: Object.fromEntries(data) }) };
 }
 
-/** The object in plain text. Rejects with the message of sops. */
+/** Decrypts an object, or the entries of a Secret. Rejects with the message of sops. */
 export async function decrypt(sops: Sops, object: JsonMap): Promise<JsonMap> {
   if (hasSops(object)) {
     const plain = parseGoYaml(await runSops(sops, JSON.stringify(object), "json", "json"));

@@ -11,7 +11,10 @@ const OFFSET = /(?:(?!\$\{)[^:}])+/y;
 const SEARCH = /(?:\$\$|\\[\\/]|(?!\$\{)[^/])+/y;
 const REPLACEMENT = /(?:\$\$|(?!\$\{)[^}])+/y;
 
-/** Throws where Flux fails. An error quotes at most a name, because the text can be secret. */
+/**
+ * Replaces each `${...}` in a text, and throws where Flux fails. An error quotes at most a name,
+ * because the text can be secret.
+ */
 export function substitute(text: string, lookUp: (name: string) => string | undefined): string {
   let position = 0;
 

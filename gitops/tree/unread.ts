@@ -16,7 +16,7 @@ function unreadPart(unread: readonly Unread[]): string {
   return `the unread part ${shortList(MAX_NAMES, names)}`;
 }
 
-/** Those that wait for a source cannot define it. */
+/** Says in which unread part a source may be. Those that wait for the source cannot define it. */
 function absence(source: ObjectKey, unread: readonly Unread[]): string | undefined {
   const others = unread.filter(({ missing }) => missing === undefined || !isSame(missing, source));
   return others.length === 0 ? undefined : `${shown(source)} may be in ${unreadPart(others)}`;
@@ -62,6 +62,7 @@ export function brokenBuildsText({ unread, builds }: Tree): string | undefined {
 /** Finds FILE:LINE of a Kustomization that names the source. Undefined: none does. */
 export type PlaceOf = (source: ObjectKey) => string | undefined;
 
+/** Writes one warning for each reason of a failure, and one for all other unread parts. */
 export function unreadWarnings(tree: Tree, placeOf: PlaceOf): string[] {
   const unread = explained(tree).map((one) => {
     const place = one.missing && placeOf(one.missing);
@@ -76,7 +77,7 @@ export function unreadWarnings(tree: Tree, placeOf: PlaceOf): string[] {
   ];
 }
 
-/** What the reader has taken for granted. `startsFlux`: Pulumi bootstraps Flux. */
+/** Warns of an assumed source, and of placeholders. `startsFlux`: Pulumi bootstraps Flux. */
 export function assumptions(tree: Tree, startsFlux: boolean, placeOf: PlaceOf): string[] {
   const { assumed, unread, guessed = new Set<string>() } = tree;
   const remedy = startsFlux

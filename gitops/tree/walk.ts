@@ -92,7 +92,7 @@ interface Walk {
   hasSource: boolean;
 }
 
-/** `given` are objects that are in the cluster, but not in the tree. Rejects with a LimitError. */
+/** Reads the tree from `root` on. `given`: objects in the cluster. Rejects with a LimitError. */
 export async function walk(
   workspace: Workspace,
   root: JsonMap,

@@ -15,6 +15,7 @@ import type { Inventory, Pool, ServiceFault } from "./inventory";
 
 const UNREACHABLE = "so no client reaches the Services";
 
+/** Finds pools, policies and values of Cilium with which no client reaches a Service. */
 export function announcementFaults(inventory: Inventory): ServiceFault[] {
   const { facts, pools, policies, subjects } = inventory;
   const used = pools.filter((pool) => hasAddresses(pool) && !pool.isDisabled);
@@ -135,7 +136,7 @@ function ofNodes(policy: Placed, facts: Facts): ServiceFault | undefined {
   };
 }
 
-/** The answers to ARP do not leave a nat or routed network. The site checks its own range. */
+/** Finds announcements from a nat or routed network. The site checks its own range. */
 function behindHost(
   subject: Placed,
   announcers: readonly VmModel[],

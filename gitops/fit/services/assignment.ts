@@ -15,7 +15,7 @@ const RANGE = "cluster.loadBalancer.range";
 export const namesOf = (requests: readonly ServiceRequest[]): string =>
   shortList(3, [...new Set(requests.map(({ name }) => name))]);
 
-/** At most one fault for each Service, and one for all Services that have the same cause. */
+/** Finds Services that stay pending: at most one fault for each, and one for a common cause. */
 export function assignmentFaults(inventory: Inventory): ServiceFault[] {
   const { pools, isPartial, hasOtherAssigner } = inventory;
   const requests = inventory.requests.filter(({ loadBalancerClass }) =>

@@ -10,8 +10,8 @@ import type { Inventory, ServiceFault } from "./inventory";
 import { metalLbFaults, poolFaults, rangeFaults } from "./pools";
 
 /**
- * Leaves out what only follows from another fault. `known`: the faults of single values, which have
- * their own warnings.
+ * Runs the checks of pools, Services and announcements. It leaves out what only follows from
+ * another fault, also from one of `known`: the faults of single values, with their own warnings.
  */
 export function serviceFaults(
   inventory: Inventory,

@@ -67,7 +67,7 @@ const NAMES_OBJECTS = new RegExp([POOL, POLICY, METAL_LB_POOL, "L2Advertisement"
 export const mayServe = (kind: string): boolean =>
   kind === "HelmRelease" || kind.includes("BGP") || NAMES_OBJECTS.test(kind);
 
-/** `hasUnread`: a part of the tree was not read. */
+/** Collects the Services, pools and policies. `hasUnread`: a part of the tree was not read. */
 export function inventoryOf(
   subjects: readonly Placed[],
   facts: Facts,
@@ -144,11 +144,11 @@ export const ANNOUNCES = ["l2announcements", "enabled"];
 export const isOn = (cilium: Placed | undefined, ...path: string[]): boolean =>
   ["true", "strict"].includes(scalarText(at(cilium?.content, ...path)));
 
-/** An empty pool is normal: the template has one in a site without a range. */
+/** Whether a pool has blocks. The template's pool has none in a site without a range. */
 export const hasAddresses = ({ blocks, isUnknown }: Pool): boolean =>
   blocks.length > 0 || isUnknown;
 
-/** Ignores the requirements for labels that are not known. */
+/** Whether the selector matches the labels, without its requirements for unknown labels. */
 export function maySelect(
   { matchLabels, matchExpressions }: Selector,
   labels: Labels,
@@ -161,7 +161,7 @@ export function maySelect(
   return selects(known, labels);
 }
 
-/** A chart or a controller adds its own labels to the Service that it creates. */
+/** Whether the selector may match the Service. A chart or controller adds unknown labels. */
 export const maySelectService = (selector: Selector, request: ServiceRequest): boolean =>
   maySelect(
     selector,

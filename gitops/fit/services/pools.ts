@@ -12,7 +12,7 @@ import type { Block, Inventory, Pool, ServiceFault } from "./inventory";
 
 const FROM_SITE = `blocks: \${${BLOCKS_SETTING}:=[]}`;
 
-/** At most one fault for each pool. `pools`: those that have no other warning. */
+/** Finds the first malformed, taken or overlapping block of each pool. */
 export function poolFaults(pools: readonly Pool[], inventory: Inventory): ServiceFault[] {
   return pools.flatMap((pool, index) => {
     const faults = (pool.isUnknown ? [] : pool.blocks).flatMap((block, position) => {
@@ -113,7 +113,7 @@ function overlapping(
   };
 }
 
-/** MetalLB assigns nothing until it has a pool. */
+/** Finds a MetalLB without a pool, which assigns no address. */
 export function metalLbFaults({ metalLb, pools, isPartial }: Inventory): ServiceFault[] {
   if (metalLb === undefined || metalLb.release?.isIncomplete === true) return [];
   if (isPartial || pools.some(hasAddresses)) return [];
@@ -122,7 +122,7 @@ export function metalLbFaults({ metalLb, pools, isPartial }: Inventory): Service
   return [{ subject: metalLb, path: [], what, remedy }];
 }
 
-/** With `cluster.loadBalancer`, the pools must have its range, and no addresses around it. */
+/** Checks that the pools have the range of `cluster.loadBalancer`, and no addresses around it. */
 export function rangeFaults({ facts, pools, isPartial }: Inventory): ServiceFault[] {
   const range = facts.cluster.loadBalancer?.range;
   const own = pools.filter(({ isOfCilium }) => isOfCilium);

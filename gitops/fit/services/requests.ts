@@ -54,6 +54,7 @@ function withDefaultService(subject: Placed): JsonMap {
   return merged(empty, subject.content);
 }
 
+/** Lists the load balancers that Services, Gateways and the values of charts ask for. */
 export function requestsOf(subjects: readonly Placed[]): ServiceRequest[] {
   const all = subjects.flatMap((subject) => {
     if (subject.release !== undefined) return inValues(subject, withDefaultService(subject), []);

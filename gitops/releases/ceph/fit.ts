@@ -30,7 +30,7 @@ const DEFAULTS: JsonMap = {
   cephObjectStores: [{ name: "ceph-objectstore", spec: { metadataPool: THREE } }],
 };
 
-/** `needsAllOsds`: `up` waits for an OSD on each disk that the values name. */
+/** Checks Ceph's daemons and pools against the VMs. `needsAllOsds`: `up` awaits each named disk. */
 export function cephMisfits(
   chart: SeedChart,
   stated: JsonMap,

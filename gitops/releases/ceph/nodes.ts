@@ -19,14 +19,14 @@ export interface OsdNode {
   entry?: Json;
 }
 
-/** A PCI device may have any number of disks. */
+/** The most OSD disks that a VM can have: its raw volumes, or any number with a PCI device. */
 export const mostDisks = ({ volumes, pciDevices }: DiskOwner): number =>
   pciDevices !== undefined ? Infinity : volumes.filter(({ fsType }) => fsType === "none").length;
 
 export const workersOf = (disks: Disks): DiskOwner[] =>
   [...disks.values()].map(({ vm }) => vm).filter(({ role }) => isWorker(role));
 
-/** Stopped VMs count, because they come back. */
+/** Finds which selected VMs can run an OSD, and why the others cannot. Stopped VMs count too. */
 export function storageOf(
   values: JsonMap,
   disks: Disks,
@@ -52,7 +52,7 @@ export function storageOf(
   return { usable, misfits: misfits.map((one) => ({ ...one, isFatal: one.isFatal || hasNoOsd })) };
 }
 
-/** Rook ignores `nodes` unless `useAllNodes` is false. */
+/** The VMs that the values select for OSDs. Rook ignores `nodes` unless `useAllNodes` is false. */
 function selected(values: JsonMap, disks: Disks): OsdNode[] {
   const all = [SPEC, "storage", "useAllNodes"];
   if (at(values, ...all) !== false) {
@@ -66,7 +66,7 @@ function selected(values: JsonMap, disks: Disks): OsdNode[] {
   });
 }
 
-/** A node inherits each key that selects disks. Named disks have their own checks. */
+/** Finds a node for which no own or inherited key selects a disk. Named disks are checked apart. */
 function diskProblem(values: JsonMap, { vm, devices, entry }: OsdNode): Problem | undefined {
   const storage = at(values, SPEC, "storage");
   const lists = (key: string): boolean =>
@@ -95,7 +95,7 @@ function roleProblem({ hostName, role }: DiskOwner): Problem | undefined {
   };
 }
 
-/** An OSD needs two pods: the first prepares the disk. */
+/** Finds a taint that bars one of the two pods of an OSD. The first prepares the disk. */
 function taintProblem(values: JsonMap, vm: DiskOwner): Problem | undefined {
   const pods = ["prepareosd", "osd"];
   const shared = isTrueAt(values, SPEC, "storage", "onlyApplyOSDPlacement") ? [] : ["all"];
@@ -133,7 +133,7 @@ const tolerationOf = (stated: Json): Toleration => ({
 const hostsOf = (values: JsonMap, disks: Disks, daemon: string): DiskOwner[] =>
   workersOf(disks).filter((vm) => barriers(values, vm, ["all", daemon]).length === 0);
 
-/** Rook waits for all monitors, but one manager is enough. */
+/** How many nodes a daemon needs. Rook waits for all monitors, but one manager is enough. */
 function nodesFor(values: JsonMap, daemon: string): number {
   const isSpread = daemon === "mon" && at(values, SPEC, daemon, "allowMultiplePerNode") === false;
   return isSpread ? Math.max(1, amountOf(at(values, SPEC, daemon, "count"))) : 1;

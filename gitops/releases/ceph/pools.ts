@@ -18,7 +18,7 @@ interface Pool {
   spec: Json | undefined;
 }
 
-/** `stated`: the values without the defaults of the chart. */
+/** Finds pools with too few failure domains. `stated`: the values without the chart's defaults. */
 export function poolMisfits(values: JsonMap, stated: JsonMap, nodes: readonly OsdNode[]): Misfit[] {
   const pools = poolsOf(values);
   return [
@@ -60,7 +60,7 @@ function missingLabels(domain: string, nodes: readonly OsdNode[]): Misfit[] {
 const mentions = (values: JsonMap, setting: RegExp): boolean =>
   setting.test(JSON.stringify(values));
 
-/** An upper bound. */
+/** An upper bound for the number of failure domains of this kind. */
 function countDomains(domain: string, values: JsonMap, nodes: readonly OsdNode[]): number {
   if (domain !== "osd") {
     return new Set(nodes.map(({ vm }) => placeOf(vm, domain)).filter(Boolean)).size;
@@ -117,7 +117,7 @@ const LEVELS = ["region", "zone", "datacenter", "room", "pod", "pdu", "row", "ra
 const labelOf = (level: string): string =>
   `topology.${["zone", "region"].includes(level) ? "kubernetes" : "rook"}.io/${level}`;
 
-/** Empty: the node is in none. An imported node may have a label that the site does not state. */
+/** The node's failure domain, or empty. An imported node may have a label that the site lacks. */
 function placeOf(vm: DiskOwner, domain: string): string {
   if (!LEVELS.includes(domain)) return vm.hostName;
   const place = nodeLabels(vm)[labelOf(domain)];
@@ -126,7 +126,7 @@ function placeOf(vm: DiskOwner, domain: string): string {
   return place === vm.hostName ? "" : place;
 }
 
-/** Only warnings, because a setting of the operator skips this check. */
+/** Warns of topology labels that give two places one name. The operator can skip its check. */
 export function labelMisfits(workers: readonly DiskOwner[]): Misfit[] {
   const places = workers.flatMap((vm) =>
     LEVELS.flatMap((level) => {

@@ -5,6 +5,7 @@ import { SPEC } from "../cephDisks";
 import type { DiskOwner } from "../cephDisks";
 import type { Problem } from "../fault";
 
+/** Compares the requests of these daemons and their sidecars with the VM's memory and vCPUs. */
 export function sizeProblem(
   values: JsonMap,
   vm: DiskOwner,
