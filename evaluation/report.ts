@@ -18,7 +18,7 @@ export interface EvaluationReport {
   isPreview?: boolean;
 }
 
-const MOST_NAMES = 6;
+const MAX_NAMES = 6;
 const UNSEEN =
   "this version of Nix does not report all that it reads, so any change of the repository " +
   "repeats the evaluation; use Nix 2.26 or 2.34, or update pulumi-microvm";
@@ -37,7 +37,7 @@ export function evaluationProgress(
 
 /** Lists the last few names, so that the text shows what was just done. */
 function namesOf(systems: SystemName[]): string {
-  const names = systems.slice(-MOST_NAMES).map(({ name }) => name);
+  const names = systems.slice(-MAX_NAMES).map(({ name }) => name);
   const more = systems.length - names.length;
   return names.join(", ") + (more > 0 ? ` and ${more} more` : "");
 }

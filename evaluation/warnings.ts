@@ -64,7 +64,7 @@ const json = z.string().transform((text): unknown => JSON.parse(text));
 const configuration = json.pipe(z.record(z.string(), z.string()));
 const secretKeys = json.pipe(z.array(z.string()));
 /** A line of a key, or a password. Shorter texts could be part of any text. */
-const SHORTEST_SECRET = 6;
+const MIN_SECRET_LENGTH = 6;
 
 /** Replaces each line of the stack's secrets, which a warning has if the flake contains it. */
 export function redactWarnings(warnings: string[], environment = process.env): string[] {
@@ -73,7 +73,7 @@ export function redactWarnings(warnings: string[], environment = process.env): s
   const secrets = keys
     .flatMap((key) => (values[key] ?? "").split("\n"))
     .map((line) => line.trim())
-    .filter((line) => line.length >= SHORTEST_SECRET);
+    .filter((line) => line.length >= MIN_SECRET_LENGTH);
   const redact = (text: string, secret: string): string => text.replaceAll(secret, "[secret]");
   return warnings.map((text) => secrets.reduce(redact, text));
 }

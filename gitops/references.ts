@@ -19,7 +19,7 @@ import type { PlaceOf } from "./tree/unread";
 import type { Tree } from "./tree/walk";
 
 /** One removed source can break every release. */
-const MOST_WARNINGS = 10;
+const MAX_WARNINGS = 10;
 
 export interface Reference {
   from: TreeObject;
@@ -148,9 +148,9 @@ export function formatReferences(
       remedy: "add that object to the tree, or change the reference",
     });
   });
-  const rest = warnings.length - MOST_WARNINGS;
+  const rest = warnings.length - MAX_WARNINGS;
   const more = rest > 0 ? [`${plural(rest, "more reference")} in the tree cannot be resolved`] : [];
-  return [...warnings.slice(0, MOST_WARNINGS), ...more];
+  return [...warnings.slice(0, MAX_WARNINGS), ...more];
 }
 
 /** Returns a function that finds FILE:LINE of the first Kustomization that names a source. */

@@ -24,7 +24,7 @@ import type { Bootstrap } from "./bootstrap";
 import { giteaUrl, sourceFaults } from "./gitServer";
 
 /** A patch can give the same Secret to all Kustomizations. */
-const MOST_KEYS = 5;
+const MAX_KEYS = 5;
 
 interface Start {
   /** Of the root Kustomization. */
@@ -46,7 +46,7 @@ export async function startWarnings(
   }
   return [
     ...said(await otherSyncs(tree, gitOps, start)),
-    ...atMost(MOST_KEYS, said(await missingKeys(tree, start))),
+    ...atMost(MAX_KEYS, said(await missingKeys(tree, start))),
   ];
 }
 

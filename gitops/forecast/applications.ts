@@ -43,7 +43,7 @@ import { isOfRelease, releaseDifferences, versionInCluster, whyReinstalled } fro
 
 /** Limits the time of a preview: each dry run costs two requests. */
 export const MOST_DRY_RUNS = 100;
-const LONGEST_MESSAGE = 300;
+const MAX_MESSAGE_LENGTH = 300;
 
 export const CORRECT_OBJECT =
   "Correct the object. If the field cannot change, add an object with a new name, and move any " +
@@ -360,7 +360,7 @@ const isImmutable = ({ code, message }: ApiFailure): boolean =>
 function safeMessageOf({ content, before, from }: Candidate, failure: ApiFailure): string {
   const mayBeSecret = isSecretAt(content) || (before ? isSecretAt(before) : from !== undefined);
   const [line = ""] = failure.message.split("\n");
-  if (!mayBeSecret) return line.slice(0, LONGEST_MESSAGE);
+  if (!mayBeSecret) return line.slice(0, MAX_MESSAGE_LENGTH);
   const what = failure.message.includes("immutable") ? "a field is immutable" : "it is not valid";
   return `${what} (the message may have a secret, and is not shown)`;
 }

@@ -16,7 +16,7 @@ import { keyOf } from "../tree/objects";
 import { KUSTOMIZE, MANAGER } from "./inventory";
 import type { Kind, Ref } from "./inventory";
 
-const LONGEST_SECONDS = 600;
+const MAX_SECONDS = 600;
 const PAGE = { limit: "500" };
 
 /** Narrows an answer of the API to a JSON object. Anything else becomes an empty one. */
@@ -26,7 +26,7 @@ const asMap = (value: unknown): JsonMap => (isMap(value) ? value : {});
 export class Live {
   private readonly limits = within(
     { deadline: 0, signal: new AbortController().signal },
-    LONGEST_SECONDS,
+    MAX_SECONDS,
   );
   private readonly answers = new Map<string, Promise<ApiAnswer>>();
   private readonly lists = new Map<string, Promise<JsonMap[]>>();

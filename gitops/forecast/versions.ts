@@ -81,7 +81,7 @@ export interface Versions {
 }
 
 /** Limits the builds of old commits, at which suspended or failing Kustomizations stay. */
-const MOST_COMMITS = 4;
+const MAX_COMMITS = 4;
 
 /**
  * Builds the wanted, the applied and the interim versions of the tree. Undefined if Flux gets
@@ -157,7 +157,7 @@ async function appliedVersions(
   const known = new Map<string, Promise<Version | undefined>>();
   for (const one of [top, ...running.values()]) {
     const commit = base ?? ((hasSameSource(one, top) && commitOf(one)) || commitOf(top));
-    if (commit === "" || (known.size === MOST_COMMITS && !known.has(commit))) continue;
+    if (commit === "" || (known.size === MAX_COMMITS && !known.has(commit))) continue;
     const version = await remembered(known, commit, () => read(commit).catch(() => undefined));
     if (version !== undefined) applied.set(labelOf(one), version);
   }

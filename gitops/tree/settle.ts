@@ -11,7 +11,7 @@ import { variableSources } from "./variables";
 import type { Tree } from "./walk";
 
 /** Variables can depend on each other in a circle, which never settles. */
-const MOST_WALKS = 4;
+const MAX_WALKS = 4;
 
 export interface Start {
   root: JsonMap;
@@ -34,7 +34,7 @@ export async function settled(
   let tree = await walk(first);
   const root = (await findRoot(tree)) ?? first.root;
   let carried: TreeObject[] = [];
-  for (let count = 1; count < MOST_WALKS; count++) {
+  for (let count = 1; count < MAX_WALKS; count++) {
     const isNewRoot = count === 1 && root !== first.root;
     const late = await lateSources(tree, carried, isNewRoot ? root : undefined);
     if (late.length === 0 && !isNewRoot) break;
