@@ -1,5 +1,6 @@
 /** Proposes VMs that fit the hosts. Pure. */
 import { formatSize } from "../../contract/sizes";
+import { sum } from "../../contract/collections";
 import { CliError, EXIT } from "../errors";
 import { isShared, notShared } from "./claims";
 import { inAllCopies } from "./copies";
@@ -88,8 +89,6 @@ function shareOf({ facts, copies = 1 }: Host): Size {
     diskMiB: roundDown(diskMiB / copies, GIB),
   };
 }
-
-export const sum = (numbers: Iterable<number>): number => [...numbers].reduce((a, b) => a + b, 0);
 
 /** The memory that the first stack on a host leaves for a second one. */
 function spareMiB(host: Host): number {

@@ -20,6 +20,7 @@ import type { Closed, HostConfig, ProviderConfig } from "../../base/configSchema
 import { connect } from "../../clients/ssh/connection";
 import { Transport } from "../../clients/ssh/transport";
 import { Limiter } from "../../base/limit";
+import { getOrCreate } from "../../contract/collections";
 import { Silences } from "../../base/silences";
 
 const BUILDS_AT_ONCE = 2;
@@ -147,8 +148,7 @@ export class HostPool {
    */
   guest(hypervisor: string, guest: GuestAddress): Host<GuestFacts> {
     const via = nameOf(this.config, hypervisor);
-    const guests = this.guests.get(via) ?? new Map<string, KnownGuest>();
-    this.guests.set(via, guests);
+    const guests = getOrCreate(this.guests, via, () => new Map<string, KnownGuest>());
     const key = `${guest.name}@${guest.address}`;
     const known = guests.get(key);
     if (known !== undefined) return known.host;
@@ -172,23 +172,17 @@ export class HostPool {
   faults(oldOrNewName: string, script: "directories" | "obstacles"): Faults {
     const host = this.get(oldOrNewName);
     const key = `${host.name} ${script}`;
-    const known = this.faultsOf.get(key) ?? new Faults(host, script);
-    this.faultsOf.set(key, known);
-    return known;
+    return getOrCreate(this.faultsOf, key, () => new Faults(host, script));
   }
 
   limitsOf(oldOrNewName: string): HostLimits {
     const name = nameOf(this.config, oldOrNewName);
-    const known = this.limits.get(name);
-    if (known !== undefined) return known;
-    const limits = {
+    return getOrCreate(this.limits, name, () => ({
       vms: new Limiter(this.configOf(name).parallelism, `a slot for VMs on ${name}`),
       volumes: new Limiter(VOLUMES_PER_HOST, `a slot for volumes on ${name}`),
       builds: new Limiter(BUILDS_AT_ONCE, `a build slot on ${name}`),
       copies: new Limiter(COPIES_PER_HOST, `a slot for copies to ${name}`),
-    };
-    this.limits.set(name, limits);
-    return limits;
+    }));
   }
 
   /**
@@ -197,8 +191,7 @@ export class HostPool {
    */
   registerMachine(oldOrNewName: string, machineId: string): string | undefined {
     const name = nameOf(this.config, oldOrNewName);
-    const first = this.machines.get(machineId) ?? name;
-    this.machines.set(machineId, first);
+    const first = getOrCreate(this.machines, machineId, () => name);
     return first === name ? undefined : first;
   }
 

@@ -1,11 +1,12 @@
 /** Chooses the workers, volumes and values of Ceph that fit the hosts. Pure. */
 import { isMap, isSeq, parseAllDocuments } from "yaml";
+import { sum } from "../../../contract/collections";
 import { ZONE_LABEL } from "../../../contract/names";
 import { formatSize } from "../../../contract/sizes";
 import type { SiteModel, VmModel } from "../../../site/model";
 import { nodeLabels } from "../../../site/vm/nodeLabels";
 import type { Host } from "../hosts";
-import { CEPH_CONTROLLER_MIB, CEPH_MEMORY_MIB, roomOf, sum } from "../proposal";
+import { CEPH_CONTROLLER_MIB, CEPH_MEMORY_MIB, roomOf } from "../proposal";
 
 const GIB = 1024;
 export const VOLUME = "osd";

@@ -66,9 +66,7 @@ export class Groups {
   constructor(private readonly budget = new Budget()) {}
 
   private group(name: string): Group {
-    const group: Group = this.groups.get(name) ?? { parents: new Map(), variables: new Map() };
-    this.groups.set(name, group);
-    return group;
+    return getOrCreate(this.groups, name, () => ({ parents: new Map(), variables: new Map() }));
   }
 
   declare(name: string, at: Position): void {
