@@ -65,7 +65,7 @@ export function joinPath(prefix: string, key: string): string {
   return prefix === "" ? key : `${prefix}.${key}`;
 }
 
-/** Does `ignored` (a path of ignoreChanges) cover `path`? */
+/** Whether one of the paths of `ignoreChanges` covers `path`. */
 export function isIgnored(path: string, ignored: readonly string[]): boolean {
   return ignored.some(
     (one) =>
@@ -73,7 +73,6 @@ export function isIgnored(path: string, ignored: readonly string[]): boolean {
   );
 }
 
-/** Removes the changes that `ignored` covers. */
 export function drop(changes: Changes, ignored: readonly string[]): void {
   for (const path of [...changes.keys()]) if (isIgnored(path, ignored)) changes.delete(path);
 }

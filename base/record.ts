@@ -37,7 +37,7 @@ const recordSchema = z.object({
 });
 export type OwnershipRecord = z.infer<typeof recordSchema>;
 
-/** Undefined if there is no record, or if it cannot be read. */
+/** Parses the JSON of a record. Undefined if there is none, or if it is invalid. */
 export function parseRecord(text: string | undefined): OwnershipRecord | undefined {
   return parseAs(recordSchema, text);
 }

@@ -42,6 +42,7 @@ export interface ValueMap {
 export type Plain = null | boolean | number | string | Unknown | Plain[] | { [key: string]: Plain };
 export type PlainMap = Record<string, Plain>;
 
+/** Whether the value is a map, and not a list, a secret or an unknown value. */
 export function isMap(value: Value | undefined): value is ValueMap {
   return !(value instanceof Secret) && !(value instanceof Unknown) && isJsonMap(value);
 }
@@ -55,7 +56,6 @@ export function marked(map: ValueMap): Value {
   return map["secret"] === true ? new Secret(value) : value;
 }
 
-/** Whether a string marks an unknown value. */
 export function isUnknown(text: string): boolean {
   return text.length === UNKNOWN_STRING.length && UNKNOWN_STRINGS.has(text);
 }
@@ -139,14 +139,12 @@ export function equal(a: Value | undefined, b: Value | undefined): boolean {
   return [...keys].every((key) => equal(a[key], b[key]));
 }
 
-/** The entries with these keys. */
 export function pick(map: ValueMap, keys: readonly string[]): ValueMap {
   return Object.fromEntries(
     keys.flatMap((key): [string, Value][] => (map[key] === undefined ? [] : [[key, map[key]]])),
   );
 }
 
-/** Marks the values of these keys as secret. */
 export function withSecrets(map: ValueMap, keys: readonly string[]): ValueMap {
   const secrets = Object.entries(pick(map, keys)).map(([key, value]): [string, Value] => [
     key,

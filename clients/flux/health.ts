@@ -29,7 +29,7 @@ type Verdict = Omit<Trouble, "title">;
 const WAITING = ["DependencyNotReady", "HealthCheckCanceled", "SourceNotReady", "NoSourceArtifact"];
 const LONGEST_CAUSE = 500;
 
-/** `equal`: commits with the same GitOps tree. A step between them changes nothing. */
+/** Lists what is suspended, failing or late. Commits in `equal` have the same GitOps tree. */
 export function troublesIn(view: FluxView, equal: ReadonlySet<string> = new Set()): Trouble[] {
   return [...view.values()]
     .flatMap((part) => suspensionOf(part) ?? troubleOf(part, view, equal) ?? [])
@@ -192,7 +192,7 @@ const deployment = z.object({
   status: z.object({ readyReplicas: z.number().default(0) }).prefault({}),
 });
 
-/** Without its controller, an object keeps its last conditions, also Ready. */
+/** Finds required controllers that do not run. Their objects would still look Ready. */
 export function stoppedControllers(view: FluxView, deployments: readonly KubeObject[]): Trouble[] {
   // Flux may have been installed with other labels.
   if (deployments.length === 0) return [];

@@ -22,7 +22,7 @@ const kept = z.object({
   metadata: z.object({ annotations: z.object({ "helm.sh/resource-policy": z.literal("keep") }) }),
 });
 
-/** Lines have the paths of fields and never their values: any of them may come from a secret. */
+/** Lists the changed objects. It names fields, never their values, which may be secret. */
 export function changesOf(before: readonly Manifest[], after: readonly Manifest[]): Changes {
   const old = new Map(before.map((one) => [objectName(one), one]));
   const fresh = new Map(after.map((one) => [objectName(one), one]));
@@ -43,7 +43,7 @@ export function changesOf(before: readonly Manifest[], after: readonly Manifest[
   return changes;
 }
 
-/** Restarts and removals come first. A long list begins with their numbers. */
+/** Formats the changes, restarts and removals first. A long list begins with their numbers. */
 export function linesOf({ restarted, removed, changed, added }: Changes): string[] {
   const first = [...restarted, ...removed];
   const others = [...changed, ...added];

@@ -57,7 +57,7 @@ export class Rounds {
 
 const ROUNDS = new WeakMap<Asked, Map<string, Rounds>>();
 
-/** The fields of each line of a script that takes its words in `p_asked`. */
+/** Runs a script once for all callers, with their words in `p_asked`. Returns its rows. */
 export async function askTogether(
   host: Asked,
   call: Call,
