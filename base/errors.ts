@@ -32,17 +32,15 @@ export type Cause =
 
 /** Message: `host: step: cause`, then the remedy on its own line. Never contains a secret. */
 export class ProviderError extends Error {
-  readonly remedy: string | undefined;
   constructor(
     readonly reason: Cause,
     readonly what: string,
-    remedy?: string,
+    readonly remedy?: string,
     /** The place of the failure, if it is not the host of the resource: `cluster NAME`. */
     readonly place?: string,
   ) {
     super(remedy === undefined ? what : `${what}\n  ${remedy}`);
     this.name = "ProviderError";
-    this.remedy = remedy;
   }
 }
 
@@ -79,7 +77,7 @@ export class PartialFailure extends Error {
   }
 }
 
-const CAUSES: ReadonlySet<string> = new Set<Cause>([
+const CAUSES: readonly Cause[] = [
   "wrong-machine",
   "owned",
   "foreign",
@@ -91,15 +89,11 @@ const CAUSES: ReadonlySet<string> = new Set<Cause>([
   "operation",
   "unconfirmed",
   "deadline",
-]);
+];
 
 /** The cause that a script on the host reports. An unknown cause becomes `operation`. */
 export function causeOf(text: string): Cause {
-  return isCause(text) ? text : "operation";
-}
-
-function isCause(text: string): text is Cause {
-  return CAUSES.has(text);
+  return CAUSES.find((cause) => cause === text) ?? "operation";
 }
 
 export function asError(error: unknown): Error {
