@@ -52,7 +52,7 @@ const COMMAND = new RegExp(`${QUOTED}|${OWN}|${PULUMI}`, "g");
 
 /** A command ends with its line or its clause. */
 const END = /[\n`]|[.,:;] | && /;
-const LONGEST_COMMAND = 1000;
+const MAX_COMMAND_LENGTH = 1000;
 
 /** Adds the target to each command in the text. A second call can add more of the target. */
 export function withTarget(text: string, target: Target): string {
@@ -62,7 +62,7 @@ export function withTarget(text: string, target: Target): string {
   for (const match of text.matchAll(COMMAND)) {
     const start = end;
     end = match.index + match[0].length;
-    const [rest = ""] = text.slice(end, end + LONGEST_COMMAND).split(END, 1);
+    const [rest = ""] = text.slice(end, end + MAX_COMMAND_LENGTH).split(END, 1);
     result += text.slice(start, match.index) + completed(match, rest, target);
   }
   return result + text.slice(end);

@@ -27,7 +27,7 @@ type Verdict = Omit<Trouble, "title">;
 
 /** With these reasons, Ready is False although nothing has failed in the object itself. */
 const WAITING = ["DependencyNotReady", "HealthCheckCanceled", "SourceNotReady", "NoSourceArtifact"];
-const LONGEST_CAUSE = 500;
+const MAX_CAUSE_LENGTH = 500;
 
 /** Lists what is suspended, failing or late. Commits in `equal` have the same GitOps tree. */
 export function troublesIn(view: FluxView, equal: ReadonlySet<string> = new Set()): Trouble[] {
@@ -56,7 +56,7 @@ function causeOf({ reason, message }: { reason: string; message: string }): stri
   const text = printable(`${reason}: ${withoutValues(message)}`)
     .replace(/ +/g, " ")
     .trim();
-  return text.length > LONGEST_CAUSE ? `${text.slice(0, LONGEST_CAUSE)}…` : text;
+  return text.length > MAX_CAUSE_LENGTH ? `${text.slice(0, MAX_CAUSE_LENGTH)}…` : text;
 }
 
 const suspendedByTree = z.object({

@@ -8,7 +8,7 @@ import type { Manifest } from "./manifests";
 
 const PATHS_PER_OBJECT = 5;
 /** Of changes that neither remove nor restart anything. The others are never cut. */
-const MOST_LINES = 40;
+const MAX_LINES = 40;
 
 /** One line for each object. */
 export interface Changes {
@@ -51,11 +51,11 @@ export function linesOf({ restarted, removed, changed, added }: Changes): string
   const counts =
     `${plural(restarted.length, "restart")}, ${plural(removed.length, "removal")}, ` +
     `${plural(changed.length, "other change")}, ${plural(added.length, "new object")}`;
-  const more = others.length - MOST_LINES;
+  const more = others.length - MAX_LINES;
   return [
-    ...(first.length + others.length > MOST_LINES ? [counts] : []),
+    ...(first.length + others.length > MAX_LINES ? [counts] : []),
     ...first,
-    ...others.slice(0, MOST_LINES),
+    ...others.slice(0, MAX_LINES),
     ...(more > 0 ? [`and ${plural(more, "more object")}`] : []),
   ];
 }

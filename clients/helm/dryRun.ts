@@ -11,7 +11,7 @@ import { leavesOf, refusalCause, withoutSecrets } from "./failures";
 import type { RefusalCause } from "./failures";
 import { definesGroupOf, manifestOf, objectName } from "./manifests";
 
-const MOST = 400;
+const MAX_LENGTH = 400;
 
 export interface Refusal {
   /** The object and the reason, without values. */
@@ -110,5 +110,5 @@ export function reasonOf({ message }: ApiFailure, secrets: readonly string[]): s
     /^\S+ "[^"]*" is (invalid|forbidden): |^failed to create typed patch .*?\): /,
     "",
   );
-  return printable(withoutSecrets(reason, secrets).replace(/\s+/g, " ")).slice(0, MOST);
+  return printable(withoutSecrets(reason, secrets).replace(/\s+/g, " ")).slice(0, MAX_LENGTH);
 }

@@ -4,10 +4,10 @@ import { printable } from "../../base/printable";
 import { NAMESPACE_ENDING } from "../kube/failure";
 import { MissingKinds, missingIn } from "./leftOut";
 
-const MOST = 1_500;
+const MAX_LENGTH = 1_500;
 const HIDDEN = "(hidden)";
 /** Shorter secrets are not hidden, because they could be parts of common words. */
-const SHORTEST_SECRET = 4;
+const MIN_SECRET_LENGTH = 4;
 
 /** Why the API server rejects an object. The first match counts. */
 const REFUSALS = [
@@ -104,7 +104,7 @@ export function helmFailure(
   secrets: readonly string[],
 ): ProviderError {
   const text = errorIn(complained);
-  const said = printable(withoutSecrets(text, secrets)).slice(0, MOST).trim();
+  const said = printable(withoutSecrets(text, secrets)).slice(0, MAX_LENGTH).trim();
   const remedy = REMEDIES.find(([pattern]) => pattern.test(text))?.[1] ?? refusalRemedy(undefined);
   const error = new ProviderError("operation", `${doing}: ${said || "helm failed"}`, remedy);
   const kinds = missingIn(text);
@@ -114,14 +114,15 @@ export function helmFailure(
 /** The error comes after the warnings. */
 function errorIn(complained: string): string {
   const start = complained.search(/^Error: /m);
-  const error = start < 0 ? complained.slice(-MOST) : complained.slice(start + "Error: ".length);
+  const error =
+    start < 0 ? complained.slice(-MAX_LENGTH) : complained.slice(start + "Error: ".length);
   return error.replace(/Use --debug flag to render out invalid YAML/, "").trim();
 }
 
 /** Hides each secret in the text, also in the base64 form that Helm writes into a Secret. */
 export function withoutSecrets(text: string, secrets: readonly string[]): string {
   return secrets
-    .filter((secret) => secret.length >= SHORTEST_SECRET)
+    .filter((secret) => secret.length >= MIN_SECRET_LENGTH)
     .flatMap((secret) => [secret, JSON.stringify(secret).slice(1, -1), base64(secret)])
     .sort((a, b) => b.length - a.length)
     .reduce((rest, secret) => rest.replaceAll(secret, HIDDEN), text);

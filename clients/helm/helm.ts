@@ -29,7 +29,7 @@ const VERSION_SECONDS = 30;
 const STOP_MS = 15_000;
 const OPEN_SECONDS = 60;
 const NEVER = new AbortController().signal;
-const MOST_PRINTED = 64 * 1024;
+const MAX_STDERR = 64 * 1024;
 /** Variables that a download needs from the user's environment. */
 const PASSED = ["PATH", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "SSL_CERT_FILE", "SSL_CERT_DIR"];
 
@@ -142,7 +142,7 @@ export class Helm {
   ): Promise<string> {
     const wait = new Wait(doing, call);
     wait.doing = () => "running helm";
-    const options = { cwd: environment["HOME"], env: environment, errorLength: MOST_PRINTED };
+    const options = { cwd: environment["HOME"], env: environment, errorLength: MAX_STDERR };
     const { child, finished } = startProgram(this.program, args, { ...options, input });
     const stop = (): void => stopGently(child);
     wait.signal.addEventListener("abort", stop, { once: true });

@@ -65,12 +65,12 @@ export function helmReleaseOf(object: KubeObject): HelmRelease | undefined {
   };
 }
 
-const LONGEST = 53;
+const MAX_LENGTH = 53;
 const HASH = 12;
 
 /** Shortens a name in the same way as helm-controller (internal/release/name.go). */
 function shortened(name: string): string {
-  if (name.length <= LONGEST) return name;
+  if (name.length <= MAX_LENGTH) return name;
   const hash = sha256(name).slice(0, HASH);
-  return `${name.slice(0, LONGEST - HASH - 1)}-${hash}`;
+  return `${name.slice(0, MAX_LENGTH - HASH - 1)}-${hash}`;
 }

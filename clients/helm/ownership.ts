@@ -9,7 +9,7 @@ import type { Labels } from "../kube/objects";
 export const STACK_LABEL = "pulumi-microvm/stack";
 const PROJECT_LABEL = "pulumi-microvm/project";
 
-const LONGEST = 63;
+const MAX_LENGTH = 63;
 const HASH = 10;
 const VALID = /^[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?$/;
 
@@ -31,8 +31,8 @@ export function stackIn(labels: Labels): string | undefined {
 
 /** If the name is not a valid label, a hash replaces its end. */
 function labelValue(name: string): string {
-  if (name.length <= LONGEST && VALID.test(name)) return name;
+  if (name.length <= MAX_LENGTH && VALID.test(name)) return name;
   const hash = sha256(name).slice(0, HASH);
-  const start = name.replace(/[^A-Za-z0-9._-]/g, "-").slice(0, LONGEST - HASH - 1);
+  const start = name.replace(/[^A-Za-z0-9._-]/g, "-").slice(0, MAX_LENGTH - HASH - 1);
   return `${start.replace(/^[^A-Za-z0-9]+/, "")}-${hash}`.replace(/^-/, "");
 }

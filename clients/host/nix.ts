@@ -120,7 +120,7 @@ async function run(
   const { code, stderr } = await runProgram(program, args, {
     ...options,
     output: "discard",
-    errorLength: MOST_PRINTED,
+    errorLength: MAX_STDERR,
     signal: wait.signal,
   }).catch((error: unknown) => {
     if (isAborted(error)) throw wait.over();
@@ -135,12 +135,12 @@ async function run(
   return `${ending}:\n${lastLines(stderr)}`;
 }
 
-const MOST_PRINTED = 16_000;
+const MAX_STDERR = 16_000;
 const LAST_LINES = 60;
 
 /** The last whole lines, safe for a terminal. */
 function lastLines(text: string): string {
   const lines = text.trimEnd().split("\n");
-  if (text.length === MOST_PRINTED) lines.shift();
+  if (text.length === MAX_STDERR) lines.shift();
   return lines.slice(-LAST_LINES).map(printable).join("\n");
 }

@@ -62,7 +62,7 @@ export interface Operator {
 /** The time limit for the first message of an operation. */
 const START_SECONDS = 120;
 const REATTACH_ATTEMPTS = 5;
-const LONGEST_PAUSE_MS = 5_000;
+const MAX_PAUSE_MS = 5_000;
 /** An operation reports its first stage within this time after it was sent. */
 const ANSWER_MS = 60_000;
 /** Additional time for the operation's report and its probe. */
@@ -178,7 +178,7 @@ async function untilAnswered(
     if (stage === "waiting" || stage === "working") lost = undefined;
     onStage?.(stage);
   };
-  const pauseMs = (): number => Math.min(500 * (lost?.attempts ?? 1), LONGEST_PAUSE_MS);
+  const pauseMs = (): number => Math.min(500 * (lost?.attempts ?? 1), MAX_PAUSE_MS);
   return poll({ signal: wait.signal, pauseMs }, () =>
     transport.run({ ...next(), onStage: reached }, `running ${name}`).catch((error: unknown) => {
       if (isOutcomeUnknown(error)) lost ??= { at: Date.now(), attempts: 0 };

@@ -7,8 +7,8 @@ import type { Observed } from "./observed";
 import type { Attempt } from "../../base/wait";
 
 /** Most changes take seconds, and some take minutes. */
-const SHORTEST_POLL_MS = 250;
-const LONGEST_POLL_MS = 2_000;
+const MIN_POLL_MS = 250;
+const MAX_POLL_MS = 2_000;
 
 /**
  * If the deadline passed longer ago than this, this machine has probably slept. The wait then
@@ -18,7 +18,7 @@ const AFTER_SLEEP_MS = 60_000;
 
 /** The pauses become longer with the duration of the wait. */
 export const growingPause = ({ waitedMs }: Attempt): number =>
-  Math.min(LONGEST_POLL_MS, Math.max(SHORTEST_POLL_MS, waitedMs() / 20));
+  Math.min(MAX_POLL_MS, Math.max(MIN_POLL_MS, waitedMs() / 20));
 
 export interface ClusterWait {
   /** For the error: `kc2: waiting until ...`. */

@@ -6,7 +6,7 @@ import { printable } from "../../base/printable";
 
 const PODS = 3;
 const EVENTS = 5;
-const MOST = 300;
+const MAX_LENGTH = 300;
 
 /** An object whose state can explain why a workload is not ready. */
 export type Subject =
@@ -196,5 +196,5 @@ async function eventsOf(
 
 function safe(reason: string): string {
   const text = printable(reason).trim().replace(/:\s*$/, "");
-  return text.length > MOST ? `${text.slice(0, MOST)}…` : text;
+  return text.length > MAX_LENGTH ? `${text.slice(0, MAX_LENGTH)}…` : text;
 }

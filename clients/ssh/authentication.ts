@@ -15,7 +15,7 @@ import type { KeySettings } from "./userConfig";
 const SECRET = "privateKey";
 const AGENT_TIMEOUT_MS = 30_000;
 /** OpenSSH reads at most 100 files of keys, and sshd allows far fewer attempts. */
-const LARGEST_OFFER = 20;
+const MAX_OFFERED_KEYS = 20;
 
 /** A key, or a certificate in an agent. The agent signs, or else `text`, or else `file`. */
 export interface Identity {
@@ -115,7 +115,7 @@ export class Keyring {
       if (before?.agent?.socket !== agent.socket) return true;
       return before.agent.position > agent.position || before.certificates.length > 0;
     });
-    return left.slice(0, Math.min(end < 0 ? Infinity : end, LARGEST_OFFER));
+    return left.slice(0, Math.min(end < 0 ? Infinity : end, MAX_OFFERED_KEYS));
   }
 
   /** Notes what has become of an offer. Its first key always counts as tried. */

@@ -28,7 +28,7 @@ const CONNECT_ATTEMPTS = 3;
  * or has refused logins from this address (PerSourcePenalties).
  */
 const BUSY_ATTEMPTS = 10;
-const LONGEST_PAUSE_MS = 2_000;
+const MAX_PAUSE_MS = 2_000;
 /** A site that works without the user's configuration gets another attempt without its options. */
 const BY_OPTIONS = /no matching|connect: failure|Address family|Invalid argument|Cannot assign/;
 /** RFC 4254, section 5.1. A closed port has another reason. */
@@ -62,7 +62,7 @@ function attemptsFor(error: ProviderError): number {
 
 /** 0.5 s to 1 s, doubled each time up to a limit. Random, so that hosts do not retry together. */
 function jitter({ count }: Attempt): number {
-  return Math.min(LONGEST_PAUSE_MS, (250 + Math.random() * 250) * 2 ** count);
+  return Math.min(MAX_PAUSE_MS, (250 + Math.random() * 250) * 2 ** count);
 }
 
 interface Machine {

@@ -12,7 +12,7 @@ export interface Proxy {
   passesDescriptor?: boolean;
 }
 
-const MOST_JUMPS = 8;
+const MAX_JUMPS = 8;
 /** Nobody can answer a question, and an unknown key is never accepted. */
 const STRICT = ["BatchMode=yes", "StrictHostKeyChecking=yes", "ControlMaster=no", "LogLevel=ERROR"];
 
@@ -20,7 +20,7 @@ const STRICT = ["BatchMode=yes", "StrictHostKeyChecking=yes", "ControlMaster=no"
 export async function proxyOf(settings: Settings, pins: SshHop[]): Promise<Proxy | undefined> {
   const { proxyJump, proxyCommand, passesDescriptor } = settings;
   if (proxyJump !== undefined) {
-    const command = await jumpCommand(proxyJump.split(","), settings, pins, MOST_JUMPS);
+    const command = await jumpCommand(proxyJump.split(","), settings, pins, MAX_JUMPS);
     return { setting: `ProxyJump ${proxyJump}`, command };
   }
   if (proxyCommand === undefined) return undefined;

@@ -14,7 +14,7 @@ export const CONFIG_VARIABLE = "PULUMI_MICROVM_SSH_CONFIG";
 /** `Match exec` runs the user's commands. */
 const TIMEOUT_MS = 30_000;
 const DEFAULT_FILE = /^~\/\.ssh\/id_(rsa|dsa|xmss|(ecdsa|ed25519)(_sk)?|mldsa\w*)$/;
-const FEWEST_DEFAULT_FILES = 5;
+const MIN_DEFAULT_FILES = 5;
 /** These settings can be required to reach a host, and cannot weaken the check of its key. */
 const PASSED_ON = [
   "ciphers",
@@ -154,7 +154,7 @@ function parseSettings(destination: string, text: string): Settings {
     keys: {
       identityFiles: paths("identityfile"),
       areDefaults:
-        files.length >= FEWEST_DEFAULT_FILES && files.every((file) => DEFAULT_FILE.test(file)),
+        files.length >= MIN_DEFAULT_FILES && files.every((file) => DEFAULT_FILE.test(file)),
       certificateFiles: paths("certificatefile"),
       identitiesOnly: one("identitiesonly") === "yes",
       agent: socketOf(all("identityagent")[0]),
