@@ -35,7 +35,7 @@ export interface Misfit extends ValueFault {
   isFatal: boolean;
 }
 
-/** `gitops/apps/x.yaml:12 HelmRelease a/b: what; remedy` */
+/** Writes a fault as `gitops/apps/x.yaml:12 HelmRelease a/b: what; remedy`. */
 export function formatFault(locate: Locate, { object, path, what, remedy }: Fault): string {
   return `${locate(object, ...path)} ${shown(object)}: ${what}; ${remedy}`;
 }
@@ -43,7 +43,7 @@ export function formatFault(locate: Locate, { object, path, what, remedy }: Faul
 /** Adds the place to a fault of a value. */
 export type Say = (fault: ValueFault) => string;
 
-/** For the values that the site states at `place`. */
+/** Returns a function that formats a fault of the values that the site states at `place`. */
 export const inSite =
   (file: string | undefined, place: Path): Say =>
   ({ path, what, remedy }) => {
@@ -53,6 +53,7 @@ export const inSite =
     return formatIssue(located ?? { ...issue, file: "site" });
   };
 
+/** Returns a function that finds FILE:LINE of a variable of `gitops.settings`. */
 export const ofSetting =
   (file: string | undefined) =>
   (name: string): string => {
@@ -62,9 +63,10 @@ export const ofSetting =
     return found?.position === undefined ? path.join(".") : `${found.file}:${found.position.line}`;
   };
 
-/** Finds FILE:LINE of a path in an object. `root` is the directory of the repository. */
+/** Finds FILE:LINE of a path in an object. */
 export type Locate = (object: TreeObject, ...path: string[]) => string;
 
+/** Returns a `Locate` that reads only the object's own file. `root`: that of the repository. */
 export function locator(root: string): Locate {
   return (object, ...path) => {
     const { file, kustomization } = object.origin;

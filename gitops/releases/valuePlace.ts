@@ -30,8 +30,8 @@ interface Leaf {
 }
 
 /**
- * A path may lead into the YAML of an entry of a ConfigMap or a Secret. `ofSetting`: the place of
- * a variable of `gitops.settings`.
+ * Returns a `Locate` that also searches patches and variables. A path may lead into the YAML of an
+ * entry of a ConfigMap or a Secret. `ofSetting`: the place of a variable of `gitops.settings`.
  */
 export function valueLocator(
   root: string,
@@ -127,7 +127,7 @@ function statedAt(printed: Json, path: string[]): { keys: string[]; text: string
 /** A patch can add a patch, which has the values of a ConfigMap. */
 const MOST_NESTED_TEXTS = 3;
 
-/** Also those of YAML in a text, of JSON patches, and of lines `NAME=VALUE`. */
+/** Lists the scalars of a file, also those of YAML in a text, JSON patches and `NAME=VALUE`. */
 function leavesOf(text: string, depth = 0): Leaf[] {
   const leaves = text.split("\n").flatMap((line, index): Leaf[] => {
     const [, key, , value = ""] = /^([\w.-]+)=(["']?)(.*)\2$/.exec(line.trimEnd()) ?? [];
