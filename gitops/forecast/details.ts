@@ -14,7 +14,7 @@ import type { Content } from "../tree/objects";
 import { aligned, redactedChange, shapeOf, valueChange } from "./values";
 
 /** A shorter secret would also match parts of ordinary words. */
-const SHORTEST_MASKED = 6;
+const MIN_MASKED_LENGTH = 6;
 
 /** A value, and the same place of the redacted object. */
 interface Side {
@@ -148,7 +148,7 @@ export function masking(values: readonly string[], names: readonly string[]) {
       .sort((a, b) => b.length - a.length)
       .map((text) => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"));
   const patterns = [
-    ...escaped(values.filter(({ length }) => length >= SHORTEST_MASKED)),
+    ...escaped(values.filter(({ length }) => length >= MIN_MASKED_LENGTH)),
     ...escaped(names).map((name) => `\\b${name}\\b`),
   ];
   const pattern = new RegExp(patterns.join("|"), "g");

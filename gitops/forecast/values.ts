@@ -8,7 +8,7 @@
 import type { Pair } from "../../base/lists";
 import type { Json } from "../tree/json";
 
-const LONGEST_VALUE = 80;
+const MAX_VALUE_LENGTH = 80;
 const SEPARATORS = [/\n/, /[\s,]+/, /\//, /[=:@?&"]/];
 const DIGEST = /\b(sha\d+:[0-9a-f]{12})[0-9a-f]{20,}/g;
 /** What the reader of the tree puts in place of a secret variable. */
@@ -21,7 +21,7 @@ const REDACTED = /\uFFFD+/g;
 export function valueChange(path: string, before?: Json, after?: Json): string[] {
   const from = textOf(before);
   const to = textOf(after);
-  if (from !== to && Math.max(from.length, to.length) <= LONGEST_VALUE) {
+  if (from !== to && Math.max(from.length, to.length) <= MAX_VALUE_LENGTH) {
     return [`${path}: ${from} -> ${to}`];
   }
   if (typeof before !== "string" || typeof after !== "string") return [`${path} changes`];
@@ -87,7 +87,7 @@ function excerpts(
     const b = next[to ?? -1];
     if (a === b) return [];
     if (a === undefined || b === undefined) return [undefined];
-    if (Math.max(a.length, b.length) > LONGEST_VALUE) return excerpts(a, b, finer);
+    if (Math.max(a.length, b.length) > MAX_VALUE_LENGTH) return excerpts(a, b, finer);
     return `${asData(a)} -> ${asData(b)}`;
   });
 }

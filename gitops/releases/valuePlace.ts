@@ -125,7 +125,7 @@ function statedAt(printed: Json, path: string[]): { keys: string[]; text: string
 }
 
 /** A patch can add a patch, which has the values of a ConfigMap. */
-const MOST_NESTED_TEXTS = 3;
+const MAX_NESTED_TEXTS = 3;
 
 /** Lists the scalars of a file, also those of YAML in a text, JSON patches and `NAME=VALUE`. */
 function leavesOf(text: string, depth = 0): Leaf[] {
@@ -150,7 +150,7 @@ function leavesOf(text: string, depth = 0): Leaf[] {
       const value = String(node.value);
       const { line } = lines.linePos(node.range?.[0] ?? 0);
       leaves.push({ keys, text: value.trim(), line, kind, name });
-      if (depth >= MOST_NESTED_TEXTS || keys.length === 0 || !/:\s|[={]/.test(value)) return;
+      if (depth >= MAX_NESTED_TEXTS || keys.length === 0 || !/:\s|[={]/.test(value)) return;
       for (const inner of leavesOf(value, depth + 1)) {
         const offset = node.type === "BLOCK_LITERAL" ? inner.line : 0;
         leaves.push({ ...inner, line: line + offset, kind, name });
