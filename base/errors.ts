@@ -2,6 +2,7 @@
  * The errors of the provider. Each error has one of a fixed set of causes, names the failed step,
  * and suggests a remedy.
  */
+import { withRemedyBelow } from "../contract/faults";
 import type { ValueMap } from "./wire";
 
 export { messageOf } from "../contract/errors";
@@ -39,7 +40,7 @@ export class ProviderError extends Error {
     /** The place of the failure, if it is not the host of the resource: `cluster NAME`. */
     readonly place?: string,
   ) {
-    super(remedy === undefined ? what : `${what}\n  ${remedy}`);
+    super(withRemedyBelow(what, remedy));
     this.name = "ProviderError";
   }
 }

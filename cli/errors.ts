@@ -3,6 +3,7 @@
  */
 import { hasReason } from "../base/errors";
 import { messageOf } from "../contract/errors";
+import { withRemedyBelow } from "../contract/faults";
 
 export { messageOf };
 
@@ -39,7 +40,7 @@ export function exitCodeOf(error: unknown): ExitCode {
 
 export function explain(error: unknown): string {
   const remedy = error instanceof CliError ? error.remedy : undefined;
-  return messageOf(error) + (remedy === undefined ? "" : `\n  ${remedy}`);
+  return withRemedyBelow(messageOf(error), remedy);
 }
 
 /** Ends the command because of its arguments or settings. */

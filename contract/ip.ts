@@ -45,6 +45,18 @@ export const numberOf = (ip: string): number =>
 
 export const ipOfNumber = (number: number): string => IPv4.parse(String(number)).toString();
 
+/** Splits a list of IPv4 addresses into runs, in which each address is one above the previous. */
+export function consecutiveAddresses(addresses: readonly string[]): string[][] {
+  const runs: string[][] = [];
+  for (const address of addresses) {
+    const run = runs.at(-1) ?? [];
+    const previous = run.at(-1);
+    if (previous !== undefined && numberOf(previous) + 1 === numberOf(address)) run.push(address);
+    else runs.push([address]);
+  }
+  return runs;
+}
+
 /** The address that is `offset` higher. A prefix length stays. */
 export function shifted(text: string, offset: number): string {
   const address = addressOf(text);

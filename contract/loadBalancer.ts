@@ -3,7 +3,7 @@
  * a pool. A policy lets one node for each Service answer ARP for its address. The template's tree
  * has the same objects and values, with the range as a setting. Pure.
  */
-import { numberOf } from "./ip";
+import { consecutiveAddresses } from "./ip";
 
 interface ServiceAddresses {
   /** Each address of the range, in ascending order. */
@@ -85,12 +85,6 @@ export const POLICY = {
 
 /** Ascending addresses as the site file has them: `192.0.2.200-192.0.2.209, 192.0.2.220`. */
 export function rangeText(range: readonly string[]): string {
-  const runs: string[][] = [];
-  for (const address of range) {
-    const run = runs.at(-1) ?? [];
-    const previous = run.at(-1);
-    if (previous !== undefined && numberOf(previous) + 1 === numberOf(address)) run.push(address);
-    else runs.push([address]);
-  }
+  const runs = consecutiveAddresses(range);
   return runs.map((run) => [...new Set([run[0], run.at(-1)])].join("-")).join(", ");
 }

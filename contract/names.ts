@@ -120,3 +120,9 @@ export const isImportedMember = (vm: { import: boolean; role?: K0sRole | undefin
 
 /** Where k0s keeps its data in a guest. */
 export const K0S_DATA = "/var/lib/k0s";
+
+/**
+ * Our name in the managedFields of a Kubernetes object. It must never change. Otherwise, a repeated
+ * creation would conflict with the first one.
+ */
+export const OWN_FIELD_MANAGER = "pulumi-microvm";

@@ -1,10 +1,13 @@
 /** Sizes for people, in the spelling of the site file. Pure. */
 
-const LARGE_UNITS = { TiB: 1024 * 1024, GiB: 1024 };
+export const BYTES_PER_MIB = 1024 * 1024;
+export const MIB_PER_GIB = 1024;
+/** The units of the site file. The largest one is the first. */
+export const MIB_PER_UNIT = new Map(Object.entries({ TiB: 1024 * 1024, GiB: 1024, MiB: 1 }));
 
 /** Formats MiB in the largest unit that gives a whole number. */
 export function formatSize(sizeMiB: number): string {
-  for (const [unit, factor] of Object.entries(LARGE_UNITS)) {
+  for (const [unit, factor] of MIB_PER_UNIT) {
     if (sizeMiB >= factor && sizeMiB % factor === 0) return `${sizeMiB / factor}${unit}`;
   }
   return `${sizeMiB}MiB`;

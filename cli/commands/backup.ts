@@ -3,6 +3,7 @@ import { createWriteStream, openSync, renameSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { shellWord } from "../../base/shell";
 import { plural } from "../../contract/plural";
+import { BYTES_PER_MIB } from "../../contract/sizes";
 import { backUp, fetchBackup, listBackups } from "../../provider/operations";
 import type { Backup, Backups } from "../../provider/operations";
 import { verifyBackup } from "../backup/archive";
@@ -124,4 +125,4 @@ export function timeOf({ made }: Pick<Verified, "made">): string {
   return `${time} UTC (${plural(count, unit)} ago)`;
 }
 
-const mebibytes = (bytes: number): string => `${(bytes / 1024 / 1024).toFixed(1)} MiB`;
+const mebibytes = (bytes: number): string => `${(bytes / BYTES_PER_MIB).toFixed(1)} MiB`;

@@ -3,6 +3,7 @@ import { rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import { shownPath } from "../../base/project";
+import { printableShellWord } from "../../base/shell";
 import { isOwnKubeconfig } from "../../clients/k0s/kubeconfig";
 import { ifPossible } from "../../contract/errors";
 import type { SiteModel } from "../../site/model";
@@ -10,7 +11,7 @@ import { siteOfStack } from "../../site/stack";
 import { Backend, Locked } from "../copy/backend";
 import { erase } from "../copy/erase";
 import type { Run } from "../copy/erase";
-import { Leases, isHeld, isOver, shellQuoted } from "../copy/leases";
+import { Leases, isHeld, isOver } from "../copy/leases";
 import type { Held, Numbered } from "../copy/leases";
 import { describe, headOf, renew, takeFree } from "../copy/take";
 import { CliError, EXIT, explain, refuse } from "../errors";
@@ -53,7 +54,8 @@ export async function copyUp(terminal: Terminal, holder: string, flags: CopyFlag
     await deploy(run, copy);
     const file = resolve(flags.kubeconfig ?? kubeconfigOf(run, copy));
     const kubeconfig = model.cluster === undefined ? null : await writeKubeconfig(run, copy, file);
-    const use = kubeconfig === null ? "" : ` Use it: export KUBECONFIG=${shellQuoted(kubeconfig)}`;
+    const use =
+      kubeconfig === null ? "" : ` Use it: export KUBECONFIG=${printableShellWord(kubeconfig)}`;
     const text = `${copy.stack} is up until ${lease.expires}.${use}`;
     terminal.print(flags.json ? json({ ...summaryOf(copy), kubeconfig }) : text);
     // Only a tree has Services with a command.
@@ -81,7 +83,7 @@ export async function copyDown(terminal: Terminal, holder: string, flags: CopyFl
       return own === undefined ? [] : [own.stack];
     }),
   );
-  if (removed.length === 0) terminal.note(`${shellQuoted(holder)} has no copy`);
+  if (removed.length === 0) terminal.note(`${printableShellWord(holder)} has no copy`);
   if (flags.json) terminal.print(json({ removed }));
   return EXIT.done;
 }
@@ -108,7 +110,7 @@ export async function copyList(terminal: Terminal, flags: CopyFlags): Promise<Ex
   });
   const rows = all.map((one) => [
     one.stack,
-    shellQuoted(one.holder ?? "-"),
+    printableShellWord(one.holder ?? "-"),
     one.expires ?? "-",
     one.state,
   ]);
@@ -128,7 +130,7 @@ async function deploy({ leases, signal, terminal }: Run, { stack, lease }: Held)
   const variables = { PULUMI_MICROVM_COPY_HOLDER: holder, PULUMI_MICROVM_COPY_EXPIRES: expires };
   if (await leases.backend.deploy(stack, ["up"], signal, variables, terminal.screen)) return;
   throw new CliError(
-    `${stack} did not come up; ${shellQuoted(holder)} keeps it until ${expires}`,
+    `${stack} did not come up; ${printableShellWord(holder)} keeps it until ${expires}`,
     EXIT.failed,
     `Repeat this command to continue, or run: ${leases.command("down", holder)}`,
   );
@@ -165,7 +167,7 @@ async function remove(run: Run, copy: Held): Promise<void> {
   await erase(run, copy);
   const file = kubeconfigOf(run, copy);
   if (isOwnFile(file, isOwnKubeconfig)) rmSync(file, { force: true });
-  run.terminal.note(`${copy.stack} of ${shellQuoted(copy.lease.holder)} was removed`);
+  run.terminal.note(`${copy.stack} of ${printableShellWord(copy.lease.holder)} was removed`);
 }
 
 const kubeconfigOf = ({ leases }: Run, { stack }: Held): string =>

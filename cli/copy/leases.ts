@@ -12,6 +12,7 @@
  */
 import { z } from "zod";
 import { printable } from "../../base/printable";
+import { printableShellWord } from "../../base/shell";
 import { copyOfStack } from "../../contract/copies";
 import { ifPossible } from "../../contract/errors";
 import { parseAs } from "../../contract/json";
@@ -126,7 +127,7 @@ export class Leases {
         this.recover(name, unlocks).catch(withRemedy(remedy)),
       );
       if (!(await acquired.catch(withRemedy(DELETE_LOCK)))) {
-        throw new Locked(`another command works for ${shellQuoted(holder)}`, remedy);
+        throw new Locked(`another command works for ${printableShellWord(holder)}`, remedy);
       }
       this.backend.heldLocks.add(name);
       return await work().catch(withRemedy(remedy));
@@ -179,7 +180,7 @@ export class Leases {
   command(verb: string, holder: string): string {
     const stack = this.backend.qualified(this.backend.base);
     const separator = holder.startsWith("-") ? "-- " : "";
-    return `pulumi-microvm -s ${stack} copy ${verb} ${separator}${shellQuoted(holder)}`;
+    return `pulumi-microvm -s ${stack} copy ${verb} ${separator}${printableShellWord(holder)}`;
   }
 
   /** Parses the tag. A damaged one is an error, because its holder would get a second copy. */
@@ -226,14 +227,3 @@ const withRemedy =
   (error: unknown): never => {
     throw error instanceof Locked ? new Locked(error.message, error.remedy ?? remedy) : error;
   };
-
-/**
- * Quotes a text, such as a holder, as one word of Bash and zsh. Control characters are escaped, so
- * that it is safe to print and to paste.
- */
-export function shellQuoted(holder: string): string {
-  if (/^[\w@%+:,./-]+$/.test(holder)) return holder;
-  if (printable(holder) === holder) return `'${holder.replaceAll("'", "'\\''")}'`;
-  const bytes = (text: string): string => Buffer.from(text).toString("hex").replace(/../g, "\\x$&");
-  return `$'${holder.replace(/[^\w ./-]+/g, bytes)}'`;
-}

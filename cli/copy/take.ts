@@ -9,6 +9,7 @@
 import { z } from "zod";
 import { sha256 } from "../../base/hash";
 import { runGit } from "../../base/git";
+import { printableShellWord } from "../../base/shell";
 import { stackOfCopy } from "../../contract/copies";
 import { parseAs } from "../../contract/json";
 import type { StackObjects } from "../../provider/operations";
@@ -16,7 +17,7 @@ import { CliError, EXIT } from "../errors";
 import { Locked } from "./backend";
 import { erase, onHosts } from "./erase";
 import type { Run } from "./erase";
-import { DELETE_LOCK, shellQuoted } from "./leases";
+import { DELETE_LOCK } from "./leases";
 import type { Held, Lease, Numbered } from "./leases";
 
 /** Extends the lease. Empties the copy first if an `up` cannot continue from what it has. */
@@ -125,7 +126,7 @@ function parseOldLease(lease: string): Pick<StackObjects, "holderSha256" | "expi
 /** One line: who holds the copy until when, or how to remove a stack without a holder. */
 export function describe({ stack, lease }: Numbered): string {
   if (lease !== undefined)
-    return `${stack}: held by ${shellQuoted(lease.holder)} until ${lease.expires}`;
+    return `${stack}: held by ${printableShellWord(lease.holder)} until ${lease.expires}`;
   const remedy = `pulumi destroy --remove --stack ${stack}`;
   return `${stack}: a stack without a holder. If nobody needs it, run: ${remedy}`;
 }

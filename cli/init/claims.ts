@@ -3,9 +3,11 @@ import { z } from "zod";
 import { shownPath } from "../../base/project";
 import { wantsOf } from "../../components/vmInputs";
 import { stackOfCopy } from "../../contract/copies";
+import type { FaultAndRemedy } from "../../contract/faults";
 import { vmWants } from "../../contract/resources/vm";
 import { prefixOf, stackPrefix } from "../../base/urn";
 import { parseRecord, refuseNewer } from "../../base/record";
+import { BYTES_PER_MIB } from "../../contract/sizes";
 import { describeStack } from "../../provider/operations";
 import { routerIdOf } from "../../site/cluster/virtualIp";
 import { numbersUpTo } from "../../site/vm/count";
@@ -79,7 +81,9 @@ export function claimsOn(hop: Hop, facts: Facts, repository: Repository): Claims
     memoryMiB: largest(vms.map(({ name, memoryMiB }) => [name, memoryMiB])),
     diskMiB: largest([
       ...vms.flatMap(({ volumes }) => volumes.map((one) => [one.image, one.sizeMiB] as const)),
-      ...recordsOf("volumes").map(({ image = "", bytes = 0 }) => [image, bytes / 2 ** 20] as const),
+      ...recordsOf("volumes").map(
+        ({ image = "", bytes = 0 }) => [image, bytes / BYTES_PER_MIB] as const,
+      ),
     ]),
   };
 }
@@ -110,7 +114,7 @@ function requireReadable({ destination, hostKey }: Hop, facts: Facts, { otherSit
 }
 
 /** Names the hosts that another stack uses exclusively, with the remedy. Undefined if none. */
-export function notShared(hosts: readonly Host[]): { what: string; remedy: string } | undefined {
+export function notShared(hosts: readonly Host[]): FaultAndRemedy | undefined {
   const owned = hosts.filter(({ facts }) => facts.claims.exclusive.length > 0);
   if (owned.length === 0) return undefined;
   const names = owned.map(({ name }) => name).join(", ");

@@ -4,6 +4,7 @@ import { isIPv4 } from "../../contract/ip";
 import { hostNetwork } from "../../contract/resources/network";
 import type { HostNetwork } from "../../contract/resources/network";
 import { parseAs } from "../../contract/json";
+import { BYTES_PER_MIB } from "../../contract/sizes";
 
 /** The lines of each fact. */
 export type Answer = ReadonlyMap<string, readonly string[]>;
@@ -156,7 +157,7 @@ function unlockOf(line: string): { name: string | undefined; isPlain: boolean } 
 function zfsCacheMiB(lines: readonly string[]): number {
   const bytes = (name: string): number =>
     Number(matches(lines, new RegExp(`^${name} +\\d+ +(\\d+)`))[0] ?? 0);
-  return Math.floor(Math.max(0, bytes("size") - bytes("c_min")) / 2 ** 20);
+  return Math.floor(Math.max(0, bytes("size") - bytes("c_min")) / BYTES_PER_MIB);
 }
 
 /** The addresses that a device has answered for. */
@@ -251,7 +252,7 @@ function mountOf(lines: readonly string[]): Mount | undefined {
     source: found.source.replace(/\[.*\]$/, ""),
     type: found.fstype,
     options: found.options.split(","),
-    freeMiB: Math.floor(found.avail / 2 ** 20),
+    freeMiB: Math.floor(found.avail / BYTES_PER_MIB),
   };
 }
 

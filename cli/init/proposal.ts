@@ -1,5 +1,5 @@
 /** Proposes VMs that fit the hosts. Pure. */
-import { formatSize } from "../../contract/sizes";
+import { MIB_PER_GIB, formatSize } from "../../contract/sizes";
 import { sum } from "../../contract/collections";
 import { CliError, EXIT } from "../errors";
 import { isShared, notShared } from "./claims";
@@ -33,18 +33,17 @@ export interface Proposal {
   services?: readonly string[];
 }
 
-const GIB = 1024;
 const PREFIX = { controller: "kc", worker: "kw", vm: "vm" };
 
 /** What a worker needs for Ceph. Room for a second stack is not taken from it. */
-export const CEPH_MEMORY_MIB = 6 * GIB;
+export const CEPH_MEMORY_MIB = 6 * MIB_PER_GIB;
 /**
  * What a controller needs in a cluster with Ceph. With the charts of Rook, etcd and the control
  * plane alone use 838 MiB. k0s, NixOS and its root file system need more.
  */
-export const CEPH_CONTROLLER_MIB = 1.5 * GIB;
+export const CEPH_CONTROLLER_MIB = 1.5 * MIB_PER_GIB;
 /** The least that a first stack leaves for the controller and the worker of a second one. */
-const SECOND_STACK_MIB = 3 * GIB;
+const SECOND_STACK_MIB = 3 * MIB_PER_GIB;
 
 /**
  * k0s documents 1 GB for a controller and 0.5 GB for a worker. Cilium and NixOS need the rest.
@@ -57,7 +56,7 @@ const SIZES: Record<Kind, { least: Size; most: Size }> = {
 };
 
 function size(vcpu: number, memoryGiB: number, diskGiB: number): Size {
-  return { vcpu, memoryMiB: memoryGiB * GIB, diskMiB: diskGiB * GIB };
+  return { vcpu, memoryMiB: memoryGiB * MIB_PER_GIB, diskMiB: diskGiB * MIB_PER_GIB };
 }
 
 /**
@@ -70,13 +69,14 @@ export function roomOf(facts: Facts, ownImages: readonly string[] = []): Size {
   const resident = [...claims.memoryMiB].map(([vm, mib]) =>
     Math.min(mib, residentMiB.get(vm) ?? 0),
   );
-  const memory = Math.min(memoryMiB * 0.75, availableMiB + sum(resident) - GIB / 2);
+  const memory = Math.min(memoryMiB * 0.75, availableMiB + sum(resident) - MIB_PER_GIB / 2);
   const images = [...claims.diskMiB.keys(), ...ownImages];
   const free = (volumes?.freeMiB ?? 0) + sum(images.map((image) => allocatedMiB.get(image) ?? 0));
+  const disk = Math.min(free * 0.8, free - 5 * MIB_PER_GIB);
   return {
     vcpu: processors,
-    memoryMiB: roundDown(memory - sum(claims.memoryMiB.values()), GIB / 2),
-    diskMiB: roundDown(Math.min(free * 0.8, free - 5 * GIB) - sum(claims.diskMiB.values()), GIB),
+    memoryMiB: roundDown(memory - sum(claims.memoryMiB.values()), MIB_PER_GIB / 2),
+    diskMiB: roundDown(disk - sum(claims.diskMiB.values()), MIB_PER_GIB),
   };
 }
 
@@ -85,8 +85,8 @@ function shareOf({ facts, copies = 1 }: Host): Size {
   const { vcpu, memoryMiB, diskMiB } = roomOf(facts);
   return {
     vcpu,
-    memoryMiB: roundDown(memoryMiB / copies, GIB / 2),
-    diskMiB: roundDown(diskMiB / copies, GIB),
+    memoryMiB: roundDown(memoryMiB / copies, MIB_PER_GIB / 2),
+    diskMiB: roundDown(diskMiB / copies, MIB_PER_GIB),
   };
 }
 
@@ -99,7 +99,7 @@ function spareMiB(host: Host): number {
 
 /** To whole GiB. Small amounts of memory have halves. */
 function roundDown(mib: number, smallStep: number): number {
-  const step = mib < 4 * GIB ? smallStep : GIB;
+  const step = mib < 4 * MIB_PER_GIB ? smallStep : MIB_PER_GIB;
   return Math.max(0, Math.floor(mib / step) * step);
 }
 
@@ -117,15 +117,15 @@ function vmIn(host: Host, kind: Kind, room: Size, allowsCeph: boolean, share = 1
   const isForCeph = allowsCeph && kind === "worker" && room.memoryMiB >= CEPH_MEMORY_MIB;
   const forCeph = isForCeph ? CEPH_MEMORY_MIB : 0;
   const wanted = Math.max(forCeph, (room.memoryMiB - spareMiB(host)) * share);
-  const memoryMiB = within("memoryMiB", wanted, GIB / 2);
+  const memoryMiB = within("memoryMiB", wanted, MIB_PER_GIB / 2);
   return {
     kind,
     host,
     vcpu: Math.min(most.vcpu, room.vcpu),
     // QEMU hangs with exactly 2 GiB.
-    memoryMiB: memoryMiB === 2 * GIB ? memoryMiB - 128 : memoryMiB,
+    memoryMiB: memoryMiB === 2 * MIB_PER_GIB ? memoryMiB - 128 : memoryMiB,
     // Only a worker needs much from the start, for the images of its containers.
-    diskMiB: within("diskMiB", room.diskMiB * (kind === "worker" ? share : share / 2), GIB),
+    diskMiB: within("diskMiB", room.diskMiB * (kind === "worker" ? share : share / 2), MIB_PER_GIB),
   };
 }
 
@@ -211,7 +211,7 @@ export function oneEach(hosts: readonly Host[], kind: Kind): Vm[] {
 /** The error for hosts without room for VMs of these kinds. */
 export function tooSmall(hosts: readonly Host[], ...kinds: Kind[]): CliError {
   const amounts = ({ memoryMiB, diskMiB }: Size): string =>
-    `${memoryMiB} MiB of memory and ${diskMiB / GIB} GiB of disk`;
+    `${memoryMiB} MiB of memory and ${diskMiB / MIB_PER_GIB} GiB of disk`;
   const needs = kinds.map(
     (kind) => `a ${kind === "vm" ? "VM" : kind} needs ${amounts(SIZES[kind].least)}`,
   );

@@ -1,5 +1,5 @@
 /** Chooses the range of `cluster.loadBalancer`. Pure. */
-import { numberOf } from "../../contract/ip";
+import { consecutiveAddresses, numberOf } from "../../contract/ip";
 
 const USUAL = 10;
 /** Enough for a gateway and some other Services. */
@@ -16,22 +16,11 @@ export const servicesWanted = (copies: number | undefined): number =>
  */
 export function serviceRange(free: readonly string[], most: number): string[] {
   const size = Math.min(most, Math.ceil(free.length / 2));
-  const runs = runsOf(free);
+  const runs = consecutiveAddresses(free);
   const isHigh = ([first = ""]: string[]): boolean => numberOf(first) >= numberOf(free[0] ?? "");
   const run =
     runs.filter(isHigh).find(({ length }) => length >= size) ??
     runs.find(({ length }) => length >= FEW) ??
     runs.toSorted((a, b) => b.length - a.length)[0];
   return run?.slice(0, size) ?? [];
-}
-
-function runsOf(addresses: readonly string[]): string[][] {
-  const runs: string[][] = [];
-  for (const address of addresses) {
-    const run = runs.at(-1) ?? [];
-    const previous = run.at(-1);
-    if (previous !== undefined && numberOf(previous) + 1 === numberOf(address)) run.push(address);
-    else runs.push([address]);
-  }
-  return runs;
 }

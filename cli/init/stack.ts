@@ -7,6 +7,7 @@ import { z } from "zod";
 import { isNotInstalled, outputOf } from "../../base/process";
 import { CliError, EXIT, messageOf, refuse } from "../errors";
 import { passphraseFile } from "../state/passphrase";
+import { stackName } from "../state/target";
 import { writeWhole } from "./repository";
 
 const setting = (name: string): string | undefined => process.env[name] || undefined;
@@ -26,8 +27,6 @@ function isLoggedIn(): boolean {
   const credentials = z.object({ current: z.string().min(1) });
   return credentials.safeParse(JSON.parse(readFileSync(file, "utf8") || "{}")).success;
 }
-
-const lastPart = (name: string): string => name.split("/").pop() ?? name;
 
 async function stackNames(cwd: string, args: string[], env?: NodeJS.ProcessEnv): Promise<string[]> {
   const listed: unknown = JSON.parse(await pulumi(cwd, ["stack", "ls", ...args, "--json"], env));
@@ -49,7 +48,7 @@ export async function requireUnusedName(scratch: string, project: string, stack:
     const remedy = "Check your login with `pulumi whoami --verbose`, and run init again.";
     throw new CliError(`the stacks cannot be listed: ${messageOf(error)}`, EXIT.failed, remedy);
   });
-  if (!stacks.some((name) => `/${name}`.endsWith(`/${project}/${lastPart(stack)}`))) return;
+  if (!stacks.some((name) => `/${name}`.endsWith(`/${project}/${stackName(stack)}`))) return;
   refuse(
     `Pulumi's backend already has the stack ${stack} of a project ${project}`,
     "Give this project another name: --name NAME",
@@ -69,7 +68,7 @@ export async function ensureStack(
   stack: string,
   isUnused: boolean,
 ): Promise<void> {
-  const settings = `Pulumi.${lastPart(stack)}.yaml`;
+  const settings = `Pulumi.${stackName(stack)}.yaml`;
   if (existsSync(join(directory, settings))) return selectStack(directory, stack, settings);
   const own = passphraseFile();
   const file = own ?? setting("PULUMI_CONFIG_PASSPHRASE_FILE");

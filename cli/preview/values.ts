@@ -54,7 +54,8 @@ export class ValueReader {
 
   private hide(plaintext: unknown): Hidden {
     if (typeof plaintext !== "string") return new Hidden("");
-    this.learn(parsed(plaintext));
+    // The engine writes the plain value of a secret as JSON.
+    this.learn(parseJson(plaintext) ?? plaintext);
     if (this.key === undefined) return new Hidden("");
     return new Hidden(createHmac("sha256", this.key).update(plaintext).digest("hex"));
   }
@@ -73,9 +74,6 @@ export class ValueReader {
 }
 
 const MIN_SECRET_LENGTH = 6;
-
-/** The engine writes the plain value of a secret as JSON. */
-const parsed = (plaintext: string): unknown => parseJson(plaintext) ?? plaintext;
 
 export function isMap(value: Value | undefined): value is ValueMap {
   return isObject(value) && !(value instanceof Hidden) && !(value instanceof Unknown);
@@ -105,7 +103,7 @@ export function keysOf(path: string): string[] {
 }
 
 function unquoted(text: string): string {
-  const value = parsed(`"${text}"`);
+  const value = parseJson(`"${text}"`);
   return typeof value === "string" ? value : text;
 }
 

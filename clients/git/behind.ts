@@ -10,6 +10,7 @@ import { basename, dirname } from "node:path";
 import { z } from "zod";
 import { tryGit } from "../../base/git";
 import { COMPONENTS } from "../../contract/components";
+import type { FaultAndRemedy } from "../../contract/faults";
 import { shortList } from "../../contract/plural";
 
 /** The variable that allows the removals. It names the commit, so it is void for a newer one. */
@@ -138,7 +139,7 @@ async function relate(directory: string, commit: string): Promise<Relation> {
 export function refusalOfRemovals(
   { commit, source }: NewerCommit,
   removed: readonly string[],
-): { what: string; remedy: string } | undefined {
+): FaultAndRemedy | undefined {
   const short = commit.slice(0, SHORT_ID);
   if (process.env[ROLL_BACK]?.startsWith(short) === true) return undefined;
   return {

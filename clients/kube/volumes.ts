@@ -1,5 +1,6 @@
 /** PersistentVolumes and their claims. */
 import { z } from "zod";
+import { OWN_FIELD_MANAGER } from "../../contract/names";
 import type { KubeObject, ObjectApi } from "./objectClient";
 import { requirement, selects } from "./objects";
 
@@ -7,9 +8,6 @@ export const VOLUMES = "/api/v1/persistentvolumes";
 
 /** The label of a volume whose reclaim policy we have changed. Its value is the former policy. */
 export const FORMER_POLICY = "pulumi-microvm/former-policy";
-
-/** Our name in the managedFields of an object. */
-export const MANAGER = "pulumi-microvm";
 
 /** Lists everything in one request. A volume or a claim has about 2 kB. */
 const ONE_PAGE = { limit: "0" };
@@ -108,7 +106,7 @@ export async function getClaim(objects: ObjectApi, name: ClaimName): Promise<Cla
 
 /** Applies a JSON merge patch. */
 export const patchObject = (objects: ObjectApi, path: string, body: object): Promise<KubeObject> =>
-  objects.patch(`${path}?fieldManager=${MANAGER}`, body);
+  objects.patch(`${path}?fieldManager=${OWN_FIELD_MANAGER}`, body);
 
 export const volumePath = ({ metadata }: PersistentVolume): string => `${VOLUMES}/${metadata.name}`;
 

@@ -6,6 +6,7 @@ import type { Readable, Writable } from "node:stream";
 import { withMachine } from "../../base/advice";
 import { ProviderError, causeOf, messageOf } from "../../base/errors";
 import { printable } from "../../base/printable";
+import { BYTES_PER_MIB } from "../../contract/sizes";
 import type { Channel } from "./channel";
 import { NotOpened } from "./client";
 import type { Client } from "./client";
@@ -128,7 +129,7 @@ function collect(
     };
     const results = target === undefined ? channel : channel.stderr;
     results.on("data", (chunk: Buffer) => {
-      if (!output.append(chunk)) stop(tooMuch(name, `${MAX_OUTPUT_BYTES / 1024 / 1024} MiB`));
+      if (!output.append(chunk)) stop(tooMuch(name, `${MAX_OUTPUT_BYTES / BYTES_PER_MIB} MiB`));
       else markers.see(chunk);
     });
     if (target === undefined) channel.stderr.on("data", (chunk: Buffer) => errors.append(chunk));

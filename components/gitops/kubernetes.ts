@@ -3,12 +3,12 @@ import type * as custom from "@pulumi/kubernetes/apiextensions";
 import type * as core from "@pulumi/kubernetes/core/v1";
 import type * as provider from "@pulumi/kubernetes/provider";
 import * as pulumi from "../sdk/pulumi";
+import { OWN_FIELD_MANAGER } from "../../contract/names";
 import { lastOutputsOf } from "../sdk/lastState";
 import { handled } from "../sdk/managed";
 import { withoutCallSite } from "../sdk/callSite";
 import { loadPluginSdk } from "../sdk/pluginSdk";
 import { knownValue } from "../sdk/registration";
-import { MANAGER } from "./objectCheck";
 import type { Writing } from "./resources";
 
 /**
@@ -124,7 +124,7 @@ export interface ObjectArgs {
 }
 
 const ANNOTATIONS = {
-  "pulumi.com/patchFieldManager": MANAGER,
+  "pulumi.com/patchFieldManager": OWN_FIELD_MANAGER,
   // Prevents Flux from deleting the object. Flux deletes objects that leave its tree, and
   // everything that a deleted Kustomization has applied. The flux-operator does the same with
   // objects from the `sync` of its FluxInstance.

@@ -15,14 +15,12 @@ import { isUnprocessable, withoutValues } from "../../clients/kube/failure";
 import { manualFields, ownsMoreThan } from "../../clients/kube/managedFields";
 import { ObjectClient } from "../../clients/kube/objectClient";
 import { messageOf } from "../../contract/errors";
+import { OWN_FIELD_MANAGER } from "../../contract/names";
 import { isMap, merged, sortedJson } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
 import { keyOf, shown } from "../../gitops/tree/objects";
 import { plainError } from "../sdk/registration";
 import type { ClusterAccess } from "./clusterAccess";
-
-/** The name must never change. Otherwise, a repeated creation would conflict with the first one. */
-export const MANAGER = "pulumi-microvm";
 
 /** The provider limits and cancels each request. */
 const NO_LIMITS = { signal: new AbortController().signal, deadline: Infinity };
@@ -94,8 +92,9 @@ export class ObjectCheck {
   private async differs(live: JsonMap): Promise<boolean> {
     if (this.hasRemovedFields(live)) return true;
     const hasValues = isDeepStrictEqual(merged(live, this.wanted), merged(live, live));
-    if (hasValues && !ownsMoreThan(live, MANAGER, this.wanted)) return false;
-    return new Applier(this.cluster, NO_LIMITS, MANAGER).differs(this.object, this.path, live);
+    if (hasValues && !ownsMoreThan(live, OWN_FIELD_MANAGER, this.wanted)) return false;
+    const applier = new Applier(this.cluster, NO_LIMITS, OWN_FIELD_MANAGER);
+    return applier.differs(this.object, this.path, live);
   }
 
   /** Whether kubectl still owns a field that the site has removed. A dry run would keep it. */

@@ -6,6 +6,7 @@
  * applied, and its build is what it makes from a version of the tree.
  */
 import { isOutage } from "../../clients/kube/failure";
+import { getOrCreate } from "../../contract/collections";
 import type { FluxAction, FluxChange } from "../../contract/fluxPlan";
 import type { Build } from "../tree/build";
 import type { JsonMap } from "../tree/json";
@@ -13,7 +14,6 @@ import { keyOf, shown } from "../tree/objects";
 import type { Content } from "../tree/objects";
 import { awaitedBy, idOf, inventoryOf, ownerOf, staysSuspended } from "./inventory";
 import type { Kind, Ref } from "./inventory";
-import { remembered } from "./live";
 import type { Live } from "./live";
 import type { Versions } from "./versions";
 
@@ -81,7 +81,7 @@ export class Draft {
   want(builds: ReadonlyMap<string, Build>): void {
     for (const [label, build] of builds) {
       for (const [id, content] of this.objectsOf(build)) {
-        remembered(this.wanted, id, () => []).push({ label, content });
+        getOrCreate(this.wanted, id, () => []).push({ label, content });
       }
     }
   }
@@ -135,7 +135,7 @@ export class Draft {
    * deletion.
    */
   add(label: string, action: FluxAction, ref: Ref, details: readonly string[] = []): void {
-    const all = remembered(this.changes, label, () => new Map<string, FluxChange>());
+    const all = getOrCreate(this.changes, label, () => new Map<string, FluxChange>());
     if (all.get(idOf(ref))?.action === "delete") return;
     all.set(idOf(ref), { action, object: shown(ref), details: details.filter(Boolean) });
   }

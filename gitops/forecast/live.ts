@@ -10,6 +10,7 @@ import type { ApiAnswer } from "../../clients/kube/connection";
 import { ApiFailure, isOutage } from "../../clients/kube/failure";
 import { ObjectClient } from "../../clients/kube/objectClient";
 import type { KubeRequests } from "../../clients/kube/objectClient";
+import { getOrCreate } from "../../contract/collections";
 import { isMap, listAt, merged, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
 import { keyOf } from "../tree/objects";
@@ -32,7 +33,7 @@ export class Live {
   private readonly lists = new Map<string, Promise<JsonMap[]>>();
   private readonly once: KubeRequests = {
     request: (limits, request) =>
-      remembered(this.answers, JSON.stringify(request), () => this.api.request(limits, request)),
+      getOrCreate(this.answers, JSON.stringify(request), () => this.api.request(limits, request)),
   };
   private readonly objects = new ObjectClient(this.once, this.limits);
 
@@ -43,7 +44,7 @@ export class Live {
    * `applied` asks only for the metadata of the objects that Flux applies.
    */
   list({ apiVersion, kind }: Kind, part: "whole" | "metadata" | "applied"): Promise<JsonMap[]> {
-    return remembered(this.lists, `${apiVersion} ${kind} ${part}`, async () => {
+    return getOrCreate(this.lists, `${apiVersion} ${kind} ${part}`, async () => {
       const path = await this.pathOf({ apiVersion, kind, namespace: "", name: "" });
       if (path === undefined) return [];
       const query = { ...PAGE, ...(part === "applied" && { labelSelector: `${KUSTOMIZE}/name` }) };
@@ -122,11 +123,4 @@ export class Live {
     const parts = [...scope, served.name, name].filter(Boolean).map(encodeURIComponent);
     return [apiVersion.includes("/") ? "/apis" : "/api", apiVersion, ...parts].join("/");
   }
-}
-
-/** Returns the value of the key. Only the first call makes and stores it. */
-export function remembered<T>(known: Map<string, T>, key: string, make: () => T): T {
-  const value = known.get(key) ?? make();
-  known.set(key, value);
-  return value;
 }

@@ -15,13 +15,13 @@ import { valuesOf } from "../releases/values";
 import { inside } from "../tree/artifact";
 import { at, isTrueAt, listAt, mapAt, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
-import { FLUX_GROUPS, keyOf, shown } from "../tree/objects";
+import { FLUX_GROUPS, asTreeObject, keyOf, shown } from "../tree/objects";
 import type { Content } from "../tree/objects";
 import { referenceOf } from "../tree/sources";
 import { differences } from "./details";
 import type { Live } from "./live";
 import { valueChange } from "./values";
-import { asTreeObject, dataIn } from "./versions";
+import { dataIn } from "./versions";
 import type { Version } from "./versions";
 
 /** A HelmRelease in a version of the tree. */

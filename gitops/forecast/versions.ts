@@ -10,6 +10,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { commitIn } from "../../clients/flux/fluxObjects";
+import { getOrCreate } from "../../contract/collections";
 import type { Reference } from "../references";
 import { runner } from "../repository";
 import { pathOf } from "../tree/build";
@@ -18,8 +19,16 @@ import type { Checkout } from "../tree/checkout";
 import type { Programs } from "../tree/commands";
 import { listAt, mapAt, merged, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
-import { dataOf, isKustomization, isSecretAt, keyOf, labelOf, shown } from "../tree/objects";
-import type { Content, ObjectKey, TreeObject } from "../tree/objects";
+import {
+  asTreeObject,
+  dataOf,
+  isKustomization,
+  isSecretAt,
+  keyOf,
+  labelOf,
+  shown,
+} from "../tree/objects";
+import type { Content, ObjectKey } from "../tree/objects";
 import { isApplied, plainObjects } from "../tree/settle";
 import { sourceKeyOf } from "../tree/sources";
 import { withTree } from "../tree/tree";
@@ -27,7 +36,6 @@ import type { TreeSettings } from "../tree/tree";
 import { variableSources } from "../tree/variables";
 import type { Tree, Unread } from "../tree/walk";
 import { MANAGER, hasSameSource, isSuspended, ownerOf } from "./inventory";
-import { remembered } from "./live";
 import type { Live } from "./live";
 import { hasOldSpec, oldInputsOf } from "./outdated";
 
@@ -158,7 +166,7 @@ async function appliedVersions(
   for (const one of [top, ...running.values()]) {
     const commit = base ?? ((hasSameSource(one, top) && commitOf(one)) || commitOf(top));
     if (commit === "" || (known.size === MAX_COMMITS && !known.has(commit))) continue;
-    const version = await remembered(known, commit, () => read(commit).catch(() => undefined));
+    const version = await getOrCreate(known, commit, () => read(commit).catch(() => undefined));
     if (version !== undefined) applied.set(labelOf(one), version);
   }
   return applied;
@@ -305,13 +313,6 @@ function withUnknownSecrets(object: JsonMap): Content {
   const open = Object.entries(mapAt(object, "spec")).filter(([key]) => !hidden.includes(key));
   return { object, redacted: ownerOf(object) === "" ? object : { spec: Object.fromEntries(open) } };
 }
-
-/** Wraps an object that comes from no file, so that the reader of trees accepts it as an input. */
-export const asTreeObject = (content: Content): TreeObject => ({
-  ...keyOf(content.object),
-  origin: { file: "", kustomization: "" },
-  read: () => Promise.resolve(content),
-});
 
 /**
  * Reduces a tree to what is compared: its builds, its unread parts, and the ConfigMaps and Secrets

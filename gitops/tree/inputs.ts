@@ -3,6 +3,7 @@
  * content is a complete key for its result: a file that is missed here fails the build.
  */
 import { isAbsolute, join } from "node:path";
+import { getOrCreate } from "../../contract/collections";
 import { messageOf } from "../../contract/errors";
 import { KUSTOMIZATION_FILES, kustomizationFile, mayExistForFlux, textOf } from "./artifact";
 import type { ArtifactFile, Files } from "./artifact";
@@ -63,9 +64,7 @@ const checked = new WeakMap<ArtifactFile, Repeated>();
 export function documentsIn(file: ArtifactFile): Json[] {
   try {
     const parse = (): Json[] => parseGoYamlDocuments(textOf(file.read()));
-    const documents = parsed.get(file) ?? inPlace(file.shown, parse);
-    parsed.set(file, documents);
-    return documents;
+    return getOrCreate(parsed, file, () => inPlace(file.shown, parse));
   } catch (error) {
     if (!(error instanceof YamlError)) throw error;
     throw new BuildError(`${file.shown}: ${messageOf(error)}`);
@@ -93,9 +92,7 @@ export class Inputs {
   check(isOffline: boolean): void {
     const ofFiles = [...this.yaml].map((file) => {
       const check = (): Repeated => checkLimits(textOf(file.read()));
-      const repeated = checked.get(file) ?? inPlace(file.shown, check);
-      checked.set(file, repeated);
-      return repeated;
+      return getOrCreate(checked, file, () => inPlace(file.shown, check));
     });
     const ofTexts = this.inline.map(({ text, shown }) =>
       inPlace(`${shown}, a patch`, () => checkLimits(text), false),

@@ -1,8 +1,7 @@
 /** The limits of a GitOps tree. A large tree has about 1,000 files and 100 Kustomizations. */
+import { BYTES_PER_MIB } from "../../contract/sizes";
 import { formatLimit } from "../../site/parse/limits";
 import { MANIFEST_LIMITS } from "../../site/parse/yamlLimits";
-
-const MIB = 1024 * 1024;
 
 export const TREE_LIMITS = {
   /** Of the repository with its submodules, and of each artifact. */
@@ -16,9 +15,9 @@ export const TREE_LIMITS = {
   aliasCharacters: MANIFEST_LIMITS.aliasCharacters,
   /** What one build reads. A base counts each time that it is named. */
   buildFiles: 10_000,
-  buildBytes: 64 * MIB,
+  buildBytes: 64 * BYTES_PER_MIB,
   /** The memory of a build with a remote base. */
-  remoteBytes: 1024 * MIB,
+  remoteBytes: 1024 * BYTES_PER_MIB,
   /** Bases of kustomize inside each other, and Kustomizations of Flux that apply each other. */
   levels: 32,
   kustomizations: 2_000,

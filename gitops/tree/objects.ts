@@ -124,3 +124,10 @@ export function dataOf(object: JsonMap): Record<string, string> {
 
 export const isKustomization = (one: { kind: string; apiVersion: string }): boolean =>
   one.kind === "Kustomization" && groupOf(one) === FLUX_GROUPS.kustomize;
+
+/** Wraps an object that comes from no file, so that the reader of trees accepts it as an input. */
+export const asTreeObject = (content: Content): TreeObject => ({
+  ...keyOf(content.object),
+  origin: { file: "", kustomization: "" },
+  read: () => Promise.resolve(content),
+});

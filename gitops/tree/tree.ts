@@ -12,7 +12,7 @@ import type { JsonMap } from "./json";
 import { Builder } from "./kustomize";
 import type { Printed } from "./kustomize";
 import type { Content, TreeObject } from "./objects";
-import { isSame, keyOf } from "./objects";
+import { asTreeObject, isSame } from "./objects";
 import { SECRETS, SETTINGS, rootKustomization } from "./pulumiObjects";
 import { ownRoot, settled } from "./settle";
 import type { Start } from "./settle";
@@ -98,10 +98,6 @@ function given({ settings = {}, secrets, stated = [] }: TreeSettings): TreeObjec
   if (secrets !== undefined) {
     objects.push({ object: { ...SECRETS, stringData: { ...secrets } }, redacted: {} });
   }
-  const own = objects.map((content) => ({
-    ...keyOf(content.object),
-    origin: { file: "", kustomization: "" },
-    read: () => Promise.resolve(content),
-  }));
+  const own = objects.map(asTreeObject);
   return [...stated, ...own.filter((one) => !stated.some((other) => isSame(one, other)))];
 }

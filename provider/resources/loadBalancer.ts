@@ -16,11 +16,11 @@ import { awaitGates } from "../../clients/readiness/gate";
 import { crdEstablished } from "../../clients/readiness/platform";
 import { hasAddress } from "../../contract/addressSpans";
 import { LOAD_BALANCER, POLICY, poolOf, rangeText } from "../../contract/loadBalancer";
+import { OWN_FIELD_MANAGER } from "../../contract/names";
 import { declaration } from "../../contract/resources/loadBalancer";
 import type { Inputs, State } from "../../contract/resources/loadBalancer";
 import type { Context, Resource } from "../lifecycle/resource";
 
-const MANAGER = "pulumi-microvm";
 const NAME = "cluster.loadBalancer";
 
 /** Cilium's operator registers them when it starts. Its chart has none. */
@@ -131,7 +131,7 @@ export const loadBalancer: Resource<Inputs, State> = {
 
   async converge(context, wanted) {
     const cluster = context.pool.cluster();
-    const applier = new Applier(cluster, context, MANAGER);
+    const applier = new Applier(cluster, context, OWN_FIELD_MANAGER);
     await translating(NAME, wanted.cluster, async () => {
       await awaitGates(context, cluster, {
         name: NAME,

@@ -1,5 +1,6 @@
 /** Describes a plan in words, for the preview. Pure. */
 import { END_CLUSTER } from "../../base/remedies";
+import type { FaultAndRemedy } from "../../contract/faults";
 import type { ClusterAction, ClusterStep } from "../../contract/notices";
 import { quorumSize } from "../../clients/k0s/members";
 import { DOCS } from "../../contract/manual";
@@ -115,7 +116,7 @@ export const NOT_BACK = `${DOCS}/cluster.md#when-a-member-is-back`;
 export const GO_BACK = `to go back, follow ${DOCS}/recovery.md#back-to-the-previous-minor-version`;
 
 /** Puts a blocker into words. `remedy` is an instruction, as a part of a sentence. */
-export function wordsOf(reason: Reason): { what: string; remedy: string } {
+export function wordsOf(reason: Reason): FaultAndRemedy {
   switch (reason.code) {
     case "no-controller":
       return {

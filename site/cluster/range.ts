@@ -4,17 +4,17 @@
  * Cilium's pool, or several of these. Pure.
  */
 import { z } from "zod";
+import type { FaultAndRemedy } from "../../contract/faults";
 import { addressOf, ipOfNumber, isCidr, isIPv4, isIp } from "../../contract/ip";
 import { networkOf, numberOf, prefixOf } from "../../contract/ip";
 import { faultOfIp } from "../parse/addresses";
-import type { Fault } from "../parse/issues";
 import { spelled, withoutComments } from "../parse/spelling";
 
 /** The size limit of a range. Each address is a block, a part of each claim, and a LAN probe. */
 export const MAX_RANGE = 256;
 
 const EXAMPLE = "write the first and the last address: 192.0.2.200-192.0.2.209";
-const EMPTY: Fault = { what: "is empty", remedy: `${EXAMPLE}, or remove loadBalancer` };
+const EMPTY: FaultAndRemedy = { what: "is empty", remedy: `${EXAMPLE}, or remove loadBalancer` };
 
 /** Addresses as numbers. Both ends belong to it. */
 interface Span {
@@ -40,7 +40,7 @@ function itemsOf(text: string): { part: string; index: number }[] {
   );
 }
 
-function spanOf(part: string): Span | Fault {
+function spanOf(part: string): Span | FaultAndRemedy {
   const [start = ""] = part.split(/[-/]/);
   if (isIp(start) && !isIPv4(start)) {
     return { what: "is IPv6, but Services get only IPv4 addresses", remedy: EXAMPLE };
@@ -62,7 +62,7 @@ function spanOf(part: string): Span | Fault {
 }
 
 /** Cilium reads `192.0.2.200/28` as .192 to .207, but many people mean a range from .200. */
-function spanOfNetwork(cidr: string): Span | Fault {
+function spanOfNetwork(cidr: string): Span | FaultAndRemedy {
   if (!isCidr(cidr)) return { what: "has no valid prefix length", remedy: EXAMPLE };
   const size = 2 ** (32 - prefixOf(cidr));
   const from = (address: string): Span => {
@@ -82,11 +82,11 @@ function spanOfNetwork(cidr: string): Span | Fault {
 }
 
 /** Each address in ascending order, or the first fault. `index`: the item with the fault. */
-function parseRange(text: string): string[] | (Fault & { index?: number }) {
+function parseRange(text: string): string[] | (FaultAndRemedy & { index?: number }) {
   const items = itemsOf(text);
   const numbers = new Set<number>();
   for (const { part, index } of items) {
-    const faulty = ({ what, remedy }: Fault) =>
+    const faulty = ({ what, remedy }: FaultAndRemedy) =>
       items.length === 1
         ? { what, remedy }
         : { what: `${JSON.stringify(part)} ${what}`, remedy, index };

@@ -1,4 +1,5 @@
 /** Rules about hypervisors: their hops, their address, and the room for their VMs. Pure. */
+import { sum } from "../../contract/collections";
 import { formatSize } from "../../contract/sizes";
 import { checkHostNetworks } from "../network/hostRules";
 import type { Issue } from "../parse/issues";
@@ -69,8 +70,4 @@ function exceeded(
   const fewer = copies === 1 ? "" : "lower copies.count, ";
   const remedy = `${fewer}move a VM, make it smaller, or raise ${key}`;
   return [{ path, code: "capacity", what, remedy }];
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, one) => total + one, 0);
 }

@@ -1,9 +1,9 @@
 /** A forwarded port, and the forms in which Docker, iptables and NixOS write one. Pure. */
 import { z } from "zod";
+import type { FaultAndRemedy } from "../../contract/faults";
 import { isMap } from "../../contract/json";
 import { PROTOCOLS } from "../../contract/networks";
 import { withPort } from "../parse/addresses";
-import type { Fault } from "../parse/issues";
 import { port } from "../parse/scalars";
 import { spelled } from "../parse/spelling";
 import { nameOrAddress } from "./scalars";
@@ -15,7 +15,7 @@ const keys = {
   protocol: z.enum(PROTOCOLS).optional(),
 };
 
-const SHAPE: Fault = {
+const SHAPE: FaultAndRemedy = {
   what: "is not in a known form",
   remedy:
     "write { port: PORT OF THE HOST, to: VM OR ADDRESS, toPort: PORT OF THE VM }, " +
@@ -23,9 +23,12 @@ const SHAPE: Fault = {
 };
 
 const EACH_PORT = "write one entry of forward for each port";
-const SEVERAL: Fault = { what: "has several ports, but forward has no ranges", remedy: EACH_PORT };
+const SEVERAL: FaultAndRemedy = {
+  what: "has several ports, but forward has no ranges",
+  remedy: EACH_PORT,
+};
 
-const BOUND: Fault = {
+const BOUND: FaultAndRemedy = {
   what: "names an address of the host, but a forwarded port is open on all of them",
   remedy: `if that is acceptable, ${SHAPE.remedy}`,
 };
@@ -39,7 +42,7 @@ const isSeveral = (value: unknown): boolean =>
     : typeof value === "string" && /(^|:)\d+ ?(-|\.\.|,| ) ?\d/.test(value);
 
 /** `8080:80/udp`, or `8080:web:80`. */
-function faultOfPorts(text: string, start = "write"): Fault | undefined {
+function faultOfPorts(text: string, start = "write"): FaultAndRemedy | undefined {
   const [, outer, to, inner, protocol] =
     /^(\d+)(?::(?:([a-z][\w-]*|\d+(?:\.\d+){3}):)?(\d+))?(?:\/(tcp|udp))?$/i.exec(text) ?? [];
   if (outer === undefined) return undefined;
@@ -53,7 +56,7 @@ function faultOfPorts(text: string, start = "write"): Fault | undefined {
 }
 
 /** `to` with a port, as in the DNAT rules of iptables. */
-function faultOfTarget(to: unknown): Fault | undefined {
+function faultOfTarget(to: unknown): FaultAndRemedy | undefined {
   if (typeof to !== "string" || keys.to.safeParse(to).success) return undefined;
   if (/[:\]]\d+-\d+$/.test(to)) return SEVERAL;
   const [, target = to, protocol] = /^(.*)\/(tcp|udp)$/.exec(to) ?? [];
@@ -67,7 +70,7 @@ function faultOfTarget(to: unknown): Fault | undefined {
   return { what: "has a port in to", remedy: `write to: ${name}, toPort: ${inner}${more}` };
 }
 
-function explain(value: unknown): Fault | undefined {
+function explain(value: unknown): FaultAndRemedy | undefined {
   if (!isMap(value)) {
     if (isSeveral(value)) return SEVERAL;
     const text = typeof value === "string" ? value : "";

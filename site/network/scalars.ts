@@ -1,16 +1,16 @@
 /** Addresses of either or both families, in zod. Pure. */
 import { z } from "zod";
+import type { FaultAndRemedy } from "../../contract/faults";
 import { addressOf, bitsOf, canonical, familyOf, isCidr, isIp } from "../../contract/ip";
 import { prefixOf, rangeOf } from "../../contract/ip";
 import { cleanCidr, faultOfCidr, faultOfIp, faultOfMore } from "../parse/addresses";
 import { onlyAddress, withPort } from "../parse/addresses";
-import type { Fault } from "../parse/issues";
 import { key } from "../parse/keys";
 import type { Key } from "../parse/keys";
 import { text } from "../parse/scalars";
 import { spelled } from "../parse/spelling";
 
-type Check = (value: string) => Fault | undefined;
+type Check = (value: string) => FaultAndRemedy | undefined;
 
 /** The word for an IPv4 address that the host gets from a DHCP server. */
 export const DHCP = "dhcp";
@@ -20,7 +20,7 @@ const looksLikeIPv6 = (value: string): boolean => /^\[?[\w]*:[\w.]*:/.test(value
 
 const RESERVED = ["unspecified", "multicast", "loopback", "ipv4Mapped"];
 
-function faultOfIPv6(value: string, mayBeLinkLocal = false): Fault | undefined {
+function faultOfIPv6(value: string, mayBeLinkLocal = false): FaultAndRemedy | undefined {
   const what = "is not an IPv6 address";
   const bare = value.replace(/^\[|[%/\]].*/g, "");
   if (!isIp(bare)) return { what, remedy: "write it as `ip address` does: 2001:db8::21" };
@@ -31,7 +31,7 @@ function faultOfIPv6(value: string, mayBeLinkLocal = false): Fault | undefined {
   return { what: `${what} for this key: ${why}`, remedy: "write a global or a unique local one" };
 }
 
-function faultOfNetwork6(value: string): Fault | undefined {
+function faultOfNetwork6(value: string): FaultAndRemedy | undefined {
   const bare = value.replace(/[[\]]|%[^/]*/g, "");
   if (bare !== value && isCidr(bare)) {
     return { what: "is not an IPv6 network", remedy: `write ${bare}` };
@@ -80,7 +80,7 @@ const cleanGateway = (value: string): string =>
 
 /** One value, or a list with one of each family. The loader joins a list with commas. */
 function pair(check: Check, clean = cleanOne): z.ZodType<string> {
-  const faultOf = (value: string): Fault | undefined => {
+  const faultOf = (value: string): FaultAndRemedy | undefined => {
     const parts = partsOf(value);
     for (const part of parts) {
       const fault = check(part);
@@ -138,7 +138,7 @@ export const nameOrAddress = nameOr(faultOfAddress);
 
 const EVERYONE = ["0.0.0.0/0", "::/0"];
 
-function faultOfSource(value: string): Fault | undefined {
+function faultOfSource(value: string): FaultAndRemedy | undefined {
   if (EVERYONE.includes(value)) return undefined;
   const fault = mayHavePrefix(value);
   if (fault === undefined || faultOfMore(value)) return fault;

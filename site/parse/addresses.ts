@@ -1,8 +1,8 @@
 /** Addresses as tools print them, and why a text is none. Pure. */
 import { z } from "zod";
+import type { FaultAndRemedy } from "../../contract/faults";
 import { addressOf, bitsOf, canonical, isCidr, isIPv4, isIPv4Network } from "../../contract/ip";
 import { isIp, networkOf, prefixOf, prefixOfMask } from "../../contract/ip";
-import type { Fault } from "./issues";
 
 const IPV6 = z.ipv6();
 const isIPv6 = (text: string): boolean =>
@@ -12,7 +12,7 @@ const FIRST_MULTICAST = 224;
 const QUAD = /^\d{1,3}(?:\.\d{1,3}){3}(?![\d.])/;
 
 /** The fault of the address with which the text starts. */
-function faultOfQuad(text: string, what: string): Fault | undefined {
+function faultOfQuad(text: string, what: string): FaultAndRemedy | undefined {
   const [quad] = QUAD.exec(text) ?? [];
   if (quad === undefined) return undefined;
   const decimal = quad.split(".").map(Number).join(".");
@@ -28,7 +28,7 @@ function faultOfQuad(text: string, what: string): Fault | undefined {
 }
 
 /** Why the text is no IPv4 address that a machine can have. Undefined if it is one. */
-export function faultOfIp(text: string): Fault | undefined {
+export function faultOfIp(text: string): FaultAndRemedy | undefined {
   const what = "is not an IPv4 address";
   const fault = faultOfQuad(text, what);
   if (fault !== undefined || isIPv4(text)) return fault;
@@ -54,7 +54,7 @@ export function withPort(text: string): { host: string; port: string } | undefin
 }
 
 /** The fault of a text that says more than one address or network. No remedy may drop the rest. */
-export function faultOfMore(text: string): Fault | undefined {
+export function faultOfMore(text: string): FaultAndRemedy | undefined {
   const { host = "", port = "" } = withPort(text.replace(/\/\d+(?=:)/, "")) ?? {};
   if (isIp(host)) {
     const remedy = "this key has no port: write an address that works without one";
@@ -95,7 +95,7 @@ export function faultOfMore(text: string): Fault | undefined {
 }
 
 /** Why the text is no IPv4 network with room for several machines. Undefined if it is one. */
-export function faultOfCidr(text: string): Fault | undefined {
+export function faultOfCidr(text: string): FaultAndRemedy | undefined {
   const what = "is not an IPv4 network";
   const fault = faultOfQuad(text, what);
   if (fault !== undefined || isIPv4Network(text)) return fault;
@@ -143,7 +143,7 @@ export function cleanAddress(text: string): string {
 const HOST_NAME = /^[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?$/;
 
 /** Why the text is no IP address or name at which SSH can reach a host. Undefined if it is one. */
-export function faultOfAddress(text: string): Fault | undefined {
+export function faultOfAddress(text: string): FaultAndRemedy | undefined {
   if (isIPv6(text)) return undefined;
   const what = "is neither an IP address nor a DNS name";
   if (/^[\d.]+$/.test(text)) {

@@ -3,9 +3,10 @@
  * and the issues. Pure.
  */
 import { z } from "zod";
+import type { FaultAndRemedy } from "../../contract/faults";
 import { isMap } from "../../contract/json";
 import { suggestion } from "./issues";
-import type { Fault, Issue, Path } from "./issues";
+import type { Issue, Path } from "./issues";
 import { Place } from "./place";
 import type { Faults } from "./place";
 import { scalarIssue } from "./scalars";
@@ -112,7 +113,7 @@ function outOfRange(path: Path, remedy: string): Issue {
   return { path, code: "out-of-range", what: "is out of range", remedy };
 }
 
-function wrongType(expected: string, value: unknown): Fault {
+function wrongType(expected: string, value: unknown): FaultAndRemedy {
   // Only an item of a list has keys that zod requires.
   if (value === undefined) return { what: "is missing", remedy: `set it (${wordFor(expected)})` };
   const what = `must be ${wordFor(expected)}`;

@@ -1,4 +1,5 @@
 /** What is wrong in a site file, as data. Only `formatIssue` makes text of it. */
+import type { FaultAndRemedy } from "../../contract/faults";
 
 /** Path in the YAML, as keys and indexes. */
 export type Path = readonly (string | number)[];
@@ -42,17 +43,12 @@ type IssueCode =
   | "pod-network";
 
 /** One fault, and what to do about it. */
-export interface Issue {
+export interface Issue extends FaultAndRemedy {
   path: Path;
   code: IssueCode;
-  what: string;
-  /** An instruction. */
-  remedy: string;
   /** 1-based. Default: the position of the value at `path`. */
   position?: Position;
 }
-
-export type Fault = Pick<Issue, "what" | "remedy">;
 
 export interface Position {
   line: number;

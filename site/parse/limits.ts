@@ -1,8 +1,7 @@
 /** The limits of a site file. A site with 1,000 VMs has about 200 KiB. */
+import { BYTES_PER_MIB } from "../../contract/sizes";
 import type { Issue } from "./issues";
 import { YAML_LIMITS } from "./yamlLimits";
-
-const MIB = 1024 * 1024;
 
 export const LIMITS = {
   ...YAML_LIMITS,
@@ -17,7 +16,7 @@ export const LIMITS = {
 } as const;
 
 export const formatLimit = (limit: number): string =>
-  limit % MIB === 0 ? `${limit / MIB} MiB` : limit.toLocaleString("en-US");
+  limit % BYTES_PER_MIB === 0 ? `${limit / BYTES_PER_MIB} MiB` : limit.toLocaleString("en-US");
 
 const beyond = (what: string, remedy: string): Issue => ({ path: [], code: "limit", what, remedy });
 

@@ -1,7 +1,7 @@
 /** The scalars of a site file, in zod. Each rule carries its issue as data. */
 import { z } from "zod";
+import type { FaultAndRemedy } from "../../contract/faults";
 import { cleanAddress, cleanMac, faultOfAddress } from "./addresses";
-import type { Fault } from "./issues";
 import { spelled } from "./spelling";
 import { HOST_KEY_TYPES, OPERATOR_KEY_TYPES } from "./sshKeys";
 import { cleanHostKey, cleanKey, faultOfKey, severalKeys } from "./sshKeys";
@@ -12,7 +12,9 @@ import { cleanDuration, cleanSize, faultOfDuration, faultOfSize } from "./units"
 export const scalarIssue = z.object({ what: z.string(), remedy: z.string() });
 
 /** A test with one message, or a function that returns the fault of a text. */
-type Rule = (Fault & { test: (text: string) => boolean }) | ((text: string) => Fault | undefined);
+type Rule =
+  | (FaultAndRemedy & { test: (text: string) => boolean })
+  | ((text: string) => FaultAndRemedy | undefined);
 
 /** Text that must pass all rules. The first rule that fails becomes the issue. */
 export function text(...rules: Rule[]) {

@@ -3,9 +3,10 @@
  * value that its schema rejects is read as one, so a new spelling changes no valid file. Pure.
  */
 import { z } from "zod";
+import type { FaultAndRemedy } from "../../contract/faults";
 import { isIp } from "../../contract/ip";
 import { resolved } from "./goScalars";
-import type { Fault, Issue, Path } from "./issues";
+import type { Issue, Path } from "./issues";
 import { isExtension, isInChart, nameOf } from "./tree";
 import type { Leaf, Tree } from "./tree";
 
@@ -19,7 +20,7 @@ export interface Spelling {
   /** What to write instead of another map or list. */
   remedy?: string;
   /** For a rejected value: one fault that replaces all those that the schema finds in it. */
-  explain?: (value: unknown) => Fault | undefined;
+  explain?: (value: unknown) => FaultAndRemedy | undefined;
   /** For a list: whether its items are parts of one line, which YAML has split at commas. */
   isOneLine?: (items: unknown[]) => boolean;
   /** A list of these values may be one text with this separator. */

@@ -1,5 +1,5 @@
 /** SSH public keys, as .pub files, ssh-keyscan, known_hosts and authorized_keys have them. Pure. */
-import type { Fault } from "./issues";
+import type { FaultAndRemedy } from "../../contract/faults";
 import { withoutComments } from "./spelling";
 
 /** The fields of a key after its type: RFC 4253, 5656 and 8709, and OpenSSH's PROTOCOL.u2f. */
@@ -57,7 +57,7 @@ const NOT_KEYS: readonly [RegExp, string, string][] = [
 ];
 
 /** Why the text is not `TYPE KEY [COMMENT]` with a whole key of one of the types, if it is not. */
-export function faultOfKey(text: string, types: readonly string[]): Fault | undefined {
+export function faultOfKey(text: string, types: readonly string[]): FaultAndRemedy | undefined {
   const [first = "", second = ""] = text.split(" ");
   if (types.includes(first) && isWhole(first, second)) return undefined;
   const [, what, remedy] = NOT_KEYS.find(([pattern]) => pattern.test(text)) ?? [];
@@ -79,7 +79,7 @@ export function faultOfKey(text: string, types: readonly string[]): Fault | unde
 }
 
 /** The fault of a text with several keys, such as the whole output of ssh-keyscan. */
-export function severalKeys(text: string): Fault | undefined {
+export function severalKeys(text: string): FaultAndRemedy | undefined {
   const count = text.split("\n").filter((line) => TYPE_AND_KEY.test(line)).length;
   if (count < 2) return undefined;
   return { what: `has ${count} keys`, remedy: "keep one line, preferably that of ssh-ed25519" };

@@ -1,8 +1,7 @@
 /** Sizes and durations as people write them. Pure. */
-import { formatSize } from "../../contract/sizes";
-import type { Fault } from "./issues";
+import type { FaultAndRemedy } from "../../contract/faults";
+import { MIB_PER_UNIT, formatSize } from "../../contract/sizes";
 
-const SIZE_MIB: Readonly<Record<string, number>> = { MiB: 1, GiB: 1024, TiB: 1024 * 1024 };
 const DURATION_SECONDS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600 };
 
 export const SIZE_PATTERN = /^[0-9]+(\.[0-9]+)? ?(MiB|GiB|TiB)$/;
@@ -12,7 +11,7 @@ export const DURATION_PATTERN = /^[0-9]+ ?(s|m|h)$/;
 export function parseSize(text: string): number | undefined {
   if (!SIZE_PATTERN.test(text)) return undefined;
   const unit = text.slice(-3);
-  const sizeMiB = Number(text.slice(0, -3)) * (SIZE_MIB[unit] ?? Number.NaN);
+  const sizeMiB = Number(text.slice(0, -3)) * (MIB_PER_UNIT.get(unit) ?? Number.NaN);
   return Number.isSafeInteger(sizeMiB) && sizeMiB > 0 ? sizeMiB : undefined;
 }
 
@@ -33,7 +32,7 @@ export function cleanSize(text: string): string {
   return isCount(sizeMiB) && !isAmbiguous(text) ? formatSize(sizeMiB) : text;
 }
 
-export function faultOfSize(text: string): Fault | undefined {
+export function faultOfSize(text: string): FaultAndRemedy | undefined {
   if (parseSize(text) !== undefined) return undefined;
   const remedy = "write a number and MiB, GiB or TiB: 20GiB";
   if (/^[\d.]+$/.test(text)) return { what: "has no unit", remedy };
@@ -83,7 +82,7 @@ export function cleanDuration(text: string): string {
   return isCount(seconds) ? `${seconds}s` : text;
 }
 
-export function faultOfDuration(text: string): Fault | undefined {
+export function faultOfDuration(text: string): FaultAndRemedy | undefined {
   if (parseDuration(text) !== undefined) return undefined;
   const remedy = "write a number and s, m or h: 90s";
   if (/^[\d.]+$/.test(text)) return { what: "has no unit", remedy };

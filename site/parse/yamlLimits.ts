@@ -4,18 +4,17 @@
  */
 import { CST, Lexer, Parser } from "yaml";
 import type { LineCounter } from "yaml";
-
-const MIB = 1024 * 1024;
+import { BYTES_PER_MIB } from "../../contract/sizes";
 
 export const YAML_LIMITS = {
-  bytes: 4 * MIB,
+  bytes: 4 * BYTES_PER_MIB,
   /** Keys, values, comments and punctuation. They, not the bytes, take the parser's memory. */
   tokens: 1_000_000,
   /** Maps and lists inside each other, also through aliases. */
   depth: 100,
   /** The keys and values that all aliases together repeat. */
   aliasNodes: 250_000,
-  aliasCharacters: 16 * MIB,
+  aliasCharacters: 16 * BYTES_PER_MIB,
   /** Whether line breaks and indentation count as tokens. */
   countsLayout: false,
 };
@@ -23,7 +22,7 @@ export const YAML_LIMITS = {
 /** Manifests need more: the CRDs of the Prometheus operator alone have 4 MiB. */
 export const MANIFEST_LIMITS = {
   ...YAML_LIMITS,
-  bytes: 16 * MIB,
+  bytes: 16 * BYTES_PER_MIB,
   tokens: 2_000_000,
   depth: 200,
   countsLayout: true,

@@ -1,7 +1,7 @@
 /** The keys for the store, the devices and the tap of a VM. Pure. */
 import { z } from "zod";
+import type { FaultAndRemedy } from "../../contract/faults";
 import { PCI_ADDRESS } from "../../contract/names";
-import type { Fault } from "../parse/issues";
 import { key, section } from "../parse/keys";
 import { matching } from "../parse/scalars";
 import { spelled } from "../parse/spelling";
@@ -24,7 +24,7 @@ const IN_TEXT = /(?<![0-9a-f])(?:[0-9a-f]{4,8}:)?[0-9a-f]{2}:[01][0-9a-f]\.[0-7]
 const AS_LSPCI = "as `lspci -D` prints it on the hypervisor";
 
 /** Finds the addresses in what lspci, sysfs, virsh and microvm.nix have for a device. */
-function explain(value: unknown): Fault {
+function explain(value: unknown): FaultAndRemedy {
   const what = "is not a PCI address";
   const text = (typeof value === "string" ? value : JSON.stringify(value))
     .replace(/pci_(\w{4})_(\w\w)_(\w\w)_(\d)/g, "$1:$2:$3.$4")

@@ -2,21 +2,20 @@
 import { isMap, isSeq, parseAllDocuments } from "yaml";
 import { sum } from "../../../contract/collections";
 import { ZONE_LABEL } from "../../../contract/names";
-import { formatSize } from "../../../contract/sizes";
+import { MIB_PER_GIB, formatSize } from "../../../contract/sizes";
 import type { SiteModel, VmModel } from "../../../site/model";
 import { nodeLabels } from "../../../site/vm/nodeLabels";
 import type { Host } from "../hosts";
 import { CEPH_CONTROLLER_MIB, CEPH_MEMORY_MIB, roomOf } from "../proposal";
 
-const GIB = 1024;
 export const VOLUME = "osd";
 
 /** Of a worker: an OSD, a monitor, a manager and the CSI drivers, beside the other add-ons. */
-const LEAST = { vcpu: 2, memoryMiB: CEPH_MEMORY_MIB, osdMiB: 10 * GIB };
+const LEAST = { vcpu: 2, memoryMiB: CEPH_MEMORY_MIB, osdMiB: 10 * MIB_PER_GIB };
 /** Volumes start small, because they can grow and never shrink. */
-const MAX_OSD_MIB = 32 * GIB;
+const MAX_OSD_MIB = 32 * MIB_PER_GIB;
 /** With less, the daemons request less than in the template. */
-const AMPLE_MEMORY_MIB = 8 * GIB;
+const AMPLE_MEMORY_MIB = 8 * MIB_PER_GIB;
 
 export interface Ceph {
   /** At most one on each hypervisor. Empty: no Ceph. */
@@ -52,7 +51,8 @@ export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
     const volumes = own.flatMap((vm) => vm.volumes);
     const images = volumes.map(({ image }) => image);
     const claimed = sum(volumes.map(({ sizeMiB }) => sizeMiB));
-    const spare = Math.max(0, Math.floor((roomOf(facts, images).diskMiB / stacks - claimed) / GIB));
+    const spareMiB = roomOf(facts, images).diskMiB / stacks - claimed;
+    const spare = Math.max(0, Math.floor(spareMiB / MIB_PER_GIB));
     if (worker === undefined) {
       const least = `${LEAST.vcpu} vCPU and ${formatSize(LEAST.memoryMiB)} of memory`;
       ceph.reasons.push(`no worker on ${name} has ${least}`);
@@ -64,13 +64,14 @@ export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
       ceph.reasons.push(`the volume ${VOLUME} of ${worker.name} has a file system`);
     } else if (hasVolume(worker)) {
       ceph.workers.push(worker);
-    } else if (spare * GIB < LEAST.osdMiB) {
+    } else if (spare * MIB_PER_GIB < LEAST.osdMiB) {
       const least = formatSize(LEAST.osdMiB);
       ceph.reasons.push(`${name} can spare ${spare}GiB of disk, and a raw volume needs ${least}`);
     } else {
       ceph.workers.push(worker);
       // The rest is for volumes that grow, and for another stack.
-      ceph.sizeMiB = Math.min(ceph.sizeMiB, Math.max(LEAST.osdMiB, Math.floor(spare / 3) * GIB));
+      const thirdMiB = Math.floor(spare / 3) * MIB_PER_GIB;
+      ceph.sizeMiB = Math.min(ceph.sizeMiB, Math.max(LEAST.osdMiB, thirdMiB));
     }
   }
   const small = vms.find((vm) => vm.role === "controller" && vm.memoryMiB < CEPH_CONTROLLER_MIB);

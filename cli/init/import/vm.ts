@@ -2,7 +2,7 @@
 import { posix } from "node:path";
 import { PCI_ADDRESS, VMS_DIRECTORY, defaultImage } from "../../../contract/names";
 import { RAW_TYPES } from "../../../contract/resources/volume";
-import { formatSize } from "../../../contract/sizes";
+import { BYTES_PER_MIB, formatSize } from "../../../contract/sizes";
 import * as scalar from "../../../site/parse/scalars";
 import { validName } from "../hosts";
 import { firstFree } from "../lan";
@@ -10,8 +10,6 @@ import { cardOf } from "./card";
 import type { Found, Guest } from "./guest";
 
 export type Imported = Exclude<ReturnType<typeof describeVm>, string>;
-
-const MIB = 2 ** 20;
 
 /** Derives the site entry of a VM, or returns why it cannot be imported. */
 export function describeVm(found: Found) {
@@ -77,10 +75,12 @@ function volumesOf({ listed, guest, images }: Found) {
     const { bytes, type, label } = content;
     const isRaw = RAW_TYPES.includes(type);
     if (!isRaw && type !== "ext4") return `${image} holds ${type}, but a volume is ext4 or raw`;
-    if (bytes === 0 || bytes % MIB !== 0) return `the size of ${image} is not a multiple of 1 MiB`;
+    if (bytes === 0 || bytes % BYTES_PER_MIB !== 0) {
+      return `the size of ${image} is not a multiple of 1 MiB`;
+    }
     const hasLabel = !isRaw && scalar.label.safeParse(label).success;
     const keys = {
-      size: formatSize(bytes / MIB),
+      size: formatSize(bytes / BYTES_PER_MIB),
       ...(isRaw
         ? { fsType: "none" }
         : { mountPoint: guest.mountPointOf(device, `/dev/disk/by-label/${label}`) }),

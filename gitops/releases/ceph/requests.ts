@@ -1,4 +1,5 @@
 /** Whether the pods of Ceph fit on a VM. Pure. */
+import { BYTES_PER_MIB } from "../../../contract/sizes";
 import { at, isTrueAt, listAt, mapAt, textAt } from "../../tree/json";
 import type { Json, JsonMap } from "../../tree/json";
 import { SPEC } from "../cephDisks";
@@ -18,7 +19,7 @@ export function sizeProblem(
   const sum = (resource: string): number =>
     all.reduce((total, one) => total + amountOf(one[resource]), 0);
   const cpu = Math.round(sum("cpu") * 1000) / 1000;
-  const memoryMiB = sum("memory") / 2 ** 20;
+  const memoryMiB = sum("memory") / BYTES_PER_MIB;
   const pods = [daemons.join(", "), ...sidecars].join(", each with a ");
   const problem = (has: string, needs: string, key: string): Problem => ({
     what: `${vm.hostName} has ${has}, too little for requests of ${needs} (${pods})`,

@@ -2,6 +2,7 @@
 import { ignoreUnreachable } from "../../../base/errors";
 import { stoppedControllers } from "../../../clients/flux/health";
 import { readControllers, readFlux, repositoryOfPath } from "../../../clients/flux/view";
+import { withRemedyBelow } from "../../../contract/faults";
 import { DOCS } from "../../../contract/manual";
 import { declaration } from "../../../contract/resources/fluxWatch";
 import type { Inputs, State } from "../../../contract/resources/fluxWatch";
@@ -17,7 +18,7 @@ async function report(context: Context, { tree, path, isPushed }: Inputs): Promi
   if (all.length === 0) {
     const what = "Nothing applies the GitOps tree: the cluster has no Kustomization of Flux";
     const remedy = `Install Flux: ${DOCS}/gitops.md#flux-with-another-git-server`;
-    context.log.warning(context.urn, `${what}\n  ${remedy}`);
+    context.log.warning(context.urn, withRemedyBelow(what, remedy));
   }
   warnOf(context, stoppedControllers(view, controllers));
   const source = repositoryOfPath(view, path) ?? "";

@@ -1,7 +1,9 @@
 /** Compares the memory and disk space that all stacks require on a host with what it has. Pure. */
 import type { FileSystemFact, HostFacts } from "../../../clients/host/facts/hostFacts";
 import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { sum } from "../../../contract/collections";
 import type { Inputs } from "../../../contract/resources/hypervisor";
+import { BYTES_PER_MIB } from "../../../contract/sizes";
 import { fileSystemOf } from "../shared/fileSystems";
 import { describeHolder, describeStack } from "./reservations";
 import type { Reserve, StackReservations } from "./reservations";
@@ -23,8 +25,6 @@ interface Share {
   holder?: string;
   perVm: readonly (readonly [vm: string, mib: number])[];
 }
-
-const MIB = 1_048_576;
 
 /** A message if the memory is too small. Undefined if it suffices, or if this stack uses none. */
 export function memoryShortage(facts: HostFacts, demand: Demand): string | undefined {
@@ -115,14 +115,14 @@ function diskShortage(facts: HostFacts, demand: Demand, place: FileSystemFact): 
   const here = ({ volumes }: VmWants): VmWants["volumes"] =>
     volumes.filter(({ image }) => isOn(place, facts, image));
   const needsSpace = ({ image, sizeMiB }: { image: string; sizeMiB: number }): boolean =>
-    (facts.images.get(image)?.sizeBytes ?? 0) < sizeMiB * MIB;
+    (facts.images.get(image)?.sizeBytes ?? 0) < sizeMiB * BYTES_PER_MIB;
   if (!demand.own.flatMap(here).some(needsSpace)) return undefined;
   const shares = sharesOf(demand, (vm) => sum(here(vm).map(({ sizeMiB }) => sizeMiB)));
   const vms = [...demand.own, ...demand.others.flatMap((other) => other.vms)];
   // Images are sparse: their allocated space is part of their size, and is not free any more.
   const allocated = new Set(vms.flatMap(here).map(({ image }) => image));
   const bytes = sum([...allocated].map((image) => facts.images.get(image)?.allocatedBytes ?? 0));
-  const has = Math.floor(place.freeKiB / 1024 + bytes / MIB);
+  const has = Math.floor(place.freeKiB / 1024 + bytes / BYTES_PER_MIB);
   if (!isShort(shares, has)) return undefined;
   return (
     `the volumes need ${total(shares)} MiB on the file system at ${place.mountPoint}` +
@@ -164,7 +164,6 @@ function totalOf(share: Share | undefined): number {
 }
 
 const total = (shares: readonly Share[]): number => sum(shares.map(totalOf));
-const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
 
 /** The MiB that are left at `path` when all images there are full. Undefined if it is unknown. */
 export function diskLeft(
@@ -177,7 +176,10 @@ export function diskLeft(
   const unwritten = vms
     .flatMap(({ volumes }) => volumes)
     .filter(({ image }) => isOn(place, facts, image))
-    .map(({ image, sizeMiB }) => sizeMiB - (facts.images.get(image)?.allocatedBytes ?? 0) / MIB);
+    .map(
+      ({ image, sizeMiB }) =>
+        sizeMiB - (facts.images.get(image)?.allocatedBytes ?? 0) / BYTES_PER_MIB,
+    );
   return Math.max(0, Math.floor(place.freeKiB / 1024 - sum(unwritten)));
 }
 

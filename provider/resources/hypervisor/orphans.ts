@@ -9,9 +9,7 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { NOTHING_CONFIRMED, NO_IMAGE } from "../../../contract/confirmation";
 import type { Confirmation } from "../../../contract/confirmation";
 import { STATE_DIRECTORY } from "../../../contract/names";
-import { formatSize } from "../../../contract/sizes";
-
-const BYTES_PER_MIB = 1024 * 1024;
+import { BYTES_PER_MIB, formatSize } from "../../../contract/sizes";
 
 export interface StateResource {
   urn: string;

@@ -28,7 +28,6 @@ import {
 import { ObjectClient } from "../../../clients/kube/objectClient";
 import type { KubeRequests } from "../../../clients/kube/objectClient";
 import {
-  MANAGER,
   claimPath,
   claimText,
   claimsPath,
@@ -43,6 +42,7 @@ import {
 } from "../../../clients/kube/volumes";
 import type { Claim, ClaimName, PersistentVolume } from "../../../clients/kube/volumes";
 import { parseAs } from "../../../contract/json";
+import { OWN_FIELD_MANAGER } from "../../../contract/names";
 import { REATTACHING, REPLACED_BY, isReattaching, isWaiting } from "./released";
 import { onlyOne, refuseWithoutNode, volumesNamed } from "./released";
 import { retain } from "./retain";
@@ -369,7 +369,7 @@ class Reattachment {
   private async createClaim(volume: PersistentVolume): Promise<Waiting> {
     const saved = savedClaimOf(volume);
     if (saved === undefined) return undefined;
-    const path = `${claimsPath(this.claimName.namespace)}?fieldManager=${MANAGER}`;
+    const path = `${claimsPath(this.claimName.namespace)}?fieldManager=${OWN_FIELD_MANAGER}`;
     try {
       const spec = { ...saved.spec, volumeName: this.name };
       await this.send("POST", path, { metadata: saved.metadata, spec });
@@ -397,7 +397,9 @@ class Reattachment {
     // Gives the fields back to their former managers. Otherwise, the next server-side apply of a
     // changed field would conflict with us.
     const managedFields = savedClaimOf(volume)?.managedFields;
-    const hasOurFields = claim.metadata.managedFields.some(({ manager }) => manager === MANAGER);
+    const hasOurFields = claim.metadata.managedFields.some(
+      ({ manager }) => manager === OWN_FIELD_MANAGER,
+    );
     if (managedFields !== undefined && hasOurFields) {
       await patchObject(this.objects, claimPath(claim.metadata), { metadata: { managedFields } });
     }

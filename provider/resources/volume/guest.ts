@@ -2,8 +2,9 @@
 import { ProviderError, messageOf } from "../../../base/errors";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { readGuest } from "../../../clients/host/guestLogin";
+import { BYTES_PER_MIB } from "../../../contract/sizes";
 import type { Context } from "../../lifecycle/resource";
-import { BYTES_PER_MIB, type Inputs } from "./state";
+import type { Inputs } from "./state";
 
 /**
  * Grows the file system to the size of its disk. Can be repeated. If the guest cannot do it, this

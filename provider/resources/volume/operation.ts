@@ -1,10 +1,11 @@
 /** The operations on an image, and their parameters. */
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { openRecord } from "../../../base/ownership";
+import { BYTES_PER_MIB } from "../../../contract/sizes";
 import type { Context } from "../../lifecycle/resource";
 import { untilInTime, withLimit } from "../shared/slots";
 import { confirmedImage } from "./confirmed";
-import { BYTES_PER_MIB, formerVolume, keyOf, lastWipe, placeOf } from "./state";
+import { formerVolume, keyOf, lastWipe, placeOf } from "./state";
 import type { FormerVolume, Inputs, State } from "./state";
 import { stackField } from "../vm/rename";
 import { parseRecord } from "../../../base/record";

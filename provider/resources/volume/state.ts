@@ -9,11 +9,10 @@ import { isStopped } from "../../../clients/host/facts/vmFacts";
 import { printable } from "../../../base/printable";
 import { ownership } from "../../../base/ownership";
 import type { Owner } from "../../../base/ownership";
+import { BYTES_PER_MIB } from "../../../contract/sizes";
 import { keyOnHost, pathUnder } from "../shared/renamed";
 
 export type { Inputs, State };
-
-export const BYTES_PER_MIB = 1024 * 1024;
 
 /** The verdicts about the content of an image. */
 const CONTENTS = [

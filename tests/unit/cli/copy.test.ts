@@ -5,16 +5,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { configSchema } from "../../../base/configSchema";
 import { printable } from "../../../base/printable";
+import { printableShellWord } from "../../../base/shell";
 import { planVisits, withRecordedHosts } from "../../../cli/copy/hosts";
-import { shellQuoted } from "../../../cli/copy/leases";
 import { isRewritten, reasonToKeep } from "../../../cli/copy/take";
 import { leaseFieldsOf, leaseOf } from "../../../components/lifetime";
 
 test.each(["pr-17", "it's $(echo x) `y` *", "~", "a\nb\u001b[2J\u202e1'é😀"])(
   "the holder %j is printable, and a shell reads it back",
   (holder) => {
-    expect(printable(shellQuoted(holder))).toBe(shellQuoted(holder));
-    expect(execFileSync("bash", ["-c", `printf %s ${shellQuoted(holder)}`]).toString()).toBe(
+    expect(printable(printableShellWord(holder))).toBe(printableShellWord(holder));
+    expect(execFileSync("bash", ["-c", `printf %s ${printableShellWord(holder)}`]).toString()).toBe(
       holder,
     );
   },

@@ -19,12 +19,11 @@ import {
   MANAGER,
 } from "../../../../gitops/forecast/inventory";
 import type { Kind } from "../../../../gitops/forecast/inventory";
-import { asTreeObject } from "../../../../gitops/forecast/versions";
 import type { Delivery, Reading } from "../../../../gitops/forecast/versions";
 import type { Build } from "../../../../gitops/tree/build";
 import { merged, textAt } from "../../../../gitops/tree/json";
 import type { JsonMap } from "../../../../gitops/tree/json";
-import { keyOf, labelOf } from "../../../../gitops/tree/objects";
+import { asTreeObject, keyOf, labelOf } from "../../../../gitops/tree/objects";
 import { withTree } from "../../../../gitops/tree/tree";
 import { simplePrograms, treeOf } from "../simpleTree";
 
