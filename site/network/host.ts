@@ -8,9 +8,8 @@ import type { Place } from "../parse/place";
 import { withDefault } from "../parse/value";
 import type { VmDraft } from "../vm/resolve";
 import { staticAddresses } from "./card";
-import { bridgeOf } from "./named";
+import { bridgeOf, reachesGateway } from "./named";
 import type { NamedDraft } from "./named";
-import { reaches } from "./rules";
 import { DHCP } from "./scalars";
 import { BOND, NETWORK, ON_HOST, UPLINK } from "./schema";
 
@@ -73,7 +72,7 @@ export function resolveHostNetworks(
 /** The stated gateways, else those of the site that the host reaches and is not itself. */
 function gatewaysOf(site: Place, stated: string[] | undefined, addresses: string[]): string[] {
   const isUsable = (gateway: string): boolean =>
-    reaches(addresses, gateway) && !addresses.map(addressOf).includes(gateway);
+    reachesGateway(addresses, gateway) && !addresses.map(addressOf).includes(gateway);
   return stated ?? (read(NETWORK, site.at("network")).gateway.value ?? []).filter(isUsable);
 }
 

@@ -7,7 +7,8 @@ import type { Claim, Issue } from "../parse/issues";
 import { checkReference, missing } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import { forwardsOf } from "./host";
-import { onlyFor, otherNetwork, reaches, wrong } from "./rules";
+import { reachesGateway } from "./named";
+import { onlyFor, otherNetwork, wrong } from "./rules";
 
 type OnHost = HypervisorDraft["origin"]["networks"]["own"][number];
 
@@ -109,7 +110,7 @@ function checkAddresses({ name }: HypervisorDraft, own: OnHost): Issue[] {
         isHostOf(cidr, addressOf(one)) && (!one.includes("/") || prefixOf(one) === prefixOf(cidr)),
     );
   const isReached = (one: string): boolean =>
-    ofFamily(addresses, familyOf(one)) !== undefined && reaches(cidrs, one);
+    ofFamily(addresses, familyOf(one)) !== undefined && reachesGateway(cidrs, one);
   const [withoutIPv4] = users.filter(({ ip }) => familyOf(ip.value ?? "") === 6);
   return [
     ...addresses

@@ -1,6 +1,6 @@
 /** The named networks of the site file. Pure. */
 import { sha256 } from "../../base/hash";
-import { familyOf, firstHostOf, ofFamily } from "../../contract/ip";
+import { familyOf, firstHostOf, isHostOf, isLinkLocal, ofFamily } from "../../contract/ip";
 import { ROUTED_GATEWAYS } from "../../contract/networks";
 import { read } from "../parse/keys";
 import type { Place } from "../parse/place";
@@ -31,4 +31,11 @@ export function bridgeOf({ name, kind }: NamedDraft, host: Place): string | unde
   const plain = `br-${name}`;
   if (plain.length <= MAX_INTERFACE_NAME) return plain;
   return `${plain.slice(0, 10)}-${sha256(name).slice(0, 4)}`;
+}
+
+/** Whether machines in these networks reach the gateway. */
+export function reachesGateway(cidrs: readonly string[], gateway: string): boolean {
+  const cidr = ofFamily(cidrs, familyOf(gateway));
+  if (cidr === undefined) return false;
+  return isHostOf(cidr, gateway) || (familyOf(gateway) === 6 && isLinkLocal(gateway));
 }

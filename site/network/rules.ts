@@ -9,6 +9,7 @@ import type { Value } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
 import type { NamedDraft } from "./named";
+import { reachesGateway } from "./named";
 import { overlapSearch } from "./overlaps";
 
 export const wrong = (path: Path, what: string, remedy: string): Issue => ({
@@ -98,17 +99,10 @@ function checkCidr(named: NamedDraft, find: Search): Issue[] {
   });
 }
 
-/** Whether machines in these networks reach the gateway. */
-export function reaches(cidrs: readonly string[], gateway: string): boolean {
-  const cidr = ofFamily(cidrs, familyOf(gateway));
-  if (cidr === undefined) return false;
-  return isHostOf(cidr, gateway) || (familyOf(gateway) === 6 && isLinkLocal(gateway));
-}
-
 function checkGateways({ kind, cidr: { value: cidrs }, gateway }: NamedDraft): Issue[] {
   if (cidrs === undefined || kind.value === "routed") return [];
   return (gateway.value ?? [])
-    .filter((one) => !reaches(cidrs, one) || (kind.value === "nat" && isLinkLocal(one)))
+    .filter((one) => !reachesGateway(cidrs, one) || (kind.value === "nat" && isLinkLocal(one)))
     .map((one) => {
       const what = `${one} is not a host address of ${cidrs.join(" or ")}`;
       return wrong(gateway.path, what, "correct gateway or cidr");
@@ -218,7 +212,7 @@ function checkAddresses(site: SiteDraft, vm: VmDraft): Issue[] {
     }
     const gateway = ofFamily(gateways.value ?? [], familyOf(ip));
     const isOwn = named === undefined || gateways.isStated;
-    if (gateway !== undefined && isOwn && !isRouted && !reaches(cidrs, gateway)) {
+    if (gateway !== undefined && isOwn && !isRouted && !reachesGateway(cidrs, gateway)) {
       const what = `the gateway ${gateway} is not in the VM's network ${cidr}`;
       issues.push(wrong(path, what, "correct gateway or cidr"));
     }
