@@ -53,6 +53,7 @@ export { describeVolume, withClusterApi } from "./resources/retention/released";
 export type { ReleasedVolume, Retention } from "./resources/retention/released";
 export { mayBeMember } from "./resources/microVm/leavingMember";
 export { planRestart, recordedVmNames, restartVms } from "./restart";
+export { withRestartLock } from "./restartLock";
 export type { ContextMaker, RestartPlan, VmToRestart } from "./restart";
 export { untilInTime } from "./resources/shared/slots";
 export type { Context, DestroyRequest, HostData, HostPool, StackObjects, Room };

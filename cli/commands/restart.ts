@@ -2,7 +2,12 @@
 import { isRefused } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
 import { list } from "../../contract/plural";
-import { planRestart, recordedVmNames, restartVms } from "../../provider/operations";
+import {
+  planRestart,
+  recordedVmNames,
+  restartVms,
+  withRestartLock,
+} from "../../provider/operations";
 import type { ContextMaker, RestartPlan, StackHosts, VmToRestart } from "../../provider/operations";
 import { CliError, EXIT, messageOf, refuse } from "../errors";
 import type { ExitCode } from "../errors";
@@ -14,7 +19,7 @@ import type { StackFlags, StackState } from "../state/state";
 import type { Terminal } from "../terminal";
 
 /** Only a last resort: each step has its own limit. */
-const LONGEST_SECONDS = 7 * 24 * 3600;
+const MAX_SECONDS = 7 * 24 * 3600;
 
 export async function restart(
   terminal: Terminal,
@@ -37,8 +42,13 @@ export async function restart(
       }
     }
     await requireSameState();
-    await readAgain(stackHosts, contextOf(state.prefix), plan);
-    await carryOut(terminal, contextOf, plan);
+    const context = contextOf(state.prefix);
+    const work = async (): Promise<void> => {
+      await readAgain(stackHosts, context, plan);
+      await carryOut(terminal, contextOf, plan);
+    };
+    const hasMembers = plan.stages.flat().some(({ member }) => member !== undefined);
+    await (hasMembers ? withRestartLock(context, work).catch(asBlocked) : work());
     return EXIT.done;
   });
 }
@@ -72,7 +82,7 @@ function contextMaker(terminal: Terminal, stackHosts: StackHosts, state: StackSt
     );
     return {
       ...context,
-      deadline: Date.now() + LONGEST_SECONDS * 1000,
+      deadline: Date.now() + MAX_SECONDS * 1000,
       warn,
       log: { ...context.log, warning: (_, text) => warn(text) },
     };

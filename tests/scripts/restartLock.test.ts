@@ -1,0 +1,61 @@
+/** The lock of `restart`, with its real script in one sandbox for each host. */
+import { spawn } from "node:child_process";
+import { ProviderError } from "../../base/errors";
+import { encodeParameters, script } from "../../clients/ssh/script";
+import { withRestartLock } from "../../provider/restartLock";
+import type { Context } from "../../provider/lifecycle/resource";
+import type { Hypervisor } from "../../clients/host/host";
+import { NONCE, Sandbox } from "./sandbox";
+
+let boxes: Record<string, Sandbox>;
+beforeEach(() => (boxes = { hv1: new Sandbox(), hv2: new Sandbox() }));
+afterEach(() => Object.values(boxes).forEach((box) => box.remove()));
+
+function transferTo(box: Sandbox): Hypervisor["transfer"] {
+  return (call, name, parameters, { input }) =>
+    new Promise((resolve, reject) => {
+      const options = { cwd: box.root, env: box.environment(0) };
+      const child = spawn("/bin/sh", ["-c", box.moved(script(name))], options);
+      let output = "";
+      child.stdout.on("data", (chunk: Buffer) => {
+        output += chunk.toString();
+        if (output.endsWith(`${NONCE} status locked\n`)) call.status("locked");
+      });
+      child.on("close", (code) => (code === 0 ? resolve([]) : reject(new Error(output))));
+      child.stdin.write(encodeParameters({ nonce: NONCE, ...parameters }));
+      input?.pipe(child.stdin);
+    });
+}
+
+/** `off`: a host that does not answer this process. */
+function contextOf(stack: string, off = ""): Context {
+  const members = {
+    kc1: { host: "hv1", role: "controller" },
+    kc2: { host: "hv2", role: "controller" },
+  };
+  const get = (host: string) => ({
+    read: () =>
+      host === off ? Promise.reject(new ProviderError("unreachable", host)) : Promise.resolve({}),
+    transfer: transferTo(boxes[host] as Sandbox),
+  });
+  const pool = { config: { cluster: { members } }, closed: () => undefined, get };
+  return { urn: `urn:pulumi:${stack}::site::`, pool } as unknown as Context;
+}
+
+const tryRestart = (context: Context) => withRestartLock(context, () => Promise.resolve("ran"));
+
+test("a second restart is refused, also if it reaches fewer hosts, but not of another stack", () =>
+  withRestartLock(contextOf("prod"), async () => {
+    await expect(tryRestart(contextOf("prod"))).rejects.toThrow("another restart of this stack");
+    await expect(tryRestart(contextOf("prod", "hv1"))).rejects.toThrow("another restart");
+    expect(await tryRestart(contextOf("staging"))).toBe("ran");
+  }));
+
+test("the lock is free after a failed restart, and after a refusal by the second host", async () => {
+  const failing = withRestartLock(contextOf("prod"), () => Promise.reject(new Error("no boot")));
+  await expect(failing).rejects.toThrow("no boot");
+  await withRestartLock(contextOf("prod", "hv1"), () =>
+    expect(tryRestart(contextOf("prod"))).rejects.toThrow("another restart"),
+  );
+  expect(await tryRestart(contextOf("prod"))).toBe("ran");
+});
