@@ -11,7 +11,7 @@ import { marker } from "../forge/marker";
 import { buildPreview } from "../preview/build";
 import type { Preview } from "../preview/build";
 import { adviceForOffHosts, hostsClosedBySite, warningsOfLeftOut } from "../preview/offHosts";
-import { continuesOnError } from "../preview/options";
+import { continuesOnError, overridesSite } from "../preview/options";
 import { planKey } from "../preview/planKey";
 import { runPreview } from "../preview/run";
 import { PlanningProgress } from "../progress/planning";
@@ -57,7 +57,7 @@ export async function takePreview(
   args: readonly string[],
   command: string,
 ): Promise<Reported> {
-  const closed = hostsClosedBySite(flags);
+  const closed = overridesSite(args) ? [] : hostsClosedBySite(flags);
   const first = await previewWithout(terminal, flags, args, command, closed);
   const skipped = continuesOnError(args) ? first.offHosts : [];
   if (skipped.length > 0) terminal.note(`Planning again without ${list(skipped)}.`);
@@ -146,15 +146,15 @@ function commentBody({ model, run, hash, stack, key }: Reported): string {
 }
 
 /** GitHub discards the whole summary of a step if it is larger. */
-const MOST_SUMMARY_BYTES = 1024 * 1024;
+const MAX_SUMMARY_BYTES = 1024 * 1024;
 /** The title and the overview of a report need about this. */
-const LEAST_SUMMARY_BYTES = 1024;
+const MIN_SUMMARY_BYTES = 1024;
 
 /** The step may have written to the file before, for example for another stack. */
 function appendSummary(terminal: Terminal, file: string, { model, run }: Reported): void {
   const used = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
-  const longest = MOST_SUMMARY_BYTES - used - "\n".length;
-  if (longest < LEAST_SUMMARY_BYTES) terminal.note("The summary of this step is full.");
+  const longest = MAX_SUMMARY_BYTES - used - "\n".length;
+  if (longest < MIN_SUMMARY_BYTES) terminal.note("The summary of this step is full.");
   else appendFileSync(file, `${comment(model, run, { longest })}\n`);
 }
 

@@ -53,6 +53,10 @@ function withLongNames(word: string): string[] {
   return [...(short === "" ? [] : [`-${short}`]), ...(isExclude ? [exclude] : [])];
 }
 
+/** Whether the options can select another site file than that of the stack. */
+export const overridesSite = (options: readonly string[]): boolean =>
+  options.some((word) => /^--config-file(=|$)|^(-\w*c=?|--config=)?([\w.-]+:)?site=/.test(word));
+
 /** Whether the user wants the run to go on after a failure. The last option counts. */
 export function continuesOnError(options: readonly string[]): boolean {
   const last = options.findLast((word) => word.split("=", 1)[0] === CONTINUE_ON_ERROR);

@@ -82,6 +82,16 @@ test("the first up after maintenance: true does not wait for the host", async ()
   const { code, out } = await run("up", "--yes");
   expect([code, leftOut()]).toEqual([0, ["preview:hv2", "up:hv2"]]);
   expect(out).not.toMatch(/cannot be reached|drift/);
+
+  // The site file that these options select may have the host open.
+  for (const options of [
+    ["--config-file", "other.yaml"],
+    ["-c", "site=other.yaml"],
+  ]) {
+    writeFileSync(place("left-out"), "");
+    await run("preview", "--", ...options);
+    expect(leftOut()).toEqual(["preview:"]);
+  }
 });
 
 test.each([
