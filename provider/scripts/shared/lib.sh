@@ -208,7 +208,8 @@ order() {
 # exist. It may also have ended already, and then starts again: its command must expect that.
 # The unit gets this script's PATH: up to NixOS 25.11 the default has only systemd's programs.
 run_unit() {
-  order systemd-run --quiet --collect --setenv=PATH="$PATH" "$@" && return 0
+  order systemd-run --quiet --collect --setenv=PATH="$PATH" \
+    --description="A step of pulumi-microvm" "$@" && return 0
   if [ "$ordered" -gt 0 ] && unit_existed; then return 0; fi
   return "$order_code"
 }

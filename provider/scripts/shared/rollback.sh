@@ -27,6 +27,7 @@ start_timer() {
   systemd-run --quiet --collect --unit="$1" --on-active="$2" --timer-property=AccuracySec=1s \
     --service-type=exec --setenv=PATH="$PATH" --property=SyslogIdentifier=pulumi-microvm \
     --property=Restart=on-failure --property=RestartSec=5 \
+    --description="Roll back a switch that pulumi-microvm has not confirmed" \
     /bin/sh -c 'exec /bin/sh "$1/script" <"$1/parameters"' sh "$rollback"
 }
 
