@@ -125,7 +125,11 @@ export class Builder {
   /** Waits for the builds that are running, so that the scratch directory can be removed. */
   async close(): Promise<void> {
     this.stop ??= new Error("the tree is closed");
-    await Promise.allSettled(this.started.values());
+    const closed = this.stop;
+    // A later read runs the builds that this one has given up.
+    const forget = (key: string) => (error: unknown) =>
+      error === closed && this.started.delete(key);
+    await Promise.all([...this.started].map(([key, build]) => build.catch(forget(key))));
     if (this.hasWritten) ifPossible(() => removeOldest(this.cache));
   }
 

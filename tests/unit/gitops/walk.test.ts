@@ -41,3 +41,25 @@ test("known variables are looked up once for each Kustomization", async () => {
   expect(objects.filter(({ name }) => name === "app")).toHaveLength(names.length);
   expect(read).toHaveBeenCalledTimes(names.length);
 });
+
+test("a build that one read has given up is run by the next one", async () => {
+  const copy = treeOf({
+    "cluster/app.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: { name: app }\n",
+  });
+  const programs = simplePrograms();
+  const root = rootKustomization("cluster", false);
+  const sources = new Sources(await Checkout.of(programs.command, copy), root);
+  const source = await sources.of(root, []);
+  if (!("artifact" in source)) throw new Error(source.why);
+  const content = { object: root, redacted: root };
+  const started = new Map();
+  const newBuilder = () => new Builder(programs.kustomize, treeOf({}), false, started);
+
+  const first = newBuilder();
+  const givenUp = expect(first.build(source.artifact, content)).rejects.toThrow(
+    "the tree is closed",
+  );
+  await first.close();
+  await givenUp;
+  expect((await newBuilder().build(source.artifact, content)).documents).toHaveLength(1);
+});
