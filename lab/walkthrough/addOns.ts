@@ -12,6 +12,8 @@ import { EXAMPLE_KEY } from "../../components/gitops/exampleKey";
 import { WAIT, kubectl, up } from "./stage";
 import type { Stage } from "./stage";
 
+const SOPS_FILE = "gitops/.sops.yaml";
+
 const example = z.object({
   gitops: z.looseObject({ seeds: z.record(z.string(), z.looseObject({})) }),
 });
@@ -30,13 +32,8 @@ export async function installAddOns(stage: Stage): Promise<void> {
   repository.edit({ gitops: gitOpsIn(stage, "gitops/README.md") });
   const manifests = await stage.run(["flux", "install", "--export"]);
   repository.write("gitops/clusters/prod/flux-system/gotk-components.yaml", manifests);
-  const ageKey = await stage.run(["age-keygen"]);
-  const recipient = await stage.run(["age-keygen", "-y"], ageKey);
-  repository.replace("gitops/.sops.yaml", EXAMPLE_KEY, recipient.trim());
-  for (const [name, value] of Object.entries({ ageKey, giteaPassword: randomUUID() })) {
-    const set = ["pulumi", "config", "set", "--secret", name];
-    await stage.run([...set, ...repository.pulumiFlags], value);
-  }
+  // A run that resumes has set them already.
+  if (repository.read(SOPS_FILE).search(EXAMPLE_KEY) >= 0) await setSecrets(stage);
   await stage.run(["git", "init", "--quiet", "--initial-branch=main"]);
   await deploy(stage, "Let Flux run the cluster");
   await kubectl(stage, `wait helmreleases --all -A --for=condition=Ready ${WAIT}`);
@@ -48,7 +45,18 @@ export async function installAddOns(stage: Stage): Promise<void> {
   equal(await get(stage, "-n rook-ceph cephblockpool/ceph-blockpool", "{.status.phase}"), "Ready");
 }
 
-const TEXT = randomUUID();
+async function setSecrets(stage: Stage): Promise<void> {
+  const { repository } = stage;
+  const ageKey = await stage.run(["age-keygen"]);
+  for (const [name, value] of Object.entries({ ageKey, giteaPassword: randomUUID() })) {
+    const set = ["pulumi", "config", "set", "--secret", name];
+    await stage.run([...set, ...repository.pulumiFlags], value);
+  }
+  const recipient = await stage.run(["age-keygen", "-y"], ageKey);
+  repository.replace(SOPS_FILE, EXAMPLE_KEY, recipient.trim());
+}
+
+const TEXT = "written-by-the-first-pod";
 
 export async function writeVolume(stage: Stage): Promise<void> {
   const isCeph = "grep '^/dev/rbd[0-9]* /data ' /proc/mounts";
@@ -102,7 +110,7 @@ async function deploy(stage: Stage, message: string): Promise<void> {
   const author = ["-c", "user.name=walkthrough", "-c", "user.email=walkthrough@example.org"];
   const git = (...words: string[]): Promise<string> => stage.run(["git", ...author, ...words]);
   await git("add", "--all");
-  await git("commit", "--quiet", "--no-gpg-sign", "--message", message);
+  await git("commit", "--quiet", "--allow-empty", "--no-gpg-sign", "--message", message);
   const revision = `main@sha1:${(await git("rev-parse", "HEAD")).trim()}`;
   await up(stage);
   const source = "-n flux-system gitrepository/flux-system";

@@ -5,6 +5,7 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Command } from "commander";
+import { useInstalledPulumi } from "../../cli/doctor/programs";
 import { isOnPath } from "../../support/command";
 import { say, step } from "../../support/progress";
 import { Hypervisor } from "./hypervisor";
@@ -28,6 +29,7 @@ async function main(options: Options): Promise<void> {
   const { evaluate, directory, nixpkgs, microvm, k0sNix } = options;
   const isEmulated = !hasNestedKvm();
   const hasCluster = options.cluster ?? !isEmulated;
+  useInstalledPulumi();
   requirePrograms(evaluate === true, hasCluster);
   const inputs: Inputs = {
     ...(nixpkgs !== undefined && { nixpkgs }),
@@ -37,7 +39,7 @@ async function main(options: Options): Promise<void> {
   const root = directory === undefined ? scratchRoot() : resolve(directory);
   mkdirSync(root, { recursive: true });
   const qemu = new Qemu(root, isEmulated);
-  const site = new NixosSite(root, new Hypervisor(root, qemu));
+  const site = new NixosSite(root, new Hypervisor(root, qemu), hasCluster);
   if (directory === undefined) {
     process.once("exit", () => {
       qemu.kill();
@@ -80,8 +82,8 @@ function requirePrograms(onlyEvaluates: boolean, hasCluster: boolean): void {
     "nix",
     "git",
     "ssh-keygen",
-    ...(onlyEvaluates ? [] : [QEMU, "qemu-img", "pulumi", "ssh"]),
-    ...(onlyEvaluates || !hasCluster ? [] : ["helm", "kubectl", "flux", "age-keygen"]),
+    ...(onlyEvaluates ? [] : [QEMU, "qemu-img", "pulumi", "ssh", "helm"]),
+    ...(onlyEvaluates || !hasCluster ? [] : ["kubectl", "flux", "age-keygen"]),
   ].filter((program) => !isOnPath(program));
   if (!onlyEvaluates && (process.platform !== "linux" || process.arch !== "x64")) {
     missing.push("Linux on x86_64");

@@ -16,7 +16,8 @@ const COMMAND_SECONDS = 3 * 3600;
 
 /**
  * The VM takes its processor for one of 6 GHz, so its clock runs slowly. It then spends less time
- * on timer interrupts, and its own time limits become longer.
+ * on timer interrupts, and its own time limits become longer. The members of a cluster cannot have
+ * it, because their clocks would drift apart.
  */
 const SLOW_CLOCK = 'boot.kernelParams = [ "no-kvmclock" "tsc_early_khz=6000000" ];';
 
@@ -32,6 +33,7 @@ export class NixosSite extends Repository {
   constructor(
     root: string,
     readonly hypervisor: Hypervisor,
+    private readonly hasCluster: boolean,
   ) {
     super(root);
   }
@@ -81,7 +83,7 @@ export class NixosSite extends Repository {
   /** Sets the modules that all VMs have beside the settings for emulation. */
   setGuestModule(lines: string): void {
     cpSync(join(this.hostFiles, "slow.nix"), join(this.directory, "modules", "slow.nix"));
-    const clock = this.hypervisor.qemu.isEmulated ? SLOW_CLOCK : "";
+    const clock = this.hypervisor.qemu.isEmulated && !this.hasCluster ? SLOW_CLOCK : "";
     this.write("modules/guest.nix", moduleOf("./slow.nix", `${clock}\n  ${lines}`));
   }
 

@@ -70,7 +70,8 @@ async function formCluster(stage: Stage): Promise<void> {
     "vms.kw1.role": "worker",
   });
   await up(stage);
-  await kubectl(stage, "create deployment web --image=registry.k8s.io/pause:3.10");
+  const web = "deployment web --image=registry.k8s.io/pause:3.10";
+  await kubectl(stage, `create ${web} --dry-run=client -o yaml | k0s kubectl apply -f -`);
   await kubectl(stage, `rollout status deployment/web ${WAIT}`);
   equal(await kubectl(stage, "get pods -l app=web -o jsonpath='{.items[*].spec.nodeName}'"), "kw1");
   // The real CoreDNS is ready only if it reaches the API through the pod network.

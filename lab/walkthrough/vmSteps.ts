@@ -69,7 +69,7 @@ async function checkData({ hypervisor }: NixosSite): Promise<void> {
 
 /** The next step gives both VMs a role. */
 export function addController(site: NixosSite): Promise<void> {
-  site.edit({ "vms.kc1": vmOf(site, "kc1", "3GiB", "4GiB") });
+  site.edit({ "hypervisors.hv1.memory": "10GiB", "vms.kc1": vmOf(site, "kc1", "3GiB", "4GiB") });
   return up(site.stage);
 }
 
