@@ -32,9 +32,8 @@ export const fromNixpkgs = (attribute: string): string =>
   "nix --extra-experimental-features 'nix-command flakes' profile install " +
   `'github:NixOS/nixpkgs/nixos-unstable#${attribute}'`;
 
-/** The remedy for a package of nixos/lib/mkDevShell.nix. */
-export const install = (attribute: string): string =>
-  `Enter the site's shell with nix develop, or run: ${fromNixpkgs(attribute)}`;
+/** The remedy for a missing program, by its attribute in nixpkgs. */
+export const install = (attribute: string): string => `Run: ${fromNixpkgs(attribute)}`;
 
 /** A finding if the program is not on PATH. `use` completes "PROGRAM is not on PATH: ". */
 export function missing(program: string, attribute: string, use: string): Finding[] {
