@@ -46,7 +46,8 @@ export const CEPH_CONTROLLER_MIB = 1.5 * MIB_PER_GIB;
 const SECOND_STACK_MIB = 3 * MIB_PER_GIB;
 
 /**
- * k0s documents 1 GB for a controller and 0.5 GB for a worker. Cilium and NixOS need the rest.
+ * Without add-ons, a NixOS controller has 816 MiB of anonymous and mapped pages in /proc/meminfo,
+ * and a worker with one pod 346 MiB. The rest of the worker is for Cilium, Flux and the apps.
  * Volumes start small, because they can grow and never shrink.
  */
 const SIZES: Record<Kind, { least: Size; most: Size }> = {
