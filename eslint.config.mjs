@@ -18,7 +18,7 @@ const boundary = (files, forbidden, ignores = []) => ({
 });
 /** The program imports Pulumi's SDK through components/sdk/pulumi.ts, which loads only a part. */
 const WHOLE_SDK = "^@pulumi/pulumi$";
-/** The SDK's messages would reach the engine without `engineText`. */
+/** The SDK's messages would reach the engine without `toEngineText`. */
 const RAW_MESSAGES = "^@pulumi/pulumi/(log|errors)(/|$)";
 /** The CLI reaches the provider through provider/operations.ts. */
 const INTERNALS = "^(\\.\\./)+provider/(?!operations$)";
@@ -62,11 +62,11 @@ const PACKED = [
 /** Texts in Pulumi's protocol that the engine shows: logs, errors and failures of a check. */
 const UNESCAPED = [
   "CallExpression[callee.property.name=/^(setMessage|setReason|setProperty|addReasons)$/]" +
-    ":not([arguments.0.callee.name=engineText])",
+    ":not([arguments.0.callee.name=toEngineText])",
   "CallExpression[callee.property.name=setReasonsList]" +
-    ":not([arguments.0.arguments.0.name=engineText])",
-  "VariableDeclarator[id.name=details]:not([init.callee.name=engineText])",
-].map((selector) => ({ selector, message: "Pass the text through engineText." }));
+    ":not([arguments.0.arguments.0.name=toEngineText])",
+  "VariableDeclarator[id.name=details]:not([init.callee.name=toEngineText])",
+].map((selector) => ({ selector, message: "Pass the text through toEngineText." }));
 
 const above = (lines, name) =>
   lines

@@ -1,18 +1,18 @@
 /** The addresses of a VM, which no other machine may have at the same time. Pure. */
 import { z } from "zod";
-import { addressOf } from "../contract/ip";
-import { card } from "../contract/resources/network";
-import type { Card } from "../contract/resources/network";
+import { ipOfCidr } from "../contract/ip";
+import { vmNicSchema } from "../contract/resources/network";
+import type { VmNic } from "../contract/resources/network";
 import type { VmWants } from "../contract/resources/vm";
 
 /** The addresses in the record of a VM. An unknown one is absent, as in older records. */
-export const recordedAddresses = z.object({
+export const vmAddressesSchema = z.object({
   address: z.string().optional(),
   mac: z.string().optional(),
   vsockCid: z.string().optional(),
-  card: card.optional(),
+  card: vmNicSchema.optional(),
 });
-export type Addresses = z.infer<typeof recordedAddresses>;
+export type Addresses = z.infer<typeof vmAddressesSchema>;
 
 const KEYS = ["address", "mac", "vsockCid"] as const;
 type Kind = (typeof KEYS)[number];
@@ -25,18 +25,18 @@ const KINDS: Record<Kind, { name: string; scope: "network" | "host" }> = {
 };
 
 /** The known addresses among the inputs of a VM. */
-export function addressesOf(
-  vm: Partial<Record<Kind, string | number | undefined>> & { card?: Card | undefined },
-): Partial<Record<Kind, string>> & { card?: Card } {
+export function vmAddresses(
+  vm: Partial<Record<Kind, string | number | undefined>> & { card?: VmNic | undefined },
+): Partial<Record<Kind, string>> & { card?: VmNic } {
   const texts = KEYS.map((key) => [key, String(vm[key] ?? "")] as const);
   const known = Object.fromEntries(texts.filter(([, text]) => text !== ""));
   return { ...known, ...(vm.card && { card: vm.card }) };
 }
 
-export const wantedAddresses = (vm: VmWants): Addresses => addressesOf({ ...vm, address: vm.ip });
+export const wantedVmAddresses = (vm: VmWants): Addresses => vmAddresses({ ...vm, address: vm.ip });
 
 /** The addresses of `own` that another VM has too: `MAC 02:00:00:00:00:31`. */
-export function commonAddresses(own: Addresses, theirs: Addresses, isSameHost: boolean): string[] {
+export function addressConflicts(own: Addresses, theirs: Addresses, isSameHost: boolean): string[] {
   const isPrivate = [own, theirs].some(({ card }) => card?.network?.kind === "nat");
   return KEYS.flatMap((key) => {
     const { name, scope } = KINDS[key];
@@ -48,6 +48,6 @@ export function commonAddresses(own: Addresses, theirs: Addresses, isSameHost: b
 }
 
 function valuesOf(addresses: Addresses, key: Kind): string[] {
-  const further = key === "address" ? (addresses.card?.addresses ?? []).map(addressOf) : [];
+  const further = key === "address" ? (addresses.card?.addresses ?? []).map(ipOfCidr) : [];
   return [...new Set([addresses[key] ?? [], further].flat())];
 }

@@ -1,7 +1,7 @@
 /**
  * Gives the commands in a message their target, so that they can be pasted as they are. Pure.
  *
- * Code and scripts write a command without a target, and each output applies `withTarget`: the
+ * Code and scripts write a command without a target, and each output applies `addTargetToCommands`: the
  * provider and the program add the stack, and the CLI adds the directory. Stored text therefore
  * never has the directory of one machine.
  *
@@ -13,7 +13,7 @@
  */
 import { shellWord } from "./shell";
 
-export interface Target {
+export interface AdviceTarget {
   /** As for `--stack`. */
   stack?: string | undefined;
   /** The stack that has the configuration, if that is another one, as for a copy. */
@@ -27,7 +27,7 @@ export interface Target {
 }
 
 /** The commands of the CLI that work on a project. */
-export const OWN_COMMANDS = (
+export const PROJECT_COMMANDS = (
   "guest-key validate doctor up kubeconfig status ssh logs preview apply drift copy reattach " +
   "purge destroy drain undrain authorize-keys backup restore restart"
 ).split(" ");
@@ -42,7 +42,7 @@ const QUOTED = String.raw`(?<!\\)"[^"\\\n]*(?:\\.[^"\\\n]*)*"`;
 const NAME = String.raw`[\w./-]*[\w-]`;
 const OWN =
   String.raw`(?<![\w/@.-])(?:npx )?pulumi-microvm(?: --stack=(?<ownStack>${NAME}))?` +
-  String.raw`(?= (?:${OWN_COMMANDS.join("|")}|-s|--stack)(?![\w=-]))`;
+  String.raw`(?= (?:${PROJECT_COMMANDS.join("|")}|-s|--stack)(?![\w=-]))`;
 /** A sentence that begins with such a command is about it, as in "pulumi up failed". */
 const PULUMI =
   String.raw`(?<=[a-z:,&|] \x60?|\n {2,8})pulumi ` +
@@ -55,7 +55,7 @@ const END = /[\n`]|[.,:;] | && /;
 const MAX_COMMAND_LENGTH = 1000;
 
 /** Adds the target to each command in the text. A second call can add more of the target. */
-export function withTarget(text: string, target: Target): string {
+export function addTargetToCommands(text: string, target: AdviceTarget): string {
   if (!text.includes("pulumi")) return text;
   let result = "";
   let end = 0;
@@ -69,7 +69,7 @@ export function withTarget(text: string, target: Target): string {
 }
 
 /** The first words of a command, with the target. `rest`: its other words. */
-function completed(match: RegExpExecArray, rest: string, target: Target): string {
+function completed(match: RegExpExecArray, rest: string, target: AdviceTarget): string {
   const [found] = match;
   if (found.startsWith('"')) return found;
   const { ofStack, ofProject, ownStack, pulumiStack } = match.groups ?? {};
@@ -93,5 +93,5 @@ function qualified(named: string | undefined, stack: string | undefined): string
 }
 
 /** Puts the name of a machine into `pulumi-microvm ssh NAME`, for code that does not know it. */
-export const withMachine = (text: string, name: string): string =>
+export const fillSshMachineName = (text: string, name: string): string =>
   text.replace(/(?<=pulumi-microvm ssh )(?:NAME|VM)\b/g, () => name);

@@ -4,7 +4,7 @@ import { statSync, utimesSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
 import type { z } from "zod";
-import { ifPossible } from "../contract/errors";
+import { unlessThrown } from "../contract/errors";
 
 /** The least recently used files beyond this size are removed. */
 const MAX_BYTES = 64 * 1024 * 1024;
@@ -32,7 +32,7 @@ export function readEntry<T>(directory: string, key: string, schema: z.ZodType<T
 }
 
 /** Stores a value atomically, readable for its owner alone. Throws if that fails. */
-export function writeCache(directory: string, key: string, content: object): void {
+export function writeCacheEntry(directory: string, key: string, content: object): void {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const file = fileOf(directory, key);
   const unfinished = `${file}.${process.pid}`;
@@ -45,7 +45,7 @@ function fileOf(directory: string, key: string): string {
 }
 
 /** Removes the least recently used files beyond the limit, also those of killed runs. */
-export function removeOldest(directory: string): void {
+export function pruneCache(directory: string): void {
   const files = readdirSync(directory)
     .map((name) => join(directory, name))
     .flatMap((file) => {
@@ -63,5 +63,5 @@ export function removeOldest(directory: string): void {
 function touch(file: string): void {
   const now = new Date();
   // The time only determines the order of removal, so a failure does not matter.
-  ifPossible(() => utimesSync(file, now, now));
+  unlessThrown(() => utimesSync(file, now, now));
 }

@@ -1,11 +1,11 @@
 /** Reads the confirmation that binds this run of Pulumi: contract/confirmation.ts. */
 import { readFileSync } from "node:fs";
-import { CONFIRMATION_FILE, confirmationSchema } from "../contract/confirmation";
-import type { Confirmation } from "../contract/confirmation";
+import { CONFIRMATION_FILE_ENV, confirmationSchema } from "../contract/confirmation";
+import type { ConfirmedLosses } from "../contract/confirmation";
 
 /** Undefined if no command of ours has started the run. Throws if the file cannot be read. */
-export function readConfirmation(): Confirmation | undefined {
-  const file = process.env[CONFIRMATION_FILE] ?? "";
+export function readConfirmation(): ConfirmedLosses | undefined {
+  const file = process.env[CONFIRMATION_FILE_ENV] ?? "";
   if (file === "") return undefined;
   return confirmationSchema.parse(JSON.parse(readFileSync(file, "utf8")));
 }

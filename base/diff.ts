@@ -1,20 +1,20 @@
 /** The difference between two property maps, by path, in the engine's terms. Pure. */
-import { isReordered, pairsOf, withReplacements } from "./lists";
+import { isListReordered, pairListItems, mergeReplacements } from "./lists";
 import { pairedLeaves } from "./pairedFields";
-import { containsUnknown, equal, isMap } from "./wire";
-import type { Value, ValueMap } from "./wire";
+import { containsUnknown, equal, isPropertyMap } from "./wire";
+import type { WireValue, WireMap } from "./wire";
 
-export type ChangeKind = "add" | "delete" | "update";
-export interface Change {
+export type PropertyChangeKind = "add" | "delete" | "update";
+export interface PropertyChange {
   /** true: the inputs changed. false: the real object changed (drift). */
   inputDiff: boolean;
-  kind: ChangeKind;
+  kind: PropertyChangeKind;
 }
-export type Changes = Map<string, Change>;
+export type PathChanges = Map<string, PropertyChange>;
 
 /** The changes from `before` to `after`. An unknown value counts as changed. */
-export function changesBetween(before: ValueMap, after: ValueMap, inputDiff: boolean): Changes {
-  const changes: Changes = new Map();
+export function diffProperties(before: WireMap, after: WireMap, inputDiff: boolean): PathChanges {
+  const changes: PathChanges = new Map();
   for (const { key: path, before: was, after: is } of leavesOf(before, after)) {
     if (containsUnknown(is) || !equal(was, is)) {
       changes.set(path, { inputDiff, kind: kindOf(was, is) });
@@ -23,14 +23,14 @@ export function changesBetween(before: ValueMap, after: ValueMap, inputDiff: boo
   return changes;
 }
 
-const leavesOf = (before: ValueMap, after: ValueMap) =>
-  pairedLeaves<Value>({ key: "", before, after }, isMap, joinPath);
+const leavesOf = (before: WireMap, after: WireMap) =>
+  pairedLeaves<WireValue>({ key: "", before, after }, isPropertyMap, joinPropertyPath);
 
 /**
  * The changes for Pulumi's display, which compares a list by position. Where that would show items
  * as changed that have only shifted, the items that do differ replace the path of the list.
  */
-export function withItems(changes: Changes, before: ValueMap, after: ValueMap): Changes {
+export function withItems(changes: PathChanges, before: WireMap, after: WireMap): PathChanges {
   const shown = new Map(changes);
   if (changes.size === 0) return shown;
   for (const { key: path, before: was, after: is } of leavesOf(before, after)) {
@@ -44,35 +44,35 @@ export function withItems(changes: Changes, before: ValueMap, after: ValueMap): 
 }
 
 /** Empty if no item has shifted, or if the order changes. */
-function changedItems(was: Value[], is: Value[]): [number, ChangeKind][] {
+function changedItems(was: WireValue[], is: WireValue[]): [number, PropertyChangeKind][] {
   if (containsUnknown(was) || containsUnknown(is)) return [];
-  const keyOf = (item: Value): string => String(was.findIndex((one) => equal(one, item)));
-  const pairs = pairsOf(was.map(keyOf), is.map(keyOf));
+  const keyOf = (item: WireValue): string => String(was.findIndex((one) => equal(one, item)));
+  const pairs = pairListItems(was.map(keyOf), is.map(keyOf));
   const single = pairs.filter(({ from, to }) => from === undefined || to === undefined);
   const hasShifted = pairs.some((pair) => pair.from !== pair.to && !single.includes(pair));
-  if (!hasShifted || isReordered(pairs)) return [];
-  return withReplacements(single).map(({ from, to }) => [to ?? from ?? 0, kindOf(from, to)]);
+  if (!hasShifted || isListReordered(pairs)) return [];
+  return mergeReplacements(single).map(({ from, to }) => [to ?? from ?? 0, kindOf(from, to)]);
 }
 
-function kindOf(was: Value | undefined, is: Value | undefined): ChangeKind {
+function kindOf(was: WireValue | undefined, is: WireValue | undefined): PropertyChangeKind {
   if (was === undefined) return "add";
   return is === undefined ? "delete" : "update";
 }
 
 /** A property path as Pulumi writes it: `a.b`, `a["b.c"]`. */
-export function joinPath(prefix: string, key: string): string {
+export function joinPropertyPath(prefix: string, key: string): string {
   if (!/^[A-Za-z_][A-Za-z0-9_-]*$/.test(key)) return `${prefix}[${JSON.stringify(key)}]`;
   return prefix === "" ? key : `${prefix}.${key}`;
 }
 
 /** Whether one of the paths of `ignoreChanges` covers `path`. */
-export function isIgnored(path: string, ignored: readonly string[]): boolean {
+export function isIgnoredPath(path: string, ignored: readonly string[]): boolean {
   return ignored.some(
     (one) =>
       one === "*" || path === one || path.startsWith(`${one}.`) || path.startsWith(`${one}[`),
   );
 }
 
-export function drop(changes: Changes, ignored: readonly string[]): void {
-  for (const path of [...changes.keys()]) if (isIgnored(path, ignored)) changes.delete(path);
+export function dropIgnoredChanges(changes: PathChanges, ignored: readonly string[]): void {
+  for (const path of [...changes.keys()]) if (isIgnoredPath(path, ignored)) changes.delete(path);
 }

@@ -3,11 +3,11 @@
  * and suggests a remedy.
  */
 import { withRemedyBelow } from "../contract/faults";
-import type { ValueMap } from "./wire";
+import type { WireMap } from "./wire";
 
-export { messageOf } from "../contract/errors";
+export { errorText } from "../contract/errors";
 
-export type Cause =
+export type ErrorReason =
   | "unreachable" // no connection; the state of the host is unknown
   | "busy" // the host is reachable, but accepts no more connections or sessions
   | "host-key" // the host presented a key that is not the pinned key
@@ -34,7 +34,7 @@ export type Cause =
 /** Message: `host: step: cause`, then the remedy on its own line. Never contains a secret. */
 export class ProviderError extends Error {
   constructor(
-    readonly reason: Cause,
+    readonly reason: ErrorReason,
     readonly what: string,
     readonly remedy?: string,
     /** The place of the failure, if it is not the host of the resource: `cluster NAME`. */
@@ -45,28 +45,28 @@ export class ProviderError extends Error {
   }
 }
 
-export const REPEAT_COMMAND = "Repeat the command, and check what it lists.";
+export const REPEAT_REMEDY = "Repeat the command, and check what it lists.";
 
 /**
  * A step would lose data that the user has not confirmed, or that has changed since the question.
  * That data stays, and the command exits with 4.
  */
-export class UnconfirmedError extends ProviderError {
-  constructor(what: string, remedy = REPEAT_COMMAND) {
+export class UnconfirmedLoss extends ProviderError {
+  constructor(what: string, remedy = REPEAT_REMEDY) {
     super("unconfirmed", what, remedy);
   }
 }
 
 /** Whether it is an error of the provider with one of these causes. */
-export function hasReason(error: unknown, ...reasons: Cause[]): error is ProviderError {
+export function hasReason(error: unknown, ...reasons: ErrorReason[]): error is ProviderError {
   return error instanceof ProviderError && reasons.includes(error.reason);
 }
 
 /** Whether the change was refused before it began. Such a failure does not affect other changes. */
-export const isRefused = (error: unknown): error is ProviderError => hasReason(error, "checks");
+export const isCheckError = (error: unknown): error is ProviderError => hasReason(error, "checks");
 
 /** Whether an operation changed nothing because it had to wait. The caller sends it again. */
-export const isLate = (error: unknown): error is ProviderError => hasReason(error, "late");
+export const isWaitTimeout = (error: unknown): error is ProviderError => hasReason(error, "late");
 
 /** A step failed after something was created. `live` is the new state, which the engine records. */
 export class PartialFailure extends Error {
@@ -78,7 +78,7 @@ export class PartialFailure extends Error {
   }
 }
 
-const CAUSES: readonly Cause[] = [
+const CAUSES: readonly ErrorReason[] = [
   "wrong-machine",
   "owned",
   "foreign",
@@ -93,7 +93,7 @@ const CAUSES: readonly Cause[] = [
 ];
 
 /** The cause that a script on the host reports. An unknown cause becomes `operation`. */
-export function causeOf(text: string): Cause {
+export function parseErrorReason(text: string): ErrorReason {
   return CAUSES.find((cause) => cause === text) ?? "operation";
 }
 
@@ -102,22 +102,22 @@ export function asError(error: unknown): Error {
 }
 
 /** The connection was lost or is unavailable. The request can be retried. */
-export function isLinkLost(error: unknown): error is ProviderError {
+export function isConnectionLost(error: unknown): error is ProviderError {
   return hasReason(error, "outcome-unknown", "unreachable", "busy");
 }
 
 /** Whether there was no answer. A retry, or another machine, may succeed. */
-export function isSilence(error: unknown): error is ProviderError {
-  return isLinkLost(error) || hasReason(error, "deadline");
+export function isUnanswered(error: unknown): error is ProviderError {
+  return isConnectionLost(error) || hasReason(error, "deadline");
 }
 
 /** For `catch`: turns a missing answer into undefined, and throws all other errors. */
 export function ignoreUnreachable(error: unknown): undefined {
-  if (!isSilence(error)) throw error;
+  if (!isUnanswered(error)) throw error;
 }
 
 /** Another machine answered, or the login was refused. The state of the right one is unknown. */
-export function isTurnedAway(error: unknown): error is ProviderError {
+export function isLoginRejected(error: unknown): error is ProviderError {
   return hasReason(error, "authentication", "host-key", "wrong-machine");
 }
 
@@ -128,8 +128,8 @@ export function isTurnedAway(error: unknown): error is ProviderError {
 export class InitFailed extends Error {
   constructor(
     readonly id: string,
-    readonly properties: ValueMap,
-    readonly inputs: ValueMap,
+    readonly properties: WireMap,
+    readonly inputs: WireMap,
     readonly reasons: string[],
   ) {
     super(reasons.join("\n"));
@@ -137,7 +137,7 @@ export class InitFailed extends Error {
 }
 
 /** A read failed. The object may still exist, so `properties` is its recorded state. */
-export class NotRead extends InitFailed {
+export class ResourceReadFailed extends InitFailed {
   constructor(
     { id, properties, inputs }: Pick<InitFailed, "id" | "properties" | "inputs">,
     reason: string,

@@ -1,10 +1,10 @@
 /** Files that may be missing. */
 import { readFileSync } from "node:fs";
-import { ifPossible } from "../contract/errors";
+import { unlessThrown } from "../contract/errors";
 import { parseJson } from "../contract/json";
 
-export const readIfPossible = (file: string): string | undefined =>
-  ifPossible(() => readFileSync(file, "utf8"));
+export const tryReadFile = (file: string): string | undefined =>
+  unlessThrown(() => readFileSync(file, "utf8"));
 
 /** Undefined if the file cannot be read, or is not JSON. */
-export const readJson = (file: string): unknown => parseJson(readIfPossible(file) ?? "");
+export const readJson = (file: string): unknown => parseJson(tryReadFile(file) ?? "");

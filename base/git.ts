@@ -2,9 +2,9 @@
  * The one way to run Git in a repository of the user, with the user's configuration.
  * clients/git/gitProcess.ts works in a private repository instead, without that configuration.
  */
-import { isNotInstalled, outputOf, runProgram } from "./process";
+import { isProgramMissing, outputOf, runProgram } from "./process";
 import type { Finished, ProgramOptions } from "./process";
-import { withoutConfiguration } from "./programs";
+import { withoutPulumiConfig } from "./programs";
 
 /** Git sets them for its hooks. They are wrong for a submodule, and for another repository. */
 const OF_HOOKS = ["GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE"];
@@ -12,7 +12,7 @@ const QUERY_MS = 30_000;
 
 /** The environment of Git, and of programs that start it. It lacks the stack's secrets. */
 export function gitEnvironment(added: Record<string, string> = {}): NodeJS.ProcessEnv {
-  const inherited = Object.entries(withoutConfiguration(process.env));
+  const inherited = Object.entries(withoutPulumiConfig(process.env));
   const kept = inherited.filter(([name]) => !OF_HOOKS.includes(name));
   return { ...Object.fromEntries(kept), ...added };
 }
@@ -47,7 +47,7 @@ export async function tryGit(directory: string, ...args: string[]): Promise<stri
     const { code, stdout } = await runGit(directory, args, { env, timeoutMs: QUERY_MS });
     return code === 0 ? stdout.trim() : undefined;
   } catch (error) {
-    if (isNotInstalled(error)) return undefined;
+    if (isProgramMissing(error)) return undefined;
     throw error;
   }
 }

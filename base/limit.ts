@@ -10,12 +10,12 @@ const REPORT_MS = 10_000;
 interface Waiting {
   name: string;
   rank: number;
-  onQueue: QueueOptions["onQueue"];
+  onQueue: SlotOptions["onQueue"];
   enter: () => void;
 }
 
 /** How a task waits for a slot. */
-export interface QueueOptions {
+export interface SlotOptions {
   /** The task's name in messages. */
   name?: string;
   /** Receives a status line if the task has to wait, and new ones as the queue moves. */
@@ -24,7 +24,7 @@ export interface QueueOptions {
   rank?: number;
 }
 
-export class Limiter {
+export class TaskLimiter {
   private readonly running: string[] = [];
   private readonly queue: Waiting[] = [];
   private nextReport: NodeJS.Timeout | undefined;
@@ -44,7 +44,7 @@ export class Limiter {
   async run<T>(
     wait: Wait,
     work: () => Promise<T>,
-    { name = "", onQueue, rank = 0 }: QueueOptions = {},
+    { name = "", onQueue, rank = 0 }: SlotOptions = {},
   ): Promise<T> {
     wait.doing = () => `waiting for ${this.what}${this.holders()}`;
     if (wait.signal.aborted) throw wait.over();

@@ -1,19 +1,19 @@
 /** Messages to the engine, which shows them next to the resource. stdout is not used. */
 import { appendFileSync } from "node:fs";
-import type { FailureNotice, Notice } from "../contract/notices";
-import { withTarget } from "./advice";
+import type { FailureNotice, ProviderNotice } from "../contract/notices";
+import { addTargetToCommands } from "./advice";
 import { parseUrn } from "./urn";
 
-export interface Log {
+export interface EngineLog {
   warning(urn: string, message: string): void;
   info(urn: string, message: string): void;
   /** A status line. The next one replaces it. */
   status(urn: string, message: string): void;
   /** For programs. The engine does not get it. */
-  notice(notice: Notice): void;
+  notice(notice: ProviderNotice): void;
 }
 
-export const silentLog: Log = {
+export const silentLog: EngineLog = {
   warning: () => undefined,
   info: () => undefined,
   status: () => undefined,
@@ -21,9 +21,9 @@ export const silentLog: Log = {
 };
 
 /** The log, with the stack of the resource in each command that it advises. */
-export function withStack(log: Log): Log {
+export function logWithStackName(log: EngineLog): EngineLog {
   const named = (urn: string, text: string): string =>
-    withTarget(text, { stack: parseUrn(urn).stack || undefined });
+    addTargetToCommands(text, { stack: parseUrn(urn).stack || undefined });
   const namedFailure = (notice: FailureNotice): FailureNotice => {
     const { urn, what, remedy } = notice;
     // In an error, the remedy is an indented line.
@@ -39,7 +39,7 @@ export function withStack(log: Log): Log {
 }
 
 /** The log, with its notices in a file. Several provider processes may append to it. */
-export function withNotices(log: Log, file: string | undefined): Log {
+export function logWithNoticeFile(log: EngineLog, file: string | undefined): EngineLog {
   if (file === undefined || file === "") return log;
   return {
     ...log,
@@ -61,7 +61,7 @@ export function withNotices(log: Log, file: string | undefined): Log {
  * the second one cannot know whether there was a refresh. The same applies to the preview and the
  * update of one `up`: with `--skip-preview`, a warning that only the preview logs would be lost.
  */
-export function onceEach(log: Log): Log {
+export function deduplicateLog(log: EngineLog): EngineLog {
   const said = new Set<string>();
   const isNew = (urn: string, message: string): boolean => {
     const key = JSON.stringify([urn, message]);

@@ -1,7 +1,7 @@
 /** Ownership records: which stack created an object on a host. Pure. Scripts write the files. */
 import { DOCS } from "../contract/manual";
 import { sha256 } from "./hash";
-import { parseUrn, stackPrefix, urnUnder, withoutParents } from "./urn";
+import { parseUrn, urnStackPrefix, renameUrn, urnWithoutParents } from "./urn";
 import { ProviderError } from "./errors";
 import { RECORD_VERSION, parseRecord } from "./record";
 
@@ -9,7 +9,7 @@ import { RECORD_VERSION, parseRecord } from "./record";
  * A record as JSON on one line. `digest` covers every field except itself and those that its script
  * adds (`phase`, and `bytes` of a volume), so that manual edits are detected.
  */
-export function makeRecord(
+export function makeOwnershipRecord(
   urn: string,
   fields: Readonly<Record<string, string | number | boolean | object>>,
 ): string {
@@ -20,11 +20,11 @@ export function makeRecord(
 const BY_SCRIPTS = ["digest", "phase", "bytes"];
 
 /** The record up to the phase, which its script adds: `{...,"phase":"`. */
-export function openRecord(
+export function ownershipRecordPrefix(
   urn: string,
   fields: Readonly<Record<string, string | boolean | object>>,
 ): string {
-  return `${makeRecord(urn, fields).slice(0, -1)},"phase":"`;
+  return `${makeOwnershipRecord(urn, fields).slice(0, -1)},"phase":"`;
 }
 
 /** The owner whose records are ours: the resource, also under its former name. */
@@ -36,7 +36,7 @@ export interface Owner {
 
 /** Adds the former URN, because records under that URN also belong to the resource. */
 export function asOwner<T extends Owner>(context: T, formerName: string | undefined): T {
-  const formerUrn = formerName === undefined ? context.urn : urnUnder(context.urn, formerName);
+  const formerUrn = formerName === undefined ? context.urn : renameUrn(context.urn, formerName);
   return formerUrn === context.urn ? context : { ...context, formerUrn };
 }
 
@@ -49,16 +49,16 @@ export type Ownership =
   | `owned by ${string}`;
 
 /** The URN of the other owner, if there is one. `found`: an `Ownership`, or its stored text. */
-export function otherOwnerOf(found: string): string | undefined {
+export function otherOwnerUrn(found: string): string | undefined {
   return /^owned by (.*)$/s.exec(found)?.[1];
 }
 
 /** Tells whose record the text is, and whether somebody has edited it. */
-export function ownership(text: string | undefined, { urn, formerUrn }: Owner): Ownership {
+export function checkOwnership(text: string | undefined, { urn, formerUrn }: Owner): Ownership {
   if (text === undefined) return "missing";
   const record = parseRecord(text);
   if (record === undefined) return "altered";
-  const isOf = (one: string): boolean => withoutParents(record.urn) === withoutParents(one);
+  const isOf = (one: string): boolean => urnWithoutParents(record.urn) === urnWithoutParents(one);
   if (formerUrn !== undefined && isOf(formerUrn)) return "renamed";
   if (!isOf(urn)) return `owned by ${record.urn}`;
   return record.digest === digestOf(bodyOf(text)) ? "owned" : "altered";
@@ -69,27 +69,27 @@ export function stackOwnership(text: string | undefined, { urn }: Owner): Owners
   if (text === undefined) return "missing";
   const record = parseRecord(text);
   if (record === undefined) return "altered";
-  return stackPrefix(record.urn) === stackPrefix(urn) ? "owned" : `owned by ${record.urn}`;
+  return urnStackPrefix(record.urn) === urnStackPrefix(urn) ? "owned" : `owned by ${record.urn}`;
 }
 
 /** The name of the other resource that owns the object, if it belongs to this stack. */
-export function ownNameOf(found: string, urn: string): string | undefined {
-  const owner = otherOwnerOf(found);
+export function ownerNameInStack(found: string, urn: string): string | undefined {
+  const owner = otherOwnerUrn(found);
   if (owner === undefined) return undefined;
-  return stackPrefix(owner) === stackPrefix(urn) ? parseUrn(owner).name : undefined;
+  return urnStackPrefix(owner) === urnStackPrefix(urn) ? parseUrn(owner).name : undefined;
 }
 
 const RENAMED_STACK = `${DOCS}/import.md#a-renamed-stack`;
 /** The records keep the old name of a stack, so its objects seem to belong to another stack. */
-export const AFTER_STACK_RENAME = `If the stack was renamed, see ${RENAMED_STACK}.`;
+export const STACK_RENAME_HINT = `If the stack was renamed, see ${RENAMED_STACK}.`;
 
 /** Throws if `found`, a result of `ownership`, names another owner. */
-export function refuseOthers(
+export function refuseOtherOwners(
   found: string,
   what: string,
-  remedy = `Remove it from that stack first, or use another name here. ${AFTER_STACK_RENAME}`,
+  remedy = `Remove it from that stack first, or use another name here. ${STACK_RENAME_HINT}`,
 ): void {
-  const owner = otherOwnerOf(found);
+  const owner = otherOwnerUrn(found);
   if (owner !== undefined) throw new ProviderError("owned", `${what} belongs to ${owner}`, remedy);
 }
 

@@ -19,9 +19,9 @@ const NO_DIRECTIVE = "<{\u200b%";
  * directive, such as `<{% url 'stop' %}>` of a template, and crashes on it in a terminal. A second
  * call changes nothing.
  */
-export const engineText = (text: string): string =>
+export const toEngineText = (text: string): string =>
   printableLines(text).replaceAll(DIRECTIVE, NO_DIRECTIVE);
 
 /** A message of the engine without its colour directives, and with the text that it was given. */
-export const fromEngineText = (text: string): string =>
+export const unescapeEngineText = (text: string): string =>
   text.replace(/<\{%[^%]*%\}>/g, "").replaceAll(NO_DIRECTIVE, DIRECTIVE);

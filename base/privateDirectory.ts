@@ -6,8 +6,8 @@
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ifPossible } from "../contract/errors";
-import { isAlive, startOf } from "./processStatus";
+import { unlessThrown } from "../contract/errors";
+import { isProcessAlive, processStartTicks } from "./processStatus";
 
 const PREFIX = "pulumi-microvm-copy";
 const NAME = new RegExp(`^${PREFIX}-(\\d+)-(\\d+)-(\\d+)-[A-Za-z0-9]+$`);
@@ -27,7 +27,7 @@ export async function withPrivateDirectory<T>(work: (path: string) => Promise<T>
 /** Creates a directory below `parent` that only this user can enter. */
 export function makePrivateDirectory(parent: string): string {
   const { pid } = process;
-  const name = `${PREFIX}-${pid}-${startOf(pid) ?? 0}-${pidNamespace()}-`;
+  const name = `${PREFIX}-${pid}-${processStartTicks(pid) ?? 0}-${pidNamespace()}-`;
   const path = fs.mkdtempSync(join(parent, name));
   // Neither process.exit nor a signal runs `finally` blocks.
   if (live.size === 0) {
@@ -39,7 +39,7 @@ export function makePrivateDirectory(parent: string): string {
 }
 
 export function removePrivateDirectory(path: string): void {
-  ifPossible(() => remove(path));
+  unlessThrown(() => remove(path));
   forget(path);
 }
 
@@ -59,13 +59,13 @@ function removeLive(): void {
 
 /** Cleans up, and lets the signal end this process, unless other code handles that signal. */
 function endBySignal(signal: NodeJS.Signals): void {
-  if (isHandled(signal)) return;
+  if (hasSignalHandler(signal)) return;
   removeLive();
   process.kill(process.pid, signal);
 }
 
 /** Whether code outside this file handles the signal. */
-export function isHandled(signal: NodeJS.Signals): boolean {
+export function hasSignalHandler(signal: NodeJS.Signals): boolean {
   return process.listeners(signal).some((listener) => listener !== endBySignal);
 }
 
@@ -74,8 +74,8 @@ export function isHandled(signal: NodeJS.Signals): boolean {
  * outlived our command. A later sweep removes what stays.
  */
 function removeIfUnused(path: string): void {
-  if (privateDirectories([path]).some(({ isLive }) => isLive)) return;
-  ifPossible(() => remove(path));
+  if (listPrivateDirectories([path]).some(({ isLive }) => isLive)) return;
+  unlessThrown(() => remove(path));
 }
 
 /** The plugins of a killed Pulumi may still write, so it tries again. */
@@ -85,23 +85,23 @@ function remove(path: string): void {
 
 /** Removes directories of ended processes of this user. Skips those it cannot remove. */
 export function sweepPrivateDirectories(): void {
-  for (const { path } of privateDirectories().filter(({ isLive }) => !isLive)) {
+  for (const { path } of listPrivateDirectories().filter(({ isLive }) => !isLive)) {
     removeIfUnused(path);
   }
 }
 
 /** The private directories of this user. `isLive`: the process that created it still runs. */
-export function privateDirectories(
+export function listPrivateDirectories(
   parents: readonly string[] = [base(), tmpdir()],
 ): { path: string; isLive: boolean }[] {
   const here = pidNamespace();
   return [...new Set(parents)].flatMap((parent) =>
-    (ifPossible(() => fs.readdirSync(parent)) ?? []).flatMap((name) => {
+    (unlessThrown(() => fs.readdirSync(parent)) ?? []).flatMap((name) => {
       const [, pid = "", start = "", namespace] = NAME.exec(name) ?? [];
       const path = join(parent, name);
       // The processes of another container are not visible here.
       if (namespace !== here || !isOwn(path)) return [];
-      return [{ path, isLive: isAlive(Number(pid), start) }];
+      return [{ path, isLive: isProcessAlive(Number(pid), start) }];
     }),
   );
 }
@@ -125,5 +125,5 @@ function base(): string {
 }
 
 function pidNamespace(): string {
-  return ifPossible(() => /\d+/.exec(fs.readlinkSync("/proc/self/ns/pid"))?.[0]) ?? "0";
+  return unlessThrown(() => /\d+/.exec(fs.readlinkSync("/proc/self/ns/pid"))?.[0]) ?? "0";
 }

@@ -1,7 +1,7 @@
 /** The one way in which the product starts a program on this machine. No shell is involved. */
 import { spawn } from "node:child_process";
 import type { ChildProcess, StdioOptions } from "node:child_process";
-import { codeOf } from "../contract/errors";
+import { nodeErrorCode } from "../contract/errors";
 
 export interface ProgramOptions {
   cwd?: string | undefined;
@@ -33,7 +33,7 @@ export interface Finished {
   stderr: string;
 }
 
-export interface Started {
+export interface StartedProgram {
   child: ChildProcess;
   /** Rejects if the program cannot start, or is aborted. Any exit code is a result. */
   finished: Promise<Finished>;
@@ -44,7 +44,7 @@ export function startProgram(
   program: string,
   args: readonly string[],
   options: ProgramOptions = {},
-): Started {
+): StartedProgram {
   const { cwd, env = process.env, input, output = "text", errorLength = 1024 * 1024 } = options;
   const { signal, timeoutMs, isDetached: detached } = options;
   const stdin = input === undefined ? "ignore" : "pipe";
@@ -87,6 +87,6 @@ export async function outputOf(...command: Parameters<typeof startProgram>): Pro
   throw new Error(stderr.trim() || (signal === null ? `exit code ${code}` : `ended by ${signal}`));
 }
 
-export const isAborted = (error: unknown): boolean => codeOf(error) === "ABORT_ERR";
+export const isAbortError = (error: unknown): boolean => nodeErrorCode(error) === "ABORT_ERR";
 
-export const isNotInstalled = (error: unknown): boolean => codeOf(error) === "ENOENT";
+export const isProgramMissing = (error: unknown): boolean => nodeErrorCode(error) === "ENOENT";

@@ -3,7 +3,7 @@ import { accessSync, constants, realpathSync, statSync } from "node:fs";
 import { basename, delimiter, dirname, join } from "node:path";
 
 /** Removes the variables in which the engine passes the configuration, with secrets decrypted. */
-export function withoutConfiguration(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+export function withoutPulumiConfig(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const kept = Object.entries(environment).filter(([name]) => !name.startsWith("PULUMI_CONFIG"));
   return Object.fromEntries(kept);
 }
@@ -33,7 +33,7 @@ export function findProgram(name: string, path = process.env["PATH"] ?? ""): Pro
 }
 
 /** The path in bin/ of a module that runs as a process. Works in a bundle and in the sources. */
-export function compiledFile(module: string): string {
+export function binModulePath(module: string): string {
   const top = dirname(__dirname);
   return join(top, basename(top) === "bin" ? "" : "bin", `${module}.js`);
 }

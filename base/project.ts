@@ -46,22 +46,22 @@ export function shownPath(file: string): string {
 }
 
 /** A directory and all its parents, the nearest first. */
-export function upward(directory: string): string[] {
+export function ancestorDirectories(directory: string): string[] {
   const parent = dirname(directory);
-  return parent === directory ? [directory] : [directory, ...upward(parent)];
+  return parent === directory ? [directory] : [directory, ...ancestorDirectories(parent)];
 }
 
 /** The nearest directory with a Pulumi project: `directory` or one of its parents. */
 export function nearestProject(directory: string): string | undefined {
-  return upward(directory).find((one) => projectFile(one) !== undefined);
+  return ancestorDirectories(directory).find((one) => findProjectFile(one) !== undefined);
 }
 
 /** The path relative to the project of this process, which is the same in every checkout. */
-export const fromProject = (path: string): string =>
+export const relativeToProject = (path: string): string =>
   relative(nearestProject(process.cwd()) ?? ".", path);
 
 /** The project file in `directory` itself. */
-export function projectFile(directory: string): string | undefined {
+export function findProjectFile(directory: string): string | undefined {
   const names = ["Pulumi.yaml", "Pulumi.yml"];
   return names.map((name) => join(directory, name)).find((file) => existsSync(file));
 }

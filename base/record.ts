@@ -1,7 +1,7 @@
 /** Parses ownership records of a host. Pure. */
 import { z } from "zod";
-import { parseAs } from "../contract/json";
-import { recordedAddresses } from "./addresses";
+import { fromJson } from "../contract/json";
+import { vmAddressesSchema } from "./addresses";
 import { ProviderError } from "./errors";
 
 /** A release raises it if older releases would misread its records. */
@@ -13,7 +13,7 @@ const clusterSettings = z.object({
   nodeLocalLoadBalancing: z.boolean(),
 });
 /** Settings that cannot change in an existing cluster. */
-export type ClusterSettings = z.infer<typeof clusterSettings>;
+export type FixedClusterSettings = z.infer<typeof clusterSettings>;
 
 const recordSchema = z.object({
   version: z.literal(RECORD_VERSION),
@@ -25,7 +25,7 @@ const recordSchema = z.object({
   onDelete: z.string().optional(),
   /** The last text of `wipe` in the site. Only volumes have it. */
   wipe: z.string().optional(),
-  ...recordedAddresses.shape,
+  ...vmAddressesSchema.shape,
   /** The k0s cluster that a VM has joined. */
   member: z.string().optional(),
   /** The path of a volume's image. */
@@ -39,7 +39,7 @@ export type OwnershipRecord = z.infer<typeof recordSchema>;
 
 /** Parses the JSON of a record. Undefined if there is none, or if it is invalid. */
 export function parseRecord(text: string | undefined): OwnershipRecord | undefined {
-  return parseAs(recordSchema, text);
+  return fromJson(recordSchema, text);
 }
 
 const newerRecord = z.object({ version: z.int().gt(RECORD_VERSION) });
@@ -48,8 +48,8 @@ const newerRecord = z.object({ version: z.int().gt(RECORD_VERSION) });
  * Throws if a newer release has written the record, for any stack: it can claim the host, an image
  * or an address in a way that this release does not know. `what`: the machine and the record.
  */
-export function refuseNewer(what: string, text: string | undefined): void {
-  const record = parseAs(newerRecord, text);
+export function refuseNewerRecord(what: string, text: string | undefined): void {
+  const record = fromJson(newerRecord, text);
   if (record === undefined) return;
   throw new ProviderError(
     "newer-release",

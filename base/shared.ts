@@ -5,7 +5,7 @@ import { Wait } from "./wait";
  * It is cancelled when no call waits for it any more. The deadline of one call does not end work
  * that another call waits for.
  */
-export class Shared<T> {
+export class SharedTask<T> {
   private current:
     { wait: Wait; result: Promise<T>; waiting: number; leave: () => void } | undefined;
 

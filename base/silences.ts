@@ -1,9 +1,9 @@
 /** Keeps a preview from waiting for the same silent machine once for each resource. */
-import { isSilence } from "./errors";
+import { isUnanswered } from "./errors";
 import { pause } from "./wait";
 
 /** A healthy machine answers sooner. */
-export const SLOW_MS = 5_000;
+export const SLOW_ANSWER_MS = 5_000;
 /** A failure that comes sooner is cheap to repeat. */
 const QUICK_MS = 2_000;
 const REMEMBERED_MS = 120_000;
@@ -14,7 +14,7 @@ interface Target {
   silence?: { error: Error; until: number };
 }
 
-export class Silences {
+export class NoAnswerCache {
   private readonly targets = new Map<string, Target>();
 
   /** `onlyReads`: a process that changes something may repair a target, and remembers nothing. */
@@ -35,7 +35,7 @@ export class Silences {
           .finally(() => target.waiting.delete(reject));
       });
     } catch (error) {
-      if (isSilence(error) && Date.now() - started > QUICK_MS) {
+      if (isUnanswered(error) && Date.now() - started > QUICK_MS) {
         target.silence = { error, until: Date.now() + REMEMBERED_MS };
         for (const reject of target.waiting) reject(error);
       }
@@ -44,11 +44,11 @@ export class Silences {
   }
 }
 
-/** Whether the work has not ended after `SLOW_MS`. Never rejects. */
-export async function isSlow(work: Promise<unknown>): Promise<boolean> {
+/** Whether the work has not ended after `SLOW_ANSWER_MS`. Never rejects. */
+export async function isSlowToAnswer(work: Promise<unknown>): Promise<boolean> {
   const ended = new AbortController();
   const end = (): void => ended.abort();
   work.then(end, end);
-  await pause(SLOW_MS, ended.signal);
+  await pause(SLOW_ANSWER_MS, ended.signal);
   return !ended.signal.aborted;
 }

@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseDocument } from "yaml";
-import { codeOf, ifPossible } from "../contract/errors";
-import { projectFile } from "./project";
+import { nodeErrorCode, unlessThrown } from "../contract/errors";
+import { findProjectFile } from "./project";
 
 const SETTINGS = /^Pulumi\.(.+)\.ya?ml$/;
 
@@ -13,8 +13,8 @@ export const stacksWithSettings = (project: string): string[] => [
 ];
 
 /** Stack -> `site` of its Pulumi.STACK.yaml, or else stacks/STACK.yaml. Only files that exist. */
-export function stackFiles(project: string): Map<string, string> {
-  const name = textIn(projectFile(project) ?? "", "name") ?? "";
+export function siteFilesByStack(project: string): Map<string, string> {
+  const name = textIn(findProjectFile(project) ?? "", "name") ?? "";
   const files = new Map(filesByStack(join(project, "stacks"), /^(.+)\.ya?ml$/));
   for (const [stack, settings] of filesByStack(project, SETTINGS)) {
     const site = siteIn(settings, name);
@@ -28,14 +28,14 @@ function ifPresent<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {
-    if (codeOf(error) === "ENOENT" || codeOf(error) === "ENOTDIR") return undefined;
+    if (nodeErrorCode(error) === "ENOENT" || nodeErrorCode(error) === "ENOTDIR") return undefined;
     throw error;
   }
 }
 
 /** A file that cannot be examined counts, so that its reader reports it. */
 function mayBeFile(file: string): boolean {
-  return ifPossible(() => ifPresent(() => statSync(file).isFile()) ?? false) ?? true;
+  return unlessThrown(() => ifPresent(() => statSync(file).isFile()) ?? false) ?? true;
 }
 
 /** Settings that cannot be read stand for their site, so that its reader reports them. */

@@ -5,14 +5,14 @@ export interface StackName {
   project: string;
 }
 
-export interface Urn extends StackName {
+export interface ParsedUrn extends StackName {
   /** Without the types of its parents. */
   type: string;
   name: string;
 }
 
 /** Splits a URN into its parts. A missing part is empty. Only the name can contain `::`. */
-export function parseUrn(urn: string): Urn {
+export function parseUrn(urn: string): ParsedUrn {
   const [stack = "", project = "", types = "", ...name] = urn
     .replace(/^urn:pulumi:/, "")
     .split("::");
@@ -20,21 +20,21 @@ export function parseUrn(urn: string): Urn {
 }
 
 /** How all URNs of a stack begin. */
-export const prefixOf = ({ stack, project }: StackName): string =>
+export const urnPrefixForStack = ({ stack, project }: StackName): string =>
   `urn:pulumi:${stack}::${project}::`;
 
 /** The start of a URN that names its stack. Other text, as in an edited record, is unchanged. */
-export function stackPrefix(urn: string): string {
-  const prefix = prefixOf(parseUrn(urn));
+export function urnStackPrefix(urn: string): string {
+  const prefix = urnPrefixForStack(parseUrn(urn));
   return urn.startsWith(prefix) ? prefix : urn;
 }
 
 /** The URN without the types of the parents: `aliases` can change the parent of a resource. */
-export function withoutParents(urn: string): string {
+export function urnWithoutParents(urn: string): string {
   const { type, name } = parseUrn(urn);
-  return name === "" ? urn : `${stackPrefix(urn)}${type}::${name}`;
+  return name === "" ? urn : `${urnStackPrefix(urn)}${type}::${name}`;
 }
 
 /** The URN of the same resource under another name. */
-export const urnUnder = (urn: string, name: string): string =>
+export const renameUrn = (urn: string, name: string): string =>
   `${urn.slice(0, urn.length - parseUrn(urn).name.length)}${name}`;

@@ -2,10 +2,10 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
 /** As `engines` in package.json. */
-export const OLDEST_NODE = 22;
+export const MIN_NODE_MAJOR = 22;
 
 /** Reads package.json, which is two directories above this file and above each bundle. */
-export function version(): string {
+export function packageVersion(): string {
   const text = readFileSync(join(__dirname, "..", "..", "package.json"), "utf8");
   // Without zod, which takes longer to load than all of `--help`.
   const manifest: unknown = JSON.parse(text);

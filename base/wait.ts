@@ -23,7 +23,7 @@ export function within<T extends Limits>(limits: T, seconds: number): T {
  * The same limits for work that a cancelled run must not leave undone: a cancellation ends it only
  * after `seconds`, or at once if the work has not begun.
  */
-export function withGrace<T extends Limits>(
+export function withCancelGrace<T extends Limits>(
   limits: T,
   seconds: number,
   hasBegun = (): boolean => true,
@@ -126,7 +126,7 @@ export function pause(milliseconds: number, signal?: AbortSignal): Promise<void>
 }
 
 /** When `poll` and `retry` repeat an attempt. They read it again after each attempt. */
-export interface Pace {
+export interface RetryPolicy {
   /** Ends a pause at once. No pause begins after it. */
   signal?: AbortSignal;
   /** No pause begins that would reach it. Milliseconds since the epoch. */
@@ -134,14 +134,14 @@ export interface Pace {
   /** The most attempts. */
   attempts?: number;
   /** The pause between two attempts. Default: none. */
-  pauseMs?: number | ((attempt: Attempt) => number);
+  pauseMs?: number | ((attempt: RetryAttempt) => number);
   /** With a name, a cancellation throws `NAME: cancelled` instead of the last cause. */
   name?: string;
   /** Throws if the signal ends a pause. Default: one more attempt follows, which reports it. */
   endsInPause?: boolean;
 }
 
-export interface Attempt {
+export interface RetryAttempt {
   /** Starts at 1. */
   count: number;
   /** The time since the first attempt began. */
@@ -149,7 +149,7 @@ export interface Attempt {
 }
 
 /** The result of an attempt that must be repeated. */
-export class NotYet {
+export class PollAgain {
   constructor(
     /** The error if no attempt follows. It names the cause. */
     private readonly error: Error | (() => Error | Promise<Error>),
@@ -162,19 +162,19 @@ export class NotYet {
   }
 }
 
-/** Repeats the attempt while it returns `NotYet`. An error of the attempt ends the wait. */
+/** Repeats the attempt while it returns `PollAgain`. An error of the attempt ends the wait. */
 export async function poll<T>(
-  pace: Pace,
-  attempt: (attempt: Attempt) => Promise<T | NotYet>,
+  pace: RetryPolicy,
+  attempt: (attempt: RetryAttempt) => Promise<T | PollAgain>,
 ): Promise<T> {
   const started = Date.now();
   const waitedMs = (): number => Date.now() - started;
   const isCancelled = (): boolean => pace.signal?.aborted === true;
   for (let count = 1; ; count++) {
     const result = await attempt({ count, waitedMs });
-    if (!(result instanceof NotYet)) return result;
+    if (!(result instanceof PollAgain)) return result;
     const { name, deadline = Infinity, pauseMs = 0 } = pace;
-    if (isCancelled() && name !== undefined) throw cancelled(name);
+    if (isCancelled() && name !== undefined) throw cancelledError(name);
     const delay = typeof pauseMs === "number" ? pauseMs : pauseMs({ count, waitedMs });
     const isLast = isCancelled() || count === pace.attempts || Date.now() + delay >= deadline;
     if (isLast) throw await result.failure();
@@ -186,20 +186,20 @@ export async function poll<T>(
 
 /** Repeats the work while it throws a transient error. Throws the last error. */
 export function retry<T, E extends Error>(
-  pace: Pace,
+  pace: RetryPolicy,
   work: () => Promise<T>,
   isTransient: (error: unknown) => error is E,
-  onRetry?: (error: E, attempt: Attempt) => unknown,
+  onRetry?: (error: E, attempt: RetryAttempt) => unknown,
 ): Promise<T> {
   return poll(pace, (attempt) =>
     work().catch((error: unknown) => {
       if (!isTransient(error)) throw error;
-      return new NotYet(error, () => onRetry?.(error, attempt));
+      return new PollAgain(error, () => onRetry?.(error, attempt));
     }),
   );
 }
 
-export const cancelled = (name: string): ProviderError =>
+export const cancelledError = (name: string): ProviderError =>
   new ProviderError("cancelled", `${name}: cancelled`);
 
 /** Awaits the wait, and turns its timeout into false. */

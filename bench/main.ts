@@ -1,5 +1,5 @@
 /** `npm run bench`: measures one subject and prints the figures. Most need the lab's hosts. */
-import { messageOf } from "../contract/errors";
+import { errorText } from "../contract/errors";
 import { attempt, failure } from "../support/command";
 import { labEnvironment } from "../lab/stack/environment";
 import { isUp } from "../lab/machines/hosts";
@@ -100,6 +100,6 @@ async function lab(word: string): Promise<void> {
 }
 
 main().catch((error: unknown) => {
-  say(`bench: ${messageOf(error)}`);
+  say(`bench: ${errorText(error)}`);
   process.exitCode = 1;
 });

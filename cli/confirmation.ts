@@ -2,22 +2,22 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { CONFIRMATION_FILE } from "../contract/confirmation";
-import type { Confirmation } from "../contract/confirmation";
-import { parseAs } from "../contract/json";
+import { CONFIRMATION_FILE_ENV } from "../contract/confirmation";
+import type { ConfirmedLosses } from "../contract/confirmation";
+import { fromJson } from "../contract/json";
 
 /** Writes the confirmation into a private directory. Returns the variable that names the file. */
-export function writeConfirmation(
+export function writeLossConfirmation(
   directory: string,
-  confirmation: Confirmation,
+  confirmation: ConfirmedLosses,
 ): NodeJS.ProcessEnv {
   const file = join(directory, "confirmation");
   writeFileSync(file, JSON.stringify(confirmation), { mode: 0o600 });
-  return { [CONFIRMATION_FILE]: file };
+  return { [CONFIRMATION_FILE_ENV]: file };
 }
 
 const refusal = z.object({ kind: z.literal("failure"), cause: z.literal("unconfirmed") });
 
 /** Whether the notices of a run say that it has refused a loss that was not confirmed. */
-export const hasRefusedLoss = (notices: string): boolean =>
-  notices.split("\n").some((line) => parseAs(refusal, line) !== undefined);
+export const hasUnconfirmedLoss = (notices: string): boolean =>
+  notices.split("\n").some((line) => fromJson(refusal, line) !== undefined);

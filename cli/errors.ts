@@ -2,10 +2,10 @@
  * The exit codes of the program, and its errors for users. docs/cli.md documents the exit codes.
  */
 import { hasReason } from "../base/errors";
-import { messageOf } from "../contract/errors";
+import { errorText } from "../contract/errors";
 import { withRemedyBelow } from "../contract/faults";
 
-export { messageOf };
+export { errorText };
 
 export const EXIT = {
   done: 0,
@@ -33,17 +33,17 @@ export class CliError extends Error {
   }
 }
 
-export function exitCodeOf(error: unknown): ExitCode {
+export function exitCodeForError(error: unknown): ExitCode {
   if (error instanceof CliError) return error.exitCode;
   return hasReason(error, "unconfirmed") ? EXIT.notReviewed : EXIT.failed;
 }
 
-export function explain(error: unknown): string {
+export function messageWithRemedy(error: unknown): string {
   const remedy = error instanceof CliError ? error.remedy : undefined;
-  return withRemedyBelow(messageOf(error), remedy);
+  return withRemedyBelow(errorText(error), remedy);
 }
 
 /** Ends the command because of its arguments or settings. */
-export function refuse(what: string, remedy: string): never {
+export function failUsage(what: string, remedy: string): never {
   throw new CliError(what, EXIT.usage, remedy);
 }

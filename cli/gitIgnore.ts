@@ -2,10 +2,10 @@
 import { appendFileSync, mkdirSync, realpathSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import { gitOutput, runGit } from "../base/git";
-import { withoutConfiguration } from "../base/programs";
+import { withoutPulumiConfig } from "../base/programs";
 
 /** Keeps GIT_DIR and GIT_WORK_TREE, because they decide what the user's `git add` would take. */
-const asUser = (): { env: NodeJS.ProcessEnv } => ({ env: withoutConfiguration(process.env) });
+const asUser = (): { env: NodeJS.ProcessEnv } => ({ env: withoutPulumiConfig(process.env) });
 
 /**
  * Makes Git ignore the file, and returns a note for the user. Undefined if Git ignores the file

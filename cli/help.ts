@@ -57,7 +57,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   restore: ["prod.age --identity key.txt"],
 };
 
-export function addHelp(program: Command): void {
+export function addHelpExamples(program: Command): void {
   program.addHelpText("after", OVERVIEW);
   for (const command of program.commands) {
     const name = command.name();

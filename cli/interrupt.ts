@@ -1,6 +1,6 @@
 /** Ctrl-C cancels the work of a command, which then cleans up. */
 import type { EventEmitter } from "node:events";
-import { isHandled } from "../base/privateDirectory";
+import { hasSignalHandler } from "../base/privateDirectory";
 import { EXIT } from "./errors";
 
 const REPEAT_MS = 1_000;
@@ -13,7 +13,7 @@ const ENDINGS = ["SIGTERM", "SIGHUP"] as const;
  * that the terminal has already sent, so repeats within a second are ignored. A later SIGINT ends
  * the program.
  */
-export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+export async function runInterruptibly<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const aborted = new AbortController();
   const stop = (): void => aborted.abort();
   const interrupt = (): void => {
@@ -34,10 +34,10 @@ export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>
  * If an output is closed, the program ends as after SIGTERM: with a cleanup, but without a message.
  * `head` closes a pipe, and a lost SSH session closes the terminal.
  */
-export function endWithout(...outputs: EventEmitter[]): void {
+export function exitOnClosedOutput(...outputs: EventEmitter[]): void {
   for (const output of outputs) {
     output.on("error", () => {
-      if (isHandled("SIGTERM")) process.emit("SIGTERM", "SIGTERM");
+      if (hasSignalHandler("SIGTERM")) process.emit("SIGTERM", "SIGTERM");
       else process.exit(EXIT.failed);
     });
   }

@@ -5,10 +5,10 @@
 import { resolve } from "node:path";
 import { Command } from "commander";
 import type { ParseOptionsResult } from "commander";
-import { adviseFor } from "./advice";
+import { setAdviceTarget } from "./advice";
 import { addCopyCommands } from "./commandLine/copies";
 import { addDailyCommands } from "./commandLine/daily";
-import type { Invocation } from "./commandLine/invocation";
+import type { CliContext } from "./commandLine/invocation";
 import { addBackupCommands, addMaintenanceCommands } from "./commandLine/maintenance";
 import { addReviewCommands } from "./commandLine/review";
 import {
@@ -17,14 +17,14 @@ import {
   addGuestKeyCommand,
   addInitCommand,
 } from "./commandLine/setUp";
-import { addHelp } from "./help";
-import { projectAt, takePlace } from "./state/target";
-import type { Place, StackFlags } from "./state/target";
-import { withAdvice } from "./terminal";
+import { addHelpExamples } from "./help";
+import { findProject, extractStackOptions } from "./state/target";
+import type { StackPlace, StackFlags } from "./state/target";
+import { withCompletedCommands } from "./terminal";
 import type { Terminal } from "./terminal";
 import { wrapForTerminal } from "./wrap";
 
-export function makeProgram(
+export function buildCliProgram(
   terminal: Terminal,
   version: string,
   end: (code: number) => void,
@@ -41,14 +41,14 @@ export function makeProgram(
       outputError: (text, write) => write(wrapForTerminal(text, process.stderr.columns)),
     })
     .exitOverride();
-  const place = (): Place => {
+  const place = (): StackPlace => {
     const { cwd, stack } = program.opts<{ cwd?: string; stack?: string }>();
-    const found = { directory: projectAt(resolve(cwd ?? ".")), stack, hasCwd: cwd !== undefined };
-    adviseFor(found);
+    const found = { directory: findProject(resolve(cwd ?? ".")), stack, hasCwd: cwd !== undefined };
+    setAdviceTarget(found);
     return found;
   };
-  const sharedWith: Invocation["sharedWith"] = async (options) => {
-    const taken = takePlace(place(), options);
+  const sharedWith: CliContext["sharedWith"] = async (options) => {
+    const taken = extractStackOptions(place(), options);
     const { resolveStack } = await import("./state/selection.js");
     return { target: await resolveStack(taken.place), args: taken.args };
   };
@@ -56,7 +56,7 @@ export function makeProgram(
 
   // In the order of use, which is that of --help.
   const invocation = {
-    terminal: withAdvice(terminal),
+    terminal: withCompletedCommands(terminal),
     plain: terminal,
     place,
     shared,
@@ -73,7 +73,7 @@ export function makeProgram(
   addMaintenanceCommands(program.commandsGroup("Maintain:"), invocation);
   addBackupCommands(program, invocation);
   program.commandsGroup("Help:").helpCommand(true);
-  addHelp(program);
+  addHelpExamples(program);
   return program;
 }
 

@@ -1,18 +1,18 @@
 /** Asks people on the terminal. */
 import { createInterface } from "node:readline/promises";
-import { advice } from "./advice";
+import { withCliTarget } from "./advice";
 import { printableLines } from "../base/printable";
-import { CliError, EXIT, refuse } from "./errors";
-import { interruptible } from "./interrupt";
+import { CliError, EXIT, failUsage } from "./errors";
+import { runInterruptibly } from "./interrupt";
 import type { Terminal } from "./terminal";
 import { wrapForTerminal } from "./wrap";
 
 /** Returns the user's answer. `remedy`: how to answer without a terminal. `signal` cancels it. */
 export async function ask(question: string, remedy: string, signal: AbortSignal): Promise<string> {
-  if (!process.stdin.isTTY) refuse("there is no terminal to ask", remedy);
+  if (!process.stdin.isTTY) failUsage("there is no terminal to ask", remedy);
   const lines = createInterface({ input: process.stdin, output: process.stderr });
   try {
-    const prompt = wrapForTerminal(printableLines(advice(question)), process.stderr.columns);
+    const prompt = wrapForTerminal(printableLines(withCliTarget(question)), process.stderr.columns);
     return (await lines.question(prompt, { signal })).trim();
   } catch (error) {
     // After Ctrl-C, the cursor is still behind the question.
@@ -23,24 +23,24 @@ export async function ask(question: string, remedy: string, signal: AbortSignal)
   }
 }
 
-export const answerTo = (question: string, remedy: string): Promise<string> =>
-  interruptible((signal) => ask(question, remedy, signal));
+export const askInterruptibly = (question: string, remedy: string): Promise<string> =>
+  runInterruptibly((signal) => ask(question, remedy, signal));
 
 /** Asks until the answer is clear. `remedy`: the flag that answers without a terminal. */
-export async function agrees(
+export async function askYesNo(
   question: string,
   remedy: string,
   byDefault: boolean,
 ): Promise<boolean> {
   for (;;) {
-    const answer = await answerTo(`${question} ${byDefault ? "[Y/n]" : "[y/N]"} `, remedy);
+    const answer = await askInterruptibly(`${question} ${byDefault ? "[Y/n]" : "[y/N]"} `, remedy);
     if (answer === "") return byDefault;
     if (/^(y|yes|n|no)$/i.test(answer)) return /^y/i.test(answer);
   }
 }
 
 /** Throws unless the user types `name`, or has `given` it with --confirm. */
-export async function confirmName(
+export async function confirmByTypingName(
   terminal: Terminal,
   question: string,
   name: string,

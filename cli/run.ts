@@ -1,23 +1,23 @@
 /** Runs the command line of this process, prints its error, and sets the exit code. */
 import { CommanderError } from "commander";
-import { advice } from "./advice";
-import { GET_PULUMI, useInstalledPulumi } from "./doctor/programs";
-import { EXIT, exitCodeOf, explain } from "./errors";
-import { endWithout } from "./interrupt";
+import { withCliTarget } from "./advice";
+import { INSTALL_PULUMI, addPulumiToPath } from "./doctor/programs";
+import { EXIT, exitCodeForError, messageWithRemedy } from "./errors";
+import { exitOnClosedOutput } from "./interrupt";
 import { printableLines } from "../base/printable";
-import { version } from "../base/version";
-import { makeProgram } from "./program";
+import { packageVersion } from "../base/version";
+import { buildCliProgram } from "./program";
 import { useSavedPassphrase } from "./state/passphrase";
-import { processTerminal } from "./terminal";
+import { makeStdioTerminal } from "./terminal";
 import type { Terminal } from "./terminal";
 import { wrapForTerminal } from "./wrap";
 
 async function main(): Promise<number> {
-  endWithout(process.stdout, process.stderr);
-  useInstalledPulumi();
+  exitOnClosedOutput(process.stdout, process.stderr);
+  addPulumiToPath();
   const result: { code: number } = { code: EXIT.done };
-  const terminal = withWrapping(processTerminal());
-  const program = makeProgram(terminal, version(), (code) => (result.code = code));
+  const terminal = withWrapping(makeStdioTerminal());
+  const program = buildCliProgram(terminal, packageVersion(), (code) => (result.code = code));
   // `init` must see that the user's shell lacks the setting, to print it.
   program.hook("preAction", (_, command) => {
     if (command.name() !== "init") useSavedPassphrase();
@@ -28,9 +28,9 @@ async function main(): Promise<number> {
   } catch (error) {
     // Commander has already printed its message or the requested help.
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
-    const text = `pulumi-microvm: ${printableLines(advice(describe(error)))}`;
+    const text = `pulumi-microvm: ${printableLines(withCliTarget(describe(error)))}`;
     process.stderr.write(`${wrapForTerminal(text, process.stderr.columns)}\n`);
-    return exitCodeOf(error);
+    return exitCodeForError(error);
   }
 }
 
@@ -44,9 +44,9 @@ const withWrapping = (terminal: Terminal): Terminal => ({
 function describe(error: unknown): string {
   // Node's error for a program that is not on the PATH.
   if (error instanceof Error && "path" in error && error.path === "pulumi") {
-    return `pulumi is not on PATH\n  Install it: ${GET_PULUMI}`;
+    return `pulumi is not on PATH\n  Install it: ${INSTALL_PULUMI}`;
   }
-  return explain(error);
+  return messageWithRemedy(error);
 }
 
 void main().then((code) => {

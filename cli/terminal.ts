@@ -1,9 +1,9 @@
 /** What the program writes to people: results to stdout, progress and errors to stderr. */
 import { styleText } from "node:util";
 import { printableLines } from "../base/printable";
-import { advice } from "./advice";
-import { fitted } from "./progress/display";
-import type { Screen } from "./progress/display";
+import { withCliTarget } from "./advice";
+import { fitLine } from "./progress/display";
+import type { TtyScreen } from "./progress/display";
 
 type Style = "red" | "yellow" | "green";
 
@@ -17,14 +17,14 @@ export interface Terminal {
   /** Tells what is done for as long as it takes, if that is more than a second. */
   during<T>(what: string | (() => string), work: () => Promise<T>): Promise<T>;
   /** For lines that update. Absent if an output goes to a log. */
-  screen?: Screen;
+  screen?: TtyScreen;
 }
 
 /** The terminal, with the target of this process in each command that it shows. */
-export const withAdvice = (terminal: Terminal): Terminal => ({
+export const withCompletedCommands = (terminal: Terminal): Terminal => ({
   ...terminal,
-  print: (text) => terminal.print(advice(text)),
-  note: (text) => terminal.note(advice(text)),
+  print: (text) => terminal.print(withCliTarget(text)),
+  note: (text) => terminal.note(withCliTarget(text)),
 });
 
 const AFTER_MS = 1_000;
@@ -41,7 +41,7 @@ const safe = (text: string): string =>
     .map((part) => (MARKS.test(part) ? part : printableLines(part)))
     .join("");
 
-export function processTerminal(): Terminal {
+export function makeStdioTerminal(): Terminal {
   const isTerminal = process.stderr.isTTY && process.env["TERM"] !== "dumb";
   // Clears the line, which may show the progress of `during`.
   const clear = isTerminal ? "\r\u001b[K" : "";
@@ -56,7 +56,7 @@ export function processTerminal(): Terminal {
       const tick = (): void => {
         const seconds = Math.round((Date.now() - start) / 1000);
         const line = `${typeof what === "string" ? what : what()} ... ${seconds} s`;
-        process.stderr.write(isTerminal ? `${clear}${fitted(line, process.stderr)}` : `${line}\n`);
+        process.stderr.write(isTerminal ? `${clear}${fitLine(line, process.stderr)}` : `${line}\n`);
         timer = setTimeout(tick, isTerminal ? EVERY_MS.terminal : EVERY_MS.log);
       };
       const first = setTimeout(tick, AFTER_MS);

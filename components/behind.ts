@@ -5,23 +5,23 @@
  */
 import { resolve } from "node:path";
 import { parseUrn } from "../base/urn";
-import { findNewerInFlux } from "../clients/flux/followed";
-import { findNewerCommit, readCheckout, refusalOfRemovals } from "../clients/git/behind";
-import type { Checkout, NewerCommit, SitePaths } from "../clients/git/behind";
-import { ObjectClient } from "../clients/kube/objectClient";
+import { findNewerFluxCommit } from "../clients/flux/followed";
+import { findNewerCommit, readCheckoutHead, staleCheckoutRefusal } from "../clients/git/behind";
+import type { CheckoutHead, NewerCommit, SitePaths } from "../clients/git/behind";
+import { KubeRestClient } from "../clients/kube/objectClient";
 import { withRemedyBelow } from "../contract/faults";
 import { stopsApi } from "../contract/stoppedCluster";
 import { mapAt, textAt } from "../gitops/tree/json";
-import { isKustomization, isSame, keyOf } from "../gitops/tree/objects";
-import { SECRETS, SETTINGS } from "../gitops/tree/pulumiObjects";
+import { isKustomization, isSame, kubeKey } from "../gitops/tree/objects";
+import { CLUSTER_SECRETS, SETTINGS_MAP } from "../gitops/tree/pulumiObjects";
 import type { SiteModel } from "../site/model";
-import { clusterAccessThrough } from "./gitops/clusterAccess";
+import { kubeApiViaProvider } from "./gitops/clusterAccess";
 import type { SiteGitOps } from "./gitops/gitOps";
-import { fileOfSite } from "./project/project";
-import { isDeclared } from "./sdk/declared";
-import { lastOutputsOf, lastResources, lastUrns } from "./sdk/lastState";
+import { loadedSiteFile } from "./project/project";
+import { isResourceDeclared } from "./sdk/declared";
+import { lastOutputsOfType, lastStateResources, stateUrns } from "./sdk/lastState";
 import type * as pulumi from "./sdk/pulumi";
-import { knownValue, plainError } from "./sdk/registration";
+import { knownOutput, errorWithoutStack } from "./sdk/registration";
 
 /** The resources whose deletion is a removal. The others only go with one of these. */
 const NOUNS: Readonly<Record<string, string>> = {
@@ -45,7 +45,7 @@ const NO_LIMITS = { deadline: Infinity, signal: new AbortController().signal };
  * The check of one Site. Create it in the constructor of the Site: it looks at the resources of the
  * program after that has returned.
  */
-export class CheckoutGuard {
+export class StaleCheckoutGuard {
   /** Rejects if the state or the upstream branch shows that the checkout is behind. */
   readonly locally: Promise<void>;
   private readonly paths: SitePaths;
@@ -56,23 +56,23 @@ export class CheckoutGuard {
     private readonly model: SiteModel,
     private readonly gitOps: SiteGitOps | undefined,
   ) {
-    const file = fileOfSite(model);
+    const file = loadedSiteFile(model);
     this.paths = { siteFile: file && resolve(file), tree: model.gitOps?.tree?.directory };
     this.undecided = this.compareLocally();
     this.locally = this.undecided.then(() => undefined);
   }
 
   /** Like `locally`, and also asks Flux. Resolves with what the Site records for later runs. */
-  async fully(provider: pulumi.ProviderResource): Promise<Checkout | undefined> {
+  async fully(provider: pulumi.ProviderResource): Promise<CheckoutHead | undefined> {
     const { siteFile } = this.paths;
     const [removed, checkout] = await Promise.all([
       this.undecided,
-      siteFile === undefined ? undefined : readCheckout(siteFile),
+      siteFile === undefined ? undefined : readCheckoutHead(siteFile),
     ]);
     const tree = this.model.gitOps?.tree;
     if (removed.length > 0 && tree !== undefined && !stopsApi(this.model.vms)) {
-      const api = new ObjectClient(clusterAccessThrough(provider), NO_LIMITS);
-      const newer = await findNewerInFlux(api, tree);
+      const api = new KubeRestClient(kubeApiViaProvider(provider), NO_LIMITS);
+      const newer = await findNewerFluxCommit(api, tree);
       if (newer !== undefined) refuse(newer, removed);
     }
     return checkout;
@@ -84,7 +84,7 @@ export class CheckoutGuard {
     if (this.paths.siteFile === undefined && this.paths.tree === undefined) return [];
     const removed = await findRemovals(this.gitOps);
     if (removed.length === 0) return [];
-    const newer = await findNewerCommit(this.paths, await lastResources().catch(() => []));
+    const newer = await findNewerCommit(this.paths, await lastStateResources().catch(() => []));
     if (newer === undefined) return removed;
     refuse(newer, removed);
     return [];
@@ -93,18 +93,18 @@ export class CheckoutGuard {
 
 /** Throws unless the user has allowed the rollback. */
 function refuse(newer: NewerCommit, removed: readonly string[]): void {
-  const refusal = refusalOfRemovals(newer, removed);
-  if (refusal !== undefined) throw plainError(withRemedyBelow(refusal.what, refusal.remedy));
+  const refusal = staleCheckoutRefusal(newer, removed);
+  if (refusal !== undefined) throw errorWithoutStack(withRemedyBelow(refusal.what, refusal.remedy));
 }
 
 /** What the state has and the program lacks, such as `VM web`. */
 async function findRemovals(gitOps: SiteGitOps | undefined): Promise<string[]> {
-  const urns = await lastUrns();
+  const urns = await stateUrns();
   if (urns === undefined) return ["resources of the state, which cannot be read"];
   const resources = urns.flatMap((urn) => {
     const { type, name } = parseUrn(urn);
     const noun = NOUNS[type];
-    return noun === undefined || isDeclared(urn) ? [] : [`${noun} ${name}`];
+    return noun === undefined || isResourceDeclared(urn) ? [] : [`${noun} ${name}`];
   });
   return [...resources.sort(), ...(await findRemovalsFromFlux(gitOps))];
 }
@@ -116,13 +116,14 @@ async function findRemovals(gitOps: SiteGitOps | undefined): Promise<string[]> {
 async function findRemovalsFromFlux(gitOps: SiteGitOps | undefined): Promise<string[]> {
   if (gitOps?.tree === undefined) return [];
   const { settings, secrets, tree } = gitOps;
-  const secretValues = secrets.clusterSecrets && (await knownValue(secrets.clusterSecrets));
-  return (await lastOutputsOf("kubernetes:")).flatMap((object) => {
-    const key = keyOf(object);
+  const secretValues = secrets.clusterSecrets && (await knownOutput(secrets.clusterSecrets));
+  return (await lastOutputsOfType("kubernetes:")).flatMap((object) => {
+    const key = kubeKey(object);
     const missingIn = (wanted: object = {}): string[] =>
       Object.keys(mapAt(object, "data")).filter((name) => !Object.hasOwn(wanted, name));
-    if (isSame(key, keyOf(SETTINGS))) return missingIn(settings).map((name) => `setting ${name}`);
-    if (isSame(key, keyOf(SECRETS))) {
+    if (isSame(key, kubeKey(SETTINGS_MAP)))
+      return missingIn(settings).map((name) => `setting ${name}`);
+    if (isSame(key, kubeKey(CLUSTER_SECRETS))) {
       return missingIn(secretValues).length === 0 ? [] : ["entries of clusterSecrets"];
     }
     const path = textAt(object, "spec", "path");

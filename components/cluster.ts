@@ -3,20 +3,20 @@
  * follow: controllers, then workers. The provider decides when each one changes. A destroy ends the
  * whole cluster, so members do not leave it one by one.
  */
-import { K0S_DATA, isController, taintText } from "../contract/names";
+import { K0S_DATA_DIRECTORY, isController, formatTaint } from "../contract/names";
 import * as pulumi from "./sdk/pulumi";
 import type { ClusterModel, VmModel } from "../site/model";
 import { nodeLabels } from "../site/vm/nodeLabels";
 import type { MicroVm } from "./microVm";
-import { dependencyOn, ifRegistered } from "./sdk/registration";
+import { dependencyOrFail, ifRegistered } from "./sdk/registration";
 import { K0sCluster, K0sNode } from "./resources";
 import type { K0sMember, PlannedMember } from "./resources";
 import type { FlakeOutput } from "../evaluation/evaluate";
 import type { HypervisorHost } from "./hypervisorHost";
-import { aliasesOf } from "./sdk/options";
-import { vmInputs } from "./vmInputs";
-import { requireEntry } from "../evaluation/evaluate";
-import { COMPONENTS } from "../contract/components";
+import { renameAliases } from "./sdk/options";
+import { buildVmInputs } from "./vmInputs";
+import { requireSystem } from "../evaluation/evaluate";
+import { COMPONENT_PREFIX } from "../contract/components";
 
 /**
  * The stack output `cluster`. If the cluster has failed in this run, it contains only the values of
@@ -44,7 +44,7 @@ export class Cluster extends pulumi.ComponentResource {
   readonly nodes: ReadonlyMap<string, K0sNode>;
 
   constructor(args: ClusterArgs, opts?: pulumi.ComponentResourceOptions) {
-    super(`${COMPONENTS}Cluster`, CLUSTER, {}, opts);
+    super(`${COMPONENT_PREFIX}Cluster`, CLUSTER, {}, opts);
     const { name, endpoint } = args.cluster;
     const cluster = this.cluster(args);
     this.resource = cluster;
@@ -98,8 +98,8 @@ export class Cluster extends pulumi.ComponentResource {
 function dataVolumeOf({ name, volumes }: VmModel) {
   const above = volumes.flatMap(({ image, mountPoint }) => {
     const root = mountPoint?.replace(/\/$/, "");
-    if (root === undefined || !`${K0S_DATA}/`.startsWith(`${root}/`)) return [];
-    return { image, directory: K0S_DATA.slice(root.length) };
+    if (root === undefined || !`${K0S_DATA_DIRECTORY}/`.startsWith(`${root}/`)) return [];
+    return { image, directory: K0S_DATA_DIRECTORY.slice(root.length) };
   });
   const [nearest] = above.sort((a, b) => a.directory.length - b.directory.length);
   return nearest === undefined ? [] : [[name, nearest] as const];
@@ -109,7 +109,7 @@ function dataVolumeOf({ name, volumes }: VmModel) {
 function taintsOf(members: VmModel[]): Record<string, string[]> | undefined {
   const tainted = members.filter(({ taints }) => taints.length > 0);
   if (tainted.length === 0) return undefined;
-  return Object.fromEntries(tainted.map(({ name, taints }) => [name, taints.map(taintText)]));
+  return Object.fromEntries(tainted.map(({ name, taints }) => [name, taints.map(formatTaint)]));
 }
 
 /** Resolves to the VMs of the controllers after they have started. */
@@ -145,7 +145,7 @@ type Dependencies = Promise<pulumi.Resource>[];
 
 /** VM -> its member. */
 function registerNodes(args: NodesArgs): Map<string, K0sNode> {
-  const cluster = dependencyOn(args.resource, `The cluster ${args.cluster.name}`);
+  const cluster = dependencyOrFail(args.resource, `The cluster ${args.cluster.name}`);
   const register = (vms: readonly VmModel[], after: Dependencies): [string, K0sNode][] =>
     vms.flatMap((vm): [string, K0sNode][] => {
       const node = registerNode(args, vm, after);
@@ -164,7 +164,7 @@ function registerNodes(args: NodesArgs): Map<string, K0sNode> {
 
 /** For `dependsOn`. Each rejects if it has failed. */
 function joined(nodes: Iterable<[string, K0sNode]>): Promise<K0sNode>[] {
-  return [...nodes].map(([name, node]) => dependencyOn(node, `The member ${name}`));
+  return [...nodes].map(([name, node]) => dependencyOrFail(node, `The member ${name}`));
 }
 
 function registerNode(args: NodesArgs, vm: VmModel, after: Dependencies): K0sNode | undefined {
@@ -189,15 +189,15 @@ function registerNode(args: NodesArgs, vm: VmModel, after: Dependencies): K0sNod
       hostName: vm.hostName,
       cluster: cluster.name,
       labels: nodeLabels(vm),
-      taints: vm.taints.map(taintText),
-      vm: { ...vmInputs(machine.args), startTimeoutSeconds: vm.startTimeoutSeconds },
+      taints: vm.taints.map(formatTaint),
+      vm: { ...buildVmInputs(machine.args), startTimeoutSeconds: vm.startTimeoutSeconds },
       imported: vm.import ? true : undefined,
     },
     {
       parent,
       dependsOn: neededBy(machine, after),
       deletedWith: resource,
-      ...aliasesOf(vm.renamedFrom),
+      ...renameAliases(vm.renamedFrom),
     },
   );
 }
@@ -214,7 +214,7 @@ async function neededBy(machine: MicroVm, after: Dependencies): Promise<pulumi.R
 /** The VM as a member. Undefined without a role; with one, the evaluation requires `k0s`. */
 function memberOf(vm: VmModel, { machines }: FlakeOutput): K0sMember | undefined {
   const { name, role, hypervisor: host, ip: address, restart, running } = vm;
-  const { toplevel, k0s, hardware } = requireEntry(machines, name);
+  const { toplevel, k0s, hardware } = requireSystem(machines, name);
   if (role === undefined || k0s === undefined) return undefined;
   const runs = { closure: toplevel.outPath, k0sUnit: k0s.unit, k0sVersion: k0s.version };
   const updatePolicy = vm.updatePolicy === "live" ? undefined : vm.updatePolicy;

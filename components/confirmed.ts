@@ -6,24 +6,24 @@
 import { appendFileSync } from "node:fs";
 import { relative, sep } from "node:path";
 import { readConfirmation } from "../base/confirmation";
-import { REPEAT_COMMAND } from "../base/errors";
-import { readIfPossible } from "../base/files";
+import { REPEAT_REMEDY } from "../base/errors";
+import { tryReadFile } from "../base/files";
 import { sha256 } from "../base/hash";
 import { parseUrn } from "../base/urn";
-import { sorted } from "../contract/json";
-import { NOTICES_FILE } from "../contract/notices";
-import type { Notice } from "../contract/notices";
+import { sortJsonKeys } from "../contract/json";
+import { NOTICES_FILE_ENV } from "../contract/notices";
+import type { ProviderNotice } from "../contract/notices";
 import { shortList } from "../contract/plural";
 import type { FlakeOutput } from "../evaluation/evaluate";
-import { lastUrns } from "./sdk/lastState";
+import { stateUrns } from "./sdk/lastState";
 import * as pulumi from "./sdk/pulumi";
-import { plainError } from "./sdk/registration";
+import { errorWithoutStack } from "./sdk/registration";
 
 /** The name of an input, for messages -> its value. */
 type Sources = Record<string, unknown>;
 
 /** The part of `SiteArgs` that decides about the resources of a site. */
-export interface SiteInputs {
+export interface PlanInputs {
   model: unknown;
   built: FlakeOutput;
   gitOps?:
@@ -34,22 +34,22 @@ export interface SiteInputs {
 const NAMES_SHOWN = 5;
 
 /** Appends a notice for the CLI, if the CLI has started this run. */
-export function writeNotice(notice: Notice): void {
-  const file = process.env[NOTICES_FILE] ?? "";
+export function writeCliNotice(notice: ProviderNotice): void {
+  const file = process.env[NOTICES_FILE_ENV] ?? "";
   if (file !== "") appendFileSync(file, `${JSON.stringify(notice)}\n`);
 }
 
 /** The user's own code that this process has loaded. Read it before any step that takes long. */
-export function programSources(project: string): Sources {
+export function readProgramSources(project: string): Sources {
   const files = Object.keys(require.cache).map((file) => [relative(project, file), file] as const);
   const own = files.filter(([name]) => !name.split(sep).some((part) => OUTSIDE.includes(part)));
-  return Object.fromEntries(own.map(([name, file]) => [name, readIfPossible(file)]));
+  return Object.fromEntries(own.map(([name, file]) => [name, tryReadFile(file)]));
 }
 
 const OUTSIDE = ["..", "node_modules"];
 
 /** Has only the keys of the configuration, because their values may be short-lived credentials. */
-function siteSources({ model, built, gitOps }: SiteInputs, file = "the site file"): Sources {
+function siteSources({ model, built, gitOps }: PlanInputs, file = "the site file"): Sources {
   const systems = [
     ...Object.values(built.machines).map(({ runner }) => runner.outPath),
     ...Object.values(built.hypervisors).map(({ toplevel }) => toplevel.outPath),
@@ -66,12 +66,12 @@ function siteSources({ model, built, gitOps }: SiteInputs, file = "the site file
  * Throws in an `up` whose site, program or state is not that of the confirmed plan. `file`: as for
  * `siteArgs`.
  */
-export async function bindToPlan(args: SiteInputs, program: Sources, file?: string): Promise<void> {
-  if ((process.env[NOTICES_FILE] ?? "") === "") return;
+export async function bindToPlan(args: PlanInputs, program: Sources, file?: string): Promise<void> {
+  if ((process.env[NOTICES_FILE_ENV] ?? "") === "") return;
   const entries = Object.entries({ ...program, ...siteSources(args, file) });
   const sources = Object.fromEntries(entries.map(([name, value]) => [name, digest(value)]));
   if (pulumi.isDryRun()) {
-    writeNotice({ kind: "basis", urn: "", sources, resources: await lastUrns() });
+    writeCliNotice({ kind: "basis", urn: "", sources, resources: await stateUrns() });
     return;
   }
   const basis = readConfirmation()?.basis;
@@ -82,7 +82,7 @@ export async function bindToPlan(args: SiteInputs, program: Sources, file?: stri
   );
   const known = new Set(basis.resources);
   const isNew = (urn: string): boolean => !known.has(urn) && !isOfEngine(urn);
-  if (basis.resources !== undefined && (await lastUrns())?.some(isNew)) changed.push("the state");
+  if (basis.resources !== undefined && (await stateUrns())?.some(isNew)) changed.push("the state");
   if (changed.length === 0) return;
   refuse(`changed since the plan: ${shortList(NAMES_SHOWN, changed)}; the site was not deployed`);
 }
@@ -90,16 +90,16 @@ export async function bindToPlan(args: SiteInputs, program: Sources, file?: stri
 /** The engine adds these to the state as this run needs them. */
 const isOfEngine = (urn: string): boolean => parseUrn(urn).type.startsWith("pulumi:");
 
-const digest = (value: unknown): string => sha256(JSON.stringify(sorted([value])));
+const digest = (value: unknown): string => sha256(JSON.stringify(sortJsonKeys([value])));
 
 /**
  * Throws in an `up` whose push would make Flux delete what the confirmed plan did not name.
  * `deletions`: as in `Forecast`.
  */
-export function bindFluxToPlan(deletions: readonly { object: string; identity: string }[]): void {
+export function enforceFluxPlan(deletions: readonly { object: string; identity: string }[]): void {
   if (pulumi.isDryRun()) {
     if (deletions.length === 0) return;
-    writeNotice({ kind: "basis", urn: "", fluxDeletions: deletions.map(digest) });
+    writeCliNotice({ kind: "basis", urn: "", fluxDeletions: deletions.map(digest) });
     return;
   }
   const listed = readConfirmation()?.basis?.fluxDeletions;
@@ -111,13 +111,13 @@ export function bindFluxToPlan(deletions: readonly { object: string; identity: s
 }
 
 function refuse(what: string): never {
-  writeNotice({
+  writeCliNotice({
     kind: "failure",
     urn: "",
     host: "",
     cause: "unconfirmed",
     what,
-    remedy: REPEAT_COMMAND,
+    remedy: REPEAT_REMEDY,
   });
-  throw plainError(`${what}\n  ${REPEAT_COMMAND}`);
+  throw errorWithoutStack(`${what}\n  ${REPEAT_REMEDY}`);
 }

@@ -1,17 +1,17 @@
 /** The SSH host keys of guests among the secrets of the stack: docs/machines.md. */
-import { GuestKey, KEY_FORMAT, secretNameOf } from "../contract/guestKey";
+import { GuestHostKey, KEY_FORMAT, guestKeySecretName } from "../contract/guestKey";
 import type { SiteModel } from "../site/model";
 import * as pulumi from "./sdk/pulumi";
 
 /** The secret of each VM that has one. Throws a RunError if one is not a key. */
-export function guestKeysOf({ vms }: SiteModel): Record<string, pulumi.Output<string>> {
+export function readGuestKeySecrets({ vms }: SiteModel): Record<string, pulumi.Output<string>> {
   const config = new pulumi.Config();
   const found = vms.flatMap(({ name, nameInSite = name, renamedFrom = nameInSite }) => {
-    const secret = [nameInSite, renamedFrom].map(secretNameOf).find((one) => config.get(one));
+    const secret = [nameInSite, renamedFrom].map(guestKeySecretName).find((one) => config.get(one));
     return secret === undefined ? [] : [{ name, secret }];
   });
   const faults = found
-    .filter(({ secret }) => GuestKey.parse(config.require(secret)) === undefined)
+    .filter(({ secret }) => GuestHostKey.parse(config.require(secret)) === undefined)
     .map(
       ({ name, secret }) =>
         `the secret ${secret} of the stack is not ${KEY_FORMAT}; run: ` +
@@ -25,12 +25,12 @@ export function guestKeysOf({ vms }: SiteModel): Record<string, pulumi.Output<st
  * Warns of a key that no VM has under its name. A renamed VM would lose it with `renamedFrom`, and
  * a new VM of that name would get it.
  */
-export function warnOfStrayKeys({ vms }: SiteModel): void {
-  const prefix = `${pulumi.getProject()}:${secretNameOf("")}`;
+export function warnOfStrayGuestKeys({ vms }: SiteModel): void {
+  const prefix = `${pulumi.getProject()}:${guestKeySecretName("")}`;
   for (const key of Object.keys(pulumi.allConfig()).filter((one) => one.startsWith(prefix))) {
     const owner = key.slice(prefix.length);
     if (vms.some(({ name, nameInSite = name }) => nameInSite === owner)) continue;
-    const secret = secretNameOf(owner);
+    const secret = guestKeySecretName(owner);
     const renamed = vms.find(({ renamedFrom }) => renamedFrom === owner)?.name;
     void pulumi.log.warn(
       renamed === undefined

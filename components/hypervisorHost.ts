@@ -2,18 +2,18 @@
  * A hypervisor of the site: its NixOS system if the site manages it, then its preflight checks. Its
  * reboot comes last if members of the cluster run there.
  */
-import { linksOf, wantsOf } from "./vmInputs";
-import type { Verdict } from "../contract/resources/hypervisor";
+import { hostLinks, vmHostWants } from "./vmInputs";
+import type { HostCheckResult } from "../contract/resources/hypervisor";
 import type { SystemAccess } from "../contract/resources/systemAccess";
 import * as pulumi from "./sdk/pulumi";
 import type { HypervisorModel, SshEndpoint, SystemModel, VmModel } from "../site/model";
 import type { HypervisorSystem } from "../evaluation/evaluate";
-import type { Lifetime } from "./lifetime";
-import { aliasesOf } from "./sdk/options";
-import { dependencyOn, ifRegistered, refuseInlineProgram } from "./sdk/registration";
+import type { StackLifetimeInputs } from "./lifetime";
+import { renameAliases } from "./sdk/options";
+import { dependencyOrFail, ifRegistered, refuseInlineProgram } from "./sdk/registration";
 import { Hypervisor, HypervisorReboot, NixosSystem } from "./resources";
-import { forEachCheck } from "../contract/names";
-import { COMPONENTS } from "../contract/components";
+import { perHostCheck } from "../contract/names";
+import { COMPONENT_PREFIX } from "../contract/components";
 
 export interface HypervisorHostArgs {
   hypervisor: HypervisorModel;
@@ -28,7 +28,7 @@ export interface HypervisorHostArgs {
   /** The virtual IP of the API. It must not be in the range of another stack there. */
   virtualIp?: string | undefined;
   /** Default: a lasting stack, whose data stays after a destroy. */
-  lifetime?: Lifetime | undefined;
+  lifetime?: StackLifetimeInputs | undefined;
   /** What the flake builds for it, if the site manages its system. */
   system?: HypervisorSystem | undefined;
   /**
@@ -49,7 +49,7 @@ interface HypervisorValues {
    */
   rebootRequired?: boolean;
   /** Result of each preflight check. */
-  verdicts: Record<string, Verdict>;
+  verdicts: Record<string, HostCheckResult>;
 }
 
 export class HypervisorHost extends pulumi.ComponentResource {
@@ -64,8 +64,8 @@ export class HypervisorHost extends pulumi.ComponentResource {
   constructor(name: string, args: HypervisorHostArgs, opts?: pulumi.ComponentResourceOptions) {
     refuseInlineProgram();
     const { hypervisor } = args;
-    const aliases = aliasesOf(hypervisor.renamedFrom);
-    const type = `${COMPONENTS}HypervisorHost`;
+    const aliases = renameAliases(hypervisor.renamedFrom);
+    const type = `${COMPONENT_PREFIX}HypervisorHost`;
     super(type, name, {}, pulumi.mergeOptions(opts, aliases));
     const system =
       args.system && hypervisor.system && this.system(args, args.system, hypervisor.system);
@@ -73,8 +73,8 @@ export class HypervisorHost extends pulumi.ComponentResource {
       args.system && hypervisor.system && this.reboot(args, args.system, hypervisor.system);
     const checks = this.hypervisor(args, system);
     this.machineId = checks.machineId;
-    this.ready = dependencyOn(checks, `Hypervisor ${hypervisor.name}`);
-    this.rebooted = reboot && dependencyOn(reboot, `The reboot of ${hypervisor.name}`);
+    this.ready = dependencyOrFail(checks, `Hypervisor ${hypervisor.name}`);
+    this.rebooted = reboot && dependencyOrFail(reboot, `The reboot of ${hypervisor.name}`);
     this.output = ifRegistered(outputOf(checks, reboot ?? system)).apply((known) => ({ ...known }));
     this.registerOutputs({ output: this.output });
   }
@@ -88,9 +88,9 @@ export class HypervisorHost extends pulumi.ComponentResource {
         host: hypervisor.name,
         renamedFrom: hypervisor.renamedFrom,
         endpoint: describeEndpoint(hypervisor.endpoint),
-        ...linksOf(hypervisor),
+        ...hostLinks(hypervisor),
         shared: hypervisor.shared,
-        wants: vms.map(wantsOf),
+        wants: vms.map(vmHostWants),
         stoppedVms: stopped.length > 0 ? stopped : undefined,
         memoryLimitMiB: hypervisor.memoryMiB,
         reserveMiB: hypervisor.reserveMiB,
@@ -108,14 +108,14 @@ export class HypervisorHost extends pulumi.ComponentResource {
         ),
         // The input of NixosSystem, not its output, since a preview knows it.
         system: system?.toplevel.outPath,
-        checks: forEachCheck((check) => hypervisor.checks[check]),
+        checks: perHostCheck((check) => hypervisor.checks[check]),
       },
       {
         parent: this,
         ...(dependsOn && {
-          dependsOn: dependencyOn(dependsOn, `The system of ${hypervisor.name}`),
+          dependsOn: dependencyOrFail(dependsOn, `The system of ${hypervisor.name}`),
         }),
-        ...aliasesOf(hypervisor.renamedFrom),
+        ...renameAliases(hypervisor.renamedFrom),
       },
     );
   }
@@ -138,14 +138,14 @@ export class HypervisorHost extends pulumi.ComponentResource {
         buildTimeoutSeconds: hypervisor.buildTimeoutSeconds,
         ...system,
         ...(drainsMembers(args) && { rebootPolicy: "afterDrain" }),
-        stopOrder: stopOrder(vms),
+        stopOrder: vmStopOrder(vms),
         vmDerivations: runners,
         packages,
         bootHash,
         bus,
         access: allowLockOut ? undefined : (access ?? statedAccess(hypervisor)),
       },
-      { parent: this, ...aliasesOf(hypervisor.renamedFrom) },
+      { parent: this, ...renameAliases(hypervisor.renamedFrom) },
     );
   }
 
@@ -163,11 +163,11 @@ export class HypervisorHost extends pulumi.ComponentResource {
         renamedFrom: hypervisor.renamedFrom,
         toplevel: toplevel.outPath,
         bootHash,
-        stopOrder: stopOrder(vms),
+        stopOrder: vmStopOrder(vms),
         switchTimeoutSeconds,
         bootTimeoutSeconds,
       },
-      { parent: this, dependsOn: members, ...aliasesOf(hypervisor.renamedFrom) },
+      { parent: this, dependsOn: members, ...renameAliases(hypervisor.renamedFrom) },
     );
   }
 }
@@ -206,7 +206,7 @@ type Stopping = Pick<VmModel, "name" | "role"> & { volumes?: readonly { fsType: 
  * Workers stop first and controllers last, since workers need controllers. Within a role, VMs with
  * a raw volume stop last, because pods on the others may still write to their OSDs.
  */
-export function stopOrder(vms: readonly Stopping[]): string[] {
+export function vmStopOrder(vms: readonly Stopping[]): string[] {
   const rank = ({ role, volumes = [] }: Stopping): number =>
     (role === "controller" ? 4 : role === "controller+worker" ? 2 : 0) +
     (volumes.some(({ fsType }) => fsType === "none") ? 1 : 0);

@@ -1,19 +1,19 @@
 /** Connects the evaluation of the flake to Pulumi's engine. */
 import type * as localRun from "@pulumi/command/local/run";
-import { engineText } from "../base/printable";
+import { toEngineText } from "../base/printable";
 import { InputError } from "../contract/errors";
 import * as evaluation from "../evaluation/evaluate";
 import { runDirectly } from "../evaluation/nix";
 import type { RunShell } from "../evaluation/nix";
-import type { EvaluationReport } from "../evaluation/report";
+import type { EvaluationReporter } from "../evaluation/report";
 import type { SiteModel } from "../site/model";
 import { loadPluginSdk } from "./sdk/pluginSdk";
 import * as pulumi from "./sdk/pulumi";
 
 /** Rethrows an InputError as a RunError, which has no stack. Escapes the stack of others. */
-export function throwForEngine(error: unknown): never {
+export function rethrowForPulumi(error: unknown): never {
   if (error instanceof InputError) throw new pulumi.RunError(error.message);
-  if (error instanceof Error && error.stack !== undefined) error.stack = engineText(error.stack);
+  if (error instanceof Error && error.stack !== undefined) error.stack = toEngineText(error.stack);
   throw error;
 }
 
@@ -30,15 +30,15 @@ export function evaluateSite(
   directory: string,
   run: RunShell = runLocally,
   inspect: RunShell = runDirectly,
-  report?: Pick<EvaluationReport, "progress" | "note">,
+  report?: Pick<EvaluationReporter, "progress" | "note">,
 ): Promise<evaluation.FlakeOutput> {
   const stack = pulumi.getStackResource();
-  const all: EvaluationReport = {
+  const all: EvaluationReporter = {
     progress: (text) =>
       report ? report.progress(text) : void pulumi.log.info(text, stack, undefined, true),
     note: (text) => (report ? report.note(text) : void pulumi.log.info(text)),
     warn: (text) => void pulumi.log.warn(text),
     isPreview: pulumi.isDryRun(),
   };
-  return evaluation.evaluateSite(model, directory, run, inspect, all).catch(throwForEngine);
+  return evaluation.evaluateSiteFlake(model, directory, run, inspect, all).catch(rethrowForPulumi);
 }

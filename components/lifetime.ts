@@ -3,35 +3,35 @@ import { sha256 } from "../base/hash";
 import { printable } from "../base/printable";
 import type { Inputs } from "../contract/resources/hypervisor";
 import type { SiteModel, VmModel } from "../site/model";
-import { findProtection } from "../site/protection";
+import { findDeleteProtection } from "../site/protection";
 
 type LeaseFields = Pick<Inputs, "leaseHolderSha256" | "leaseExpires">;
-export type Lifetime = Pick<Inputs, "erase" | "copyOf" | "lease"> & LeaseFields;
+export type StackLifetimeInputs = Pick<Inputs, "erase" | "copyOf" | "lease"> & LeaseFields;
 
 const HOLDER_LENGTH = 200;
 
 /** The lease of a copy, or what a destroy erases. `vms`: those of one hypervisor. */
-export function lifetimeOf(
+export function siteLifetime(
   { copy, onDestroy, cluster }: SiteModel,
   vms: readonly VmModel[],
-): Lifetime {
+): StackLifetimeInputs {
   if (copy !== undefined) {
-    return { copyOf: copy.of, lease: leaseOf(process.env), ...leaseFieldsOf(process.env) };
+    return { copyOf: copy.of, lease: copyLeaseLabel(process.env), ...copyLeaseFields(process.env) };
   }
   if (onDestroy !== "erase") return {};
-  const protection = findProtection(vms);
+  const protection = findDeleteProtection(vms);
   const spared = vms.map(({ name }) => name).filter((name) => protection.spared.includes(name));
   return { erase: { spared, ...(cluster && { cluster: cluster.name }) } };
 }
 
 /** The lease for decisions. `copy up` sets these variables. A hash fits a holder of any text. */
-export function leaseFieldsOf(environment: NodeJS.ProcessEnv): LeaseFields {
+export function copyLeaseFields(environment: NodeJS.ProcessEnv): LeaseFields {
   const { PULUMI_MICROVM_COPY_HOLDER: holder, PULUMI_MICROVM_COPY_EXPIRES: expires } = environment;
   return holder ? { leaseHolderSha256: sha256(holder), leaseExpires: expires } : {};
 }
 
 /** The lease for messages. The engine would read `<{%` as the start of a colour. */
-export function leaseOf(environment: NodeJS.ProcessEnv): string | undefined {
+export function copyLeaseLabel(environment: NodeJS.ProcessEnv): string | undefined {
   const { PULUMI_MICROVM_COPY_HOLDER: holder, PULUMI_MICROVM_COPY_EXPIRES: expires } = environment;
   if (!holder) return undefined;
   const name = JSON.stringify(holder.slice(0, HOLDER_LENGTH));

@@ -3,11 +3,11 @@ import { z } from "zod";
 import type { SiteModel } from "../site/model";
 import type { Issue } from "../site/parse/issues";
 import { deriveMacs } from "../site/vm/macs";
-import { siteError, withFileOf } from "./project/project";
-import { requireSameKind } from "./project/stackKind";
-import { lastResources, lastState } from "./sdk/lastState";
+import { siteIssuesError, inheritSiteFile } from "./project/project";
+import { requireSameStackKind } from "./project/stackKind";
+import { lastStateResources, readLastStackState } from "./sdk/lastState";
 import * as pulumi from "./sdk/pulumi";
-import { hasDerivedLabels, withRecordedLabels } from "./volumeLabels";
+import { hasDerivedVolumeLabels, withSavedVolumeLabels } from "./volumeLabels";
 
 /**
  * The site with the MACs of this stack. A deployed VM without `mac` keeps the MAC that it has, and
@@ -18,15 +18,15 @@ import { hasDerivedLabels, withRecordedLabels } from "./volumeLabels";
  */
 export async function withStackMacs(model: SiteModel): Promise<SiteModel> {
   if (!model.vms.some(({ isMacDerived }) => isMacDerived)) {
-    if (!hasDerivedLabels(model)) return model;
+    if (!hasDerivedVolumeLabels(model)) return model;
     // The labels do not require the state, because the provider refuses a wrong one.
-    const resources = await lastResources().catch(() => []);
-    requireSameKind(model, resources);
-    return withFileOf(model, withRecordedLabels(model, resources));
+    const resources = await lastStateResources().catch(() => []);
+    requireSameStackKind(model, resources);
+    return inheritSiteFile(model, withSavedVolumeLabels(model, resources));
   }
   const stack = `${pulumi.getProject()}/${pulumi.getStack()}`;
-  const { resources, outputs } = await lastState();
-  requireSameKind(model, resources);
+  const { resources, outputs } = await readLastStackState();
+  requireSameStackKind(model, resources);
   const macs = deriveMacs(
     model.vms.map(({ name, renamedFrom, mac, isMacDerived }) => {
       return { name, renamedFrom, stated: isMacDerived ? undefined : mac };
@@ -36,7 +36,7 @@ export async function withStackMacs(model: SiteModel): Promise<SiteModel> {
   );
   refuseTaken(model, macs);
   const vms = model.vms.map((vm) => ({ ...vm, mac: macs.get(vm.name) ?? vm.mac }));
-  return withFileOf(model, withRecordedLabels({ ...model, vms }, resources));
+  return inheritSiteFile(model, withSavedVolumeLabels({ ...model, vms }, resources));
 }
 
 function refuseTaken(model: SiteModel, macs: ReadonlyMap<string, string>): void {
@@ -48,7 +48,7 @@ function refuseTaken(model: SiteModel, macs: ReadonlyMap<string, string>): void 
     const remedy = "give each VM its own MAC";
     return [{ path: ["vms", name, "mac"], code: "not-unique", what, remedy }];
   });
-  if (issues.length > 0) throw siteError(model, issues);
+  if (issues.length > 0) throw siteIssuesError(model, issues);
 }
 
 const vm = z.object({ name: z.string(), mac: z.string() });
@@ -84,6 +84,6 @@ function exportedMacs(model: SiteModel, outputs: object): Map<string, string> {
     const remedy = "set mac to the one that it has";
     return [{ path: ["vms", name], code: "missing", what, remedy }];
   });
-  if (issues.length > 0) throw siteError(model, issues);
+  if (issues.length > 0) throw siteIssuesError(model, issues);
   return new Map([...last].flatMap(([name, { mac }]) => (mac === undefined ? [] : [[name, mac]])));
 }

@@ -5,15 +5,15 @@
 import { volumeId } from "../contract/names";
 import * as pulumi from "./sdk/pulumi";
 import type { VolumeModel } from "../site/model";
-import { COMPONENTS } from "../contract/components";
+import { COMPONENT_PREFIX } from "../contract/components";
 import type { HypervisorHost } from "./hypervisorHost";
-import { aliasesOf, importOptions, protection, timeouts } from "./sdk/options";
-import { dependencyOn, ifRegistered } from "./sdk/registration";
+import { renameAliases, importOptions, protectOption, timeoutOptions } from "./sdk/options";
+import { dependencyOrFail, ifRegistered } from "./sdk/registration";
 import { MicroVmResource, NixClosure, Volume } from "./resources";
-import { vmInputs } from "./vmInputs";
-import type { VmSource } from "./vmInputs";
+import { buildVmInputs } from "./vmInputs";
+import type { VmInputSources } from "./vmInputs";
 
-export interface MicroVmArgs extends VmSource {
+export interface MicroVmArgs extends VmInputSources {
   host: HypervisorHost;
   /** Name of the site's cluster. */
   cluster?: string | undefined;
@@ -25,7 +25,7 @@ export interface MicroVmArgs extends VmSource {
  * The stack output for one VM. If the VM or one of its dependencies has failed in this run, it
  * contains only the values of the site.
  */
-export type VmOutput = VmAddress & Partial<VmValues>;
+export type VmOutput = VmAddress & Partial<VmRuntimeOutputs>;
 
 interface VmAddress {
   address: string;
@@ -34,7 +34,7 @@ interface VmAddress {
   mac?: string;
 }
 
-export interface VmValues {
+export interface VmRuntimeOutputs {
   running: boolean;
   /** Store path of the installed runner. */
   runner: string;
@@ -56,8 +56,8 @@ export class MicroVm extends pulumi.ComponentResource {
     readonly args: MicroVmArgs,
     opts?: pulumi.ComponentResourceOptions,
   ) {
-    const aliases = aliasesOf(args.vm.renamedFrom);
-    const type = `${COMPONENTS}MicroVm`;
+    const aliases = renameAliases(args.vm.renamedFrom);
+    const type = `${COMPONENT_PREFIX}MicroVm`;
     super(type, name, {}, pulumi.mergeOptions(opts, aliases));
     this.closure = this.makeClosure();
     if (args.vm.renamedFrom === undefined)
@@ -68,24 +68,24 @@ export class MicroVm extends pulumi.ComponentResource {
   get started(): Promise<MicroVmResource> {
     const { name } = this.args.vm;
     if (this.resource === undefined) throw new Error(`${name} is not registered yet`);
-    return dependencyOn(this.resource, `The VM ${name}`);
+    return dependencyOrFail(this.resource, `The VM ${name}`);
   }
 
   /** Registers the VM itself. `ready` resolves when VMs may be changed. */
   register(ready: Promise<void>): pulumi.Output<VmOutput> {
     const { name, ip, hypervisor, mac, isMacDerived } = this.args.vm;
-    const closure = dependencyOn(this.closure, `The closure of ${name}`);
+    const closure = dependencyOrFail(this.closure, `The closure of ${name}`);
     // The first volume of a renamed VM stops the VM, so it waits for all closures, as a start does.
     this.volumes ??= this.makeVolumes(
       ready.then(() => Promise.all([this.args.host.ready, closure])),
     );
-    const volumes = this.volumes.map((volume) => dependencyOn(volume, `A volume of ${name}`));
+    const volumes = this.volumes.map((volume) => dependencyOrFail(volume, `A volume of ${name}`));
     const parts = [...volumes, closure];
     const vm = this.makeVm(ready.then(() => Promise.all<pulumi.Resource>(parts)));
     this.resource = vm;
     const values = pulumi
       .all([vm.running, vm.runner, vm.stale, vm.guestHostKey])
-      .apply(([running, runner, stale, guestHostKey]): VmValues => {
+      .apply(([running, runner, stale, guestHostKey]): VmRuntimeOutputs => {
         return { running, runner, stale, guestHostKey };
       });
     const output = ifRegistered(values).apply((known): VmOutput => {
@@ -122,9 +122,9 @@ export class MicroVm extends pulumi.ComponentResource {
       {
         parent: this,
         dependsOn,
-        ...protection(volume.protect),
-        ...timeouts(vm.volumeTimeoutSeconds, "create", "update", "delete"),
-        ...aliasesOf(vm.renamedFrom, `-${volume.name}`),
+        ...protectOption(volume.protect),
+        ...timeoutOptions(vm.volumeTimeoutSeconds, "create", "update", "delete"),
+        ...renameAliases(vm.renamedFrom, `-${volume.name}`),
         ...importOptions(vm.import, id, ["sizeMiB", "label"]),
       },
     );
@@ -147,8 +147,8 @@ export class MicroVm extends pulumi.ComponentResource {
       {
         parent: this,
         dependsOn: host.ready,
-        ...timeouts(hypervisor.buildTimeoutSeconds, "create", "update"),
-        ...aliasesOf(vm.renamedFrom),
+        ...timeoutOptions(hypervisor.buildTimeoutSeconds, "create", "update"),
+        ...renameAliases(vm.renamedFrom),
       },
     );
   }
@@ -168,14 +168,14 @@ export class MicroVm extends pulumi.ComponentResource {
         memoryTargetMiB: vm.memoryTargetMiB,
         member: vm.role === undefined ? undefined : cluster,
         ...(guestKey !== undefined && { guestKey }),
-        ...vmInputs(this.args),
+        ...buildVmInputs(this.args),
       },
       {
         parent: this,
         dependsOn,
-        ...protection(vm.protect),
-        ...timeouts(vm.startTimeoutSeconds, "create", "update", "delete"),
-        ...aliasesOf(vm.renamedFrom),
+        ...protectOption(vm.protect),
+        ...timeoutOptions(vm.startTimeoutSeconds, "create", "update", "delete"),
+        ...renameAliases(vm.renamedFrom),
         ...importOptions(vm.import, `${vm.hypervisor}/${vm.name}`, [
           "runner",
           "toplevel",

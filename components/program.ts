@@ -12,15 +12,15 @@
 import { join } from "node:path";
 import { shellWord } from "../base/shell";
 import * as pulumi from "./sdk/pulumi";
-import { bindToPlan, programSources } from "./confirmed";
-import { evaluateSite, throwForEngine } from "./inputs";
-import { guestKeysOf, warnOfStrayKeys } from "./guestKeys";
+import { bindToPlan, readProgramSources } from "./confirmed";
+import { evaluateSite, rethrowForPulumi } from "./inputs";
+import { readGuestKeySecrets, warnOfStrayGuestKeys } from "./guestKeys";
 import { withStackMacs } from "./macs";
-import { treesBehindLinks } from "./project/links";
-import { requireNode } from "./project/nodeVersion";
-import { fileOfSite, loadSite, projectDirectory } from "./project/project";
-import { keepLastOutputs } from "./sdk/lastState";
-import { Site, outputsOf } from "./site";
+import { findLargeLinkedTrees } from "./project/links";
+import { requireNodeJsVersion } from "./project/nodeVersion";
+import { loadedSiteFile, loadSite, projectDirectory } from "./project/project";
+import { keepLastStackOutputs } from "./sdk/lastState";
+import { Site, siteOutputs } from "./site";
 import type { SiteArgs, SiteOutputs } from "./site";
 import type { SiteGitOps } from "./gitops/gitOps";
 import type { SiteModel } from "../site/model";
@@ -31,15 +31,15 @@ import type { SiteModel } from "../site/model";
  * of the site, or of its flake and its GitOps tree.
  */
 export async function siteArgs(file?: string): Promise<SiteArgs> {
-  requireNode();
+  requireNodeJsVersion();
   const project = projectDirectory();
-  const program = programSources(project);
+  const program = readProgramSources(project);
   warnOfLinks(project);
   const model = await withStackMacs(loadSite(file));
-  const guestKeys = guestKeysOf(model);
+  const guestKeys = readGuestKeySecrets(model);
   // A program that names its file may have further sites.
-  if (file === undefined) warnOfStrayKeys(model);
-  const [built, gitOps] = await bothOf(
+  if (file === undefined) warnOfStrayGuestKeys(model);
+  const [built, gitOps] = await awaitBothJoiningErrors(
     evaluateSite(model, join(project, ".site", evaluationName(file))),
     readGitOpsOf(model),
   );
@@ -61,7 +61,7 @@ async function readGitOpsOf(model: SiteModel): Promise<SiteGitOps | undefined> {
   const { gitOps } = model;
   if (gitOps === undefined) return undefined;
   const { readSiteGitOps } = await import("./gitops/siteGitOps.js");
-  return readSiteGitOps(gitOps, model, fileOfSite(model)).catch(throwForEngine);
+  return readSiteGitOps(gitOps, model, loadedSiteFile(model)).catch(rethrowForPulumi);
 }
 
 /**
@@ -70,14 +70,14 @@ async function readGitOpsOf(model: SiteModel): Promise<SiteGitOps | undefined> {
  * `web` has the commands that reach the apps. Pulumi sorts the outputs, so a run ends with it.
  */
 export async function run(): Promise<SiteOutputs & Pick<SiteGitOps, "web">> {
-  const kept = keepLastOutputs();
+  const kept = keepLastStackOutputs();
   const args = await siteArgs().finally(() => kept);
   const web = args.gitOps?.web;
-  return { ...outputsOf(new Site(pulumi.getStack(), args)), ...(web && { web }) };
+  return { ...siteOutputs(new Site(pulumi.getStack(), args)), ...(web && { web }) };
 }
 
 function warnOfLinks(project: string): void {
-  for (const { link, target } of treesBehindLinks(project)) {
+  for (const { link, target } of findLargeLinkedTrees(project)) {
     void pulumi.log.warn(
       `${link} links to ${target}: Pulumi reads that whole tree in each preview, which takes ` +
         `seconds. Remove the link with \`rm ${shellWord(link)}\`. ` +
@@ -87,7 +87,7 @@ function warnOfLinks(project: string): void {
 }
 
 /** Both results, or the faults of both in one error, so that a user can fix them in one pass. */
-export async function bothOf<A, B>(
+export async function awaitBothJoiningErrors<A, B>(
   one: Promise<A>,
   other: Promise<B>,
 ): Promise<[Awaited<A>, Awaited<B>]> {

@@ -4,7 +4,7 @@ import type { ClusterConfig, HostConfig } from "../contract/resources/config";
 import type { HypervisorModel, SiteModel } from "../site/model";
 
 /** The input `hosts` of the provider, as JSON. */
-export function hostsJson(hypervisors: HypervisorModel[]): string {
+export function providerHostsJson(hypervisors: HypervisorModel[]): string {
   const hosts = hypervisors.map((hypervisor): [string, Omit<HostConfig, "retired">] => {
     const { endpoint, renamedFrom, maintenance, forget } = hypervisor;
     const { parallelism, waitTimeoutSeconds } = hypervisor;

@@ -3,11 +3,11 @@
  * contract/resources declares and describes their inputs and outputs, and provider/resources has
  * their behavior.
  */
-import type { CheckMode } from "../contract/names";
-import type { InputsOf } from "../contract/resources";
+import type { HostCheckMode } from "../contract/names";
+import type { ResourceInputs } from "../contract/resources";
 import type { ProviderConfig } from "../contract/resources/config";
 import { resourceClass } from "./sdk/managed";
-import type { ArgsOf } from "./sdk/managed";
+import type { ResourceArgs } from "./sdk/managed";
 import * as pulumi from "./sdk/pulumi";
 import { refuseInlineProgram } from "./sdk/registration";
 
@@ -33,8 +33,8 @@ export class Provider extends pulumi.ProviderResource {
   }
 }
 
-export type HypervisorArgs = ArgsOf<
-  Omit<InputsOf<"Hypervisor">, "checks"> & { checks: Record<string, CheckMode> }
+export type HypervisorArgs = ResourceArgs<
+  Omit<ResourceInputs<"Hypervisor">, "checks"> & { checks: Record<string, HostCheckMode> }
 >;
 
 /** A host that runs microVMs. It has passed its preflight checks and is claimed for this stack. */
@@ -44,12 +44,12 @@ export class Hypervisor extends resourceClass(
   "verdicts",
 )<HypervisorArgs> {}
 
-export type NixosSystemArgs = ArgsOf<InputsOf<"NixosSystem">>;
+export type NixosSystemArgs = ResourceArgs<ResourceInputs<"NixosSystem">>;
 
 /** The NixOS system of a hypervisor. */
 export class NixosSystem extends resourceClass("NixosSystem", "rebootRequired")<NixosSystemArgs> {}
 
-export type HypervisorRebootArgs = ArgsOf<InputsOf<"HypervisorReboot">>;
+export type HypervisorRebootArgs = ResourceArgs<ResourceInputs<"HypervisorReboot">>;
 
 /** Drains the cluster members on a hypervisor and reboots it. */
 export class HypervisorReboot extends resourceClass(
@@ -57,17 +57,17 @@ export class HypervisorReboot extends resourceClass(
   "rebootRequired",
 )<HypervisorRebootArgs> {}
 
-export type VolumeArgs = ArgsOf<InputsOf<"Volume">>;
+export type VolumeArgs = ResourceArgs<ResourceInputs<"Volume">>;
 
 /** The image of a VM's disk. */
 export class Volume extends resourceClass("Volume")<VolumeArgs> {}
 
-export type NixClosureArgs = ArgsOf<InputsOf<"NixClosure">, "packages">;
+export type NixClosureArgs = ResourceArgs<ResourceInputs<"NixClosure">, "packages">;
 
 /** Store paths on a host, protected by GC roots. */
 export class NixClosure extends resourceClass("NixClosure")<NixClosureArgs> {}
 
-export type MicroVmResourceArgs = ArgsOf<InputsOf<"MicroVm">>;
+export type MicroVmResourceArgs = ResourceArgs<ResourceInputs<"MicroVm">>;
 
 /** A VM in the directory layout of microvm.nix. */
 export class MicroVmResource extends resourceClass(
@@ -79,14 +79,14 @@ export class MicroVmResource extends resourceClass(
 )<MicroVmResourceArgs> {}
 
 /** A member of the cluster. An imported VM keeps what it runs, so it has only the required keys. */
-export type PlannedMember = InputsOf<"K0sCluster">["members"][string];
+export type PlannedMember = ResourceInputs<"K0sCluster">["members"][string];
 
 /** A member with what it runs. */
 export type K0sMember = Pick<PlannedMember, "updatePolicy"> & {
   [K in keyof Omit<PlannedMember, "updatePolicy">]-?: NonNullable<PlannedMember[K]>;
 };
 
-export type K0sClusterArgs = ArgsOf<InputsOf<"K0sCluster">>;
+export type K0sClusterArgs = ResourceArgs<ResourceInputs<"K0sCluster">>;
 
 /** A k0s cluster as a whole: created once, or taken over. */
 export class K0sCluster extends resourceClass(
@@ -95,7 +95,7 @@ export class K0sCluster extends resourceClass(
   "kubeconfig",
 )<K0sClusterArgs> {}
 
-export type K0sNodeArgs = ArgsOf<InputsOf<"K0sNode">, "imported">;
+export type K0sNodeArgs = ResourceArgs<ResourceInputs<"K0sNode">, "imported">;
 
 /** A member of a k0s cluster: joins it, changes in its turn, and leaves it in order. */
 export class K0sNode extends resourceClass("K0sNode", "running", "runner", "stale")<K0sNodeArgs> {}

@@ -1,27 +1,27 @@
 /** A complete site: the provider with its hosts, all hypervisors, all VMs, and the cluster. */
 import { stopsApi } from "../contract/stoppedCluster";
-import { LOAD_BALANCER } from "../contract/loadBalancer";
+import { CILIUM_POOL_NAME } from "../contract/loadBalancer";
 import { isWorker } from "../contract/names";
 import * as pulumi from "./sdk/pulumi";
 import type { HypervisorModel, SiteModel, VmModel } from "../site/model";
-import { requireEntry } from "../evaluation/evaluate";
+import { requireSystem } from "../evaluation/evaluate";
 import type { FlakeOutput } from "../evaluation/evaluate";
-import { COMPONENTS } from "../contract/components";
-import { CheckoutGuard } from "./behind";
+import { COMPONENT_PREFIX } from "../contract/components";
+import { StaleCheckoutGuard } from "./behind";
 import { Cluster } from "./cluster";
 import type { ClusterOutput } from "./cluster";
 import type { K0sNode, ProviderArgs } from "./resources";
-import { GitOps } from "./gitops/gitOps";
+import { GitOpsComponent } from "./gitops/gitOps";
 import type { SiteGitOps } from "./gitops/gitOps";
 import { LoadBalancer, VolumeRetention } from "./gitops/resources";
 import { HypervisorHost } from "./hypervisorHost";
 import type { HypervisorOutput } from "./hypervisorHost";
-import { lifetimeOf } from "./lifetime";
+import { siteLifetime } from "./lifetime";
 import { MicroVm } from "./microVm";
 import type { VmOutput } from "./microVm";
-import { clusterJson, hostsJson } from "./providerInputs";
+import { clusterJson, providerHostsJson } from "./providerInputs";
 import { digestOfSite } from "./project/project";
-import { allRegistered, dependencyOn, ifRegistered } from "./sdk/registration";
+import { awaitRegistrations, dependencyOrFail, ifRegistered } from "./sdk/registration";
 import { Provider } from "./resources";
 
 export interface SiteArgs {
@@ -57,10 +57,10 @@ export class Site extends pulumi.ComponentResource {
 
   constructor(name: string, args: SiteArgs, opts?: pulumi.ComponentResourceOptions) {
     requireGitOps(args);
-    super(`${COMPONENTS}Site`, name, {}, opts);
+    super(`${COMPONENT_PREFIX}Site`, name, {}, opts);
     // The option `providers`, or a parent, may provide one.
     const given = this.getProvider("microvm:index:Hypervisor");
-    const guard = new CheckoutGuard(args.model, args.gitOps);
+    const guard = new StaleCheckoutGuard(args.model, args.gitOps);
     // The provider records the hosts and the members, and must run before it can ask the cluster.
     const dependsOn = unlessRefused(guard.locally).then(() => []);
     const microvm = given ?? new Provider(name, providerArgs(args), { parent: this, dependsOn });
@@ -94,7 +94,7 @@ export class Site extends pulumi.ComponentResource {
     }
     if (gitOps) this.ownership = gitOps.ownership;
     // `status` compares the digest with the site file.
-    this.registerOutputs({ ...outputsOf(this), checkout, siteDigest: digestOfSite(args.model) });
+    this.registerOutputs({ ...siteOutputs(this), checkout, siteDigest: digestOfSite(args.model) });
   }
 }
 
@@ -147,18 +147,18 @@ function registerHosts(
       void pulumi.log.warn(forgotten(hypervisor, vms), options.parent);
       continue;
     }
-    const system = hypervisor.system && requireEntry(built.hypervisors, hypervisor.name);
-    const runners = vms.map((vm) => requireEntry(built.machines, vm.name).runner.drvPath);
+    const system = hypervisor.system && requireSystem(built.hypervisors, hypervisor.name);
+    const runners = vms.map((vm) => requireSystem(built.machines, vm.name).runner.drvPath);
     const hasMembers = cluster !== undefined && vms.some(({ role }) => role !== undefined);
     const members = hasMembers ? joined : undefined;
     const host = new HypervisorHost(
       hypervisor.name,
-      { hypervisor, vms, runners, system, members, ...claimed, lifetime: lifetimeOf(model, vms) },
+      { hypervisor, vms, runners, system, members, ...claimed, lifetime: siteLifetime(model, vms) },
       options,
     );
     hosts.set(hypervisor.name, host);
     for (const vm of vms) {
-      const machine = requireEntry(built.machines, vm.name);
+      const machine = requireSystem(built.machines, vm.name);
       const args = { vm, hypervisor, host, machine, cluster, operatorKeys: model.operatorKeys };
       const guestKey = Object.hasOwn(guestKeys, vm.name) ? guestKeys[vm.name] : undefined;
       machines.set(vm.name, new MicroVm(vm.name, { ...args, guestKey }, options));
@@ -172,7 +172,7 @@ function registerVms(
   machines: ReadonlyMap<string, MicroVm>,
 ): Record<string, pulumi.Output<VmOutput>> {
   const all = [...machines];
-  const ready = allRegistered(all.map(([, machine]) => machine.closure));
+  const ready = awaitRegistrations(all.map(([, machine]) => machine.closure));
   return Object.fromEntries(all.map(([name, machine]) => [name, machine.register(ready)]));
 }
 
@@ -208,7 +208,7 @@ function registerRetention(
     { cluster: cluster.name, caFingerprint: resource.caFingerprint },
     { ...options, dependsOn: after, deletedWith: resource },
   );
-  return [dependencyOn(retention, "The retention of volumes")];
+  return [dependencyOrFail(retention, "The retention of volumes")];
 }
 
 /** Undefined if the site has no `gitops`. */
@@ -217,25 +217,25 @@ function registerGitOps(
   { resource }: Cluster,
   after: Dependencies,
   options: pulumi.ComponentResourceOptions,
-): GitOps | undefined {
+): GitOpsComponent | undefined {
   const { cluster } = model;
   if (cluster === undefined || gitOps === undefined) return undefined;
   const nodes = nodesOf(model.vms);
   const isStopped = stopsApi(model.vms);
-  return new GitOps({ ...gitOps, cluster, resource, after, nodes, isStopped }, options);
+  return new GitOpsComponent({ ...gitOps, cluster, resource, after, nodes, isStopped }, options);
 }
 
 /** With a GitOps tree, Flux applies the pool and the policy instead. */
 function registerLoadBalancer(
   { model }: SiteArgs,
   { members, resource }: Cluster,
-  gitOps: GitOps | undefined,
+  gitOps: GitOpsComponent | undefined,
   options: pulumi.CustomResourceOptions,
 ): void {
   const { cluster } = model;
   if (cluster?.loadBalancer === undefined || model.gitOps?.tree !== undefined) return;
   new LoadBalancer(
-    LOAD_BALANCER,
+    CILIUM_POOL_NAME,
     { cluster: cluster.name, caFingerprint: resource.caFingerprint, ...cluster.loadBalancer },
     { ...options, dependsOn: gitOps?.network ?? members, deletedWith: resource },
   );
@@ -286,7 +286,7 @@ export type SiteOutputs = Pick<
   "hypervisors" | "vms" | "cluster" | "kubeconfig" | "ownership"
 >;
 
-export function outputsOf({
+export function siteOutputs({
   hypervisors,
   vms,
   cluster,
@@ -312,7 +312,7 @@ export function providerArgs({
   helm,
 }: Pick<SiteArgs, "model" | "privateKey" | "helm">): ProviderArgs {
   const { agent, identityFiles } = model.credentials;
-  const hosts = hostsJson(model.hypervisors);
+  const hosts = providerHostsJson(model.hypervisors);
   return { hosts, agent, identityFiles, privateKey, cluster: clusterJson(model), helm };
 }
 

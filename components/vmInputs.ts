@@ -3,12 +3,12 @@
  * a member that has joined. `Hypervisor` checks what the VM uses.
  */
 import type { HostLinks } from "../contract/resources/hypervisor";
-import type { MemberVm, VmWants } from "../contract/resources/vm";
-import type { Complete } from "./sdk/managed";
+import type { MemberVmInputs, VmWants } from "../contract/resources/vm";
+import type { AllKeysStated } from "./sdk/managed";
 import type { HypervisorModel, VmModel } from "../site/model";
 import type { Machine } from "../evaluation/evaluate";
 
-export interface VmSource {
+export interface VmInputSources {
   vm: VmModel;
   hypervisor: HypervisorModel;
   machine: Machine;
@@ -16,12 +16,12 @@ export interface VmSource {
   operatorKeys?: readonly string[] | undefined;
 }
 
-export function vmInputs({
+export function buildVmInputs({
   vm,
   hypervisor,
   machine,
   operatorKeys,
-}: VmSource): Complete<Omit<MemberVm, "startTimeoutSeconds">> {
+}: VmInputSources): AllKeysStated<Omit<MemberVmInputs, "startTimeoutSeconds">> {
   return {
     runner: machine.runner.outPath,
     bridge: hypervisor.checks.bridge === "off" || vm.card?.network ? undefined : hypervisor.bridge,
@@ -69,7 +69,7 @@ function hardwareParts(vm: VmModel): Record<string, string> {
  * The resources that a VM uses on its host. On a shared host, other stacks compare them with their
  * own VMs.
  */
-export function wantsOf(vm: VmModel): VmWants {
+export function vmHostWants(vm: VmModel): VmWants {
   const { name, memoryMiB, ip, mac, card, vsockCid, volumes, pciDevices } = vm;
   const images = volumes.map(({ image, sizeMiB }) => ({ image, sizeMiB }));
   const optional = {
@@ -82,7 +82,7 @@ export function wantsOf(vm: VmModel): VmWants {
 }
 
 /** The inputs of `Hypervisor` that describe its networks. */
-export function linksOf({ nic, bridge, lacksLan, bonds, networks }: HypervisorModel): HostLinks {
+export function hostLinks({ nic, bridge, lacksLan, bonds, networks }: HypervisorModel): HostLinks {
   return {
     bridge: lacksLan === true ? "" : bridge,
     nic,

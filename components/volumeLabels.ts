@@ -7,11 +7,11 @@ const ofVolume = z.object({
   outputs: z.object({ vm: z.string(), name: z.string(), label: z.string().min(1) }),
 });
 
-export const hasDerivedLabels = ({ vms }: SiteModel): boolean =>
+export const hasDerivedVolumeLabels = ({ vms }: SiteModel): boolean =>
   vms.some(({ volumes }) => volumes.some(({ isLabelDerived }) => isLabelDerived));
 
 /** Keeps the labels of deployed volumes. The default has the VM's name, which can change. */
-export function withRecordedLabels(model: SiteModel, resources: readonly unknown[]): SiteModel {
+export function withSavedVolumeLabels(model: SiteModel, resources: readonly unknown[]): SiteModel {
   const volumes = resources.flatMap((one) => ofVolume.safeParse(one).data?.outputs ?? []);
   const labels = new Map(volumes.map(({ vm, name, label }) => [`${vm}.${name}`, label]));
   return { ...model, vms: model.vms.map((vm) => ({ ...vm, volumes: volumesOf(vm, labels) })) };

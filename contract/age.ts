@@ -6,7 +6,7 @@ const GENERATOR = [0x3b6a57b2, 0x26508e6d, 0x1ea119fa, 0x3d4233dd, 0x2a1462b3] a
 const PREFIX = [3, 3, 3, 0, 1, 7, 5];
 
 /** Whether it is `age1...` with a valid checksum. Nobody can open a backup for a mistyped key. */
-export function isAgeKey(value: string): boolean {
+export function isAgePublicKey(value: string): boolean {
   if (!/^age1[a-z0-9]{58}$/.test(value)) return false;
   const values = Array.from(value.slice(4), (character) => CHARACTERS.indexOf(character));
   return !values.includes(-1) && checksum([...PREFIX, ...values]) === 1;

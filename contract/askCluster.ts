@@ -5,9 +5,9 @@
 import { z } from "zod";
 
 /** Sends one request to the Kubernetes API. It changes nothing. */
-export const ASK_CLUSTER = "microvm:index:askCluster";
+export const ASK_CLUSTER_TOKEN = "microvm:index:askCluster";
 
-export const question = z.object({
+export const kubeRequestSchema = z.object({
   /** A PATCH is always a dry run. */
   method: z.enum(["GET", "PATCH"]),
   path: z.string().regex(/^\/apis?\/[^#]*$/),
@@ -18,19 +18,19 @@ export const question = z.object({
 /** Protects fields from the next update: clients/kube/managedFields.ts. It changes no value. */
 export const KEEP_FIELDS = "microvm:index:keepFields";
 
-export const keptFields = z.object({
-  path: question.shape.path,
+export const keepFieldsRequestSchema = z.object({
+  path: kubeRequestSchema.shape.path,
   apiVersion: z.string(),
   /** In the format FieldsV1. They replace the fields that were kept before. */
   fields: z.record(z.string(), z.unknown()),
 });
-export type KeptFields = z.infer<typeof keptFields>;
+export type KeepFieldsRequest = z.infer<typeof keepFieldsRequestSchema>;
 
-export const answer = z.union([
+export const kubeResponseSchema = z.union([
   z.object({ status: z.number(), body: z.string() }),
   /** The API has refused the request. */
   z.object({ code: z.number(), reason: z.string(), message: z.string() }),
   /** Why it has not answered. */
   z.object({ silence: z.string() }),
 ]);
-export type Answer = z.infer<typeof answer>;
+export type AskClusterResponse = z.infer<typeof kubeResponseSchema>;

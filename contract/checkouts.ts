@@ -2,7 +2,7 @@
  * Paths of inputs that differ between checkouts of equal content: where they are, and their commit.
  * A merge has another commit than the pull request. The hash of a plan does not cover them. Pure.
  */
-export const CHECKOUT_INPUTS: Readonly<Record<string, readonly string[]>> = {
+export const CHECKOUT_SPECIFIC_INPUTS: Readonly<Record<string, readonly string[]>> = {
   "microvm:index:FluxHandOver": ["tree"],
   "microvm:index:FluxWatch": ["tree"],
   "microvm:index:GitSeed": ["directory", "commit"],

@@ -6,10 +6,10 @@
 import { z } from "zod";
 
 /** The environment variable with the path of the file. Unset: Pulumi runs without the CLI. */
-export const CONFIRMATION_FILE = "PULUMI_MICROVM_CONFIRMATION";
+export const CONFIRMATION_FILE_ENV = "PULUMI_MICROVM_CONFIRMATION";
 
 /** The identity of an image that did not exist. Other identities: scripts/shared/identity.sh. */
-export const NO_IMAGE = "none";
+export const NO_IMAGE_IDENTITY = "none";
 
 const removal = z.object({
   /** Only for a volume whose image does not stay. */
@@ -30,7 +30,7 @@ const erasure = z.object({
 export type ConfirmedErasure = z.infer<typeof erasure>;
 
 /** What the program has based a plan on. */
-export const planBasis = z.object({
+export const planBasisSchema = z.object({
   /** The name of each input, such as the site file -> a hash of it. */
   sources: z.record(z.string(), z.string()).default({}),
   /** The URNs of the state. Absent if the engine does not list them. */
@@ -38,7 +38,7 @@ export const planBasis = z.object({
   /** A hash for each object that a push makes Flux delete or release. */
   fluxDeletions: z.array(z.string()).default([]),
 });
-export type PlanBasis = z.infer<typeof planBasis>;
+export type PlanBasis = z.infer<typeof planBasisSchema>;
 
 export const confirmationSchema = z.object({
   /** The resources that may be deleted, by URN. */
@@ -50,8 +50,8 @@ export const confirmationSchema = z.object({
   /** True: the state was empty, and the user has not agreed to take over the VMs of its name. */
   refusesTakeover: z.boolean().optional(),
   /** Absent if the run has no plan of the program. */
-  basis: planBasis.optional(),
+  basis: planBasisSchema.optional(),
 });
-export type Confirmation = z.infer<typeof confirmationSchema>;
+export type ConfirmedLosses = z.infer<typeof confirmationSchema>;
 
-export const NOTHING_CONFIRMED: Confirmation = { removals: {}, wipes: {}, erasures: {} };
+export const NOTHING_CONFIRMED: ConfirmedLosses = { removals: {}, wipes: {}, erasures: {} };

@@ -1,5 +1,5 @@
 /** Handles anything that was thrown. Imports nothing. Pure. */
-export function messageOf(error: unknown): string {
+export function errorText(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
@@ -7,11 +7,11 @@ export function messageOf(error: unknown): string {
 export class InputError extends Error {}
 
 /** The code of an error of Node, such as ENOENT. */
-export const codeOf = (error: unknown): unknown =>
+export const nodeErrorCode = (error: unknown): unknown =>
   typeof error === "object" && error !== null && "code" in error ? error.code : undefined;
 
 /** The result of synchronous work. Undefined if it throws. */
-export function ifPossible<T>(work: () => T): T | undefined {
+export function unlessThrown<T>(work: () => T): T | undefined {
   try {
     return work();
   } catch {

@@ -2,10 +2,10 @@
 import { FLUX_ACTIONS } from "./fluxPlan";
 import type { FluxAction, FluxChange, FluxPlan, KustomizationPlan } from "./fluxPlan";
 import { DOCS } from "./manual";
-import { atMost } from "./plural";
+import { capList } from "./plural";
 
 /** How many changes of one Kustomization are shown. Deletions do not count, and are all listed. */
-export const MOST_CHANGES = 20;
+export const MAX_FLUX_CHANGES_SHOWN = 20;
 
 export const FLUX_VERBS: Readonly<Record<FluxAction, string>> = {
   delete: "delete",
@@ -16,25 +16,25 @@ export const FLUX_VERBS: Readonly<Record<FluxAction, string>> = {
 };
 
 /** An entry of `unread`. It is a gap only if the run takes over a cluster that exists. */
-export const NO_CLUSTER_YET =
+export const NO_CLUSTER_YET_NOTE =
   "what the cluster has: it does not run yet, so each object counts as new";
 
-export const REATTACH = "pulumi-microvm reattach NAMESPACE/CLAIM";
+export const REATTACH_COMMAND = "pulumi-microvm reattach NAMESPACE/CLAIM";
 const RECOVERY = `${DOCS}/recovery.md#a-deleted-claim`;
 
 /** The plan as text: lost data, the changes of each Kustomization, and what was not read. */
 export function fluxPlanLines(plan: FluxPlan): string[] {
   return [
-    ...fluxDataLines(plan),
-    ...(plan.kustomizations.length === 0 ? [] : [`${whenFluxActs(plan)}:`]),
+    ...fluxDataLossLines(plan),
+    ...(plan.kustomizations.length === 0 ? [] : [`${describeWhenFluxActs(plan)}:`]),
     ...plan.kustomizations.flatMap(kustomizationLines),
     ...plan.unread.map((what) => `not in the plan of Flux: ${what}`),
   ].map(printable);
 }
 
 /** The first lines of the plan: one for each loss, and then the advice and what is released. */
-export function fluxDataLines({ losses, advice, released = [] }: FluxPlan): string[] {
-  const wayBack = `A released volume keeps its data. To use it again, run ${REATTACH}: ${RECOVERY}`;
+export function fluxDataLossLines({ losses, advice, released = [] }: FluxPlan): string[] {
+  const wayBack = `A released volume keeps its data. To use it again, run ${REATTACH_COMMAND}: ${RECOVERY}`;
   return [
     ...losses.map(({ object, why }) => `data lost: Flux deletes ${object} (${why})`),
     ...(advice === undefined ? [] : [advice]),
@@ -45,11 +45,11 @@ export function fluxDataLines({ losses, advice, released = [] }: FluxPlan): stri
 
 const printable = (line: string): string => line.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ");
 
-export const whenFluxActs = ({ isPushed }: FluxPlan): string =>
+export const describeWhenFluxActs = ({ isPushed }: FluxPlan): string =>
   `Flux makes these changes ${isPushed ? "after the push" : "when its Git server has the commit"}`;
 
 /** Counts the changes by action: `1 to delete, 2 to create`. */
-export function fluxCounts(changes: readonly FluxChange[]): string {
+export function formatFluxCounts(changes: readonly FluxChange[]): string {
   return FLUX_ACTIONS.flatMap((action) => {
     const count = changes.filter((change) => change.action === action).length;
     return count === 0 ? [] : [`${count} to ${FLUX_VERBS[action]}`];
@@ -59,7 +59,7 @@ export function fluxCounts(changes: readonly FluxChange[]): string {
 export const isFluxDeletion = ({ action }: FluxChange): boolean => action === "delete";
 
 /** Selects the changes to show: all deletions, and the first `most` of the others. */
-export function shownChanges(
+export function truncateFluxChanges(
   changes: readonly FluxChange[],
   most: number,
 ): Record<"shown" | "rest", FluxChange[]> {
@@ -83,14 +83,14 @@ const installsFlux = ({ action, object }: FluxChange): boolean =>
 function kustomizationLines({ name, held, changes }: KustomizationPlan): string[] {
   const own = changes.filter(installsFlux);
   const others = own.length > 1 ? changes.filter((change) => !own.includes(change)) : changes;
-  const { shown, rest } = shownChanges(others, MOST_CHANGES);
+  const { shown, rest } = truncateFluxChanges(others, MAX_FLUX_CHANGES_SHOWN);
   return [
     `  Kustomization ${name}${held === "" ? "" : ` (on hold: ${held})`}`,
     ...shown.flatMap(({ action, object, details }) => [
       `    ${FLUX_VERBS[action]} ${object}`,
-      ...atMost(MOST_CHANGES, details).map((detail) => `      ${detail}`),
+      ...capList(MAX_FLUX_CHANGES_SHOWN, details).map((detail) => `      ${detail}`),
     ]),
     ...(own.length > 1 ? [`    create ${own.length} objects of Flux itself`] : []),
-    ...(rest.length === 0 ? [] : [`    and ${fluxCounts(rest)}`]),
+    ...(rest.length === 0 ? [] : [`    and ${formatFluxCounts(rest)}`]),
   ];
 }

@@ -4,8 +4,8 @@
  */
 
 /** The add-ons that can be installed before Flux runs, in the order in which they are shown. */
-export const SEED_NAMES = ["cilium", "openebs", "rookCeph", "gitea"] as const;
-export type SeedName = (typeof SEED_NAMES)[number];
+export const ADD_ON_NAMES = ["cilium", "openebs", "rookCeph", "gitea"] as const;
+export type AddOnName = (typeof ADD_ON_NAMES)[number];
 
 /**
  * Namespace and name of the GitRepository and of the root Kustomization, as `flux bootstrap`
@@ -15,14 +15,15 @@ export const FLUX_NAMESPACE = "flux-system";
 export const FLUX_SYNC = "flux-system";
 
 /** A whole semantic version. Flux and Helm take everything else for a range. */
-export function isOneVersion(version: string): boolean {
+export function isExactSemver(version: string): boolean {
   return /^v?[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?(\+[0-9A-Za-z.-]+)?$/.test(version);
 }
 
 /** OWNER/NAME in Gitea. */
-export const REPOSITORY = /^[A-Za-z0-9][A-Za-z0-9._-]{0,38}\/[A-Za-z0-9][A-Za-z0-9._-]{0,98}$/;
+export const REPO_PATTERN = /^[A-Za-z0-9][A-Za-z0-9._-]{0,38}\/[A-Za-z0-9][A-Za-z0-9._-]{0,98}$/;
 /** Names of branches that Git accepts, and that mean nothing else in a URL. */
-export const BRANCH = /^(?![-/.])(?!.*(\.\.|\/\/|\/\.|\.lock(\/|$)|[/.]$))[A-Za-z0-9._/-]{1,200}$/;
+export const GIT_BRANCH_PATTERN =
+  /^(?![-/.])(?!.*(\.\.|\/\/|\/\.|\.lock(\/|$)|[/.]$))[A-Za-z0-9._/-]{1,200}$/;
 
 /** Where a chart comes from. */
 export type SeedChart =
@@ -65,4 +66,4 @@ export const HELM_ACTIONS = ["install", "upgrade"] as const;
 export type HelmAction = (typeof HELM_ACTIONS)[number];
 
 /** Begins the warning of a fault of Flux that lasts until somebody acts. `drift` counts these. */
-export const FLUX_FAULT = "Flux needs attention: ";
+export const FLUX_WARNING_PREFIX = "Flux needs attention: ";

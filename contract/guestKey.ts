@@ -6,7 +6,7 @@ import { createHash, createPrivateKey, createPublicKey } from "node:crypto";
 import { ageKeyOf } from "./age";
 
 /** The name of a VM's key in the configuration of the stack. */
-export const secretNameOf = (vm: string): string => `guestKey-${vm}`;
+export const guestKeySecretName = (vm: string): string => `guestKey-${vm}`;
 
 export const KEY_FORMAT = "an Ed25519 private key of OpenSSH without a passphrase";
 
@@ -23,23 +23,23 @@ const PKCS8 = {
 const SEED_AT = 161;
 export const SEED_BYTES = 32;
 
-export class GuestKey {
+export class GuestHostKey {
   /** Private also at run time, so that no log or JSON of the object shows it. */
   readonly #seed: Buffer;
   readonly #point: Buffer;
 
   constructor(seed: Buffer) {
     this.#seed = seed;
-    this.#point = publicOf("ed25519", seed);
+    this.#point = derivePublicKey("ed25519", seed);
   }
 
   /** Undefined for any other text, and if the public part does not belong to the private one. */
-  static parse(text: string): GuestKey | undefined {
+  static parse(text: string): GuestHostKey | undefined {
     const body = new RegExp(`^${BEGIN}([A-Za-z0-9+/=\\s]+)${END}$`).exec(text.trim())?.[1];
     const bytes = Buffer.from(body ?? "", "base64");
     const seed = bytes.subarray(SEED_AT, SEED_AT + SEED_BYTES);
     if (seed.length < SEED_BYTES) return undefined;
-    const key = new GuestKey(seed);
+    const key = new GuestHostKey(seed);
     const head = key.head();
     return bytes.subarray(0, head.length).equals(head) ? key : undefined;
   }
@@ -52,7 +52,7 @@ export class GuestKey {
   /** As ssh-to-age and sops-nix derive it: Ed25519 and X25519 share the hash of the seed. */
   get recipient(): string {
     const scalar = createHash("sha512").update(this.#seed).digest().subarray(0, SEED_BYTES);
-    return ageKeyOf(publicOf("x25519", scalar));
+    return ageKeyOf(derivePublicKey("x25519", scalar));
   }
 
   /** The file of the private key. Secret. */
@@ -74,7 +74,7 @@ export class GuestKey {
 }
 
 /** The 32 bytes of the public key that belongs to a raw private key. */
-export function publicOf(curve: keyof typeof PKCS8, secret: Buffer): Buffer {
+export function derivePublicKey(curve: keyof typeof PKCS8, secret: Buffer): Buffer {
   const key = Buffer.concat([Buffer.from(PKCS8[curve], "hex"), secret]);
   const pair = createPrivateKey({ key, format: "der", type: "pkcs8" });
   return createPublicKey(pair).export({ format: "der", type: "spki" }).subarray(-SEED_BYTES);

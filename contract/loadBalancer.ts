@@ -13,10 +13,10 @@ interface ServiceAddresses {
 }
 
 /** The name of the pool and of the policy. */
-export const LOAD_BALANCER = "load-balancer";
+export const CILIUM_POOL_NAME = "load-balancer";
 
 /** The setting with `spec.blocks` of the pool, as JSON. */
-export const BLOCKS_SETTING = "LOAD_BALANCER_BLOCKS";
+export const IP_POOL_SETTING = "LOAD_BALANCER_BLOCKS";
 
 /**
  * The label of a node that is about to stop. The policy does not select such a node, so it hands
@@ -29,7 +29,7 @@ export const STOPPING = "pulumi-microvm/stopping";
  * once in each retry period for each Service, so the default limit of 10 requests a second is too
  * low.
  */
-export const ANNOUNCEMENT_VALUES = {
+export const CILIUM_L2_VALUES = {
   l2announcements: {
     enabled: true,
     leaseDuration: "15s",
@@ -58,9 +58,9 @@ function blocksOf({ range, addresses }: ServiceAddresses): { start: string; stop
  * What the tree gets in `cluster-settings`. With `type: ${SERVICE_TYPE:=NodePort}`, one Service
  * works in stacks with and without a range.
  */
-export function settingsOf(stated: ServiceAddresses): Record<string, string> {
+export function loadBalancerSettings(stated: ServiceAddresses): Record<string, string> {
   const blocks = JSON.stringify(blocksOf(stated));
-  return { [BLOCKS_SETTING]: blocks, SERVICE_TYPE: "LoadBalancer", ...stated.addresses };
+  return { [IP_POOL_SETTING]: blocks, SERVICE_TYPE: "LoadBalancer", ...stated.addresses };
 }
 
 /** Cilium's pool with the addresses that Services can get. */
@@ -68,15 +68,15 @@ export function poolOf(stated: ServiceAddresses) {
   return {
     apiVersion: "cilium.io/v2",
     kind: "CiliumLoadBalancerIPPool",
-    metadata: { name: LOAD_BALANCER },
+    metadata: { name: CILIUM_POOL_NAME },
     spec: { blocks: blocksOf(stated) },
   };
 }
 
-export const POLICY = {
+export const CILIUM_L2_POLICY = {
   apiVersion: "cilium.io/v2alpha1",
   kind: "CiliumL2AnnouncementPolicy",
-  metadata: { name: LOAD_BALANCER },
+  metadata: { name: CILIUM_POOL_NAME },
   spec: {
     loadBalancerIPs: true,
     nodeSelector: { matchExpressions: [{ key: STOPPING, operator: "DoesNotExist" }] },

@@ -6,10 +6,10 @@
 /** Where microvm.nix keeps a directory for each VM. */
 export const VMS_DIRECTORY = "/var/lib/microvms";
 /** Where a host has the ownership records and the trash. */
-export const STATE_DIRECTORY = "/var/lib/pulumi-microvm";
+export const HOST_STATE_DIRECTORY = "/var/lib/pulumi-microvm";
 
 /** The preflight checks of a hypervisor, in the order in which they are reported. */
-export const CHECK_NAMES = [
+export const HOST_CHECK_NAMES = [
   "kvm",
   "libvirtd",
   "bridge",
@@ -19,7 +19,7 @@ export const CHECK_NAMES = [
   "memory",
   "disk",
 ] as const;
-export type CheckName = (typeof CHECK_NAMES)[number];
+export type HostCheck = (typeof HOST_CHECK_NAMES)[number];
 
 /** What a member of the k0s cluster does: control plane, workloads, or both. */
 export const K0S_ROLES = ["controller", "worker", "controller+worker"] as const;
@@ -47,7 +47,7 @@ interface NodeTaint {
 }
 
 /** Formats a taint as kubectl does: `key=value:Effect`, or `key:Effect`. */
-export function taintText({ key, value, effect }: NodeTaint): string {
+export function formatTaint({ key, value, effect }: NodeTaint): string {
   return value === "" ? `${key}:${effect}` : `${key}=${value}:${effect}`;
 }
 
@@ -58,7 +58,7 @@ export interface Toleration {
   effect: string;
 }
 
-export function tolerates({ key, value, effect }: Toleration, taint: NodeTaint): boolean {
+export function toleratesTaint({ key, value, effect }: Toleration, taint: NodeTaint): boolean {
   return (
     ["", taint.key].includes(key) &&
     [undefined, taint.value].includes(value) &&
@@ -67,19 +67,19 @@ export function tolerates({ key, value, effect }: Toleration, taint: NodeTaint):
 }
 
 /** What a failed check does: stops the run or warns. `off`: not checked. */
-export const CHECK_MODES = ["require", "warn", "off"] as const;
-export type CheckMode = (typeof CHECK_MODES)[number];
+export const HOST_CHECK_MODES = ["require", "warn", "off"] as const;
+export type HostCheckMode = (typeof HOST_CHECK_MODES)[number];
 
 /** Path of a volume's image if the site states none: where microvm.nix looks for `VOLUME.img`. */
-export function defaultImage(vm: string, volume: string): string {
+export function defaultImagePath(vm: string, volume: string): string {
   return `${VMS_DIRECTORY}/${vm}/${volume}.img`;
 }
 
 /** virtio-blk passes on this many characters of a serial number. */
-export const MAX_SERIAL = 20;
+export const MAX_DISK_SERIAL_LENGTH = 20;
 
 /** A guest finds the disk of a volume as /dev/disk/by-id/virtio-SERIAL. */
-export const volumeSerial = (volume: string): string => volume.slice(0, MAX_SERIAL);
+export const volumeSerial = (volume: string): string => volume.slice(0, MAX_DISK_SERIAL_LENGTH);
 
 /** The id of a volume. It has the path of the image only if that is not the default. */
 export function volumeId(
@@ -88,11 +88,11 @@ export function volumeId(
 ): string {
   const { vm, name, image } = volume;
   const id = `${hypervisor}/${vm}.${name}`;
-  return image === defaultImage(vm, name) ? id : `${id}=${image}`;
+  return image === defaultImagePath(vm, name) ? id : `${id}=${image}`;
 }
 
 /** Builds a record with one value for each preflight check. */
-export function forEachCheck<T>(value: (check: CheckName) => T): Record<CheckName, T> {
+export function perHostCheck<T>(value: (check: HostCheck) => T): Record<HostCheck, T> {
   return {
     kvm: value("kvm"),
     libvirtd: value("libvirtd"),
@@ -109,7 +109,7 @@ export function forEachCheck<T>(value: (check: CheckName) => T): Record<CheckNam
 export const ZONE_LABEL = "topology.kubernetes.io/zone";
 
 /** A PCI device as Linux names it: domain, bus, slot and function. */
-export const PCI_ADDRESS = /^[0-9a-f]{4,8}:[0-9a-f]{2}:[01][0-9a-f]\.[0-7]$/;
+export const PCI_ADDRESS_REGEX = /^[0-9a-f]{4,8}:[0-9a-f]{2}:[01][0-9a-f]\.[0-7]$/;
 
 /** The port of the API, on each controller and at the endpoint. */
 export const API_PORT = 6443;
@@ -119,7 +119,7 @@ export const isImportedMember = (vm: { import: boolean; role?: K0sRole | undefin
   vm.import && vm.role !== undefined;
 
 /** Where k0s keeps its data in a guest. */
-export const K0S_DATA = "/var/lib/k0s";
+export const K0S_DATA_DIRECTORY = "/var/lib/k0s";
 
 /**
  * Our name in the managedFields of a Kubernetes object. It must never change. Otherwise, a repeated

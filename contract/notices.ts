@@ -7,7 +7,7 @@ import type { PlanBasis } from "./confirmation";
 import type { FluxNotice } from "./fluxPlan";
 
 /** The environment variable with the path of the file. Unset: no notices. */
-export const NOTICES_FILE = "PULUMI_MICROVM_NOTICES";
+export const NOTICES_FILE_ENV = "PULUMI_MICROVM_NOTICES";
 
 /**
  * What an update does to a machine, in the words of contract/changes/effects.ts:
@@ -38,7 +38,7 @@ export interface PackageChange {
 }
 
 /** What a planned update or creation of one resource does. */
-export interface Plan {
+export interface ResourcePlan {
   effect: PlanEffect;
   /** Why, for people. Empty for `nothing`. */
   reason: string;
@@ -46,7 +46,7 @@ export interface Plan {
   packages: PackageChange[];
 }
 
-export interface PlanNotice extends Plan {
+export interface PlanNotice extends ResourcePlan {
   kind: "plan";
   urn: string;
 }
@@ -103,21 +103,21 @@ export interface ServiceOutage {
 }
 
 /** The Services that a resource makes unreachable when it takes members of the cluster down. */
-export interface ServicesNotice {
+export interface ServiceOutageNotice {
   kind: "services";
   urn: string;
   services: ServiceOutage[];
 }
 
 /** What is on the host already: nothing, an object that is kept, or an image that is erased. */
-export const FINDINGS = ["nothing", "kept", "erased"] as const;
-export type Finding = (typeof FINDINGS)[number];
+export const HOST_LEFTOVER_KINDS = ["nothing", "kept", "erased"] as const;
+export type HostLeftoverKind = (typeof HOST_LEFTOVER_KINDS)[number];
 
 /** What the host has of a VM or a volume that is new to the state, or of a volume with `wipe`. */
-export interface FoundNotice {
+export interface HostLeftoverNotice {
   kind: "found";
   urn: string;
-  found: Finding;
+  found: HostLeftoverKind;
 }
 
 /** A call of the engine failed. The engine shows the same as text. */
@@ -133,7 +133,7 @@ export interface FailureNotice {
 }
 
 /** The first attempt to connect to a hypervisor has failed. The provider may try again. */
-export interface SilenceNotice {
+export interface HostUnreachableNotice {
   kind: "silence";
   urn: string;
   host: string;
@@ -148,29 +148,29 @@ export interface TakeoverNotice {
 }
 
 /** The identity of the image that the deletion of a volume removes. */
-export interface ImageNotice {
+export interface ImageIdentityNotice {
   kind: "image";
   urn: string;
   identity: string;
 }
 
 /** A part of what the program has based its plan on. */
-export interface BasisNotice extends Partial<PlanBasis> {
+export interface PlanBasisNotice extends Partial<PlanBasis> {
   kind: "basis";
   urn: string;
 }
 
-export type Notice =
+export type ProviderNotice =
   | PlanNotice
   | ClusterNotice
-  | ServicesNotice
+  | ServiceOutageNotice
   | FluxNotice
-  | FoundNotice
+  | HostLeftoverNotice
   | FailureNotice
-  | SilenceNotice
+  | HostUnreachableNotice
   | TakeoverNotice
-  | ImageNotice
-  | BasisNotice;
+  | ImageIdentityNotice
+  | PlanBasisNotice;
 
 /** Causes of a failure after which the state of the host is unknown. */
 export const UNREAD_CAUSES: readonly string[] = [

@@ -5,7 +5,7 @@ import { list, shortList } from "./plural";
 const MOST_NAMES = 12;
 
 /** Names each Service once, with the occasions of all its entries. */
-export function mergedOutages(all: readonly ServiceOutage[]): ServiceOutage[] {
+export function mergeOutages(all: readonly ServiceOutage[]): ServiceOutage[] {
   const names = [...new Set(all.map(({ name }) => name))].sort();
   return names.map((name) => {
     const occasions = all.filter((one) => one.name === name).flatMap((one) => one.occasions);
@@ -14,7 +14,7 @@ export function mergedOutages(all: readonly ServiceOutage[]): ServiceOutage[] {
 }
 
 /** One line for all Services with the same occasions: `a/b and a/c: while kc1 restarts`. */
-export function outageLines(outages: readonly ServiceOutage[]): string[] {
+export function serviceOutageLines(outages: readonly ServiceOutage[]): string[] {
   const names = new Map<string, string[]>();
   for (const { name, occasions } of outages.filter((one) => one.occasions.length > 0)) {
     const when = list(occasions);

@@ -8,7 +8,7 @@ export const list = (names: readonly string[]): string =>
   names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;
 
 /** The first items, followed by `and 3 more` if there are others. */
-export function atMost(most: number, items: readonly string[]): string[] {
+export function capList(most: number, items: readonly string[]): string[] {
   const rest = items.length - most;
   return [...items.slice(0, most), ...(rest > 0 ? [`and ${rest} more`] : [])];
 }

@@ -14,20 +14,20 @@ export function formatSize(sizeMiB: number): string {
 }
 
 /** A measured size, rounded down: `12.3GiB`. */
-export const roughSize = (sizeMiB: number): string =>
+export const formatRoundedSize = (sizeMiB: number): string =>
   sizeMiB < 1024 ? `${sizeMiB}MiB` : `${Math.floor((sizeMiB * 10) / 1024) / 10}GiB`;
 
 /** Formats a value of the input `hardwareParts`. States store the memory as `7168 MiB`. */
-export const hardwareText = (part: string): string =>
+export const formatHardwareValue = (part: string): string =>
   part.replace(/^(\d+) MiB$/, (_, mib: string) => formatSize(Number(mib)));
 
 /** `on hv1 at 192.0.2.21, with 2 vCPU and 4GiB`. Undefined if the hardware is unknown. */
-export function describeVm(
+export function vmHostAndSizeText(
   host: string,
   address: string,
   { vcpu, memory }: Readonly<Record<string, string>>,
 ): string | undefined {
   if (!vcpu || !memory) return undefined;
   const place = address === "" ? host : `${host} at ${address}`;
-  return `on ${place}, with ${vcpu} vCPU and ${hardwareText(memory)}`;
+  return `on ${place}, with ${vcpu} vCPU and ${formatHardwareValue(memory)}`;
 }

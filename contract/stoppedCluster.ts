@@ -5,7 +5,7 @@ import type { K0sRole } from "./names";
 type Vms = readonly { role?: K0sRole | undefined; running?: boolean | undefined }[];
 
 /** Whether the site stops all members, as `cluster.running: false` does. */
-export function stopsAll(vms: Vms): boolean {
+export function stopsAllMembers(vms: Vms): boolean {
   const members = vms.filter(({ role }) => role !== undefined);
   return members.length > 0 && members.every(({ running }) => running === false);
 }
@@ -14,5 +14,5 @@ export function stopsAll(vms: Vms): boolean {
 export function stopsApi(vms: Vms): boolean {
   const controllers = vms.filter(({ role }) => isController(role));
   const isOneOff = controllers.some(({ running }) => running === false);
-  return stopsAll(vms) || (isOneOff && controllers.length <= 2);
+  return stopsAllMembers(vms) || (isOneOff && controllers.length <= 2);
 }

@@ -8,24 +8,24 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import { readIfPossible } from "../base/files";
-import { messageOf } from "../contract/errors";
+import { tryReadFile } from "../base/files";
+import { errorText } from "../contract/errors";
 import { outputOf } from "../base/process";
-import { NixLog } from "./log";
-import { evaluateBatch, nixMessage, nixValue } from "./nix";
-import type { NixReferences, RunShell } from "./nix";
-import { ReadCollector } from "./reads";
+import { NixLogReader } from "./log";
+import { runNixEval, trimNixError, toNixExpression } from "./nix";
+import type { NixFlakeRefs, RunShell } from "./nix";
+import { NixReadCollector } from "./reads";
 import type { RecordedReads } from "./reads";
-import { parseWarnings, shareableWarnings } from "./warnings";
+import { parseNixWarnings, sharedNixWarnings } from "./warnings";
 
 /** An entry of the flake's output. */
-export interface SystemName {
+export interface NixosSystemName {
   kind: "machines" | "hypervisors";
   name: string;
 }
 
 /** A system or the outline, as Nix has computed it. */
-export interface NixResult {
+export interface NixEvalResult {
   /** Not validated. */
   value: unknown;
   /** What Nix printed for it. */
@@ -36,25 +36,25 @@ export interface NixResult {
   recording: RecordedReads | undefined;
 }
 
-export type EvaluatedSystem = SystemName & NixResult;
+export type EvaluatedSystem = NixosSystemName & NixEvalResult;
 
 const names = z.array(z.string());
 /** The version of the output, and the names of all systems that the flake offers. */
-export const outlineSchema = z.object({
+export const flakeOutlineSchema = z.object({
   version: z.unknown(),
   machines: names,
   hypervisors: names,
 });
-export type FlakeOutline = z.infer<typeof outlineSchema>;
+export type FlakeOutline = z.infer<typeof flakeOutlineSchema>;
 const entries = z.record(z.string(), z.unknown()).default({});
 const printedOutput = z.object({ version: z.unknown(), machines: entries, hypervisors: entries });
 
 /** One process of Nix, with the systems that it has done and those that are pending. */
-export class NixBatch {
+export class NixEvalBatch {
   /** Undefined until Nix has listed the systems. */
-  outline: NixResult | undefined;
+  outline: NixEvalResult | undefined;
   /** The systems that are not done, without those that the flake does not offer. */
-  pending: SystemName[];
+  pending: NixosSystemName[];
   /** How many systems are done. */
   done = 0;
   isStopped = false;
@@ -62,20 +62,20 @@ export class NixBatch {
   private readonly directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-evaluation-"));
   private readonly files = { log: join(this.directory, "log"), pid: join(this.directory, "pid") };
   private readonly marker = randomUUID();
-  private readonly log = new NixLog(this.files.log);
-  private readonly reads: ReadCollector;
+  private readonly log = new NixLogReader(this.files.log);
+  private readonly reads: NixReadCollector;
   /** The messages for the user since the last system was done. */
   private messages = "";
   private readonly inheritedWarnings = new Set<string>();
 
   /** Prepares the evaluation of these systems. `onDone` receives each as soon as Nix has it. */
   constructor(
-    private readonly references: NixReferences,
-    systems: readonly SystemName[],
+    private readonly references: NixFlakeRefs,
+    systems: readonly NixosSystemName[],
     private readonly onDone: (system: EvaluatedSystem) => void,
   ) {
     this.pending = [...systems];
-    this.reads = new ReadCollector(references.recordedFile ?? "flake.nix");
+    this.reads = new NixReadCollector(references.recordedFile ?? "flake.nix");
   }
 
   /**
@@ -86,7 +86,7 @@ export class NixBatch {
     const { references } = this;
     const apply = selection(this.pending, this.marker);
     try {
-      const printed = await evaluateBatch(run, references, { ...this.files, apply, heapMiB }).catch(
+      const printed = await runNixEval(run, references, { ...this.files, apply, heapMiB }).catch(
         (error: unknown) => ({ error }),
       );
       const rest = this.readLog();
@@ -94,7 +94,7 @@ export class NixBatch {
       if (!("error" in printed)) return this.readOutput(printed.stdout);
       if (this.isStopped) return undefined;
       // Nix has no message if a signal has ended it.
-      return nixMessage(rest.includes("error:") ? rest : `${rest}${messageOf(printed.error)}`);
+      return trimNixError(rest.includes("error:") ? rest : `${rest}${errorText(printed.error)}`);
     } finally {
       rmSync(this.directory, { recursive: true, force: true });
     }
@@ -130,7 +130,7 @@ export class NixBatch {
     if (pid === undefined) return 0;
     const kiB =
       process.platform === "linux"
-        ? /^VmRSS:\s*(\d+)/m.exec(readIfPossible(`/proc/${pid}/status`) ?? "")?.[1]
+        ? /^VmRSS:\s*(\d+)/m.exec(tryReadFile(`/proc/${pid}/status`) ?? "")?.[1]
         : await outputOf("ps", ["-o", "rss=", "-p", String(pid)]).catch(() => undefined);
     return Number(kiB ?? 0) / 1024;
   }
@@ -151,13 +151,13 @@ export class NixBatch {
 
   /** Reads the process ID of Nix from the file that its shell writes. Undefined until then. */
   private pid(): number | undefined {
-    const text = readIfPossible(this.files.pid) ?? "";
+    const text = tryReadFile(this.files.pid) ?? "";
     return /^[1-9]\d*\n$/.test(text) ? Number(text) : undefined;
   }
 
   /** Takes the outline, and drops the pending systems that it does not list. */
   private begin(value: unknown): void {
-    const offered = outlineSchema.parse(value);
+    const offered = flakeOutlineSchema.parse(value);
     this.outline = this.collect(offered);
     this.pending = this.pending.filter(({ kind, name }) => offered[kind].includes(name));
   }
@@ -167,14 +167,14 @@ export class NixBatch {
     const system = this.pending.shift();
     if (system === undefined) return;
     const evaluated = this.collect(value);
-    for (const text of shareableWarnings(evaluated)) this.inheritedWarnings.add(text);
+    for (const text of sharedNixWarnings(evaluated)) this.inheritedWarnings.add(text);
     this.done += 1;
     this.onDone({ kind: system.kind, name: system.name, ...evaluated });
   }
 
   /** Adds to a value the warnings and the reads that Nix has printed for it. */
-  private collect(value: unknown): NixResult {
-    const warnings = parseWarnings(this.messages);
+  private collect(value: unknown): NixEvalResult {
+    const warnings = parseNixWarnings(this.messages);
     this.messages = "";
     const inheritedWarnings = [...this.inheritedWarnings];
     const recording = this.references.recordedFile === undefined ? undefined : this.reads.finish();
@@ -208,12 +208,12 @@ export class NixBatch {
  * Writes the Nix function for `--apply`, which evaluates only these systems. It traces the outline
  * and then each system after `marker`, so that results arrive while Nix still runs.
  */
-function selection(systems: readonly SystemName[], marker: string): string {
+function selection(systems: readonly NixosSystemName[], marker: string): string {
   return `output: with builtins; let
   report = value: trace "${marker} \${toJSON value}";
   all = { inherit (output) machines; hypervisors = output.hypervisors or { }; };
   version = output.version or null;
-  wanted = ${nixValue(systems.map(({ kind, name }) => ({ kind, name })))};
+  wanted = ${toNixExpression(systems.map(({ kind, name }) => ({ kind, name })))};
   add = done: { kind, name }: let value = all.\${kind}.\${name}; in
     report value (done // { \${kind} = done.\${kind} // { \${name} = value; }; });
 in report (mapAttrs (_: attrNames) all // { inherit version; })

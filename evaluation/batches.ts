@@ -7,12 +7,12 @@ import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname } from "node:path";
 import { plural } from "../contract/plural";
-import { NixBatch } from "./batch";
-import type { NixResult, EvaluatedSystem, SystemName } from "./batch";
-import type { NixReferences, RunShell } from "./nix";
+import { NixEvalBatch } from "./batch";
+import type { NixEvalResult, EvaluatedSystem, NixosSystemName } from "./batch";
+import type { NixFlakeRefs, RunShell } from "./nix";
 import { systemDerivations } from "./output";
 
-export const MEMORY_VARIABLE = "PULUMI_MICROVM_EVALUATION_MIB";
+export const NIX_MEMORY_VARIABLE = "PULUMI_MICROVM_EVALUATION_MIB";
 const DEFAULT_MIB = 3072;
 /**
  * With half of this, a process collects garbage for each system and restarts after three. Two such
@@ -33,10 +33,10 @@ export interface NixLimits {
 
 /** Reads how much memory and how many cores Nix may use. Throws if the variable is not a size. */
 export function readNixLimits(environment: NodeJS.ProcessEnv = process.env): NixLimits {
-  const text = environment[MEMORY_VARIABLE] ?? "";
+  const text = environment[NIX_MEMORY_VARIABLE] ?? "";
   if (!/^([1-9]\d*)?$/.test(text)) {
     throw new Error(
-      `${MEMORY_VARIABLE} is ${JSON.stringify(text)}; set it to a number of MiB, such as 8192`,
+      `${NIX_MEMORY_VARIABLE} is ${JSON.stringify(text)}; set it to a number of MiB, such as 8192`,
     );
   }
   return { memoryMiB: text === "" ? DEFAULT_MIB : Number(text), cores: availableParallelism() };
@@ -46,7 +46,7 @@ export function readNixLimits(environment: NodeJS.ProcessEnv = process.env): Nix
  * Divides the systems into one list for each process that the limits allow. Neighbors stay
  * together, because similar systems share the most work.
  */
-export function splitSystems<T>(systems: readonly T[], { memoryMiB, cores }: NixLimits): T[][] {
+export function batchSystems<T>(systems: readonly T[], { memoryMiB, cores }: NixLimits): T[][] {
   const worthwhile = Math.ceil(systems.length / SYSTEMS_PER_PROCESS);
   const count = Math.max(1, Math.min(cores, Math.floor(memoryMiB / PROCESS_MIB), worthwhile));
   const border = (index: number): number => Math.ceil((index * systems.length) / count);
@@ -60,16 +60,16 @@ export function splitSystems<T>(systems: readonly T[], { memoryMiB, cores }: Nix
  */
 export async function evaluateSystems(
   run: RunShell,
-  references: NixReferences,
-  systems: readonly SystemName[],
+  references: NixFlakeRefs,
+  systems: readonly NixosSystemName[],
   onDone: (system: EvaluatedSystem) => void,
   limits: NixLimits = readNixLimits(),
-): Promise<NixResult> {
-  const queue = splitSystems(systems, limits);
-  const running = new Set<NixBatch>();
+): Promise<NixEvalResult> {
+  const queue = batchSystems(systems, limits);
+  const running = new Set<NixEvalBatch>();
   const failures: Failure[] = [];
   let processes = queue.length;
-  let outline: NixResult | undefined;
+  let outline: NixEvalResult | undefined;
 
   // Runs one process after another, until the queue is empty.
   const work = async (): Promise<void> => {
@@ -77,7 +77,7 @@ export async function evaluateSystems(
       const next = queue.shift();
       if (next === undefined) return;
       const unwritten: EvaluatedSystem[] = [];
-      const batch = new NixBatch(references, next, (one) =>
+      const batch = new NixEvalBatch(references, next, (one) =>
         isWritten(one) ? onDone(one) : unwritten.push(one),
       );
       running.add(batch);
@@ -105,7 +105,7 @@ export async function evaluateSystems(
   await supervise(Promise.all(workers), running, limits);
   const [failure] = failures;
   if (failure !== undefined) throw errorOf(failure, queue.flat().length);
-  if (outline === undefined) throw new OutlineError("Nix did not list the systems");
+  if (outline === undefined) throw new FlakeOutlineError("Nix did not list the systems");
   return outline;
 }
 
@@ -130,7 +130,7 @@ function heapOf(shareMiB: number): number {
 /** Waits for the work. Meanwhile reports finished systems, and enforces the limit of memory. */
 async function supervise(
   work: Promise<unknown>,
-  running: Set<NixBatch>,
+  running: Set<NixEvalBatch>,
   limits: NixLimits,
 ): Promise<void> {
   const ended = work.then(() => true);
@@ -142,7 +142,7 @@ async function supervise(
       for (const batch of batches) batch.readLog();
       batches.find(({ isAmbiguous }) => isAmbiguous)?.stop();
       const uses = batches.map(async (batch) => ({ batch, memoryMiB: await batch.memoryMiB() }));
-      batchToStop(await Promise.all(uses), limits.memoryMiB)?.stop();
+      pickNixBatchToStop(await Promise.all(uses), limits.memoryMiB)?.stop();
     }
   } finally {
     clearTimeout(timer);
@@ -154,7 +154,7 @@ async function supervise(
  * The batch to stop if the memory is nearly used up: the largest one that has finished a system.
  * Otherwise the smallest one, which loses the least work, but never the only one.
  */
-export function batchToStop<T extends { done: number }>(
+export function pickNixBatchToStop<T extends { done: number }>(
   uses: readonly { batch: T; memoryMiB: number }[],
   limitMiB: number,
 ): T | undefined {
@@ -165,17 +165,17 @@ export function batchToStop<T extends { done: number }>(
 }
 
 /** Nix has failed before it could list the systems. */
-export class OutlineError extends Error {}
+export class FlakeOutlineError extends Error {}
 
 interface Failure {
   message: string;
   /** Undefined if the flake itself has failed. */
-  system: SystemName | undefined;
+  system: NixosSystemName | undefined;
 }
 
 /** The error for the user: the system, Nix's message, and how many systems were not tried. */
 function errorOf({ message, system }: Failure, skipped: number): Error {
-  if (system === undefined) return new OutlineError(message);
+  if (system === undefined) return new FlakeOutlineError(message);
   const rest = skipped > 0 ? `\nNot evaluated: ${plural(skipped, "system")}.` : "";
   return new Error(`${system.kind}.${system.name}: ${message}${rest}`);
 }

@@ -5,15 +5,15 @@
  */
 import { dirname } from "node:path";
 import { z } from "zod";
-import { cacheDirectory, readEntry, removeOldest, writeCache } from "../base/cache";
+import { cacheDirectory, readEntry, pruneCache, writeCacheEntry } from "../base/cache";
 import type { Program } from "../base/programs";
-import { messageOf } from "../contract/errors";
-import type { NixResult, SystemName } from "./batch";
-import { ReadDigests, dependencySchema } from "./dependencies";
-import type { DigestedRead } from "./dependencies";
-import { hashJson, treeAt } from "./files";
+import { errorText } from "../contract/errors";
+import type { NixEvalResult, NixosSystemName } from "./batch";
+import { NixReadDigests, nixDependencySchema } from "./dependencies";
+import type { NixDependency } from "./dependencies";
+import { hashJson, digestFileTree } from "./files";
 import type { RecordedReads } from "./reads";
-import { RECORDER_CODE } from "./recorder";
+import { NIX_RECORDER_DIRECTORY } from "./recorder";
 import type { SiteInput } from "./siteInput";
 import type { FlakeSnapshot } from "./source";
 
@@ -26,26 +26,26 @@ const result = z.object({
   value: z.unknown(),
   warnings: z.array(z.string()),
   inheritedWarnings: z.array(z.string()),
-  dependencies: z.array(dependencySchema),
+  dependencies: z.array(nixDependencySchema),
 });
 export type CachedResult = z.infer<typeof result>;
 const results = z.array(result);
 const proof = z.object({ isProved: z.boolean() });
 
 /** What a result is about. The outline lists the systems that the flake has. */
-export type CacheSubject = SystemName | "outline";
+export type CacheSubject = NixosSystemName | "outline";
 
 /** A result that is no longer valid, and why. */
-export interface OutdatedResult {
+export interface StaleEvaluation {
   value: unknown;
-  changed: DigestedRead[];
+  changed: NixDependency[];
 }
 
 export class EvaluationCache {
   /** Why the cache cannot be written. Passes are slower then, but do not fail. */
   fault: string | undefined;
   private readonly directory = cacheDirectory("evaluations");
-  private readonly dependencies: ReadDigests;
+  private readonly dependencies: NixReadDigests;
   private readonly toolsKey: string;
   private readonly commonKey: string;
   private isWritten = false;
@@ -57,15 +57,15 @@ export class EvaluationCache {
     nix: Program,
   ) {
     const { path, directory, inputs, revision } = snapshot;
-    this.toolsKey = hashJson([FORMAT, treeAt(RECORDER_CODE), nix, dirname(path)]);
+    this.toolsKey = hashJson([FORMAT, digestFileTree(NIX_RECORDER_DIRECTORY), nix, dirname(path)]);
     this.commonKey = hashJson([this.toolsKey, directory, inputs, revision["submodules"]]);
-    this.dependencies = new ReadDigests(snapshot, site.digest);
+    this.dependencies = new NixReadDigests(snapshot, site.digest);
   }
 
   /** Whether the recorder sees each kind of read. Calls `prove` once for each `nix`. */
   async seesAllReads(prove: () => Promise<boolean>): Promise<boolean> {
     const isProved = readEntry(this.directory, this.toolsKey, proof)?.isProved ?? (await prove());
-    this.attempt(() => writeCache(this.directory, this.toolsKey, { isProved }));
+    this.attempt(() => writeCacheEntry(this.directory, this.toolsKey, { isProved }));
     return isProved;
   }
 
@@ -75,21 +75,21 @@ export class EvaluationCache {
   }
 
   /** Returns a system's newest result and what has changed since, to explain an evaluation. */
-  outdated(system: SystemName): OutdatedResult | undefined {
+  outdated(system: NixosSystemName): StaleEvaluation | undefined {
     const [last] = this.resultsOf(system);
     if (last === undefined) return undefined;
     return { value: last.value, changed: this.dependencies.changedAmong(last.dependencies) };
   }
 
   /** Stores what Nix has computed, in place of other results for the current files. */
-  store(subject: CacheSubject, evaluated: NixResult, recording: RecordedReads): CachedResult {
+  store(subject: CacheSubject, evaluated: NixEvalResult, recording: RecordedReads): CachedResult {
     const { value, warnings, inheritedWarnings } = evaluated;
     const dependencies = this.dependencies.of(value, recording);
     const newest = { value, warnings, inheritedWarnings, dependencies };
     const others = this.resultsOf(subject).filter((one) => !this.isValid(one));
     this.attempt(() => {
       const kept = [newest, ...others].slice(0, RESULTS_PER_KEY);
-      writeCache(this.directory, this.keyOf(subject), kept);
+      writeCacheEntry(this.directory, this.keyOf(subject), kept);
       this.isWritten = true;
     });
     return newest;
@@ -97,7 +97,7 @@ export class EvaluationCache {
 
   /** Removes the oldest files if this pass has made the cache too large. */
   trim(): void {
-    if (this.isWritten) this.attempt(() => removeOldest(this.directory));
+    if (this.isWritten) this.attempt(() => pruneCache(this.directory));
   }
 
   /** Whether a result can be reused, because all that Nix has read for it is unchanged. */
@@ -124,7 +124,7 @@ export class EvaluationCache {
     try {
       write();
     } catch (error) {
-      this.fault ??= messageOf(error);
+      this.fault ??= errorText(error);
     }
   }
 }

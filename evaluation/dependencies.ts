@@ -6,19 +6,19 @@
 import { readlinkSync, realpathSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { z } from "zod";
-import { readIfPossible } from "../base/files";
+import { tryReadFile } from "../base/files";
 import { getOrCreate } from "../contract/collections";
-import { ifPossible } from "../contract/errors";
-import { contentAt, hashJson, treeAt, typeAt } from "./files";
-import { nixReadSchema } from "./reads";
-import type { NixRead, RecordedReads } from "./reads";
-import { storeHashOf } from "./source";
+import { unlessThrown } from "../contract/errors";
+import { digestPath, hashJson, digestFileTree, fileTypeAt } from "./files";
+import { nixFileReadSchema } from "./reads";
+import type { NixFileRead, RecordedReads } from "./reads";
+import { snapshotStoreHash } from "./source";
 import type { FlakeSnapshot } from "./source";
 
-export const dependencySchema = nixReadSchema.extend({ digest: z.string() });
-export type DigestedRead = z.infer<typeof dependencySchema>;
+export const nixDependencySchema = nixFileReadSchema.extend({ digest: z.string() });
+export type NixDependency = z.infer<typeof nixDependencySchema>;
 
-export class ReadDigests {
+export class NixReadDigests {
   /** Systems share most of their reads and derivations, so each is examined once. */
   private readonly digests = new Map<string, string>();
   private readonly cleanDerivations = new Set<string>();
@@ -29,7 +29,7 @@ export class ReadDigests {
   ) {}
 
   /** Lists the dependencies of a value that Nix has just computed, to be cached with it. */
-  of(value: unknown, { reads, derivations }: RecordedReads): DigestedRead[] {
+  of(value: unknown, { reads, derivations }: RecordedReads): NixDependency[] {
     const all = [...reads];
     const name = this.findSnapshotPath(value, derivations);
     if (name !== undefined) all.push({ kind: "snapshot", name, isInherited: false });
@@ -37,7 +37,7 @@ export class ReadDigests {
   }
 
   /** The dependencies whose read would now have another result. */
-  changedAmong(dependencies: DigestedRead[]): DigestedRead[] {
+  changedAmong(dependencies: NixDependency[]): NixDependency[] {
     return dependencies.filter((one) => one.digest !== this.digestOf(one));
   }
 
@@ -47,10 +47,10 @@ export class ReadDigests {
    * read counts too. A warning does not, because it changes no system.
    */
   private findSnapshotPath(value: unknown, derivations: string[]): string | undefined {
-    const hash = storeHashOf(this.snapshot);
+    const hash = snapshotStoreHash(this.snapshot);
     for (const path of derivations) {
       if (this.cleanDerivations.has(path)) continue;
-      if (readIfPossible(path)?.includes(hash) === false) this.cleanDerivations.add(path);
+      if (tryReadFile(path)?.includes(hash) === false) this.cleanDerivations.add(path);
       else return `the derivation ${basename(path, ".drv").replace(/^\w+-/, "")}`;
     }
     const json = JSON.stringify(value, (key, part: unknown) => (key === "warnings" ? [] : part));
@@ -58,21 +58,21 @@ export class ReadDigests {
   }
 
   /** The digest of what a read finds in the current snapshot. It is computed once for a pass. */
-  private digestOf(one: NixRead): string {
+  private digestOf(one: NixFileRead): string {
     const key = `${one.kind} ${one.name}`;
     return getOrCreate(this.digests, key, () => hashJson([this.resultOf(one)]));
   }
 
   /** Repeats a read without Nix. The value changes whenever Nix would find something else. */
-  private resultOf({ kind, name }: NixRead): unknown {
+  private resultOf({ kind, name }: NixFileRead): unknown {
     const { path, revision } = this.snapshot;
     switch (kind) {
       case "type":
-        return this.examine(name, typeAt);
+        return this.examine(name, fileTypeAt);
       case "content":
-        return this.examine(name, contentAt);
+        return this.examine(name, digestPath);
       case "tree":
-        return this.examine(name, treeAt);
+        return this.examine(name, digestFileTree);
       case "import":
         return importedBy(path, name).map((one) => this.examine(one, fileAt));
       case "self":
@@ -93,7 +93,7 @@ export class ReadDigests {
   private examine(name: string, describe: (path: string) => string): unknown {
     const root = realpathSync.native(this.snapshot.path);
     const path = join(root, name);
-    const target = ifPossible(() => realpathSync.native(path)) ?? path;
+    const target = unlessThrown(() => realpathSync.native(path)) ?? path;
     if (target === path) return describe(path);
     const isInside = `${target}/`.startsWith(`${root}/`);
     return [describe(path), relative(root, target), isInside && describe(target)];
@@ -101,7 +101,7 @@ export class ReadDigests {
 }
 
 /** A digest of a file or link. Empty for a directory, because `import` does not list it. */
-const fileAt = (path: string): string => (typeAt(path) === "directory" ? "" : contentAt(path));
+const fileAt = (path: string): string => (fileTypeAt(path) === "directory" ? "" : digestPath(path));
 
 /**
  * Lists the paths that an `import` may read: the path, each link that it leads through, and the
@@ -110,7 +110,7 @@ const fileAt = (path: string): string => (typeAt(path) === "directory" ? "" : co
 function importedBy(root: string, name: string): string[] {
   const paths = new Set([join(root, name)]);
   for (const path of paths) {
-    if (typeAt(path) === "link") paths.add(resolve(dirname(path), readlinkSync(path)));
+    if (fileTypeAt(path) === "link") paths.add(resolve(dirname(path), readlinkSync(path)));
   }
   return [...paths]
     .map((path) => relative(root, path))

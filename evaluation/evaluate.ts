@@ -17,28 +17,28 @@
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { InputError, messageOf } from "../contract/errors";
-import { decodePath } from "../site/flakePath";
+import { InputError, errorText } from "../contract/errors";
+import { decodeFlakePath } from "../site/flakePath";
 import type { SiteModel } from "../site/model";
-import { siteFiles } from "../site/siteJson";
-import type { SystemName } from "./batch";
+import { siteFilesForNix } from "../site/siteJson";
+import type { NixosSystemName } from "./batch";
 import { evaluateSystems } from "./batches";
 import { EvaluationCache } from "./cache";
-import { withScratch } from "./files";
+import { withTempDirectory } from "./files";
 import { withNixHint } from "./hint";
 import { findProgram } from "../base/programs";
 import type { Program } from "../base/programs";
-import { nixCause } from "./nix";
+import { nixErrorSummary } from "./nix";
 import type { RunShell } from "./nix";
-import { mismatchesWithSite, parseFlakeOutput } from "./output";
+import { flakeSiteMismatches, parseFlakeOutput } from "./output";
 import type { FlakeOutput } from "./output";
 import { EvaluationPass } from "./pass";
-import type { EvaluationReport } from "./report";
-import { recordedEvaluation } from "./recording";
-import { redactWarnings, mergeWarnings } from "./warnings";
-import { privateSite, writeSite } from "./siteInput";
-import { findSnapshot, resolveFlakeLinks } from "./source";
-import { upward } from "../base/project";
+import type { EvaluationReporter } from "./report";
+import { recordingEvaluator } from "./recording";
+import { redactWarnings, mergeNixWarnings } from "./warnings";
+import { copySite, writeSiteInput } from "./siteInput";
+import { findFlakeSnapshot, resolveFlakeSymlinks } from "./source";
+import { ancestorDirectories } from "../base/project";
 
 export type { FlakeOutput, HypervisorSystem, Machine } from "./output";
 
@@ -51,34 +51,34 @@ const PLAIN_VARIABLE = "PULUMI_MICROVM_EVALUATION";
  * output lacks. The site is written to `directory`. `run` starts the evaluations, and `inspect` the
  * short commands that describe the flake.
  */
-export async function evaluateSite(
+export async function evaluateSiteFlake(
   model: SiteModel,
   directory: string,
   run: RunShell,
   inspect: RunShell,
-  report: EvaluationReport,
+  report: EvaluationReporter,
 ): Promise<FlakeOutput> {
   const { flake } = model;
-  const files = siteFiles(model);
-  writeSite(directory, files);
+  const files = siteFilesForNix(model);
+  writeSiteInput(directory, files);
   const nix = requireNix();
-  const fault = missingFlake(flake);
+  const fault = missingFlakeMessage(flake);
   if (fault !== undefined) throw new InputError(fault);
   const isPlain = wantsPlain();
 
-  const json = await withScratch(async (scratch) => {
-    const site = privateSite(directory, join(scratch, "site"), files);
-    const stated = { flake: resolveFlakeLinks(flake), site: site.reference };
-    const { snapshot, references, note, fault } = await findSnapshot(inspect, stated, scratch);
+  const json = await withTempDirectory(async (scratch) => {
+    const site = copySite(directory, join(scratch, "site"), files);
+    const stated = { flake: resolveFlakeSymlinks(flake), site: site.reference };
+    const { snapshot, references, note, fault } = await findFlakeSnapshot(inspect, stated, scratch);
     if (note !== undefined) report.note(note);
     const cache = snapshot && !isPlain ? new EvaluationCache(snapshot, site, nix) : undefined;
     const pass = new EvaluationPass(systemsOf(model), report, cache);
     let why = isPlain ? `${PLAIN_VARIABLE} is plain` : fault;
     try {
       const job = snapshot && { snapshot, site: site.reference, scratch, run, inspect };
-      if (job && cache) return await pass.complete(recordedEvaluation(job, cache));
+      if (job && cache) return await pass.complete(recordingEvaluator(job, cache));
     } catch (error) {
-      why = `Nix cannot record what the flake reads (${nixCause(messageOf(error))})`;
+      why = `Nix cannot record what the flake reads (${nixErrorSummary(errorText(error))})`;
     }
     // Only a plain evaluation shows whether the flake or the recorder is at fault.
     try {
@@ -88,15 +88,15 @@ export async function evaluateSite(
       report.note(`the cache of evaluations is off: ${why}`);
       return plain;
     } catch (error) {
-      const message = withNixHint(flake, messageOf(error));
+      const message = withNixHint(flake, errorText(error));
       throw new InputError(`${flake} could not be evaluated:\n${message}`);
     }
   });
 
-  const output = parseEvaluation(json, flake);
-  const faults = mismatchesWithSite(output, model);
+  const output = requireFlakeOutput(json, flake);
+  const faults = flakeSiteMismatches(output, model);
   if (faults.length > 0) throw new InputError(`${flake}: ${faults.join("\n  ")}`);
-  for (const text of redactWarnings(mergeWarnings(output))) report.warn?.(text);
+  for (const text of redactWarnings(mergeNixWarnings(output))) report.warn?.(text);
   return output;
 }
 
@@ -111,10 +111,10 @@ function requireNix(): Program {
 }
 
 /** Lists the systems to ask the flake for: each VM, and then each hypervisor. */
-function systemsOf({ vms, hypervisors }: SiteModel): SystemName[] {
+function systemsOf({ vms, hypervisors }: SiteModel): NixosSystemName[] {
   return [
-    ...vms.map(({ name }): SystemName => ({ kind: "machines", name })),
-    ...hypervisors.map(({ name }): SystemName => ({ kind: "hypervisors", name })),
+    ...vms.map(({ name }): NixosSystemName => ({ kind: "machines", name })),
+    ...hypervisors.map(({ name }): NixosSystemName => ({ kind: "hypervisors", name })),
   ];
 }
 
@@ -128,26 +128,26 @@ function wantsPlain(): boolean {
 }
 
 /** Validates an evaluation's JSON. Throws an InputError that names the flake. */
-export function parseEvaluation(json: unknown, flake: string): FlakeOutput {
+export function requireFlakeOutput(json: unknown, flake: string): FlakeOutput {
   const output = parseFlakeOutput(json);
   if (!("fault" in output)) return output;
   throw new InputError(`${flake}: ${output.fault}`);
 }
 
-/** Looks up a system whose presence `evaluateSite` has checked. */
-export function requireEntry<T>(all: Record<string, T>, name: string): T {
+/** Looks up a system whose presence `evaluateSiteFlake` has checked. */
+export function requireSystem<T>(all: Record<string, T>, name: string): T {
   const found = all[name];
   if (found === undefined) throw new Error(`${name} is not in this site`);
   return found;
 }
 
 /** Returns a message with a remedy if a local flake has no flake.nix, before Nix fails on it. */
-export function missingFlake(flake: string): string | undefined {
+export function missingFlakeMessage(flake: string): string | undefined {
   const [, prefix, stated] = /^(path:)?(\/[^?#]*)$/.exec(flake) ?? [];
   if (stated === undefined) return undefined;
-  const path = prefix === undefined ? stated : decodePath(stated);
+  const path = prefix === undefined ? stated : decodeFlakePath(stated);
   // Nix looks for the flake of a plain path upward too.
-  const places = prefix === undefined ? upward(path) : [path];
+  const places = prefix === undefined ? ancestorDirectories(path) : [path];
   if (places.some((place) => existsSync(join(place, "flake.nix")))) return undefined;
   return (
     `${flake} has no flake.nix; correct \`flake\` in the site file: it is the directory of your ` +

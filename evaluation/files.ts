@@ -4,30 +4,30 @@ import { realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { sha256 } from "../base/hash";
-import { ifPossible } from "../contract/errors";
+import { unlessThrown } from "../contract/errors";
 
 /** The SHA-256 of a value's JSON, for keys and comparisons. */
 export const hashJson = (value: unknown): string => sha256(JSON.stringify(value));
 
 /** What is at a path, without following a link at its end. */
-export function typeAt(path: string): "directory" | "link" | "file" | "missing" {
-  const status = ifPossible(() => lstatSync(path));
+export function fileTypeAt(path: string): "directory" | "link" | "file" | "missing" {
+  const status = unlessThrown(() => lstatSync(path));
   if (status === undefined) return "missing";
   return status.isDirectory() ? "directory" : status.isSymbolicLink() ? "link" : "file";
 }
 
 /** The relative paths of everything below a directory, sorted. None for anything else. */
-export function pathsBelow(root: string, directory = ""): string[] {
-  if (typeAt(join(root, directory)) !== "directory") return [];
+export function listPathsBelow(root: string, directory = ""): string[] {
+  if (fileTypeAt(join(root, directory)) !== "directory") return [];
   return readdirSync(join(root, directory))
     .sort()
     .map((name) => join(directory, name))
-    .flatMap((path) => [path, ...pathsBelow(root, path)]);
+    .flatMap((path) => [path, ...listPathsBelow(root, path)]);
 }
 
 /** A digest of a file's bytes and executable bit, a link's target, or a directory's listing. */
-export function contentAt(path: string): string {
-  switch (typeAt(path)) {
+export function digestPath(path: string): string {
+  switch (fileTypeAt(path)) {
     case "missing":
       // Node cannot find a name that is not UTF-8. Its path in the store changes with any file.
       return path.includes("\uFFFD") ? path : "missing";
@@ -37,20 +37,20 @@ export function contentAt(path: string): string {
       return `file ${lstatSync(path).mode & 0o100} ${sha256(readFileSync(path))}`;
     case "directory": {
       const names = readdirSync(path).sort();
-      return hashJson(names.map((name) => [name, typeAt(join(path, name))]));
+      return hashJson(names.map((name) => [name, fileTypeAt(join(path, name))]));
     }
   }
 }
 
 /** A digest of a path with everything below it. */
-export const treeAt = (root: string): string =>
-  hashJson(["", ...pathsBelow(root)].map((path) => contentAt(join(root, path))));
+export const digestFileTree = (root: string): string =>
+  hashJson(["", ...listPathsBelow(root)].map((path) => digestPath(join(root, path))));
 
 /**
  * Calls `use` with a temporary directory, and removes it afterwards. Its path has no symbolic link,
  * because Nix refuses those.
  */
-export async function withScratch<T>(use: (directory: string) => Promise<T>): Promise<T> {
+export async function withTempDirectory<T>(use: (directory: string) => Promise<T>): Promise<T> {
   const directory = realpathSync(mkdtempSync(join(tmpdir(), "pulumi-microvm-pass-")));
   try {
     return await use(directory);

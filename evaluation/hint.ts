@@ -3,8 +3,8 @@ import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { shellQuoted } from "../base/shell";
 import { withRemedyBelow } from "../contract/faults";
-import { decodePath } from "../site/flakePath";
-import { upward } from "../base/project";
+import { decodeFlakePath } from "../site/flakePath";
+import { ancestorDirectories } from "../base/project";
 import { DOCS } from "../contract/manual";
 
 /** The words of curl and of ssh. */
@@ -49,8 +49,8 @@ function untrackedHint(flake: string, error: string): string | undefined {
   const [, prefix, stated] = /^(git\+file:(?:\/\/)?)?(\/[^?#]*)/.exec(flake) ?? [];
   const [missing] = NO_FILE.flatMap((pattern) => pattern.exec(error)?.[1] ?? []);
   if (stated === undefined || missing === undefined) return undefined;
-  const path = resolve(prefix === undefined ? stated : decodePath(stated));
-  const root = upward(path).find((one) => existsSync(join(one, ".git")));
+  const path = resolve(prefix === undefined ? stated : decodeFlakePath(stated));
+  const root = ancestorDirectories(path).find((one) => existsSync(join(one, ".git")));
   if (root === undefined) return undefined;
   const file = missing.startsWith(`${root}/`) ? missing : join(root, missing);
   if (!existsSync(file)) return undefined;

@@ -14,7 +14,7 @@ const PREFIX = "@nix ";
 const INFO_LEVEL = 3;
 const record = z.object({ level: z.number(), msg: z.string() });
 
-export class NixLog {
+export class NixLogReader {
   /** The end of the last complete line that was read. */
   private offset = 0;
 

@@ -23,7 +23,7 @@ const node = z.looseObject({
   /** The flake that a relative path starts at, since Nix 2.26. */
   parent: z.array(z.string()).optional(),
 });
-export type LockNode = z.infer<typeof node>;
+export type FlakeLockNode = z.infer<typeof node>;
 const lockFile = z.looseObject({ root: z.string(), nodes: z.record(z.string(), node) });
 export type LockGraph = z.infer<typeof lockFile>;
 /** The fields of `nix flake metadata --json` that all versions since 2.4 have. */
@@ -38,22 +38,22 @@ const metadata = z.looseObject({
 export type FlakeMetadata = z.infer<typeof metadata>;
 
 /** Parses the command's JSON. Throws if the text is something else. */
-export const parseMetadata = (text: string): FlakeMetadata => metadata.parse(JSON.parse(text));
+export const parseFlakeMetadata = (text: string): FlakeMetadata => metadata.parse(JSON.parse(text));
 
 /** Whether the flake has no input `site`. Nix then ignores the site, with only a warning. */
-export const lacksSite = ({ locks }: FlakeMetadata): boolean =>
+export const lacksSiteInput = ({ locks }: FlakeMetadata): boolean =>
   !Object.hasOwn(locks.nodes[locks.root]?.inputs ?? {}, "site");
 
 /** Whether an input is a directory of another flake, such as `path:./tool`. */
-export function isRelativeInput({ locked }: LockNode): boolean {
+export function isRelativeFlakeInput({ locked }: FlakeLockNode): boolean {
   return locked?.type === "path" && locked.path?.startsWith("/") === false;
 }
 
 /** The name of the node that an input leads to. `follows = ""` leads to the root. */
-export function resolveInput(graph: LockGraph, input: string | string[]): string {
+export function resolveFlakeInput(graph: LockGraph, input: string | string[]): string {
   if (typeof input === "string") return input;
   return input.reduce(
-    (from, name) => resolveInput(graph, graph.nodes[from]?.inputs?.[name] ?? ""),
+    (from, name) => resolveFlakeInput(graph, graph.nodes[from]?.inputs?.[name] ?? ""),
     graph.root,
   );
 }
@@ -63,25 +63,25 @@ export function resolveInput(graph: LockGraph, input: string | string[]): string
  * another path in each pass. Throws if nothing identifies the content of an input, or if `written`,
  * the flake.lock, lacks a relative input: Nix gives that other attributes than the recorder does.
  */
-export function lockedInputs({ locks }: FlakeMetadata, written?: unknown): LockGraph {
+export function lockedFlakeInputs({ locks }: FlakeMetadata, written?: unknown): LockGraph {
   const inFile = lockFile.safeParse(written).data?.nodes;
-  const nodes = { ...locks.nodes, [resolveInput(locks, ["site"])]: {} };
-  for (const [name, one] of Object.entries<LockNode>(nodes)) {
+  const nodes = { ...locks.nodes, [resolveFlakeInput(locks, ["site"])]: {} };
+  for (const [name, one] of Object.entries<FlakeLockNode>(nodes)) {
     if (one.locked === undefined || one.locked.narHash || one.locked.rev) continue;
-    if (!isRelativeInput(one)) throw new Error(`the input ${name} has no hash`);
+    if (!isRelativeFlakeInput(one)) throw new Error(`the input ${name} has no hash`);
     if (!isDeepStrictEqual(one, inFile?.[name])) throw new Error(`flake.lock lacks ${name}`);
   }
   return { ...locks, nodes };
 }
 
 /** The attributes of `self` that describe the commit. */
-export type SelfRevision = Record<string, string | number | boolean | undefined>;
+export type FlakeRevision = Record<string, string | number | boolean | undefined>;
 
 /**
  * Computes the attributes with which Nix describes the commit in `self`, so that we can call the
  * flake as Nix does. Nix leaves out `rev` while an input is overridden, as `site` always is.
  */
-export function selfRevision(tree: LockedTree): SelfRevision {
+export function flakeRevision(tree: LockedTree): FlakeRevision {
   const { narHash, lastModified, dirtyRev, dirtyShortRev } = tree;
   const time = lastModified === undefined ? undefined : new Date(lastModified * 1000);
   const lastModifiedDate = time?.toISOString().slice(0, 19).replace(/\D/g, "");
@@ -95,7 +95,7 @@ export function withoutRelativeInputs(text: string): string {
   const nodes = new Map(Object.entries(graph.nodes));
   const inputs = new Map(Object.entries(nodes.get(graph.root)?.inputs ?? {}));
   for (const [name, target] of inputs) {
-    if (typeof target !== "string" || !isRelativeInput(nodes.get(target) ?? {})) continue;
+    if (typeof target !== "string" || !isRelativeFlakeInput(nodes.get(target) ?? {})) continue;
     inputs.delete(name);
     nodes.delete(target);
   }

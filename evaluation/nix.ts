@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { z } from "zod";
 import { outputOf } from "../base/process";
-import { withoutConfiguration } from "../base/programs";
+import { withoutPulumiConfig } from "../base/programs";
 import { plural } from "../contract/plural";
 import { FLAKE_OUTPUT } from "./output";
 
@@ -20,12 +20,12 @@ export type RunShell = (
 
 /** Runs a command without a plugin, so that a pass with a cached evaluation starts none. */
 export const runDirectly: RunShell = async (command, environment) => {
-  const env = { ...withoutConfiguration(process.env), ...environment };
+  const env = { ...withoutPulumiConfig(process.env), ...environment };
   return { stdout: await outputOf("/bin/sh", ["-c", command], { env }), stderr: "" };
 };
 
 /** The flake and the site for Nix. They pass in the environment, so none is in a command. */
-export interface NixReferences {
+export interface NixFlakeRefs {
   flake: string;
   site: string;
   /** A file that Nix reads instead of flake.lock. */
@@ -40,7 +40,7 @@ const WITH_SITE =
   '${MICROVM_LOCK:+--reference-lock-file "$MICROVM_LOCK"}';
 
 /** Asks Nix for the flake's revision and locked inputs, with the site overridden. Returns JSON. */
-export async function readFlakeMetadata(run: RunShell, references: NixReferences): Promise<string> {
+export async function readFlakeMetadata(run: RunShell, references: NixFlakeRefs): Promise<string> {
   const { stdout } = await run(
     `exec ${NIX} flake metadata --json ${WITH_SITE} "$MICROVM_FLAKE"`,
     environmentOf(references),
@@ -75,7 +75,7 @@ export async function prefetchFlake(
  * Reads the `nixConfig` of a flake.nix as a Nix expression. Nix applies only that of the top flake,
  * so a flake that calls the user's must repeat it.
  */
-export async function nixConfigOf(run: RunShell, file: string): Promise<string> {
+export async function readFlakeNixConfig(run: RunShell, file: string): Promise<string> {
   if (!readFileSync(file, "utf8").includes("nixConfig")) return "{ }";
   const apply = "flake: builtins.fromJSON (builtins.toJSON (flake.nixConfig or { }))";
   const command = `exec ${NIX} eval --file "$MICROVM_FILE" --apply '${apply}'`;
@@ -83,7 +83,7 @@ export async function nixConfigOf(run: RunShell, file: string): Promise<string> 
 }
 
 /** Quotes a JSON value as a Nix expression, so that none of its text is taken for code. */
-export const nixValue = (value: unknown): string =>
+export const toNixExpression = (value: unknown): string =>
   `builtins.fromJSON "${JSON.stringify(value).replace(/["\\$]/g, "\\$&")}"`;
 
 interface BatchOptions {
@@ -101,9 +101,9 @@ interface BatchOptions {
  * the user's module. The verbose messages tell which files Nix adds to the store. The recorder
  * needs fixed store paths, which the lazy trees of Determinate Nix lack.
  */
-export function evaluateBatch(
+export function runNixEval(
   run: RunShell,
-  references: NixReferences,
+  references: NixFlakeRefs,
   { apply, log, pid, heapMiB }: BatchOptions,
 ): Promise<ShellOutput> {
   const options = references.recordedFile === undefined ? "" : "--option lazy-trees false";
@@ -122,12 +122,12 @@ export function evaluateBatch(
 }
 
 /** The variables from which the commands take their references, so that none needs quoting. */
-function environmentOf({ flake, site, lock = "" }: NixReferences): Record<string, string> {
+function environmentOf({ flake, site, lock = "" }: NixFlakeRefs): Record<string, string> {
   return { MICROVM_FLAKE: flake, MICROVM_SITE: site, MICROVM_LOCK: lock };
 }
 
 /** Shortens Nix's message for a note: the first line of its innermost error. */
-export const nixCause = (message: string): string =>
+export const nixErrorSummary = (message: string): string =>
   message.split("error:").at(-1)?.trim().split("\n")[0] ?? "";
 
 const FIRST_LINES = 60;
@@ -137,7 +137,7 @@ const LAST_LINES = 140;
  * Nix's own message without the command before it. A long trace is cut in the middle, since the
  * error is at one end and the machine's name at the other; which one depends on Nix's version.
  */
-export function nixMessage(message: string): string {
+export function trimNixError(message: string): string {
   const words = message.replace(/^.*?running "(?:[^"\\]|\\.)*":\n/s, "").trim();
   const lines = words.split("\n");
   const left = lines.length - FIRST_LINES - LAST_LINES;

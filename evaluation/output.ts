@@ -1,7 +1,7 @@
 /** The flake's output `pulumiMicrovm`, version 1: docs/nixos.md#the-flake-output. Pure. */
 import { z } from "zod";
 import { DOCS } from "../contract/manual";
-import { systemAccess } from "../contract/resources/systemAccess";
+import { nixosAccessSchema } from "../contract/resources/systemAccess";
 import type { SiteModel } from "../site/model";
 
 export const FLAKE_OUTPUT = "pulumiMicrovm";
@@ -43,7 +43,7 @@ const hypervisor = z
     packages,
     bootHash: z.string().default(""),
     bus: z.string().optional(),
-    access: systemAccess.optional(),
+    access: nixosAccessSchema.optional(),
     warnings,
   })
   .transform(({ drvPath, outputs, ...rest }) => ({
@@ -91,7 +91,7 @@ export function systemDerivations(entry: { kind: string; value: unknown }): stri
 }
 
 /** Compares the output with the site. Returns a message with a remedy for each mismatch. */
-export function mismatchesWithSite(output: FlakeOutput, model: SiteModel): string[] {
+export function flakeSiteMismatches(output: FlakeOutput, model: SiteModel): string[] {
   const { machines, hypervisors } = output;
   const systems = model.hypervisors.filter(({ system }) => system !== undefined);
   return [

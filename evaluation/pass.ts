@@ -6,12 +6,12 @@
  */
 import { existsSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
-import { outlineSchema } from "./batch";
-import type { NixResult, EvaluatedSystem, FlakeOutline, SystemName } from "./batch";
-import type { EvaluationCache, OutdatedResult, CachedResult, CacheSubject } from "./cache";
+import { flakeOutlineSchema } from "./batch";
+import type { NixEvalResult, EvaluatedSystem, FlakeOutline, NixosSystemName } from "./batch";
+import type { EvaluationCache, StaleEvaluation, CachedResult, CacheSubject } from "./cache";
 import { systemDerivations } from "./output";
-import { needlessTexts, evaluationProgress, wideReadTexts } from "./report";
-import type { EvaluationReport } from "./report";
+import { explainNeedlessEvals, evaluationProgress, wideReadTexts } from "./report";
+import type { EvaluationReporter } from "./report";
 import { redactWarnings } from "./warnings";
 
 /** A shorter evaluation shows no progress. */
@@ -19,21 +19,21 @@ const LONG_MS = 2_000;
 
 /** Lets Nix evaluate these systems in their order. Resolves to the outline. */
 export type SystemEvaluator = (
-  systems: SystemName[],
+  systems: NixosSystemName[],
   onDone: (system: EvaluatedSystem) => void,
-) => Promise<NixResult>;
+) => Promise<NixEvalResult>;
 
 export class EvaluationPass {
   private outline: (FlakeOutline & { warnings: string[] }) | undefined;
   /** The keys of these three are elements of `systems`. */
-  private readonly done = new Map<SystemName, CachedResult>();
-  private readonly cached = new Set<SystemName>();
-  private readonly outdated = new Map<SystemName, OutdatedResult | undefined>();
+  private readonly done = new Map<NixosSystemName, CachedResult>();
+  private readonly cached = new Set<NixosSystemName>();
+  private readonly outdated = new Map<NixosSystemName, StaleEvaluation | undefined>();
   private isLong = false;
 
   constructor(
-    private readonly systems: readonly SystemName[],
-    private readonly report: EvaluationReport,
+    private readonly systems: readonly NixosSystemName[],
+    private readonly report: EvaluationReporter,
     private readonly cache?: EvaluationCache,
   ) {}
 
@@ -84,7 +84,7 @@ export class EvaluationPass {
    * last, so that the others do not inherit that read again.
    */
   private async evaluatePending(evaluate: SystemEvaluator): Promise<void> {
-    const rankOf = (system: SystemName): number =>
+    const rankOf = (system: NixosSystemName): number =>
       this.outdated.get(system)?.changed.some((one) => !one.isInherited) === true ? 1 : 0;
     const pending = this.pending().sort((a, b) => rankOf(a) - rankOf(b));
     const listed = await evaluate(pending, (evaluated) => {
@@ -111,7 +111,7 @@ export class EvaluationPass {
   }
 
   /** Removes secrets from the warnings of a new result, and stores it if there is a cache. */
-  private keep(subject: CacheSubject, evaluated: NixResult): CachedResult {
+  private keep(subject: CacheSubject, evaluated: NixEvalResult): CachedResult {
     const warnings = redactWarnings(evaluated.warnings);
     const inheritedWarnings = redactWarnings(evaluated.inheritedWarnings);
     const safe = { ...evaluated, warnings, inheritedWarnings };
@@ -121,22 +121,22 @@ export class EvaluationPass {
 
   /** Remembers which systems the flake offers. Ignores a missing or malformed result. */
   private setOutline(result: CachedResult | undefined): void {
-    const { data } = outlineSchema.safeParse(result?.value);
+    const { data } = flakeOutlineSchema.safeParse(result?.value);
     if (result && data) this.outline = { ...data, warnings: result.warnings };
   }
 
   /** The systems that the flake builds. All of the site until the outline is known. */
-  private offered(): SystemName[] {
+  private offered(): NixosSystemName[] {
     return this.systems.filter(({ kind, name }) => this.outline?.[kind].includes(name) ?? true);
   }
 
   /** The systems that still need a result. */
-  private pending(): SystemName[] {
+  private pending(): NixosSystemName[] {
     return this.offered().filter((system) => !this.done.has(system));
   }
 
   /** The systems whose result is from Nix, and not from the cache. */
-  private evaluated(): SystemName[] {
+  private evaluated(): NixosSystemName[] {
     return [...this.done.keys()].filter((system) => !this.cached.has(system));
   }
 
@@ -166,11 +166,11 @@ export class EvaluationPass {
       isDeepStrictEqual(this.outdated.get(one)?.value, this.done.get(one)?.value),
     );
     const changed = unchanged.flatMap((one) => this.outdated.get(one)?.changed ?? []);
-    return needlessTexts(changed, unchanged);
+    return explainNeedlessEvals(changed, unchanged);
   }
 
   /** The offered systems in Nix's order, so that the output does not depend on the cache. */
-  private sorted(): SystemName[] {
+  private sorted(): NixosSystemName[] {
     return this.offered().sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
@@ -182,7 +182,7 @@ export class EvaluationPass {
 
   /** Joins the results to the output `pulumiMicrovm`. */
   private output(): unknown {
-    const entriesOf = (kind: SystemName["kind"]): Record<string, unknown> => {
+    const entriesOf = (kind: NixosSystemName["kind"]): Record<string, unknown> => {
       const systems = this.sorted().filter((system) => system.kind === kind);
       return Object.fromEntries(systems.map((one) => [one.name, this.done.get(one)?.value]));
     };

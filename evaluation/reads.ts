@@ -16,7 +16,7 @@
 import { z } from "zod";
 import { parseJson } from "../contract/json";
 
-export const FILE_KINDS = ["type", "content", "import", "tree"] as const;
+export const FILE_READ_KINDS = ["type", "content", "import", "tree"] as const;
 /**
  * What was read. The first four have a path in the repository as their name.
  * - `type`: whether it exists, and as what
@@ -28,17 +28,17 @@ export const FILE_KINDS = ["type", "content", "import", "tree"] as const;
  * - `snapshot`: the store path of the repository, and so all files. The name is that of the reader
  * - `all`: everything that can reach Nix, because this Nix does not report each read
  */
-const kind = z.enum([...FILE_KINDS, "self", "site", "snapshot", "all"]);
-export const nixReadSchema = z.object({
+const kind = z.enum([...FILE_READ_KINDS, "self", "site", "snapshot", "all"]);
+export const nixFileReadSchema = z.object({
   kind,
   name: z.string(),
   /** It was read for an earlier system, so this one may not need it. */
   isInherited: z.boolean(),
 });
-export type NixRead = z.infer<typeof nixReadSchema>;
+export type NixFileRead = z.infer<typeof nixFileReadSchema>;
 
 export interface RecordedReads {
-  reads: NixRead[];
+  reads: NixFileRead[];
   /** All that the process has written so far. */
   derivations: string[];
 }
@@ -50,13 +50,13 @@ const traced = z.tuple([kind, z.string(), z.boolean()]);
 const ADDED = /^copied source '(.*)' -> '[^']*'(?: \(hash '[^']*'\))?$/s;
 const INSTANTIATED = /^instantiated '.*' -> '([^']*)'$/;
 
-interface Seen extends Omit<NixRead, "isInherited"> {
+interface Seen extends Omit<NixFileRead, "isInherited"> {
   isOwn: boolean;
   /** The number of the last system for which Nix has reported it. */
   system: number;
 }
 
-export class ReadCollector {
+export class NixReadCollector {
   /** By kind and name. */
   private readonly seen = new Map<string, Seen>();
   private readonly derivations: string[] = [];
@@ -114,7 +114,7 @@ export class ReadCollector {
   }
 
   /** Notes a read of the current system. Once it counts for later systems, it always does. */
-  add(kind: NixRead["kind"], name: string, isOwn: boolean): void {
+  add(kind: NixFileRead["kind"], name: string, isOwn: boolean): void {
     const key = `${kind} ${name}`;
     const wasShared = this.seen.get(key)?.isOwn === false;
     this.seen.set(key, { kind, name, isOwn: isOwn && !wasShared, system: this.system });

@@ -4,29 +4,29 @@
  */
 import { mkdtempSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { encodePath } from "../site/flakePath";
-import { isRelativeInput, resolveInput } from "./metadata";
-import type { LockGraph, LockNode } from "./metadata";
-import { nixConfigOf } from "./nix";
-import type { NixReferences, RunShell } from "./nix";
-import { storeHashOf } from "./source";
+import { encodeNixPath } from "../site/flakePath";
+import { isRelativeFlakeInput, resolveFlakeInput } from "./metadata";
+import type { LockGraph, FlakeLockNode } from "./metadata";
+import { readFlakeNixConfig } from "./nix";
+import type { NixFlakeRefs, RunShell } from "./nix";
+import { snapshotStoreHash } from "./source";
 import type { FlakeSnapshot } from "./source";
 
 /** The recorder's Nix files. The path also holds in a bundle of another top-level folder. */
-export const RECORDER_CODE = join(__dirname, "..", "evaluation", "recorder");
+export const NIX_RECORDER_DIRECTORY = join(__dirname, "..", "evaluation", "recorder");
 const NODE_KEYS = ["inputs", "locked", "original", "flake", "parent"];
 
 /**
  * What each system depends on besides its reads: its own `parts` of the site, the whole `site`, or
  * `all` that can reach Nix. `proof` evaluates recorder/proof.nix in place of the user's flake.
  */
-export interface RecorderOptions {
+export interface NixRecorderOptions {
   mode: "parts" | "site" | "all" | "proof";
   cutsOtherHash?: boolean;
 }
 
 /** The flake and site of a pass, its temporary directory, and the commands of `evaluateSite`. */
-export interface RecorderJob {
+export interface NixRecorderJob {
   snapshot: FlakeSnapshot;
   site: string;
   scratch: string;
@@ -35,21 +35,21 @@ export interface RecorderJob {
 }
 
 /** Writes the recorder below `scratch`, and returns the references that Nix evaluates. */
-export async function writeRecorder(
-  { snapshot, site, scratch, inspect }: RecorderJob,
-  options: RecorderOptions,
-): Promise<NixReferences> {
+export async function writeRecorderFlake(
+  { snapshot, site, scratch, inspect }: NixRecorderJob,
+  options: NixRecorderOptions,
+): Promise<NixFlakeRefs> {
   const directory = mkdtempSync(join(scratch, "recorder-"));
   const write = (name: string, text: string): void => writeFileSync(join(directory, name), text);
-  for (const name of readdirSync(RECORDER_CODE)) {
-    write(name, readFileSync(join(RECORDER_CODE, name), "utf8"));
+  for (const name of readdirSync(NIX_RECORDER_DIRECTORY)) {
+    write(name, readFileSync(join(NIX_RECORDER_DIRECTORY, name), "utf8"));
   }
   const sources = sourcesOf(snapshot);
-  const nixConfig = await nixConfigOf(inspect, join(snapshot.path, snapshot.flakeFile));
+  const nixConfig = await readFlakeNixConfig(inspect, join(snapshot.path, snapshot.flakeFile));
   write("flake.nix", flakeText([...sources.keys(), "site"], nixConfig));
   write("flake.lock", lockText(sources));
   write("settings.json", JSON.stringify({ ...settingsOf(snapshot), ...options }));
-  return { flake: `path:${encodePath(directory)}`, site, recordedFile: snapshot.flakeFile };
+  return { flake: `path:${encodeNixPath(directory)}`, site, recordedFile: snapshot.flakeFile };
 }
 
 /** The name of the recorder's input that has the files of a node. */
@@ -64,7 +64,7 @@ function sourcesOf({ path, revision, inputs }: FlakeSnapshot): Map<string, objec
   const sources = new Map<string, object>();
   sources.set("snapshot", { type: "path", path, narHash: revision["narHash"] });
   for (const [name, node] of Object.entries(inputs.nodes)) {
-    if (node.locked === undefined || isRelativeInput(node)) continue;
+    if (node.locked === undefined || isRelativeFlakeInput(node)) continue;
     sources.set(sourceName(inputs, name), { ...node.locked, dir: undefined });
   }
   return sources;
@@ -100,24 +100,24 @@ function settingsOf(snapshot: FlakeSnapshot): object {
   }
   return {
     snapshot: snapshot.path,
-    hash: storeHashOf(snapshot),
+    hash: snapshotStoreHash(snapshot),
     flakeFile,
     revision,
     root: inputs.root,
-    site: resolveInput(inputs, ["site"]),
+    site: resolveFlakeInput(inputs, ["site"]),
     nodes: Object.fromEntries(nodes),
   };
 }
 
 /** Describes the files and inputs of a node of flake.lock. Throws if it has an unknown key. */
-function nodeSettings(graph: LockGraph, name: string, node: LockNode): object {
+function nodeSettings(graph: LockGraph, name: string, node: FlakeLockNode): object {
   const unknown = Object.keys(node).find((key) => !NODE_KEYS.includes(key));
   if (unknown !== undefined) throw new Error(`the input ${name} has \`${unknown}\``);
   const inputs = Object.entries(node.inputs ?? {}).map(([input, target]): [string, string] => [
     input,
-    resolveInput(graph, target),
+    resolveFlakeInput(graph, target),
   ]);
-  const place = isRelativeInput(node)
+  const place = isRelativeFlakeInput(node)
     ? { parent: parentOf(graph, name, node), path: node.locked?.path }
     : { source: sourceName(graph, name) };
   return {
@@ -132,8 +132,8 @@ function nodeSettings(graph: LockGraph, name: string, node: LockNode): object {
  * Finds the flake at which the path of a relative input starts. Older locks do not say, and then it
  * is the one that has this input.
  */
-function parentOf(graph: LockGraph, name: string, { parent }: LockNode): string | undefined {
-  if (parent !== undefined) return resolveInput(graph, parent);
+function parentOf(graph: LockGraph, name: string, { parent }: FlakeLockNode): string | undefined {
+  if (parent !== undefined) return resolveFlakeInput(graph, parent);
   const nodes = Object.entries(graph.nodes);
   return nodes.find(([, { inputs = {} }]) => Object.values(inputs).includes(name))?.[0];
 }

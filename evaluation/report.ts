@@ -3,11 +3,11 @@
  * Nix has read for it changes. A wide read is one that most edits invalidate.
  */
 import { plural } from "../contract/plural";
-import type { SystemName } from "./batch";
-import { FILE_KINDS } from "./reads";
-import type { NixRead } from "./reads";
+import type { NixosSystemName } from "./batch";
+import { FILE_READ_KINDS } from "./reads";
+import type { NixFileRead } from "./reads";
 
-export interface EvaluationReport {
+export interface EvaluationReporter {
   /** A state, which the next one replaces. */
   progress: (text: string) => void;
   /** A line that stays. */
@@ -26,8 +26,8 @@ const UNSEEN =
 /** The line of progress, such as `2 of 3 systems done; evaluated: kw1; from the cache: kc1`. */
 export function evaluationProgress(
   all: number,
-  cached: SystemName[],
-  evaluated: SystemName[],
+  cached: NixosSystemName[],
+  evaluated: NixosSystemName[],
 ): string {
   const parts = [`${cached.length + evaluated.length} of ${plural(all, "system")} done`];
   if (evaluated.length > 0) parts.push(`evaluated: ${namesOf(evaluated)}`);
@@ -36,16 +36,16 @@ export function evaluationProgress(
 }
 
 /** Lists the last few names, so that the text shows what was just done. */
-function namesOf(systems: SystemName[]): string {
+function namesOf(systems: NixosSystemName[]): string {
   const names = systems.slice(-MAX_NAMES).map(({ name }) => name);
   const more = systems.length - names.length;
   return names.join(", ") + (more > 0 ? ` and ${more} more` : "");
 }
 
 /** Explains why the cache helps little: one note for each kind of wide read, with its system. */
-export function wideReadTexts(systems: [SystemName, NixRead[] | undefined][]): string[] {
+export function wideReadTexts(systems: [NixosSystemName, NixFileRead[] | undefined][]): string[] {
   if (systems.some(([, reads]) => reads?.some(({ kind }) => kind === "all"))) return [UNSEEN];
-  const texts = new Map<NixRead["kind"], string>();
+  const texts = new Map<NixFileRead["kind"], string>();
   for (const [system, reads = []] of systems) {
     for (const read of reads) {
       const text = wideReadText(read);
@@ -57,7 +57,7 @@ export function wideReadTexts(systems: [SystemName, NixRead[] | undefined][]): s
 }
 
 /** Says which edits a wide read makes slow, and how to avoid it. Undefined for other reads. */
-function wideReadText({ kind, name }: NixRead): string | undefined {
+function wideReadText({ kind, name }: NixFileRead): string | undefined {
   const effect = (what: string): string => `so any change of the ${what} repeats the evaluation`;
   if (kind === "site") {
     return (
@@ -78,10 +78,10 @@ function wideReadText({ kind, name }: NixRead): string | undefined {
 }
 
 /** The note that says which changed reads have made the pass evaluate unchanged systems. */
-export function needlessTexts(changed: NixRead[], systems: SystemName[]): string[] {
+export function explainNeedlessEvals(changed: NixFileRead[], systems: NixosSystemName[]): string[] {
   const effect = `so the pass has evaluated systems that are unchanged (${namesOf(systems)})`;
   const file = changed.find(
-    (one) => one.isInherited && FILE_KINDS.some((kind) => kind === one.kind),
+    (one) => one.isInherited && FILE_READ_KINDS.some((kind) => kind === one.kind),
   );
   if (file !== undefined) return [`${file.name || "the top directory"} has changed, ${effect}`];
   if (!changed.some(({ name }) => name === "isDirty")) return [];

@@ -2,10 +2,10 @@
 import { cpSync, lstatSync, lutimesSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { readIfPossible } from "../base/files";
-import { encodePath } from "../site/flakePath";
-import type { SystemName } from "./batch";
-import { pathsBelow, treeAt } from "./files";
+import { tryReadFile } from "../base/files";
+import { encodeNixPath } from "../site/flakePath";
+import type { NixosSystemName } from "./batch";
+import { listPathsBelow, digestFileTree } from "./files";
 
 /** A flake can read the newest time of the files as `lastModified`, so it is always the same. */
 const MODIFIED_SECONDS = 1;
@@ -16,7 +16,7 @@ export interface SiteInput {
   /** Of all its files. */
   digest: string;
   /** What mkSite gives a system of the site. */
-  partOf: (system: SystemName) => unknown;
+  partOf: (system: NixosSystemName) => unknown;
 }
 
 const byName = z.record(z.string(), z.unknown());
@@ -26,16 +26,16 @@ const siteJson = z.looseObject({ machines: byName, hypervisors: byName });
  * Writes the site's files for Nix. Each changed file is replaced atomically, because another run
  * may read it. All get a fixed time, so that equal sites evaluate equally.
  */
-export function writeSite(directory: string, files: Record<string, string>): void {
+export function writeSiteInput(directory: string, files: Record<string, string>): void {
   mkdirSync(directory, { recursive: true });
   for (const [name, text] of Object.entries(files)) {
-    if (readIfPossible(join(directory, name)) === text) continue;
+    if (tryReadFile(join(directory, name)) === text) continue;
     // Beside the directory, since Nix hashes everything in it.
     const unfinished = `${directory}.${process.pid}`;
     writeFileSync(unfinished, text);
     renameSync(unfinished, join(directory, name));
   }
-  for (const path of [".", ...pathsBelow(directory)].map((one) => join(directory, one))) {
+  for (const path of [".", ...listPathsBelow(directory)].map((one) => join(directory, one))) {
     if (lstatSync(path).mtimeMs === MODIFIED_SECONDS * 1000) continue;
     lutimesSync(path, MODIFIED_SECONDS, MODIFIED_SECONDS);
   }
@@ -45,14 +45,14 @@ export function writeSite(directory: string, files: Record<string, string>): voi
  * Writes the site to a directory of this pass, because another run may change the shared one.
  * Returns its reference for Nix, and its content for the keys of the cache.
  */
-export function privateSite(shared: string, own: string, files: Record<string, string>): SiteInput {
+export function copySite(shared: string, own: string, files: Record<string, string>): SiteInput {
   cpSync(shared, own, { recursive: true, dereference: true });
-  writeSite(own, files);
+  writeSiteInput(own, files);
   const { machines, hypervisors, ...rest } = siteJson.parse(JSON.parse(files["site.json"] ?? ""));
   const hosts = byName.parse(JSON.parse(files["hosts.json"] ?? ""));
   return {
-    reference: `path:${encodePath(own)}`,
-    digest: treeAt(own),
+    reference: `path:${encodeNixPath(own)}`,
+    digest: digestFileTree(own),
     partOf: ({ kind, name }) =>
       kind === "machines" ? [rest, machines[name]] : [rest, hypervisors[name], hosts[name]],
   };

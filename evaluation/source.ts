@@ -2,20 +2,20 @@
 import { existsSync, mkdtempSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { basename, join, relative } from "node:path";
 import { readJson } from "../base/files";
-import { InputError, messageOf } from "../contract/errors";
-import { decodePath, encodePath } from "../site/flakePath";
-import { upward } from "../base/project";
-import { contentAt, pathsBelow, typeAt } from "./files";
+import { InputError, errorText } from "../contract/errors";
+import { decodeFlakePath, encodeNixPath } from "../site/flakePath";
+import { ancestorDirectories } from "../base/project";
+import { digestPath, listPathsBelow, fileTypeAt } from "./files";
 import {
-  lockedInputs,
-  lacksSite,
-  parseMetadata,
-  selfRevision,
+  lockedFlakeInputs,
+  lacksSiteInput,
+  parseFlakeMetadata,
+  flakeRevision,
   withoutRelativeInputs,
 } from "./metadata";
-import type { LockGraph, FlakeMetadata, SelfRevision } from "./metadata";
-import { nixCause, prefetchFlake, readFlakeMetadata } from "./nix";
-import type { NixReferences, RunShell } from "./nix";
+import type { LockGraph, FlakeMetadata, FlakeRevision } from "./metadata";
+import { nixErrorSummary, prefetchFlake, readFlakeMetadata } from "./nix";
+import type { NixFlakeRefs, RunShell } from "./nix";
 
 export interface FlakeSnapshot {
   /** The store path of the repository. An edit during the pass does not change it. */
@@ -23,13 +23,13 @@ export interface FlakeSnapshot {
   /** The flake's directory and its flake.nix, relative to `path`. */
   directory: string;
   flakeFile: string;
-  revision: SelfRevision;
+  revision: FlakeRevision;
   inputs: LockGraph;
 }
 
 interface FlakeSource {
   /** For a plain evaluation. */
-  references: NixReferences;
+  references: NixFlakeRefs;
   /** Without it nothing is cached, and `fault` says why. */
   snapshot?: FlakeSnapshot;
   fault?: string;
@@ -37,28 +37,28 @@ interface FlakeSource {
 }
 
 /** The hash in a snapshot's store path. A result that contains it changes with any file. */
-export const storeHashOf = ({ path }: FlakeSnapshot): string => basename(path).slice(0, 32);
+export const snapshotStoreHash = ({ path }: FlakeSnapshot): string => basename(path).slice(0, 32);
 
 /**
  * Asks Nix for the snapshot of a flake. Rejects only if the flake has no input `site`: the
  * evaluation reports its other faults. `scratch` is a directory that lasts for the pass.
  */
-export async function findSnapshot(
+export async function findFlakeSnapshot(
   inspect: RunShell,
-  stated: NixReferences,
+  stated: NixFlakeRefs,
   scratch: string,
 ): Promise<FlakeSource> {
   try {
     return await identify(inspect, stated, scratch).catch(async (error: unknown) => {
       // Lix rejects the entry that Nix writes for `path:./site`, and can make its own.
-      if (!/lock file contains mutable lock/.test(messageOf(error))) throw error;
+      if (!/lock file contains mutable lock/.test(errorText(error))) throw error;
       const lock = join(scratch, "flake.lock");
       writeFileSync(lock, withoutRelativeInputs(await lockFileOf(inspect, stated.flake)));
       return identify(inspect, { ...stated, lock }, scratch);
     });
   } catch (error) {
     if (error instanceof InputError) throw error;
-    const cause = nixCause(messageOf(error));
+    const cause = nixErrorSummary(errorText(error));
     const remedy = "run `nix flake lock`, and check that `nix flake prefetch` works";
     return { references: stated, fault: `Nix cannot identify the flake (${cause}); ${remedy}` };
   }
@@ -71,11 +71,11 @@ export async function findSnapshot(
  */
 async function identify(
   inspect: RunShell,
-  stated: NixReferences,
+  stated: NixFlakeRefs,
   scratch: string,
 ): Promise<FlakeSource> {
-  const found = parseMetadata(await readFlakeMetadata(inspect, stated));
-  if (lacksSite(found)) throw new InputError(withoutInput(stated.flake));
+  const found = parseFlakeMetadata(await readFlakeMetadata(inspect, stated));
+  if (lacksSiteInput(found)) throw new InputError(withoutInput(stated.flake));
   const workTree = workTreeOf(found);
   const url = workTree === undefined ? found.url : withoutRevision(found.url);
   const stored = storedTree(found);
@@ -91,8 +91,8 @@ async function identify(
     path,
     directory,
     flakeFile: join(directory, "flake.nix"),
-    revision: selfRevision({ ...found.locked, narHash: hash }),
-    inputs: lockedInputs(found, readJson(join(path, directory, "flake.lock"))),
+    revision: flakeRevision({ ...found.locked, narHash: hash }),
+    inputs: lockedFlakeInputs(found, readJson(join(path, directory, "flake.lock"))),
   };
   if (workTree === undefined || hash === narHash) return { references: stated, snapshot };
   const flake = pathReference(path, { lastModified, dir: directory });
@@ -105,19 +105,19 @@ async function identify(
  */
 function hasFilesOf(workTree: string, storePath: string): boolean {
   if (existsSync(join(workTree, ".gitmodules"))) return false;
-  return pathsBelow(storePath)
-    .filter((path) => typeAt(join(storePath, path)) !== "directory")
-    .every((path) => contentAt(join(storePath, path)) === contentAt(join(workTree, path)));
+  return listPathsBelow(storePath)
+    .filter((path) => fileTypeAt(join(storePath, path)) !== "directory")
+    .every((path) => digestPath(join(storePath, path)) === digestPath(join(workTree, path)));
 }
 
 /** Resolves the symbolic links in the reference of a local flake, because Nix refuses them. */
-export function resolveFlakeLinks(flake: string): string {
+export function resolveFlakeSymlinks(flake: string): string {
   const [, scheme, stated = "", rest = ""] =
     /^((?:path|git\+file):(?:\/\/)?)?(\/[^?#]*)(.*)$/.exec(flake) ?? [];
-  const path = scheme === undefined ? stated : decodePath(stated);
+  const path = scheme === undefined ? stated : decodeFlakePath(stated);
   if (!existsSync(path)) return flake;
   const real = realpathSync(path);
-  return (scheme === undefined ? real : scheme + encodePath(real)) + rest;
+  return (scheme === undefined ? real : scheme + encodeNixPath(real)) + rest;
 }
 
 /** Builds the flake reference `path:PATH?NAME=VALUE`, without empty parameters. */
@@ -128,7 +128,7 @@ function pathReference(
   const query = Object.entries(parameters).flatMap(([name, value = ""]) =>
     value === "" ? [] : `${name}=${encodeURIComponent(value)}`,
   );
-  return `path:${encodePath(path)}?${query.join("&")}`.replace(/\?$/, "");
+  return `path:${encodeNixPath(path)}?${query.join("&")}`.replace(/\?$/, "");
 }
 
 /** The flake's tree if it is in the store. Nix 2.35 and lazy trees add it only on request. */
@@ -144,7 +144,7 @@ function workTreeOf({ locked, resolved = locked }: FlakeMetadata): string | unde
   const path = /^file:(?:\/\/)?(\/[^?#]*)/.exec(resolved.url ?? "")?.[1];
   const isWorkTree =
     ["git", "hg"].includes(resolved.type) && !("ref" in resolved || "rev" in resolved);
-  return isWorkTree && path !== undefined ? decodePath(path) : undefined;
+  return isWorkTree && path !== undefined ? decodeFlakePath(path) : undefined;
 }
 
 /**
@@ -158,7 +158,7 @@ const withoutRevision = (url: string): string =>
 async function lockFileOf(inspect: RunShell, flake: string): Promise<string> {
   const { storePath } = await prefetchFlake(inspect, flake);
   const [path = "", query] = flake.split("?");
-  const above = path.startsWith("/") ? upward(path) : [];
+  const above = path.startsWith("/") ? ancestorDirectories(path) : [];
   const nearestWith = (name: string) => above.find((one) => existsSync(join(one, name)));
   const own = nearestWith("flake.nix");
   const root = nearestWith(".git") ?? own;

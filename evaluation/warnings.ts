@@ -12,7 +12,7 @@ const OTHER = new RegExp(
 );
 
 /** Extracts the warnings and traces of Nix code from Nix's messages, each once, for the user. */
-export function parseWarnings(stderr: string): string[] {
+export function parseNixWarnings(stderr: string): string[] {
   const found: string[] = [];
   let isOpen = false;
   for (const line of stripVTControlCharacters(stderr).split(/\r?\n/)) {
@@ -28,7 +28,7 @@ export function parseWarnings(stderr: string): string[] {
  * Merges equal warnings into one text that names their systems: `kw1, kw2: TEXT`. Nix also prints
  * NixOS's `warnings` without a name, and the user should see each only once.
  */
-export function mergeWarnings({ machines, hypervisors, warnings }: FlakeOutput): string[] {
+export function mergeNixWarnings({ machines, hypervisors, warnings }: FlakeOutput): string[] {
   const all = new Map<string, { text: string; names: string[] }>();
   const add = (text: string, names: string[]): void => {
     const known = all.get(keyOf(text));
@@ -50,7 +50,7 @@ const withWarnings = z.object({ warnings: z.array(z.string()) });
  * Selects the printed warnings that may apply to later systems too, because Nix warns only once for
  * a shared value. These are all but the system's own NixOS `warnings`.
  */
-export function shareableWarnings(system: { value: unknown; warnings: string[] }): string[] {
+export function sharedNixWarnings(system: { value: unknown; warnings: string[] }): string[] {
   const own = withWarnings.safeParse(system.value).data?.warnings.map(keyOf) ?? [];
   return system.warnings.filter((text) => !own.includes(keyOf(text)));
 }

@@ -3,29 +3,29 @@
  * it is in the tree, Flux changes what Pulumi has created, and deletes the object when it leaves
  * the tree.
  */
-import type { SeedName } from "../contract/gitops";
+import type { AddOnName } from "../contract/gitops";
 import type { SeedRelease } from "../contract/resources/seed";
 import type { GitOpsModel } from "../site/gitops/model";
-import { ageSecretOf, loginOf } from "./bootstrap/bootstrap";
-import type { Bootstrap } from "./bootstrap/bootstrap";
+import { ageSecretName, gitLoginSecretName } from "./bootstrap/bootstrap";
+import type { FluxSetup } from "./bootstrap/bootstrap";
 import {
-  AGE_SECRET,
+  AGE_SECRET_NAME,
   FLUX_NAMESPACE,
   FLUX_SYNC,
-  GITEA_ADMIN,
-  SECRETS,
-  SETTINGS,
+  GITEA_ADMIN_SECRET,
+  CLUSTER_SECRETS,
+  SETTINGS_MAP,
   rootKustomization,
 } from "./tree/pulumiObjects";
-import { at } from "./tree/json";
-import { isSame, keyOf } from "./tree/objects";
+import { dig } from "./tree/json";
+import { isSame, kubeKey } from "./tree/objects";
 import type { ObjectKey, TreeObject } from "./tree/objects";
 import { formatFault } from "./releases/fault";
-import type { Fault } from "./releases/fault";
-import { syncFaults } from "./releases/fluxInstance";
-import { isHelmRelease, namesOf } from "./releases/release";
-import type { ReadSeed } from "./seeds";
-import type { TreeContext } from "./releases/context";
+import type { TreeFault } from "./releases/fault";
+import { fluxInstanceSyncFaults } from "./releases/fluxInstance";
+import { isHelmRelease, helmReleaseNames } from "./releases/release";
+import type { ResolvedSeed } from "./seeds";
+import type { FluxTreeContext } from "./releases/context";
 
 /** The Secrets that the program creates. */
 interface MadeSecrets {
@@ -34,14 +34,14 @@ interface MadeSecrets {
 }
 
 /** Returns a message with a remedy for each object or release that would have two writers. */
-export async function conflictFaults(
-  { tree, locate }: TreeContext,
+export async function pulumiFluxConflicts(
+  { tree, locate }: FluxTreeContext,
   gitOps: GitOpsModel,
   secrets: MadeSecrets,
-  seeds: readonly ReadSeed[],
-  bootstrap?: Bootstrap,
+  seeds: readonly ResolvedSeed[],
+  bootstrap?: FluxSetup,
 ): Promise<string[]> {
-  const usual = objectsOfPulumi(gitOps.flux !== undefined, secrets, seeds);
+  const usual = pulumiOwnedKeys(gitOps.flux !== undefined, secrets, seeds);
   const made = bootstrap ? besideBootstrap(usual, bootstrap) : usual;
   // Objects without a Kustomization belong to Pulumi.
   const applied = tree.objects.filter(({ origin }) => origin.kustomization !== "");
@@ -50,16 +50,16 @@ export async function conflictFaults(
   // If there are no such releases, nothing needs to be decrypted.
   const toCompare = stated.length === 0 ? [] : applied.filter(isHelmRelease);
   const read = await Promise.all([
-    syncFaults(gitOps.flux === undefined ? [] : applied, tree.objects),
+    fluxInstanceSyncFaults(gitOps.flux === undefined ? [] : applied, tree.objects),
     ...toCompare.map((one) => releaseFaults(one, stated)),
   ]);
   return [...objects, ...read.flat()].map((fault) => formatFault(locate, fault));
 }
 
-type Seeds = readonly { name: SeedName; releases: { release: SeedRelease }[] }[];
+type Seeds = readonly { name: AddOnName; releases: { release: SeedRelease }[] }[];
 
 /** The objects that the program creates in the cluster. */
-export function objectsOfPulumi(hasFlux: boolean, secrets: MadeSecrets, seeds: Seeds): ObjectKey[] {
+export function pulumiOwnedKeys(hasFlux: boolean, secrets: MadeSecrets, seeds: Seeds): ObjectKey[] {
   return [...(hasFlux ? forFlux(secrets) : []), ...forGitea(seeds)];
 }
 
@@ -67,16 +67,16 @@ export function objectsOfPulumi(hasFlux: boolean, secrets: MadeSecrets, seeds: S
  * Flux may take over the objects of the bootstrap. It may also apply Gitea's namespace, which an
  * annotation protects.
  */
-function besideBootstrap(usual: readonly ObjectKey[], { objects, sync }: Bootstrap): ObjectKey[] {
+function besideBootstrap(usual: readonly ObjectKey[], { objects, sync }: FluxSetup): ObjectKey[] {
   const others = usual
     .filter(({ name }) => name !== FLUX_SYNC)
-    .map((own) => (own.name === AGE_SECRET ? { ...own, name: ageSecretOf(sync) } : own));
+    .map((own) => (own.name === AGE_SECRET_NAME ? { ...own, name: ageSecretName(sync) } : own));
   const all = sync
-    ? [...others, { kind: "Secret", namespace: FLUX_NAMESPACE, name: loginOf(sync) }]
+    ? [...others, { kind: "Secret", namespace: FLUX_NAMESPACE, name: gitLoginSecretName(sync) }]
     : usual;
   const isStated = (own: ObjectKey): boolean => objects.some((one) => isSame(one, own));
   return all.filter(
-    (own) => own.name === GITEA_ADMIN || !(own.kind === "Namespace" || isStated(own)),
+    (own) => own.name === GITEA_ADMIN_SECRET || !(own.kind === "Namespace" || isStated(own)),
   );
 }
 
@@ -86,11 +86,11 @@ function forFlux({ ageKey, clusterSecrets }: MadeSecrets): ObjectKey[] {
   };
   return [
     fluxKey("GitRepository", FLUX_SYNC),
-    keyOf(rootKustomization("", false)),
+    kubeKey(rootKustomization("", false)),
     fluxKey("Secret", FLUX_SYNC),
-    keyOf(SETTINGS),
-    ...(clusterSecrets === undefined ? [] : [keyOf(SECRETS)]),
-    ...(ageKey === undefined ? [] : [fluxKey("Secret", AGE_SECRET)]),
+    kubeKey(SETTINGS_MAP),
+    ...(clusterSecrets === undefined ? [] : [kubeKey(CLUSTER_SECRETS)]),
+    ...(ageKey === undefined ? [] : [fluxKey("Secret", AGE_SECRET_NAME)]),
   ];
 }
 
@@ -98,12 +98,12 @@ function forGitea(seeds: Seeds): ObjectKey[] {
   const gitea = seeds.find(({ name }) => name === "gitea");
   return (gitea?.releases ?? []).flatMap(({ release: { namespace } }) => [
     { kind: "Namespace", namespace: "", name: namespace },
-    { kind: "Secret", namespace, name: GITEA_ADMIN },
+    { kind: "Secret", namespace, name: GITEA_ADMIN_SECRET },
   ]);
 }
 
-function objectFault(object: TreeObject): Fault {
-  const mayStay = [SETTINGS, SECRETS].some((one) => isSame(keyOf(one), object));
+function objectFault(object: TreeObject): TreeFault {
+  const mayStay = [SETTINGS_MAP, CLUSTER_SECRETS].some((one) => isSame(kubeKey(one), object));
   const remedy =
     (mayStay ? "list its file in gitops.flux.bootstrap, or " : "") +
     "remove it from the tree. If Flux has applied it already, first push it with the annotation " +
@@ -112,12 +112,12 @@ function objectFault(object: TreeObject): Fault {
 }
 
 interface Stated {
-  seed: SeedName;
+  seed: AddOnName;
   release: SeedRelease;
 }
 
 /** The releases that the site defines itself, instead of the tree. */
-function statedBy({ name: seed, releases }: ReadSeed): Stated[] {
+function statedBy({ name: seed, releases }: ResolvedSeed): Stated[] {
   return releases.flatMap(({ release }) => (release.adopter ? [] : { seed, release }));
 }
 
@@ -125,11 +125,11 @@ function statedBy({ name: seed, releases }: ReadSeed): Stated[] {
  * Refuses a HelmRelease for such a release. Flux would adopt the release with another chart or
  * other values.
  */
-async function releaseFaults(object: TreeObject, stated: readonly Stated[]): Promise<Fault[]> {
+async function releaseFaults(object: TreeObject, stated: readonly Stated[]): Promise<TreeFault[]> {
   const content = (await object.read()).object;
   // It is for another cluster.
-  if (at(content, "spec", "kubeConfig") !== undefined) return [];
-  const { releaseName, namespace } = namesOf(object, content);
+  if (dig(content, "spec", "kubeConfig") !== undefined) return [];
+  const { releaseName, namespace } = helmReleaseNames(object, content);
   const same = stated.find(
     ({ release }) => release.releaseName === releaseName && release.namespace === namespace,
   );

@@ -1,17 +1,17 @@
 /** Finds what Flux could not decrypt. Recipients are plain text, so sops never runs. */
-import { ageKeyOf, isAgeKey, parseAgeIdentity } from "../contract/age";
-import { publicOf } from "../contract/guestKey";
+import { ageKeyOf, isAgePublicKey, parseAgeIdentity } from "../contract/age";
+import { derivePublicKey } from "../contract/guestKey";
 import { DOCS } from "../contract/manual";
-import { atMost, shortList } from "../contract/plural";
-import { ageSecretOf } from "./bootstrap/bootstrap";
-import type { Bootstrap } from "./bootstrap/bootstrap";
+import { capList, shortList } from "../contract/plural";
+import { ageSecretName } from "./bootstrap/bootstrap";
+import type { FluxSetup } from "./bootstrap/bootstrap";
 import { formatFault } from "./releases/fault";
-import type { Locate, Problem } from "./releases/fault";
-import { dataOf, isSame } from "./tree/objects";
+import type { Locate, ValueIssue } from "./releases/fault";
+import { dataTexts, isSame } from "./tree/objects";
 import type { TreeObject } from "./tree/objects";
 import { FLUX_NAMESPACE, FLUX_SYNC } from "./tree/pulumiObjects";
-import { PLACEHOLDER } from "./tree/sops";
-import type { Lock } from "./tree/recipients";
+import { SECRET_STUB } from "./tree/sops";
+import type { SopsLock } from "./tree/recipients";
 
 const NAMED = 20;
 const ROTATION = `${DOCS}/operations.md#the-age-key-of-the-gitops-tree`;
@@ -20,7 +20,7 @@ const ROTATION = `${DOCS}/operations.md#the-age-key-of-the-gitops-tree`;
 interface Keys {
   /** Of the stack. */
   ageKey: string | undefined;
-  bootstrap: Bootstrap | undefined;
+  bootstrap: FluxSetup | undefined;
 }
 
 interface Keyring {
@@ -31,12 +31,12 @@ interface Keyring {
   hasOthers: boolean;
 }
 
-interface Finding extends Problem {
+interface Finding extends ValueIssue {
   isCertain: boolean;
 }
 
 /** Compares the recipients of each encrypted object with the keys that Pulumi gives Flux. */
-export function checkDecryption(
+export function checkFluxCanDecrypt(
   { objects, locate }: { objects: readonly TreeObject[]; locate: Locate },
   keys: Keys,
 ): { faults: string[]; warnings: string[] } {
@@ -46,7 +46,7 @@ export function checkDecryption(
   );
   const texts = (isCertain: boolean): string[] => {
     const all = found.filter((one) => one.isCertain === isCertain);
-    return atMost(NAMED, [...new Set(all.map((one) => formatFault(locate, one)))]);
+    return capList(NAMED, [...new Set(all.map((one) => formatFault(locate, one)))]);
   };
   return { faults: texts(true), warnings: texts(false) };
 }
@@ -55,13 +55,13 @@ export function checkDecryption(
 function keyringsOf({ ageKey, bootstrap }: Keys): Map<string, Keyring> {
   const keyrings = new Map<string, Keyring>();
   const stated = (bootstrap?.objects ?? []).filter(({ kind }) => kind === "Secret");
-  const own = { kind: "Secret", namespace: FLUX_NAMESPACE, name: ageSecretOf(bootstrap?.sync) };
+  const own = { kind: "Secret", namespace: FLUX_NAMESPACE, name: ageSecretName(bootstrap?.sync) };
   if (ageKey !== undefined && !stated.some((one) => isSame(one, own))) {
     keyrings.set(`${own.namespace}/${own.name}`, keyringOf("ageKey", ageKey));
   }
   for (const { namespace, name, object } of stated) {
-    const entries = Object.entries(dataOf(object));
-    if (!entries.every(([entry, key]) => entry.endsWith(".agekey") && key !== PLACEHOLDER))
+    const entries = Object.entries(dataTexts(object));
+    if (!entries.every(([entry, key]) => entry.endsWith(".agekey") && key !== SECRET_STUB))
       continue;
     const text = entries.map(([, key]) => key).join("\n");
     keyrings.set(`${namespace}/${name}`, keyringOf(`the Secret ${name} of the bootstrap`, text));
@@ -73,7 +73,7 @@ function keyringOf(name: string, text: string): Keyring {
   const secrets = text.split("\n").flatMap((line) => parseAgeIdentity(line.trim()) ?? []);
   return {
     name,
-    recipients: secrets.map((secret) => ageKeyOf(publicOf("x25519", Buffer.from(secret)))),
+    recipients: secrets.map((secret) => ageKeyOf(derivePublicKey("x25519", Buffer.from(secret)))),
     hasOthers: /^AGE-(PLUGIN|SECRET-KEY-PQ)-/m.test(text),
   };
 }
@@ -98,10 +98,10 @@ function findingsOf(
   return [{ what, remedy: "add spec.decryption there", isCertain: false }];
 }
 
-function mismatchOf({ entry, groups, threshold }: Lock, keyring: Keyring): Finding | undefined {
+function mismatchOf({ entry, groups, threshold }: SopsLock, keyring: Keyring): Finding | undefined {
   const { name, recipients, hasOthers } = keyring;
   const mayFit = (one: string): boolean =>
-    recipients.includes(one) || (hasOthers && !isAgeKey(one));
+    recipients.includes(one) || (hasOthers && !isAgePublicKey(one));
   // The controller may have its own login for a key service.
   const closed = groups.filter(({ age, others }) =>
     age.length === 0 ? others.every((kind) => kind === "pgp") : !age.some(mayFit),

@@ -1,43 +1,43 @@
 /** Reads the GitOps tree of a site once per pass, before any resource is registered. */
 import { readdirSync } from "node:fs";
 import { join, relative } from "node:path";
-import { InputError, ifPossible } from "../contract/errors";
-import type { GitOpsModel, TreeModel } from "../site/gitops/model";
+import { InputError, unlessThrown } from "../contract/errors";
+import type { GitOpsModel, GitOpsTreeModel } from "../site/gitops/model";
 import type { Webhook } from "../contract/resources/gitSeed";
-import { readBootstrap } from "./bootstrap/bootstrap";
-import type { Bootstrap } from "./bootstrap/bootstrap";
-import { webhookIn, withGiteaValues } from "./bootstrap/gitServer";
-import { checkDecryption } from "./decryption";
-import { startWarnings } from "./bootstrap/needs";
-import type { Machines } from "./fit/facts";
-import type { Reading } from "./forecast/versions";
-import { referenceWarnings, reportedReferences, sourcePlaces } from "./references";
+import { readFluxBootstrap } from "./bootstrap/bootstrap";
+import type { FluxSetup } from "./bootstrap/bootstrap";
+import { findFluxWebhook, withGiteaValues } from "./bootstrap/gitServer";
+import { checkFluxCanDecrypt } from "./decryption";
+import { fluxStartWarnings } from "./bootstrap/needs";
+import type { SiteTopology } from "./fit/facts";
+import type { FluxTreeReading } from "./forecast/versions";
+import { brokenRefWarnings, alreadyReportedRefs, sourceRefLocator } from "./references";
 import type { Disks } from "./releases/cephDisks";
-import { ofSetting } from "./releases/fault";
-import { valueLocator } from "./releases/valuePlace";
-import { readSeeds } from "./seeds";
-import type { ReadSeed, SeedsReading } from "./seeds";
-import type { TreeContext } from "./releases/context";
-import { conflictFaults } from "./conflicts";
-import { repositoryRoot } from "./tree/artifact";
+import { settingLocator } from "./releases/fault";
+import { valueLineLocator } from "./releases/valuePlace";
+import { readSeedReleases } from "./seeds";
+import type { ResolvedSeed, SeedsWithFaults } from "./seeds";
+import type { FluxTreeContext } from "./releases/context";
+import { pulumiFluxConflicts } from "./conflicts";
+import { findGitRoot } from "./tree/artifact";
 import { CommandError } from "./tree/commands";
-import type { Programs } from "./tree/commands";
-import { isUnavailable } from "./tree/inputs";
+import type { TreePrograms } from "./tree/commands";
+import { isOfflineOrNoTool } from "./tree/inputs";
 import { withinLimits } from "./tree/kustomize";
-import { LimitError } from "./tree/limits";
-import { namespaced } from "./tree/settle";
-import { sourceKeyOf } from "./tree/sources";
-import { withTree } from "./tree/tree";
-import { assumptions, brokenBuildsText, unreadSuffix, unreadWarnings } from "./tree/unread";
-import type { Tree, Unread } from "./tree/walk";
-import { pathOf } from "./tree/build";
+import { TreeLimitError } from "./tree/limits";
+import { namespacedKey } from "./tree/settle";
+import { sourceRefKey } from "./tree/sources";
+import { withFluxTree } from "./tree/tree";
+import { assumptions, brokenBuildsText, unreadTreeSuffix, unreadTreeWarnings } from "./tree/unread";
+import type { FluxTree, Unread } from "./tree/walk";
+import { specPath } from "./tree/build";
 import { textsAt } from "./tree/json";
-import { isKustomization, isSame, keyOf } from "./tree/objects";
+import { isKustomization, isSame, kubeKey } from "./tree/objects";
 import { FLUX_NAMESPACE, FLUX_SYNC } from "./tree/pulumiObjects";
 import type { ObjectKey } from "./tree/objects";
 
 /** `siteFile` gives positions to faults. A model that a program has made has none. */
-export type StatedGitOps = GitOpsModel & { siteFile?: string | undefined; site?: Machines };
+export type GitOpsInput = GitOpsModel & { siteFile?: string | undefined; site?: SiteTopology };
 
 /** From the stack's secrets. */
 export interface GitOpsSecrets {
@@ -49,7 +49,7 @@ export interface GitOpsSecrets {
 }
 
 /** Who reads the tree: the program, or `validate`. */
-export interface Reader {
+export interface GitOpsReadOptions {
   warn: (text: string) => void;
   /** Remote bases are not fetched, and a program or a key that the machine lacks is no fault. */
   isOffline: boolean;
@@ -66,42 +66,42 @@ interface TreeRepository {
 }
 
 export interface GitOpsReading {
-  seeds: ReadSeed[];
+  seeds: ResolvedSeed[];
   /** Absent: the site has no tree. */
   repository?: TreeRepository;
   /** Paths of the repository that were read. */
   paths?: string[];
   /** As in `GitSeedArgs`. */
   notApplied?: string[] | undefined;
-  bootstrap?: (Bootstrap & { isRootInTree: boolean }) | undefined;
+  bootstrap?: (FluxSetup & { isRootInTree: boolean }) | undefined;
   webhook?: Webhook | undefined;
   /** For the forecast. */
-  reading?: Reading;
+  reading?: FluxTreeReading;
 }
 
 /**
  * Reads the tree, the bootstrap and the seeds, and warns of what Flux may not apply. Throws an
  * InputError with all faults. The provider refuses those that matter only until Flux has a release.
  */
-export async function readGitOps(
-  gitOps: StatedGitOps,
+export async function loadGitOps(
+  gitOps: GitOpsInput,
   disks: Disks,
   secrets: GitOpsSecrets,
-  programs: Programs,
-  reader: Reader,
+  programs: TreePrograms,
+  reader: GitOpsReadOptions,
 ): Promise<GitOpsReading> {
   const { warn, isOffline } = reader;
   const { tree, settings, siteFile } = gitOps;
   if (tree === undefined) {
-    const read = await readSeeds(gitOps.seeds, undefined, disks, siteFile, gitOps.site);
+    const read = await readSeedReleases(gitOps.seeds, undefined, disks, siteFile, gitOps.site);
     return { seeds: await required(read, reader) };
   }
-  const repository = repositoryOf(tree);
+  const repository = locateTreeRepository(tree);
   const { directory, path } = repository;
   const kustomize = withinLimits(programs.kustomize, isOffline);
   const guessed = isOffline ? new Set<string>() : undefined;
   const keys = { ...secrets, guessed };
-  const bootstrap = await readBootstrap(gitOps, repository, keys, { ...programs, kustomize });
+  const bootstrap = await readFluxBootstrap(gitOps, repository, keys, { ...programs, kustomize });
   const sync = bootstrap?.sync;
   const ageKey = bootstrap?.ageKey ?? secrets.ageKey;
   const wanted = bootstrap ? withGiteaValues(gitOps, sync?.source) : gitOps;
@@ -119,7 +119,7 @@ export async function readGitOps(
     ...(bootstrap && { stated: bootstrap.objects }),
     ...(sync && { root: sync.root.object }),
   };
-  const use = async (read: Tree) => {
+  const use = async (read: FluxTree) => {
     const broken = awaitsBootstrap(gitOps, repository) ? undefined : brokenBuildsText(read);
     if (broken !== undefined) throw new InputError(broken);
     const { objects } = read;
@@ -132,38 +132,40 @@ export async function readGitOps(
       others,
       isSourceUnknown: gitOps.flux === undefined && read.unread.length === 0,
       root: directory,
-      locate: valueLocator(directory, objects, ofSetting(siteFile)),
+      locate: valueLineLocator(directory, objects, settingLocator(siteFile)),
     };
     const seeds = await seedsIn(context, { ...gitOps, ...wanted }, disks);
-    const conflicts = await conflictFaults(context, gitOps, secrets, seeds.seeds, bootstrap);
+    const conflicts = await pulumiFluxConflicts(context, gitOps, secrets, seeds.seeds, bootstrap);
     // Several Kustomizations can apply the same file.
     const faults = [...new Set([...seeds.faults, ...conflicts])];
     // The remedy of a conflict may also be that of a missing source.
     const startsFlux = gitOps.flux !== undefined && conflicts.length === 0;
-    for (const text of assumptions(read, startsFlux, sourcePlaces(context))) warn(text);
-    const reported = await reportedReferences(read, wanted.seeds);
+    for (const text of assumptions(read, startsFlux, sourceRefLocator(context))) warn(text);
+    const reported = await alreadyReportedRefs(read, wanted.seeds);
     // A preview also asks the cluster: forecast/deadEnds.ts.
-    if (isOffline) for (const text of await referenceWarnings(context, reported)) warn(text);
+    if (isOffline) for (const text of await brokenRefWarnings(context, reported)) warn(text);
     const mayHaveKey = secrets.ageKey !== undefined || secrets.areUnknown === true;
-    for (const text of await startWarnings(context, gitOps, { path, bootstrap, mayHaveKey })) {
+    for (const text of await fluxStartWarnings(context, gitOps, { path, bootstrap, mayHaveKey })) {
       warn(text);
     }
     if (gitOps.flux !== undefined) {
-      const sealed = checkDecryption(context, { ageKey: secrets.ageKey, bootstrap });
+      const sealed = checkFluxCanDecrypt(context, { ageKey: secrets.ageKey, bootstrap });
       faults.push(...sealed.faults);
       for (const text of sealed.warnings) warn(text);
     }
     const paths = await pathsRead(context, path, seeds.seeds);
-    const notApplied = fluxObjectsNotApplied(read, read.root && keyOf(read.root).name);
-    const webhook = bootstrap && (await webhookIn(objects, source));
+    const notApplied = fluxObjectsNotApplied(read, read.root && kubeKey(read.root).name);
+    const webhook = bootstrap && (await findFluxWebhook(objects, source));
     const isRootInTree = objects.some((one) => sync && one !== sync.root && isSame(one, sync.root));
     return { ...seeds, faults, paths, notApplied, webhook, isRootInTree, tree: read, reported };
   };
-  const read = await withTree(directory, path, beside, use, programs).catch((error: unknown) => {
-    if (isOffline && isUnavailable(error)) throw error;
-    if (!(error instanceof CommandError || error instanceof LimitError)) throw error;
-    throw new InputError(`the GitOps tree ${directory} cannot be read: ${error.message}`);
-  });
+  const read = await withFluxTree(directory, path, beside, use, programs).catch(
+    (error: unknown) => {
+      if (isOffline && isOfflineOrNoTool(error)) throw error;
+      if (!(error instanceof CommandError || error instanceof TreeLimitError)) throw error;
+      throw new InputError(`the GitOps tree ${directory} cannot be read: ${error.message}`);
+    },
+  );
   const { paths, notApplied, webhook, isRootInTree, reported } = read;
   const stated = bootstrap && { bootstrap: { ...bootstrap, isRootInTree }, webhook };
   const reading = { ...repository, settings: beside, programs, tree: read.tree, reported };
@@ -173,31 +175,32 @@ export async function readGitOps(
 /** Whether the user installs Flux later, whose `flux bootstrap` writes the root directory. */
 function awaitsBootstrap({ flux }: GitOpsModel, { directory, path }: TreeRepository): boolean {
   return (
-    flux === undefined && (ifPossible(() => readdirSync(join(directory, path))) ?? []).length === 0
+    flux === undefined &&
+    (unlessThrown(() => readdirSync(join(directory, path))) ?? []).length === 0
   );
 }
 
 /** Reads the seeds, and names the unread parts of the tree: in the last fault, or as warnings. */
 async function seedsIn(
-  context: TreeContext,
-  { seeds, siteFile, site }: StatedGitOps,
+  context: FluxTreeContext,
+  { seeds, siteFile, site }: GitOpsInput,
   disks: Disks,
-): Promise<SeedsReading> {
+): Promise<SeedsWithFaults> {
   const { tree } = context;
   const guesses = tree.guessed?.size ?? 0;
-  const found = await readSeeds(seeds, context, disks, siteFile, site);
+  const found = await readSeedReleases(seeds, context, disks, siteFile, site);
   // A placeholder in a variable can make a Kustomization fail.
   const isDoubtful = (one: Unread): boolean => one.isUnavailable ?? (one.isFault && guesses > 0);
   const isPartial = (tree.guessed?.size ?? 0) > guesses || tree.unread.some(isDoubtful);
   const read = isPartial ? asWarnings(found) : found;
-  const last = read.faults.slice(-1).map((fault) => `${fault}${unreadSuffix(tree)}`);
-  const unread = last.length === 0 ? unreadWarnings(tree, sourcePlaces(context)) : [];
+  const last = read.faults.slice(-1).map((fault) => `${fault}${unreadTreeSuffix(tree)}`);
+  const unread = last.length === 0 ? unreadTreeWarnings(tree, sourceRefLocator(context)) : [];
   const warnings = [...unread, ...read.warnings];
   return { ...read, faults: [...read.faults.slice(0, -1), ...last], warnings };
 }
 
 /** Turns faults into warnings, for a `validate` that lacks a part of the tree or a secret. */
-function asWarnings(read: SeedsReading): SeedsReading {
+function asWarnings(read: SeedsWithFaults): SeedsWithFaults {
   const { seeds, faults, untilAdopted, warnings } = read;
   const all = [...faults, ...untilAdopted, ...read.unlessInstalled.map(({ fault }) => fault)];
   const doubts = all.map((fault) => `a preview may refuse this: ${fault}`);
@@ -213,12 +216,12 @@ function asWarnings(read: SeedsReading): SeedsReading {
   };
 }
 
-export function repositoryOf({ directory, path }: TreeModel): TreeRepository {
-  const root = repositoryRoot(directory) ?? directory;
+export function locateTreeRepository({ directory, path }: GitOpsTreeModel): TreeRepository {
+  const root = findGitRoot(directory) ?? directory;
   return { directory: root, path: relative(root, join(directory, path)) };
 }
 
-async function required(read: SeedsReading, reader: Reader): Promise<ReadSeed[]> {
+async function required(read: SeedsWithFaults, reader: GitOpsReadOptions): Promise<ResolvedSeed[]> {
   const { seeds, untilAdopted } = read;
   const faults = [...read.faults];
   for (const warning of read.warnings) reader.warn(warning);
@@ -238,18 +241,18 @@ async function required(read: SeedsReading, reader: Reader): Promise<ReadSeed[]>
 
 /** Relative to the root. `path`: the root Kustomization's path. */
 async function pathsRead(
-  { tree: { objects, unread, copied = [] } }: TreeContext,
+  { tree: { objects, unread, copied = [] } }: FluxTreeContext,
   path: string,
-  seeds: readonly ReadSeed[],
+  seeds: readonly ResolvedSeed[],
 ): Promise<string[]> {
   const skipped = unread.filter(({ isFault }) => !isFault).map((one) => one.kustomization);
   const followed = objects.filter(
-    (one) => isKustomization(one) && !skipped.includes(namespaced(one)),
+    (one) => isKustomization(one) && !skipped.includes(namespacedKey(one)),
   );
   const built = followed.map(async ({ read }) => {
     const { object } = await read();
-    if (sourceKeyOf(object).kind !== "GitRepository") return [];
-    const directory = pathOf(object);
+    if (sourceRefKey(object).kind !== "GitRepository") return [];
+    const directory = specPath(object);
     return [directory, ...textsAt(object, "spec", "components").map((one) => join(directory, one))];
   });
   const ofCharts = seeds.flatMap(({ releases }) => releases.flatMap(({ paths }) => paths ?? []));
@@ -302,7 +305,7 @@ const FLUX_OBJECTS: readonly FluxObject[] = [
  * delete it before the other one applies it.
  */
 export function fluxObjectsNotApplied(
-  { objects, excluded, unread }: Tree,
+  { objects, excluded, unread }: FluxTree,
   rootName = FLUX_SYNC,
 ): string[] | undefined {
   const root = `${FLUX_NAMESPACE}/${rootName}`;

@@ -4,19 +4,19 @@
  * `validate` warns if it has read the whole tree. A preview asks the cluster: forecast/deadEnds.ts.
  */
 import { plural } from "../contract/plural";
-import type { SeedModel } from "../site/gitops/model";
+import type { AddOnModel } from "../site/gitops/model";
 import { formatFault } from "./releases/fault";
 import type { Locate } from "./releases/fault";
-import type { TreeContext } from "./releases/context";
-import { isMap, isTrueAt, listAt, atPath, textAt } from "./tree/json";
+import type { FluxTreeContext } from "./releases/context";
+import { isJsonMap, isTrueAt, listAt, digPath, textAt } from "./tree/json";
 import type { JsonMap } from "./tree/json";
-import { FLUX_GROUPS, groupOf, isKustomization, isSame, keyOf, shown } from "./tree/objects";
+import { FLUX_GROUPS, apiGroup, isKustomization, isSame, kubeKey, shown } from "./tree/objects";
 import type { ObjectKey, TreeObject } from "./tree/objects";
 import { isResourceSet } from "./tree/resourceSet";
-import { namespaced, plainObjects } from "./tree/settle";
-import { sourceKeyOf } from "./tree/sources";
+import { namespacedKey, plainObjects } from "./tree/settle";
+import { sourceRefKey } from "./tree/sources";
 import type { PlaceOf } from "./tree/unread";
-import type { Tree } from "./tree/walk";
+import type { FluxTree } from "./tree/walk";
 
 /** One removed source can break every release. */
 const MAX_WARNINGS = 10;
@@ -36,8 +36,8 @@ const FIELDS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** The references of an object that Flux must resolve before it can act. */
-export function referencesOf(object: JsonMap): Omit<Reference, "from">[] {
-  const { kind, namespace } = keyOf(object);
+export function fluxReferences(object: JsonMap): Omit<Reference, "from">[] {
+  const { kind, namespace } = kubeKey(object);
   if (isTrueAt(object, "spec", "suspend")) return [];
   const paths = (FIELDS[kind] ?? []).flatMap((field) => {
     const path = ["spec", ...field.split(".")];
@@ -46,8 +46,8 @@ export function referencesOf(object: JsonMap): Omit<Reference, "from">[] {
     return listAt(object, ...list).map((_, index) => [...list, String(index)]);
   });
   return paths.flatMap((path) => {
-    const entry = atPath(object, path);
-    if (!isMap(entry) || isTrueAt(entry, "optional")) return [];
+    const entry = digPath(object, path);
+    if (!isJsonMap(entry) || isTrueAt(entry, "optional")) return [];
     const to = {
       // A dependency has the kind of the object.
       kind: textAt(entry, "kind") || kind,
@@ -60,15 +60,15 @@ export function referencesOf(object: JsonMap): Omit<Reference, "from">[] {
 }
 
 /** The references to objects that the tree neither has nor generates. Nothing is decrypted. */
-export async function openReferences(tree: Tree): Promise<Reference[]> {
+export async function unresolvedFluxRefs(tree: FluxTree): Promise<Reference[]> {
   const groups: readonly string[] = Object.values(FLUX_GROUPS);
   const mayExist = await madeBy(tree);
   const open: Reference[] = [];
-  const referring = tree.objects.filter((one) => groups.includes(groupOf(one)));
+  const referring = tree.objects.filter((one) => groups.includes(apiGroup(one)));
   for (const { one: from, object } of await plainObjects(referring)) {
     const { redacted } = await from.read();
-    const plain = referencesOf({ ...object, spec: redacted["spec"] ?? {} });
-    for (const { path, to } of referencesOf(object)) {
+    const plain = fluxReferences({ ...object, spec: redacted["spec"] ?? {} });
+    for (const { path, to } of fluxReferences(object)) {
       // A name from a secret is not shown, and may be a placeholder.
       const isPlain = plain.some((other) => isSame(other.to, to));
       if (isPlain && !mayExist(to)) open.push({ from, path, to });
@@ -78,8 +78,8 @@ export async function openReferences(tree: Tree): Promise<Reference[]> {
 }
 
 /** Tells whether the tree, the start of Flux or a generator in the tree may make an object. */
-async function madeBy({ objects, root = {} }: Tree): Promise<(key: ObjectKey) => boolean> {
-  const known = new Set([...objects, keyOf(root), sourceKeyOf(root)].map(shown));
+async function madeBy({ objects, root = {} }: FluxTree): Promise<(key: ObjectKey) => boolean> {
+  const known = new Set([...objects, kubeKey(root), sourceRefKey(root)].map(shown));
   const sets = await plainObjects(objects.filter(isResourceSet));
   const templates = sets.map(({ object }) => JSON.stringify(object)).join();
   const hasGenerator = objects.some(({ kind }) => kind === "ArtifactGenerator");
@@ -95,28 +95,28 @@ const isDependency = ({ path }: Reference): boolean => path[1] === "dependsOn";
  * The open references that other checks report: the source of a Kustomization, which the reader
  * needs, and the chart and the values of a release that a seed installs.
  */
-export async function reportedReferences(
-  tree: Tree,
-  seeds: readonly SeedModel[],
+export async function alreadyReportedRefs(
+  tree: FluxTree,
+  seeds: readonly AddOnModel[],
 ): Promise<Reference[]> {
   const seeded = seeds.flatMap(({ helmReleases }) => helmReleases);
   const isSeeded = (one: TreeObject): boolean =>
     seeded.some((key) => isSame(one, { ...key, kind: "HelmRelease" }));
-  return (await openReferences(tree)).filter(
+  return (await unresolvedFluxRefs(tree)).filter(
     (one) => !isDependency(one) && (isKustomization(one.from) || isSeeded(one.from)),
   );
 }
 
-export const isAmong = (all: readonly Reference[], { from, to }: Reference): boolean =>
+export const includesFluxRef = (all: readonly Reference[], { from, to }: Reference): boolean =>
   all.some((other) => isSame(other.from, from) && isSame(other.to, to));
 
 /** Warns of references that the tree cannot resolve. Empty if a part of it was not read. */
-export async function referenceWarnings(
+export async function brokenRefWarnings(
   {
     tree,
     locate,
     isSourceUnknown = false,
-  }: Pick<TreeContext, "tree" | "locate" | "isSourceUnknown">,
+  }: Pick<FluxTreeContext, "tree" | "locate" | "isSourceUnknown">,
   reported: readonly Reference[],
 ): Promise<string[]> {
   if (tree.unread.length > 0) return [];
@@ -126,16 +126,16 @@ export async function referenceWarnings(
     (tree.assumed !== undefined && isSame(to, tree.assumed)) ||
     // The user starts Flux, with a source of any name.
     (isSourceUnknown && to.kind === "GitRepository");
-  const open = await openReferences(tree);
-  const broken = open.filter((one) => !mayBeElsewhere(one) && !isAmong(reported, one));
-  return formatReferences(
+  const open = await unresolvedFluxRefs(tree);
+  const broken = open.filter((one) => !mayBeElsewhere(one) && !includesFluxRef(reported, one));
+  return formatBrokenRefs(
     locate,
     broken.map((one) => ({ ...one, absence: "the tree does not have" })),
   );
 }
 
 /** Writes the first few warnings. `absence` ends the sentence `it depends on X, which ...`. */
-export function formatReferences(
+export function formatBrokenRefs(
   locate: Locate,
   all: readonly (Reference & { absence: string })[],
 ): string[] {
@@ -154,18 +154,18 @@ export function formatReferences(
 }
 
 /** Returns a function that finds FILE:LINE of the first Kustomization that names a source. */
-export function sourcePlaces({ tree, locate }: TreeContext): PlaceOf {
+export function sourceRefLocator({ tree, locate }: FluxTreeContext): PlaceOf {
   return (source) => {
     const labels = [
       ...tree.unread.flatMap(({ kustomization, missing }) =>
         missing !== undefined && isSame(missing, source) ? kustomization : [],
       ),
       ...[...(tree.builds ?? [])].flatMap(([label, { kustomization }]) =>
-        isSame(sourceKeyOf(kustomization.object), source) ? label : [],
+        isSame(sourceRefKey(kustomization.object), source) ? label : [],
       ),
     ];
     const first = tree.objects.find(
-      (one) => isKustomization(one) && labels.includes(namespaced(one)),
+      (one) => isKustomization(one) && labels.includes(namespacedKey(one)),
     );
     return first && locate(first, "spec", "sourceRef", "name");
   };

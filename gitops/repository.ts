@@ -3,11 +3,11 @@ import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { InputError } from "../contract/errors";
 import { gitCommand } from "../base/git";
-import { upward } from "../base/project";
-import { KUSTOMIZATION_FILES, repositoryRoot } from "./tree/artifact";
+import { ancestorDirectories } from "../base/project";
+import { KUSTOMIZATION_FILES, findGitRoot } from "./tree/artifact";
 import { runCommand } from "./tree/commands";
 
-export interface SiteRepository {
+export interface GitCheckoutState {
   commit: string;
   /** The hash of the commit's tree. Commits with the same content have the same hash. */
   content: string;
@@ -17,26 +17,26 @@ export interface SiteRepository {
   readSubmodule?: string;
 }
 
-export const DETACHED = "its HEAD is detached: check out a branch";
+export const DETACHED_HEAD_TEXT = "its HEAD is detached: check out a branch";
 
 /** Reads the commit of a checkout, and why it cannot be pushed to the branch `followed`. */
-export async function inspectRepository(
+export async function inspectGitCheckout(
   directory: string,
   paths: readonly string[] = [],
   followed?: string,
-): Promise<SiteRepository> {
-  const git = runner(directory);
+): Promise<GitCheckoutState> {
+  const git = gitRunner(directory);
   const [named, links] = await Promise.all([
     withNamed(git, paths),
     // The next commands report a repository without a commit.
-    linksOf(directory, "HEAD").catch(() => []),
+    listSubmoduleLinks(directory, "HEAD").catch(() => []),
   ]);
   const submodules = links
     .map(({ path }) => path)
     .filter(
       (path) =>
         named.some((one) => !isAbove(relative(path, one))) ||
-        isScannedButEmpty(repositoryRoot(directory) ?? directory, path, paths),
+        isScannedButEmpty(findGitRoot(directory) ?? directory, path, paths),
     );
   // Git reports a change in a submodule only for the submodule's own path.
   const read = [...named, ...submodules].map((path) => `:(top,literal)${path}`);
@@ -61,7 +61,7 @@ export async function inspectRepository(
     ...(readSubmodule !== undefined && { readSubmodule }),
     faults: [
       ...(changed === "" ? [] : [`it has uncommitted changes (${first.trim()}): commit them`]),
-      ...(branch === "" ? [DETACHED] : []),
+      ...(branch === "" ? [DETACHED_HEAD_TEXT] : []),
       ...otherBranch(branch, followed),
       ...(shallow === "true"
         ? ["it is a shallow clone: git fetch --unshallow, or fetch-depth: 0 of actions/checkout"]
@@ -78,7 +78,7 @@ export async function inspectRepository(
 function isScannedButEmpty(root: string, submodule: string, paths: readonly string[]): boolean {
   const has = (...parts: string[]): boolean => existsSync(join(root, ...parts));
   if (has(submodule, ".git")) return false;
-  for (const directory of upward(dirname(submodule))) {
+  for (const directory of ancestorDirectories(dirname(submodule))) {
     if (KUSTOMIZATION_FILES.some((name) => has(directory, name))) return false;
     if (paths.some((one) => relative(one, directory) === "")) return true;
   }
@@ -129,7 +129,7 @@ async function withNamed(git: Git, paths: readonly string[]): Promise<string[]> 
 
 const isAbove = (path: string): boolean => path.split("/")[0] === "..";
 
-export function runner(directory: string): Git {
+export function gitRunner(directory: string): Git {
   return async (...args) => {
     const command = gitCommand(directory, args);
     return (await runCommand(...command, { environment: { LC_ALL: "C" } })).trimEnd();
@@ -151,8 +151,8 @@ interface Link {
 }
 
 /** The submodules of a commit, without theirs. `checkout`: a directory of its repository. */
-export async function linksOf(checkout: string, commit: string): Promise<Link[]> {
-  const listed = await runner(checkout)("ls-tree", "-r", "-z", "--full-tree", commit);
+export async function listSubmoduleLinks(checkout: string, commit: string): Promise<Link[]> {
+  const listed = await gitRunner(checkout)("ls-tree", "-r", "-z", "--full-tree", commit);
   return listed.split("\0").flatMap((entry) => {
     const [, id, path] = /^160000 commit (\S+)\t(.+)$/s.exec(entry) ?? [];
     return id === undefined || path === undefined ? [] : [{ path, commit: id }];

@@ -1,42 +1,42 @@
 /** Reads the releases of all seeds, from the tree or from the site. */
 import { chartName } from "../contract/gitops";
-import type { SeedChart, SeedName } from "../contract/gitops";
+import type { SeedChart, AddOnName } from "../contract/gitops";
 import { DOCS } from "../contract/manual";
 import type { SeedRelease } from "../contract/resources/seed";
-import type { NamespacedName, ReleaseModel, SeedModel } from "../site/gitops/model";
+import type { NamespacedName, HelmReleaseModel, AddOnModel } from "../site/gitops/model";
 import type { Path } from "../site/parse/issues";
-import type { Machines, Placed } from "./fit/facts";
-import { fitWarnings } from "./fit/warnings";
-import { at, isMap, merged, sortedJson } from "./tree/json";
+import type { SiteTopology, Placed } from "./fit/facts";
+import { siteFitWarnings } from "./fit/warnings";
+import { dig, isJsonMap, helmMerge, sortedJson } from "./tree/json";
 import type { Json, JsonMap } from "./tree/json";
 import { shown } from "./tree/objects";
 import type { TreeObject } from "./tree/objects";
-import { namespaced, plainObjects } from "./tree/settle";
-import { unlessUnread } from "./tree/unread";
+import { namespacedKey, plainObjects } from "./tree/settle";
+import { unreadTreeCaveat } from "./tree/unread";
 import { cephMisfits } from "./releases/ceph/fit";
-import { diskFaults, osdsOf } from "./releases/cephDisks";
+import { cephDiskFaults, expectedOsdCount } from "./releases/cephDisks";
 import type { Disks } from "./releases/cephDisks";
-import type { TreeContext } from "./releases/context";
-import { NOT_IN_TREE, formatFault, inSite, locator } from "./releases/fault";
-import type { Say } from "./releases/fault";
-import { chartNameOf } from "./releases/fluxInstance";
+import type { FluxTreeContext } from "./releases/context";
+import { NOT_IN_TREE_TEXT, formatFault, siteFormatter, manifestLocator } from "./releases/fault";
+import type { FaultFormatter } from "./releases/fault";
+import { lookUpChartName } from "./releases/fluxInstance";
 import { foreignFaults } from "./releases/foreignValues";
-import type { Network } from "./releases/foreignValues";
-import { k0sFaults, needsDriversChart, stalePods } from "./releases/k0sValues";
-import { isHelmRelease, readRelease } from "./releases/release";
-import type { ReadRelease } from "./releases/release";
+import type { SeedNetwork } from "./releases/foreignValues";
+import { k0sFaults, needsCsiDriversChart, ciliumRolloutFaults } from "./releases/k0sValues";
+import { isHelmRelease, readHelmRelease } from "./releases/release";
+import type { ParsedRelease } from "./releases/release";
 
 /** A seed whose releases are known, in the order in which they are installed. */
-export interface ReadSeed {
-  name: SeedName;
-  releases: ReadRelease[];
+export interface ResolvedSeed {
+  name: AddOnName;
+  releases: ParsedRelease[];
   timeoutSeconds: number;
   osds?: number;
   node?: string;
 }
 
-export interface SeedsReading {
-  seeds: ReadSeed[];
+export interface SeedsWithFaults {
+  seeds: ResolvedSeed[];
   /** Each of these faults prevents all seeds. */
   faults: string[];
   /** Faults of releases. The provider refuses these releases until Flux manages them. */
@@ -48,21 +48,22 @@ export interface SeedsReading {
 }
 
 /** Reads and checks the releases of each seed. Without `context`, the site has no tree. */
-export async function readSeeds(
-  seeds: readonly SeedModel[],
-  context: TreeContext | undefined,
+export async function readSeedReleases(
+  seeds: readonly AddOnModel[],
+  context: FluxTreeContext | undefined,
   disks: Disks,
   siteFile?: string,
-  site?: Machines,
-): Promise<SeedsReading> {
+  site?: SiteTopology,
+): Promise<SeedsWithFaults> {
   const faults: string[] = [];
   const warnings: string[] = [];
-  const read: ReadSeed[] = [];
+  const read: ResolvedSeed[] = [];
   const results: Result[] = [];
-  const unlessInstalled: SeedsReading["unlessInstalled"] = [];
+  const unlessInstalled: SeedsWithFaults["unlessInstalled"] = [];
   for (const { helmReleases, releases, firstValues = {}, network, ...seed } of seeds) {
     const key = `gitops.seeds.${seed.name}`;
-    const below = (...path: Path): Say => inSite(siteFile, ["gitops", "seeds", seed.name, ...path]);
+    const below = (...path: Path): FaultFormatter =>
+      siteFormatter(siteFile, ["gitops", "seeds", seed.name, ...path]);
     const stated = releases.map((one) => {
       const place = one.index === undefined ? [] : ["releases", one.index];
       return fromSite(below(...place, "values"), one, disks, network);
@@ -73,7 +74,7 @@ export async function readSeeds(
         const name = `${wanted.namespace}/${wanted.name}`;
         const first = jsonOf(firstValues[name]);
         const said = below("firstValues", ...(helmReleases.length > 1 ? [name] : []));
-        return isMap(first) ? withOverrides(result, said, first, disks, network) : result;
+        return isJsonMap(first) ? withOverrides(result, said, first, disks, network) : result;
       }),
     );
     const all = [...stated, ...found];
@@ -88,13 +89,14 @@ export async function readSeeds(
     const osds = seed.osds ?? (seed.name === "rookCeph" ? osdsOfRook(known, disks) : undefined);
     read.push({ ...seed, ...(osds !== undefined && { osds }), releases: known });
   }
-  const ofRange = inSite(siteFile, ["cluster", "loadBalancer"]);
-  if (site) warnings.push(...(await fitWarnings(site, results.flatMap(placed), ofRange, context)));
+  const ofRange = siteFormatter(siteFile, ["cluster", "loadBalancer"]);
+  if (site)
+    warnings.push(...(await siteFitWarnings(site, results.flatMap(placed), ofRange, context)));
   return { seeds: read, faults, untilAdopted: sharedFaults(read), warnings, unlessInstalled };
 }
 
 /** Gives all faults to each adopter that has some, so that the first refusal shows all of them. */
-function sharedFaults(seeds: readonly ReadSeed[]): string[] {
+function sharedFaults(seeds: readonly ResolvedSeed[]): string[] {
   const releases = seeds.flatMap((seed) => seed.releases);
   const adopters = releases.flatMap(({ release }) => release.adopter ?? []);
   const all = adopters.flatMap(({ faults }) => faults ?? []);
@@ -104,11 +106,11 @@ function sharedFaults(seeds: readonly ReadSeed[]): string[] {
 
 /** `release` is absent if it is unknown which one it is. */
 interface Result {
-  release?: ReadRelease;
+  release?: ParsedRelease;
   faults: string[];
   warnings: string[];
   /** Adds the place to a fault of its values. Absent if they may be incomplete. */
-  said?: Say;
+  said?: FaultFormatter;
   /** Only with `said`. */
   helmRelease?: TreeObject;
 }
@@ -133,7 +135,7 @@ function misfitsOf({ release: read, said }: Result, disks: Disks, needsAllOsds: 
   const { chart, namespace, releaseName } = read.release;
   const values = valuesOf(read);
   // Wrong disks have their own faults.
-  if (diskFaults(values, disks).length > 0) return [];
+  if (cephDiskFaults(values, disks).length > 0) return [];
   return cephMisfits(chart, values, disks, needsAllOsds).map((one) => ({
     release: `Helm release ${namespace}/${releaseName}`,
     fault: said(one),
@@ -145,9 +147,9 @@ function misfitsOf({ release: read, said }: Result, disks: Disks, needsAllOsds: 
  * The number of OSDs for Rook. The last release of the seed is the one with the CephCluster, if
  * there is one.
  */
-function osdsOfRook(releases: readonly ReadRelease[], disks: Disks): number | undefined {
+function osdsOfRook(releases: readonly ParsedRelease[], disks: Disks): number | undefined {
   const last = releases.at(-1);
-  return last && osdsOf(chartName(last.release.chart), valuesOf(last), disks);
+  return last && expectedOsdCount(chartName(last.release.chart), valuesOf(last), disks);
 }
 
 /**
@@ -157,16 +159,16 @@ function osdsOfRook(releases: readonly ReadRelease[], disks: Disks): number | un
  */
 async function missingDrivers(
   key: string,
-  releases: readonly ReadRelease[],
+  releases: readonly ParsedRelease[],
   objects: readonly TreeObject[] = [],
 ): Promise<string[]> {
-  const rook = releases.find((one) => needsDriversChart(one.release.chart, valuesOf(one)));
+  const rook = releases.find((one) => needsCsiDriversChart(one.release.chart, valuesOf(one)));
   const isSeeded = releases.some(({ release }) => chartName(release.chart) === "ceph-csi-drivers");
   if (rook === undefined || isSeeded || objects.some(({ name }) => name.includes("ceph-csi"))) {
     return [];
   }
   for (const { one, object } of await plainObjects(objects.filter(isHelmRelease))) {
-    if ((await chartNameOf(one, object, objects)) === "ceph-csi-drivers") return [];
+    if ((await lookUpChartName(one, object, objects)) === "ceph-csi-drivers") return [];
   }
   return [
     `${key}: rook-ceph ${rook.release.chart.version} has no CSI drivers, so pods get no volumes ` +
@@ -175,17 +177,17 @@ async function missingDrivers(
 }
 
 /** The values of a release with its overrides, as Helm gets them. */
-function valuesOf({ release: { values, overrides = "{}" } }: ReadRelease): JsonMap {
+function valuesOf({ release: { values, overrides = "{}" } }: ParsedRelease): JsonMap {
   const parts = [values, overrides].map((text): unknown => JSON.parse(text));
-  return parts.filter(isMap).reduce(merged, {});
+  return parts.filter(isJsonMap).reduce(helmMerge, {});
 }
 
 /** Checks a release that the site states: only its own values, since the add-on sets the rest. */
 function fromSite(
-  said: Say,
-  stated: ReleaseModel,
+  said: FaultFormatter,
+  stated: HelmReleaseModel,
   disks: Disks,
-  network: Network | undefined,
+  network: SeedNetwork | undefined,
 ): Result {
   const release = statedRelease(stated);
   const values = valuesOf(release);
@@ -198,10 +200,10 @@ function fromSite(
 /** Adds and checks `first`: the site's values for the time before Flux has the release. */
 function withOverrides(
   result: Result,
-  said: Say,
+  said: FaultFormatter,
   first: JsonMap,
   disks: Disks,
-  network: Network | undefined,
+  network: SeedNetwork | undefined,
 ): Result {
   const { release: read, said: inTree } = result;
   if (read === undefined) return result;
@@ -217,25 +219,27 @@ function withOverrides(
 
 /** Whether these values set the path. Helm merges maps; any other value replaces all below it. */
 function decides(value: Json | undefined, [key, ...rest]: readonly string[]): boolean {
-  return key !== undefined && isMap(value) ? decides(at(value, key), rest) : value !== undefined;
+  return key !== undefined && isJsonMap(value)
+    ? decides(dig(value, key), rest)
+    : value !== undefined;
 }
 
 function checkStated(
-  said: Say,
+  said: FaultFormatter,
   chart: SeedChart,
   values: JsonMap,
   disks: Disks,
-  network: Network | undefined,
+  network: SeedNetwork | undefined,
 ): Result {
   return {
     said,
-    faults: diskFaults(values, disks).map(said),
+    faults: cephDiskFaults(values, disks).map(said),
     warnings: foreignFaults(chartName(chart), values, network).map(said),
   };
 }
 
 /** A release that Pulumi always manages, because there is no HelmRelease for it. */
-function statedRelease(stated: ReleaseModel): ReadRelease {
+function statedRelease(stated: HelmReleaseModel): ParsedRelease {
   const { namespace, releaseName, values } = stated;
   const release: SeedRelease = {
     releaseName,
@@ -247,7 +251,7 @@ function statedRelease(stated: ReleaseModel): ReadRelease {
   return { release, isSecret: false, dependsOn: [] };
 }
 
-function statedChart({ chart: { repository, name, version } }: ReleaseModel): SeedChart {
+function statedChart({ chart: { repository, name, version } }: HelmReleaseModel): SeedChart {
   return repository.startsWith("oci://")
     ? { kind: "oci", url: `${repository.replace(/\/+$/, "")}/${name}`, version }
     : { kind: "repository", url: repository, name, version };
@@ -265,25 +269,25 @@ function jsonOf(value: unknown): Json {
 }
 
 async function fromTree(
-  context: TreeContext | undefined,
+  context: FluxTreeContext | undefined,
   key: string,
   { namespace, name }: NamespacedName,
   disks: Disks,
-  network: Network | undefined,
+  network: SeedNetwork | undefined,
 ): Promise<Result> {
   if (context === undefined) throw new Error(`${key} has a HelmRelease, and the site no tree`);
   const { tree, locate } = context;
   const all = tree.objects.filter(isHelmRelease);
   const found = all.find((one) => one.namespace === namespace && one.name === name);
   if (found === undefined) {
-    const has = all.map(namespaced).join(", ") || "none";
+    const has = all.map(namespacedKey).join(", ") || "none";
     const what = `the tree has no HelmRelease ${namespace}/${name}; it has ${has}`;
     return { faults: [`${key}: ${what}`], warnings: [] };
   }
-  const { read, said, ...more } = await readRelease(context, locate, found);
+  const { read, said, ...more } = await readHelmRelease(context, locate, found);
   const faults = more.faults.map(({ what, ...fault }) => {
-    const doubt = what.endsWith(NOT_IN_TREE) ? unlessUnread(tree.unread) : "";
-    return formatFault(locator(context.root), { ...fault, what: `${what}${doubt}` });
+    const doubt = what.endsWith(NOT_IN_TREE_TEXT) ? unreadTreeCaveat(tree.unread) : "";
+    return formatFault(manifestLocator(context.root), { ...fault, what: `${what}${doubt}` });
   });
   if (read === undefined) return { faults, warnings: [] };
   // Its values may be incomplete.
@@ -292,11 +296,11 @@ async function fromTree(
   return {
     said,
     helmRelease: found,
-    release: refusedFor(read, diskFaults(values, disks).map(said)),
+    release: refusedFor(read, cephDiskFaults(values, disks).map(said)),
     faults: [],
     warnings: [
       ...k0sFaults(read.release.chart, values, network),
-      ...stalePods(read.release.chart, values),
+      ...ciliumRolloutFaults(read.release.chart, values),
     ].map(said),
   };
 }
@@ -305,20 +309,20 @@ async function fromTree(
  * Passes the faults to the provider. Only the provider knows whether Flux already manages the
  * release. If so, the faults no longer matter to Pulumi.
  */
-function refusedFor(read: ReadRelease, faults: string[]): ReadRelease {
+function refusedFor(read: ParsedRelease, faults: string[]): ParsedRelease {
   const { adopter } = read.release;
   if (adopter === undefined || faults.length === 0) return read;
   return { ...read, release: { ...read.release, adopter: { ...adopter, faults } } };
 }
 
 /** Puts each release after its dependencies in the same seed, and else keeps the site's order. */
-function inOrder(releases: readonly ReadRelease[]): ReadRelease[] {
-  const ordered: ReadRelease[] = [];
-  const place = (one: ReadRelease, above: readonly ReadRelease[]): void => {
+function inOrder(releases: readonly ParsedRelease[]): ParsedRelease[] {
+  const ordered: ParsedRelease[] = [];
+  const place = (one: ParsedRelease, above: readonly ParsedRelease[]): void => {
     if (ordered.includes(one) || above.includes(one)) return;
     for (const other of releases) {
       const { adopter } = other.release;
-      if (adopter && one.dependsOn.includes(namespaced(adopter))) place(other, [...above, one]);
+      if (adopter && one.dependsOn.includes(namespacedKey(adopter))) place(other, [...above, one]);
     }
     ordered.push(one);
   };

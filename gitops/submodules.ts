@@ -5,13 +5,13 @@
  */
 import { existsSync } from "node:fs";
 import { join, posix } from "node:path";
-import { REPOSITORY } from "../contract/gitops";
-import type { Submodule } from "../contract/resources/gitSeed";
+import { REPO_PATTERN } from "../contract/gitops";
+import type { PushedSubmodule } from "../contract/resources/gitSeed";
 import { shownPath } from "../base/project";
-import { linksOf, runner } from "./repository";
+import { listSubmoduleLinks, gitRunner } from "./repository";
 
 /** How Flux reads the repository. */
-export interface Reading {
+export interface FluxGiteaAccess {
   /** OWNER/NAME in Gitea. */
   repository: string;
   /** SERVICE.NAMESPACE of Gitea. */
@@ -19,8 +19,8 @@ export interface Reading {
   hasLogin: boolean;
 }
 
-export interface Submodules {
-  submodules: Submodule[];
+export interface CheckedSubmodules {
+  submodules: PushedSubmodule[];
   /** Why Flux could not read them, each with its remedy. */
   faults: string[];
   warnings: string[];
@@ -30,7 +30,7 @@ export interface Submodules {
 async function urlsOf(checkout: string, commit: string): Promise<Map<string, string>> {
   const blob = ["--blob", `${commit}:.gitmodules`];
   // Git fails without the file.
-  const listed = await runner(checkout)("config", ...blob, "--null", "--list").catch(() => "");
+  const listed = await gitRunner(checkout)("config", ...blob, "--null", "--list").catch(() => "");
   const entries = listed.split("\0").map((entry) => entry.split(/\n(.*)/s));
   const values = new Map(entries.map(([key = "", value = ""]) => [key, value]));
   const paths = [...values].filter(([key]) => key.endsWith(".path"));
@@ -41,18 +41,18 @@ async function urlsOf(checkout: string, commit: string): Promise<Map<string, str
 export async function readSubmodules(
   root: string,
   commit: string,
-  reading: Reading,
-): Promise<Submodules> {
-  const all: Submodules = { submodules: [], faults: [], warnings: [] };
-  const visit = async (parent: Submodule): Promise<void> => {
+  reading: FluxGiteaAccess,
+): Promise<CheckedSubmodules> {
+  const all: CheckedSubmodules = { submodules: [], faults: [], warnings: [] };
+  const visit = async (parent: PushedSubmodule): Promise<void> => {
     const checkout = join(root, parent.path);
     const urls = await urlsOf(checkout, parent.commit);
-    for (const link of await linksOf(checkout, parent.commit)) {
+    for (const link of await listSubmoduleLinks(checkout, parent.commit)) {
       const url = urls.get(link.path);
       // Flux skips a link that .gitmodules does not name.
       if (url === undefined) continue;
       const path = join(parent.path, link.path);
-      const { repository, fault, warning } = placeOf(url, parent.repository, reading);
+      const { repository, fault, warning } = mapSubmoduleToGitea(url, parent.repository, reading);
       const file = shownPath(join(checkout, ".gitmodules"));
       const edit = `set its url in ${file} to ../${nameIn(url)}.git`;
       if (fault !== undefined) all.faults.push(`the submodule ${path} ${fault}: ${edit}`);
@@ -72,7 +72,7 @@ export async function readSubmodules(
 
 /** Why the commit cannot be pushed from this checkout. */
 async function lackOf(checkout: string, commit: string): Promise<string | undefined> {
-  const git = runner(checkout);
+  const git = gitRunner(checkout);
   const has = (): Promise<boolean> =>
     git("cat-file", "-e", `${commit}^{commit}`).then(
       () => true,
@@ -99,11 +99,15 @@ interface Place {
 }
 
 /** Where a submodule is pushed, and whether Flux finds it there. Pure. */
-export function placeOf(url: string, parent: string, { service, hasLogin }: Reading): Place {
+export function mapSubmoduleToGitea(
+  url: string,
+  parent: string,
+  { service, hasLogin }: FluxGiteaAccess,
+): Place {
   const beside = `${posix.dirname(parent)}/${nameIn(url)}`;
   const inGitea = (path: string): Place => {
     const repository = path.replace(/^\/|(\.git)?\/*$/g, "");
-    if (REPOSITORY.test(repository)) return { repository };
+    if (REPO_PATTERN.test(repository)) return { repository };
     return { repository: beside, fault: "has a URL that is no OWNER/NAME in Gitea" };
   };
   if (/^\.\.?\//.test(url)) return inGitea(posix.join(`/${parent}.git`, url));

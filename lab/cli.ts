@@ -2,7 +2,7 @@
 import "../base/compileCache";
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
-import { messageOf } from "../contract/errors";
+import { errorText } from "../contract/errors";
 import { handOver, run } from "../support/command";
 import { ensureDirectories } from "./stack/environment";
 import { awaitAddOn, awaitEngine, awaitK0s, beginBuilds, stopBuilds } from "./install/background";
@@ -202,7 +202,7 @@ dispatch(process.argv.slice(2)).then(
     process.exitCode = code;
   },
   (error: unknown) => {
-    say(`lab: ${messageOf(error)}`);
+    say(`lab: ${errorText(error)}`);
     process.exitCode = 1;
   },
 );

@@ -1,63 +1,63 @@
 /** What the provider does without the engine. The CLI imports no other file of the provider. */
-import { prefixOf } from "../base/urn";
+import { urnPrefixForStack } from "../base/urn";
 import type { StackName } from "../base/urn";
 import type { FailureNotice } from "../contract/notices";
-import { InitFailed, ProviderError, messageOf } from "../base/errors";
+import { InitFailed, ProviderError, errorText } from "../base/errors";
 import type { HostFacts } from "../clients/host/facts/hostFacts";
 import { ANSWER_SECONDS } from "../clients/host/guest";
-import { hasBgp, hasMetalLb, listPolicies, listPools } from "../clients/kube/servicePools";
-import type { AnnouncementPolicy, ServicePool } from "../clients/kube/servicePools";
-import { listBalancedServices } from "../clients/kube/services";
-import type { BalancedService } from "../clients/kube/services";
+import { hasBgp, hasMetalLb, listPolicies, listCiliumIpPools } from "../clients/kube/servicePools";
+import type { L2AnnouncementPolicy, LoadBalancerIpPool } from "../clients/kube/servicePools";
+import { listLoadBalancers } from "../clients/kube/services";
+import type { LoadBalancerService } from "../clients/kube/services";
 import { within } from "../base/wait";
-import type { Closed, ProviderConfig } from "../base/configSchema";
+import type { ClosedHostReason, ProviderConfig } from "../base/configSchema";
 import { silentLog } from "../base/log";
-import type { ValueMap } from "../base/wire";
+import type { WireMap } from "../base/wire";
 import { readFlux } from "../clients/flux/view";
-import type { CheckName } from "../contract/names";
+import type { HostCheck } from "../contract/names";
 import { inputs as hypervisorInputs } from "../contract/resources/hypervisor";
 import { refuseIfClosed } from "./lifecycle/closedHosts";
 import { HostPool } from "./lifecycle/pool";
-import type { BoundResource, Context } from "./lifecycle/resource";
+import type { ResourceHandler, Context } from "./lifecycle/resource";
 import { isApiStopped } from "./lifecycle/stoppedApi";
-import { RESOURCES } from "./resources";
-import { CHECK, beforeSwitch } from "./resources/hypervisor/checks";
-import type { Finding, Requirements } from "./resources/hypervisor/checks";
-import { roomLeft } from "./resources/hypervisor/demand";
-import type { Room } from "./resources/hypervisor/demand";
-import { eraseData, findStackData, findVmData } from "./resources/hypervisor/erasure";
+import { RESOURCES_BY_TOKEN } from "./resources";
+import { CHECK, checkLinksBeforeSwitch } from "./resources/hypervisor/checks";
+import type { HostFinding, HostNeeds } from "./resources/hypervisor/checks";
+import { freeHostCapacity } from "./resources/hypervisor/demand";
+import type { FreeHostCapacity } from "./resources/hypervisor/demand";
+import { eraseHostData, findStackData, findVmDataOnHost } from "./resources/hypervisor/erasure";
 import type { DestroyRequest, HostData } from "./resources/hypervisor/erasure";
-import { confirmationOfOrphan, orphansOf } from "./resources/hypervisor/orphans";
-import { vmInputs, volumeInputs } from "./resources/hypervisor/orphans";
-import type { Orphan, Stack, StateResource } from "./resources/hypervisor/orphans";
-import { eraseCopy, notACopy, objectsOn } from "./resources/hypervisor/stackObjects";
+import { orphanConfirmation, hostOrphans } from "./resources/hypervisor/orphans";
+import { orphanAsVm, orphanAsVolume } from "./resources/hypervisor/orphans";
+import type { Orphan, Stack, StackResource } from "./resources/hypervisor/orphans";
+import { eraseCopy, notACopyError, objectsOn } from "./resources/hypervisor/stackObjects";
 import type { StackObjects } from "./resources/hypervisor/stackObjects";
 import { observeRetention } from "./resources/retention/released";
-import type { Retention } from "./resources/retention/released";
+import type { RetentionStatus } from "./resources/retention/released";
 import { drainHost, undrainHost } from "./rollout/hostDrain";
-import { describeQuorum, membersOn, refusalsOfLayout } from "./rollout/hostReboot";
-import { wordsOf } from "./rollout/planText";
+import { describeApiWithoutHost, membersOnHost, rebootQuorumRefusals } from "./rollout/hostReboot";
+import { blockerAndRemedy } from "./rollout/planText";
 
-export { backUp, fetchBackup, listBackups } from "./backup/backups";
-export type { Backup, Backups } from "./backup/backups";
+export { backUpCluster, fetchBackup, listBackups } from "./backup/backups";
+export type { ClusterBackup, BackupListing } from "./backup/backups";
 export { isApiStopped } from "./lifecycle/stoppedApi";
-export { parseConfig } from "./protocol/configuration";
-export { orphansOf };
+export { parseProviderConfig } from "./protocol/configuration";
+export { hostOrphans };
 export { describeStack } from "./resources/hypervisor/reservations";
-export { planRestore, restoreCluster } from "./resources/k0sCluster/restore";
-export type { Origin, RestorePlan } from "./resources/k0sCluster/restore";
-export { eraseVolume, findErasable } from "./resources/retention/erase";
+export { planClusterRestore, restoreCluster } from "./resources/k0sCluster/restore";
+export type { BackupOrigin, ClusterRestorePlan } from "./resources/k0sCluster/restore";
+export { eraseReleasedVolume, findErasableVolume } from "./resources/retention/erase";
 export { reattachVolume } from "./resources/retention/reattach";
-export type { PodOfClaim, Reattached } from "./resources/retention/reattach";
-export { describeVolume, withClusterApi } from "./resources/retention/released";
-export type { ReleasedVolume, Retention } from "./resources/retention/released";
-export { mayBeMember } from "./resources/microVm/leavingMember";
+export type { PodUsingPvc, ReattachResult } from "./resources/retention/reattach";
+export { toReleasedVolume, withClusterApi } from "./resources/retention/released";
+export type { ReleasedVolume, RetentionStatus } from "./resources/retention/released";
+export { mayBeClusterMember } from "./resources/microVm/leavingMember";
 export { planRestart, recordedVmNames, restartVms } from "./restart";
 export { withRestartLock } from "./restartLock";
 export type { ContextMaker, RestartPlan, VmToRestart } from "./restart";
-export { untilInTime } from "./resources/shared/slots";
-export type { Context, DestroyRequest, HostData, HostPool, StackObjects, Room };
-export type { Orphan, Stack, StateResource };
+export { retryWhileLate } from "./resources/shared/slots";
+export type { Context, DestroyRequest, HostData, HostPool, StackObjects, FreeHostCapacity };
+export type { Orphan, Stack, StackResource };
 
 const READ_SECONDS = 120;
 const PURGE_SECONDS = 3600;
@@ -69,10 +69,10 @@ const ANSWERING = ["ready", "cordoned", "draining", "drained"];
 
 /** What was found of one resource. */
 export interface ResourceStatus {
-  resource: StateResource;
+  resource: StackResource;
   /** Undefined: it could not be read, or it is gone. */
-  observed: ValueMap | undefined;
-  condition: "ok" | "drifted" | "gone" | "unread" | Closed;
+  observed: WireMap | undefined;
+  condition: "ok" | "drifted" | "gone" | "unread" | ClosedHostReason;
   /** Drifted paths. */
   paths: string[];
   /** Why it could not be read. */
@@ -84,32 +84,32 @@ export interface ResourceStatus {
 export interface HostStatus {
   host: string;
   /** Why it is not contacted. Absent: it is. */
-  closed?: Closed;
+  closed?: ClosedHostReason;
   /** Empty if it answers. */
   reason: string;
   remedy: string;
   orphans: Orphan[];
   /** Absent if the host was not read, or is not in the state. */
-  room?: Room | undefined;
+  room?: FreeHostCapacity | undefined;
 }
 
-export interface Observations {
+export interface StackObservations {
   hosts: HostStatus[];
   resources: ResourceStatus[];
 }
 
 /** The Services of the type LoadBalancer. The other fields are read only if one has no node. */
 export interface ServiceObservations {
-  services: BalancedService[];
-  pools: ServicePool[];
-  policies: AnnouncementPolicy[];
+  services: LoadBalancerService[];
+  pools: LoadBalancerIpPool[];
+  policies: L2AnnouncementPolicy[];
   hasBgp: boolean;
   hasMetalLb: boolean;
   /** Why they could not be read. Empty if they were. */
   unread: string;
 }
 
-export const NO_SERVICES: ServiceObservations = {
+export const NO_SERVICE_DATA: ServiceObservations = {
   services: [],
   pools: [],
   policies: [],
@@ -119,11 +119,12 @@ export const NO_SERVICES: ServiceObservations = {
 };
 
 /** The schemas of a resource by its token. Undefined for another package. */
-export const schemasOf = (type: string): Pick<BoundResource, "inputs" | "outputs"> | undefined =>
-  RESOURCES.get(type);
+export const resourceSchemasFor = (
+  type: string,
+): Pick<ResourceHandler, "inputs" | "outputs"> | undefined => RESOURCES_BY_TOKEN.get(type);
 
 /** Runs the work with connections to the hosts, and closes them. */
-export async function withPool<T>(
+export async function withHostPool<T>(
   config: ProviderConfig,
   work: (pool: HostPool) => Promise<T>,
 ): Promise<T> {
@@ -137,18 +138,18 @@ export async function withPool<T>(
 
 /** The checks whose result does not depend on the site's system. */
 const EARLY: Partial<typeof CHECK> = {
-  bridge: beforeSwitch,
+  bridge: checkLinksBeforeSwitch,
   memory: CHECK.memory,
   disk: CHECK.disk,
 };
 
 /** One check of a hypervisor. `isEarly`: the host does not have the site's system yet. */
-export function checkHost(
-  check: CheckName,
+export function runHostCheck(
+  check: HostCheck,
   facts: HostFacts,
-  required: Requirements,
+  required: HostNeeds,
   isEarly: boolean,
-): Finding[] {
+): HostFinding[] {
   return (isEarly ? EARLY : CHECK)[check]?.(facts, required) ?? [];
 }
 
@@ -195,7 +196,7 @@ export class StackHosts {
   }
 
   /** Reads the hosts as a refresh does: one connection and one probe for each. */
-  async observe(project = process.cwd()): Promise<Observations> {
+  async observe(project = process.cwd()): Promise<StackObservations> {
     this.pool.readsAllMembers = true;
     const hosts = await Promise.all(this.hostNames().map((host) => this.observeHost(host)));
     const resources = await Promise.all(
@@ -208,35 +209,35 @@ export class StackHosts {
   }
 
   /** Reads the Services, unless the members already show that the API does not answer. */
-  async observeServices({ resources }: Observations): Promise<ServiceObservations> {
+  async observeServices({ resources }: StackObservations): Promise<ServiceObservations> {
     const ready = answeringMember(resources);
-    if (ready === undefined || isApiStopped(this)) return NO_SERVICES;
+    if (ready === undefined || isApiStopped(this)) return NO_SERVICE_DATA;
     try {
       const limits = within(this.context(ready.resource.urn), ANSWER_SECONDS);
       const objects = this.pool.cluster().objects(limits);
-      const services = await listBalancedServices(objects);
-      if (services.every(({ node }) => node !== undefined)) return { ...NO_SERVICES, services };
+      const services = await listLoadBalancers(objects);
+      if (services.every(({ node }) => node !== undefined)) return { ...NO_SERVICE_DATA, services };
       return {
         services,
-        pools: await listPools(objects),
+        pools: await listCiliumIpPools(objects),
         policies: await listPolicies(objects),
         hasBgp: await hasBgp(objects),
         hasMetalLb: await hasMetalLb(objects),
         unread: "",
       };
     } catch (error) {
-      return { ...NO_SERVICES, unread: messageOf(error) };
+      return { ...NO_SERVICE_DATA, unread: errorText(error) };
     }
   }
 
   /** Like `observeServices`. Undefined if there is nothing to show. */
-  async observeVolumes({ resources }: Observations): Promise<Retention | undefined> {
+  async observeVolumes({ resources }: StackObservations): Promise<RetentionStatus | undefined> {
     const ready = answeringMember(resources);
     return ready && observeRetention(this.context(ready.resource.urn));
   }
 
   /** The revisions that Flux's Kustomizations have applied. Undefined for a stack without Flux. */
-  async observeRevisions({ resources }: Observations): Promise<string[] | undefined> {
+  async observeRevisions({ resources }: StackObservations): Promise<string[] | undefined> {
     const flux = resources.find(({ resource }) => /:Flux(HandOver|Watch)$/.test(resource.type));
     if (flux === undefined) return undefined;
     if (answeringMember(resources) === undefined || isApiStopped(this)) return [];
@@ -259,7 +260,7 @@ export class StackHosts {
   }
 
   /** The identity of the image that goes with this volume. Undefined if it was not read. */
-  async identifyImage(volume: StateResource): Promise<string | undefined> {
+  async identifyImage(volume: StackResource): Promise<string | undefined> {
     await this.observeResource(volume, process.cwd());
     return this.images.get(volume.urn);
   }
@@ -268,28 +269,28 @@ export class StackHosts {
   async findVmData(vm: string, spared: readonly string[], host?: string): Promise<HostData[]> {
     const context = this.context(this.state.prefix);
     const hosts = this.unforgotten().filter((one) => one === (host ?? one));
-    const found = await Promise.all(hosts.map((one) => findVmData(context, one, vm, spared)));
+    const found = await Promise.all(hosts.map((one) => findVmDataOnHost(context, one, vm, spared)));
     return found.filter((one) => one !== undefined);
   }
 
   /** Erases what one of these two has found. Returns what the host has kept, and why. */
   erase(data: HostData): Promise<string[]> {
     const deadline = Date.now() + PURGE_SECONDS * 1000;
-    return eraseData({ ...this.context(this.state.prefix), deadline }, data);
+    return eraseHostData({ ...this.context(this.state.prefix), deadline }, data);
   }
 
   /** Removes the object and its data, if they are still as in `facts`. */
   async purge(orphan: Orphan, facts: HostFacts): Promise<void> {
     const type = orphan.kind === "VM" ? "MicroVm" : "Volume";
-    const resource = RESOURCES.get(`microvm:index:${type}`);
+    const resource = RESOURCES_BY_TOKEN.get(`microvm:index:${type}`);
     if (resource === undefined) throw new Error(`no resource ${type}`);
     const context = {
       ...this.context(orphan.urn),
       deadline: Date.now() + PURGE_SECONDS * 1000,
       workSeconds: PURGE_SECONDS,
-      confirmation: confirmationOfOrphan(orphan, facts),
+      confirmation: orphanConfirmation(orphan, facts),
     };
-    const inputs = orphan.kind === "VM" ? vmInputs(orphan, facts) : volumeInputs(orphan, facts);
+    const inputs = orphan.kind === "VM" ? orphanAsVm(orphan, facts) : orphanAsVolume(orphan, facts);
     await resource.remove(context, inputs, {});
   }
 
@@ -298,7 +299,7 @@ export class StackHosts {
    * host cannot be read or is in maintenance. Skips hosts with `forget`.
    */
   async objectsOf(stack: StackName, hosts = this.hostNames()): Promise<StackObjects[]> {
-    const context = this.context(prefixOf(stack));
+    const context = this.context(urnPrefixForStack(stack));
     const open = this.unforgotten(hosts);
     for (const host of open) refuseIfClosed(context, { host }, "read");
     const found = await Promise.all(open.map((host) => objectsOn(context, host)));
@@ -311,9 +312,9 @@ export class StackHosts {
    */
   async removeCopy(stack: StackName, hosts = this.hostNames()): Promise<StackObjects[]> {
     const found = await this.objectsOf(stack, hosts);
-    const urn = prefixOf(stack);
+    const urn = urnPrefixForStack(stack);
     const lasting = found.find(({ isCopy }) => !isCopy);
-    if (lasting !== undefined) throw notACopy(urn, lasting);
+    if (lasting !== undefined) throw notACopyError(urn, lasting);
     const context = { ...this.context(urn), deadline: Date.now() + PURGE_SECONDS * 1000 };
     await Promise.all(found.map(({ host }) => eraseCopy(context, host)));
     return found;
@@ -322,7 +323,7 @@ export class StackHosts {
   /** Stops and erases a copy as `objectsOf` has listed it. */
   async removeListedCopy(stack: StackName, listed: readonly StackObjects[]): Promise<void> {
     const deadline = Date.now() + PURGE_SECONDS * 1000;
-    const context = { ...this.context(prefixOf(stack)), deadline };
+    const context = { ...this.context(urnPrefixForStack(stack)), deadline };
     for (const { host } of listed) await this.pool.get(host).readAgain(context);
     await Promise.all(listed.map(({ host, identities }) => eraseCopy(context, host, identities)));
   }
@@ -331,15 +332,16 @@ export class StackHosts {
   drainOf(host: string, onStatus: (text: string) => void) {
     const { pool } = this;
     const config = this.state.config.cluster;
-    const members = config === undefined ? [] : membersOn(config, host);
+    const members = config === undefined ? [] : membersOnHost(config, host);
     if (config === undefined || members.length === 0) return undefined;
     const seconds = MARGIN_SECONDS + members.length * config.drain.timeoutSeconds;
     const call = { ...this.context(host, onStatus), deadline: Date.now() + seconds * 1000 };
     const wanted = { call, cluster: pool.cluster(), rollout: pool.rollout(), host, members };
     return {
       /** Why the cluster cannot work without this host. */
-      refusals: () => refusalsOfLayout(wanted.cluster.config, host).map((one) => wordsOf(one).what),
-      describeQuorum: () => describeQuorum(wanted.cluster.config, host),
+      refusals: () =>
+        rebootQuorumRefusals(wanted.cluster.config, host).map((one) => blockerAndRemedy(one).what),
+      describeQuorum: () => describeApiWithoutHost(wanted.cluster.config, host),
       drain: () => drainHost(wanted),
       undrain: () => undrainHost(wanted),
     };
@@ -357,7 +359,7 @@ export class StackHosts {
     return hosts.filter((host) => this.pool.closed(host) !== "forgotten");
   }
 
-  private hypervisorOf(name: string): StateResource | undefined {
+  private hypervisorOf(name: string): StackResource | undefined {
     return this.state.resources.find(
       ({ type, inputs: { host } }) =>
         type === "microvm:index:Hypervisor" &&
@@ -378,21 +380,21 @@ export class StackHosts {
     try {
       const facts = await this.facts(host);
       const wanted = hypervisorInputs.safeParse(this.hypervisorOf(host)?.inputs).data;
-      const room = wanted && roomLeft(facts, wanted, this.state.prefix);
-      return { host, reason: "", remedy: "", orphans: orphansOf(host, facts, this.state), room };
+      const room = wanted && freeHostCapacity(facts, wanted, this.state.prefix);
+      return { host, reason: "", remedy: "", orphans: hostOrphans(host, facts, this.state), room };
     } catch (error) {
       const isOurs = error instanceof ProviderError;
-      const [reason, remedy] = isOurs ? [error.what, error.remedy ?? ""] : [messageOf(error), ""];
+      const [reason, remedy] = isOurs ? [error.what, error.remedy ?? ""] : [errorText(error), ""];
       return { host, reason, remedy, orphans: [] };
     }
   }
 
   private async observeResource(
-    resource: StateResource,
+    resource: StackResource,
     project: string,
   ): Promise<Omit<ResourceStatus, "warnings">> {
     const { urn, type, id, inputs, outputs } = resource;
-    const bound = RESOURCES.get(type);
+    const bound = RESOURCES_BY_TOKEN.get(type);
     const status = { resource, observed: undefined, paths: [], reason: "" };
     const { host } = inputs;
     const closed = typeof host === "string" ? this.pool.closed(host) : undefined;
@@ -407,7 +409,7 @@ export class StackHosts {
       const condition = paths.length === 0 ? "ok" : "drifted";
       return { ...status, observed, paths, condition };
     } catch (error) {
-      const reason = error instanceof InitFailed ? error.reasons.join("\n") : messageOf(error);
+      const reason = error instanceof InitFailed ? error.reasons.join("\n") : errorText(error);
       return { ...status, condition: "unread", reason: this.failures.get(urn)?.what ?? reason };
     }
   }

@@ -5,7 +5,7 @@
  */
 import { ProviderError } from "../base/errors";
 import { parseUrn } from "../base/urn";
-import { namesOf } from "../clients/k0s/members";
+import { nameList } from "../clients/k0s/members";
 import type { ObservedMember, WantedMember } from "../clients/k0s/members";
 import { translating } from "../clients/kube/failure";
 import { isController } from "../contract/names";
@@ -15,25 +15,25 @@ import * as node from "../contract/resources/k0sNode";
 import * as vm from "../contract/resources/microVm";
 import { refuseIfClosed } from "./lifecycle/closedHosts";
 import type { Context } from "./lifecycle/resource";
-import { RecordedInputs } from "./lifecycle/resourceValues";
-import { cannotChange, isApiStopped } from "./lifecycle/stoppedApi";
-import type { StateResource } from "./resources/hypervisor/orphans";
-import { observedMembers } from "./resources/k0sCluster/plan";
+import { RecordedInputsParser } from "./lifecycle/resourceValues";
+import { apiStoppedError, isApiStopped } from "./lifecycle/stoppedApi";
+import type { StackResource } from "./resources/hypervisor/orphans";
+import { observedClusterMembers } from "./resources/k0sCluster/plan";
 import { changeMember } from "./resources/k0sNode/change";
-import { k0sVersionOf, refuseChange } from "./resources/k0sNode/preview";
+import { runningK0sVersion, refuseMemberChange } from "./resources/k0sNode/preview";
 import { reportOutages } from "./resources/member/outages";
-import { readCluster } from "./resources/member/view";
-import { microVm } from "./resources/microVm";
+import { readClusterView } from "./resources/member/view";
+import { microVmResource } from "./resources/microVm";
 import { ownPart } from "./resources/microVm/member";
-import { foreseeVm, refuse } from "./resources/microVm/refusals";
-import { requireMachine } from "./resources/shared/fields";
+import { precheckVm, refuseVmChange } from "./resources/microVm/refusals";
+import { requireMachineId } from "./resources/shared/fields";
 import { activate } from "./resources/vm/activation";
-import { asRestarted } from "./resources/vm/memberVm";
-import { stateOf } from "./resources/vm/state";
-import { planOf } from "./rollout/plan";
-import type { Plan } from "./rollout/plan";
-import { downtimesOf } from "./rollout/planOutages";
-import { asSentence, describePlan, wordsOf } from "./rollout/planText";
+import { restartInputs } from "./resources/vm/memberVm";
+import { microVmState } from "./resources/vm/state";
+import { planRollout } from "./rollout/plan";
+import type { RolloutPlan } from "./rollout/plan";
+import { rolloutDowntimes } from "./rollout/planOutages";
+import { asSentence, describeRolloutPlan, blockerAndRemedy } from "./rollout/planText";
 
 /** Makes the context of a call for the resource with this URN. */
 export type ContextMaker = (urn: string) => Context;
@@ -45,7 +45,7 @@ export interface VmToRestart {
   isRunning: boolean;
   /** It does not run the installed system or hardware yet, and gets it with the restart. */
   isStale: boolean;
-  resource: StateResource;
+  resource: StackResource;
   /** Its `K0sNode`. Absent if it is not a member of the cluster. */
   member?: { urn: string; inputs: node.Inputs };
 }
@@ -58,7 +58,7 @@ export interface RestartPlan {
 }
 
 /** The names of the VMs that the state has. */
-export const recordedVmNames = (resources: readonly StateResource[]): string[] =>
+export const recordedVmNames = (resources: readonly StackResource[]): string[] =>
   ofType(resources, "MicroVm").flatMap(({ inputs: { name } }) =>
     typeof name === "string" ? name : [],
   );
@@ -66,7 +66,7 @@ export const recordedVmNames = (resources: readonly StateResource[]): string[] =
 /** Reads the VMs and the cluster, and throws if one of the restarts is not allowed. */
 export async function planRestart(
   contextOf: ContextMaker,
-  resources: readonly StateResource[],
+  resources: readonly StackResource[],
   names: readonly string[],
 ): Promise<RestartPlan> {
   const named = ofType(resources, "MicroVm").filter(({ inputs }) =>
@@ -79,13 +79,13 @@ export async function planRestart(
   const first = plain.length === 0 ? [] : [plain];
   if (members.length === 0) return { stages: first, clusterLines: [] };
   const [recorded] = ofType(resources, "K0sCluster");
-  if (recorded === undefined) throw unfinished(list(namesOf(members)));
+  if (recorded === undefined) throw unfinished(list(nameList(members)));
   const context = contextOf(recorded.urn);
-  const plan = await planMembers(context, recorded, namesOf(members));
-  const outages = await reportOutages(context, downtimesOf(plan));
+  const plan = await planMembers(context, recorded, nameList(members));
+  const outages = await reportOutages(context, rolloutDowntimes(plan));
   return {
     stages: [...first, ...stagesOf(plan, members)],
-    clusterLines: [...describePlan(plan), ...outages],
+    clusterLines: [...describeRolloutPlan(plan), ...outages],
   };
 }
 
@@ -121,23 +121,23 @@ async function restartVm(
     const context = { ...contextOf(urn), isRestart: true };
     return translating(inputs.name, inputs.cluster, () => changeMember(context, inputs, inputs));
   }
-  const workSeconds = resource.updateSeconds ?? microVm.timeoutSeconds;
+  const workSeconds = resource.updateSeconds ?? microVmResource.timeoutSeconds;
   const context = { ...contextOf(resource.urn), workSeconds };
   const { facts, state, wanted } = await observeVm(context, resource);
   await activate(context, ownPart(wanted, state), { facts, observed: state, isKnown: true });
 }
 
 /** Reads a VM. Throws unless it belongs to this stack, and no change of it is half done. */
-async function observeVm(context: Context, { urn, inputs }: StateResource) {
-  const recorded = new RecordedInputs("MicroVm", vm.inputs).parse(urn, inputs);
+async function observeVm(context: Context, { urn, inputs }: StackResource) {
+  const recorded = new RecordedInputsParser("MicroVm", vm.inputs).parse(urn, inputs);
   const { name, host } = recorded;
   refuseIfClosed(context, inputs, "restarted");
   const facts = await context.pool.get(host).read(context);
-  requireMachine(facts, host, recorded.machineId);
-  const state = stateOf(facts, recorded, context);
+  requireMachineId(facts, host, recorded.machineId);
+  const state = microVmState(facts, recorded, context);
   if (state === undefined || state.runner === "") throw unfinished(name);
-  const wanted = asRestarted(recorded, state);
-  await refuse(context, wanted, state, state);
+  const wanted = restartInputs(recorded, state);
+  await refuseVmChange(context, wanted, state, state);
   // A failed start may be repeated. A switch or a rename needs the inputs of its `up`.
   const isSettled = ["ready", "starting"].includes(state.status);
   if (state.ownership !== "owned" || !isSettled) throw unfinished(name);
@@ -146,19 +146,19 @@ async function observeVm(context: Context, { urn, inputs }: StateResource) {
 
 async function checkVm(
   contextOf: ContextMaker,
-  resources: readonly StateResource[],
-  resource: StateResource,
+  resources: readonly StackResource[],
+  resource: StackResource,
 ): Promise<VmToRestart> {
   const context = contextOf(resource.urn);
   const ofNode = ofType(resources, "K0sNode").find(
     ({ inputs }) => inputs["name"] === resource.inputs["name"],
   );
   const recorded =
-    ofNode && new RecordedInputs("K0sNode", node.inputs).parse(ofNode.urn, ofNode.inputs);
+    ofNode && new RecordedInputsParser("K0sNode", node.inputs).parse(ofNode.urn, ofNode.inputs);
   // Only its `K0sNode` records that a member has stopped.
   if ((recorded?.vm ?? resource.inputs).running === false) throw stoppedBySite(resource);
   const { state, wanted } = await observeVm(context, resource);
-  await foreseeVm(context, { isNew: false, inputs: wanted, observed: state, before: undefined });
+  await precheckVm(context, { isNew: false, inputs: wanted, observed: state, before: undefined });
   const { name, host } = wanted;
   const checked = { name, host, isRunning: state.running, isStale: state.stale, resource };
   const hasJoined = state.member !== "" && context.pool.config.cluster !== undefined;
@@ -166,27 +166,27 @@ async function checkVm(
   // Without its `K0sNode`, a member would go down with no gate and no drain.
   if (ofNode === undefined || recorded?.vm === undefined) throw unfinished(name);
   const { urn } = ofNode;
-  if (isApiStopped(context)) throw cannotChange(context, name);
+  if (isApiStopped(context)) throw apiStoppedError(context, name);
   const own = { ...contextOf(urn), isRestart: true };
   // After a failed `up`, the installed system may have another k0s than the recorded one.
   const isKnown = state.runner === recorded.vm.runner;
-  const running = isKnown ? undefined : await k0sVersionOf(own, recorded, recorded);
+  const running = isKnown ? undefined : await runningK0sVersion(own, recorded, recorded);
   const inputs = { ...recorded, k0sVersion: running?.replace(/^v/, "") ?? recorded.k0sVersion };
-  await translating(name, inputs.cluster, () => refuseChange(own, inputs, inputs));
+  await translating(name, inputs.cluster, () => refuseMemberChange(own, inputs, inputs));
   return { ...checked, member: { urn, inputs } };
 }
 
 /** Plans as for a site in which only `restart` of these members differs from what runs. */
 async function planMembers(
   context: Context,
-  { urn, inputs }: StateResource,
+  { urn, inputs }: StackResource,
   names: readonly string[],
-): Promise<Plan> {
-  const recorded = new RecordedInputs("K0sCluster", cluster.inputs).parse(urn, inputs);
-  const view = await readCluster(context, recorded, recorded);
+): Promise<RolloutPlan> {
+  const recorded = new RecordedInputsParser("K0sCluster", cluster.inputs).parse(urn, inputs);
+  const view = await readClusterView(context, recorded, recorded);
   const observed: ObservedMember[] = [];
   const members: WantedMember[] = [];
-  for (const member of observedMembers(recorded, view, recorded)) {
+  for (const member of observedClusterMembers(recorded, view, recorded)) {
     const { name, role, runs } = member;
     const host = recorded.members[name]?.host;
     if (host === undefined || runs === undefined) continue;
@@ -195,12 +195,12 @@ async function planMembers(
     const restart = names.includes(name) ? "now" : "";
     members.push({ name, role, host, runs: { ...runs, restart } });
   }
-  const missing = names.filter((name) => !namesOf(members).includes(name));
+  const missing = names.filter((name) => !nameList(members).includes(name));
   if (missing.length > 0) throw unfinished(list(missing));
-  const plan = planOf({ members, maxUnavailable: recorded.maxUnavailable }, observed);
+  const plan = planRollout({ members, maxUnavailable: recorded.maxUnavailable }, observed);
   const [reason] = [...plan.refusals, ...(plan.blocked?.reasons ?? [])];
   if (reason === undefined) return plan;
-  const { what, remedy } = wordsOf(reason);
+  const { what, remedy } = blockerAndRemedy(reason);
   const who = list(plan.blocked?.step.names ?? names);
   throw new ProviderError("checks", `${who} cannot restart now: ${what}`, asSentence(remedy));
 }
@@ -209,7 +209,7 @@ async function planMembers(
  * Joins consecutive steps of controllers, and those of workers. A controller that is down may wait
  * for the restart of the next one before its API answers.
  */
-function stagesOf({ steps }: Plan, members: readonly VmToRestart[]): VmToRestart[][] {
+function stagesOf({ steps }: RolloutPlan, members: readonly VmToRestart[]): VmToRestart[][] {
   const votes = (one: VmToRestart | undefined): boolean | undefined =>
     one?.member && isController(one.member.inputs.role);
   const stages: VmToRestart[][] = [];
@@ -222,10 +222,10 @@ function stagesOf({ steps }: Plan, members: readonly VmToRestart[]): VmToRestart
   return stages;
 }
 
-const ofType = (resources: readonly StateResource[], type: string): StateResource[] =>
+const ofType = (resources: readonly StackResource[], type: string): StackResource[] =>
   resources.filter((one) => one.type === `microvm:index:${type}`);
 
-const stoppedBySite = ({ urn }: StateResource): ProviderError =>
+const stoppedBySite = ({ urn }: StackResource): ProviderError =>
   new ProviderError(
     "checks",
     `${parseUrn(urn).name} is stopped by the site`,

@@ -4,9 +4,9 @@
  * answers, and ends with the connection.
  */
 import { PassThrough } from "node:stream";
-import { isLinkLost } from "../base/errors";
+import { isConnectionLost } from "../base/errors";
 import { sha256 } from "../base/hash";
-import { stackPrefix } from "../base/urn";
+import { urnStackPrefix } from "../base/urn";
 import { isController } from "../contract/names";
 import type { Context } from "./lifecycle/resource";
 
@@ -22,7 +22,7 @@ export async function withRestartLock<T>(context: Context, work: () => Promise<T
         await context.pool.get(host).read(context);
         unlocks.push(await lockHost(context, host));
       } catch (error) {
-        if (!isLinkLost(error)) throw error;
+        if (!isConnectionLost(error)) throw error;
       }
     }
     return await work();
@@ -40,7 +40,7 @@ function controllerHosts({ pool }: Context): string[] {
 /** Resolves when the host reports the lock. */
 function lockHost(context: Context, host: string): Promise<Unlock> {
   const input = new PassThrough();
-  const parameters = { stack: sha256(stackPrefix(context.urn)) };
+  const parameters = { stack: sha256(urnStackPrefix(context.urn)) };
   return new Promise((resolve, reject) => {
     const unlock = (): Promise<void> => {
       input.end();

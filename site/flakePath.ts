@@ -1,6 +1,6 @@
 /** Local paths of the site file, above all those in flake references. Pure. */
 import { resolve } from "node:path";
-import { ifPossible } from "../contract/errors";
+import { unlessThrown } from "../contract/errors";
 
 export type FileKind = "directory" | "file" | "none";
 
@@ -16,23 +16,23 @@ export interface Paths {
  * The absolute form of `../x`, `path:../x` and `git+file:../x`, which are relative to `directory`.
  * Other references stay.
  */
-export function absoluteFlake(reference: string, directory: string): string {
+export function absoluteFlakeRef(reference: string, directory: string): string {
   const [, scheme, path, query = ""] = LOCAL.exec(reference) ?? [];
   if (path === undefined) return reference;
   // Nix takes a reference without a scheme as a path, not as a URL.
   if (scheme === undefined) return resolve(directory, path) + query;
-  return `${scheme}${resolve(encodePath(directory), encodeStated(path))}${encodeStated(query)}`;
+  return `${scheme}${resolve(encodeNixPath(directory), encodeStated(path))}${encodeStated(query)}`;
 }
 
 const LOCAL = /^(path:|git\+file:)?(\.$|\.\.|\.{0,2}\/[^?]*)(\?.*)?$/;
 
 /** Whether the reference is a name that Nix looks up in its registry. */
-export function isIndirect(reference: string): boolean {
+export function isIndirectFlakeRef(reference: string): boolean {
   return !reference.includes(":") && !LOCAL.test(reference);
 }
 
 /** Encodes a path for `path:` and `git+file:`. Nix decodes it since 2.19. */
-export function encodePath(path: string): string {
+export function encodeNixPath(path: string): string {
   return encodeURI(path).replace(/[?#]/g, (character) => encodeURIComponent(character));
 }
 
@@ -41,6 +41,6 @@ function encodeStated(path: string): string {
   return encodeURI(path).replace(/%25(?=[0-9A-Fa-f]{2})/g, "%");
 }
 
-export function decodePath(path: string): string {
-  return ifPossible(() => decodeURIComponent(path)) ?? path;
+export function decodeFlakePath(path: string): string {
+  return unlessThrown(() => decodeURIComponent(path)) ?? path;
 }

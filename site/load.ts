@@ -3,29 +3,29 @@ import { closeSync, fstatSync, openSync, readFileSync, readSync, statSync } from
 import { dirname, parse, resolve } from "node:path";
 import { parse as parseYaml } from "yaml";
 import { sha256 } from "../base/hash";
-import type { Copy } from "../contract/copies";
-import { ifPossible, messageOf } from "../contract/errors";
-import { warningsOf } from "./cluster/warnings";
-import { modelsOfCopies } from "./copies/models";
-import { absoluteFlake } from "./flakePath";
+import type { NumberedCopy } from "../contract/copies";
+import { unlessThrown, errorText } from "../contract/errors";
+import { siteClusterWarnings } from "./cluster/warnings";
+import { buildCopyModels } from "./copies/models";
+import { absoluteFlakeRef } from "./flakePath";
 import type { FileKind, Paths } from "./flakePath";
-import { endangeredAddresses, exampleKeys } from "./hypervisor/lockOut";
+import { hostLockOutWarnings, findExampleSshKeys } from "./hypervisor/lockOut";
 import type { SiteModel } from "./model";
-import { loopbackNameservers } from "./network/rules";
-import { checkSchema } from "./parse/checkSchema";
-import { causeOf, suspectsOf } from "./parse/damage";
+import { loopbackDnsWarnings } from "./network/rules";
+import { checkSiteSchema } from "./parse/checkSchema";
+import { findTextDamage, findSuspectCharacters } from "./parse/damage";
 import { parseSiteDocument } from "./parse/document";
 import type { SiteDocument } from "./parse/document";
-import { decode, withPlainLines } from "./parse/encoding";
-import type { Decoded } from "./parse/encoding";
-import { SiteError, fewOf } from "./parse/issues";
+import { decode, normalizeLineBreaks } from "./parse/encoding";
+import type { DecodedText } from "./parse/encoding";
+import { SiteError, truncateIssues } from "./parse/issues";
 import type { Issue, LocatedIssue } from "./parse/issues";
-import { LIMITS, TOO_LARGE } from "./parse/limits";
-import { sizeIssues } from "./parse/sizes";
+import { LIMITS, FILE_SIZE_ISSUE } from "./parse/limits";
+import { findOversizedValues } from "./parse/sizes";
 import { cleanValue } from "./parse/spelling";
-import { modelOf } from "./parse/value";
-import { resolveSite } from "./resolve";
-import { checkRules } from "./rules";
+import { draftToModel } from "./parse/value";
+import { resolveSiteDraft } from "./resolve";
+import { checkSiteRules } from "./rules";
 import { siteSchema } from "./schema";
 
 /** A site and its warnings. */
@@ -45,14 +45,14 @@ export interface LoadedSite {
 interface Reader {
   /** Default: the name of the file. */
   stack?: string;
-  copy?: Copy;
+  copy?: NumberedCopy;
 }
 
 function loaded(model: SiteModel, copies: SiteModel[], issues: LocatedIssue[]): LoadedSite {
   const examples = issues.filter(({ code }) => code === "example");
   const lockOuts = issues.filter(({ code }) => code === "lock-out");
   const warnings = issues.filter(({ code }) => code !== "example" && code !== "lock-out");
-  return { model, copies, warnings: fewOf(warnings), examples, lockOuts };
+  return { model, copies, warnings: truncateIssues(warnings), examples, lockOuts };
 }
 
 /**
@@ -63,7 +63,7 @@ export function loadSiteWithWarnings(file: string, reader: Reader = {}): LoadedS
   try {
     bytes = readUpTo(file, LIMITS.bytes);
   } catch (error) {
-    const what = `the site file cannot be read: ${messageOf(error)}`;
+    const what = `the site file cannot be read: ${errorText(error)}`;
     const remedy = "correct its path: `pulumi config set site FILE`";
     throw new SiteError([{ file, path: [], code: "unreadable", what, remedy }]);
   }
@@ -72,8 +72,8 @@ export function loadSiteWithWarnings(file: string, reader: Reader = {}): LoadedS
 }
 
 /** Whether the file has the key `copies`. Undefined if it cannot be read as YAML. */
-export function hasCopies(file: string): boolean | undefined {
-  const bytes = ifPossible(() => readUpTo(file, LIMITS.bytes));
+export function hasCopiesKey(file: string): boolean | undefined {
+  const bytes = unlessThrown(() => readUpTo(file, LIMITS.bytes));
   const tree = bytes && documentOf(bytes).tree;
   return tree?.kind === "map" ? tree.entries.has("copies") : undefined;
 }
@@ -90,11 +90,11 @@ export function siteFileDigest(file: string): string {
 
 function documentOf(bytes: Buffer): SiteDocument {
   const { text, isLossy } = decode(bytes);
-  return parseSiteDocument({ text: withPlainLines(text), isLossy });
+  return parseSiteDocument({ text: normalizeLineBreaks(text), isLossy });
 }
 
 /** Gives positions to issues that were found after the site at `file` was loaded. */
-export function locateIn(file: string, issues: readonly Issue[]): LocatedIssue[] {
+export function locateSiteIssues(file: string, issues: readonly Issue[]): LocatedIssue[] {
   const document = documentOf(readFileSync(file));
   return inOrder(issues.map((issue) => locate(issue, document, file)));
 }
@@ -118,7 +118,7 @@ function readUpTo(file: string, limit: number): Buffer | undefined {
 
 const START = { line: 1, column: 1 };
 
-const tooLarge = (file: string) => new SiteError([{ file, position: START, ...TOO_LARGE }]);
+const tooLarge = (file: string) => new SiteError([{ file, position: START, ...FILE_SIZE_ISSUE }]);
 
 /**
  * Like loadSiteWithWarnings, but parses `text`. Messages name `file`, and relative paths start at
@@ -130,7 +130,7 @@ export function parseSiteWithWarnings(text: string, file: string, reader: Reader
 }
 
 /** If damage of the text causes the issues, it is reported instead of them. */
-function load({ text: raw, isLossy }: Decoded, file: string, reader: Reader): LoadedSite {
+function load({ text: raw, isLossy }: DecodedText, file: string, reader: Reader): LoadedSite {
   const { copy, stack = parse(file).name } = reader;
   const paths = pathsFrom(dirname(resolve(file)));
   const readText = (text: string) => {
@@ -138,14 +138,14 @@ function load({ text: raw, isLossy }: Decoded, file: string, reader: Reader): Lo
     const { issues, ...models } = read(document, paths, copy ?? { of: stack });
     return { ...models, issues: inOrder(issues.map((issue) => locate(issue, document, file))) };
   };
-  const text = withPlainLines(raw);
+  const text = normalizeLineBreaks(raw);
   const { model, copies = [], issues } = readText(text);
   if (model !== undefined) {
-    const suspects = suspectsOf(text).map((issue) => ({ file, ...issue }));
+    const suspects = findSuspectCharacters(text).map((issue) => ({ file, ...issue }));
     return loaded(model, copies, inOrder([...issues, ...suspects]));
   }
   if (issues[0]?.code === "limit") throw new SiteError(issues);
-  const cause = causeOf({ text, isLossy }, issues, (repaired) => readText(repaired).issues);
+  const cause = findTextDamage({ text, isLossy }, issues, (repaired) => readText(repaired).issues);
   throw new SiteError(cause === undefined ? issues : [{ file, position: START, ...cause }]);
 }
 
@@ -159,25 +159,25 @@ function read(
   wanted: { of: string; number?: number },
 ): { model?: SiteModel; copies?: SiteModel[]; issues: readonly Issue[] } {
   if (document.tree === undefined) return { issues: document.issues };
-  const oversized = sizeIssues(document.tree);
+  const oversized = findOversizedValues(document.tree);
   if (oversized.length > 0) return { issues: oversized };
   const clean = cleanValue(siteSchema, document.tree);
   const known = [...document.issues, ...clean.issues];
-  const checked = checkSchema(siteSchema, clean.value, known);
+  const checked = checkSiteSchema(siteSchema, clean.value, known);
   if (checked.file === undefined) return { issues: [...known, ...checked.issues] };
-  const draft = resolveSite(checked.file, paths);
-  const issues = [...known, ...checked.issues, ...checkRules(draft)];
+  const draft = resolveSiteDraft(checked.file, paths);
+  const issues = [...known, ...checked.issues, ...checkSiteRules(draft)];
   if (issues.length > 0) return { issues };
   const warnings = [
-    ...warningsOf(draft),
-    ...exampleKeys(draft),
-    ...endangeredAddresses(draft),
-    ...loopbackNameservers(draft),
+    ...siteClusterWarnings(draft),
+    ...findExampleSshKeys(draft),
+    ...hostLockOutWarnings(draft),
+    ...loopbackDnsWarnings(draft),
   ];
   if (draft.copies === undefined && wanted.number === undefined) {
-    return { model: modelOf(draft), issues: warnings };
+    return { model: draftToModel(draft), issues: warnings };
   }
-  return { issues: warnings, ...modelsOfCopies(draft, paths, wanted) };
+  return { issues: warnings, ...buildCopyModels(draft, paths, wanted) };
 }
 
 function locate(issue: Issue, document: SiteDocument, file: string): LocatedIssue {
@@ -195,7 +195,7 @@ function inOrder(issues: LocatedIssue[]): LocatedIssue[] {
 
 function pathsFrom(directory: string): Paths {
   return {
-    flake: (reference) => absoluteFlake(reference, directory),
+    flake: (reference) => absoluteFlakeRef(reference, directory),
     // `~` is the home of the user who runs the provider, so it stays.
     file: (path) => (path.startsWith("~/") ? path : resolve(directory, path)),
     kindOf,

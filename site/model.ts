@@ -6,7 +6,7 @@
  */
 import type { ClusterDraft } from "./cluster/resolve";
 import type { HopDraft, HypervisorDraft } from "./hypervisor/resolve";
-import type { Model } from "./parse/value";
+import type { DraftModel } from "./parse/value";
 import type { SiteDraft } from "./resolve";
 import type { VmDraft, VolumeDraft } from "./vm/resolve";
 
@@ -14,7 +14,7 @@ export type { BACKUP_SCHEDULES } from "./cluster/schema";
 export type { TAINT_EFFECTS, Taint } from "./vm/nodeScalars";
 
 /** Relative paths in `flake` are made absolute. Without `gitOps`, nothing is installed. */
-export type SiteModel = Model<SiteDraft>;
+export type SiteModel = DraftModel<SiteDraft>;
 
 /**
  * The sources of the operator's private keys. Each run reads the keys again, and they are never
@@ -23,13 +23,13 @@ export type SiteModel = Model<SiteDraft>;
 export type SshCredentials = SiteModel["credentials"];
 
 /** One SSH hop. `hostKey` has no comment. `jump` is the jump host through which it is reached. */
-export type SshEndpoint = Model<HopDraft>;
+export type SshEndpoint = DraftModel<HopDraft>;
 
 /**
  * `nic` and `hostIp` are empty if the site states none. `hostIp` is the static IPv4 address. With
  * `lacksLan`, the host has no bridge `bridge`.
  */
-export type HypervisorModel = Model<HypervisorDraft>;
+export type HypervisorModel = DraftModel<HypervisorDraft>;
 export type Checks = HypervisorModel["checks"];
 
 /** How the host's own NixOS system is switched. */
@@ -40,12 +40,12 @@ export type SystemModel = NonNullable<HypervisorModel["system"]>;
  * it is provisional until `withStackMacs` has replaced it. `ip`, `prefixLength` and `gateway` are
  * those of IPv4 if the VM has it. `card` is absent for a VM with only IPv4 in the LAN.
  */
-export type VmModel = Model<VmDraft>;
+export type VmModel = DraftModel<VmDraft>;
 
 /** How a running VM gets a new system. */
 export type UpdatePolicy = VmModel["updatePolicy"];
 
-export type VolumeModel = Model<VolumeDraft>;
+export type VolumeModel = DraftModel<VolumeDraft>;
 
 /** What happens to a volume's image when the volume is removed from the site. */
 export type OnDelete = VolumeModel["onDelete"];
@@ -53,7 +53,7 @@ export type OnDelete = VolumeModel["onDelete"];
 export type ShareModel = VmModel["shares"][number];
 
 /** `sans` lacks a stated endpoint. `caFingerprint` has 64 lower-case hexadecimal digits. */
-export type ClusterModel = Model<ClusterDraft>;
+export type ClusterModel = DraftModel<ClusterDraft>;
 export type BackupModel = NonNullable<ClusterModel["backup"]>;
 
 /** What a drain does with pods that it cannot evict without data loss. */

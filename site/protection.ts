@@ -16,7 +16,7 @@ export interface RecordedResource {
   protect?: boolean;
 }
 
-export interface Protection {
+export interface ProtectedItems {
   /** The URNs of the resources that the state protects. */
   resources: string[];
   /** The protected VMs, also under their former names. */
@@ -40,10 +40,10 @@ const IN_VM = new RegExp(`^${VMS_DIRECTORY}/([^/]+)/`);
 const IN_ETC = new RegExp(`^${VMS_DIRECTORY}/([^/]+)/etc(/|$)`);
 
 /** What the VMs of a site file and the resources of a state protect. */
-export function findProtection(
+export function findDeleteProtection(
   vms: readonly VmModel[],
   resources: readonly RecordedResource[] = [],
-): Protection {
+): ProtectedItems {
   const volumes = vms.flatMap((vm) =>
     vm.volumes.filter(({ protect }) => protect).map((volume) => ({ vm, volume })),
   );
@@ -76,5 +76,5 @@ const namesOfVm = ({ name, renamedFrom }: VmModel): string[] =>
   renamedFrom === undefined ? [name] : [name, renamedFrom];
 
 /** Whether the volume VM.VOLUME, or its image, is protected. */
-export const protectsVolume = (protection: Protection, key: string, image: string): boolean =>
+export const protectsVolume = (protection: ProtectedItems, key: string, image: string): boolean =>
   protection.volumes.includes(key) || protection.images.includes(image);

@@ -1,34 +1,34 @@
 /** The site file as a draft: each default is filled in, and each reference is resolved. Pure. */
-import type { Copy } from "../contract/copies";
-import { ofFamily } from "../contract/ip";
+import type { NumberedCopy } from "../contract/copies";
+import { familyIp } from "../contract/ip";
 import { resolveCluster } from "./cluster/resolve";
-import { COPIES } from "./copies/schema";
-import { isIndirect } from "./flakePath";
+import { COPIES_SITE_KEYS } from "./copies/schema";
+import { isIndirectFlakeRef } from "./flakePath";
 import type { Paths } from "./flakePath";
-import { resolveGitOps } from "./gitops/resolve";
+import { resolveGitOpsDraft } from "./gitops/resolve";
 import { resolveHypervisor, resolveJumpHost } from "./hypervisor/resolve";
-import { SSH } from "./hypervisor/schema";
+import { SSH_SITE_KEYS } from "./hypervisor/schema";
 import { resolveHostNetworks } from "./network/host";
-import { resolveNamed } from "./network/named";
+import { resolveNamedNetwork } from "./network/named";
 import { NETWORK } from "./network/schema";
 import { read } from "./parse/keys";
-import type { Place } from "./parse/place";
-import { asOptional, mapValue } from "./parse/value";
-import { SITE } from "./schema";
-import { membersOf } from "./vm/count";
+import type { Cursor } from "./parse/place";
+import { optionalInModel, mapValue } from "./parse/value";
+import { TOP_LEVEL_SITE_KEYS } from "./schema";
+import { expandVmCounts } from "./vm/count";
 import { resolveVms } from "./vm/resolve";
 
-export type SiteDraft = ReturnType<typeof resolveSite>;
+export type SiteDraft = ReturnType<typeof resolveSiteDraft>;
 
 /** Reads each section of a file that has passed the schema. `copy`: the copy that it is for. */
-export function resolveSite(file: Place, paths: Paths, copy?: Copy) {
-  const keys = read(SITE, file);
+export function resolveSiteDraft(file: Cursor, paths: Paths, copy?: NumberedCopy) {
+  const keys = read(TOP_LEVEL_SITE_KEYS, file);
   const flake = keys.flake.value;
-  const { agent, identityFiles, ...ssh } = read(SSH, file.at("ssh"));
+  const { agent, identityFiles, ...ssh } = read(SSH_SITE_KEYS, file.at("ssh"));
   const networks = file
     .at("networks")
-    .names.map((name) => resolveNamed(file.at("networks").at(name), name));
-  const { members, issues: countIssues } = membersOf(file.at("vms"));
+    .names.map((name) => resolveNamedNetwork(file.at("networks").at(name), name));
+  const { members, issues: countIssues } = expandVmCounts(file.at("vms"));
   const vms = resolveVms(file, members, networks);
   const hypervisors = file
     .at("hypervisors")
@@ -36,14 +36,14 @@ export function resolveSite(file: Place, paths: Paths, copy?: Copy) {
       resolveHypervisor(file, name, resolveHostNetworks(file, name, networks, vms)),
     );
   const cluster = file.at("cluster").ifPresent((place) => resolveCluster(place, vms, hypervisors));
-  const gitOps = file.at("gitops").ifPresent((place) => resolveGitOps(place, cluster, paths));
+  const gitOps = file.at("gitops").ifPresent((place) => resolveGitOpsDraft(place, cluster, paths));
   const jumpHosts = file.at("ssh").at("jumpHosts").names;
   return {
     ...keys,
     ...ssh,
     flake: mapValue(keys.flake, paths.flake),
-    onDestroy: asOptional(mapValue(keys.onDestroy, (stated) => (copy ? "erase" : stated))),
-    copies: file.at("copies").ifPresent((place) => read(COPIES, place)),
+    onDestroy: optionalInModel(mapValue(keys.onDestroy, (stated) => (copy ? "erase" : stated))),
+    copies: file.at("copies").ifPresent((place) => read(COPIES_SITE_KEYS, place)),
     /** Only if the site was loaded for the stack of a copy. */
     copy,
     credentials: { agent, identityFiles: mapValue(identityFiles, (all) => all.map(paths.file)) },
@@ -64,13 +64,15 @@ export function resolveSite(file: Place, paths: Paths, copy?: Copy) {
       knowsMembers: !file.at("vms").hasFaultBelow && countIssues.length === 0,
       /** Nix looks up the flake's name in its registry, but a directory has that name too. */
       looksLikeDirectory:
-        flake !== undefined && isIndirect(flake) && paths.kindOf(paths.file(flake)) === "directory",
+        flake !== undefined &&
+        isIndirectFlakeRef(flake) &&
+        paths.kindOf(paths.file(flake)) === "directory",
     },
   };
 }
 
-function resolveLan(place: Place) {
+function resolveLan(place: Cursor) {
   const { cidr, gateway, nameservers } = read(NETWORK, place);
-  const ipv4 = (all: string[]): string | undefined => ofFamily(all, 4);
+  const ipv4 = (all: string[]): string | undefined => familyIp(all, 4);
   return { cidr: mapValue(cidr, ipv4), gateway: mapValue(gateway, ipv4), nameservers };
 }

@@ -1,42 +1,42 @@
 /** The rules that look at several values together. Pure: a draft in, issues out. */
-import { addressOf, canonical, isIp, isLinkLocal } from "../contract/ip";
-import { checkCluster } from "./cluster/rules";
-import { checkCopies } from "./copies/rules";
-import { checkGitOps } from "./gitops/rules";
-import { checkHypervisors } from "./hypervisor/rules";
-import { checkNetworks } from "./network/rules";
-import { claim, duplicates } from "./parse/issues";
-import type { Claim, Issue, Path } from "./parse/issues";
-import { checkRequired } from "./parse/value";
-import type { Value } from "./parse/value";
+import { ipOfCidr, canonicalIp, isIp, isLinkLocal } from "../contract/ip";
+import { checkClusterRules } from "./cluster/rules";
+import { checkCopyRules } from "./copies/rules";
+import { checkGitOpsRules } from "./gitops/rules";
+import { checkHypervisorRules } from "./hypervisor/rules";
+import { checkNetworkRules } from "./network/rules";
+import { mustBeUnique, duplicateIssues } from "./parse/issues";
+import type { UniqueValue, Issue, Path } from "./parse/issues";
+import { checkRequiredKeys } from "./parse/value";
+import type { DraftValue } from "./parse/value";
 import type { SiteDraft } from "./resolve";
-import { withCountIssues } from "./vm/countRules";
+import { addVmCountIssues } from "./vm/countRules";
 import type { VmDraft } from "./vm/resolve";
-import { checkGuest, checkMachines, checkVm } from "./vm/rules";
+import { checkUniqueDisksAndMounts, checkVmHardware, checkVmRules } from "./vm/rules";
 
 /** Every issue that the schema cannot see, each once: a profile's issue is found in each VM. */
-export function checkRules(draft: SiteDraft): Issue[] {
+export function checkSiteRules(draft: SiteDraft): Issue[] {
   // kw10 comes after kw9 here, so that an entry has the fault of its lowest number.
   const vms = draft.vms.toSorted((a, b) => (a.origin.number ?? 0) - (b.origin.number ?? 0));
   const site = { ...draft, vms };
   const all = [
-    ...checkRequired(site),
+    ...checkRequiredKeys(site),
     ...checkFlake(site),
     ...site.origin.countIssues,
-    ...checkHypervisors(site),
-    ...site.vms.flatMap((vm) => checkVm(site.origin.file, vm)),
-    ...checkNetworks(site),
+    ...checkHypervisorRules(site),
+    ...site.vms.flatMap((vm) => checkVmRules(site.origin.file, vm)),
+    ...checkNetworkRules(site),
     ...checkUniqueness(site),
-    ...checkMachines(site.vms),
+    ...checkVmHardware(site.vms),
     ...checkRenames("VM", site.vms),
     ...checkRenames("hypervisor", site.hypervisors),
     ...site.vms.flatMap((vm) => checkImport(site, vm)),
-    ...checkCluster(site),
-    ...checkGitOps(site),
+    ...checkClusterRules(site),
+    ...checkGitOpsRules(site),
   ];
   // Other rules would ask for more of what a copy cannot have, such as a mac for an import.
-  const refused = checkCopies(site);
-  const issues = refused.length > 0 ? refused : withCountIssues(site.vms, all);
+  const refused = checkCopyRules(site);
+  const issues = refused.length > 0 ? refused : addVmCountIssues(site.vms, all);
   return [...new Map(issues.map((one) => [JSON.stringify([one.path, one.what]), one])).values()];
 }
 
@@ -56,30 +56,32 @@ function checkUniqueness(site: SiteDraft): Issue[] {
     what: `host name ${name}`,
   }));
   return [
-    ...duplicates(endpoints(site), "give each hypervisor its own address"),
-    ...duplicates(addresses(site), "give each its own address"),
-    ...duplicates(
-      vms.flatMap((vm) => claim(vm.mac, "MAC")),
+    ...duplicateIssues(endpoints(site), "give each hypervisor its own address"),
+    ...duplicateIssues(addresses(site), "give each its own address"),
+    ...duplicateIssues(
+      vms.flatMap((vm) => mustBeUnique(vm.mac, "MAC")),
       "give each VM its own MAC",
     ),
-    ...duplicates(
-      hasHost.flatMap((vm) => claim(vm.vsockCid, "vsock CID", onHost(vm))),
+    ...duplicateIssues(
+      hasHost.flatMap((vm) => mustBeUnique(vm.vsockCid, "vsock CID", onHost(vm))),
       "give each VM of a hypervisor its own vsock CID",
     ),
-    ...duplicates(
-      [...hostNames, ...vms.flatMap((vm) => claim(vm.hostName, "host name"))],
+    ...duplicateIssues(
+      [...hostNames, ...vms.flatMap((vm) => mustBeUnique(vm.hostName, "host name"))],
       "give each machine its own host name",
     ),
-    ...duplicates(
-      hasHost.flatMap((vm) => vm.volumes.flatMap(({ image }) => claim(image, "image", onHost(vm)))),
+    ...duplicateIssues(
+      hasHost.flatMap((vm) =>
+        vm.volumes.flatMap(({ image }) => mustBeUnique(image, "image", onHost(vm))),
+      ),
       "give each volume its own image",
     ),
-    ...duplicates(vms.flatMap(resourceNames), "rename the volume"),
-    ...vms.flatMap(checkGuest),
+    ...duplicateIssues(vms.flatMap(resourceNames), "rename the volume"),
+    ...vms.flatMap(checkUniqueDisksAndMounts),
   ];
 }
 
-function endpoints({ hypervisors }: SiteDraft): Claim[] {
+function endpoints({ hypervisors }: SiteDraft): UniqueValue[] {
   return hypervisors.flatMap(({ endpoint: { address, port, origin } }) => {
     const { jumpHost } = origin;
     if (address.value === undefined || port.value === undefined || jumpHost.isFaulty) return [];
@@ -90,9 +92,9 @@ function endpoints({ hypervisors }: SiteDraft): Claim[] {
 }
 
 /** The IP addresses of hypervisors, gateways and VMs in the VMs' networks. */
-function addresses({ hypervisors, vms, origin }: SiteDraft): Claim[] {
-  const claims = (path: Path, all: readonly string[] = []): Claim[] =>
-    all.flatMap((one) => claim({ path, value: addressOf(one) }, "address"));
+function addresses({ hypervisors, vms, origin }: SiteDraft): UniqueValue[] {
+  const claims = (path: Path, all: readonly string[] = []): UniqueValue[] =>
+    all.flatMap((one) => mustBeUnique({ path, value: ipOfCidr(one) }, "address"));
   const ofNat = origin.networks.flatMap(({ kind, place, gateways }) =>
     kind.value === "nat" ? claims(place.path, gateways) : [],
   );
@@ -105,10 +107,11 @@ function addresses({ hypervisors, vms, origin }: SiteDraft): Claim[] {
     ...new Map(ofNat.map((one) => [one.value, one])).values(),
   ];
   const ofVms = vms.flatMap(({ ip, origin: { card } }) => claims(ip.path, card.ips));
-  const isAmong = (all: Claim[], value: string): boolean => all.some((one) => one.value === value);
+  const isAmong = (all: UniqueValue[], value: string): boolean =>
+    all.some((one) => one.value === value);
   // Hypervisors behind different jump hosts may share an SSH address. No VM may have it.
   const reached = hypervisors.flatMap(({ endpoint: { address } }) => {
-    const value = canonical(address.value ?? "");
+    const value = canonicalIp(address.value ?? "");
     const isOfVm = isIp(value) && isAmong(ofVms, value) && !isAmong(hostIps, value);
     return isOfVm ? claims(address.path, [value]) : [];
   });
@@ -124,7 +127,7 @@ function addresses({ hypervisors, vms, origin }: SiteDraft): Claim[] {
 }
 
 /** Pulumi knows a volume as `<vm>-<volume>`, also with the previous name of its VM. */
-function resourceNames({ name, renamedFrom, volumes }: VmDraft): Claim[] {
+function resourceNames({ name, renamedFrom, volumes }: VmDraft): UniqueValue[] {
   return volumes.flatMap((volume) =>
     [name, renamedFrom.value ?? []].flat().map((vm) => {
       const value = `${vm}-${volume.name}`;
@@ -135,7 +138,7 @@ function resourceNames({ name, renamedFrom, volumes }: VmDraft): Claim[] {
 
 interface Renamed {
   name: string;
-  renamedFrom: Value<string>;
+  renamedFrom: DraftValue<string>;
 }
 
 /** The old name must be unused, and only one object may be renamed from it. */
@@ -146,7 +149,7 @@ function checkRenames(kind: string, all: readonly Renamed[]): Issue[] {
   );
   return [
     ...all.flatMap((one) => checkOldName(kind, one, names)),
-    ...duplicates(claims, "keep one of the two"),
+    ...duplicateIssues(claims, "keep one of the two"),
   ];
 }
 

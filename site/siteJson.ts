@@ -1,13 +1,13 @@
 /** The part of the site that Nix gets: the files of the input `site` of the user's flake. Pure. */
-import { familyOf, isHostOf } from "../contract/ip";
-import { sorted } from "../contract/json";
+import { ipFamily, isUsableIp } from "../contract/ip";
+import { sortJsonKeys } from "../contract/json";
 import { isController } from "../contract/names";
-import { routerIdOf, vrrpPassword } from "./cluster/virtualIp";
+import { vrrpRouterId, vrrpPassword } from "./cluster/virtualIp";
 import type { ClusterModel, HypervisorModel, SiteModel, VmModel, VolumeModel } from "./model";
 
 /** The files of the flake's input `site`: name -> text. */
-export function siteFiles(site: SiteModel): Record<string, string> {
-  return { "site.json": siteJson(site), "hosts.json": hostsJson(site) };
+export function siteFilesForNix(site: SiteModel): Record<string, string> {
+  return { "site.json": renderSiteJson(site), "hosts.json": hostsJson(site) };
 }
 
 /**
@@ -30,11 +30,11 @@ function hostsJson(site: SiteModel): string {
 function gatewayOf({ network }: SiteModel, host: HypervisorModel): string | null {
   const { hostIp, lacksLan, hasOwnGateway } = host;
   const gateway = network?.gateway ?? "";
-  const isUsable = lacksLan !== true && hasOwnGateway !== true && isHostOf(hostIp, gateway);
+  const isUsable = lacksLan !== true && hasOwnGateway !== true && isUsableIp(hostIp, gateway);
   return isUsable && !hostIp.startsWith(`${gateway}/`) ? gateway : null;
 }
 
-const textOf = (json: object): string => `${JSON.stringify(sorted(json), undefined, 2)}\n`;
+const textOf = (json: object): string => `${JSON.stringify(sortJsonKeys(json), undefined, 2)}\n`;
 
 /**
  * The site as JSON with sorted keys. Each machine has its own slice with only what its closure
@@ -43,7 +43,7 @@ const textOf = (json: object): string => `${JSON.stringify(sorted(json), undefin
  * of the others. `profile` is only a name, by which Nix selects the user's modules; no closure
  * contains it.
  */
-export function siteJson(site: SiteModel): string {
+export function renderSiteJson(site: SiteModel): string {
   const machines = site.vms.map((vm): [string, object] => [vm.name, machineSlice(site, vm)]);
   const hypervisors = site.hypervisors.map((host): [string, object] => [
     host.name,
@@ -80,7 +80,7 @@ function hostSlice(site: SiteModel, host: HypervisorModel): object {
       ({ hypervisor, card }) =>
         hypervisor === name &&
         card?.network?.name === network &&
-        card.addresses.some((one) => familyOf(one) === 6),
+        card.addresses.some((one) => ipFamily(one) === 6),
     );
   // IPv6 forwarding would remove the routes that the host has from router advertisements.
   const networks = host.networks?.map((one) =>
@@ -163,7 +163,7 @@ function virtualIpSlice(cluster: ClusterModel, vm: VmModel): object | undefined 
   return {
     address,
     prefixLength,
-    routerId: cluster.virtualRouterId ?? routerIdOf(address),
+    routerId: cluster.virtualRouterId ?? vrrpRouterId(address),
     password: vrrpPassword(cluster.name),
     // By default, k0s uses the card of the default route, and fails without one.
     interface: vm.gateway === undefined ? vm.mac : undefined,

@@ -2,12 +2,12 @@
 import { parse } from "node:path";
 import { shellWord } from "../base/shell";
 import { shownPath, siteFileOf } from "../base/project";
-import { stackFiles } from "../base/stackFiles";
-import { copyOfStack, stackOfCopy } from "../contract/copies";
-import type { Copy } from "../contract/copies";
-import { firstClash } from "./copies/neighbours";
-import { beyondCount, conflict } from "./copies/rules";
-import { hasCopies, loadSiteWithWarnings, locateIn } from "./load";
+import { siteFilesByStack } from "../base/stackFiles";
+import { parseCopyStackName, copyStackName } from "../contract/copies";
+import type { NumberedCopy } from "../contract/copies";
+import { findCopyConflict } from "./copies/neighbours";
+import { beyondCount, copyConflict } from "./copies/rules";
+import { hasCopiesKey, loadSiteWithWarnings, locateSiteIssues } from "./load";
 import type { LoadedSite } from "./load";
 import type { SiteModel } from "./model";
 import { SiteError } from "./parse/issues";
@@ -18,7 +18,7 @@ export interface StackSite {
   /** Default: the name of the file. */
   stack?: string;
   /** Only for the stack of a copy. */
-  copy?: Copy;
+  copy?: NumberedCopy;
   /** Its directory. Without it, the site is not compared with other ones. */
   project?: string;
 }
@@ -27,17 +27,17 @@ export interface StackSite {
  * Finds a stack's site file, or throws `NoSiteFile`. `configured`: `site` of its configuration. The
  * stack dev-2 is a copy if it has no file of its own, and the site of dev has `copies`.
  */
-export function siteOfStack(project: string, stack: string, configured?: string): StackSite {
+export function findStackSiteFile(project: string, stack: string, configured?: string): StackSite {
   const ownFile = (): string => siteFileOf(project, stack, configured);
-  const copy = copyOfStack(stack);
+  const copy = parseCopyStackName(stack);
   if (copy !== undefined) {
-    const files = stackFiles(project);
+    const files = siteFilesByStack(project);
     const file = configured === undefined ? (files.get(stack) ?? files.get(copy.of)) : ownFile();
     // If the file of dev is not YAML, its error says more than that dev-2 has no file.
     const isCopy =
       file !== undefined &&
       parse(file).name !== stack &&
-      (hasCopies(file) ?? configured === undefined);
+      (hasCopiesKey(file) ?? configured === undefined);
     if (isCopy) return { file, stack, copy, project };
   }
   return { file: ownFile(), stack, project };
@@ -53,12 +53,12 @@ export function loadStackSite(site: StackSite, isStrict = false): LoadedSite {
   const file = shownPath(site.file);
   const loaded = loadSiteWithWarnings(file, site);
   if (loaded.model.copies === undefined && !isStrict) return loaded;
-  const all = project === undefined ? [] : [...stackFiles(project)];
+  const all = project === undefined ? [] : [...siteFilesByStack(project)];
   const others = new Map(all.filter(([, one]) => shownPath(one) !== file));
   if (loaded.model.copies === undefined) {
     const taken = takenByCopies(loaded.model, others);
     if (taken.length === 0) return loaded;
-    return { ...loaded, warnings: [...loaded.warnings, ...locateIn(file, taken)] };
+    return { ...loaded, warnings: [...loaded.warnings, ...locateSiteIssues(file, taken)] };
   }
   const { count } = loaded.model.copies;
   const issues = takenNames(loaded.copies, others);
@@ -66,30 +66,32 @@ export function loadStackSite(site: StackSite, isStrict = false): LoadedSite {
   const own = copy === undefined ? loaded.copies : [loaded.model];
   const found = isStrict && issues.length === 0 ? compare(own, others) : [];
   issues.push(...found.filter(({ isCertain }) => isCertain));
-  if (issues.length > 0) throw new SiteError(locateIn(file, issues));
-  return { ...loaded, warnings: [...loaded.warnings, ...locateIn(file, found)] };
+  if (issues.length > 0) throw new SiteError(locateSiteIssues(file, issues));
+  return { ...loaded, warnings: [...loaded.warnings, ...locateSiteIssues(file, found)] };
 }
 
 /** Only warnings: a copy never blocks a lasting stack. */
 function takenByCopies(lasting: SiteModel, others: ReadonlyMap<string, string>): Issue[] {
   return [...others].flatMap(([stack, file]) => {
     const copies =
-      copyOfStack(stack) === undefined && hasCopies(file) === true ? modelsIn(file, stack) : [];
-    const clash = firstClash(copies ?? [], [lasting]);
+      parseCopyStackName(stack) === undefined && hasCopiesKey(file) === true
+        ? tryLoadSites(file, stack)
+        : [];
+    const clash = findCopyConflict(copies ?? [], [lasting]);
     if (clash === undefined) return [];
     const remedy = "change it in one of the two files, unless they are in separate networks";
-    return conflict(["vms"], `in ${shownPath(file)}, ${clash}, which this site has`, remedy);
+    return copyConflict(["vms"], `in ${shownPath(file)}, ${clash}, which this site has`, remedy);
   });
 }
 
 /** The stack with its own file keeps the name, because it may be a lasting one. */
 function takenNames(copies: readonly SiteModel[], others: ReadonlyMap<string, string>): Issue[] {
   return copies.flatMap(({ copy }) => {
-    const file = copy && others.get(stackOfCopy(copy));
+    const file = copy && others.get(copyStackName(copy));
     if (copy === undefined || file === undefined) return [];
-    const what = `${stackOfCopy(copy)} cannot be a copy: it has the site ${shownPath(file)}`;
+    const what = `${copyStackName(copy)} cannot be a copy: it has the site ${shownPath(file)}`;
     const remedy = "rename the site with copies, or that file if no stack was deployed from it";
-    return conflict(["copies", "count"], what, remedy);
+    return copyConflict(["copies", "count"], what, remedy);
   });
 }
 
@@ -101,16 +103,16 @@ function compare(copies: readonly SiteModel[], others: ReadonlyMap<string, strin
   const stacks = new Map(longestFirst.map(([stack, file]) => [shownPath(file), stack]));
   return [...stacks].flatMap(([file, stack]) => {
     const issue = (isCertain: boolean, what: string, remedy: string) => [
-      { ...conflict(["copies"], what, remedy), isCertain },
+      { ...copyConflict(["copies"], what, remedy), isCertain },
     ];
-    const models = modelsIn(file, stack);
+    const models = tryLoadSites(file, stack);
     if (models === undefined) {
       const what = `${file} has errors, so the copies are not compared with it`;
       return issue(false, what, `run: pulumi-microvm validate --site ${shellWord(file)}`);
     }
     const common = models[0]?.hypervisors.filter(({ endpoint }) => keys.has(endpoint.hostKey));
     const { name } = common?.find(({ shared }) => !shared) ?? {};
-    const clash = firstClash(copies, models);
+    const clash = findCopyConflict(copies, models);
     const isNear = common?.length !== 0;
     const unless = isNear ? "" : ", unless the two sites are in separate networks";
     return [
@@ -125,7 +127,7 @@ function compare(copies: readonly SiteModel[], others: ReadonlyMap<string, strin
 }
 
 /** The site, or each of its copies. Undefined if the file has errors. */
-export function modelsIn(file: string, stack: string): SiteModel[] | undefined {
+export function tryLoadSites(file: string, stack: string): SiteModel[] | undefined {
   try {
     const { model, copies } = loadSiteWithWarnings(file, { stack });
     return copies.length > 0 ? copies : [model];

@@ -4,7 +4,7 @@
  */
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { messageOf } from "../contract/errors";
+import { errorText } from "../contract/errors";
 import { makeOnce } from "./cache";
 import { isOnPath, run } from "./command";
 import { cacheDirectory } from "./paths";
@@ -32,7 +32,7 @@ export async function ensureTools(): Promise<void> {
     );
     for (const program of missing.flatMap(([, programs]) => programs)) writeWrapper(root, program);
   } catch (error) {
-    say(`tests: install ${names.join(", ")}. The download failed: ${messageOf(error)}`);
+    say(`tests: install ${names.join(", ")}. The download failed: ${errorText(error)}`);
   }
 }
 

@@ -6,12 +6,12 @@
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildPreview } from "../cli/preview/build";
-import type { Recording } from "../cli/preview/build";
-import { comment } from "../cli/report/comment";
+import type { PulumiRunOutput } from "../cli/preview/build";
+import { planComment } from "../cli/report/comment";
 
 export const RECORDINGS = join(__dirname, "fixtures", "previews");
 
-export function writeRecording(name: string, { events, notices, exitCode }: Recording): void {
+export function writeRecording(name: string, { events, notices, exitCode }: PulumiRunOutput): void {
   const directory = join(RECORDINGS, name);
   mkdirSync(directory, { recursive: true });
   writeFileSync(join(directory, "events.jsonl"), events);
@@ -21,7 +21,7 @@ export function writeRecording(name: string, { events, notices, exitCode }: Reco
 
 export const recordingNames = (): string[] => readdirSync(RECORDINGS).sort();
 
-export function readRecording(name: string): Recording {
+export function readRecording(name: string): PulumiRunOutput {
   const read = (file: string): string => readFileSync(join(RECORDINGS, name, file), "utf8");
   return {
     events: read("events.jsonl"),
@@ -32,9 +32,9 @@ export function readRecording(name: string): Recording {
   };
 }
 
-export function commentOf(recording: Recording): string {
+export function commentOf(recording: PulumiRunOutput): string {
   const { model, hash } = buildPreview(recording, "key");
-  return comment(model, {
+  return planComment(model, {
     stack: "",
     commit: "5f1c2b0a9d8e7f6a5b4c3d2e1f0a9b8c7d6e5f4a",
     jobUrl: "https://git.example/me/site/actions/runs/7",
@@ -45,7 +45,7 @@ export function commentOf(recording: Recording): string {
 }
 
 /** Fails if the recording has text that this preview lacks. RECORD_PREVIEWS=1 records it again. */
-export function checkRecording(name: string, preview: Recording): void {
+export function checkRecording(name: string, preview: PulumiRunOutput): void {
   if (process.env["RECORD_PREVIEWS"] === "1") writeRecording(name, preview);
   const outdated = outdatedLines(readRecording(name), preview);
   if (outdated.length === 0) return;
@@ -59,7 +59,7 @@ export function checkRecording(name: string, preview: Recording): void {
 const VARYING = /^(commit |Resources: |### Warnings)|`kvm: /;
 
 /** The lines in the recording's comment that the comment of the preview does not have. */
-export function outdatedLines(recording: Recording, preview: Recording): string[] {
+export function outdatedLines(recording: PulumiRunOutput, preview: PulumiRunOutput): string[] {
   // A failed preview ends at any point, so its table of machines varies.
   const end = recording.exitCode === 0 ? "### Details" : "### Machines";
   const [head = ""] = commentOf(recording).split(end);

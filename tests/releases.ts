@@ -1,7 +1,7 @@
 /** Reads the recordings of releases, and compares their schemas with those of this checkout. */
 import { z } from "zod";
 import { Recording } from "../lab/release/recording";
-import { SECRET_SIGNATURE, SIGNATURE_KEY } from "../base/wire";
+import { SECRET_SIGNATURE, WIRE_SIG_KEY } from "../base/wire";
 
 /** Rows for `test.each`: the commit and the recording of each release that has this file. */
 export const releasesWith = (name: string): [string, Recording][] =>
@@ -18,7 +18,7 @@ const resource = z.object({
 });
 const state = z.object({ deployment: z.object({ resources: z.array(resource) }) });
 
-const secret = z.object({ [SIGNATURE_KEY]: z.literal(SECRET_SIGNATURE), plaintext: z.string() });
+const secret = z.object({ [WIRE_SIG_KEY]: z.literal(SECRET_SIGNATURE), plaintext: z.string() });
 
 function revealed(_key: string, value: unknown): unknown {
   const plaintext = secret.safeParse(value).data?.plaintext;

@@ -1,5 +1,5 @@
 /** Services and Cilium's objects for them, as the API lists them. */
-import { POLICY } from "../contract/loadBalancer";
+import { CILIUM_L2_POLICY } from "../contract/loadBalancer";
 
 interface ServiceParts {
   address?: string;
@@ -32,7 +32,7 @@ export type Lists = Record<string, object[]>;
 export const ANNOUNCED = {
   services: [serviceObject("shop", { address: "192.0.2.200" })],
   leases: [leaseObject("shop", "kw1")],
-  ciliuml2announcementpolicies: [POLICY],
+  ciliuml2announcementpolicies: [CILIUM_L2_POLICY],
 };
 
 /** The answer to the request of a list. Undefined for another request. */

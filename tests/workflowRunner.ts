@@ -2,7 +2,7 @@
 import { parse } from "yaml";
 import { z } from "zod";
 import { startProgram } from "../base/process";
-import type { Started } from "../base/process";
+import type { StartedProgram } from "../base/process";
 import { pause } from "../base/wait";
 import { read } from "./documents";
 
@@ -31,7 +31,7 @@ function holds(condition: string, context: Context): boolean {
 }
 
 /** Ends a step as GitHub's runner does. Only the shell of the step gets the signals. */
-async function cancel({ child }: Started): Promise<void> {
+async function cancel({ child }: StartedProgram): Promise<void> {
   const exited = new AbortController();
   child.once("exit", () => exited.abort());
   child.kill("SIGINT");

@@ -4,11 +4,11 @@
  */
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { flakeFiles } from "../../cli/init/pin";
-import { writeFiles } from "../../cli/init/repository";
+import { ownFlakeFiles } from "../../cli/init/pin";
+import { writeMissingFiles } from "../../cli/init/repository";
 import { attempt, run } from "../../support/command";
 import { checkout } from "../../lab/paths";
-import { encodePath } from "../../site/flakePath";
+import { encodeNixPath } from "../../site/flakePath";
 
 /** The words after `git`. */
 export const COMMIT = [
@@ -44,7 +44,7 @@ export async function asInput(
     await git(["update-index", "--add", "--cacheinfo", `100644,${blob},${file}`]);
   }
   await git(COMMIT);
-  return `git+file://${encodePath(repository)}?ref=main&rev=${await git(["rev-parse", "HEAD"])}`;
+  return `git+file://${encodeNixPath(repository)}?ref=main&rev=${await git(["rev-parse", "HEAD"])}`;
 }
 
 /** A copy of nixpkgs without its large files lacks these. Nothing is built, so stubs suffice. */
@@ -81,7 +81,7 @@ export function completionOf(nixpkgs: string): Record<string, string> {
 
 /** The flake of this checkout, in a directory of its own. */
 export function currentModules(directory: string): string {
-  writeFiles(directory, flakeFiles(checkout));
+  writeMissingFiles(directory, ownFlakeFiles(checkout));
   return directory;
 }
 

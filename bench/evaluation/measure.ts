@@ -6,7 +6,7 @@ import { run } from "../../support/command";
 import { directoriesOf, type Inputs } from "../../lab/contract/nixos/real";
 import { ensureNix } from "../../lab/install/nix";
 import { step } from "../../support/progress";
-import { encodePath } from "../../site/flakePath";
+import { encodeNixPath } from "../../site/flakePath";
 import { USAGE, type Options } from "../options";
 import { passCommand } from "./command";
 import { pass, type Flakes, type Measured, type Pass } from "./figures";
@@ -142,7 +142,7 @@ async function measurePlain(
   const words = [
     "--override-input",
     "pulumi-microvm",
-    `path:${encodePath(modules)}`,
+    `path:${encodeNixPath(modules)}`,
     "--apply",
     `all: [ ${sample.map((path) => `all.${path}`).join(" ")} ]`,
   ];
@@ -154,7 +154,7 @@ async function measurePlain(
 }
 
 function plainEval(repository: Repository, attribute: string, words: string[]): Promise<Usage> {
-  const site = ["--override-input", "site", `path:${encodePath(siteOf(repository))}`];
+  const site = ["--override-input", "site", `path:${encodeNixPath(siteOf(repository))}`];
   const command = ["nix", "eval", "--json", "--show-trace", "--no-write-lock-file", ...site];
   return usageOf(() =>
     run([...command, `.#pulumiMicrovm${attribute}`, ...words], {

@@ -5,9 +5,9 @@
  */
 import { rejects } from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
-import { evaluateSite } from "../../evaluation/evaluate";
+import { evaluateSiteFlake } from "../../evaluation/evaluate";
 import { runDirectly, type RunShell } from "../../evaluation/nix";
-import { messageOf } from "../../contract/errors";
+import { errorText } from "../../contract/errors";
 import { say } from "../../support/progress";
 import { parseSiteWithWarnings } from "../../site/load";
 import type { Pass } from "./figures";
@@ -22,13 +22,13 @@ async function main([file = "", directory = "", result = "", error = ""]: string
   };
   const report = { progress: () => undefined, note: say };
   const used = await usageOf(() => {
-    const output = evaluateSite(model, directory, run, runDirectly, report);
-    return error === "" ? output : rejects(output, (found) => messageOf(found).includes(error));
+    const output = evaluateSiteFlake(model, directory, run, runDirectly, report);
+    return error === "" ? output : rejects(output, (found) => errorText(found).includes(error));
   });
   writeFileSync(result, JSON.stringify({ ...used, evaluations } satisfies Pass));
 }
 
 main(process.argv.slice(2)).catch((error: unknown) => {
-  say(messageOf(error));
+  say(errorText(error));
   process.exitCode = 1;
 });

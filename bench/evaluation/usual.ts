@@ -6,7 +6,7 @@
  */
 import { join } from "node:path";
 import { nixString } from "../../cli/init/quote";
-import { writeFiles } from "../../cli/init/repository";
+import { writeMissingFiles } from "../../cli/init/repository";
 import { asInput } from "./inputs";
 import type { Repository } from "./repository";
 import { vmsOf } from "./site";
@@ -23,7 +23,7 @@ export async function addHabits(
   for (const [name, files] of Object.entries(INPUTS)) {
     const input = join(directory, name);
     const entries = Object.entries(files).map(([file, content]) => [file, { content }] as const);
-    writeFiles(`${input}-files`, new Map(entries));
+    writeMissingFiles(`${input}-files`, new Map(entries));
     inputs.push(`${name}.url = ${nixString(await asInput(`${input}-files`, input))};`);
   }
   const vms = Object.values(vmsOf(systems)).flat();

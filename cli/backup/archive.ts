@@ -9,11 +9,11 @@ import { extract, pack } from "tar-stream";
 import type { Header } from "tar-stream";
 import { parse, parseDocument } from "yaml";
 import { z } from "zod";
-import { UnconfirmedError, asError } from "../../base/errors";
+import { UnconfirmedLoss, asError } from "../../base/errors";
 import { startProgram } from "../../base/process";
-import type { Origin } from "../../provider/operations";
-import { install } from "../doctor/programs";
-import { CliError, EXIT, messageOf } from "../errors";
+import type { BackupOrigin } from "../../provider/operations";
+import { installRemedy } from "../doctor/programs";
+import { CliError, EXIT, errorText } from "../errors";
 
 const SNAPSHOT = "etcd-snapshot.db";
 /** The path of the snapshot in older backups. `k0s restore` does not find it there. */
@@ -49,7 +49,7 @@ export interface Sealed {
 export function openBackup(
   sealed: Sealed,
   address: string,
-  verified: Pick<Verified, "sha256">,
+  verified: Pick<VerifiedBackup, "sha256">,
 ): Readable {
   const archive = pack();
   const copy = async (header: Header, content: Content): Promise<void> => {
@@ -67,15 +67,15 @@ export function openBackup(
   // The archive gets its end only when all of the backup has been read.
   eachEntry(sealed, copy).then(
     (sha256) =>
-      sha256 === verified.sha256 ? archive.finalize() : packed.destroy(changedBackup(sealed)),
+      sha256 === verified.sha256 ? archive.finalize() : packed.destroy(backupChangedError(sealed)),
     (error: unknown) => packed.destroy(asError(error)),
   );
   pipeline(archive, packed).catch(() => undefined);
   return packed;
 }
 
-export const changedBackup = ({ file }: Sealed): UnconfirmedError =>
-  new UnconfirmedError(`${file} has changed since it was checked; it was not restored`);
+export const backupChangedError = ({ file }: Sealed): UnconfirmedLoss =>
+  new UnconfirmedLoss(`${file} has changed since it was checked; it was not restored`);
 
 type Content = AsyncIterable<Buffer>;
 
@@ -128,7 +128,7 @@ async function* decrypted({ file, identity }: Sealed): AsyncGenerator<Buffer, vo
   const args = ["--decrypt", "--identity", identity, "--", file];
   const age = startProgram("age", args, { output: "stream" });
   const ended = age.finished.catch(() => {
-    throw new CliError("age is not on PATH", EXIT.failed, install("age"));
+    throw new CliError("age is not on PATH", EXIT.failed, installRemedy("age"));
   });
   ended.catch(() => undefined);
   try {
@@ -188,7 +188,7 @@ const causesOf = (file: string, identity: string): [RegExp, string, string][] =>
 
 const TAKE_ANOTHER = "Take another backup: pulumi-microvm backup list";
 
-export interface Verified extends Origin {
+export interface VerifiedBackup extends BackupOrigin {
   /** Size of etcd's database. */
   snapshotBytes: number;
   made: Date;
@@ -197,12 +197,12 @@ export interface Verified extends Origin {
 }
 
 /** Reads the whole backup. Fails if a cluster cannot be restored from it. */
-export async function verifyBackup(sealed: Sealed): Promise<Verified> {
+export async function verifyBackup(sealed: Sealed): Promise<VerifiedBackup> {
   try {
     return checked(await read(sealed));
   } catch (error) {
     if (error instanceof CliError) throw error;
-    const what = `${sealed.file} is incomplete or damaged: ${messageOf(error)}`;
+    const what = `${sealed.file} is incomplete or damaged: ${errorText(error)}`;
     throw new CliError(what, EXIT.findings, TAKE_ANOTHER);
   }
 }
@@ -214,7 +214,7 @@ interface Contents {
   made: Date;
 }
 
-async function read(sealed: Sealed): Promise<Contents & Pick<Verified, "sha256">> {
+async function read(sealed: Sealed): Promise<Contents & Pick<VerifiedBackup, "sha256">> {
   const contents: Contents = { texts: new Map(), snapshotBytes: 0, made: new Date(0) };
   const sha256 = await eachEntry(sealed, async (header, content) => {
     const { name, size, mtime } = header;
@@ -243,7 +243,7 @@ async function checkSnapshot(size: number, content: Content): Promise<void> {
   }
 }
 
-function checked(contents: Contents & Pick<Verified, "sha256">): Verified {
+function checked(contents: Contents & Pick<VerifiedBackup, "sha256">): VerifiedBackup {
   const { texts, snapshotBytes, made, sha256 } = contents;
   if (snapshotBytes === 0) throw new Error("it has no snapshot of etcd");
   const missing = [...WANTED].filter((name) => !texts.has(name));

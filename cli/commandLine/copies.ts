@@ -1,12 +1,12 @@
 /** The commands for temporary clusters. */
 import type { Command } from "commander";
 import type { CopyFlags } from "../commands/copy";
-import type { Invocation } from "./invocation";
-import { someText } from "./values";
+import type { CliContext } from "./invocation";
+import { parseNonEmptyText } from "./values";
 
 export function addCopyCommands(
   program: Command,
-  { terminal, place, shared, end }: Invocation,
+  { terminal, place, shared, end }: CliContext,
 ): void {
   const copy = program
     .command("copy")
@@ -15,27 +15,27 @@ export function addCopyCommands(
     copy.command(name).description(description).option("--json", "print the result as JSON");
   const ofHolder = (name: string, description: string): Command =>
     command(name, description)
-      .argument("<holder>", "any text, such as pr-17", someText)
+      .argument("<holder>", "any text, such as pr-17", parseNonEmptyText)
       .option("--unlock", "remove the locks that a killed command of this holder has left");
   ofHolder("up", "bring up a free copy, or update and extend the holder's copy")
-    .option("--kubeconfig <file>", "default: kubeconfig-STACK in the project", someText)
+    .option("--kubeconfig <file>", "default: kubeconfig-STACK in the project", parseNonEmptyText)
     .action(async (holder: string, flags: Partial<CopyFlags>) => {
-      const { copyUp } = await import("../commands/copy.js");
-      end(await copyUp(terminal, holder, { ...flags, ...(await shared()) }));
+      const { copyUpCommand } = await import("../commands/copy.js");
+      end(await copyUpCommand(terminal, holder, { ...flags, ...(await shared()) }));
     });
   command("list", "list holders and expiry").action(async (flags: Partial<CopyFlags>) => {
-    const { copyList } = await import("../commands/copy.js");
-    end(await copyList(terminal, { ...flags, ...(await shared()) }));
+    const { copyListCommand } = await import("../commands/copy.js");
+    end(await copyListCommand(terminal, { ...flags, ...(await shared()) }));
   });
   ofHolder("down", "erase the holder's copy, with all its data").action(
     async (holder: string, flags: Partial<CopyFlags>) => {
-      const { copyDown } = await import("../commands/copy.js");
-      end(await copyDown(terminal, holder, { ...flags, ...(await shared()) }));
+      const { copyDownCommand } = await import("../commands/copy.js");
+      end(await copyDownCommand(terminal, holder, { ...flags, ...(await shared()) }));
     },
   );
   command("sweep", "erase the expired copies").action(async (flags: Partial<CopyFlags>) => {
-    const { copySweep } = await import("../commands/copy.js");
-    end(await copySweep(terminal, { ...flags, ...(await shared()) }));
+    const { copySweepCommand } = await import("../commands/copy.js");
+    end(await copySweepCommand(terminal, { ...flags, ...(await shared()) }));
   });
   copy
     .command("comment")
@@ -45,7 +45,7 @@ export function addCopyCommands(
     .argument("<down>", "the same for copy down")
     .option("--account <name>", "owner of the comment; default: the token's account")
     .action(async (up: string, test: string, down: string, flags: { account?: string }) => {
-      const { copyComment } = await import("../forge/copyComment.js");
-      end(await copyComment(terminal, { up, test, down }, { ...flags, ...place() }));
+      const { copyCommentCommand } = await import("../forge/copyComment.js");
+      end(await copyCommentCommand(terminal, { up, test, down }, { ...flags, ...place() }));
     });
 }

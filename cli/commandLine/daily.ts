@@ -1,9 +1,9 @@
 /** The commands of every day. */
 import type { Command } from "commander";
-import type { Invocation } from "./invocation";
-import { intervalSeconds, wholeNumber } from "./values";
+import type { CliContext } from "./invocation";
+import { parseWatchInterval, parsePositiveInt } from "./values";
 
-export function addDailyCommands(program: Command, invocation: Invocation): void {
+export function addDailyCommands(program: Command, invocation: CliContext): void {
   const { terminal, plain, shared, sharedWith, end } = invocation;
   program
     .command("up")
@@ -12,9 +12,9 @@ export function addDailyCommands(program: Command, invocation: Invocation): void
     .option("-y, --yes", "do not ask")
     .option("--take-over", "after the loss of the state, take over the VMs")
     .action(async (options: string[], flags: { yes?: boolean; takeOver?: boolean }) => {
-      const { up } = await import("../commands/up.js");
+      const { upCommand } = await import("../commands/up.js");
       const { target, args } = await sharedWith(options);
-      end(await up(terminal, { yes: false, ...flags, ...target }, args));
+      end(await upCommand(terminal, { yes: false, ...flags, ...target }, args));
     });
 
   program
@@ -22,8 +22,8 @@ export function addDailyCommands(program: Command, invocation: Invocation): void
     .description("write the kubeconfig of the stack's cluster to a file with mode 0600")
     .argument("[file]", "where to write it", "kubeconfig")
     .action(async (file: string) => {
-      const { kubeconfig } = await import("../commands/kubeconfig.js");
-      end(await kubeconfig(terminal, file, await shared()));
+      const { kubeconfigCommand } = await import("../commands/kubeconfig.js");
+      end(await kubeconfigCommand(terminal, file, await shared()));
     });
 
   program
@@ -31,12 +31,12 @@ export function addDailyCommands(program: Command, invocation: Invocation): void
     .description("show the hypervisors, the VMs, the cluster, and what needs attention")
     .option("--ownership", "also list whether Pulumi or Flux changes each object")
     .option("--json", "print it as JSON")
-    .option("--watch [seconds]", "repeat at this interval; default: 10", intervalSeconds)
+    .option("--watch [seconds]", "repeat at this interval; default: 10", parseWatchInterval)
     .action(async (flags: { json?: boolean; ownership?: boolean; watch?: number | true }) => {
       const { json = false, ownership = false, watch } = flags;
       const every = watch === undefined ? {} : { watch: watch === true ? 10 : watch };
-      const { status } = await import("../commands/status.js");
-      end(await status(terminal, { json, ownership, ...every, ...(await shared()) }));
+      const { statusCommand } = await import("../commands/status.js");
+      end(await statusCommand(terminal, { json, ownership, ...every, ...(await shared()) }));
     });
 
   program
@@ -46,8 +46,8 @@ export function addDailyCommands(program: Command, invocation: Invocation): void
     .argument("[command...]", "with its options; the exit code is that of the command")
     .option("-t, --tty", "give the command a terminal, as ssh -t does")
     .action(async (name: string, command: string[], { tty = false }: { tty?: boolean }) => {
-      const { ssh } = await import("../commands/ssh.js");
-      end(await ssh(terminal, name, command, { tty, ...(await shared()) }));
+      const { sshLoginCommand } = await import("../commands/ssh.js");
+      end(await sshLoginCommand(terminal, name, command, { tty, ...(await shared()) }));
     });
 
   program
@@ -55,7 +55,7 @@ export function addDailyCommands(program: Command, invocation: Invocation): void
     .description("print the console of a VM, also of one that does not boot")
     .argument("<name>", "a VM")
     .option("-f, --follow", "print new lines until interrupted")
-    .option("-n, --lines <number>", "how many of the last lines", wholeNumber, 1000)
+    .option("-n, --lines <number>", "how many of the last lines", parsePositiveInt, 1000)
     .action(
       async (name: string, { follow = false, lines }: { follow?: boolean; lines: number }) => {
         const { logs } = await import("../commands/logs.js");

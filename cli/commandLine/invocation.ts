@@ -1,14 +1,14 @@
-import type { Place, StackFlags } from "../state/target";
+import type { StackPlace, StackFlags } from "../state/target";
 import type { Terminal } from "../terminal";
 
 /** What each command needs, besides its own arguments. */
-export interface Invocation {
+export interface CliContext {
   /** Adds the stack and the directory to each command in a text. */
   terminal: Terminal;
   /** Prints a text as it is. */
   plain: Terminal;
   /** The options of the program as they are, for a command that works without a stack too. */
-  place: () => Place;
+  place: () => StackPlace;
   /** The project and the stack. A command calls this or `sharedWith`, once. */
   shared: () => Promise<StackFlags>;
   /** The same with options for Pulumi, which may name them too. Returns the other options. */

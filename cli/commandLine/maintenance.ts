@@ -1,12 +1,12 @@
 /** The commands that maintain hosts, volumes and backups. */
 import type { Command } from "commander";
 import type { PurgeOptions } from "../commands/purge";
-import type { Invocation } from "./invocation";
-import { collectValues, someText } from "./values";
+import type { CliContext } from "./invocation";
+import { collectOption, parseNonEmptyText } from "./values";
 
 export function addMaintenanceCommands(
   program: Command,
-  { terminal, shared, end }: Invocation,
+  { terminal, shared, end }: CliContext,
 ): void {
   program
     .command("restart")
@@ -14,18 +14,18 @@ export function addMaintenanceCommands(
     .argument("<vms...>", "VMs of the stack; no edit of the site is applied")
     .option("-y, --yes", "do not ask")
     .action(async (vms: string[], { yes = false }: { yes?: boolean }) => {
-      const { restart } = await import("../commands/restart.js");
-      end(await restart(terminal, [...new Set(vms)], { yes, ...(await shared()) }));
+      const { restartCommand } = await import("../commands/restart.js");
+      end(await restartCommand(terminal, [...new Set(vms)], { yes, ...(await shared()) }));
     });
 
   program
     .command("reattach")
     .description("give a released volume of the cluster back to its claim")
-    .argument("<name>", "NAMESPACE/CLAIM, or the volume, as status lists it", someText)
+    .argument("<name>", "NAMESPACE/CLAIM, or the volume, as status lists it", parseNonEmptyText)
     .option("--yes", "do not ask before pods restart")
     .action(async (name: string, { yes = false }: { yes?: boolean }) => {
-      const { reattach } = await import("../commands/reattach.js");
-      end(await reattach(terminal, name, { yes, ...(await shared()) }));
+      const { reattachCommand } = await import("../commands/reattach.js");
+      end(await reattachCommand(terminal, name, { yes, ...(await shared()) }));
     });
 
   program
@@ -38,11 +38,11 @@ export function addMaintenanceCommands(
     .option(
       "--confirm <name>",
       "the same name again, to skip the question; once for each",
-      collectValues,
+      collectOption,
     )
     .action(async (name: string, more: string[], flags: Partial<PurgeOptions>) => {
-      const { purge } = await import("../commands/purge.js");
-      end(await purge(terminal, [name, ...more], { ...flags, ...(await shared()) }));
+      const { purgeCommand } = await import("../commands/purge.js");
+      end(await purgeCommand(terminal, [name, ...more], { ...flags, ...(await shared()) }));
     });
 
   program
@@ -51,8 +51,8 @@ export function addMaintenanceCommands(
     .option("--erase", "also erase the volumes, each VM's /etc, and the backups")
     .option("--confirm <stack>", "the name of the stack, to skip the question")
     .action(async (flags: { erase?: boolean; confirm?: string }) => {
-      const { destroy } = await import("../commands/destroy.js");
-      end(await destroy(terminal, { erase: false, ...flags, ...(await shared()) }));
+      const { destroyCommand } = await import("../commands/destroy.js");
+      end(await destroyCommand(terminal, { erase: false, ...flags, ...(await shared()) }));
     });
 
   program
@@ -60,8 +60,8 @@ export function addMaintenanceCommands(
     .description("drain all nodes on a hypervisor before maintenance")
     .argument("<hypervisor>")
     .action(async (host: string) => {
-      const { drain } = await import("../commands/drain.js");
-      end(await drain(terminal, host, await shared()));
+      const { runDrain } = await import("../commands/drain.js");
+      end(await runDrain(terminal, host, await shared()));
     });
 
   program
@@ -69,33 +69,33 @@ export function addMaintenanceCommands(
     .description("make the nodes on a drained hypervisor schedulable again")
     .argument("<hypervisor>")
     .action(async (host: string) => {
-      const { undrain } = await import("../commands/drain.js");
-      end(await undrain(terminal, host, await shared()));
+      const { runUndrain } = await import("../commands/drain.js");
+      end(await runUndrain(terminal, host, await shared()));
     });
 
   program
     .command("authorize-keys")
     .description("after the loss of a key, bring ssh.operatorKeys into the running VMs")
     .action(async () => {
-      const { authorizeKeys } = await import("../commands/authorizeKeys.js");
-      end(await authorizeKeys(terminal, await shared()));
+      const { runAuthorizeKeys } = await import("../commands/authorizeKeys.js");
+      end(await runAuthorizeKeys(terminal, await shared()));
     });
 }
 
-export function addBackupCommands(program: Command, { terminal, shared, end }: Invocation): void {
+export function addBackupCommands(program: Command, { terminal, shared, end }: CliContext): void {
   const backups = program
     .command("backup")
     .description("make an encrypted backup of the stack's cluster now")
     .action(async () => {
-      const { backup } = await import("../commands/backup.js");
-      end(await backup(terminal, await shared()));
+      const { backupCommand } = await import("../commands/backup.js");
+      end(await backupCommand(terminal, await shared()));
     });
   backups
     .command("list")
     .description("list the backups on the hypervisors")
     .action(async () => {
-      const { backupList } = await import("../commands/backup.js");
-      end(await backupList(terminal, await shared()));
+      const { backupListCommand } = await import("../commands/backup.js");
+      end(await backupListCommand(terminal, await shared()));
     });
   backups
     .command("fetch")
@@ -103,8 +103,8 @@ export function addBackupCommands(program: Command, { terminal, shared, end }: I
     .argument("[name]", "default: the newest")
     .option("-o, --output <file>", "default: its name, in the current directory")
     .action(async (name: string | undefined, flags: { output?: string }) => {
-      const { backupFetch } = await import("../commands/backup.js");
-      end(await backupFetch(terminal, name, { ...flags, ...(await shared()) }));
+      const { backupFetchCommand } = await import("../commands/backup.js");
+      end(await backupFetchCommand(terminal, name, { ...flags, ...(await shared()) }));
     });
   backups
     .command("verify")
@@ -112,8 +112,8 @@ export function addBackupCommands(program: Command, { terminal, shared, end }: I
     .argument("<file>")
     .requiredOption("--identity <file>", "the key of a recipient, from age-keygen or SSH")
     .action(async (file: string, { identity }: { identity: string }) => {
-      const { backupVerify } = await import("../commands/backup.js");
-      end(await backupVerify(terminal, { file, identity }));
+      const { backupVerifyCommand } = await import("../commands/backup.js");
+      end(await backupVerifyCommand(terminal, { file, identity }));
     });
 
   program
@@ -125,7 +125,7 @@ export function addBackupCommands(program: Command, { terminal, shared, end }: I
     .option("--force", "with --yes: also if the cluster still has a quorum")
     .action(async (file: string, flags: { identity: string; yes?: boolean; force?: boolean }) => {
       const { identity, yes = false, force = false } = flags;
-      const { restore } = await import("../commands/restore.js");
-      end(await restore(terminal, { file, identity }, { yes, force, ...(await shared()) }));
+      const { restoreCommand } = await import("../commands/restore.js");
+      end(await restoreCommand(terminal, { file, identity }, { yes, force, ...(await shared()) }));
     });
 }

@@ -4,12 +4,12 @@ import type { ApplyFlags } from "../commands/apply";
 import type { DriftFlags } from "../commands/drift";
 import type { PreviewFlags } from "../commands/preview";
 import { CliError, EXIT } from "../errors";
-import type { Invocation } from "./invocation";
-import { wholeNumber } from "./values";
+import type { CliContext } from "./invocation";
+import { parsePositiveInt } from "./values";
 
 export function addReviewCommands(
   program: Command,
-  { terminal, sharedWith, end }: Invocation,
+  { terminal, sharedWith, end }: CliContext,
 ): void {
   program
     .command("preview")
@@ -17,14 +17,14 @@ export function addReviewCommands(
     .argument("[pulumi-options...]", "options for pulumi preview, after --")
     .option("--out <directory>", "write comment.md, report.md and preview.json there")
     .option("--comment", "write the comment on the pull request")
-    .option("--pull-request <number>", "default: the one of the workflow", wholeNumber)
+    .option("--pull-request <number>", "default: the one of the workflow", parsePositiveInt)
     .option("--account <name>", "owner of the comment; default: the token's account")
     .option("--json", "print the report as JSON")
     .action(async (options: string[], flags: Partial<PreviewFlags>) => {
       const { target, args } = await sharedWith(options).catch(asFailedPreview);
       const given = { comment: false, json: false, ...flags, ...target };
-      const { preview } = await import("../commands/preview.js");
-      end(await preview(terminal, given, args));
+      const { previewCommand } = await import("../commands/preview.js");
+      end(await previewCommand(terminal, given, args));
     });
 
   program
@@ -32,12 +32,12 @@ export function addReviewCommands(
     .description("run pulumi up if the plan has not changed since its review")
     .argument("[pulumi-options...]", "options for pulumi preview and pulumi up, after --")
     .option("--hash <hash>", "hash of the reviewed plan; default: from the comment, or ask")
-    .option("--pull-request <number>", "default: the one merged with the commit", wholeNumber)
+    .option("--pull-request <number>", "default: the one merged with the commit", parsePositiveInt)
     .option("--account <name>", "owner of the comment; default: the token's account")
     .action(async (options: string[], flags: Omit<ApplyFlags, "directory" | "stack">) => {
-      const { apply } = await import("../commands/apply.js");
+      const { applyCommand } = await import("../commands/apply.js");
       const { target, args } = await sharedWith(options);
-      end(await apply(terminal, { ...flags, ...target }, args));
+      end(await applyCommand(terminal, { ...flags, ...target }, args));
     });
 
   program
@@ -47,9 +47,9 @@ export function addReviewCommands(
     .option("--issue", "open, update or close the drift issue of the stack")
     .option("--account <name>", "owner of the issue; default: the token's account")
     .action(async (options: string[], flags: Partial<DriftFlags>) => {
-      const { drift } = await import("../commands/drift.js");
+      const { driftCommand } = await import("../commands/drift.js");
       const { target, args } = await sharedWith(options).catch(asFailedPreview);
-      end(await drift(terminal, { issue: false, ...flags, ...target }, args));
+      end(await driftCommand(terminal, { issue: false, ...flags, ...target }, args));
     });
 
   program

@@ -3,10 +3,10 @@ import { resolve } from "node:path";
 import { Argument, Option } from "commander";
 import type { Command } from "commander";
 import type { InitFlags } from "../init/request";
-import type { Invocation } from "./invocation";
-import { collectValues, wholeNumber } from "./values";
+import type { CliContext } from "./invocation";
+import { collectOption, parsePositiveInt } from "./values";
 
-export function addInitCommand(program: Command, { plain, end }: Invocation): void {
+export function addInitCommand(program: Command, { plain, end }: CliContext): void {
   program
     .command("init")
     .description("read NixOS hosts, and write the repository of a site that fits them")
@@ -23,23 +23,23 @@ export function addInitCommand(program: Command, { plain, end }: Invocation): vo
         .implies({ gitops: true }),
     )
     .option("--manage-system", "replace the hosts' own configuration with one in the repository")
-    .option("--copies <count>", "a site of throw-away copies; default stack: dev", wholeNumber)
+    .option("--copies <count>", "a site of throw-away copies; default stack: dev", parsePositiveInt)
     .option("--add", "add the hosts to the existing site")
     .option("--name <name>", "of the project; default: that of the directory")
-    .option("--operator-key <file>", "may log in to the VMs; default: your own keys", collectValues)
+    .option("--operator-key <file>", "may log in to the VMs; default: your own keys", collectOption)
     .option("--addresses <range>", "for VMs and Services: FIRST-LAST, or ADDRESS/PREFIX")
-    .option("--host-key <fingerprint>", "trust this key, which known_hosts lacks", collectValues)
+    .option("--host-key <fingerprint>", "trust this key, which known_hosts lacks", collectOption)
     .option("--state-version <release>", "with --manage-system, if /etc/nixos does not have it")
     .action(async (hosts: string[], flags: Omit<InitFlags, "directory" | "stack">) => {
       // The directory may be missing, and a project in a parent directory is another one.
       const { cwd = ".", stack } = program.opts<{ cwd?: string; stack?: string }>();
       const place = { directory: resolve(cwd), ...(stack !== undefined && { stack }) };
-      const { init } = await import("../commands/init.js");
-      end(await init(plain, hosts, { ...flags, ...place }));
+      const { initCommand } = await import("../commands/init.js");
+      end(await initCommand(plain, hosts, { ...flags, ...place }));
     });
 }
 
-export function addGuestKeyCommand(program: Command, { terminal, shared, end }: Invocation): void {
+export function addGuestKeyCommand(program: Command, { terminal, shared, end }: CliContext): void {
   program
     .command("guest-key")
     .description("keep the SSH host key of a VM as a secret, and print its age recipient")
@@ -47,9 +47,9 @@ export function addGuestKeyCommand(program: Command, { terminal, shared, end }: 
     .option("--ssh", "print the public SSH key instead, as agenix needs it")
     .option("--from-host", "if the VM has another key than the secret, replace the secret")
     .action(async (vms: string[], flags: { ssh?: boolean; fromHost?: boolean }) => {
-      const { guestKey } = await import("../commands/guestKey.js");
+      const { guestKeyCommand } = await import("../commands/guestKey.js");
       end(
-        await guestKey(terminal, vms, {
+        await guestKeyCommand(terminal, vms, {
           ssh: false,
           fromHost: false,
           ...flags,
@@ -59,7 +59,7 @@ export function addGuestKeyCommand(program: Command, { terminal, shared, end }: 
     });
 }
 
-export function addCheckCommands(program: Command, { terminal, place, end }: Invocation): void {
+export function addCheckCommands(program: Command, { terminal, place, end }: CliContext): void {
   program
     .command("validate")
     .description("check the site file, the GitOps tree and the flake; contacts no host")
@@ -67,8 +67,8 @@ export function addCheckCommands(program: Command, { terminal, place, end }: Inv
     .option("--no-flake", "do not evaluate the flake")
     .option("--no-tree", "do not read the GitOps tree")
     .action(async (flags: { site?: string; flake: boolean; tree: boolean }) => {
-      const { validate } = await import("../commands/validate.js");
-      end(await validate(terminal, { ...flags, ...place() }));
+      const { validateCommand } = await import("../commands/validate.js");
+      end(await validateCommand(terminal, { ...flags, ...place() }));
     });
 
   program
@@ -77,26 +77,26 @@ export function addCheckCommands(program: Command, { terminal, place, end }: Inv
     .option("--site <file>", "default: the stack's site file")
     .option("--no-hosts", "only this machine")
     .action(async (flags: { site?: string; hosts: boolean }) => {
-      const { doctor } = await import("../commands/doctor.js");
-      end(await doctor(terminal, { ...flags, ...place() }));
+      const { doctorCommand } = await import("../commands/doctor.js");
+      end(await doctorCommand(terminal, { ...flags, ...place() }));
     });
 }
 
-export function addCompletionCommands(program: Command, { plain }: Invocation): void {
+export function addCompletionCommands(program: Command, { plain }: CliContext): void {
   program
     .command("completion")
     .description("print the script that completes commands, VMs and stacks in a shell")
     .addArgument(new Argument("<shell>", "your shell").choices(["bash", "zsh", "fish"]))
     .action(async (shell: string) => {
-      const { completionScript } = await import("../commands/completion.js");
-      plain.print(completionScript(shell).trimEnd());
+      const { shellCompletionScript } = await import("../commands/completion.js");
+      plain.print(shellCompletionScript(shell).trimEnd());
     });
 
   program
     .command("complete", { hidden: true })
     .argument("[words...]", "the command line up to the cursor, after --")
     .action(async (words: string[]) => {
-      const { completionsOf } = await import("../commands/completion.js");
-      for (const line of completionsOf(program, words)) plain.print(line);
+      const { listShellCompletions } = await import("../commands/completion.js");
+      for (const line of listShellCompletions(program, words)) plain.print(line);
     });
 }

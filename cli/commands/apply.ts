@@ -1,21 +1,21 @@
 /** `pulumi-microvm apply`: runs `pulumi up` if the plan has not changed since its review. */
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
-import { newestCommit } from "../forge/branch";
-import { findComment, pullRequestOf } from "../forge/comments";
-import { forgeOf, repeatedPush, workflowOf } from "../forge/environment";
-import type { Marker } from "../forge/marker";
-import { planDifference } from "../preview/hash";
+import { fetchBranchHead } from "../forge/branch";
+import { findStackComment, mergedPullRequest } from "../forge/comments";
+import { openForge, pushOfRepeatedCiRun, readCiWorkflowRun } from "../forge/environment";
+import type { CommentMarker } from "../forge/marker";
+import { diffReviewedPlan } from "../preview/hash";
 import type { PlanHash } from "../preview/hash";
-import { agreesToTakeover, allowingTakeover } from "../preview/takeover";
-import { shortName } from "../preview/urn";
-import { textSummary } from "../report/text";
+import { askToTakeOverVms, allowVmTakeover } from "../preview/takeover";
+import { urnLabel } from "../preview/urn";
+import { formatPlanSummary } from "../report/text";
 import { watchState } from "../state/pulumi";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
-import { takePreview } from "./preview";
+import { makePreviewReport } from "./preview";
 import type { Reported } from "./preview";
-import { applyPlan, endAfterFailedPreview, isAccepted, isEmpty } from "./up";
+import { applyPlan, endAfterFailedPreview, askToApplyPlan, isPlanEmpty } from "./up";
 
 export interface ApplyFlags extends StackFlags {
   /** The reviewed hash, instead of the one of a comment. */
@@ -53,22 +53,22 @@ interface Reviewed {
   remedy: string;
 }
 
-export async function apply(
+export async function applyCommand(
   terminal: Terminal,
   flags: ApplyFlags,
   args: readonly string[],
 ): Promise<ExitCode> {
   const requireSameState = await watchState(flags, "apply");
   if (flags.hash === undefined) await refuseOutdatedRun(terminal, flags.account);
-  const now = await takePreview(terminal, flags, args, "pulumi-microvm apply");
-  terminal.print(textSummary(now.model, now.run, terminal));
+  const now = await makePreviewReport(terminal, flags, args, "pulumi-microvm apply");
+  terminal.print(formatPlanSummary(now.model, now.run, terminal));
   if (now.hash === undefined) return endAfterFailedPreview(terminal, now);
   const takesOver = now.model.takenOverVms !== undefined;
-  if (isEmpty(now)) {
+  if (isPlanEmpty(now)) {
     terminal.note("There is nothing to review. The run records new stack outputs and aliases.");
   } else if (isReviewedHere(flags)) {
-    if (takesOver && !(await agreesToTakeover(terminal, now.model, true))) return EXIT.notReviewed;
-    if (!(await isAccepted(terminal, now, PASS_HASH))) return EXIT.notReviewed;
+    if (takesOver && !(await askToTakeOverVms(terminal, now.model, true))) return EXIT.notReviewed;
+    if (!(await askToApplyPlan(terminal, now, PASS_HASH))) return EXIT.notReviewed;
   } else {
     const reviewed = await reviewedPlan(terminal, flags, now);
     if (!isSamePlan(reviewed.hash, now.hash.hash)) {
@@ -77,7 +77,7 @@ export async function apply(
     }
     terminal.note(`The plan is the one of ${reviewed.place}.`);
   }
-  if (takesOver) now.confirmation = allowingTakeover(now.confirmation);
+  if (takesOver) now.confirmation = allowVmTakeover(now.confirmation);
   await requireSameState();
   return applyPlan(terminal, flags, args, now);
 }
@@ -102,9 +102,9 @@ async function reviewedPlan(
   if (flags.hash !== undefined) {
     return { hash: flags.hash, entries: {}, place: "--hash", remedy: REVIEW_HERE };
   }
-  const forge = forgeOf(process.env, flags.account, terminal);
-  const { commit, pullRequest: current } = workflowOf(process.env);
-  const number = flags.pullRequest ?? current ?? (await pullRequestOf(forge, commit));
+  const forge = openForge(process.env, flags.account, terminal);
+  const { commit, pullRequest: current } = readCiWorkflowRun(process.env);
+  const number = flags.pullRequest ?? current ?? (await mergedPullRequest(forge, commit));
   if (number === undefined) {
     throw new CliError(
       `no merged pull request contains commit ${commit}, so nobody has reviewed this plan`,
@@ -112,7 +112,7 @@ async function reviewedPlan(
       "Merge a pull request, or pass the plan that you have reviewed: --hash HASH.",
     );
   }
-  const found = await findComment(forge, number, now.stack, now.key);
+  const found = await findStackComment(forge, number, now.stack, now.key);
   const place = `pull request ${number}`;
   if (found === undefined) {
     throw new CliError(
@@ -130,11 +130,11 @@ async function reviewedPlan(
  * the run of a newer merge follows it, and may refuse the older changes as not reviewed.
  */
 async function refuseOutdatedRun(terminal: Terminal, account: string | undefined): Promise<void> {
-  const push = repeatedPush(process.env);
+  const push = pushOfRepeatedCiRun(process.env);
   if (push === undefined) return;
   const { branch, commit } = push;
-  const forge = forgeOf(process.env, account, terminal);
-  if ((await newestCommit(forge, branch)) === commit) return;
+  const forge = openForge(process.env, account, terminal);
+  if ((await fetchBranchHead(forge, branch)) === commit) return;
   throw new CliError(
     `this run is outdated: ${branch} has newer commits than ${commit}; nothing was changed`,
     EXIT.notReviewed,
@@ -142,7 +142,7 @@ async function refuseOutdatedRun(terminal: Terminal, account: string | undefined
   );
 }
 
-function requireUsable({ isSigned, hash }: Marker, place: string): void {
+function requireUsable({ isSigned, hash }: CommentMarker, place: string): void {
   // First, because a preview without secrets fails, and cannot sign its comment.
   if (hash === "") {
     throw new CliError(
@@ -162,10 +162,10 @@ function requireUsable({ isSigned, hash }: Marker, place: string): void {
 
 function differenceText(reviewed: Reviewed, now: PlanHash, { model }: Reported): string {
   const urns = [...model.changes.map(({ urn }) => urn), ...model.unchanged];
-  const { added, changed, removed, unnamed } = planDifference(reviewed.entries, now, urns);
+  const { added, changed, removed, unnamed } = diffReviewedPlan(reviewed.entries, now, urns);
   const isListed = Object.keys(reviewed.entries).length > 0;
   const list = (what: string, names: string[]): string[] =>
-    names.map((urn) => `  ${what}: ${shortName(urn)}`);
+    names.map((urn) => `  ${what}: ${urnLabel(urn)}`);
   const gone =
     `  no longer planned: ${unnamed} of the changes in the comment, for resources that are now ` +
     "neither in the site nor in the state";

@@ -5,18 +5,18 @@
 import { z } from "zod";
 import { ProviderError, hasReason } from "../../base/errors";
 import { Wait, retry } from "../../base/wait";
-import { reveal } from "../../base/wire";
-import { isStopped } from "../../clients/host/facts/vmFacts";
-import { KEY_HOURS, authorizeInGuest, hasOwnKey } from "../../clients/host/guestKeys";
+import { revealSecrets } from "../../base/wire";
+import { isVmDown } from "../../clients/host/facts/vmFacts";
+import { KEY_HOURS, authorizeKeysInGuest, hasOwnKey } from "../../clients/host/guestKeys";
 import { GuestLogin } from "../../clients/host/guestLogin";
-import { ownKeys } from "../../clients/ssh/ownKeys";
+import { offeredPublicKeys } from "../../clients/ssh/ownKeys";
 import type { HostPool } from "../../provider/operations";
-import { withPool } from "../../provider/operations";
-import { CliError, EXIT, messageOf, refuse } from "../errors";
+import { withHostPool } from "../../provider/operations";
+import { CliError, EXIT, errorText, failUsage } from "../errors";
 import type { ExitCode } from "../errors";
-import { interruptible } from "../interrupt";
-import { hostConfig, readSite, siteFile } from "../state/site";
-import { readState } from "../state/state";
+import { runInterruptibly } from "../interrupt";
+import { hostsConfig, readSiteModel, siteFile } from "../state/site";
+import { readStackState } from "../state/state";
 import type { StackFlags, StackState } from "../state/state";
 import type { Terminal } from "../terminal";
 
@@ -34,16 +34,16 @@ type Vm = z.infer<typeof vmInputs> & { urn: string };
 
 const AUTHORIZED = "accepts the keys of ssh.operatorKeys now";
 
-export async function authorizeKeys(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {
+export async function runAuthorizeKeys(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {
   const { directory, stack } = flags;
-  const model = readSite(terminal, await siteFile(directory, stack));
-  const vms = vmsOf(await readState(terminal, directory, stack));
+  const model = readSiteModel(terminal, await siteFile(directory, stack));
+  const vms = vmsOf(await readStackState(terminal, directory, stack));
   // The state has the settings of the lost key.
-  const config = await hostConfig(directory, stack, model);
+  const config = await hostsConfig(directory, stack, model);
   const results = new Set<string>();
   const failures = new Set<string>();
-  await withPool(config, (pool) =>
-    interruptible(async (signal) => {
+  await withHostPool(config, (pool) =>
+    runInterruptibly(async (signal) => {
       for (const vm of vms) {
         try {
           const work = (): Promise<string> => authorize(pool, vm, model.operatorKeys, signal);
@@ -52,7 +52,7 @@ export async function authorizeKeys(terminal: Terminal, flags: StackFlags): Prom
           results.add(result);
         } catch (error) {
           if (signal.aborted || !(error instanceof ProviderError)) throw error;
-          failures.add(messageOf(error));
+          failures.add(errorText(error));
         }
       }
     }),
@@ -69,7 +69,7 @@ export async function authorizeKeys(terminal: Terminal, flags: StackFlags): Prom
 
 function vmsOf({ resources }: StackState): Vm[] {
   return resources.flatMap(({ type, urn, inputs }) => {
-    const vm = type === "microvm:index:MicroVm" && vmInputs.safeParse(reveal(inputs)).data;
+    const vm = type === "microvm:index:MicroVm" && vmInputs.safeParse(revealSecrets(inputs)).data;
     return vm ? [{ ...vm, urn }] : [];
   });
 }
@@ -87,7 +87,7 @@ async function authorize(
   const call = { urn, deadline: Date.now() + VM_SECONDS * 1000, signal, status: () => undefined };
   const via = pool.get(host);
   const facts = (await via.read(call)).vms.get(name);
-  if (isStopped(facts)) return "skipped: it does not run";
+  if (isVmDown(facts)) return "skipped: it does not run";
   const guest = { name, address: facts?.guestAddress ?? vm.address };
   const login = new GuestLogin(via, guest, pool.config, () => false);
   const isAccepted = (attempts: number): Promise<boolean> =>
@@ -99,13 +99,13 @@ async function authorize(
         return false;
       });
   if (await isAccepted(1)) return "accepts your key already";
-  if (!hasOwnKey(operatorKeys, await ownKeys(pool.configOf(host), pool.config, signal))) {
-    refuse(
+  if (!hasOwnKey(operatorKeys, await offeredPublicKeys(pool.configOf(host), pool.config, signal))) {
+    failUsage(
       `${name} refuses your keys, and none of them is in ssh.operatorKeys`,
       "Add your public key to ssh.operatorKeys in the site, and run this command again.",
     );
   }
-  await authorizeInGuest(via, call, vm, operatorKeys);
+  await authorizeKeysInGuest(via, call, vm, operatorKeys);
   if (await isAccepted(LOGINS.attempts)) return AUTHORIZED;
   throw new ProviderError(
     "authentication",

@@ -4,24 +4,24 @@ import { resolve } from "node:path";
 import { shellWord } from "../../base/shell";
 import { plural } from "../../contract/plural";
 import { BYTES_PER_MIB } from "../../contract/sizes";
-import { backUp, fetchBackup, listBackups } from "../../provider/operations";
-import type { Backup, Backups } from "../../provider/operations";
+import { backUpCluster, fetchBackup, listBackups } from "../../provider/operations";
+import type { ClusterBackup, BackupListing } from "../../provider/operations";
 import { verifyBackup } from "../backup/archive";
-import type { Sealed, Verified } from "../backup/archive";
-import { CliError, EXIT, messageOf } from "../errors";
+import type { Sealed, VerifiedBackup } from "../backup/archive";
+import { CliError, EXIT, errorText } from "../errors";
 import type { ExitCode } from "../errors";
-import { noCluster, withCluster } from "../state/cluster";
+import { noClusterError, withStackCluster } from "../state/cluster";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
-import { makeRoom, partOf } from "../userFile";
+import { moveFileAside, tempPathBeside } from "../userFile";
 
 /** How a backup begins. A fetch may replace an earlier one. */
 const AGE_HEADER = "age-encryption.org/v1\n";
 
-export function backup(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {
-  return withCluster(terminal, flags, async ({ context, caFingerprint }) => {
-    if (caFingerprint === undefined) throw noCluster();
-    const made = await backUp(context.pool, context);
+export function backupCommand(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {
+  return withStackCluster(terminal, flags, async ({ context, caFingerprint }) => {
+    if (caFingerprint === undefined) throw noClusterError();
+    const made = await backUpCluster(context.pool, context);
     terminal.print(`${made.name} (${mebibytes(made.bytes)}) is on ${made.hosts.join(" and ")}`);
     for (const [host, reason] of made.uncopied) {
       terminal.note(`nothing was copied from or to ${host}: ${reason}`);
@@ -30,8 +30,8 @@ export function backup(terminal: Terminal, flags: StackFlags): Promise<ExitCode>
   });
 }
 
-export function backupList(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {
-  return withCluster(terminal, flags, async ({ context }) => {
+export function backupListCommand(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {
+  return withStackCluster(terminal, flags, async ({ context }) => {
     const { backups, unread } = await listBackups(context.pool, context);
     for (const one of backups) {
       terminal.print(`${one.name}  ${mebibytes(one.bytes).padStart(9)}  ${one.hosts.join(", ")}`);
@@ -42,37 +42,37 @@ export function backupList(terminal: Terminal, flags: StackFlags): Promise<ExitC
   });
 }
 
-export interface FetchFlags extends StackFlags {
+export interface BackupFetchFlags extends StackFlags {
   /** Default: the name of the backup, in the current directory. */
   output?: string;
 }
 
 /** Copies a backup to this machine. `name`: as `backup list` shows it. Default: the newest. */
-export function backupFetch(
+export function backupFetchCommand(
   terminal: Terminal,
   name: string | undefined,
-  flags: FetchFlags,
+  flags: BackupFetchFlags,
 ): Promise<ExitCode> {
-  return withCluster(terminal, flags, async ({ context }) => {
+  return withStackCluster(terminal, flags, async ({ context }) => {
     const found = choose(await listBackups(context.pool, context), name);
     const path = resolve(flags.output ?? found.name);
-    const part = partOf(path);
+    const part = tempPathBeside(path);
     const fd = openPrivately(part);
     try {
       const target = createWriteStream(part, { fd });
       await fetchBackup(context.pool, context, found, target);
-      makeRoom(terminal, path, (head) => head.startsWith(AGE_HEADER));
+      moveFileAside(terminal, path, (head) => head.startsWith(AGE_HEADER));
       renameSync(part, path);
     } finally {
       rmSync(part, { force: true });
     }
-    terminal.print(`${path} is written. Check it with a recipient's key: ${verifyCommand(path)}`);
+    terminal.print(`${path} is written. Check it with a recipient's key: ${backupCheckHint(path)}`);
     return EXIT.done;
   });
 }
 
 /** Without a name, throws if a hypervisor that was not read may have a newer backup. */
-function choose({ backups, unread }: Backups, name: string | undefined): Backup {
+function choose({ backups, unread }: BackupListing, name: string | undefined): ClusterBackup {
   const found = backups.findLast((one) => name === undefined || one.name === name);
   const away = unread.size === 0 ? "" : `; not read: ${[...unread.keys()].join(", ")}`;
   if (found === undefined) {
@@ -99,26 +99,26 @@ function openPrivately(file: string): number {
     return openSync(file, "wx", 0o600);
   } catch (error) {
     const remedy = "Pass a file in a directory that exists and is writable: -o FILE";
-    throw new CliError(`cannot write the backup: ${messageOf(error)}`, EXIT.failed, remedy);
+    throw new CliError(`cannot write the backup: ${errorText(error)}`, EXIT.failed, remedy);
   }
 }
 
-export const verifyCommand = (file: string): string =>
+export const backupCheckHint = (file: string): string =>
   `pulumi-microvm backup verify ${shellWord(file)} --identity KEYFILE`;
 
 /** Checks that a cluster can be restored from the backup. Contacts no host. */
-export async function backupVerify(terminal: Terminal, sealed: Sealed): Promise<ExitCode> {
+export async function backupVerifyCommand(terminal: Terminal, sealed: Sealed): Promise<ExitCode> {
   const verified = await terminal.during("reading the backup", () => verifyBackup(sealed));
-  terminal.print(`${sealed.file} is whole: ${describe(verified)}`);
+  terminal.print(`${sealed.file} is whole: ${describeBackup(verified)}`);
   return EXIT.done;
 }
 
-export const describe = (verified: Verified): string =>
+export const describeBackup = (verified: VerifiedBackup): string =>
   `the cluster ${verified.cluster} with the CA ${verified.caFingerprint}, made by the controller ` +
-  `at ${verified.address} on ${timeOf(verified)}, ${mebibytes(verified.snapshotBytes)} of etcd`;
+  `at ${verified.address} on ${backupTime(verified)}, ${mebibytes(verified.snapshotBytes)} of etcd`;
 
 /** `2026-12-20 20:51 UTC (3 days ago)` */
-export function timeOf({ made }: Pick<Verified, "made">): string {
+export function backupTime({ made }: Pick<VerifiedBackup, "made">): string {
   const hours = Math.max(0, Math.floor((Date.now() - made.getTime()) / 3_600_000));
   const [count, unit] = hours < 48 ? [hours, "hour"] : [Math.floor(hours / 24), "day"];
   const time = made.toISOString().slice(0, 16).replace("T", " ");

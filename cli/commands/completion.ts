@@ -8,14 +8,14 @@ import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import type { Command, Option } from "commander";
 import { nearestProject } from "../../base/project";
-import { stackFiles } from "../../base/stackFiles";
-import { copyOfStack } from "../../contract/copies";
-import { ifPossible } from "../../contract/errors";
-import { modelsIn } from "../../site/stack";
+import { siteFilesByStack } from "../../base/stackFiles";
+import { parseCopyStackName } from "../../contract/copies";
+import { unlessThrown } from "../../contract/errors";
+import { tryLoadSites } from "../../site/stack";
 import { packageRoot } from "../init/pin";
-import { stackName } from "../state/target";
+import { bareStackName } from "../state/target";
 
-export const completionScript = (shell: string): string =>
+export const shellCompletionScript = (shell: string): string =>
   readFileSync(join(packageRoot(), "templates", "completion", `pulumi-microvm.${shell}`), "utf8");
 
 /** What the words before the cursor say. */
@@ -46,7 +46,7 @@ const VALUE_KINDS: Readonly<Record<string, ValueKind>> = {
 const FILES = ":files";
 
 /** The candidates for the last of these words, which is the one at the cursor. */
-export function completionsOf(program: Command, words: readonly string[]): string[] {
+export function listShellCompletions(program: Command, words: readonly string[]): string[] {
   const current = words.at(-1) ?? "";
   const before = words.slice(0, -1);
   // What follows belongs to Pulumi, or to a remote command.
@@ -112,15 +112,15 @@ function namesOfKind(kind: ValueKind | undefined, { values }: TypedWords): strin
   const directory = (values.get("--cwd") ?? ".").replace(/^~(?=\/|$)/, homedir());
   const project = nearestProject(resolve(directory));
   if (kind === undefined || project === undefined) return [];
-  const files = ifPossible(() => stackFiles(project)) ?? new Map<string, string>();
+  const files = unlessThrown(() => siteFilesByStack(project)) ?? new Map<string, string>();
   if (kind === "stacks") return plainWords([...files.keys()]);
   const named = values.get("--stack") ?? process.env["PULUMI_STACK"];
-  const stacks = named ? [stackName(named)] : [...files.keys()];
+  const stacks = named ? [bareStackName(named)] : [...files.keys()];
   const sites = stacks.flatMap((stack) => {
-    const own = files.has(stack) ? stack : (copyOfStack(stack)?.of ?? stack);
+    const own = files.has(stack) ? stack : (parseCopyStackName(stack)?.of ?? stack);
     const file = files.get(own);
-    const models = file === undefined ? [] : (ifPossible(() => modelsIn(file, own)) ?? []);
-    const ofCopy = models.filter(({ copy }) => copy?.number === copyOfStack(stack)?.number);
+    const models = file === undefined ? [] : (unlessThrown(() => tryLoadSites(file, own)) ?? []);
+    const ofCopy = models.filter(({ copy }) => copy?.number === parseCopyStackName(stack)?.number);
     return ofCopy.length > 0 ? ofCopy : models;
   });
   const vms = kind === "hypervisors" ? [] : sites.flatMap((site) => site.vms);

@@ -5,26 +5,26 @@ import { withPrivateDirectory } from "../../base/privateDirectory";
 import { shownPath } from "../../base/project";
 import { printableShellWord } from "../../base/shell";
 import { isOwnKubeconfig } from "../../clients/k0s/kubeconfig";
-import { ifPossible } from "../../contract/errors";
+import { unlessThrown } from "../../contract/errors";
 import type { SiteModel } from "../../site/model";
-import { siteOfStack } from "../../site/stack";
-import { Backend, Locked } from "../copy/backend";
+import { findStackSiteFile } from "../../site/stack";
+import { CopyStackBackend, Locked } from "../copy/backend";
 import { erase } from "../copy/erase";
-import type { Run } from "../copy/erase";
-import { Leases, isHeld, isOver } from "../copy/leases";
-import type { Held, Numbered } from "../copy/leases";
-import { describe, headOf, renew, takeFree } from "../copy/take";
-import { CliError, EXIT, explain, refuse } from "../errors";
+import type { CopyRun } from "../copy/erase";
+import { CopyLeases, isLeased, isLeaseOver } from "../copy/leases";
+import type { Held, CopyStack } from "../copy/leases";
+import { describeCopyHolder, gitHeadCommit, renewCopyLease, leaseFreeCopy } from "../copy/take";
+import { CliError, EXIT, messageWithRemedy, failUsage } from "../errors";
 import type { ExitCode } from "../errors";
-import { interruptible } from "../interrupt";
-import { table } from "../report/table";
-import { hostConfig, readSite, readWholeSite, siteFile } from "../state/site";
-import { parseState } from "../state/state";
+import { runInterruptibly } from "../interrupt";
+import { formatTable } from "../report/table";
+import { hostsConfig, readSiteModel, readWholeSite, siteFile } from "../state/site";
+import { parseStackExport } from "../state/state";
 import type { StackFlags } from "../state/state";
-import { appLines } from "../state/web";
+import { describeApps } from "../state/web";
 import type { Terminal } from "../terminal";
-import { isOwnFile } from "../userFile";
-import { recordedKubeconfig, saveKubeconfig } from "./kubeconfig";
+import { isFileWrittenByUs } from "../userFile";
+import { kubeconfigInState, saveKubeconfig } from "./kubeconfig";
 
 export interface CopyFlags extends StackFlags {
   json?: boolean;
@@ -33,24 +33,26 @@ export interface CopyFlags extends StackFlags {
   kubeconfig?: string;
 }
 
-export async function copyUp(terminal: Terminal, holder: string, flags: CopyFlags) {
+export async function copyUpCommand(terminal: Terminal, holder: string, flags: CopyFlags) {
   const { directory, unlock = false } = flags;
   const site = await siteFile(directory, flags.stack, undefined);
   const { model } = readWholeSite(terminal, site, { isStrict: true });
   const { count, lifetimeSeconds } =
     model.copies ??
-    refuse(`${shownPath(site.file)} has no copies`, "Add `copies`, or pass another --stack.");
+    failUsage(`${shownPath(site.file)} has no copies`, "Add `copies`, or pass another --stack.");
   const checkout = (model.gitOps?.repository && model.gitOps.tree?.directory) ?? directory;
-  const commit = await headOf(checkout);
+  const commit = await gitHeadCommit(checkout);
 
-  const work = async (run: Run): Promise<ExitCode> => {
+  const work = async (run: CopyRun): Promise<ExitCode> => {
     const [{ own, others }] = await Promise.all([copiesOf(run, holder), run.config()]);
-    const { removed } = await sweep(run, others.filter(isHeld));
+    const { removed } = await sweep(run, others.filter(isLeased));
     const used = others.map(({ stack }) => stack).filter((stack) => !removed.includes(stack));
     const end = new Date(Date.now() + lifetimeSeconds * 1000);
     const lease = { holder, expires: end.toISOString().replace(/\.\d+/, ""), commit };
-    const copy = await (own ? renew(run, own, lease, checkout) : takeFree(run, count, used, lease));
-    terminal.note(describe(copy));
+    const copy = await (own
+      ? renewCopyLease(run, own, lease, checkout)
+      : leaseFreeCopy(run, count, used, lease));
+    terminal.note(describeCopyHolder(copy));
     await deploy(run, copy);
     const file = resolve(flags.kubeconfig ?? kubeconfigOf(run, copy));
     const kubeconfig = model.cluster === undefined ? null : await writeKubeconfig(run, copy, file);
@@ -61,7 +63,7 @@ export async function copyUp(terminal: Terminal, holder: string, flags: CopyFlag
     // Only a tree has Services with a command.
     if (flags.json !== true && model.gitOps?.tree !== undefined) {
       const stack = run.leases.backend.qualified(copy.stack);
-      const { lines } = await appLines(terminal, { directory, stack }, true);
+      const { lines } = await describeApps(terminal, { directory, stack }, true);
       for (const line of lines) terminal.print(line);
     }
     return EXIT.done;
@@ -74,7 +76,7 @@ export async function copyUp(terminal: Terminal, holder: string, flags: CopyFlag
   );
 }
 
-export async function copyDown(terminal: Terminal, holder: string, flags: CopyFlags) {
+export async function copyDownCommand(terminal: Terminal, holder: string, flags: CopyFlags) {
   const { unlock = false } = flags;
   const removed = await withRun(terminal, flags, (run) =>
     run.leases.withLock(run, holder, unlock, async () => {
@@ -88,15 +90,15 @@ export async function copyDown(terminal: Terminal, holder: string, flags: CopyFl
   return EXIT.done;
 }
 
-export async function copySweep(terminal: Terminal, flags: CopyFlags): Promise<ExitCode> {
+export async function copySweepCommand(terminal: Terminal, flags: CopyFlags): Promise<ExitCode> {
   const result = await withRun(terminal, flags, async (run) => {
     const { leases } = run;
-    const all: Numbered[] = await leases.all();
-    const held = all.filter(isHeld);
+    const all: CopyStack[] = await leases.all();
+    const held = all.filter(isLeased);
     const swept = await sweep(run, held);
     await leases.releaseAbandoned(run, held);
-    const skipped = (all.every(isHeld) ? [] : await leases.all()).filter((one) => !isHeld(one));
-    for (const one of skipped) terminal.note(describe(one));
+    const skipped = (all.every(isLeased) ? [] : await leases.all()).filter((one) => !isLeased(one));
+    for (const one of skipped) terminal.note(describeCopyHolder(one));
     return { ...swept, skipped: skipped.map(({ stack }) => stack) };
   });
   if (result.removed.length + result.failed.length === 0) terminal.note("No copy has expired.");
@@ -104,7 +106,7 @@ export async function copySweep(terminal: Terminal, flags: CopyFlags): Promise<E
   return result.failed.length === 0 ? EXIT.done : EXIT.failed;
 }
 
-export async function copyList(terminal: Terminal, flags: CopyFlags): Promise<ExitCode> {
+export async function copyListCommand(terminal: Terminal, flags: CopyFlags): Promise<ExitCode> {
   const all = (await withLeases(flags, (leases) => leases.all())).map((one) => {
     return { ...summaryOf(one), state: one.isLocked ? "locked" : stateOf(one) };
   });
@@ -114,18 +116,21 @@ export async function copyList(terminal: Terminal, flags: CopyFlags): Promise<Ex
     one.expires ?? "-",
     one.state,
   ]);
-  const text = table(["STACK", "HOLDER", "EXPIRES", "STATE"], rows) || "No copy is taken.";
+  const text = formatTable(["STACK", "HOLDER", "EXPIRES", "STATE"], rows) || "No copy is taken.";
   terminal.print(flags.json ? json(all) : text);
   return EXIT.done;
 }
 
-async function copiesOf({ leases }: Run, holder: string) {
-  const all: Numbered[] = await leases.all();
-  const own = all.filter(isHeld).find(({ lease }) => lease.holder === holder);
+async function copiesOf({ leases }: CopyRun, holder: string) {
+  const all: CopyStack[] = await leases.all();
+  const own = all.filter(isLeased).find(({ lease }) => lease.holder === holder);
   return { own, others: all.filter((one) => one !== own) };
 }
 
-async function deploy({ leases, signal, terminal }: Run, { stack, lease }: Held): Promise<void> {
+async function deploy(
+  { leases, signal, terminal }: CopyRun,
+  { stack, lease }: Held,
+): Promise<void> {
   const { holder, expires } = lease;
   const variables = { PULUMI_MICROVM_COPY_HOLDER: holder, PULUMI_MICROVM_COPY_EXPIRES: expires };
   if (await leases.backend.deploy(stack, ["up"], signal, variables, terminal.screen)) return;
@@ -137,18 +142,19 @@ async function deploy({ leases, signal, terminal }: Run, { stack, lease }: Held)
 }
 
 /** Removes the expired ones of these copies. One failure does not stop the others. */
-async function sweep(run: Run, copies: readonly Held[]) {
+async function sweep(run: CopyRun, copies: readonly Held[]) {
   const { leases, terminal, signal } = run;
   const removed: string[] = [];
   const failed: string[] = [];
-  for (const { stack, lease } of copies.filter((one) => isOver(one.lease))) {
+  for (const { stack, lease } of copies.filter((one) => isLeaseOver(one.lease))) {
     signal.throwIfAborted();
     try {
       await leases.withLock(run, lease.holder, false, async () => {
         // Before the lock, the holder may have extended the lease, or another one may have come.
         const now = await leases.read(stack);
         if (now !== undefined) {
-          if (!isHeld(now) || now.lease.holder !== lease.holder || !isOver(now.lease)) return;
+          if (!isLeased(now) || now.lease.holder !== lease.holder || !isLeaseOver(now.lease))
+            return;
           await remove(run, now);
         }
         removed.push(stack);
@@ -157,35 +163,36 @@ async function sweep(run: Run, copies: readonly Held[]) {
       // Its holder removes it at this moment.
       if (error instanceof Locked && Date.parse(lease.expires) > Date.now()) continue;
       failed.push(stack);
-      terminal.note(`${stack} was not removed: ${explain(error)}`);
+      terminal.note(`${stack} was not removed: ${messageWithRemedy(error)}`);
     }
   }
   return { removed, failed };
 }
 
-async function remove(run: Run, copy: Held): Promise<void> {
+async function remove(run: CopyRun, copy: Held): Promise<void> {
   await erase(run, copy);
   const file = kubeconfigOf(run, copy);
-  if (isOwnFile(file, isOwnKubeconfig)) rmSync(file, { force: true });
+  if (isFileWrittenByUs(file, isOwnKubeconfig)) rmSync(file, { force: true });
   run.terminal.note(`${copy.stack} of ${printableShellWord(copy.lease.holder)} was removed`);
 }
 
-const kubeconfigOf = ({ leases }: Run, { stack }: Held): string =>
+const kubeconfigOf = ({ leases }: CopyRun, { stack }: Held): string =>
   join(leases.backend.directory, `kubeconfig-${stack}`);
 
-async function writeKubeconfig({ leases, terminal }: Run, { stack }: Held, file: string) {
-  const text = recordedKubeconfig(parseState(await leases.backend.export(stack)));
+async function writeKubeconfig({ leases, terminal }: CopyRun, { stack }: Held, file: string) {
+  const text = kubeconfigInState(parseStackExport(await leases.backend.export(stack)));
   if (text === undefined) return null;
   await saveKubeconfig(terminal, file, text);
   return file;
 }
 
-function withLeases<T>(flags: StackFlags, work: (leases: Leases) => Promise<T>): Promise<T> {
+function withLeases<T>(flags: StackFlags, work: (leases: CopyLeases) => Promise<T>): Promise<T> {
   return withPrivateDirectory(async (scratch) => {
-    const backend = await Backend.open(flags, scratch);
-    const copy = ifPossible(() => siteOfStack(flags.directory, backend.base))?.copy;
-    if (copy !== undefined) refuse(`${backend.base} is a copy itself`, `Pass --stack ${copy.of}.`);
-    return work(new Leases(backend));
+    const backend = await CopyStackBackend.open(flags, scratch);
+    const copy = unlessThrown(() => findStackSiteFile(flags.directory, backend.base))?.copy;
+    if (copy !== undefined)
+      failUsage(`${backend.base} is a copy itself`, `Pass --stack ${copy.of}.`);
+    return work(new CopyLeases(backend));
   });
 }
 
@@ -196,28 +203,28 @@ function withLeases<T>(flags: StackFlags, work: (leases: Leases) => Promise<T>):
 function withRun<T>(
   terminal: Terminal,
   flags: StackFlags,
-  work: (run: Run) => Promise<T>,
+  work: (run: CopyRun) => Promise<T>,
   model?: SiteModel,
 ): Promise<T> {
   const { directory, stack } = flags;
   const read = async () => {
-    const site = model ?? readSite(terminal, await siteFile(directory, stack, undefined));
-    return hostConfig(directory, stack, site);
+    const site = model ?? readSiteModel(terminal, await siteFile(directory, stack, undefined));
+    return hostsConfig(directory, stack, site);
   };
   let known: ReturnType<typeof read> | undefined;
   const config = () => (known ??= read());
-  return interruptible((signal) =>
+  return runInterruptibly((signal) =>
     withLeases(flags, (leases) => work({ terminal, leases, signal, config })),
   );
 }
 
-function summaryOf({ stack, number, lease }: Numbered) {
+function summaryOf({ stack, number, lease }: CopyStack) {
   return { stack, number, holder: lease?.holder ?? null, expires: lease?.expires ?? null };
 }
 
-function stateOf({ lease }: Numbered): string {
+function stateOf({ lease }: CopyStack): string {
   if (lease === undefined) return "unmanaged";
-  return lease.removing ? "removing" : isOver(lease) ? "expired" : "held";
+  return lease.removing ? "removing" : isLeaseOver(lease) ? "expired" : "held";
 }
 
 /** In ASCII, because the terminal would replace some characters of a holder. */

@@ -1,23 +1,23 @@
 /** `pulumi-microvm destroy`: shows what goes and what stays, asks, and runs `pulumi destroy`. */
-import { UnconfirmedError } from "../../base/errors";
+import { UnconfirmedLoss } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
-import type { Confirmation } from "../../contract/confirmation";
+import type { ConfirmedLosses } from "../../contract/confirmation";
 import type { DestroyRequest, HostData, StackHosts } from "../../provider/operations";
 import type { SiteModel } from "../../site/model";
-import type { Protection } from "../../site/protection";
+import type { ProtectedItems } from "../../site/protection";
 import { confirmationOfDestroy } from "../destroy/confirmation";
-import { destroyPlan, destroyText, losesData } from "../destroy/plan";
-import { refuseProtected, refuseSpared } from "../destroy/protected";
+import { buildDestroyPlan, formatDestroyPlan, destroyLosesData } from "../destroy/plan";
+import { refuseProtected, refuseErasingSparedVms } from "../destroy/protected";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
-import { runEngine } from "../progress/engine";
-import { progressOutputOf } from "../progress/follow";
+import { runPulumiWithProgress } from "../progress/engine";
+import { chooseProgressOutput } from "../progress/follow";
 import type { Shown } from "../progress/tracker";
-import { confirmName } from "../question";
-import { checkAgain, protectionOfStack, readSiteIfPresent } from "../state/protection";
-import { ownCommand, stackOption, watchState, startPulumi } from "../state/pulumi";
+import { confirmByTypingName } from "../question";
+import { recheckAfterAnswer, findStackProtection, readSiteIfPresent } from "../state/protection";
+import { cliCommandForStack, stackOption, watchState, startPulumi } from "../state/pulumi";
 import { readSiteQuietly } from "../state/site";
-import { withHosts } from "../state/state";
+import { withStackHosts } from "../state/state";
 import type { StackFlags, StackState } from "../state/state";
 import type { Terminal } from "../terminal";
 
@@ -27,20 +27,20 @@ export interface DestroyFlags extends StackFlags {
   confirm?: string;
 }
 
-export async function destroy(terminal: Terminal, flags: DestroyFlags): Promise<ExitCode> {
+export async function destroyCommand(terminal: Terminal, flags: DestroyFlags): Promise<ExitCode> {
   const requireSameState = await watchState(flags, "destroy");
-  return withHosts(terminal, flags, async (stackHosts, state) => {
+  return withStackHosts(terminal, flags, async (stackHosts, state) => {
     const { stack } = parseUrn(state.prefix);
     const site = await readProtectingSite(terminal, flags, state);
-    const protection = protectionOfStack(site, state);
+    const protection = findStackProtection(site, state);
     refuseProtected(state, protection);
     const request = requestOf(flags, state, site, protection);
     const hosts = await terminal.during("looking at the hosts", () =>
       stackHosts.findStackData(request),
     );
-    const plan = destroyPlan(state, hosts);
+    const plan = buildDestroyPlan(state, hosts);
     const confirmation = await confirmationOfDestroy(stackHosts, state, hosts);
-    terminal.print(destroyText(state.prefix, plan, terminal));
+    terminal.print(formatDestroyPlan(state.prefix, plan, terminal));
 
     const hasResources = state.declared !== undefined;
     const toErase = hosts.filter(({ erasedBy, listing: { records, data } }) => {
@@ -49,12 +49,12 @@ export async function destroy(terminal: Terminal, flags: DestroyFlags): Promise<
     if (hasResources || toErase.length > 0) {
       const loss = plan.erased.length === 0 ? "" : " and erase this data";
       const question = `Type ${stack} to destroy the stack${loss}: `;
-      await confirmName(terminal, question, stack, flags.confirm, stackHosts.signal);
+      await confirmByTypingName(terminal, question, stack, flags.confirm, stackHosts.signal);
       await requireSameState();
-      await checkAgain(async () => {
-        const now = protectionOfStack(await readProtectingSite(terminal, flags, state), state);
+      await recheckAfterAnswer(async () => {
+        const now = findStackProtection(await readProtectingSite(terminal, flags, state), state);
         refuseProtected(state, now);
-        refuseSpared(state, hosts, now);
+        refuseErasingSparedVms(state, hosts, now);
       });
       stackHosts.signal.throwIfAborted();
       if (hasResources) await runDestroy(terminal, flags, state, confirmation);
@@ -64,7 +64,7 @@ export async function destroy(terminal: Terminal, flags: DestroyFlags): Promise<
 
     if (!flags.erase && hosts.some(keepsData)) {
       const except = plan.hasTrash ? ", except what is in the trash" : "";
-      const command = ownCommand(flags, "destroy --erase");
+      const command = cliCommandForStack(flags, "destroy --erase");
       terminal.print(`The next up uses the data that is kept${except}. To erase it: ${command}`);
     }
     return EXIT.done;
@@ -81,14 +81,14 @@ async function readProtectingSite(
   state: StackState,
 ): Promise<SiteModel | undefined> {
   if (flags.erase) return readSiteQuietly(terminal, flags);
-  return losesData(state) ? readSiteIfPresent(terminal, flags) : undefined;
+  return destroyLosesData(state) ? readSiteIfPresent(terminal, flags) : undefined;
 }
 
 function requestOf(
   { erase }: DestroyFlags,
   { config, resources }: StackState,
   site: SiteModel | undefined,
-  { spared }: Protection,
+  { spared }: ProtectedItems,
 ): DestroyRequest {
   const cluster = config.cluster ?? (resources.length === 0 ? site?.cluster : undefined);
   return { erase, clusters: cluster === undefined ? [] : [cluster.name], spared };
@@ -98,7 +98,7 @@ async function runDestroy(
   terminal: Terminal,
   { directory, stack }: StackFlags,
   { declared = [] }: StackState,
-  confirmation: Confirmation,
+  confirmation: ConfirmedLosses,
 ): Promise<void> {
   const command = ["destroy", "--yes", "--skip-preview", "--suppress-outputs"];
   command.push("--non-interactive", "--color=never", ...stackOption(stack));
@@ -110,8 +110,8 @@ async function runDestroy(
   };
   const start = (args: string[], variables: NodeJS.ProcessEnv) =>
     startPulumi([...command, ...args], { cwd: directory, env: { ...process.env, ...variables } });
-  const { code, stderr, hasRefused } = await runEngine(
-    progressOutputOf(terminal),
+  const { code, stderr, hasRefused } = await runPulumiWithProgress(
+    chooseProgressOutput(terminal),
     shown,
     start,
     confirmation,
@@ -119,7 +119,7 @@ async function runDestroy(
   process.stderr.write(stderr);
   if (code === 0) return;
   if (hasRefused === true) {
-    throw new UnconfirmedError(`${stack} has changed since the question, and is not destroyed`);
+    throw new UnconfirmedLoss(`${stack} has changed since the question, and is not destroyed`);
   }
   const remedy = "Correct the cause, and repeat this command.";
   throw new CliError(`pulumi destroy of ${stack} did not finish`, EXIT.failed, remedy);

@@ -5,30 +5,30 @@
 import { findProgram } from "../../base/programs";
 import { withRemedyBelow } from "../../contract/faults";
 import type { StackSite } from "../../site/stack";
-import { CliError, EXIT, messageOf } from "../errors";
+import { CliError, EXIT, errorText } from "../errors";
 import type { ExitCode } from "../errors";
-import { addOnFindings } from "../doctor/addOns";
-import { builderFindings } from "../doctor/builder";
-import { here } from "../doctor/finding";
-import type { Finding } from "../doctor/finding";
-import { localFindings } from "../doctor/local";
-import { hostFindings } from "../doctor/hosts";
-import { pluginFindings } from "../doctor/plugins";
-import { optionalPrograms } from "../doctor/programs";
-import { deployedModels, evaluateFlake, givenSite, readWholeSite, siteFile } from "../state/site";
+import { checkAddOnTools } from "../doctor/addOns";
+import { checkLinuxBuilder } from "../doctor/builder";
+import { localFinding } from "../doctor/finding";
+import type { DoctorFinding } from "../doctor/finding";
+import { checkLocalMachine } from "../doctor/local";
+import { checkHostRequirements } from "../doctor/hosts";
+import { checkPulumiPlugins } from "../doctor/plugins";
+import { checkOptionalPrograms } from "../doctor/programs";
+import { deployedModels, evaluateFlake, siteFromArg, readWholeSite, siteFile } from "../state/site";
 import { resolveStack } from "../state/selection";
-import type { Place } from "../state/target";
+import type { StackPlace } from "../state/target";
 import type { Terminal } from "../terminal";
 
-export interface DoctorFlags extends Place {
+export interface DoctorFlags extends StackPlace {
   site?: string;
   hosts: boolean;
 }
 
-export async function doctor(terminal: Terminal, flags: DoctorFlags): Promise<ExitCode> {
+export async function doctorCommand(terminal: Terminal, flags: DoctorFlags): Promise<ExitCode> {
   const { stack, faults } = await findStack(flags);
   const findings = await terminal.during("looking at this machine", () =>
-    localFindings(flags.directory, stack),
+    checkLocalMachine(flags.directory, stack),
   );
   findings.push(...faults, ...(await siteFindings(terminal, flags, stack)));
   for (const { where, what, remedy } of findings) {
@@ -40,7 +40,7 @@ export async function doctor(terminal: Terminal, flags: DoctorFlags): Promise<Ex
 }
 
 /** The other checks go on without a stack. A missing Pulumi has a finding of its own. */
-async function findStack(place: Place): Promise<{ stack?: string; faults: Finding[] }> {
+async function findStack(place: StackPlace): Promise<{ stack?: string; faults: DoctorFinding[] }> {
   if (findProgram("pulumi") === undefined) return { faults: [] };
   try {
     return { stack: (await resolveStack(place)).stack, faults: [] };
@@ -49,14 +49,14 @@ async function findStack(place: Place): Promise<{ stack?: string; faults: Findin
   }
 }
 
-function findingOf(error: unknown, otherRemedy: string): Finding {
+function findingOf(error: unknown, otherRemedy: string): DoctorFinding {
   const remedy = error instanceof CliError ? error.remedy : undefined;
-  return here(messageOf(error), remedy ?? otherRemedy);
+  return localFinding(errorText(error), remedy ?? otherRemedy);
 }
 
 /** A state that cannot be read has a finding of its own. */
 async function findSite(flags: DoctorFlags, stack?: string): Promise<StackSite | undefined> {
-  if (flags.site !== undefined) return givenSite(flags, flags.site);
+  if (flags.site !== undefined) return siteFromArg(flags, flags.site);
   if (stack === undefined) return undefined;
   return siteFile(flags.directory, stack, undefined, () => undefined);
 }
@@ -66,30 +66,30 @@ async function siteFindings(
   terminal: Terminal,
   flags: DoctorFlags,
   stack: string | undefined,
-): Promise<Finding[]> {
+): Promise<DoctorFinding[]> {
   const { directory, hosts } = flags;
   try {
     const site = await findSite(flags, stack);
-    if (site === undefined) return await pluginFindings(directory, undefined);
+    if (site === undefined) return await checkPulumiPlugins(directory, undefined);
     const loaded = readWholeSite(terminal, site);
     const [model = loaded.model] = deployedModels(loaded);
     const { gitOps } = model;
     const programs = [
-      ...(await builderFindings(model, () => evaluateFlake(terminal, directory, model))),
-      ...(await pluginFindings(directory, model)),
-      ...(gitOps === undefined ? [] : await addOnFindings(directory, stack, gitOps)),
+      ...(await checkLinuxBuilder(model, () => evaluateFlake(terminal, directory, model))),
+      ...(await checkPulumiPlugins(directory, model)),
+      ...(gitOps === undefined ? [] : await checkAddOnTools(directory, stack, gitOps)),
     ];
-    for (const { what, remedy } of optionalPrograms(model)) {
+    for (const { what, remedy } of checkOptionalPrograms(model)) {
       terminal.note(withRemedyBelow(`optional: ${what}`, remedy));
     }
     if (!hosts) return programs;
     const onHosts = await terminal.during("looking at the hosts", () =>
-      hostFindings(terminal, directory, stack, model),
+      checkHostRequirements(terminal, directory, stack, model),
     );
     return [...programs, ...onHosts];
   } catch (error) {
     return [
-      ...(await pluginFindings(directory, undefined)),
+      ...(await checkPulumiPlugins(directory, undefined)),
       findingOf(error, "Correct the site file: pulumi-microvm validate"),
     ];
   }

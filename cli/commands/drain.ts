@@ -3,11 +3,11 @@ import type { StackHosts } from "../../provider/operations";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import type { StackFlags } from "../state/state";
-import { withHosts } from "../state/state";
+import { withStackHosts } from "../state/state";
 import type { Terminal } from "../terminal";
 
 /** Drains the nodes on a hypervisor. Refuses if the cluster cannot work without that host. */
-export function drain(terminal: Terminal, host: string, flags: StackFlags): Promise<ExitCode> {
+export function runDrain(terminal: Terminal, host: string, flags: StackFlags): Promise<ExitCode> {
   return onHost(terminal, host, flags, async (wanted) => {
     const [what] = wanted.refusals();
     if (what !== undefined) {
@@ -21,7 +21,7 @@ export function drain(terminal: Terminal, host: string, flags: StackFlags): Prom
   });
 }
 
-export function undrain(terminal: Terminal, host: string, flags: StackFlags): Promise<ExitCode> {
+export function runUndrain(terminal: Terminal, host: string, flags: StackFlags): Promise<ExitCode> {
   return onHost(terminal, host, flags, async (wanted) => {
     const names = await terminal.during(`undraining ${host}`, wanted.undrain);
     const said =
@@ -36,7 +36,7 @@ function onHost(
   flags: StackFlags,
   work: (wanted: NonNullable<ReturnType<StackHosts["drainOf"]>>) => Promise<void>,
 ): Promise<ExitCode> {
-  return withHosts(terminal, flags, async (stackHosts, { config: { cluster: config } }) => {
+  return withStackHosts(terminal, flags, async (stackHosts, { config: { cluster: config } }) => {
     const wanted = stackHosts.drainOf(host, (line) => terminal.note(`${host}: ${line}`));
     if (wanted === undefined) {
       const hosts = new Set(Object.values(config?.members ?? {}).map((member) => member.host));

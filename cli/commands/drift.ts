@@ -2,16 +2,16 @@
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { writeDriftIssue } from "../forge/driftIssue";
-import { forgeOf } from "../forge/environment";
-import { marker } from "../forge/marker";
-import { hasFindings } from "../preview/findings";
+import { openForge } from "../forge/environment";
+import { formatCommentMarker } from "../forge/marker";
+import { hasDriftOrFault } from "../preview/findings";
 import { optionsForCommand } from "../preview/options";
-import { comment } from "../report/comment";
-import { LONGEST_COMMENT } from "../report/cut";
-import { textSummary } from "../report/text";
+import { planComment } from "../report/comment";
+import { MAX_COMMENT_BYTES } from "../report/cut";
+import { formatPlanSummary } from "../report/text";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
-import { takePreview } from "./preview";
+import { makePreviewReport } from "./preview";
 import type { Reported } from "./preview";
 
 export interface DriftFlags extends StackFlags {
@@ -19,17 +19,17 @@ export interface DriftFlags extends StackFlags {
   account?: string;
 }
 
-export async function drift(
+export async function driftCommand(
   terminal: Terminal,
   flags: DriftFlags,
   args: readonly string[],
 ): Promise<ExitCode> {
   // A host that is off may have drift, so --continue-on-error must not leave it out.
   const options = optionsForCommand("preview", args);
-  const reported = await takePreview(terminal, flags, options, "pulumi-microvm drift");
+  const reported = await makePreviewReport(terminal, flags, options, "pulumi-microvm drift");
   const { model, run } = reported;
-  terminal.print(textSummary(model, run, terminal));
-  const hasDrift = hasFindings(model);
+  terminal.print(formatPlanSummary(model, run, terminal));
+  const hasDrift = hasDriftOrFault(model);
   // If a host is unreachable, the issue is not closed.
   if (flags.issue && (hasDrift || model.isWhole)) await keepIssue(terminal, flags, reported);
   if (!model.isWhole) return model.problems.length > 0 ? EXIT.blocked : EXIT.failed;
@@ -43,14 +43,14 @@ async function keepIssue(
 ): Promise<void> {
   const { stack, key, model } = reported;
   if (stack === "") throw new CliError("the project is not known: pass -C", EXIT.usage);
-  const body = hasFindings(model) ? issueBody(reported) : undefined;
+  const body = hasDriftOrFault(model) ? issueBody(reported) : undefined;
   const issue = { title: `Drift of ${stack}`, body };
-  const done = await writeDriftIssue(forgeOf(process.env, account, terminal), stack, issue, key);
+  const done = await writeDriftIssue(openForge(process.env, account, terminal), stack, issue, key);
   terminal.note(`issue about drift: ${done}`);
 }
 
 function issueBody({ model, run, stack, key }: Reported): string {
   const kind = "drift";
-  const first = `${marker({ kind, stack, commit: run.commit, hash: "", entries: {} }, key)}\n`;
-  return `${first}${comment(model, run, { kind, longest: LONGEST_COMMENT - first.length })}`;
+  const first = `${formatCommentMarker({ kind, stack, commit: run.commit, hash: "", entries: {} }, key)}\n`;
+  return `${first}${planComment(model, run, { kind, longest: MAX_COMMENT_BYTES - first.length })}`;
 }

@@ -3,19 +3,19 @@
  * prints its age recipient. It changes no host.
  */
 import { randomBytes } from "node:crypto";
-import { GuestKey, KEY_FORMAT, SEED_BYTES, secretNameOf } from "../../contract/guestKey";
+import { GuestHostKey, KEY_FORMAT, SEED_BYTES, guestKeySecretName } from "../../contract/guestKey";
 import { DOCS } from "../../contract/manual";
 import type { VmModel } from "../../site/model";
-import { suggestion } from "../../site/parse/issues";
-import { withPool } from "../../provider/operations";
-import { CliError, EXIT, messageOf } from "../errors";
+import { didYouMean } from "../../site/parse/issues";
+import { withHostPool } from "../../provider/operations";
+import { CliError, EXIT, errorText } from "../errors";
 import type { ExitCode } from "../errors";
-import { interruptible } from "../interrupt";
-import { findGuestKey } from "../state/guestKeys";
-import type { FoundKey } from "../state/guestKeys";
-import { pulumiText, readSecrets, setSecret, stackOption } from "../state/pulumi";
-import { hostConfig, readSite, siteFile } from "../state/site";
-import { readState } from "../state/state";
+import { runInterruptibly } from "../interrupt";
+import { findVmHostKey } from "../state/guestKeys";
+import type { ExistingVmHostKey } from "../state/guestKeys";
+import { pulumiStdout, stackSecrets, setStackSecret, stackOption } from "../state/pulumi";
+import { hostsConfig, readSiteModel, siteFile } from "../state/site";
+import { readStackState } from "../state/state";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
 
@@ -30,31 +30,31 @@ export interface GuestKeyFlags extends StackFlags {
  * Stores and prints the keys of the VMs. It decides for all VMs before it stores the first key, and
  * prints a key only after it is stored.
  */
-export async function guestKey(
+export async function guestKeyCommand(
   terminal: Terminal,
   names: readonly string[],
   flags: GuestKeyFlags,
 ): Promise<ExitCode> {
   const { directory, stack } = flags;
-  const model = readSite(terminal, await siteFile(directory, stack));
+  const model = readSiteModel(terminal, await siteFile(directory, stack));
   const vms = [...new Set(names.map((name) => vmNamed(model.vms, name)))];
-  const secrets = await readSecrets(directory, stack);
-  const state = await readState(terminal, directory, stack);
-  const config = await hostConfig(directory, stack, model);
+  const secrets = await stackSecrets(directory, stack);
+  const state = await readStackState(terminal, directory, stack);
+  const config = await hostsConfig(directory, stack, model);
   // A VM of this name on the hypervisor would belong to another site.
   const isForCopies = model.copies !== undefined && model.copy === undefined;
   const choices: Choice[] = [];
   const failures: string[] = [];
-  await withPool(config, (pool) =>
-    interruptible(async (signal) => {
+  await withHostPool(config, (pool) =>
+    runInterruptibly(async (signal) => {
       for (const vm of vms) {
         try {
-          const find = (): Promise<FoundKey> => findGuestKey(pool, state, vm, signal);
+          const find = (): Promise<ExistingVmHostKey> => findVmHostKey(pool, state, vm, signal);
           const found = isForCopies ? {} : await terminal.during(`reading ${vm.hypervisor}`, find);
           choices.push(choose(vm, secrets, found, flags.fromHost));
         } catch (error) {
           if (signal.aborted) throw error;
-          failures.push(messageOf(error));
+          failures.push(errorText(error));
         }
       }
     }),
@@ -62,8 +62,8 @@ export async function guestKey(
   if (failures.length > 0) throw new CliError([...new Set(failures)].join("\n"), EXIT.failed);
 
   for (const { vm, key, isNew, outdated, notes } of choices) {
-    if (isNew) await setSecret(directory, stack, secretNameOf(vm), key.privateText(vm));
-    if (outdated) await pulumiText(directory, ["config", "rm", outdated, ...stackOption(stack)]);
+    if (isNew) await setStackSecret(directory, stack, guestKeySecretName(vm), key.privateText(vm));
+    if (outdated) await pulumiStdout(directory, ["config", "rm", outdated, ...stackOption(stack)]);
     for (const note of notes) terminal.note(note);
     const text = flags.ssh ? key.publicKey : key.recipient;
     terminal.print(names.length === 1 ? text : `${vm} ${text}`);
@@ -78,12 +78,12 @@ function vmNamed(vms: readonly VmModel[], name: string): VmModel {
   const vm = vms.find((one) => one.name === name || one.nameInSite === name);
   if (vm !== undefined) return vm;
   const known = vms.map((one) => one.name);
-  throw new CliError(`the site has no VM ${name}; ${suggestion(name, known)}`, EXIT.usage);
+  throw new CliError(`the site has no VM ${name}; ${didYouMean(name, known)}`, EXIT.usage);
 }
 
 interface Choice {
   vm: string;
-  key: GuestKey;
+  key: GuestHostKey;
   /** The stack does not have this key under the name of the VM. */
   isNew: boolean;
   /** The secret under the former name of the VM. */
@@ -95,21 +95,21 @@ interface Choice {
 function choose(
   vm: VmModel,
   secrets: ReadonlyMap<string, string>,
-  found: FoundKey,
+  found: ExistingVmHostKey,
   fromHost: boolean,
 ): Choice {
   const { nameInSite: name = vm.name, renamedFrom = name } = vm;
-  const own = secretNameOf(name);
-  const former = secretNameOf(renamedFrom);
+  const own = guestKeySecretName(name);
+  const former = guestKeySecretName(renamedFrom);
   const secret = secrets.has(own) ? own : former;
   const text = secrets.get(secret);
-  const stored = text === undefined ? undefined : GuestKey.parse(text);
+  const stored = text === undefined ? undefined : GuestHostKey.parse(text);
   const isReplaced = fromHost && found.key !== undefined;
   if (text !== undefined && stored === undefined && !isReplaced) {
     throw new Error(`the secret ${secret} is not ${KEY_FORMAT}\n  Run: pulumi config rm ${secret}`);
   }
   const key =
-    (isReplaced ? found.key : stored) ?? found.key ?? new GuestKey(randomBytes(SEED_BYTES));
+    (isReplaced ? found.key : stored) ?? found.key ?? new GuestHostKey(randomBytes(SEED_BYTES));
   requireSame(name, key, found);
   const isNew = secret !== own || key.publicKey !== stored?.publicKey;
   const origin =
@@ -125,7 +125,7 @@ const unchecked = (vm: string, why: string): string =>
   `the hypervisor of ${vm} was not read. If it has another key for ${vm}, the preview refuses ` +
   `the VM. ${why}`;
 
-function requireSame(vm: string, { publicKey }: GuestKey, found: FoundKey): void {
+function requireSame(vm: string, { publicKey }: GuestHostKey, found: ExistingVmHostKey): void {
   if ((found.publicKey ?? publicKey) === publicKey) return;
   if (found.unread !== undefined) {
     throw new Error(`${vm} has a key already, which cannot be read: ${found.unread}`);

@@ -5,83 +5,83 @@
 import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { advice, adviseFor } from "../advice";
+import { withCliTarget, setAdviceTarget } from "../advice";
 import type { SiteModel } from "../../site/model";
-import { encodeLike } from "../../site/parse/encoding";
+import { encodeLikeOriginal } from "../../site/parse/encoding";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { notShared } from "../init/claims";
-import { RESUME, complete } from "../init/gitops/complete";
-import { hasTree, unchanged, withGitOps } from "../init/gitops/draft";
-import { asksForGitOps, prepare } from "../init/gitops/prepare";
-import type { GitOps } from "../init/gitops/prepare";
-import type { Host } from "../init/hosts";
-import { readImport } from "../init/import";
-import { machinesOf } from "../init/inventory/machines";
+import { RESUME_REMEDY, finishGitOpsSetup } from "../init/gitops/complete";
+import { hasGeneratedTree, unchanged, addGitOpsToDraft } from "../init/gitops/draft";
+import { askWhetherGitOps, prepareGitOpsSetup } from "../init/gitops/prepare";
+import type { GitOpsSetup } from "../init/gitops/prepare";
+import type { NewHost } from "../init/hosts";
+import { readImportedVms } from "../init/import";
+import { listInventoryVms } from "../init/inventory/machines";
 import { readInventory } from "../init/inventory/read";
-import { operatorKeys } from "../init/operatorKeys";
-import { tarballOf } from "../init/pin";
-import { NO_RANGE, chooseVms, notesOf, place, planOf } from "../init/plan";
-import type { Draft } from "../init/plan";
+import { findOperatorKeys } from "../init/operatorKeys";
+import { packSelf } from "../init/pin";
+import { NO_RANGE, chooseNewVms, notesOf, assignAddresses, planFromProposal } from "../init/plan";
+import type { InitDraft } from "../init/plan";
 import type { Vm } from "../init/proposal";
-import { readHosts } from "../init/reading";
-import { proposalText, remainingText } from "../init/report";
-import type { Remaining } from "../init/report";
+import { surveyHosts } from "../init/reading";
+import { proposalText, describeNextSteps } from "../init/report";
+import type { InitNextSteps } from "../init/report";
 import {
-  TARBALL,
-  checkFiles,
-  linesFile,
-  ownPaths,
+  VENDORED_TARBALL,
+  checkFileConflicts,
+  hostModulePath,
+  pathsWrittenByInit,
   packagesToInstall,
-  writeFiles,
-  writeWhole,
+  writeMissingFiles,
+  writeAtomically,
 } from "../init/repository";
-import { requestOf } from "../init/request";
-import type { InitFlags, Request } from "../init/request";
-import { setUp } from "../init/setUp";
-import { requireUnusedName } from "../init/stack";
-import { agrees } from "../question";
-import { savedPassphrase } from "../state/passphrase";
+import { resolveInitRequest } from "../init/request";
+import type { InitFlags, InitArgs } from "../init/request";
+import { setUpProject } from "../init/setUp";
+import { requireNewStack } from "../init/stack";
+import { askYesNo } from "../question";
+import { savedPassphraseFile } from "../state/passphrase";
 import { tryPulumi } from "../state/pulumi";
-import { selectedStack } from "../state/selection";
+import { readSelectedStack } from "../state/selection";
 import type { Terminal } from "../terminal";
 
-export async function init(
+export async function initCommand(
   terminal: Terminal,
   destinations: readonly string[],
   flags: InitFlags,
 ): Promise<ExitCode> {
-  const request = requestOf(destinations, flags);
+  const request = resolveInitRequest(destinations, flags);
   const { site, project, stack } = request;
-  adviseFor(request);
+  setAdviceTarget(request);
   const { fromInventory: path } = flags;
-  const listed = path === undefined ? undefined : machinesOf(await readInventory(path), path);
+  const listed = path === undefined ? undefined : listInventoryVms(await readInventory(path), path);
   printNotes(terminal, listed?.notes ?? []);
-  const keys = site === undefined ? await operatorKeys(flags.operatorKey ?? []) : [];
-  let gitOps = flags.gitops === true ? await prepare(request) : undefined;
+  const keys = site === undefined ? await findOperatorKeys(flags.operatorKey ?? []) : [];
+  let gitOps = flags.gitops === true ? await prepareGitOpsSetup(request) : undefined;
   const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-init-"));
   try {
-    if (site === undefined && !request.hasProject) await requireUnusedName(scratch, project, stack);
+    if (site === undefined && !request.hasProject) await requireNewStack(scratch, project, stack);
     const all = [...destinations, ...new Set(listed?.vms.map(({ destination }) => destination))];
-    const { known, fresh } = await readHosts(terminal, all, request, scratch, listed?.vms);
+    const { known, fresh } = await surveyHosts(terminal, all, request, scratch, listed?.vms);
     const hosts = [...known, ...fresh];
-    const found = listed && (await readImport(terminal, hosts, { listed, request, scratch }));
+    const found = listed && (await readImportedVms(terminal, hosts, { listed, request, scratch }));
     printNotes(terminal, found?.leftOut ?? []);
     let model: SiteModel;
     const hasHosts = site !== undefined && fresh.length === 0;
-    if (hasHosts && (gitOps === undefined || hasTree(site.model, request))) {
+    if (hasHosts && (gitOps === undefined || hasGeneratedTree(site.model, request))) {
       model = site.model;
       terminal.note(`${request.sitePath} already has these hosts, and stays as it is.`);
     } else {
       let draft = hasHosts ? unchanged(site) : found?.draft(keys);
       if (draft === undefined) {
-        const vms = await chooseVms(fresh, request);
+        const vms = await chooseNewVms(fresh, request);
         const obstacle = notShared(fresh);
         if (obstacle !== undefined) throw new CliError(obstacle.what, EXIT.usage, obstacle.remedy);
-        if (await asksForGitOps(vms, request)) gitOps = await prepare(request);
+        if (await askWhetherGitOps(vms, request)) gitOps = await prepareGitOpsSetup(request);
         draft = await propose(terminal, fresh, vms, request, keys);
       }
-      if (gitOps !== undefined) draft = await withGitOps(draft, hosts, request, gitOps);
+      if (gitOps !== undefined) draft = await addGitOpsToDraft(draft, hosts, request, gitOps);
       model = await write(terminal, draft, request, { keys, scratch });
     }
     await finish(terminal, hosts, request, model, { steps: found?.steps(model), gitOps });
@@ -98,15 +98,15 @@ function printNotes(terminal: Terminal, notes: readonly string[]): void {
 /** New VMs that fit the hosts. */
 async function propose(
   terminal: Terminal,
-  hosts: readonly Host[],
+  hosts: readonly NewHost[],
   vms: readonly Vm[],
-  request: Request,
+  request: InitArgs,
   keys: readonly string[],
-): Promise<Draft> {
+): Promise<InitDraft> {
   const proposal = await terminal.during("looking for free addresses", () =>
-    place(hosts, vms, request),
+    assignAddresses(hosts, vms, request),
   );
-  const plan = planOf(proposal, request, keys);
+  const plan = planFromProposal(proposal, request, keys);
   return {
     plan,
     summary: proposalText(proposal),
@@ -120,13 +120,13 @@ async function propose(
 /** Shows a site, and writes it if the user agrees. */
 async function write(
   terminal: Terminal,
-  draft: Draft,
-  request: Request,
+  draft: InitDraft,
+  request: InitArgs,
   { keys, scratch }: { keys: readonly string[]; scratch: string },
 ): Promise<SiteModel> {
   const { flags, directory, site, siteFile, root } = request;
   const { plan } = draft;
-  const kept = checkFiles(directory, plan.files, plan.absent);
+  const kept = checkFileConflicts(directory, plan.files, plan.absent);
 
   terminal.print(draft.summary);
   const machines = flags.manageSystem === true ? "the VMs and the hosts" : "the VMs";
@@ -136,7 +136,7 @@ async function write(
   const question = `${site === undefined ? "Write" : "Add"} this to ${siteFile}?`;
   if (
     flags.yes !== true &&
-    !(await agrees(question, "Pass --yes to accept this proposal.", true))
+    !(await askYesNo(question, "Pass --yes to accept this proposal.", true))
   ) {
     throw new CliError(
       "nothing was written",
@@ -146,19 +146,19 @@ async function write(
   }
 
   if (!request.hasProject) {
-    const content = await terminal.during("packing pulumi-microvm", () => tarballOf(root, scratch));
-    plan.files.set(TARBALL, { content });
+    const content = await terminal.during("packing pulumi-microvm", () => packSelf(root, scratch));
+    plan.files.set(VENDORED_TARBALL, { content });
   }
-  writeFiles(directory, plan.files);
+  writeMissingFiles(directory, plan.files);
   for (const [path, { content }] of plan.replacements ?? []) {
-    writeWhole(join(directory, path), content, 0o666);
+    writeAtomically(join(directory, path), content, 0o666);
   }
   // Last, because a second run takes a site with these hosts for a complete repository.
   if (site === undefined) {
-    writeFiles(directory, new Map([[request.sitePath, { content: plan.siteText }]]));
+    writeMissingFiles(directory, new Map([[request.sitePath, { content: plan.siteText }]]));
   } else if (readFileSync(siteFile).equals(site.bytes)) {
-    const content = encodeLike(site.bytes, plan.siteText);
-    writeWhole(realpathSync(siteFile), content, statSync(siteFile).mode);
+    const content = encodeLikeOriginal(site.bytes, plan.siteText);
+    writeAtomically(realpathSync(siteFile), content, statSync(siteFile).mode);
   } else {
     throw new CliError(`${siteFile} was edited meanwhile`, EXIT.failed, "Run init again.");
   }
@@ -169,13 +169,13 @@ async function write(
 /** Installs what the repository needs, and prints the commands that remain. */
 async function finish(
   terminal: Terminal,
-  hosts: readonly Host[],
-  request: Request,
+  hosts: readonly NewHost[],
+  request: InitArgs,
   model: SiteModel,
-  { steps, gitOps }: { steps: Remaining["steps"]; gitOps: GitOps | undefined },
+  { steps, gitOps }: { steps: InitNextSteps["steps"]; gitOps: GitOpsSetup | undefined },
 ): Promise<void> {
   const { directory, stack, hasProject, pin } = request;
-  const isManaged = (host: Host): boolean =>
+  const isManaged = (host: NewHost): boolean =>
     model.hypervisors.some(({ name, system }) => name === host.name && system !== undefined);
   const kept = hosts
     .filter((host) => !isManaged(host) && !host.facts.claims.isManaged)
@@ -183,13 +183,13 @@ async function finish(
       ...host,
       networks: model.hypervisors.find(({ name }) => name === host.name)?.networks,
     }));
-  const paths = ownPaths(request, hosts);
+  const paths = pathsWrittenByInit(request, hosts);
   const packages = packagesToInstall(directory, hasProject);
   const isAddition = request.flags.add === true;
   // The stack of a site with copies cannot be deployed, so the previous one stays selected.
   const previous =
-    !isAddition && model.copies && (await selectedStack(directory).catch(() => undefined));
-  const failures = await setUp(terminal, {
+    !isAddition && model.copies && (await readSelectedStack(directory).catch(() => undefined));
+  const failures = await setUpProject(terminal, {
     directory,
     stack,
     hasProject,
@@ -207,20 +207,20 @@ async function finish(
       EXIT.failed,
       gitOps === undefined
         ? "Correct that, and run the same command again: it keeps the files, and resumes."
-        : RESUME,
+        : RESUME_REMEDY,
     );
   }
-  if (gitOps !== undefined) await complete(terminal, request, gitOps, paths);
+  if (gitOps !== undefined) await finishGitOpsSetup(terminal, request, gitOps, paths);
   const other = request.otherSites.find((one) => one.model?.copies === undefined)?.stack;
   const back =
     other === undefined || selected !== stack
       ? ""
-      : advice(` To change that: pulumi stack select ${other}`);
+      : withCliTarget(` To change that: pulumi stack select ${other}`);
   if (!isAddition) terminal.print(`The stack ${selected} is selected.${back}\n`);
-  const linesOf = ({ name }: Host): string =>
-    readFileSync(join(directory, linesFile(name)), "utf8");
+  const linesOf = ({ name }: NewHost): string =>
+    readFileSync(join(directory, hostModulePath(name)), "utf8");
   terminal.print(
-    remainingText({
+    describeNextSteps({
       directory,
       isCurrentDirectory: realpathSync(directory) === process.cwd(),
       stack: request.otherSites.length > 0 ? stack : undefined,
@@ -228,7 +228,7 @@ async function finish(
       managed: hosts.filter(isManaged),
       pin,
       isAddition,
-      passphraseFile: savedPassphrase(),
+      passphraseFile: savedPassphraseFile(),
       ageKeyFile: gitOps !== undefined && existsSync(gitOps.keyFile) ? gitOps.keyFile : undefined,
       copies: model.copies && { stack, keyFile: gitOps?.copiesKeyFile },
       hasCluster: model.cluster !== undefined,

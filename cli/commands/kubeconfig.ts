@@ -2,31 +2,31 @@
 import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { shellWord } from "../../base/shell";
-import { reveal } from "../../base/wire";
+import { revealSecrets } from "../../base/wire";
 import { isFuture } from "../../clients/host/facts/k0sFacts";
-import { clientValidity, isOwnKubeconfig } from "../../clients/k0s/kubeconfig";
-import { ifPossible } from "../../contract/errors";
-import { CliError, EXIT, messageOf } from "../errors";
+import { kubeconfigValidity, isOwnKubeconfig } from "../../clients/k0s/kubeconfig";
+import { unlessThrown } from "../../contract/errors";
+import { CliError, EXIT, errorText } from "../errors";
 import type { ExitCode } from "../errors";
 import { keepOutOfGit } from "../gitIgnore";
-import { CLUSTER } from "../state/cluster";
-import { pulumiText, stackOption } from "../state/pulumi";
-import { readRecorded } from "../state/state";
+import { K0S_CLUSTER_TYPE } from "../state/cluster";
+import { pulumiStdout, stackOption } from "../state/pulumi";
+import { readRecordedState } from "../state/state";
 import type { StackFlags, StackState } from "../state/state";
-import { stackName } from "../state/target";
+import { bareStackName } from "../state/target";
 import type { Terminal } from "../terminal";
-import { makeRoom, partOf } from "../userFile";
+import { moveFileAside, tempPathBeside } from "../userFile";
 
-export async function kubeconfig(
+export async function kubeconfigCommand(
   terminal: Terminal,
   file: string,
   flags: StackFlags,
 ): Promise<ExitCode> {
-  const state = await readRecorded(terminal, flags.directory, flags.stack);
-  const text = recordedKubeconfig(state) ?? (await exportedKubeconfig(flags, state === undefined));
+  const state = await readRecordedState(terminal, flags.directory, flags.stack);
+  const text = kubeconfigInState(state) ?? (await exportedKubeconfig(flags, state === undefined));
   refuseInvalid(text);
   const path = resolve(file);
-  terminal.note(`Stack: ${stackName(flags.stack)}`);
+  terminal.note(`Stack: ${bareStackName(flags.stack)}`);
   await saveKubeconfig(terminal, path, text, flags.stack);
   terminal.print(`${path} is written. Use it: export KUBECONFIG=${shellWord(path)}`);
   return EXIT.done;
@@ -45,7 +45,7 @@ export async function saveKubeconfig(
   const replaced = lostClusters(textIn(path), text);
   const kept = writePrivately(terminal, path, text);
   if (replaced.length > 0) {
-    const own = stack && `pulumi-microvm kubeconfig kubeconfig-${stackName(stack)}`;
+    const own = stack && `pulumi-microvm kubeconfig kubeconfig-${bareStackName(stack)}`;
     const advice = own ? ` To keep one file for each stack, name it: ${own}` : "";
     terminal.note(`warning: ${path} no longer reaches ${replaced.join(", ")}.${advice}`);
   }
@@ -57,7 +57,7 @@ export async function saveKubeconfig(
 
 /** Throws if the API would reject the client certificate because of its dates. */
 function refuseInvalid(text: string): void {
-  const validity = clientValidity(text);
+  const validity = kubeconfigValidity(text);
   if (validity === undefined) return;
   const hasExpired = validity.expires.getTime() < Date.now();
   if (!hasExpired && !isFuture(validity.begins)) return;
@@ -84,13 +84,13 @@ const valuesOf = (key: string, text: string): string[] =>
 
 /** Empty if the file cannot be read. */
 function textIn(path: string): string {
-  return ifPossible(() => (statSync(path).isFile() ? readFileSync(path, "utf8") : "")) ?? "";
+  return unlessThrown(() => (statSync(path).isFile() ? readFileSync(path, "utf8") : "")) ?? "";
 }
 
 /** Reads it from the cluster's resource. After a failed first `up`, the stack has no outputs. */
-export function recordedKubeconfig(state: StackState | undefined): string | undefined {
-  const cluster = state?.resources.find(({ type }) => type === CLUSTER);
-  const { kubeconfig: text } = reveal(cluster?.outputs ?? {});
+export function kubeconfigInState(state: StackState | undefined): string | undefined {
+  const cluster = state?.resources.find(({ type }) => type === K0S_CLUSTER_TYPE);
+  const { kubeconfig: text } = revealSecrets(cluster?.outputs ?? {});
   return typeof text === "string" && text !== "" ? text : undefined;
 }
 
@@ -100,7 +100,7 @@ async function exportedKubeconfig(
   isStateEmpty: boolean,
 ): Promise<string> {
   const args = ["stack", "output", "--json", "--show-secrets", ...stackOption(stack)];
-  const outputs: unknown = JSON.parse(await pulumiText(directory, args));
+  const outputs: unknown = JSON.parse(await pulumiStdout(directory, args));
   const isMap = typeof outputs === "object" && outputs !== null;
   const text: unknown = isMap && "kubeconfig" in outputs ? outputs.kubeconfig : undefined;
   if (typeof text === "string" && text !== "") return text;
@@ -113,18 +113,18 @@ async function exportedKubeconfig(
 
 /**
  * Replaces the file atomically. Other users can never read it, even if the old file was readable.
- * Creates a missing directory, such as ~/.kube on a new machine. Returns what `makeRoom` does.
+ * Creates a missing directory, such as ~/.kube on a new machine. Returns what `moveFileAside` does.
  */
 function writePrivately(terminal: Terminal, path: string, text: string): string | undefined {
-  const part = partOf(path);
+  const part = tempPathBeside(path);
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
     writeFileSync(part, text, { mode: 0o600, flag: "wx" });
-    const kept = makeRoom(terminal, path, (head) => head === text || isOwnKubeconfig(head));
+    const kept = moveFileAside(terminal, path, (head) => head === text || isOwnKubeconfig(head));
     renameSync(part, path);
     return kept;
   } catch (error) {
     rmSync(part, { force: true });
-    throw new CliError(`cannot write ${path}: ${messageOf(error)}`, EXIT.failed);
+    throw new CliError(`cannot write ${path}: ${errorText(error)}`, EXIT.failed);
   }
 }

@@ -6,11 +6,11 @@ import { PassThrough, Writable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import { hasReason } from "../../base/errors";
 import { printable } from "../../base/printable";
-import { withPool } from "../../provider/operations";
+import { withHostPool } from "../../provider/operations";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
-import { interruptible } from "../interrupt";
-import { findMachine } from "../state/machines";
+import { runInterruptibly } from "../interrupt";
+import { findMachineByName } from "../state/machines";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
 
@@ -23,12 +23,12 @@ export interface LogsFlags extends StackFlags {
 }
 
 export async function logs(terminal: Terminal, name: string, flags: LogsFlags): Promise<ExitCode> {
-  const { config, host, vm } = await findMachine(terminal, flags, name);
+  const { config, host, vm } = await findMachineByName(terminal, flags, name);
   if (vm === undefined) {
     const remedy = `For its journal, run: pulumi-microvm ssh ${name} journalctl -b`;
     throw new CliError(`${name} is a hypervisor, not a VM`, EXIT.usage, remedy);
   }
-  return interruptible(async (signal) => {
+  return runInterruptibly(async (signal) => {
     const call = {
       urn: name,
       deadline: Date.now() + MAX_FOLLOW_MS,
@@ -41,9 +41,11 @@ export async function logs(terminal: Terminal, name: string, flags: LogsFlags): 
       follow: flags.follow ? "yes" : "no",
     };
     // The input stays open. Its end tells the script that nobody reads any more.
-    const data = { input: new PassThrough(), output: new ConsoleLines(terminal) };
+    const data = { input: new PassThrough(), output: new VmConsolePrinter(terminal) };
     try {
-      await withPool(config, (pool) => pool.get(host).transfer(call, "console", parameters, data));
+      await withHostPool(config, (pool) =>
+        pool.get(host).transfer(call, "console", parameters, data),
+      );
       if (data.output.isEmpty) terminal.note(`the journal of ${host} has no lines of ${name}`);
     } catch (error) {
       if (!hasReason(error, "cancelled")) throw error;
@@ -57,7 +59,7 @@ export async function logs(terminal: Terminal, name: string, flags: LogsFlags): 
 const SEQUENCES = /\u001b\[[0-?]*[ -/]*[@-~]|\u001b\][^\u0007\u001b]*(?:\u0007|\u001b\\)/g;
 
 /** Prints whole lines, without control characters. journald limits the length of a line. */
-export class ConsoleLines extends Writable {
+export class VmConsolePrinter extends Writable {
   isEmpty = true;
   private readonly decoder = new StringDecoder("utf8");
   private rest = "";

@@ -1,30 +1,30 @@
 /** `pulumi-microvm preview`: runs a preview, and writes the report for a pull request. */
 import { appendFileSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ifPossible } from "../../contract/errors";
+import { unlessThrown } from "../../contract/errors";
 import { list } from "../../contract/plural";
-import { CliError, EXIT, messageOf } from "../errors";
+import { CliError, EXIT, errorText } from "../errors";
 import type { ExitCode } from "../errors";
-import { writeComment } from "../forge/comments";
-import { forgeOf, workflowOf } from "../forge/environment";
-import { marker } from "../forge/marker";
+import { upsertStackComment } from "../forge/comments";
+import { openForge, readCiWorkflowRun } from "../forge/environment";
+import { formatCommentMarker } from "../forge/marker";
 import { buildPreview } from "../preview/build";
-import type { Preview } from "../preview/build";
-import { adviceForOffHosts, hostsClosedBySite, warningsOfLeftOut } from "../preview/offHosts";
-import { continuesOnError, overridesSite } from "../preview/options";
-import { planKey } from "../preview/planKey";
-import { runPreview } from "../preview/run";
-import { PlanningProgress } from "../progress/planning";
-import { comment, wholeReport } from "../report/comment";
+import type { PreviewResult } from "../preview/build";
+import { offlineHostsAdvice, hostsToSkipBySite, skippedHostWarnings } from "../preview/offHosts";
+import { hasContinueOnError, overridesSite } from "../preview/options";
+import { derivePlanSigningKey } from "../preview/planKey";
+import { runPulumiPreview } from "../preview/run";
+import { PreviewProgress } from "../progress/planning";
+import { planComment, renderFullPlanReport } from "../report/comment";
 import type { RunInfo } from "../report/comment";
-import { LONGEST_COMMENT } from "../report/cut";
-import { textSummary } from "../report/text";
-import { remedyForAccess } from "../state/access";
+import { MAX_COMMENT_BYTES } from "../report/cut";
+import { formatPlanSummary } from "../report/text";
+import { stateAccessRemedy } from "../state/access";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
-import { makeRoom } from "../userFile";
-import { projectName } from "../state/pulumi";
-import { stackName } from "../state/target";
+import { moveFileAside } from "../userFile";
+import { readProjectName } from "../state/pulumi";
+import { bareStackName } from "../state/target";
 
 export interface PreviewFlags extends StackFlags {
   /** Where comment.md, report.md and preview.json are written. */
@@ -36,7 +36,7 @@ export interface PreviewFlags extends StackFlags {
   json: boolean;
 }
 
-export interface Reported extends Preview {
+export interface Reported extends PreviewResult {
   run: RunInfo;
   /** `PROJECT/STACK`. */
   stack: string;
@@ -51,21 +51,21 @@ export interface Reported extends Preview {
  * Runs a preview, and adds information about the run for the report. With `--continue-on-error`, a
  * plan that fails because hypervisors are off is made again without them.
  */
-export async function takePreview(
+export async function makePreviewReport(
   terminal: Terminal,
   flags: StackFlags,
   args: readonly string[],
   command: string,
 ): Promise<Reported> {
-  const closed = overridesSite(args) ? [] : hostsClosedBySite(flags);
+  const closed = overridesSite(args) ? [] : hostsToSkipBySite(flags);
   const first = await previewWithout(terminal, flags, args, command, closed);
-  const skipped = continuesOnError(args) ? first.offHosts : [];
+  const skipped = hasContinueOnError(args) ? first.offHosts : [];
   if (skipped.length > 0) terminal.note(`Planning again without ${list(skipped)}.`);
   const plan =
     skipped.length === 0
       ? first
       : await previewWithout(terminal, flags, args, command, [...closed, ...skipped]);
-  plan.model.warnings.push(...warningsOfLeftOut(plan.model, plan.leftOut, skipped));
+  plan.model.warnings.push(...skippedHostWarnings(plan.model, plan.leftOut, skipped));
   return plan;
 }
 
@@ -76,21 +76,21 @@ async function previewWithout(
   command: string,
   leftOut: string[],
 ): Promise<Reported> {
-  const key = planKey(process.env);
+  const key = derivePlanSigningKey(process.env);
   const onSilence = (host: string, what: string): void => {
     terminal.note(`${what}; trying again`);
-    if (!continuesOnError(args)) terminal.note(adviceForOffHosts([host]));
+    if (!hasContinueOnError(args)) terminal.note(offlineHostsAdvice([host]));
   };
-  const progress = new PlanningProgress();
+  const progress = new PreviewProgress();
   const recording = await terminal.during(
     () => progress.line(),
-    () => runPreview({ directory, stack, args, leftOut, onSilence }, progress.follow),
+    () => runPulumiPreview({ directory, stack, args, leftOut, onSilence }, progress.follow),
   );
   const preview = buildPreview({ ...recording, leftOut }, key);
   for (const problem of preview.model.problems.filter(({ resource }) => resource === "")) {
-    problem.remedy ||= remedyForAccess(problem.text) ?? "";
+    problem.remedy ||= stateAccessRemedy(problem.text) ?? "";
   }
-  const { commit, jobUrl } = workflowOf(process.env);
+  const { commit, jobUrl } = readCiWorkflowRun(process.env);
   const run: RunInfo = {
     stack: "",
     commit,
@@ -112,15 +112,15 @@ async function previewWithout(
   };
 }
 
-export async function preview(
+export async function previewCommand(
   terminal: Terminal,
   flags: PreviewFlags,
   args: readonly string[],
 ): Promise<ExitCode> {
-  const workflow = workflowOf(process.env);
-  const reported = await takePreview(terminal, flags, args, "pulumi-microvm preview");
+  const workflow = readCiWorkflowRun(process.env);
+  const reported = await makePreviewReport(terminal, flags, args, "pulumi-microvm preview");
   const { model, run, hash } = reported;
-  terminal.print(flags.json ? jsonOf(reported) : textSummary(model, run, terminal));
+  terminal.print(flags.json ? jsonOf(reported) : formatPlanSummary(model, run, terminal));
   if (flags.out !== undefined) writeFiles(terminal, flags.out, reported);
   if (workflow.summaryFile !== undefined) appendSummary(terminal, workflow.summaryFile, reported);
   if (flags.comment) await publish(terminal, flags, reported);
@@ -141,8 +141,8 @@ function jsonOf({ model, hash, run }: Reported): string {
 function commentBody({ model, run, hash, stack, key }: Reported): string {
   const entries = hash?.entries ?? {};
   const facts = { kind: "preview" as const, stack, commit: run.commit, hash: run.hash, entries };
-  const first = `${marker(facts, key)}\n`;
-  return `${first}${comment(model, run, { longest: LONGEST_COMMENT - first.length })}`;
+  const first = `${formatCommentMarker(facts, key)}\n`;
+  return `${first}${planComment(model, run, { longest: MAX_COMMENT_BYTES - first.length })}`;
 }
 
 /** GitHub discards the whole summary of a step if it is larger. */
@@ -155,7 +155,7 @@ function appendSummary(terminal: Terminal, file: string, { model, run }: Reporte
   const used = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
   const longest = MAX_SUMMARY_BYTES - used - "\n".length;
   if (longest < MIN_SUMMARY_BYTES) terminal.note("The summary of this step is full.");
-  else appendFileSync(file, `${comment(model, run, { longest })}\n`);
+  else appendFileSync(file, `${planComment(model, run, { longest })}\n`);
 }
 
 /** How the files of an earlier `--out` begin: with the marker, the title, or the version. */
@@ -165,12 +165,12 @@ function writeFiles(terminal: Terminal, directory: string, reported: Reported): 
   mkdirSync(directory, { recursive: true });
   const files = {
     "comment.md": commentBody(reported),
-    "report.md": wholeReport(reported.model, reported.run),
+    "report.md": renderFullPlanReport(reported.model, reported.run),
     "preview.json": `${jsonOf(reported)}\n`,
   };
   for (const [name, text] of Object.entries(files)) {
     const path = join(directory, name);
-    makeRoom(terminal, path, (head) => OWN_OUTPUT.test(head));
+    moveFileAside(terminal, path, (head) => OWN_OUTPUT.test(head));
     writeFileSync(path, text);
   }
 }
@@ -180,25 +180,25 @@ async function publish(
   { pullRequest, account }: PreviewFlags,
   reported: Reported,
 ): Promise<void> {
-  const number = pullRequest ?? workflowOf(process.env).pullRequest;
+  const number = pullRequest ?? readCiWorkflowRun(process.env).pullRequest;
   if (number === undefined) {
     const remedy = "Pass --pull-request NUMBER, or run it in a workflow of a pull request.";
     throw new CliError("there is no pull request to comment on", EXIT.usage, remedy);
   }
-  const forge = forgeOf(process.env, account, terminal);
+  const forge = openForge(process.env, account, terminal);
   const { stack, key } = reported;
   if (stack === "") throw new CliError("the project is not known: pass -C", EXIT.usage);
   try {
-    const done = await writeComment(forge, number, stack, commentBody(reported), key);
+    const done = await upsertStackComment(forge, number, stack, commentBody(reported), key);
     terminal.note(`comment on pull request ${number} ${done}`);
   } catch (error) {
     if (error instanceof CliError) throw error;
-    throw new CliError(`cannot comment on ${number}: ${messageOf(error)}`, EXIT.failed);
+    throw new CliError(`cannot comment on ${number}: ${errorText(error)}`, EXIT.failed);
   }
 }
 
 /** `PROJECT/STACK`, for a preview that failed early. Empty without a project. */
 function fullStackName(directory: string, stack: string): string {
-  const project = ifPossible(() => projectName(directory));
-  return project === undefined ? "" : `${project}/${stackName(stack)}`;
+  const project = unlessThrown(() => readProjectName(directory));
+  return project === undefined ? "" : `${project}/${bareStackName(stack)}`;
 }

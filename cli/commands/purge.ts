@@ -1,38 +1,38 @@
 /** `pulumi-microvm purge NAME...`: removes orphans and released volumes, with their data. */
-import { CliError, EXIT, refuse } from "../errors";
+import { CliError, EXIT, failUsage } from "../errors";
 import type { ExitCode } from "../errors";
-import { isSilence } from "../../base/errors";
+import { isUnanswered } from "../../base/errors";
 import { parseRecord } from "../../base/record";
-import { END_CLUSTER } from "../../base/remedies";
+import { REMOVE_CLUSTER_REMEDY } from "../../base/remedies";
 import { parseUrn } from "../../base/urn";
-import { copyOfStack } from "../../contract/copies";
+import { parseCopyStackName } from "../../contract/copies";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import type { Context, Orphan, Stack, StackHosts, StateResource } from "../../provider/operations";
+import type { Context, Orphan, Stack, StackHosts, StackResource } from "../../provider/operations";
 import {
-  describeVolume,
-  eraseVolume,
-  findErasable,
+  toReleasedVolume,
+  eraseReleasedVolume,
+  findErasableVolume,
   isApiStopped,
-  mayBeMember,
-  orphansOf,
+  mayBeClusterMember,
+  hostOrphans,
   withClusterApi,
 } from "../../provider/operations";
 import { protectsVolume } from "../../site/protection";
-import type { Protection } from "../../site/protection";
-import { eraseVm } from "../destroy/vmData";
-import type { PurgeFlags } from "../destroy/vmData";
-import { confirmName } from "../question";
-import { refuseIfBehind } from "../state/behind";
-import { CLUSTER, stackCluster } from "../state/cluster";
-import { checkAgain, protectionOfStack, readSiteIfPresent } from "../state/protection";
+import type { ProtectedItems } from "../../site/protection";
+import { eraseVmData } from "../destroy/vmData";
+import type { PurgeTargetFlags } from "../destroy/vmData";
+import { confirmByTypingName } from "../question";
+import { refuseOutdatedCheckout } from "../state/behind";
+import { K0S_CLUSTER_TYPE, openStackCluster } from "../state/cluster";
+import { recheckAfterAnswer, findStackProtection, readSiteIfPresent } from "../state/protection";
 import type { StackState } from "../state/state";
-import { readRecorded, withHosts } from "../state/state";
+import { readRecordedState, withStackHosts } from "../state/state";
 import type { Terminal } from "../terminal";
 
 /** The states of members that have joined and work. */
 const JOINED = ["ready", "cordoned", "draining", "drained"];
 
-export interface PurgeOptions extends Omit<PurgeFlags, "confirm"> {
+export interface PurgeOptions extends Omit<PurgeTargetFlags, "confirm"> {
   /** The names are those of removed VMs, whose data goes as a whole. */
   erase?: boolean;
   /** Each name again, to skip its question. */
@@ -43,20 +43,20 @@ export interface PurgeOptions extends Omit<PurgeFlags, "confirm"> {
  * Removes the objects in turn, and stops at the first refusal. So an error speaks only of its own
  * object: earlier ones are gone by then.
  */
-export async function purge(
+export async function purgeCommand(
   terminal: Terminal,
   names: readonly string[],
   { erase, confirm: confirmed, ...flags }: PurgeOptions,
 ): Promise<ExitCode> {
   const missing = confirmed && names.find((name) => !confirmed.includes(name));
   if (missing !== undefined) {
-    refuse(`${missing} is not confirmed; nothing was removed`, `Pass --confirm ${missing}.`);
+    failUsage(`${missing} is not confirmed; nothing was removed`, `Pass --confirm ${missing}.`);
   }
-  return withHosts(terminal, flags, async (stackHosts, state) => {
-    await refuseIfBehind(terminal, flags, stackHosts, state, names);
+  return withStackHosts(terminal, flags, async (stackHosts, state) => {
+    await refuseOutdatedCheckout(terminal, flags, stackHosts, state, names);
     for (const name of new Set(names)) {
       const own = { ...flags, ...(confirmed && { confirm: name }) };
-      await (erase === true ? eraseVm : purgeOne)(terminal, stackHosts, state, name, own);
+      await (erase === true ? eraseVmData : purgeOne)(terminal, stackHosts, state, name, own);
     }
     return EXIT.done;
   });
@@ -67,27 +67,33 @@ async function purgeOne(
   stackHosts: StackHosts,
   state: StackState,
   name: string,
-  flags: PurgeFlags,
+  flags: PurgeTargetFlags,
 ): Promise<void> {
   const { resources, prefix } = state;
-  const ofCluster = (): Context => stackCluster(terminal, stackHosts, state).context;
+  const ofCluster = (): Context => openStackCluster(terminal, stackHosts, state).context;
   if (name.includes("/")) {
-    if (await purgeReleased(terminal, ofCluster(), name, flags)) return;
+    if (await purgeReleasedVolume(terminal, ofCluster(), name, flags)) return;
     const remedy = "pulumi-microvm status lists the released volumes.";
     throw new CliError(`the cluster has no released volume ${name}`, EXIT.failed, remedy);
   }
-  const isStack = name === parseUrn(prefix).stack && copyOfStack(name) !== undefined;
-  if (isStack && (await purgeCopy(terminal, stackHosts, { resources, prefix }, flags))) return;
+  const isStack = name === parseUrn(prefix).stack && parseCopyStackName(name) !== undefined;
+  if (isStack && (await purgeSiteCopy(terminal, stackHosts, { resources, prefix }, flags))) return;
   const { hosts } = await terminal.during("looking at the hosts", () => stackHosts.observe());
   // An interruption makes hosts look unreachable.
   stackHosts.signal.throwIfAborted();
   const orphans = hosts.flatMap((host) => host.orphans);
   const unread = hosts.filter(({ reason }) => reason !== "").map(({ host }) => host);
   const isOfHost = flags.host !== undefined || orphans.some((one) => one.name === name);
-  if (!isOfHost && resources.some(({ type }) => type === CLUSTER)) {
-    if (await purgeReleased(terminal, ofCluster(), name, flags, unread)) return;
+  if (!isOfHost && resources.some(({ type }) => type === K0S_CLUSTER_TYPE)) {
+    if (await purgeReleasedVolume(terminal, ofCluster(), name, flags, unread)) return;
   }
-  await purgeOrphan(terminal, stackHosts, state, choose(orphans, name, flags.host, unread), flags);
+  await purgeOrphan(
+    terminal,
+    stackHosts,
+    state,
+    selectOrphan(orphans, name, flags.host, unread),
+    flags,
+  );
 }
 
 /** Removes a VM or a volume that only its host records. */
@@ -96,33 +102,33 @@ async function purgeOrphan(
   stackHosts: StackHosts,
   state: StackState,
   orphan: Orphan,
-  flags: PurgeFlags,
+  flags: PurgeTargetFlags,
 ): Promise<void> {
   const { host, kind, name } = orphan;
   const { stack } = parseUrn(state.prefix);
   terminal.note(`${host}: ${kind} ${name}: ${orphan.text}`);
   const facts = await stackHosts.facts(host);
   const refuseNeeded = async (current: StackState): Promise<void> => {
-    if (!orphansOf(host, facts, current).some((one) => one.name === name)) {
+    if (!hostOrphans(host, facts, current).some((one) => one.name === name)) {
       throw new CliError(`${name} is part of the stack ${stack}, and stays`, EXIT.failed);
     }
     const site = await readSiteIfPresent(terminal, flags);
-    refuseProtected(orphan, facts, protectionOfStack(site, current));
+    refuseProtected(orphan, facts, findStackProtection(site, current));
   };
   await refuseNeeded(state);
-  if (state.resources.length === 0) refuseRunning(orphan, facts);
-  if (!isReplaced(orphan, facts, state.resources)) {
-    await refuseMember(stackHosts.context(orphan.urn), orphan, facts);
+  if (state.resources.length === 0) refuseRunningOrphan(orphan, facts);
+  if (!isVmRecreatedElsewhere(orphan, facts, state.resources)) {
+    await refusePurgeOfMember(stackHosts.context(orphan.urn), orphan, facts);
   }
   await confirm(terminal, { kind, name, stack }, flags.confirm, stackHosts.signal);
-  await checkAgain(async () =>
-    refuseNeeded((await readRecorded(terminal, flags.directory, flags.stack)) ?? state),
+  await recheckAfterAnswer(async () =>
+    refuseNeeded((await readRecordedState(terminal, flags.directory, flags.stack)) ?? state),
   );
   await terminal.during(`removing ${name}`, () => stackHosts.purge(orphan, facts));
   terminal.print(`${host}: ${kind} ${name} was removed (stack ${stack})`);
 }
 
-function refuseProtected(orphan: Orphan, { records }: HostFacts, protection: Protection): void {
+function refuseProtected(orphan: Orphan, { records }: HostFacts, protection: ProtectedItems): void {
   const { kind, name, urn } = orphan;
   const { image = "" } = parseRecord(records.get(`volumes/${name}`)) ?? {};
   const isProtected =
@@ -139,39 +145,39 @@ function refuseProtected(orphan: Orphan, { records }: HostFacts, protection: Pro
  * Erases a released volume of the cluster. False if no volume has or had this name. With `unread`,
  * a cluster that does not answer is added to that list, because the name may mean something else.
  */
-export async function purgeReleased(
+export async function purgeReleasedVolume(
   terminal: Terminal,
   context: Context,
   name: string,
-  flags: Pick<PurgeFlags, "confirm">,
+  flags: Pick<PurgeTargetFlags, "confirm">,
   unread?: string[],
 ): Promise<boolean> {
   const objects = context.pool.cluster().objects(context);
-  const volume = await withClusterApi(context, name, () => findErasable(objects, name)).catch(
+  const volume = await withClusterApi(context, name, () => findErasableVolume(objects, name)).catch(
     (error: unknown) => {
-      if (unread === undefined || !(isSilence(error) || isApiStopped(context))) throw error;
+      if (unread === undefined || !(isUnanswered(error) || isApiStopped(context))) throw error;
       unread.push("the cluster");
       return undefined;
     },
   );
   if (volume === undefined) return false;
-  const { name: own, claim, size, since } = describeVolume(volume);
+  const { name: own, claim, size, since } = toReleasedVolume(volume);
   terminal.note(`volume ${own}: ${size} of the former claim ${claim}, released ${since}`);
   const { stack } = parseUrn(context.urn);
   await confirm(terminal, { kind: "volume", name, stack }, flags.confirm, context.signal);
   await terminal.during(`erasing ${own}`, () =>
-    withClusterApi(context, own, () => eraseVolume(objects, context, volume)),
+    withClusterApi(context, own, () => eraseReleasedVolume(objects, context, volume)),
   );
   terminal.print(`volume ${own} was erased (stack ${stack})`);
   return true;
 }
 
 /** Erases a copy on the hosts that are not in the state. False if they have nothing of a copy. */
-export async function purgeCopy(
+export async function purgeSiteCopy(
   terminal: Terminal,
   stackHosts: StackHosts,
   { resources, prefix }: Pick<Stack, "resources" | "prefix">,
-  flags: Pick<PurgeFlags, "host" | "confirm">,
+  flags: Pick<PurgeTargetFlags, "host" | "confirm">,
 ): Promise<boolean> {
   const stack = parseUrn(prefix);
   const inUse = resources.map(({ outputs }) => outputs["machineId"]);
@@ -194,7 +200,7 @@ export async function purgeCopy(
  * Selects the object to remove. Throws unless exactly one matches. `unread`: hosts that could not
  * be read, for the message.
  */
-export function choose(
+export function selectOrphan(
   orphans: readonly Orphan[],
   name: string,
   host: string | undefined,
@@ -207,7 +213,7 @@ export function choose(
   if (first !== undefined && second === undefined) return first;
   if (second !== undefined) {
     const hosts = found.map((one) => one.host).join(", ");
-    refuse(`${name} is on several hosts: ${hosts}`, "Pass --host NAME.");
+    failUsage(`${name} is on several hosts: ${hosts}`, "Pass --host NAME.");
   }
   const away = unread.length === 0 ? "" : `; not read: ${unread.join(", ")}`;
   throw new CliError(
@@ -222,7 +228,7 @@ export function choose(
  * Refuses an orphan whose VM runs although the state is empty. After `pulumi destroy` no VM runs,
  * so the state may be in another backend.
  */
-export function refuseRunning({ host, name }: Orphan, { vms }: Pick<HostFacts, "vms">): void {
+export function refuseRunningOrphan({ host, name }: Orphan, { vms }: Pick<HostFacts, "vms">): void {
   const [vm = ""] = name.split(".");
   if (vms.get(vm)?.active !== "active") return;
   throw new CliError(
@@ -234,10 +240,10 @@ export function refuseRunning({ host, name }: Orphan, { vms }: Pick<HostFacts, "
 }
 
 /** Whether the VM was created again on another host, and has joined the cluster there. */
-export function isReplaced(
+export function isVmRecreatedElsewhere(
   { host, name }: Orphan,
   { machineId }: Pick<HostFacts, "machineId">,
-  resources: readonly StateResource[],
+  resources: readonly StackResource[],
 ): boolean {
   const [vm = ""] = name.split(".");
   return resources.some(({ type, inputs, outputs }) => {
@@ -251,7 +257,7 @@ export function isReplaced(
  * Refuses a VM that may still be a member of the cluster, and its volumes. A removal does not drain
  * the node, and leaves a vote in etcd that can cost the quorum.
  */
-export async function refuseMember(
+export async function refusePurgeOfMember(
   context: Context,
   { kind, name }: Orphan,
   { records }: Pick<HostFacts, "records">,
@@ -262,7 +268,7 @@ export async function refuseMember(
   if (member === undefined || cluster === undefined) return;
   // The site still has this member, and has removed only the volume.
   if (kind === "volume" && cluster.members[vm] !== undefined) return;
-  if (!(await mayBeMember(context, { name: vm, address }))) return;
+  if (!(await mayBeClusterMember(context, { name: vm, address }))) return;
   const remedy =
     cluster.members[vm] === undefined
       ? `Add ${vm} to the site with its role, run up, and remove it from the site.`
@@ -270,7 +276,7 @@ export async function refuseMember(
   throw new CliError(
     `${vm} may still be a member of ${member}, so ${name} stays`,
     EXIT.failed,
-    `${remedy} If the cluster is gone for good, ${END_CLUSTER}, and run up.`,
+    `${remedy} If the cluster is gone for good, ${REMOVE_CLUSTER_REMEDY}, and run up.`,
   );
 }
 
@@ -282,5 +288,5 @@ async function confirm(
 ): Promise<void> {
   const loss = kind === "VM" ? "" : "Its data will be lost. ";
   const question = `${loss}Type ${name} to remove it from the stack ${stack}: `;
-  await confirmName(terminal, question, name, given, signal);
+  await confirmByTypingName(terminal, question, name, given, signal);
 }

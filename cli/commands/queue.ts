@@ -2,43 +2,43 @@
  * `pulumi-microvm queue`: waits for earlier jobs of some workflows. It does the work of
  * `concurrency`, which Gitea up to 1.25 ignores.
  */
-import { CliError, EXIT, refuse } from "../errors";
+import { CliError, EXIT, failUsage } from "../errors";
 import type { ExitCode } from "../errors";
 import type { Forge } from "../forge/api";
-import { forgeOf, giteaRun } from "../forge/environment";
-import { runningJobs } from "../forge/jobs";
-import type { Job } from "../forge/jobs";
+import { openForge, giteaRunNumber } from "../forge/environment";
+import { listRunningCiJobs } from "../forge/jobs";
+import type { ForgeJob } from "../forge/jobs";
 import type { Terminal } from "../terminal";
-import { NotYet, poll } from "../../base/wait";
+import { PollAgain, poll } from "../../base/wait";
 
 const POLL_SECONDS = 10;
 
 /** Waits for the earlier jobs. Only the time limit of this job cuts the wait short. */
 export async function queue(terminal: Terminal, workflows: readonly string[]): Promise<ExitCode> {
-  const run = giteaRun(process.env);
-  await awaitTurn(forgeOf(process.env, undefined, terminal), run, workflows);
+  const run = giteaRunNumber(process.env);
+  await awaitEarlierCiJobs(openForge(process.env, undefined, terminal), run, workflows);
   return EXIT.done;
 }
 
 /** Waits for the jobs that have started before this one, so two never wait for each other. */
-export async function awaitTurn(
+export async function awaitEarlierCiJobs(
   forge: Forge,
   run: number,
   workflows: readonly string[],
 ): Promise<void> {
   await poll({}, async () => {
-    const running = await runningJobs(forge);
+    const running = await listRunningCiJobs(forge);
     const own = ownJob(running, run, workflows);
     const earlier = running.find(
       (job) => job.id < own.id && job.run !== run && workflows.includes(job.workflow),
     );
     if (earlier === undefined) return;
     const why = `run ${earlier.run} of ${earlier.workflow} has not ended`;
-    return new NotYet(new CliError(why, EXIT.failed), () => forge.wait(POLL_SECONDS, why));
+    return new PollAgain(new CliError(why, EXIT.failed), () => forge.wait(POLL_SECONDS, why));
   });
 }
 
-function ownJob(running: readonly Job[], run: number, workflows: readonly string[]): Job {
+function ownJob(running: readonly ForgeJob[], run: number, workflows: readonly string[]): ForgeJob {
   const own = running.find((job) => job.run === run);
   if (own === undefined) {
     throw new CliError(
@@ -49,7 +49,7 @@ function ownJob(running: readonly Job[], run: number, workflows: readonly string
   }
   // Finds a renamed file, for which the other workflows would not wait.
   if (!workflows.includes(own.workflow)) {
-    refuse(
+    failUsage(
       `this job belongs to ${own.workflow}, which is not among ${workflows.join(", ")}`,
       "Name the files of all workflows that change the stack, in each of them.",
     );

@@ -2,11 +2,11 @@
 import { parseUrn } from "../../base/urn";
 import { list } from "../../contract/plural";
 import { reattachVolume, withClusterApi } from "../../provider/operations";
-import type { PodOfClaim, Reattached } from "../../provider/operations";
+import type { PodUsingPvc, ReattachResult } from "../../provider/operations";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { ask } from "../question";
-import { withCluster } from "../state/cluster";
+import { withStackCluster } from "../state/cluster";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
 
@@ -15,15 +15,15 @@ export interface ReattachFlags extends StackFlags {
   yes: boolean;
 }
 
-export function reattach(
+export function reattachCommand(
   terminal: Terminal,
   name: string,
   flags: ReattachFlags,
 ): Promise<ExitCode> {
-  return withCluster(terminal, flags, async ({ context }) => {
+  return withStackCluster(terminal, flags, async ({ context }) => {
     const { stack } = parseUrn(context.urn);
     const question = `Restart them in the stack ${stack}? [y/N] `;
-    const confirm = async (claim: string, pods: readonly PodOfClaim[]): Promise<void> => {
+    const confirm = async (claim: string, pods: readonly PodUsingPvc[]): Promise<void> => {
       terminal.note(restartText(`${claim} of ${stack}`, pods));
       const answer = flags.yes ? "y" : await ask(question, "Pass --yes.", context.signal);
       if (!/^y(es)?$/i.test(answer)) throw new CliError("no pod was restarted", EXIT.usage);
@@ -37,7 +37,7 @@ export function reattach(
   });
 }
 
-function restartText(claim: string, pods: readonly PodOfClaim[]): string {
+function restartText(claim: string, pods: readonly PodUsingPvc[]): string {
   const lines = pods.map(({ name, controller }) =>
     controller !== undefined
       ? `  ${name}`
@@ -47,7 +47,7 @@ function restartText(claim: string, pods: readonly PodOfClaim[]): string {
   return [first, ...lines].join("\n");
 }
 
-function resultText(stack: string, done: Reattached): string {
+function resultText(stack: string, done: ReattachResult): string {
   const { volume, size, claim, isBound, replaced } = done;
   if (!isBound) {
     return (

@@ -1,5 +1,5 @@
 /** `pulumi-microvm restart VM...`: shows the order of the restarts, asks, and restarts the VMs. */
-import { isRefused } from "../../base/errors";
+import { isCheckError } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
 import { list } from "../../contract/plural";
 import {
@@ -9,25 +9,25 @@ import {
   withRestartLock,
 } from "../../provider/operations";
 import type { ContextMaker, RestartPlan, StackHosts, VmToRestart } from "../../provider/operations";
-import { CliError, EXIT, messageOf, refuse } from "../errors";
+import { CliError, EXIT, errorText, failUsage } from "../errors";
 import type { ExitCode } from "../errors";
-import { agrees } from "../question";
-import { clusterOf } from "../state/cluster";
+import { askYesNo } from "../question";
+import { clusterIdentityInState } from "../state/cluster";
 import { watchState } from "../state/pulumi";
-import { withHosts } from "../state/state";
+import { withStackHosts } from "../state/state";
 import type { StackFlags, StackState } from "../state/state";
 import type { Terminal } from "../terminal";
 
 /** Only a last resort: each step has its own limit. */
 const MAX_SECONDS = 7 * 24 * 3600;
 
-export async function restart(
+export async function restartCommand(
   terminal: Terminal,
   names: readonly string[],
   flags: StackFlags & { yes: boolean },
 ): Promise<ExitCode> {
   const requireSameState = await watchState(flags, `restart ${names.join(" ")}`);
-  return withHosts(terminal, flags, async (stackHosts, state) => {
+  return withStackHosts(terminal, flags, async (stackHosts, state) => {
     requireRecordedVms(names, flags.stack, state);
     const contextOf = contextMaker(terminal, stackHosts, state);
     const plan = await terminal
@@ -36,7 +36,7 @@ export async function restart(
     terminal.print(restartPlanText(plan, flags.stack));
     if (!flags.yes) {
       const question = `Restart ${list(namesIn(plan))} in ${flags.stack}?`;
-      if (!(await agrees(question, "Pass --yes.", false))) {
+      if (!(await askYesNo(question, "Pass --yes.", false))) {
         terminal.note("Nothing was changed.");
         return EXIT.notReviewed;
       }
@@ -59,7 +59,7 @@ function requireRecordedVms(names: readonly string[], stack: string, state: Stac
   if (unknown.length > 0) {
     const remedy =
       known.length === 0 ? "It has none yet. Run: pulumi-microvm up" : `Its VMs: ${list(known)}`;
-    refuse(`the stack ${stack} has no VM ${list(unknown)}`, remedy);
+    failUsage(`the stack ${stack} has no VM ${list(unknown)}`, remedy);
   }
   // Two processes do not see each other's drains, and could take down a member each.
   if (state.isBeingUpdated === true) {
@@ -73,7 +73,7 @@ function requireRecordedVms(names: readonly string[], stack: string, state: Stac
 
 /** Contexts whose progress and warnings go to the terminal, with the name of the VM. */
 function contextMaker(terminal: Terminal, stackHosts: StackHosts, state: StackState): ContextMaker {
-  const caFingerprint = state.config.cluster && clusterOf(state).caFingerprint;
+  const caFingerprint = state.config.cluster && clusterIdentityInState(state).caFingerprint;
   if (caFingerprint !== undefined) stackHosts.pool.cluster().bind(caFingerprint);
   const warn = (text: string): void => terminal.note(`warning: ${text}`);
   return (urn) => {
@@ -90,7 +90,7 @@ function contextMaker(terminal: Terminal, stackHosts: StackHosts, state: StackSt
 }
 
 function asBlocked(error: unknown): never {
-  if (!isRefused(error)) throw error;
+  if (!isCheckError(error)) throw error;
   throw new CliError(error.what, EXIT.blocked, error.remedy);
 }
 
@@ -138,7 +138,7 @@ async function carryOut(
   });
   if (errors.length === 0) return;
   throw new CliError(
-    [...new Set(errors.map(messageOf))].join("\n"),
+    [...new Set(errors.map(errorText))].join("\n"),
     EXIT.failed,
     `To continue, run: pulumi-microvm restart ${[...left].join(" ")}`,
   );

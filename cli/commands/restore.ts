@@ -3,18 +3,18 @@ import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { parseUrn } from "../../base/urn";
-import { planRestore, restoreCluster } from "../../provider/operations";
-import type { RestorePlan } from "../../provider/operations";
+import { planClusterRestore, restoreCluster } from "../../provider/operations";
+import type { ClusterRestorePlan } from "../../provider/operations";
 import { list } from "../../contract/plural";
-import { changedBackup, openBackup, verifyBackup } from "../backup/archive";
-import type { Sealed, Verified } from "../backup/archive";
-import { CliError, EXIT, refuse } from "../errors";
+import { backupChangedError, openBackup, verifyBackup } from "../backup/archive";
+import type { Sealed, VerifiedBackup } from "../backup/archive";
+import { CliError, EXIT, failUsage } from "../errors";
 import type { ExitCode } from "../errors";
 import { ask } from "../question";
-import { withCluster } from "../state/cluster";
+import { withStackCluster } from "../state/cluster";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
-import { describe, timeOf } from "./backup";
+import { describeBackup, backupTime } from "./backup";
 
 export interface RestoreFlags extends StackFlags {
   /** Do not ask. */
@@ -23,7 +23,7 @@ export interface RestoreFlags extends StackFlags {
   force: boolean;
 }
 
-export async function restore(
+export async function restoreCommand(
   terminal: Terminal,
   sealed: Sealed,
   flags: RestoreFlags,
@@ -31,14 +31,14 @@ export async function restore(
   // Reads the whole backup before a host is contacted.
   const digest = await digestOfFile(sealed.file);
   const verified = await terminal.during("reading the backup", () => verifyBackup(sealed));
-  return withCluster(terminal, flags, async ({ context, caFingerprint }) => {
+  return withStackCluster(terminal, flags, async ({ context, caFingerprint }) => {
     const { stack } = parseUrn(context.urn);
-    const plan = await planRestore(context, verified, caFingerprint);
-    refuseWorking(plan, flags);
+    const plan = await planClusterRestore(context, verified, caFingerprint);
+    refuseRestoreWithQuorum(plan, flags);
     terminal.note(losses(stack, sealed, verified, plan));
     if (!flags.yes) await confirm(stack, verified.cluster, plan, context.signal);
     // The archive refuses other content too, but only at its end, when k0s is stopped already.
-    if ((await digestOfFile(sealed.file)) !== digest) throw changedBackup(sealed);
+    if ((await digestOfFile(sealed.file)) !== digest) throw backupChangedError(sealed);
     const archive = () => openBackup(sealed, plan.target.address, verified);
     const failed = await restoreCluster(context, plan, archive);
     terminal.print(
@@ -64,14 +64,14 @@ function digestOfFile(file: string): Promise<string | undefined> {
 function losses(
   stack: string,
   { file }: Sealed,
-  verified: Verified,
-  { target, others }: RestorePlan,
+  verified: VerifiedBackup,
+  { target, others }: ClusterRestorePlan,
 ): string {
   const names = [target, ...others].map(({ name }) => name).sort();
   return [
-    `${file}: ${describe(verified)}`,
+    `${file}: ${describeBackup(verified)}`,
     `In the stack ${stack}, k0s stops on ${names.join(", ")}.`,
-    `What the cluster has stored since ${timeOf(verified)} is lost.`,
+    `What the cluster has stored since ${backupTime(verified)} is lost.`,
     "Data of the controllers is moved to /var/lib/k0s/left-TIME there, and not deleted.",
     "Pods that are not in the backup stop, and all others restart.",
     "The data of volumes stays on the disks, and their reclaim policy becomes Retain.",
@@ -80,25 +80,25 @@ function losses(
 }
 
 /** Keeps `restore --yes`, for example in a script, from destroying a cluster that works again. */
-export function refuseWorking(
-  plan: Pick<RestorePlan, "answering">,
+export function refuseRestoreWithQuorum(
+  plan: Pick<ClusterRestorePlan, "answering">,
   { yes, force }: Pick<RestoreFlags, "yes" | "force">,
 ): void {
   if (plan.answering.length === 0 || !yes || force) return;
-  refuse(
+  failUsage(
     `${quorumOf(plan)}; nothing was changed`,
     "To repair single members, run pulumi-microvm up. To go back to the backup all the same, " +
       "pass --force too.",
   );
 }
 
-const quorumOf = ({ answering }: Pick<RestorePlan, "answering">): string =>
+const quorumOf = ({ answering }: Pick<ClusterRestorePlan, "answering">): string =>
   `the cluster has a quorum: the API of ${list(answering)} answers`;
 
 async function confirm(
   stack: string,
   cluster: string,
-  plan: RestorePlan,
+  plan: ClusterRestorePlan,
   signal: AbortSignal,
 ): Promise<void> {
   const works = plan.answering.length > 0;

@@ -4,22 +4,22 @@ import { join } from "node:path";
 import { findProgram } from "../../base/programs";
 import { startProgram } from "../../base/process";
 import type { SshHop } from "../../contract/resources/config";
-import { hostConfig } from "../../base/configSchema";
+import { requireHostConfig } from "../../base/configSchema";
 import { hasReason } from "../../base/errors";
 import { sweepPrivateDirectories, withPrivateDirectory } from "../../base/privateDirectory";
 import { Wait } from "../../base/wait";
-import { isStopped } from "../../clients/host/facts/vmFacts";
+import { isVmDown } from "../../clients/host/facts/vmFacts";
 import { GuestLogin } from "../../clients/host/guestLogin";
 import type { Call } from "../../clients/host/operation";
-import { connect } from "../../clients/ssh/connection";
-import { alias, sshFiles, writeFiles } from "../../clients/ssh/sshConfig";
+import { connectSsh } from "../../clients/ssh/connection";
+import { sshHostAlias, sshConfigFiles, writeSshFiles } from "../../clients/ssh/sshConfig";
 import type { SshTarget } from "../../clients/ssh/sshConfig";
-import { withPool } from "../../provider/operations";
-import { install } from "../doctor/programs";
+import { withHostPool } from "../../provider/operations";
+import { installRemedy } from "../doctor/programs";
 import { CliError, EXIT } from "../errors";
-import { interruptible } from "../interrupt";
-import { findMachine } from "../state/machines";
-import type { KnownVm, Machine } from "../state/machines";
+import { runInterruptibly } from "../interrupt";
+import { findMachineByName } from "../state/machines";
+import type { VmLocation, MachineAccess } from "../state/machines";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
 
@@ -30,22 +30,22 @@ export interface SshFlags extends StackFlags {
 }
 
 /** Logs in to the machine. Returns the exit code of OpenSSH, which is that of the command. */
-export async function ssh(
+export async function sshLoginCommand(
   terminal: Terminal,
   name: string,
   command: readonly string[],
   flags: SshFlags,
 ): Promise<number> {
   if (findProgram("ssh") === undefined) {
-    throw new CliError("ssh is not on PATH", EXIT.failed, install("openssh"));
+    throw new CliError("ssh is not on PATH", EXIT.failed, installRemedy("openssh"));
   }
-  const machine = await findMachine(terminal, flags, name);
+  const machine = await findMachineByName(terminal, flags, name);
   const { config, vm } = machine;
-  return interruptible(async (signal) => {
+  return runInterruptibly(async (signal) => {
     const deadline = Date.now() + LOGIN_SECONDS * 1000;
     const call = { urn: name, deadline, signal, status: () => undefined };
     const hop = await (vm === undefined ? hostHop(machine, call) : guestHop(machine, vm, call));
-    const words = [...(flags.tty ? ["-t"] : []), "--", alias(0), ...command];
+    const words = [...(flags.tty ? ["-t"] : []), "--", sshHostAlias(0), ...command];
     return runOpenSsh({ hop, config }, words, signal);
   });
 }
@@ -54,10 +54,10 @@ export async function ssh(
  * Logs in once before OpenSSH does. Our errors have remedies, and the login finds the route and the
  * key for OpenSSH.
  */
-async function hostHop({ config, host }: Machine, call: Call): Promise<SshHop> {
-  const hop = hostConfig(config, host);
+async function hostHop({ config, host }: MachineAccess, call: Call): Promise<SshHop> {
+  const hop = requireHostConfig(config, host);
   try {
-    (await connect(host, hop, config, new Wait(host, call))).end();
+    (await connectSsh(host, hop, config, new Wait(host, call))).end();
   } catch (error) {
     // OpenSSH reports the refusal itself, with its exit code 255.
     if (!hasReason(error, "authentication")) throw error;
@@ -66,12 +66,12 @@ async function hostHop({ config, host }: Machine, call: Call): Promise<SshHop> {
 }
 
 /** The hypervisor has the key of a VM before its first start, and knows its present address. */
-function guestHop({ config, host }: Machine, vm: KnownVm, call: Call): Promise<SshHop> {
+function guestHop({ config, host }: MachineAccess, vm: VmLocation, call: Call): Promise<SshHop> {
   const { name } = vm;
-  return withPool(config, async (pool) => {
+  return withHostPool(config, async (pool) => {
     const via = pool.get(host);
     const facts = (await via.read(call)).vms.get(name);
-    if (isStopped(facts)) {
+    if (isVmDown(facts)) {
       const remedy = `Start it with pulumi-microvm up. If that fails: pulumi-microvm logs ${name}`;
       throw new CliError(`${name} does not run on ${host}`, EXIT.failed, remedy);
     }
@@ -79,7 +79,7 @@ function guestHop({ config, host }: Machine, vm: KnownVm, call: Call): Promise<S
     const login = new GuestLogin(via, guest, config, () => false);
     const { client, hop } = await login.attempt(new Wait(name, call));
     client.end();
-    // Not a copy: `sshFiles` finds the login by this object.
+    // Not a copy: `sshConfigFiles` finds the login by this object.
     return Object.assign(hop, { jump: pool.configOf(host) });
   });
 }
@@ -101,7 +101,7 @@ export function runOpenSsh(
 ): Promise<number> {
   sweepPrivateDirectories();
   return withPrivateDirectory(async (directory) => {
-    writeFiles(directory, sshFiles(directory, target));
+    writeSshFiles(directory, sshConfigFiles(directory, target));
     const options = ["-F", join(directory, "config"), ...REMOVE_KEY.flatMap((one) => ["-o", one])];
     const env = { ...process.env, PULUMI_MICROVM_IDENTITY: join(directory, "identity") };
     const openSsh = startProgram("ssh", [...options, ...words], { env, output: "inherit" });

@@ -2,21 +2,21 @@
  * `pulumi-microvm status`: the current state of the hosts, as the provider reads it, compared
  * with the state, the site file and the last run. Changes nothing.
  */
-import { portableAdvice } from "../advice";
+import { addStackToCommands } from "../advice";
 import { parseUrn } from "../../base/urn";
 import { pause } from "../../base/wait";
 import { StackHosts } from "../../provider/operations";
 import { EXIT } from "../errors";
 import type { ExitCode } from "../errors";
-import { interruptible } from "../interrupt";
-import { layoutOf } from "../loss/layout";
-import { lossesOf } from "../loss/losses";
-import { statusOf, withUnfinished } from "../report/status";
+import { runInterruptibly } from "../interrupt";
+import { buildClusterLayout } from "../loss/layout";
+import { assessHostLosses } from "../loss/losses";
+import { buildStackStatus, addUnfinishedWork } from "../report/status";
 import type { Status } from "../report/status";
 import { statusText } from "../report/statusText";
-import { readState } from "../state/state";
+import { readStackState } from "../state/state";
 import type { StackFlags, StackState } from "../state/state";
-import { findUnfinished } from "../state/unfinished";
+import { findUnfinishedWork } from "../state/unfinished";
 import type { Terminal } from "../terminal";
 
 export interface StatusFlags extends StackFlags {
@@ -26,21 +26,21 @@ export interface StatusFlags extends StackFlags {
   watch?: number;
 }
 
-export async function status(terminal: Terminal, flags: StatusFlags): Promise<ExitCode> {
+export async function statusCommand(terminal: Terminal, flags: StatusFlags): Promise<ExitCode> {
   let code: ExitCode = EXIT.failed;
   for (;;) {
     // Outside of `interruptible`, so that a signal ends the program at once.
-    const state = await readState(terminal, flags.directory, flags.stack);
+    const state = await readStackState(terminal, flags.directory, flags.stack);
     if (!flags.json) terminal.note(`Stack: ${parseUrn(state.prefix).stack}`);
-    const isDone = await interruptible(async (signal) => {
+    const isDone = await runInterruptibly(async (signal) => {
       const found = await terminal.during("looking at the hosts", () =>
         observe(state, flags.directory, signal),
       );
       if (found === undefined) return true;
-      const unfinished = await findUnfinished(terminal, flags, state, found.vms);
+      const unfinished = await findUnfinishedWork(terminal, flags, state, found.vms);
       // Ctrl-C also ends the `pulumi` that reads the history.
       if (signal.aborted) return true;
-      code = show(terminal, flags, withUnfinished(found, unfinished));
+      code = show(terminal, flags, addUnfinishedWork(found, unfinished));
       if (flags.watch === undefined) return true;
       await pause(flags.watch * 1000, signal);
       return signal.aborted;
@@ -75,14 +75,14 @@ async function observe(
     const volumes = await stackHosts.observeVolumes(found);
     const fluxRevisions = await stackHosts.observeRevisions(found);
     if (signal.aborted) return undefined;
-    const layout = layoutOf(state.declared ?? []);
+    const layout = buildClusterLayout(state.declared ?? []);
     const announced = live.services.filter(({ node }) => node !== undefined);
-    const losses = lossesOf(
+    const losses = assessHostLosses(
       layout,
       announced.map(({ name }) => name),
     );
     return {
-      ...statusOf(found, losses, live, layout?.serviceRange),
+      ...buildStackStatus(found, losses, live, layout?.serviceRange),
       fluxRevisions,
       ...(volumes && { volumes }),
     };
@@ -93,4 +93,4 @@ async function observe(
 
 /** The terminal leaves the strings of JSON as they are. */
 const withRemedies = (key: string, value: unknown): unknown =>
-  key === "remedy" && typeof value === "string" ? portableAdvice(value) : value;
+  key === "remedy" && typeof value === "string" ? addStackToCommands(value) : value;

@@ -1,23 +1,23 @@
 /** `pulumi-microvm validate`: checks the site file, its GitOps tree and its flake. */
 import { plural } from "../../contract/plural";
 import type { StackSite } from "../../site/stack";
-import { CliError, EXIT, messageOf } from "../errors";
+import { CliError, EXIT, errorText } from "../errors";
 import type { ExitCode } from "../errors";
-import { deployedModels, evaluateFlake, givenSite, readWholeSite, siteFile } from "../state/site";
+import { deployedModels, evaluateFlake, siteFromArg, readWholeSite, siteFile } from "../state/site";
 import { staleSiteJsonWarnings } from "../state/legacySiteJson";
 import { resolveStack } from "../state/selection";
-import type { Place, StackFlags } from "../state/target";
-import { checkTree } from "../state/tree";
+import type { StackPlace, StackFlags } from "../state/target";
+import { checkGitTree } from "../state/tree";
 import type { Terminal } from "../terminal";
 
-export interface ValidateFlags extends Place {
+export interface ValidateFlags extends StackPlace {
   site?: string;
   flake: boolean;
   /** Default: true. */
   tree?: boolean;
 }
 
-export async function validate(terminal: Terminal, flags: ValidateFlags): Promise<ExitCode> {
+export async function validateCommand(terminal: Terminal, flags: ValidateFlags): Promise<ExitCode> {
   const { directory, flake, tree = true } = flags;
   const { found, ofStack } = await findSite(terminal, flags);
   const loaded = readWholeSite(terminal, found, { isStrict: true });
@@ -27,7 +27,7 @@ export async function validate(terminal: Terminal, flags: ValidateFlags): Promis
   for (const warning of staleSiteJsonWarnings(model)) terminal.note(`warning: ${warning}`);
   const once = withoutRepeats(terminal);
   for (const one of tree ? models : []) {
-    if (one.gitOps) await checkTree(once, { ...one.gitOps, siteFile: found.file }, one, ofStack);
+    if (one.gitOps) await checkGitTree(once, { ...one.gitOps, siteFile: found.file }, one, ofStack);
   }
   const { vms, hypervisors } = model;
   const counts = `${plural(hypervisors.length, "hypervisor")}, ${plural(vms.length, "VM")}`;
@@ -40,7 +40,7 @@ export async function validate(terminal: Terminal, flags: ValidateFlags): Promis
     terminal.print(`${model.flake}: evaluates, ${plural(machines, "VM")}`);
     return EXIT.done;
   } catch (error) {
-    throw new CliError(messageOf(error), EXIT.findings);
+    throw new CliError(errorText(error), EXIT.findings);
   }
 }
 
@@ -50,10 +50,10 @@ async function findSite(
   flags: ValidateFlags,
 ): Promise<{ found: StackSite; ofStack?: StackFlags }> {
   const { directory, stack, site } = flags;
-  if (site !== undefined && !stack) return { found: givenSite(flags, site) };
+  if (site !== undefined && !stack) return { found: siteFromArg(flags, site) };
   const ofStack = await resolveStack(flags, { needsState: false });
   const found = await siteFile(directory, ofStack.stack, site, (error) => {
-    const why = messageOf(error).split("\n", 1).join("");
+    const why = errorText(error).split("\n", 1).join("");
     terminal.note(`The secrets of ${ofStack.stack} are not checked without its state (${why})`);
   });
   return { found, ofStack };

@@ -11,17 +11,17 @@ import { hostname } from "node:os";
 import { extname, join, resolve } from "node:path";
 import { parse, stringify } from "yaml";
 import { z } from "zod";
-import { readIfPossible } from "../../base/files";
-import type { Finished, ProgramOptions, Started } from "../../base/process";
-import { projectFile, shownPath } from "../../base/project";
-import { NotYet, poll, retry } from "../../base/wait";
-import { CliError, EXIT, refuse } from "../errors";
-import type { Screen } from "../progress/display";
-import { runEngine } from "../progress/engine";
-import { pulumiText, startPulumi } from "../state/pulumi";
+import { tryReadFile } from "../../base/files";
+import type { Finished, ProgramOptions, StartedProgram } from "../../base/process";
+import { findProjectFile, shownPath } from "../../base/project";
+import { PollAgain, poll, retry } from "../../base/wait";
+import { CliError, EXIT, failUsage } from "../errors";
+import type { TtyScreen } from "../progress/display";
+import { runPulumiWithProgress } from "../progress/engine";
+import { pulumiStdout, startPulumi } from "../state/pulumi";
 import type { StackFlags } from "../state/state";
-import { stackName } from "../state/target";
-import type { Watchdog } from "./watchdog";
+import { bareStackName } from "../state/target";
+import type { LockWatchdog } from "./watchdog";
 
 const PLAIN = ["--non-interactive", "--color=never"];
 /** Pulumi has met the lock of another run, or one that was just written or removed. */
@@ -45,11 +45,11 @@ const encryption = z.union([
 const listed = z.array(z.object({ name: z.string(), updateInProgress: z.boolean().optional() }));
 
 /** A process of Pulumi, and when it has started or written its lock, by its machine's clock. */
-export const lockOwner = z.object({ hostName: z.string(), pid: z.int(), timeMs: z.number() });
-export type LockOwner = z.infer<typeof lockOwner>;
+export const lockOwnerSchema = z.object({ hostName: z.string(), pid: z.int(), timeMs: z.number() });
+export type StackLockOwner = z.infer<typeof lockOwnerSchema>;
 
 /** On a holder's lock: the last `pulumi up` or `destroy` that its command has started. */
-export const ENGINE_TAG = "pulumi-microvm:engine";
+export const PULUMI_PROCESS_TAG = "pulumi-microvm:engine";
 /** Pulumi locks the stack within this time after its start. */
 const LOCKING_MS = 60_000;
 
@@ -58,7 +58,7 @@ export class Locked extends CliError {
   constructor(
     what: string,
     remedy?: string,
-    readonly owners: readonly LockOwner[] = [],
+    readonly owners: readonly StackLockOwner[] = [],
   ) {
     super(what, EXIT.failed, remedy);
   }
@@ -67,8 +67,8 @@ export class Locked extends CliError {
    * Whether each lock is known to be of this process. Containers can share a host name and repeat
    * a PID, so the time must fit too. False if Pulumi names no owner, as Pulumi Cloud does.
    */
-  isOnlyOf(engine: LockOwner): boolean {
-    const isOfEngine = ({ hostName, pid, timeMs }: LockOwner): boolean =>
+  isOnlyOf(engine: StackLockOwner): boolean {
+    const isOfEngine = ({ hostName, pid, timeMs }: StackLockOwner): boolean =>
       hostName === engine.hostName &&
       pid === engine.pid &&
       Math.abs(timeMs - engine.timeMs) <= LOCKING_MS;
@@ -76,9 +76,9 @@ export class Locked extends CliError {
   }
 }
 
-export class Backend {
+export class CopyStackBackend {
   /** One for each lock that this command has. They learn of each `pulumi` that it starts. */
-  readonly watchdogs = new Set<Watchdog>();
+  readonly watchdogs = new Set<LockWatchdog>();
   /** The holders' locks that this command has. `deploy` records its process on them. */
   readonly heldLocks = new Set<string>();
 
@@ -100,18 +100,21 @@ export class Backend {
    * commands leave the checkout alone. `scratch`: an empty directory that lasts as long as the
    * result is used.
    */
-  static async open({ directory, stack }: StackFlags, scratch: string): Promise<Backend> {
+  static async open({ directory, stack }: StackFlags, scratch: string): Promise<CopyStackBackend> {
     const file =
-      projectFile(directory) ??
-      refuse(`${directory} has no Pulumi.yaml`, "Run it in your repository, or pass -C DIRECTORY.");
+      findProjectFile(directory) ??
+      failUsage(
+        `${directory} has no Pulumi.yaml`,
+        "Run it in your repository, or pass -C DIRECTORY.",
+      );
     const { name, stackConfigDir, backend } = project.parse(parse(readFileSync(file, "utf8")));
     writeFileSync(join(scratch, "Pulumi.yaml"), stringify({ name, runtime: "nodejs" }));
-    const base = stackName(stack);
+    const base = bareStackName(stack);
     const { url, env } = await loginOf(directory, backend?.url);
     const settings = join(directory, stackConfigDir, `Pulumi.${base}${extname(file)}`);
     const prefix = stack.slice(0, -base.length);
     const isCloud = /^https?:/.test(url);
-    return new Backend(directory, base, prefix, settings, { cwd: scratch, env }, isCloud);
+    return new CopyStackBackend(directory, base, prefix, settings, { cwd: scratch, env }, isCloud);
   }
 
   /** Adds the organization and project that the user gave for the base stack, for `--stack`. */
@@ -124,7 +127,7 @@ export class Backend {
     const names = (await this.list()).map(({ name }) => name);
     if (names.includes(this.base)) return names;
     // Callers with different backends would take the same number.
-    return refuse(
+    return failUsage(
       `Pulumi's backend has no stack ${this.base}`,
       `Log in to the backend of this site. If the site is new, run: pulumi stack init ${this.base}`,
     );
@@ -149,7 +152,7 @@ export class Backend {
    * Removes Pulumi's lock on a stack if this ended process has left it. Throws Locked if the lock
    * may be another's, such as that of a plain `pulumi up`.
    */
-  async cancelLockOf(stack: string, engine: LockOwner | undefined): Promise<void> {
+  async cancelLockOf(stack: string, engine: StackLockOwner | undefined): Promise<void> {
     try {
       await this.requireIdle(stack);
     } catch (error) {
@@ -236,7 +239,7 @@ export class Backend {
     words: string[],
     signal: AbortSignal,
     variables = {},
-    screen?: Screen,
+    screen?: TtyScreen,
   ): Promise<boolean> {
     const args = [
       ...words,
@@ -247,9 +250,9 @@ export class Backend {
       `--stack=${this.qualified(stack)}`,
       `--config-file=${this.configure(stack).file}`,
     ];
-    let engine: LockOwner | undefined;
+    let engine: StackLockOwner | undefined;
     let recorded: Promise<unknown> = Promise.resolve();
-    const start = (more: string[], env: NodeJS.ProcessEnv): Started => {
+    const start = (more: string[], env: NodeJS.ProcessEnv): StartedProgram => {
       const started = this.start([...args, ...more], {
         cwd: this.directory,
         env: { ...process.env, ...variables, ...env },
@@ -260,7 +263,7 @@ export class Backend {
     };
     return poll(PACE, async () => {
       if (signal.aborted) return false;
-      const running = runEngine(screen, { command: words[0] }, start);
+      const running = runPulumiWithProgress(screen, { command: words[0] }, start);
       const { code, signal: endedBy, stderr } = await running.finally(() => recorded);
       // If only Pulumi is killed, for example for lack of memory, its lock would outlast ours.
       if (endedBy === "SIGKILL") await this.cancelLockOf(stack, engine);
@@ -274,14 +277,14 @@ export class Backend {
    * Lets a later command recognize Pulumi's lock of this process, if this command is killed. Never
    * rejects: without the record, that lock only stays until the user passes `--unlock`.
    */
-  private record(engine: LockOwner): Promise<unknown> {
+  private record(engine: StackLockOwner): Promise<unknown> {
     const value = JSON.stringify(engine);
     const locks = this.isCloud ? [] : [...this.heldLocks];
-    return Promise.allSettled(locks.map((lock) => this.setTag(lock, ENGINE_TAG, value)));
+    return Promise.allSettled(locks.map((lock) => this.setTag(lock, PULUMI_PROCESS_TAG, value)));
   }
 
   /** Starts `pulumi` under the watchdogs, so that it cannot outlive this command's locks. */
-  private start(args: string[], options: ProgramOptions): Started {
+  private start(args: string[], options: ProgramOptions): StartedProgram {
     const started = startPulumi(args, options);
     const { pid } = started.child;
     if (pid !== undefined) for (const watchdog of this.watchdogs) watchdog.watch(pid);
@@ -304,14 +307,14 @@ export class Backend {
   private configure(stack: string): { file: string; provider: string } {
     const shown = shownPath(this.settings);
     const text =
-      readIfPossible(this.settings) ??
-      refuse(
+      tryReadFile(this.settings) ??
+      failUsage(
         `${shown} does not exist, and the copies get their configuration from it`,
         `Commit it. If the site is new, run: pulumi stack init ${this.base}`,
       );
     const provider =
       encryption.safeParse(parse(text)).data ??
-      refuse(
+      failUsage(
         `${shown} has no key for secrets that the copies can share`,
         `Run: pulumi stack change-secrets-provider passphrase --stack ${this.base}`,
       );
@@ -345,12 +348,12 @@ const isContended = (stderr: string): boolean =>
  * Makes `poll` retry, and throw Locked in the end. The error has the machine and the process of
  * each lock in Pulumi's message, so that the caller can tell whether a killed run has left it.
  */
-function contended(stack: string, stderr: string): NotYet {
+function contended(stack: string, stderr: string): PollAgain {
   const locks = stderr.match(/\S+: created by .*/g)?.join("; ") ?? stderr.trim();
   const owners = [...stderr.matchAll(/: created by .*@(.*) \(pid (\d+)\) at (\S+)/g)].map(
     ([, hostName = "", pid, at = ""]) => ({ hostName, pid: Number(pid), timeMs: Date.parse(at) }),
   );
-  return new NotYet(new Locked(`${stack} is locked: ${locks}`, undefined, owners));
+  return new PollAgain(new Locked(`${stack} is locked: ${locks}`, undefined, owners));
 }
 
 /** The project's backend, and an environment that has it and the passphrase in any directory. */
@@ -372,5 +375,5 @@ async function loginOf(directory: string, ofProject: string | undefined) {
 
 /** Asks Pulumi for the URL of its backend, if neither the environment nor the project names one. */
 async function loggedInAt(directory: string): Promise<string> {
-  return withUrl.parse(JSON.parse(await pulumiText(directory, ["whoami", "--json"]))).url;
+  return withUrl.parse(JSON.parse(await pulumiStdout(directory, ["whoami", "--json"]))).url;
 }

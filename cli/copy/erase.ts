@@ -14,26 +14,26 @@
 import { existsSync } from "node:fs";
 import { z } from "zod";
 import type { ProviderConfig } from "../../base/configSchema";
-import { prefixOf } from "../../base/urn";
+import { urnPrefixForStack } from "../../base/urn";
 import type { StackName } from "../../base/urn";
-import { COMPONENTS, siteOf } from "../../contract/components";
+import { COMPONENT_PREFIX, siteUrnPrefix } from "../../contract/components";
 import { shortList } from "../../contract/plural";
 import { StackHosts } from "../../provider/operations";
 import type { StackObjects } from "../../provider/operations";
-import { findProtection } from "../../site/protection";
+import { findDeleteProtection } from "../../site/protection";
 import type { RecordedResource } from "../../site/protection";
-import { CliError, EXIT, messageOf } from "../errors";
-import { shortName } from "../preview/urn";
-import { projectName } from "../state/pulumi";
+import { CliError, EXIT, errorText } from "../errors";
+import { urnLabel } from "../preview/urn";
+import { readProjectName } from "../state/pulumi";
 import type { Terminal } from "../terminal";
-import { planVisits } from "./hosts";
-import type { Visits } from "./hosts";
-import type { Held, Leases } from "./leases";
+import { findRemovalHosts } from "./hosts";
+import type { HostVisits } from "./hosts";
+import type { Held, CopyLeases } from "./leases";
 
 /** What the steps of one `copy` command share. */
-export interface Run {
+export interface CopyRun {
   terminal: Terminal;
-  leases: Leases;
+  leases: CopyLeases;
   signal: AbortSignal;
   /** The hosts of the checkout's site. The first call reads it. */
   config: () => Promise<ProviderConfig>;
@@ -51,7 +51,7 @@ const exported = z.looseObject({
  * Runs the steps above, and throws if a host keeps anything. Requires the holder's lock. With
  * `keepsNumber`, an empty stack remains, in which the holder can build the copy again.
  */
-export async function erase(run: Run, copy: Held, { keepsNumber = false } = {}): Promise<void> {
+export async function erase(run: CopyRun, copy: Held, { keepsNumber = false } = {}): Promise<void> {
   const { terminal, leases, signal } = run;
   const { backend } = leases;
   const { stack } = copy;
@@ -61,10 +61,10 @@ export async function erase(run: Run, copy: Held, { keepsNumber = false } = {}):
   refuseProtected(stack, state.deployment.resources ?? []);
   const visits = await visitsOf(run, stack, text);
   const config = (): Promise<ProviderConfig> => Promise.resolve(visits.config);
-  await onHosts({ ...run, config }, stack, async (hosts, name) => {
+  await withCopyHosts({ ...run, config }, stack, async (hosts, name) => {
     const visited = await findHosts(run, hosts, name, visits);
     await leases.write({ ...copy, lease: { ...copy.lease, removing: true } });
-    const targets = (state.deployment.resources ?? []).filter(isTheUsers);
+    const targets = (state.deployment.resources ?? []).filter(isUserAddedResource);
     const destroy = ["destroy", "--refresh=false", "--target-dependents"];
     destroy.push(...targets.map(({ urn }) => `--target=${urn}`));
     if (targets.length > 0 && !(await backend.deploy(stack, destroy, signal))) {
@@ -84,7 +84,7 @@ export async function erase(run: Run, copy: Held, { keepsNumber = false } = {}):
 
 /** The site of a copy protects nothing, but the user's program or `pulumi state protect` can. */
 function refuseProtected(stack: string, resources: readonly RecordedResource[]): void {
-  const names = findProtection([], resources).resources.map(shortName);
+  const names = findDeleteProtection([], resources).resources.map(urnLabel);
   if (names.length === 0) return;
   throw new CliError(
     `the stack ${stack} protects ${shortList(8, names)}, and stays`,
@@ -97,12 +97,16 @@ function refuseProtected(stack: string, resources: readonly RecordedResource[]):
  * Decides which hosts the removal contacts, and with which credentials. A broken site must not
  * block it, so it then warns and uses only the state.
  */
-async function visitsOf({ config, terminal }: Run, stack: string, state: string): Promise<Visits> {
+async function visitsOf(
+  { config, terminal }: CopyRun,
+  stack: string,
+  state: string,
+): Promise<HostVisits> {
   const site = await config().catch((error: unknown) => {
-    terminal.note(`warning: ${stack} is removed without the site: ${messageOf(error)}`);
+    terminal.note(`warning: ${stack} is removed without the site: ${errorText(error)}`);
     return undefined;
   });
-  const visits = planVisits(state, site);
+  const visits = findRemovalHosts(state, site);
   if (site !== undefined) return visits;
   // The key files in the state may be those of another machine.
   const identityFiles = visits.config.identityFiles.filter((file) => existsSync(file));
@@ -115,17 +119,17 @@ async function visitsOf({ config, terminal }: Run, stack: string, state: string)
  * stay.
  */
 async function findHosts(
-  { leases, signal, terminal }: Run,
+  { leases, signal, terminal }: CopyRun,
   hosts: StackHosts,
   name: StackName,
-  visits: Visits,
+  visits: HostVisits,
 ): Promise<string[]> {
   const { stack } = name;
   const isRequired = (host: string): boolean => visits.required.includes(host);
   const look = (host: string): Promise<StackObjects[] | undefined> =>
     hosts.objectsOf(name, [host]).catch((error: unknown) => {
       if (isRequired(host) || signal.aborted) throw error;
-      terminal.note(`warning: skipped ${host}, which has no VM of ${stack}: ${messageOf(error)}`);
+      terminal.note(`warning: skipped ${host}, which has no VM of ${stack}: ${errorText(error)}`);
       return undefined;
     });
   const found = await Promise.all(visits.hosts.map(look));
@@ -143,19 +147,19 @@ async function findHosts(
  * Whether the user's own program has added the resource to the site. It may outlive the VMs, as a
  * DNS record does, so Pulumi must destroy it.
  */
-export function isTheUsers({ urn, type }: { urn: string; type: string }): boolean {
-  if (type.startsWith("kubernetes:")) return siteOf(urn) === undefined;
-  return !["pulumi:", "microvm:", COMPONENTS].some((ours) => type.startsWith(ours));
+export function isUserAddedResource({ urn, type }: { urn: string; type: string }): boolean {
+  if (type.startsWith("kubernetes:")) return siteUrnPrefix(urn) === undefined;
+  return !["pulumi:", "microvm:", COMPONENT_PREFIX].some((ours) => type.startsWith(ours));
 }
 
 /** Runs the work with connections to the hosts, outside a run of Pulumi, and then closes them. */
-export async function onHosts<T>(
-  { config, leases, signal }: Run,
+export async function withCopyHosts<T>(
+  { config, leases, signal }: CopyRun,
   stack: string,
   work: (hosts: StackHosts, name: StackName) => Promise<T>,
 ): Promise<T> {
-  const name = { stack, project: projectName(leases.backend.directory) };
-  const prefix = prefixOf(name);
+  const name = { stack, project: readProjectName(leases.backend.directory) };
+  const prefix = urnPrefixForStack(name);
   const hosts = new StackHosts({ config: await config(), resources: [], prefix }, signal);
   hosts.pool.isChanging = true;
   try {

@@ -9,9 +9,9 @@
  * A claim is the record with which a stack reserves its part of a host.
  */
 import { z } from "zod";
-import { nameOf } from "../../base/configSchema";
+import { hostNameNow } from "../../base/configSchema";
 import type { HostConfig, ProviderConfig } from "../../base/configSchema";
-import { merged, parseState } from "../state/state";
+import { mergeConfigs, parseStackExport } from "../state/state";
 
 const HYPERVISOR = "microvm:index:Hypervisor";
 
@@ -28,7 +28,7 @@ const exported = z.object({
   }),
 });
 
-export interface Visits {
+export interface HostVisits {
   config: ProviderConfig;
   /** The hosts that may have something of the stack. */
   hosts: string[];
@@ -43,8 +43,8 @@ export interface Visits {
  * them, also in an interrupted operation. `state`: the export of the stack. `site`: undefined if it
  * cannot be read.
  */
-export function planVisits(state: string, site: ProviderConfig | undefined): Visits {
-  const recorded = parseState(state)?.config;
+export function findRemovalHosts(state: string, site: ProviderConfig | undefined): HostVisits {
+  const recorded = parseStackExport(state)?.config;
   if (recorded === undefined) {
     // The stack has deployed nothing, but it may have taken over the leftovers of an earlier copy.
     const config = site ?? { hosts: {}, agent: false, identityFiles: [] };
@@ -54,8 +54,10 @@ export function planVisits(state: string, site: ProviderConfig | undefined): Vis
   const all = [...(resources ?? []), ...(pending ?? []).map((one) => one.resource)];
   const used = all
     .filter((one) => one.type.startsWith("microvm:") && !isEmptyClaim(one))
-    .flatMap(({ inputs: { host } }) => (typeof host === "string" ? nameOf(recorded, host) : []));
-  const config = site === undefined ? recorded : withRecordedHosts(site, recorded);
+    .flatMap(({ inputs: { host } }) =>
+      typeof host === "string" ? hostNameNow(recorded, host) : [],
+    );
+  const config = site === undefined ? recorded : addHostsFromState(site, recorded);
   const currentNames = (names: string[]): string[] =>
     Object.entries(config.hosts).flatMap(([current, host]) =>
       names.some((name) => isSameMachine(host, recorded.hosts[name])) ? current : [],
@@ -92,7 +94,7 @@ const isSameMachine = (one: HostConfig, other: HostConfig | undefined): boolean 
  * Adds to the site's hosts the machines that only the copy's state has, so that the removal reaches
  * them too. One gets another name if the site uses its name for a different machine.
  */
-export function withRecordedHosts(site: ProviderConfig, recorded: ProviderConfig): ProviderConfig {
+export function addHostsFromState(site: ProviderConfig, recorded: ProviderConfig): ProviderConfig {
   const further = Object.entries(recorded.hosts)
     .filter(([, host]) => !Object.values(site.hosts).some((one) => isSameMachine(one, host)))
     .map(([name, host]): [string, HostConfig] => [
@@ -100,5 +102,5 @@ export function withRecordedHosts(site: ProviderConfig, recorded: ProviderConfig
       { ...host, retired: false, maintenance: false },
     ]);
   // The key files in the state may be those of another machine.
-  return merged(site, { ...recorded, hosts: Object.fromEntries(further), identityFiles: [] });
+  return mergeConfigs(site, { ...recorded, hosts: Object.fromEntries(further), identityFiles: [] });
 }

@@ -13,17 +13,17 @@
 import { z } from "zod";
 import { printable } from "../../base/printable";
 import { printableShellWord } from "../../base/shell";
-import { copyOfStack } from "../../contract/copies";
-import { ifPossible } from "../../contract/errors";
-import { parseAs } from "../../contract/json";
-import { siteOfStack } from "../../site/stack";
-import { CliError, EXIT, explain } from "../errors";
+import { parseCopyStackName } from "../../contract/copies";
+import { unlessThrown } from "../../contract/errors";
+import { fromJson } from "../../contract/json";
+import { findStackSiteFile } from "../../site/stack";
+import { CliError, EXIT, messageWithRemedy } from "../errors";
 import { Locked } from "./backend";
-import type { Backend } from "./backend";
-import { HolderLock } from "./lock";
-import type { Caller } from "./lock";
-import { isLock, lockOf, lockOfMarker, staySilent } from "./markers";
-import { CREATING_TAG, cancelLeftUpdate, unfinishedStack } from "./recovery";
+import type { CopyStackBackend } from "./backend";
+import { CopyHolderLock } from "./lock";
+import type { CopyLockCaller } from "./lock";
+import { isHolderLockStack, copyLockName, lockOfMarker, staySilent } from "./markers";
+import { CREATING_STACK_TAG, cancelKilledUpdate, findHalfCreatedStack } from "./recovery";
 
 const TAG = "pulumi-microvm:lease";
 
@@ -35,37 +35,37 @@ const leaseSchema = z.object({
   /** A removal has begun, so the copy cannot be updated. */
   removing: z.literal(true).optional(),
 });
-export type Lease = z.infer<typeof leaseSchema>;
+export type CopyLease = z.infer<typeof leaseSchema>;
 
 /** A stack with the name of a copy. Without a lease, the commands never erase it. */
-export interface Numbered {
+export interface CopyStack {
   stack: string;
   number: number;
-  lease: Lease | undefined;
+  lease: CopyLease | undefined;
 }
-export interface Held extends Numbered {
-  lease: Lease;
+export interface Held extends CopyStack {
+  lease: CopyLease;
 }
 
 /** Whether the stack has a lease. Only then may a command update or erase it. */
-export const isHeld = (one: Numbered): one is Held => one.lease !== undefined;
+export const isLeased = (one: CopyStack): one is Held => one.lease !== undefined;
 
 /** Whether the copy is due for removal: its lease has expired, or a removal is unfinished. */
-export const isOver = ({ expires, removing }: Lease): boolean =>
+export const isLeaseOver = ({ expires, removing }: CopyLease): boolean =>
   removing === true || Date.parse(expires) <= Date.now();
 
-export class Leases {
-  constructor(readonly backend: Backend) {}
+export class CopyLeases {
+  constructor(readonly backend: CopyStackBackend) {}
 
   /**
    * Lists the copies by number, with their leases and whether the holder's lock exists. It includes
    * numbers above `copies.count`, because another branch may have a higher count.
    */
-  async all(): Promise<(Numbered & { isLocked: boolean })[]> {
+  async all(): Promise<(CopyStack & { isLocked: boolean })[]> {
     const stacks = await this.backend.stacks();
     const found = await Promise.all(stacks.map((stack) => this.read(stack)));
-    const isLocked = ({ lease }: Numbered): boolean =>
-      lease !== undefined && stacks.includes(lockOf(this.backend.base, lease.holder));
+    const isLocked = ({ lease }: CopyStack): boolean =>
+      lease !== undefined && stacks.includes(copyLockName(this.backend.base, lease.holder));
     return found
       .flatMap((one) => (one === undefined ? [] : { ...one, isLocked: isLocked(one) }))
       .sort((a, b) => a.number - b.number);
@@ -75,12 +75,12 @@ export class Leases {
    * Reads the number and the lease of a copy. Undefined if the stack is gone or is no copy: its
    * name does not fit, or it has a site file of its own and no lease.
    */
-  async read(stack: string): Promise<Numbered | undefined> {
-    const copy = copyOfStack(stack);
+  async read(stack: string): Promise<CopyStack | undefined> {
+    const copy = parseCopyStackName(stack);
     if (copy?.of !== this.backend.base) return undefined;
     const tags = await this.backend.tags(stack);
     const lease = this.leaseIn(stack, tags?.[TAG]);
-    const site = ifPossible(() => siteOfStack(this.backend.directory, stack));
+    const site = unlessThrown(() => findStackSiteFile(this.backend.directory, stack));
     if (lease === undefined && site !== undefined && site.copy === undefined) return undefined;
     return tags && { stack, number: copy.number, lease };
   }
@@ -91,8 +91,8 @@ export class Leases {
    * caller has this stack.
    */
   async take(copy: Held): Promise<boolean> {
-    const lock = lockOf(this.backend.base, copy.lease.holder);
-    await this.backend.setTag(lock, CREATING_TAG, copy.stack);
+    const lock = copyLockName(this.backend.base, copy.lease.holder);
+    await this.backend.setTag(lock, CREATING_STACK_TAG, copy.stack);
     if (!(await this.backend.create(copy.stack))) return false;
     await this.write(copy).catch(async (error: unknown) => {
       await this.backend.removeIfEmpty(copy.stack);
@@ -112,7 +112,7 @@ export class Leases {
    * check.
    */
   async withLock<T>(
-    caller: Caller,
+    caller: CopyLockCaller,
     holder: string,
     unlocks: boolean,
     work: () => Promise<T>,
@@ -120,13 +120,13 @@ export class Leases {
     const remedy =
       "Wait for it. If it was killed, pass --unlock to copy up, or run: " +
       this.command("down --unlock", holder);
-    const name = lockOf(this.backend.base, holder);
-    const lock = new HolderLock(this.backend, name, caller);
+    const name = copyLockName(this.backend.base, holder);
+    const lock = new CopyHolderLock(this.backend, name, caller);
     try {
       const acquired = lock.acquire(unlocks, () =>
         this.recover(name, unlocks).catch(withRemedy(remedy)),
       );
-      if (!(await acquired.catch(withRemedy(DELETE_LOCK)))) {
+      if (!(await acquired.catch(withRemedy(STALE_LOCK_REMEDY)))) {
         throw new Locked(`another command works for ${printableShellWord(holder)}`, remedy);
       }
       this.backend.heldLocks.add(name);
@@ -141,24 +141,24 @@ export class Leases {
    * Cleans up after the killed commands of holders without a copy, because no other command may
    * ever run for them. It only watches at first, so that it disturbs no running command.
    */
-  async releaseAbandoned(caller: Caller, held: readonly Held[]): Promise<void> {
+  async releaseAbandoned(caller: CopyLockCaller, held: readonly Held[]): Promise<void> {
     const { backend } = this;
     const { terminal, signal } = caller;
     const stacks = await backend.stacks();
     const locks = new Set(stacks.flatMap((stack) => lockOfMarker(stack) ?? []));
-    for (const { lease } of held) locks.delete(lockOf(backend.base, lease.holder));
-    const names = [...locks].filter((name) => isLock(backend.base, name));
+    for (const { lease } of held) locks.delete(copyLockName(backend.base, lease.holder));
+    const names = [...locks].filter((name) => isHolderLockStack(backend.base, name));
     if (names.length === 0) return;
     const markersOf = (name: string) => stacks.filter((stack) => lockOfMarker(stack) === name);
     const areSilent = await terminal.during("checking whether other commands still run", () =>
       Promise.all(names.map((name) => staySilent(backend, markersOf(name), signal))),
     );
     for (const name of names.filter((_, index) => areSilent[index])) {
-      const lock = new HolderLock(backend, name, caller);
+      const lock = new CopyHolderLock(backend, name, caller);
       try {
         await lock.acquire(false, () => this.recover(name, false), markersOf(name));
       } catch (error) {
-        terminal.note(`warning: ${name} of a killed command stays: ${explain(error)}`);
+        terminal.note(`warning: ${name} of a killed command stays: ${messageWithRemedy(error)}`);
       } finally {
         await lock.release();
       }
@@ -184,8 +184,8 @@ export class Leases {
   }
 
   /** Parses the tag. A damaged one is an error, because its holder would get a second copy. */
-  private leaseIn(stack: string, tag: string | undefined): Lease | undefined {
-    const lease = parseAs(leaseSchema, tag);
+  private leaseIn(stack: string, tag: string | undefined): CopyLease | undefined {
+    const lease = fromJson(leaseSchema, tag);
     if (lease !== undefined || tag === undefined) return lease;
     throw new CliError(
       `the lease of ${stack} has an unknown form: ${printable(tag)}`,
@@ -199,13 +199,13 @@ export class Leases {
   private async recover(lock: string, isForced: boolean): Promise<void> {
     const { backend } = this;
     const all = await this.all();
-    const own = all.find(({ lease }) => lease && lockOf(backend.base, lease.holder) === lock);
+    const own = all.find(({ lease }) => lease && copyLockName(backend.base, lease.holder) === lock);
     if (own !== undefined) {
-      return isForced ? backend.cancel(own.stack) : cancelLeftUpdate(backend, own.stack, lock);
+      return isForced ? backend.cancel(own.stack) : cancelKilledUpdate(backend, own.stack, lock);
     }
-    const unfinished = await unfinishedStack(backend, lock, async (stack) => {
+    const unfinished = await findHalfCreatedStack(backend, lock, async (stack) => {
       const now = await this.read(stack);
-      return now !== undefined && !isHeld(now);
+      return now !== undefined && !isLeased(now);
     });
     if (unfinished === undefined) return;
     try {
@@ -219,7 +219,7 @@ export class Leases {
 }
 
 /** The remedy for Pulumi's lock on a stack that does not exist, where `pulumi cancel` fails. */
-export const DELETE_LOCK = "If that process has ended, delete this file in the backend.";
+export const STALE_LOCK_REMEDY = "If that process has ended, delete this file in the backend.";
 
 /** A handler for `catch` that rethrows, and gives this remedy to a Locked error that has none. */
 const withRemedy =

@@ -13,22 +13,22 @@
  * of different machines are compared. A lock without a marker is of 0.7.0, which has no heartbeat.
  */
 import { pause } from "../../base/wait";
-import { CliError, EXIT, messageOf } from "../errors";
+import { CliError, EXIT, errorText } from "../errors";
 import type { Terminal } from "../terminal";
 import { Locked } from "./backend";
-import type { Backend } from "./backend";
-import { HEARTBEAT_TAG, SILENCE_SECONDS, lockOfMarker, newMarker, staySilent } from "./markers";
-import { Watchdog } from "./watchdog";
+import type { CopyStackBackend } from "./backend";
+import { HEARTBEAT_TAG, SILENCE_SECONDS, lockOfMarker, newLockMarker, staySilent } from "./markers";
+import { LockWatchdog } from "./watchdog";
 
 const BEAT_MS = 15_000;
 const KILL_MS = 90_000;
 
 type Stacks = Pick<
-  Backend,
+  CopyStackBackend,
   "base" | "watchdogs" | "stacks" | "create" | "remove" | "cancel" | "tags" | "setTag"
 >;
 
-export interface Caller {
+export interface CopyLockCaller {
   terminal: Pick<Terminal, "note" | "during">;
   signal: AbortSignal;
 }
@@ -37,9 +37,9 @@ export interface Caller {
 type Recover = () => Promise<void>;
 
 /** For one command. Call `release` after `acquire`, whatever its result. */
-export class HolderLock {
+export class CopyHolderLock {
   private readonly marker: string;
-  private readonly watchdog = new Watchdog(Date.now() + KILL_MS);
+  private readonly watchdog = new LockWatchdog(Date.now() + KILL_MS);
   private readonly released = new AbortController();
   /** Undefined until the marker exists. */
   private beating: Promise<void> | undefined;
@@ -49,9 +49,9 @@ export class HolderLock {
   constructor(
     private readonly backend: Stacks,
     private readonly lock: string,
-    private readonly caller: Caller,
+    private readonly caller: CopyLockCaller,
   ) {
-    this.marker = newMarker(lock);
+    this.marker = newLockMarker(lock);
     backend.watchdogs.add(this.watchdog);
   }
 
@@ -119,7 +119,7 @@ export class HolderLock {
         this.watchdog.extend(started + KILL_MS);
       } catch (error) {
         const limit = `this command is killed ${KILL_MS / 1000} s after the last renewal`;
-        this.caller.terminal.note(`warning: cannot renew the lock; ${limit}: ${messageOf(error)}`);
+        this.caller.terminal.note(`warning: cannot renew the lock; ${limit}: ${errorText(error)}`);
       }
     }
   }

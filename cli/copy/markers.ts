@@ -10,9 +10,9 @@ import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import { z } from "zod";
 import { sha256 } from "../../base/hash";
-import { cancelled, pause } from "../../base/wait";
-import { parseAs } from "../../contract/json";
-import type { Backend } from "./backend";
+import { cancelledError, pause } from "../../base/wait";
+import { fromJson } from "../../contract/json";
+import type { CopyStackBackend } from "./backend";
 
 export const HEARTBEAT_TAG = "pulumi-microvm:heartbeat";
 /**
@@ -28,14 +28,15 @@ const heartbeat = z.object({ count: z.int(), silenceSeconds: z.number().nonnegat
 const MARKER = /^(?<base>.+)\.run\.(?<hash>[\da-f]{16})\.[\da-f]{12}(\.[\da-f]{8})?$/;
 
 /** The name of the holder's lock. A holder can be any text, so the name has its hash. */
-export const lockOf = (base: string, holder: string): string =>
+export const copyLockName = (base: string, holder: string): string =>
   `${base}.lock.${sha256(holder).slice(0, 16)}`;
 
 /** Whether the stack is the lock of any holder of a copy of `base`. */
-export const isLock = (base: string, stack: string): boolean => stack.startsWith(`${base}.lock.`);
+export const isHolderLockStack = (base: string, stack: string): boolean =>
+  stack.startsWith(`${base}.lock.`);
 
 /** A unique name for the marker of this command, which tells others its lock and its machine. */
-export function newMarker(lock: string): string {
+export function newLockMarker(lock: string): string {
   const id = randomBytes(6).toString("hex");
   return `${lock.replace(/\.lock\.(\w+)$/, ".run.$1")}.${id}.${sha256(hostname()).slice(0, 8)}`;
 }
@@ -51,7 +52,7 @@ export function lockOfMarker(stack: string): string | undefined {
  * disappears.
  */
 export async function staySilent(
-  backend: Pick<Backend, "base" | "tags">,
+  backend: Pick<CopyStackBackend, "base" | "tags">,
   markers: readonly string[],
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -62,11 +63,11 @@ export async function staySilent(
   };
   const first = await heartbeats();
   if (first.includes(undefined)) return false;
-  const seconds = first.map((tag) => parseAs(heartbeat, tag)?.silenceSeconds ?? SILENCE_SECONDS);
+  const seconds = first.map((tag) => fromJson(heartbeat, tag)?.silenceSeconds ?? SILENCE_SECONDS);
   const end = performance.now() + Math.max(...seconds) * 1000;
   for (;;) {
     await pause(LOOK_MS, signal);
-    if (signal.aborted) throw cancelled(backend.base);
+    if (signal.aborted) throw cancelledError(backend.base);
     // Only a read that starts after the end proves the silence.
     const isLast = performance.now() >= end;
     const now = await heartbeats();

@@ -6,26 +6,26 @@
  * that the lock is of the process that the job has recorded. So it removes the lock.
  */
 import { hostname } from "node:os";
-import { isAlive } from "../../base/processStatus";
-import { parseAs } from "../../contract/json";
-import { ENGINE_TAG, lockOwner } from "./backend";
-import type { Backend } from "./backend";
-import { isLock } from "./markers";
+import { isProcessAlive } from "../../base/processStatus";
+import { fromJson } from "../../contract/json";
+import { PULUMI_PROCESS_TAG, lockOwnerSchema } from "./backend";
+import type { CopyStackBackend } from "./backend";
+import { isHolderLockStack } from "./markers";
 
 /** On a holder's lock: the stack that its command creates. It is written before the creation. */
-export const CREATING_TAG = "pulumi-microvm:creating";
+export const CREATING_STACK_TAG = "pulumi-microvm:creating";
 
 /**
  * Removes Pulumi's lock on a stack, if the killed command that had the holder's `lock` has left it.
  * Throws Locked if that is not certain.
  */
-export async function cancelLeftUpdate(
-  backend: Pick<Backend, "tags" | "cancelLockOf">,
+export async function cancelKilledUpdate(
+  backend: Pick<CopyStackBackend, "tags" | "cancelLockOf">,
   stack: string,
   lock: string,
 ): Promise<void> {
-  const engine = parseAs(lockOwner, (await backend.tags(lock))?.[ENGINE_TAG]);
-  const stillRuns = engine?.hostName === hostname() && isAlive(engine.pid);
+  const engine = fromJson(lockOwnerSchema, (await backend.tags(lock))?.[PULUMI_PROCESS_TAG]);
+  const stillRuns = engine?.hostName === hostname() && isProcessAlive(engine.pid);
   await backend.cancelLockOf(stack, stillRuns ? undefined : engine);
 }
 
@@ -34,16 +34,16 @@ export async function cancelLeftUpdate(
  * it is removed, its number stays taken. Undefined if another command may be between these two
  * steps right now: its lock names the stack too, or it has written the lease by the second check.
  */
-export async function unfinishedStack(
-  backend: Pick<Backend, "base" | "stacks" | "tags">,
+export async function findHalfCreatedStack(
+  backend: Pick<CopyStackBackend, "base" | "stacks" | "tags">,
   lock: string,
   lacksLease: (stack: string) => Promise<boolean>,
 ): Promise<string | undefined> {
-  const createdBy = async (one: string) => (await backend.tags(one))?.[CREATING_TAG];
+  const createdBy = async (one: string) => (await backend.tags(one))?.[CREATING_STACK_TAG];
   const stack = await createdBy(lock);
   if (stack === undefined || !(await lacksLease(stack))) return undefined;
   const others = (await backend.stacks()).filter(
-    (one) => isLock(backend.base, one) && one !== lock,
+    (one) => isHolderLockStack(backend.base, one) && one !== lock,
   );
   if ((await Promise.all(others.map(createdBy))).includes(stack)) return undefined;
   return (await lacksLease(stack)) ? stack : undefined;

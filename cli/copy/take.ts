@@ -10,20 +10,25 @@ import { z } from "zod";
 import { sha256 } from "../../base/hash";
 import { runGit } from "../../base/git";
 import { printableShellWord } from "../../base/shell";
-import { stackOfCopy } from "../../contract/copies";
-import { parseAs } from "../../contract/json";
+import { copyStackName } from "../../contract/copies";
+import { fromJson } from "../../contract/json";
 import type { StackObjects } from "../../provider/operations";
 import { CliError, EXIT } from "../errors";
 import { Locked } from "./backend";
-import { erase, onHosts } from "./erase";
-import type { Run } from "./erase";
-import { DELETE_LOCK } from "./leases";
-import type { Held, Lease, Numbered } from "./leases";
+import { erase, withCopyHosts } from "./erase";
+import type { CopyRun } from "./erase";
+import { STALE_LOCK_REMEDY } from "./leases";
+import type { Held, CopyLease, CopyStack } from "./leases";
 
 /** Extends the lease. Empties the copy first if an `up` cannot continue from what it has. */
-export async function renew(run: Run, own: Held, lease: Lease, checkout: string): Promise<Held> {
+export async function renewCopyLease(
+  run: CopyRun,
+  own: Held,
+  lease: CopyLease,
+  checkout: string,
+): Promise<Held> {
   const { removing, commit } = own.lease;
-  if (removing === true || (await isRewritten(checkout, commit, lease.commit))) {
+  if (removing === true || (await isHistoryRewritten(checkout, commit, lease.commit))) {
     const why = removing ? "its removal has begun" : "its commit is no longer in the history";
     run.terminal.note(`${own.stack} is built anew: ${why}`);
     await erase(run, own, { keepsNumber: true });
@@ -38,20 +43,20 @@ export async function renew(run: Run, own: Held, lease: Lease, checkout: string)
  * otherwise throws with the reason why each number is taken. `used`: the stacks that are known to
  * exist.
  */
-export async function takeFree(
-  run: Run,
+export async function leaseFreeCopy(
+  run: CopyRun,
   count: number,
   used: string[],
-  lease: Lease,
+  lease: CopyLease,
 ): Promise<Held> {
   const { leases, terminal } = run;
   const obstacles = new Map<string, string>();
   for (let number = 1; number <= count; number++) {
-    const stack = stackOfCopy({ of: leases.backend.base, number });
+    const stack = copyStackName({ of: leases.backend.base, number });
     if (used.includes(stack)) continue;
     const copy: Held = { stack, number, lease };
     const obstacle = await take(run, copy).catch((error: unknown) => {
-      if (error instanceof Locked) return `${error.message}. ${DELETE_LOCK}`;
+      if (error instanceof Locked) return `${error.message}. ${STALE_LOCK_REMEDY}`;
       throw error;
     });
     if (obstacle === undefined) {
@@ -62,8 +67,8 @@ export async function takeFree(
   }
   const all = await leases.all();
   const stillUsed = used.filter((stack) => all.some((one) => one.stack === stack));
-  if (stillUsed.length < used.length) return takeFree(run, count, stillUsed, lease);
-  for (const one of all) obstacles.set(one.stack, describe(one));
+  if (stillUsed.length < used.length) return leaseFreeCopy(run, count, stillUsed, lease);
+  for (const one of all) obstacles.set(one.stack, describeCopyHolder(one));
   throw new CliError(
     [`no copy of ${leases.backend.base} is free`, ...obstacles.values()].join("\n  "),
     EXIT.failed,
@@ -76,10 +81,10 @@ export async function takeFree(
  * the holder inherits no data. Returns the reason if the number is not free, and undefined on
  * success.
  */
-async function take(run: Run, copy: Held): Promise<string | undefined> {
+async function take(run: CopyRun, copy: Held): Promise<string | undefined> {
   const { stack, lease } = copy;
-  const leftovers = await onHosts(run, stack, (hosts, name) => hosts.objectsOf(name));
-  const [obstacle] = leftovers.flatMap((one) => reasonToKeep(one, copy) ?? []);
+  const leftovers = await withCopyHosts(run, stack, (hosts, name) => hosts.objectsOf(name));
+  const [obstacle] = leftovers.flatMap((one) => whyLeftoversMustStay(one, copy) ?? []);
   if (obstacle !== undefined) return `${stack}: ${obstacle}`;
   // With this mark, no `up` resumes the leftovers, also after a crash.
   const first: Held =
@@ -87,7 +92,7 @@ async function take(run: Run, copy: Held): Promise<string | undefined> {
   if (!(await run.leases.take(first))) return `${stack}: another caller has just taken it`;
   if (leftovers.length === 0) return undefined;
   run.terminal.note(`${stack}: erasing what an earlier copy has left on the hosts`);
-  await onHosts(run, stack, (hosts, name) => hosts.removeCopy(name));
+  await withCopyHosts(run, stack, (hosts, name) => hosts.removeCopy(name));
   await run.leases.write(copy);
   return undefined;
 }
@@ -97,7 +102,7 @@ async function take(run: Run, copy: Held): Promise<string | undefined> {
  * their owner may use another backend. Undefined if they are of a copy whose lease has expired or
  * is this holder's.
  */
-export function reasonToKeep(
+export function whyLeftoversMustStay(
   leftovers: Omit<StackObjects, "machineId">,
   { stack, lease: { holder } }: Held,
 ): string | undefined {
@@ -119,12 +124,12 @@ export function reasonToKeep(
  */
 function parseOldLease(lease: string): Pick<StackObjects, "holderSha256" | "expires"> {
   const [, quoted, expires] = /^held by (.*) until (\S+)$/.exec(lease) ?? [];
-  const holder = parseAs(z.string(), quoted);
+  const holder = fromJson(z.string(), quoted);
   return { holderSha256: holder === undefined ? undefined : sha256(holder), expires };
 }
 
 /** One line: who holds the copy until when, or how to remove a stack without a holder. */
-export function describe({ stack, lease }: Numbered): string {
+export function describeCopyHolder({ stack, lease }: CopyStack): string {
   if (lease !== undefined)
     return `${stack}: held by ${printableShellWord(lease.holder)} until ${lease.expires}`;
   const remedy = `pulumi destroy --remove --stack ${stack}`;
@@ -138,14 +143,14 @@ async function git(cwd: string, ...args: string[]): Promise<string | undefined> 
 }
 
 /** The commit of the checkout. The lease records it, so that a rewritten history is noticed. */
-export const headOf = (checkout: string) => git(checkout, "rev-parse", "--verify", "HEAD");
+export const gitHeadCommit = (checkout: string) => git(checkout, "rev-parse", "--verify", "HEAD");
 
 /**
  * Whether the commit `before` has left the history of `now`, as after a rebase. The copy must then
  * be built anew, because `up` never pushes by force. False for a shallow clone, which cannot tell.
  * Throws if Git cannot read the history.
  */
-export async function isRewritten(checkout: string, before?: string, now?: string) {
+export async function isHistoryRewritten(checkout: string, before?: string, now?: string) {
   if (before === undefined || now === undefined || before === now) return false;
   if ((await git(checkout, "rev-parse", "--is-shallow-repository")) !== "false") return false;
   const holds = async (...args: string[]): Promise<boolean> => {

@@ -6,12 +6,12 @@
  * watchdog has killed its owner by then.
  */
 import { startProgram } from "../../base/process";
-import type { Started } from "../../base/process";
-import { compiledFile } from "../../base/programs";
+import type { StartedProgram } from "../../base/process";
+import { binModulePath } from "../../base/programs";
 import type { WatchdogOrder } from "./watchdogProcess";
 
-export class Watchdog {
-  private readonly started: Started;
+export class LockWatchdog {
+  private readonly started: StartedProgram;
 
   /**
    * Starts the watchdog's process, detached so that signals of the terminal miss it. `deadline`:
@@ -21,7 +21,7 @@ export class Watchdog {
     const options = { output: "duplex", isDetached: true } as const;
     this.started = startProgram(
       process.execPath,
-      [compiledFile("cli/copy/watchdogProcess")],
+      [binModulePath("cli/copy/watchdogProcess")],
       options,
     );
     // `isRunning` reports a failed start.

@@ -1,12 +1,12 @@
 /** What a destroy removes and what it keeps, from the state and the hosts. Pure. */
-import { nameOf } from "../../base/configSchema";
+import { hostNameNow } from "../../base/configSchema";
 import { parseUrn } from "../../base/urn";
-import { STATE_DIRECTORY } from "../../contract/names";
-import type { HostData, StateResource } from "../../provider/operations";
-import { isTheUsers } from "../copy/erase";
-import { MICRO_VM, VOLUME } from "../preview/plan";
-import { shortName } from "../preview/urn";
-import { CLUSTER } from "../state/cluster";
+import { HOST_STATE_DIRECTORY } from "../../contract/names";
+import type { HostData, StackResource } from "../../provider/operations";
+import { isUserAddedResource } from "../copy/erase";
+import { MICRO_VM_TYPE, VOLUME_TYPE } from "../preview/plan";
+import { urnLabel } from "../preview/urn";
+import { K0S_CLUSTER_TYPE } from "../state/cluster";
 import type { StackState } from "../state/state";
 import type { Terminal } from "../terminal";
 
@@ -22,7 +22,7 @@ export interface DestroyPlan {
 
 /** A volume of the state whose image does not stay at its path. */
 export interface LostVolume {
-  resource: StateResource;
+  resource: StackResource;
   vm: string;
   /** VM.VOLUME */
   key: string;
@@ -36,16 +36,16 @@ const text = (value: unknown): string => (typeof value === "string" ? value : ""
 
 /** Where volume.sh puts an image: into the trash, or beside its path. */
 const isInTrash = (path: string): boolean =>
-  path.startsWith(`${STATE_DIRECTORY}/trash/`) || /\.trash-\w+$/.test(path);
+  path.startsWith(`${HOST_STATE_DIRECTORY}/trash/`) || /\.trash-\w+$/.test(path);
 
 /** The volumes that a destroy deletes or moves to the trash. */
-export function lostVolumes({ config, resources, declared = [] }: StackState): LostVolume[] {
+export function destroyedVolumes({ config, resources, declared = [] }: StackState): LostVolume[] {
   const retained = declared.filter(({ retainOnDelete }) => retainOnDelete).map(({ urn }) => urn);
   return resources.flatMap((resource) => {
     const { type, urn, inputs } = resource;
     const onDelete = text(inputs["onDelete"]);
-    const isForgotten = config.hosts[nameOf(config, text(inputs["host"]))]?.forget === true;
-    if (type !== VOLUME || onDelete === "retain" || isForgotten || retained.includes(urn))
+    const isForgotten = config.hosts[hostNameNow(config, text(inputs["host"]))]?.forget === true;
+    if (type !== VOLUME_TYPE || onDelete === "retain" || isForgotten || retained.includes(urn))
       return [];
     const vm = text(inputs["vm"]);
     const key = `${vm}.${text(inputs["name"])}`;
@@ -54,33 +54,35 @@ export function lostVolumes({ config, resources, declared = [] }: StackState): L
 }
 
 /** Whether a destroy without `--erase` loses data that a site can protect. A copy has none. */
-export function losesData(state: StackState): boolean {
+export function destroyLosesData(state: StackState): boolean {
   const has = (input: string): boolean =>
     state.resources.some(({ type, inputs }) => type === HYPERVISOR && inputs[input] !== undefined);
-  return !has("copyOf") && (has("erase") || lostVolumes(state).length > 0);
+  return !has("copyOf") && (has("erase") || destroyedVolumes(state).length > 0);
 }
 
 /** Sorts the resources and the data of a stack into removed, erased and kept. */
-export function destroyPlan(state: StackState, hosts: readonly HostData[]): DestroyPlan {
+export function buildDestroyPlan(state: StackState, hosts: readonly HostData[]): DestroyPlan {
   const { config, resources, declared = [] } = state;
   const retained = declared.filter(({ retainOnDelete }) => retainOnDelete).map(({ urn }) => urn);
   const leaving = resources.filter(({ urn }) => !retained.includes(urn));
-  const on = (host: string, type: string): StateResource[] =>
-    leaving.filter((one) => one.type === type && nameOf(config, text(one.inputs["host"])) === host);
+  const on = (host: string, type: string): StackResource[] =>
+    leaving.filter(
+      (one) => one.type === type && hostNameNow(config, text(one.inputs["host"])) === host,
+    );
 
   const plan: DestroyPlan = { removed: [], erased: [], kept: [], hasTrash: false };
-  for (const { inputs } of leaving.filter(({ type }) => type === CLUSTER)) {
+  for (const { inputs } of leaving.filter(({ type }) => type === K0S_CLUSTER_TYPE)) {
     plan.removed.push(`the cluster ${text(inputs["name"])}, with all that runs in it`);
   }
   for (const data of hosts) {
-    const vms = on(data.host, MICRO_VM).map(({ inputs }) => `VM ${text(inputs["name"])}`);
+    const vms = on(data.host, MICRO_VM_TYPE).map(({ inputs }) => `VM ${text(inputs["name"])}`);
     if (vms.length > 0) plan.removed.push(`${data.host}: ${vms.sort().join(", ")}`);
-    addData(plan, data, on(data.host, VOLUME));
+    addData(plan, data, on(data.host, VOLUME_TYPE));
   }
   for (const entry of declared) {
-    const isShown = isTheUsers(entry) || [MICRO_VM, VOLUME].includes(entry.type);
-    if (isShown && entry.retainOnDelete) plan.kept.push(`${shortName(entry.urn)} (retainOnDelete)`);
-    else if (isTheUsers(entry)) plan.removed.push(shortName(entry.urn));
+    const isShown = isUserAddedResource(entry) || [MICRO_VM_TYPE, VOLUME_TYPE].includes(entry.type);
+    if (isShown && entry.retainOnDelete) plan.kept.push(`${urnLabel(entry.urn)} (retainOnDelete)`);
+    else if (isUserAddedResource(entry)) plan.removed.push(urnLabel(entry.urn));
   }
   for (const [host, { forget }] of Object.entries(config.hosts)) {
     if (forget) plan.kept.push(`${host}: everything (forget: true)`);
@@ -89,7 +91,7 @@ export function destroyPlan(state: StackState, hosts: readonly HostData[]): Dest
 }
 
 /** `onDelete` of a volume applies first, also for a VM that an erasure spares. */
-function addData(plan: DestroyPlan, data: HostData, volumes: readonly StateResource[]): void {
+function addData(plan: DestroyPlan, data: HostData, volumes: readonly StackResource[]): void {
   const { host, listing, erasedBy } = data;
   const imagesWith = (onDelete: string): string[] =>
     volumes
@@ -109,7 +111,7 @@ function addData(plan: DestroyPlan, data: HostData, volumes: readonly StateResou
   for (const kept of listing.kept) plan.kept.push(`${host}: the data of ${kept}`);
 }
 
-export function destroyText(prefix: string, plan: DestroyPlan, terminal: Terminal): string {
+export function formatDestroyPlan(prefix: string, plan: DestroyPlan, terminal: Terminal): string {
   const { project, stack } = parseUrn(prefix);
   const section = (title: string, lines: readonly string[]): string[] =>
     lines.length === 0 ? [] : [title, ...lines.map((line) => `  ${line}`)];

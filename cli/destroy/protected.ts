@@ -2,27 +2,27 @@
 import { shortList } from "../../contract/plural";
 import type { HostData } from "../../provider/operations";
 import { protectsVolume } from "../../site/protection";
-import type { Protection } from "../../site/protection";
+import type { ProtectedItems } from "../../site/protection";
 import { CliError, EXIT } from "../errors";
-import { shortName } from "../preview/urn";
+import { urnLabel } from "../preview/urn";
 import type { StackState } from "../state/state";
 import { parseUrn } from "../../base/urn";
-import { lostVolumes } from "./plan";
+import { destroyedVolumes } from "./plan";
 
 const NAMES_SHOWN = 8;
 
 /** Throws for a protected resource, and for a protected volume whose image would not stay. */
-export function refuseProtected(state: StackState, protection: Protection): void {
+export function refuseProtected(state: StackState, protection: ProtectedItems): void {
   const { stack } = parseUrn(state.prefix);
   if (protection.resources.length > 0) {
-    const names = shortList(NAMES_SHOWN, protection.resources.map(shortName));
+    const names = shortList(NAMES_SHOWN, protection.resources.map(urnLabel));
     throw new CliError(
       `the stack ${stack} protects ${names}; nothing was changed`,
       EXIT.blocked,
       "Set protect: false for them, run up, and repeat this command.",
     );
   }
-  const volumes = lostVolumes(state)
+  const volumes = destroyedVolumes(state)
     .filter(
       ({ vm, key, image }) => protection.vms.includes(vm) || protectsVolume(protection, key, image),
     )
@@ -36,10 +36,10 @@ export function refuseProtected(state: StackState, protection: Protection): void
 }
 
 /** Throws if the listed data is that of a VM which must be spared by now. */
-export function refuseSpared(
+export function refuseErasingSparedVms(
   { prefix }: StackState,
   hosts: readonly HostData[],
-  { spared }: Protection,
+  { spared }: ProtectedItems,
 ): void {
   const erased = hosts
     .filter(({ erasedBy, scope }) => erasedBy !== "nobody" && !scope.isCopy)

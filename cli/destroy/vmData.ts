@@ -1,18 +1,18 @@
 /** `pulumi-microvm purge --erase VM`: erases the volumes and the /etc of a removed VM. */
-import { nameOf } from "../../base/configSchema";
-import { UnconfirmedError } from "../../base/errors";
+import { hostNameNow } from "../../base/configSchema";
+import { UnconfirmedLoss } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
 import { DOCS } from "../../contract/manual";
 import type { HostData, Stack, StackHosts } from "../../provider/operations";
-import { CliError, EXIT, refuse } from "../errors";
-import { confirmName } from "../question";
-import { checkAgain, protectionOfStack } from "../state/protection";
+import { CliError, EXIT, failUsage } from "../errors";
+import { confirmByTypingName } from "../question";
+import { recheckAfterAnswer, findStackProtection } from "../state/protection";
 import { readSiteQuietly } from "../state/site";
-import { readRecorded } from "../state/state";
+import { readRecordedState } from "../state/state";
 import type { StackFlags, StackState } from "../state/state";
 import type { Terminal } from "../terminal";
 
-export interface PurgeFlags extends StackFlags {
+export interface PurgeTargetFlags extends StackFlags {
   /** The hypervisor, if several have an object of that name. */
   host?: string;
   /** The same name again, to skip the question. */
@@ -20,17 +20,17 @@ export interface PurgeFlags extends StackFlags {
 }
 
 /** Lists the data of the VM, asks, and erases what it has listed. */
-export async function eraseVm(
+export async function eraseVmData(
   terminal: Terminal,
   stackHosts: StackHosts,
   state: StackState,
   name: string,
-  flags: PurgeFlags,
+  flags: PurgeTargetFlags,
 ): Promise<void> {
-  if (!/^[a-z0-9-]+$/.test(name)) refuse(`${name} is not the name of a VM`, "Omit --erase.");
+  if (!/^[a-z0-9-]+$/.test(name)) failUsage(`${name} is not the name of a VM`, "Omit --erase.");
   const { stack } = parseUrn(state.prefix);
   const findSpared = async (current: StackState): Promise<string[]> =>
-    protectionOfStack(await readSiteQuietly(terminal, flags), current).spared;
+    findStackProtection(await readSiteQuietly(terminal, flags), current).spared;
   const spared = await findSpared(state);
   const found = await terminal.during("looking at the hosts", () =>
     stackHosts.findVmData(name, spared, flags.host),
@@ -40,10 +40,10 @@ export async function eraseVm(
   refuseKept(data.host, data.listing.kept);
   for (const path of data.listing.data) terminal.note(`${data.host}: ${path}`);
   const question = `Type ${name} to erase this data of the stack ${stack} for good: `;
-  await confirmName(terminal, question, name, flags.confirm, stackHosts.signal);
+  await confirmByTypingName(terminal, question, name, flags.confirm, stackHosts.signal);
   // Only the site and the state know whether another VM shares the data by now.
-  await checkAgain(async () => {
-    const now = (await readRecorded(terminal, flags.directory, flags.stack)) ?? state;
+  await recheckAfterAnswer(async () => {
+    const now = (await readRecordedState(terminal, flags.directory, flags.stack)) ?? state;
     refuseRecorded(now, data, name);
     if ((await findSpared(now)).includes(name)) {
       refuseKept(data.host, [`${name} (the site protects, imports or shares its data)`]);
@@ -51,7 +51,7 @@ export async function eraseVm(
   });
   const kept = await terminal.during(`erasing ${name}`, () => stackHosts.erase(data));
   if (kept.length > 0) {
-    throw new UnconfirmedError(
+    throw new UnconfirmedLoss(
       `since the question: ${data.host} keeps the data of ${kept.join(", ")}`,
     );
   }
@@ -60,7 +60,7 @@ export async function eraseVm(
 
 function onlyOne(found: readonly HostData[], name: string, stack: string): HostData {
   const hosts = found.map(({ host }) => host).join(", ");
-  if (found.length > 1) refuse(`${name} is on several hosts: ${hosts}`, "Pass --host NAME.");
+  if (found.length > 1) failUsage(`${name} is on several hosts: ${hosts}`, "Pass --host NAME.");
   if (found[0] !== undefined) return found[0];
   throw new CliError(`no host has data of a VM ${name} of the stack ${stack}`, EXIT.failed);
 }
@@ -68,7 +68,7 @@ function onlyOne(found: readonly HostData[], name: string, stack: string): HostD
 function refuseRecorded({ config, resources, prefix }: Stack, data: HostData, name: string): void {
   const isRecorded = resources.some(({ type, inputs }) => {
     const { host, machineId } = inputs;
-    const isOnHost = typeof host === "string" && nameOf(config, host) === data.host;
+    const isOnHost = typeof host === "string" && hostNameNow(config, host) === data.host;
     const vm = inputs[type.endsWith(":Volume") ? "vm" : "name"];
     return vm === name && (isOnHost || machineId === data.machineId);
   });

@@ -1,12 +1,12 @@
 /** Checks that a machine without Linux, such as a Mac, has a way to build the systems. */
 import { existsSync, readFileSync } from "node:fs";
 import { z } from "zod";
-import { isNotInstalled, outputOf } from "../../base/process";
+import { isProgramMissing, outputOf } from "../../base/process";
 import type { SiteModel } from "../../site/model";
 import { parseJson } from "../../contract/json";
-import { messageOf } from "../errors";
-import { here } from "./finding";
-import type { Finding } from "./finding";
+import { errorText } from "../errors";
+import { localFinding } from "./finding";
+import type { DoctorFinding } from "./finding";
 
 const settings = z.object({
   system: z.object({ value: z.string() }),
@@ -28,10 +28,10 @@ type Platforms = Record<
  * Reports each platform of the site for which Nix has no builder. `evaluate` is slow, so it is
  * called only on a machine without Linux that has a builder.
  */
-export async function builderFindings(
+export async function checkLinuxBuilder(
   model: SiteModel,
   evaluate: () => Promise<Platforms>,
-): Promise<Finding[]> {
+): Promise<DoctorFinding[]> {
   const hosts = model.hypervisors
     .filter(({ build, forget }) => build !== "host" && !forget)
     .map(({ name }) => name);
@@ -54,14 +54,14 @@ export async function builderFindings(
       );
   } catch (error) {
     // Another finding names a missing Nix.
-    if (isNotInstalled(error)) return [];
+    if (isProgramMissing(error)) return [];
     const remedy = `Correct that error, or set build: host for ${hosts.join(", ")} in the site.`;
-    return [here(`cannot check Nix's builder for Linux: ${messageOf(error)}`, remedy)];
+    return [localFinding(`cannot check Nix's builder for Linux: ${errorText(error)}`, remedy)];
   }
 }
 
-const noBuilder = (nix: Settings, system: string, hosts: readonly string[]): Finding =>
-  here(
+const noBuilder = (nix: Settings, system: string, hosts: readonly string[]): DoctorFinding =>
+  localFinding(
     `Nix on ${nix.system.value} has no builder for ${system}`,
     `Set build: host for ${hosts.join(", ")} in the site, or add a machine with ${system} to ` +
       "the builders of Nix.",

@@ -1,25 +1,25 @@
 /** Finds missing requirements on the hypervisors of a site, with the checks of the provider. */
-import { CHECK_NAMES } from "../../contract/names";
-import { linksOf, wantsOf } from "../../components/vmInputs";
+import { HOST_CHECK_NAMES } from "../../contract/names";
+import { hostLinks, vmHostWants } from "../../components/vmInputs";
 import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import type { HostPool } from "../../provider/operations";
-import { checkHost, withPool } from "../../provider/operations";
+import { runHostCheck, withHostPool } from "../../provider/operations";
 import type { HypervisorModel, SiteModel } from "../../site/model";
-import { messageOf } from "../errors";
-import { hostConfig } from "../state/site";
+import { errorText } from "../errors";
+import { hostsConfig } from "../state/site";
 import type { Terminal } from "../terminal";
-import type { Finding } from "./finding";
+import type { DoctorFinding } from "./finding";
 
 const READ_SECONDS = 60;
 
-export async function hostFindings(
+export async function checkHostRequirements(
   terminal: Terminal,
   directory: string,
   stack: string | undefined,
   model: SiteModel,
-): Promise<Finding[]> {
-  return withPool(await hostConfig(directory, stack, model), async (pool) => {
+): Promise<DoctorFinding[]> {
+  return withHostPool(await hostsConfig(directory, stack, model), async (pool) => {
     const all = model.hypervisors.map((one) => findingsOf(terminal, pool, one, model));
     return (await Promise.all(all)).flat();
   });
@@ -30,7 +30,7 @@ async function findingsOf(
   pool: HostPool,
   hypervisor: HypervisorModel,
   model: SiteModel,
-): Promise<Finding[]> {
+): Promise<DoctorFinding[]> {
   const { name, shared, checks } = hypervisor;
   const closed = pool.closed(name);
   if (closed !== undefined) {
@@ -45,19 +45,19 @@ async function findingsOf(
       signal: new AbortController().signal,
       status: () => undefined,
     });
-    const own = model.vms.filter((vm) => vm.hypervisor === name).map(wantsOf);
-    const required = { ...linksOf(hypervisor), host: name, shared, own, others: [] };
+    const own = model.vms.filter((vm) => vm.hypervisor === name).map(vmHostWants);
+    const required = { ...hostLinks(hypervisor), host: name, shared, own, others: [] };
     const isEarly = awaitsSystem(hypervisor, facts);
     if (isEarly) {
       terminal.note(`${name}: the next up installs the site's system, then checks again`);
     }
-    return CHECK_NAMES.filter((check) => checks[check] !== "off").flatMap((check) => {
-      const found = checkHost(check, facts, required, isEarly);
+    return HOST_CHECK_NAMES.filter((check) => checks[check] !== "off").flatMap((check) => {
+      const found = runHostCheck(check, facts, required, isEarly);
       return found.map(({ what, remedy }) => ({ where: name, what: `${check}: ${what}`, remedy }));
     });
   } catch (error) {
     if (!(error instanceof ProviderError)) {
-      return [{ where: name, what: messageOf(error), remedy: "Run doctor again." }];
+      return [{ where: name, what: errorText(error), remedy: "Run doctor again." }];
     }
     const remedy =
       error.remedy ?? `Check its log: pulumi-microvm ssh ${name} journalctl -t pulumi-microvm`;

@@ -1,15 +1,15 @@
 /** Finds missing requirements on this machine. */
 import { join } from "node:path";
 import { outputOf } from "../../base/process";
-import { treesBehindLinks } from "../../components/project/links";
-import { OLDEST_NODE } from "../../base/version";
-import { isInNetwork } from "../../contract/ip";
-import { remedyForAccess } from "../state/access";
-import { run as runPulumi, stackOption } from "../state/pulumi";
-import { here } from "./finding";
-import type { Finding } from "./finding";
-import { languageHostFindings } from "./plugins";
-import { GET_NIX, GET_PULUMI, install, missing } from "./programs";
+import { findLargeLinkedTrees } from "../../components/project/links";
+import { MIN_NODE_MAJOR } from "../../base/version";
+import { isInIPv4Cidr } from "../../contract/ip";
+import { stateAccessRemedy } from "../state/access";
+import { runPulumiCommand, stackOption } from "../state/pulumi";
+import { localFinding } from "./finding";
+import type { DoctorFinding } from "./finding";
+import { checkLanguageHost } from "./plugins";
+import { INSTALL_NIX_REMEDY, INSTALL_PULUMI, installRemedy, checkOnPath } from "./programs";
 
 /** With older versions, the S3 backend fails with some compatible stores. */
 const OLDEST_PULUMI = [3, 256];
@@ -17,31 +17,31 @@ const OLDEST_PULUMI = [3, 256];
  * Older versions do not support relative paths in a lock file, such as the input `site` of the
  * template.
  */
-export const OLDEST_NIX = [2, 26];
+export const MIN_NIX_VERSION = [2, 26];
 
-export async function localFindings(
+export async function checkLocalMachine(
   directory: string,
   stack: string | undefined,
-): Promise<Finding[]> {
+): Promise<DoctorFinding[]> {
   const [pulumi, nix] = await Promise.all([
-    versionOf("pulumi", "version"),
-    versionOf("nix", "--version"),
+    toolVersion("pulumi", "version"),
+    toolVersion("nix", "--version"),
   ]);
   return [
-    ...tooOld("Node", process.versions.node, [OLDEST_NODE], install("nodejs")),
-    ...tooOld("Pulumi", pulumi, OLDEST_PULUMI, `Run: ${GET_PULUMI}`),
-    ...tooOld("Nix", nix, OLDEST_NIX, GET_NIX),
-    ...missing("git", "git", "Nix reads the flake with it"),
-    ...missing("ssh", "openssh", "Pulumi and Nix reach the hosts with it"),
-    ...(pulumi === undefined ? [] : await languageHostFindings(directory)),
-    ...proxyFindings(process.env),
+    ...checkMinVersion("Node", process.versions.node, [MIN_NODE_MAJOR], installRemedy("nodejs")),
+    ...checkMinVersion("Pulumi", pulumi, OLDEST_PULUMI, `Run: ${INSTALL_PULUMI}`),
+    ...checkMinVersion("Nix", nix, MIN_NIX_VERSION, INSTALL_NIX_REMEDY),
+    ...checkOnPath("git", "git", "Nix reads the flake with it"),
+    ...checkOnPath("ssh", "openssh", "Pulumi and Nix reach the hosts with it"),
+    ...(pulumi === undefined ? [] : await checkLanguageHost(directory)),
+    ...checkProxySettings(process.env),
     ...(pulumi === undefined || stack === undefined ? [] : await stackFindings(directory, stack)),
     ...bigLinks(directory),
   ];
 }
 
 /** The first number with dots in what the program prints. Undefined without the program. */
-export async function versionOf(program: string, ...args: string[]): Promise<string | undefined> {
+export async function toolVersion(program: string, ...args: string[]): Promise<string | undefined> {
   try {
     const stdout = await outputOf(program, args, { timeoutMs: 30_000 });
     return /\d+(\.\d+)+/.exec(stdout)?.[0] ?? "";
@@ -51,29 +51,29 @@ export async function versionOf(program: string, ...args: string[]): Promise<str
 }
 
 /** A finding if the program is missing (`version` is undefined) or older than `oldest`. */
-export function tooOld(
+export function checkMinVersion(
   name: string,
   version: string | undefined,
   oldest: readonly number[],
   remedy: string,
-): Finding[] {
+): DoctorFinding[] {
   const advice = `${name} ${oldest.join(".")} or newer is required. ${remedy}`;
   if (version === undefined) {
-    return [here(`${name} is not on PATH`, advice)];
+    return [localFinding(`${name} is not on PATH`, advice)];
   }
   const parts = version.split(".").map(Number);
   const difference = oldest
     .map((part, index) => (parts[index] ?? 0) - part)
     .find((one) => one !== 0);
   if (difference === undefined || difference > 0) return [];
-  return [here(`${name} ${version} is too old`, advice)];
+  return [localFinding(`${name} ${version} is too old`, advice)];
 }
 
 /**
  * Reports a proxy that would break Pulumi. Pulumi's SDK connects to the engine at 127.0.0.1. Its
  * library grpc-js uses a proxy for that too, unless an exception matches exactly (http_proxy.ts).
  */
-export function proxyFindings(environment: NodeJS.ProcessEnv): Finding[] {
+export function checkProxySettings(environment: NodeJS.ProcessEnv): DoctorFinding[] {
   const names = ["grpc_proxy", "https_proxy", "http_proxy"];
   const name = names.find((one) => (environment[one] ?? "") !== "");
   if (name === undefined || environment[name]?.startsWith("http:") !== true) return [];
@@ -81,27 +81,27 @@ export function proxyFindings(environment: NodeJS.ProcessEnv): Finding[] {
   const engine = "127.0.0.1";
   const isExcepted =
     exceptions !== "" &&
-    exceptions.split(",").some((one) => engine.endsWith(one) || isInNetwork(engine, one));
+    exceptions.split(",").some((one) => engine.endsWith(one) || isInIPv4Cidr(engine, one));
   if (isExcepted) return [];
   const what = `Pulumi connects to itself through the proxy in ${name}, which fails`;
-  return [here(what, `Set no_grpc_proxy=${engine}.`)];
+  return [localFinding(what, `Set no_grpc_proxy=${engine}.`)];
 }
 
 /** The backend, the stack and its secrets. */
-async function stackFindings(directory: string, stack: string): Promise<Finding[]> {
+async function stackFindings(directory: string, stack: string): Promise<DoctorFinding[]> {
   const args = ["stack", "export", "--show-secrets", ...stackOption(stack)];
-  const { code, stderr } = await runPulumi(directory, args);
+  const { code, stderr } = await runPulumiCommand(directory, args);
   if (code === 0) return [];
   const remedy =
-    remedyForAccess(stderr) ??
+    stateAccessRemedy(stderr) ??
     "Check `pulumi whoami -v`, `pulumi stack ls`, and PULUMI_CONFIG_PASSPHRASE or its file.";
-  return [here(`the stack cannot be read: ${stderr.trim()}`, remedy)];
+  return [localFinding(`the stack cannot be read: ${stderr.trim()}`, remedy)];
 }
 
 /** Links that make each run slow. */
-function bigLinks(directory: string): Finding[] {
-  return treesBehindLinks(directory).map(({ link, target }) =>
-    here(
+function bigLinks(directory: string): DoctorFinding[] {
+  return findLargeLinkedTrees(directory).map(({ link, target }) =>
+    localFinding(
       `${join(directory, link)} links to ${target}: Pulumi reads that whole tree in each preview`,
       "Remove the link, and build with: nix build --no-link",
     ),

@@ -7,7 +7,7 @@ import { startProgram } from "../../base/process";
 const TIMEOUT_MS = 30_000;
 
 /** Returns a version such as `4.34.2`. Undefined if the plugin does not start or answer. */
-export async function versionOfPlugin(file: string): Promise<string | undefined> {
+export async function readPluginVersion(file: string): Promise<string | undefined> {
   const { child, finished } = startProgram(file, [], { output: "duplex", timeoutMs: TIMEOUT_MS });
   finished.catch(() => undefined);
   try {

@@ -4,13 +4,13 @@ import { dirname, join } from "node:path";
 import { parse } from "yaml";
 import { z } from "zod";
 import { findProgram } from "../../base/programs";
-import { projectFile } from "../../base/project";
-import { ifPossible } from "../../contract/errors";
+import { findProjectFile } from "../../base/project";
+import { unlessThrown } from "../../contract/errors";
 import type { SiteModel } from "../../site/model";
 import { tryPulumi } from "../state/pulumi";
-import { here } from "./finding";
-import type { Finding } from "./finding";
-import { GET_PULUMI } from "./programs";
+import { localFinding } from "./finding";
+import type { DoctorFinding } from "./finding";
+import { INSTALL_PULUMI } from "./programs";
 
 interface Plugin {
   name: string;
@@ -26,21 +26,21 @@ const project = z.object({
  * Reports missing and outdated plugins. Pulumi takes a plugin from Pulumi.yaml, from PATH, or in
  * the exact version from its cache.
  */
-export async function pluginFindings(
+export async function checkPulumiPlugins(
   directory: string,
   model: Pick<SiteModel, "gitOps"> | undefined,
-): Promise<Finding[]> {
+): Promise<DoctorFinding[]> {
   const listed = await tryPulumi(directory, ["plugin", "ls", "--json"]);
   const installed = cached.safeParse(dataOf(listed)).data;
   if (installed === undefined) {
     // A missing Pulumi has a finding of its own.
     if (findProgram("pulumi") === undefined) return [];
-    return [here("Pulumi's plugins cannot be listed", "Find the cause: pulumi plugin ls")];
+    return [localFinding("Pulumi's plugins cannot be listed", "Find the cause: pulumi plugin ls")];
   }
-  const file = projectFile(directory);
+  const file = findProjectFile(directory);
   const settings = dataOf(file === undefined ? undefined : readFileSync(file, "utf8"));
   const own = project.safeParse(settings).data?.plugins.providers ?? [];
-  const findingsOf = async (plugin: Plugin): Promise<Finding[]> => {
+  const findingsOf = async (plugin: Plugin): Promise<DoctorFinding[]> => {
     const { name, version } = plugin;
     if (own.some((one) => one.name === name)) return [];
     const onPath = ambientPlugin(name);
@@ -59,14 +59,14 @@ function ambientPlugin(name: string): string | undefined {
   return isIgnored ? undefined : findProgram(`pulumi-resource-${name}`)?.file;
 }
 
-async function ambientFindings({ name, version }: Plugin, file: string): Promise<Finding[]> {
+async function ambientFindings({ name, version }: Plugin, file: string): Promise<DoctorFinding[]> {
   // It loads gRPC, which no other command needs.
-  const { versionOfPlugin } = await import("./pluginVersion.js");
-  const found = await versionOfPlugin(file);
+  const { readPluginVersion } = await import("./pluginVersion.js");
+  const found = await readPluginVersion(file);
   if (found !== undefined && found.localeCompare(version, "en", { numeric: true }) >= 0) return [];
   const fault = found === undefined ? "reports no version" : `is ${found}`;
   return [
-    here(
+    localFinding(
       `the Pulumi plugin ${name} on PATH ${fault}, and hides the required ${version}`,
       `Uninstall ${file}, or take it off PATH. Then run: ` +
         `pulumi plugin install resource ${name} ${version}`,
@@ -75,7 +75,7 @@ async function ambientFindings({ name, version }: Plugin, file: string): Promise
 }
 
 /** The plugin in the version of its npm package, which is the one that the engine starts. */
-export function pluginOf(name: string): Plugin {
+export function requiredPulumiPlugin(name: string): Plugin {
   const manifest = readFileSync(require.resolve(`@pulumi/${name}/package.json`), "utf8");
   return { name, ...z.object({ version: z.string() }).parse(JSON.parse(manifest)) };
 }
@@ -83,14 +83,14 @@ export function pluginOf(name: string): Plugin {
 function needed(gitOps: SiteModel["gitOps"]): Plugin[] {
   // Only Gitea and Flux have objects that Pulumi owns.
   const hasObjects = gitOps?.seeds.some(({ name }) => name === "gitea") === true;
-  return ["command", ...(hasObjects ? ["kubernetes"] : [])].map(pluginOf);
+  return ["command", ...(hasObjects ? ["kubernetes"] : [])].map(requiredPulumiPlugin);
 }
 
-function notInstalled({ name, version }: Plugin): Finding {
+function notInstalled({ name, version }: Plugin): DoctorFinding {
   const platform = `${process.platform}-${process.arch === "x64" ? "amd64" : process.arch}`;
   const file = `pulumi-resource-${name}-v${version}-${platform}.tar.gz`;
   const command = `pulumi plugin install resource ${name} ${version}`;
-  return here(
+  return localFinding(
     `the Pulumi plugin ${name} ${version} is not installed: a preview must download it, and ` +
       "fails without access",
     [
@@ -103,7 +103,7 @@ function notInstalled({ name, version }: Plugin): Finding {
 }
 
 /** Reports a missing language host for Node, which some distributions package separately. */
-export async function languageHostFindings(directory: string): Promise<Finding[]> {
+export async function checkLanguageHost(directory: string): Promise<DoctorFinding[]> {
   const name = "pulumi-language-nodejs";
   // Pulumi looks on PATH, and beside its own file.
   const beside = dirname(findProgram("pulumi")?.file ?? join("/", name));
@@ -111,10 +111,10 @@ export async function languageHostFindings(directory: string): Promise<Finding[]
   // The shim of a version manager hides the real directory.
   const about = await tryPulumi(directory, ["about", "--json"]);
   if (about?.includes(name) !== true) return [];
-  return [here(`Pulumi has no language host for Node (${name})`, `Run: ${GET_PULUMI}`)];
+  return [localFinding(`Pulumi has no language host for Node (${name})`, `Run: ${INSTALL_PULUMI}`)];
 }
 
 /** JSON or YAML. Undefined if it is neither: other checks report a broken project. */
 function dataOf(text: string | undefined): unknown {
-  return ifPossible((): unknown => parse(text ?? ""));
+  return unlessThrown((): unknown => parse(text ?? ""));
 }

@@ -5,11 +5,11 @@
  * Link. Gitea returns all comments of one issue in a single answer without that header.
  */
 import { z } from "zod";
-import { ForgeError, isRefusal, send } from "./request";
-import type { Answer, Request } from "./request";
-import { NotYet, poll, retry } from "../../base/wait";
+import { ForgeApiError, isForgeRefusal, sendForgeRequest } from "./request";
+import type { ForgeResponse, ForgeApiRequest } from "./request";
+import { PollAgain, poll, retry } from "../../base/wait";
 
-export interface ForgeOptions {
+export interface GitForgeOptions {
   /** $GITHUB_API_URL. */
   apiUrl: string;
   /** OWNER/NAME. */
@@ -40,7 +40,7 @@ const changed = z.union([z.object({ id: z.number() }), z.object({ number: z.numb
 export class Forge {
   private readonly api: string;
 
-  constructor(private readonly options: ForgeOptions) {
+  constructor(private readonly options: GitForgeOptions) {
     this.api = options.apiUrl.replace(/\/+$/, "");
   }
 
@@ -52,7 +52,7 @@ export class Forge {
     } catch (error) {
       // GitHub does not tell a workflow to which account its token belongs.
       const { fallbackAccount } = this.options;
-      if (isRefusal(error, 403, 404) && fallbackAccount !== "") return fallbackAccount;
+      if (isForgeRefusal(error, 403, 404) && fallbackAccount !== "") return fallbackAccount;
       throw error;
     }
   }
@@ -99,7 +99,7 @@ export class Forge {
     // GitHub and Gitea name the size of a page differently. Each ignores the other's name.
     let url: string | undefined = withQuery(`${this.api}${path}`, { per_page: "100", limit: "50" });
     for (let page = 0; url !== undefined && page < MAX_PAGES; page += 1) {
-      const answer: Answer<T[] | null> = await this.retried({ method: "GET", url, schema });
+      const answer: ForgeResponse<T[] | null> = await this.retried({ method: "GET", url, schema });
       items.push(...(answer.body ?? []));
       url = this.ownUrl(answer.next);
     }
@@ -119,7 +119,7 @@ export class Forge {
   }
 
   /** For requests that have the same effect if the forge gets them twice. */
-  private async retried<T>(request: Request<T>): Promise<Answer<T>> {
+  private async retried<T>(request: ForgeApiRequest<T>): Promise<ForgeResponse<T>> {
     return retry(
       { attempts: ATTEMPTS },
       () => this.admitted(request),
@@ -129,22 +129,22 @@ export class Forge {
   }
 
   /** Repeats a request after a rate limit. */
-  private async admitted<T>(request: Request<T>): Promise<Answer<T>> {
+  private async admitted<T>(request: ForgeApiRequest<T>): Promise<ForgeResponse<T>> {
     let total = 0;
     return poll({ attempts: MAX_RATE_LIMITS + 1 }, () =>
-      send(request, this.options.token).catch((error: unknown) => {
-        if (!(error instanceof ForgeError) || error.failure.kind !== "limited") throw error;
+      sendForgeRequest(request, this.options.token).catch((error: unknown) => {
+        if (!(error instanceof ForgeApiError) || error.failure.kind !== "limited") throw error;
         const { seconds } = error.failure;
         total += seconds;
         if (total > MAX_LIMITED_SECONDS) throw error;
-        return new NotYet(error, () => this.wait(seconds, error.message));
+        return new PollAgain(error, () => this.wait(seconds, error.message));
       }),
     );
   }
 }
 
-const isUncertain = (error: unknown): error is ForgeError =>
-  error instanceof ForgeError && error.failure.kind === "uncertain";
+const isUncertain = (error: unknown): error is ForgeApiError =>
+  error instanceof ForgeApiError && error.failure.kind === "uncertain";
 
 function withQuery(url: string, more: Record<string, string>): string {
   const full = new URL(url);

@@ -2,8 +2,8 @@
 import { z } from "zod";
 import type { Forge } from "./api";
 import { readMarker } from "./marker";
-import type { Marker } from "./marker";
-import { isRefusal } from "./request";
+import type { CommentMarker } from "./marker";
+import { isForgeRefusal } from "./request";
 
 const commentSchema = z.object({
   id: z.number(),
@@ -12,25 +12,25 @@ const commentSchema = z.object({
 });
 type Comment = z.infer<typeof commentSchema>;
 
-export interface Found {
+export interface PullRequestComment {
   id: number;
-  marker: Marker;
+  marker: CommentMarker;
 }
 
 /** The newest comment about this stack by our own account. */
-export async function findComment(
+export async function findStackComment(
   forge: Forge,
   pullRequest: number,
   stack: string,
   key: string | undefined,
-  kind: Marker["kind"] = "preview",
-): Promise<Found | undefined> {
+  kind: CommentMarker["kind"] = "preview",
+): Promise<PullRequestComment | undefined> {
   const account = await forge.account();
   const path = forge.inRepository(`/issues/${pullRequest}/comments`);
   const comments = await forge.list<Comment>(path, commentSchema);
   return comments
     .filter(({ user }) => user?.login === account)
-    .flatMap(({ id, body }): Found[] => {
+    .flatMap(({ id, body }): PullRequestComment[] => {
       const marker = readMarker(body ?? "", key);
       return marker?.kind === kind && marker.stack === stack ? [{ id, marker }] : [];
     })
@@ -39,15 +39,16 @@ export async function findComment(
 }
 
 /** Updates our comment about this stack on the pull request, or creates one. */
-export async function writeComment(
+export async function upsertStackComment(
   forge: Forge,
   pullRequest: number,
   stack: string,
   body: string,
   key: string | undefined,
-  kind: Marker["kind"] = "preview",
+  kind: CommentMarker["kind"] = "preview",
 ): Promise<"updated" | "created"> {
-  const find = (): Promise<Found | undefined> => findComment(forge, pullRequest, stack, key, kind);
+  const find = (): Promise<PullRequestComment | undefined> =>
+    findStackComment(forge, pullRequest, stack, key, kind);
   const found = await find();
   if (found === undefined) {
     const path = forge.inRepository(`/issues/${pullRequest}/comments`);
@@ -68,7 +69,7 @@ const pullSchema = z.object({
  * The merged pull request that introduced a commit. GitHub lists all pull requests with the commit.
  * Gitea and Forgejo return one.
  */
-export async function pullRequestOf(forge: Forge, commit: string): Promise<number | undefined> {
+export async function mergedPullRequest(forge: Forge, commit: string): Promise<number | undefined> {
   const path = forge.inRepository(`/commits/${encodeURIComponent(commit)}`);
   const listed = await forge.list(`${path}/pulls`, pullSchema).catch(ignoreNotFound);
   const pulls =
@@ -79,5 +80,5 @@ export async function pullRequestOf(forge: Forge, commit: string): Promise<numbe
 }
 
 function ignoreNotFound(error: unknown): undefined {
-  if (!isRefusal(error, 404)) throw error;
+  if (!isForgeRefusal(error, 404)) throw error;
 }

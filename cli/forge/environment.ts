@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { z } from "zod";
 import { readJson } from "../../base/files";
-import { refuse } from "../errors";
+import { failUsage } from "../errors";
 import type { Terminal } from "../terminal";
 import { Forge } from "./api";
 
@@ -10,7 +10,7 @@ const eventSchema = z.object({
   pull_request: z.object({ number: z.number(), head: z.object({ sha: z.string() }) }).optional(),
 });
 
-export interface Workflow {
+export interface CiWorkflowRun {
   /** For a pull request, the head of its branch, not the merge that is checked out. */
   commit: string;
   jobUrl: string;
@@ -22,7 +22,7 @@ export interface Workflow {
 const setting = (env: NodeJS.ProcessEnv, name: string): string => env[name] ?? "";
 
 /** Reads the commit and the pull request of this job. Outside a workflow, the fields are empty. */
-export function workflowOf(env: NodeJS.ProcessEnv): Workflow {
+export function readCiWorkflowRun(env: NodeJS.ProcessEnv): CiWorkflowRun {
   const pull = eventSchema.safeParse(readJson(setting(env, "GITHUB_EVENT_PATH"))).data
     ?.pull_request;
   return {
@@ -37,7 +37,7 @@ export function workflowOf(env: NodeJS.ProcessEnv): Workflow {
  * The branch of a repeated run, which checks out its old commit again. Some runners of Gitea do not
  * set the number of the attempt. Their runs count as first runs.
  */
-export function repeatedPush(
+export function pushOfRepeatedCiRun(
   env: NodeJS.ProcessEnv,
 ): { branch: string; commit: string } | undefined {
   const [, branch] = /^refs\/heads\/(.+)$/.exec(setting(env, "GITHUB_REF")) ?? [];
@@ -62,23 +62,23 @@ const isGitea = (env: NodeJS.ProcessEnv): boolean =>
   setting(env, "GITEA_ACTIONS") === "true" || setting(env, "FORGEJO_ACTIONS") === "true";
 
 /** The number of this run of Gitea or Forgejo Actions. Throws elsewhere. */
-export function giteaRun(env: NodeJS.ProcessEnv): number {
+export function giteaRunNumber(env: NodeJS.ProcessEnv): number {
   const number = setting(env, "GITHUB_RUN_NUMBER");
   if (isGitea(env) && /^\d+$/.test(number)) return Number(number);
-  return refuse(
+  return failUsage(
     "this is not a job of Gitea or Forgejo Actions",
     "On GitHub, give the workflows the same `concurrency` group instead.",
   );
 }
 
 /** The API of the forge, with the workflow's token. `account`: whose comments are read. */
-export function forgeOf(
+export function openForge(
   env: NodeJS.ProcessEnv,
   account: string | undefined,
   terminal: Pick<Terminal, "note">,
 ): Forge {
   const required = (name: string, how: string): string =>
-    setting(env, name) || refuse(`${name} is not set`, how);
+    setting(env, name) || failUsage(`${name} is not set`, how);
   return new Forge({
     apiUrl: required("GITHUB_API_URL", "Workflows set it. Elsewhere: https://api.github.com"),
     repository: required("GITHUB_REPOSITORY", "Workflows set it. Elsewhere: OWNER/NAME"),

@@ -16,7 +16,7 @@ const taskSchema = z.object({
 type Task = z.infer<typeof taskSchema>;
 const pageSchema = z.object({ workflow_runs: z.array(taskSchema).nullable() });
 
-export interface Job {
+export interface ForgeJob {
   /** A job that has started later has a greater id. */
   id: number;
   /** The number of its run in the repository. */
@@ -29,7 +29,7 @@ export interface Job {
 const MAX_JOB_MS = 24 * 3600 * 1000;
 
 /** The jobs that run now, the newest first. */
-export async function runningJobs(forge: Forge): Promise<Job[]> {
+export async function listRunningCiJobs(forge: Forge): Promise<ForgeJob[]> {
   const tasks: Task[] = [];
   for (let page = 1; spanMs(tasks) < MAX_JOB_MS; page += 1) {
     const path = forge.inRepository(`/actions/tasks?limit=50&page=${page}`);

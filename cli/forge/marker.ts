@@ -4,7 +4,7 @@
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { z } from "zod";
-import { parseAs } from "../../contract/json";
+import { fromJson } from "../../contract/json";
 
 const START = "<!-- pulumi-microvm ";
 const END = " -->";
@@ -20,7 +20,7 @@ const facts = z.object({
   /** Empty if there are no changes, or too many for a comment. */
   entries: z.record(z.string(), z.string()),
 });
-export type MarkerFacts = Omit<z.infer<typeof facts>, "version">;
+export type CommentMarkerFields = Omit<z.infer<typeof facts>, "version">;
 const schema = facts.extend({ signature: z.string() });
 
 /** More entries do not fit a comment. */
@@ -30,7 +30,7 @@ const MAX_ENTRIES = 500;
  * Writes the marker as an HTML comment. If there are too many entries, it leaves out all, because
  * some of them would look like the whole plan.
  */
-export function marker(of: MarkerFacts, key: string | undefined): string {
+export function formatCommentMarker(of: CommentMarkerFields, key: string | undefined): string {
   const entries = Object.keys(of.entries).length > MAX_ENTRIES ? {} : of.entries;
   const body = { version: 1 as const, ...of, entries };
   const text = JSON.stringify({ ...body, signature: signatureOf(body, key) });
@@ -41,16 +41,16 @@ export function marker(of: MarkerFacts, key: string | undefined): string {
 
 const hex = (character: string): string => character.charCodeAt(0).toString(16).padStart(4, "0");
 
-export interface Marker extends MarkerFacts {
+export interface CommentMarker extends CommentMarkerFields {
   /** Whether the comment was signed with this key. Always true if there is no key. */
   isSigned: boolean;
 }
 
 /** The marker in the first line of a text. Undefined if there is none that this version knows. */
-export function readMarker(text: string, key: string | undefined): Marker | undefined {
+export function readMarker(text: string, key: string | undefined): CommentMarker | undefined {
   const [line = ""] = text.split(/\r?\n/, 1);
   if (!line.startsWith(START) || !line.endsWith(END)) return undefined;
-  const parsed = parseAs(schema, line.slice(START.length, -END.length));
+  const parsed = fromJson(schema, line.slice(START.length, -END.length));
   if (parsed === undefined) return undefined;
   const { kind, stack, commit, hash, entries, signature } = parsed;
   const isSigned = key === undefined || isEqual(signature, signatureOf(parsed, key));

@@ -1,9 +1,9 @@
-/** One request to the forge. Its result is an answer of the expected shape, or a ForgeError. */
+/** One request to the forge. Its result is an answer of the expected shape, or a ForgeApiError. */
 import { z } from "zod";
 import { parseJson } from "../../contract/json";
-import { CliError, EXIT, messageOf } from "../errors";
+import { CliError, EXIT, errorText } from "../errors";
 
-export type Failure =
+export type ForgeRequestFailure =
   /** The forge has not carried out the request, and would refuse it again. */
   | { kind: "refused"; status: number }
   /** The forge has not carried out the request, and accepts it later. */
@@ -11,9 +11,9 @@ export type Failure =
   /** The forge may have carried out the request. */
   | { kind: "uncertain" };
 
-export class ForgeError extends CliError {
+export class ForgeApiError extends CliError {
   constructor(
-    readonly failure: Failure,
+    readonly failure: ForgeRequestFailure,
     what: string,
     remedy?: string,
   ) {
@@ -22,12 +22,12 @@ export class ForgeError extends CliError {
 }
 
 /** Whether the forge has refused a request with one of these statuses. */
-export const isRefusal = (error: unknown, ...statuses: number[]): boolean =>
-  error instanceof ForgeError &&
+export const isForgeRefusal = (error: unknown, ...statuses: number[]): boolean =>
+  error instanceof ForgeApiError &&
   error.failure.kind === "refused" &&
   statuses.includes(error.failure.status);
 
-export interface Request<T> {
+export interface ForgeApiRequest<T> {
   method: "GET" | "POST" | "PATCH";
   url: string;
   body?: object;
@@ -35,37 +35,40 @@ export interface Request<T> {
   schema: z.ZodType<T>;
 }
 
-export interface Answer<T> {
+export interface ForgeResponse<T> {
   body: T;
   /** The URL of the next page. */
   next: string | undefined;
 }
 
 const TIMEOUT_MS = 30_000;
-const UNCERTAIN: Failure = { kind: "uncertain" };
+const UNCERTAIN: ForgeRequestFailure = { kind: "uncertain" };
 
-/** Sends the request once, and parses the answer. Throws a ForgeError. */
-export async function send<T>(request: Request<T>, token: string): Promise<Answer<T>> {
+/** Sends the request once, and parses the answer. Throws a ForgeApiError. */
+export async function sendForgeRequest<T>(
+  request: ForgeApiRequest<T>,
+  token: string,
+): Promise<ForgeResponse<T>> {
   const { pathname, origin } = new URL(request.url);
   const what = `${request.method} ${pathname}`;
   const response = await start(request, token).catch((error: unknown) => {
     const text = `${what}: no answer from ${origin}: ${causeOf(error)}`;
-    throw new ForgeError(UNCERTAIN, text, NO_ANSWER);
+    throw new ForgeApiError(UNCERTAIN, text, NO_ANSWER);
   });
   const answered = `${what}: ${response.status}`;
   if (!response.ok) throw errorOf(answered, response, await response.text().catch(() => ""));
   const text = await response.text().catch((error: unknown) => {
     const cut = `${answered}: the answer is incomplete: ${causeOf(error)}`;
-    throw new ForgeError(UNCERTAIN, cut, TRY_AGAIN);
+    throw new ForgeApiError(UNCERTAIN, cut, TRY_AGAIN);
   });
   const parsed = request.schema.safeParse(parseJson(text));
   if (parsed.success) return { body: parsed.data, next: nextPage(response.headers.get("link")) };
   const [type] = (response.headers.get("content-type") ?? "no type").split(";");
   const other = `${answered}: the answer (${type}) is not that of the API`;
-  throw new ForgeError(UNCERTAIN, other, NOT_THE_API);
+  throw new ForgeApiError(UNCERTAIN, other, NOT_THE_API);
 }
 
-function start({ method, url, body }: Request<unknown>, token: string): Promise<Response> {
+function start({ method, url, body }: ForgeApiRequest<unknown>, token: string): Promise<Response> {
   return fetch(url, {
     method,
     headers: {
@@ -81,7 +84,7 @@ function start({ method, url, body }: Request<unknown>, token: string): Promise<
   });
 }
 
-function errorOf(answered: string, response: Response, text: string): ForgeError {
+function errorOf(answered: string, response: Response, text: string): ForgeApiError {
   const { status } = response;
   const message = z.object({ message: z.string() }).safeParse(parseJson(text)).data?.message ?? "";
   const what = message === "" ? answered : `${answered}: ${message}`;
@@ -89,11 +92,11 @@ function errorOf(answered: string, response: Response, text: string): ForgeError
   if (seconds !== undefined) {
     const minutes = Math.ceil(seconds / 60);
     const remedy = `The forge limits the rate of requests. Try again in ${minutes} min.`;
-    return new ForgeError({ kind: "limited", seconds }, what, remedy);
+    return new ForgeApiError({ kind: "limited", seconds }, what, remedy);
   }
-  if (status >= 500) return new ForgeError(UNCERTAIN, what, TRY_AGAIN);
+  if (status >= 500) return new ForgeApiError(UNCERTAIN, what, TRY_AGAIN);
   const remedy = status < 400 ? NOT_THE_API : REMEDY[status];
-  return new ForgeError({ kind: "refused", status }, what, remedy);
+  return new ForgeApiError({ kind: "refused", status }, what, remedy);
 }
 
 const TRY_AGAIN = "Try again later.";
@@ -117,7 +120,7 @@ const REMEDY: Readonly<Record<number, string>> = {
 
 function causeOf(error: unknown): string {
   const cause = error instanceof Error ? error.cause : undefined;
-  return cause instanceof Error ? cause.message : messageOf(error);
+  return cause instanceof Error ? cause.message : errorText(error);
 }
 
 /** `<URL>; rel="next", ...` (RFC 8288). */

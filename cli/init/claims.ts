@@ -1,52 +1,52 @@
 /** What other stacks claim on a host: by its records, and by the sites of this repository. Pure. */
 import { z } from "zod";
 import { shownPath } from "../../base/project";
-import { wantsOf } from "../../components/vmInputs";
-import { stackOfCopy } from "../../contract/copies";
+import { vmHostWants } from "../../components/vmInputs";
+import { copyStackName } from "../../contract/copies";
 import type { FaultAndRemedy } from "../../contract/faults";
-import { vmWants } from "../../contract/resources/vm";
-import { prefixOf, stackPrefix } from "../../base/urn";
-import { parseRecord, refuseNewer } from "../../base/record";
+import { vmReservationSchema } from "../../contract/resources/vm";
+import { urnPrefixForStack, urnStackPrefix } from "../../base/urn";
+import { parseRecord, refuseNewerRecord } from "../../base/record";
 import { BYTES_PER_MIB } from "../../contract/sizes";
 import { describeStack } from "../../provider/operations";
-import { routerIdOf } from "../../site/cluster/virtualIp";
+import { vrrpRouterId } from "../../site/cluster/virtualIp";
 import { numbersUpTo } from "../../site/vm/count";
-import { CliError, EXIT, refuse } from "../errors";
-import type { Claims, Facts } from "./facts";
-import type { Host } from "./hosts";
-import { addressesIn } from "./nat";
-import { entriesOf } from "./otherSites";
+import { CliError, EXIT, failUsage } from "../errors";
+import type { OtherStackClaims, Survey } from "./facts";
+import type { NewHost } from "./hosts";
+import { ipv4sInText } from "./nat";
+import { entriesWithHostKey } from "./otherSites";
 import { shellWord } from "./quote";
-import type { Request } from "./request";
+import type { InitArgs } from "./request";
 import type { Hop } from "./ssh";
 
-type Repository = Pick<Request, "project" | "shortStack" | "otherSites"> &
-  Partial<Pick<Request, "copies">>;
+type Repository = Pick<InitArgs, "project" | "shortStack" | "otherSites"> &
+  Partial<Pick<InitArgs, "copies">>;
 
 /** An exclusive claim has none of these. */
 const hostClaim = z.object({
-  wants: z.array(vmWants).default([]),
-  leaving: z.array(vmWants).default([]),
+  wants: z.array(vmReservationSchema).default([]),
+  leaving: z.array(vmReservationSchema).default([]),
   cluster: z.string().optional(),
   serviceAddresses: z.array(z.string()).default([]),
   virtualIp: z.string().optional(),
 });
 
 /** Collects what other stacks use on a host. Throws if a record or a site cannot be read. */
-export function claimsOn(hop: Hop, facts: Facts, repository: Repository): Claims {
+export function readHostClaims(hop: Hop, facts: Survey, repository: Repository): OtherStackClaims {
   const { project, shortStack, otherSites, copies = 0 } = repository;
   requireReadable(hop, facts, repository);
-  const ownCopies = numbersUpTo(copies).map((number) => stackOfCopy({ of: shortStack, number }));
-  const own = [shortStack, ...ownCopies].map((stack) => prefixOf({ project, stack }));
-  const sites = entriesOf(otherSites, hop.hostKey).map((site) => ({
+  const ownCopies = numbersUpTo(copies).map((number) => copyStackName({ of: shortStack, number }));
+  const own = [shortStack, ...ownCopies].map((stack) => urnPrefixForStack({ project, stack }));
+  const sites = entriesWithHostKey(otherSites, hop.hostKey).map((site) => ({
     ...site,
-    urn: prefixOf({ project, stack: site.stack }),
-    vms: site.model.vms.filter(({ hypervisor }) => hypervisor === site.entry.name).map(wantsOf),
+    urn: urnPrefixForStack({ project, stack: site.stack }),
+    vms: site.model.vms.filter(({ hypervisor }) => hypervisor === site.entry.name).map(vmHostWants),
   }));
   const records = [...facts.records].flatMap(([key, text]) => {
     const [kind, name = ""] = key.split("/");
     const record = parseRecord(text);
-    return record && !own.includes(stackPrefix(record.urn))
+    return record && !own.includes(urnStackPrefix(record.urn))
       ? [{ ...record, kind, name, text }]
       : [];
   });
@@ -67,7 +67,7 @@ export function claimsOn(hop: Hop, facts: Facts, repository: Repository): Claims
     exclusive: stacksOf(exclusive),
     isManaged: recordsOf("systems").length > 0 || sites.some(({ entry }) => entry.system),
     names: [...vms, ...recordsOf("vms", "closures", "shares")].map(({ name }) => name),
-    addresses: addressesIn(
+    addresses: ipv4sInText(
       JSON.stringify([vms, recordsOf("vms"), shared.map(({ addresses }) => addresses)]),
     ),
     clusters: [
@@ -75,7 +75,7 @@ export function claimsOn(hop: Hop, facts: Facts, repository: Repository): Claims
       ...[...recordsOf("clusters"), ...clusters].map(({ name }) => name),
     ],
     routerIds: clusters.flatMap(({ virtualIp, virtualRouterId }) =>
-      virtualIp === undefined ? [] : (virtualRouterId ?? routerIdOf(virtualIp.address)),
+      virtualIp === undefined ? [] : (virtualRouterId ?? vrrpRouterId(virtualIp.address)),
     ),
     networks: sites.flatMap(({ entry }) => entry.networks ?? []),
     memoryMiB: largest(vms.map(({ name, memoryMiB }) => [name, memoryMiB])),
@@ -96,10 +96,10 @@ const stacksOf = (all: readonly { urn: string }[]): string[] => [
 const largest = (sizes: (readonly [string, number])[]): Map<string, number> =>
   new Map(sizes.sort(([, a], [, b]) => a - b));
 
-function requireReadable({ destination, hostKey }: Hop, facts: Facts, { otherSites }: Repository) {
+function requireReadable({ destination, hostKey }: Hop, facts: Survey, { otherSites }: Repository) {
   for (const [key, text] of facts.records) {
     const what = `${destination}: /var/lib/pulumi-microvm/${key}.json`;
-    refuseNewer(what, text);
+    refuseNewerRecord(what, text);
     if (!key.startsWith("hosts/")) continue;
     if (parseRecord(text) && hostClaim.safeParse(JSON.parse(text)).success) continue;
     const remedy = "Run up in the stack that has written it.";
@@ -107,14 +107,14 @@ function requireReadable({ destination, hostKey }: Hop, facts: Facts, { otherSit
   }
   const faulty = otherSites.find(({ model, text }) => !model && text.includes(hostKey));
   if (faulty === undefined) return;
-  refuse(
+  failUsage(
     `${faulty.path} also uses ${destination}, but has errors, so its VMs are unknown`,
     `Correct them: npx pulumi-microvm validate --site ${shellWord(shownPath(faulty.file))}`,
   );
 }
 
 /** Names the hosts that another stack uses exclusively, with the remedy. Undefined if none. */
-export function notShared(hosts: readonly Host[]): FaultAndRemedy | undefined {
+export function notShared(hosts: readonly NewHost[]): FaultAndRemedy | undefined {
   const owned = hosts.filter(({ facts }) => facts.claims.exclusive.length > 0);
   if (owned.length === 0) return undefined;
   const names = owned.map(({ name }) => name).join(", ");
@@ -126,4 +126,5 @@ export function notShared(hosts: readonly Host[]): FaultAndRemedy | undefined {
 }
 
 /** Whether other stacks use the host. A system of this stack would replace what they need. */
-export const isShared = ({ facts }: Pick<Host, "facts">): boolean => facts.claims.stacks.length > 0;
+export const isUsedByOtherStacks = ({ facts }: Pick<NewHost, "facts">): boolean =>
+  facts.claims.stacks.length > 0;

@@ -1,32 +1,32 @@
 /** Parses the answer of survey.sh. Pure. Every text in it is the host's, and is not trusted. */
 import { z } from "zod";
 import { isIPv4 } from "../../contract/ip";
-import { hostNetwork } from "../../contract/resources/network";
+import { hostNetworkSchema } from "../../contract/resources/network";
 import type { HostNetwork } from "../../contract/resources/network";
-import { parseAs } from "../../contract/json";
+import { fromJson } from "../../contract/json";
 import { BYTES_PER_MIB } from "../../contract/sizes";
 
 /** The lines of each fact. */
-export type Answer = ReadonlyMap<string, readonly string[]>;
+export type SurveyAnswer = ReadonlyMap<string, readonly string[]>;
 
-export interface Address {
+export interface LinkAddress {
   ip: string;
   prefixLength: number;
   /** From DHCP or a router advertisement. */
   isDynamic: boolean;
 }
 
-export interface Link {
+export interface HostLink {
   name: string;
   /** `card`, `wireless`, or the kernel's name of a virtual link: `bridge`, `bond`, `vlan`. */
   kind: string;
   master: string | undefined;
   mtu: number;
   /** The global ones, of IPv4 and IPv6. */
-  addresses: Address[];
+  addresses: LinkAddress[];
 }
 
-export interface Mount {
+export interface HostMount {
   source: string;
   type: string;
   options: string[];
@@ -38,7 +38,7 @@ export type BootLoader =
   | { kind: "grub"; devices: string[]; efi?: { esp: string; isRemovable: boolean } };
 
 /** What other stacks have or want on a host, also for VMs that are stopped or do not exist yet. */
-export interface Claims {
+export interface OtherStackClaims {
   /** As messages name them. */
   stacks: string[];
   /** The stacks without `shared: true`. */
@@ -57,7 +57,7 @@ export interface Claims {
   diskMiB: ReadonlyMap<string, number>;
 }
 
-const NO_CLAIMS: Claims = {
+const NO_CLAIMS: OtherStackClaims = {
   stacks: [],
   exclusive: [],
   isManaged: false,
@@ -70,10 +70,10 @@ const NO_CLAIMS: Claims = {
   diskMiB: new Map(),
 };
 
-export type Facts = ReturnType<typeof parseFacts>;
+export type Survey = ReturnType<typeof parseSurveyFacts>;
 
 /** Groups the lines of a survey by fact. Ignores those without the nonce, such as a greeting. */
-export function parseAnswer(output: string, nonce: string): Answer {
+export function parseSurveyAnswer(output: string, nonce: string): SurveyAnswer {
   const answer = new Map<string, string[]>();
   for (const line of output.split(/\r?\n/)) {
     if (!line.startsWith(`${nonce} `)) continue;
@@ -83,7 +83,7 @@ export function parseAnswer(output: string, nonce: string): Answer {
   return answer;
 }
 
-export function parseFacts(answer: Answer) {
+export function parseSurveyFacts(answer: SurveyAnswer) {
   const lines = (name: string): readonly string[] => answer.get(name) ?? [];
   const first = (name: string): string => lines(name)[0]?.trim() ?? "";
   const memoryMiB = (name: string): number =>
@@ -110,7 +110,7 @@ export function parseFacts(answer: Answer) {
     records: new Map(pairs(lines("records"), /^[^:]*\/(\w+\/[^/:]+)\.json:(.*)/)),
     /** They depend on the stack that asks: claims.ts. */
     claims: NO_CLAIMS,
-    networks: json(z.array(hostNetwork), lines("networks")) ?? [],
+    networks: json(z.array(hostNetworkSchema), lines("networks")) ?? [],
     /** The memory that each VM uses now. */
     residentMiB: sizesOf(lines("resident")),
     /** The space that each sparse image takes now. */
@@ -161,7 +161,7 @@ function zfsCacheMiB(lines: readonly string[]): number {
 }
 
 /** The addresses that a device has answered for. */
-export function parseNeighbours(answer: Answer): string[] | undefined {
+export function parseArpNeighbours(answer: SurveyAnswer): string[] | undefined {
   const neighbours = z.array(z.object({ dst: z.string(), lladdr: z.string().optional() }));
   return json(neighbours, answer.get("neighbours") ?? [])
     ?.filter(({ lladdr }) => lladdr !== undefined)
@@ -185,7 +185,7 @@ const sizesOf = (lines: readonly string[]): ReadonlyMap<string, number> =>
   new Map(pairs(lines, /^(\d+)\s(.+)/).map(([kib, name]) => [name, Number(kib) / 1024]));
 
 const json = <T>(schema: z.ZodType<T>, lines: readonly string[]): T | undefined =>
-  parseAs(schema, lines.join("\n"));
+  fromJson(schema, lines.join("\n"));
 
 /** Only the host itself reaches a loopback address, or the resolver of Tailscale. */
 const servesVms = (ip: string): boolean =>
@@ -218,7 +218,7 @@ const links = z.array(
   }),
 );
 
-function linksOf(lines: readonly string[], wireless: readonly string[]): Link[] {
+function linksOf(lines: readonly string[], wireless: readonly string[]): HostLink[] {
   return (json(links, lines) ?? []).map(({ ifname, link_type, linkinfo, ...link }) => {
     const physical = link_type === "ether" ? "card" : (link_type ?? "none");
     return {
@@ -237,7 +237,7 @@ function linksOf(lines: readonly string[], wireless: readonly string[]): Link[] 
   });
 }
 
-function mountOf(lines: readonly string[]): Mount | undefined {
+function mountOf(lines: readonly string[]): HostMount | undefined {
   const mount = z.object({
     source: z.string(),
     fstype: z.string(),
@@ -276,7 +276,7 @@ function lasting(hardware: string): string {
 }
 
 /** The running system's installer decides: the files of a previous boot loader stay in /boot. */
-function bootLoaderOf(answer: Answer): BootLoader | undefined {
+function bootLoaderOf(answer: SurveyAnswer): BootLoader | undefined {
   const installer = answer.get("installer")?.join("\n");
   if (installer?.includes("install-grub") === true) {
     // As install-grub.pl of NixOS writes it.

@@ -3,28 +3,28 @@ import { isIP } from "node:net";
 import { DOCS } from "../../contract/manual";
 import type { HostNetwork } from "../../contract/resources/network";
 import { CliError, EXIT } from "../errors";
-import type { Facts } from "./facts";
-import { firstFree, formatAddress } from "./lan";
+import type { Survey } from "./facts";
+import { nextFreeName, formatCidr } from "./lan";
 import { isOnWifi } from "./nat";
-import type { Uplink } from "./uplink";
+import type { HostUplink } from "./uplink";
 import { shellWord } from "./quote";
 import type { Hop } from "./ssh";
 
-export interface Host {
+export interface NewHost {
   name: string;
   hop: Hop;
-  facts: Facts;
-  uplink: Uplink;
+  facts: Survey;
+  uplink: HostUplink;
   /** Its named networks, as soon as the site is written. */
   networks?: readonly HostNetwork[] | undefined;
   /** If the site has copies: how many of them share the host. */
   copies?: number | undefined;
 }
 
-export const PLATFORMS = { default: "x86_64-linux", arm: "aarch64-linux" };
+export const NIX_PLATFORMS = { default: "x86_64-linux", arm: "aarch64-linux" };
 
 /** Turns a text into a name that a site accepts. Empty if nothing is left of it. */
-export const validName = (text: string): string =>
+export const toValidName = (text: string): string =>
   text
     .toLowerCase()
     .replace(/[^a-z0-9]+/g, "-")
@@ -33,22 +33,22 @@ export const validName = (text: string): string =>
     .replace(/-$/, "");
 
 /** The host's own name if that is usable, else hv1, hv2 and so on. */
-export function nameOf(hostName: string, taken: readonly string[]): string {
-  const name = validName(hostName.split(".")[0] ?? "");
+export function chooseHostName(hostName: string, taken: readonly string[]): string {
+  const name = toValidName(hostName.split(".")[0] ?? "");
   // The flake takes hypervisors/NAME-hardware.nix for a part of another host.
   const isUsable = !["", "nixos", "localhost", ...taken].includes(name) && !/-hardware$/.test(name);
-  return isUsable ? name : firstFree(taken, (number) => `hv${number}`);
+  return isUsable ? name : nextFreeName(taken, (number) => `hv${number}`);
 }
 
 /** Throws unless the host can be a hypervisor. */
-export function requireHypervisor({ destination }: Hop, facts: Facts): void {
+export function requireUsableHost({ destination }: Hop, facts: Survey): void {
   const refuse = (what: string, remedy: string): never => {
     throw new CliError(`${destination}: ${what}`, EXIT.usage, remedy);
   };
   if (!facts.isNixos) {
     refuse("the host does not run NixOS", "Install NixOS on it: https://nixos.org/download/");
   }
-  if (!Object.values(PLATFORMS).includes(facts.platform)) {
+  if (!Object.values(NIX_PLATFORMS).includes(facts.platform)) {
     refuse(`the platform ${facts.platform} is not supported`, "Use a host with x86_64 or aarch64.");
   }
   if (facts.volumes?.type === "tmpfs") {
@@ -67,7 +67,7 @@ export function requireHypervisor({ destination }: Hop, facts: Facts): void {
 }
 
 /** Throws unless init can write a NixOS system that boots and keeps the present login. */
-export function requireManageable({ name, hop, facts, uplink }: Host): void {
+export function requireManageableHost({ name, hop, facts, uplink }: NewHost): void {
   const refuse = (what: string, remedy = ""): never => {
     throw new CliError(
       `${name}: --manage-system cannot write its system: ${what}`,
@@ -121,8 +121,8 @@ export function requireManageable({ name, hop, facts, uplink }: Host): void {
 }
 
 /** What may need the user's attention, but does not prevent a site. */
-export function warningsOf(
-  { name, hop, facts, uplink }: Host,
+export function hostSetupWarnings(
+  { name, hop, facts, uplink }: NewHost,
   { hasNewVms = true, managesSystem = false } = {},
 ): string[] {
   const { address, link, gateway } = uplink;
@@ -136,7 +136,7 @@ export function warningsOf(
         "virtualization if it is a VM.",
     isMoved &&
       address.isDynamic &&
-      `has ${formatAddress(address)} from DHCP, and keeps it as a static address of the bridge. ` +
+      `has ${formatCidr(address)} from DHCP, and keeps it as a static address of the bridge. ` +
         "Exclude it from the range of the DHCP server.",
     isMoved &&
       address.isDynamic &&
@@ -176,7 +176,7 @@ export function warningsOf(
 }
 
 /** The commands that enable POSIX ACLs. Without them, only its owner can use a shared file. */
-export function zfsCommands({ volumes, store }: Facts): string[] {
+export function zfsAclCommands({ volumes, store }: Survey): string[] {
   const datasets = [store, volumes].flatMap((mount) =>
     mount?.type === "zfs" && !mount.options.includes("posixacl") ? [mount.source] : [],
   );

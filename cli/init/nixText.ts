@@ -1,10 +1,10 @@
 /** The NixOS modules of a host, in both ways of keeping it. Pure. */
 import { z } from "zod";
-import { nixOf } from "../../contract/resources/network";
+import { networkNix } from "../../contract/resources/network";
 import type { BootLoader } from "./facts";
-import { PLATFORMS } from "./hosts";
-import type { Host } from "./hosts";
-import { formatAddress } from "./lan";
+import { NIX_PLATFORMS } from "./hosts";
+import type { NewHost } from "./hosts";
+import { formatCidr } from "./lan";
 import { isOnWifi, staticIPv6 } from "./nat";
 import type { GitPin } from "./pin";
 import { nixList, nixString } from "./quote";
@@ -24,19 +24,19 @@ function moduleText(comment: string, head: Line[], ...groups: Line[][]): string 
 }
 
 /** The folder with our modules beside the module of a host that cannot fetch them. */
-export const COPY = "pulumi-microvm";
+export const MODULE_COPY_FOLDER = "pulumi-microvm";
 
 /** The pin, if the host can fetch it: Nix needs git, and root has no key for a Git server. */
-export const fetchable = ({ facts }: Host, pin: GitPin | undefined): GitPin | undefined =>
+export const usablePin = ({ facts }: NewHost, pin: GitPin | undefined): GitPin | undefined =>
   facts.hasGit && pin?.url.startsWith("https://") === true ? pin : undefined;
 
 /**
  * The module that a host's own configuration imports. Its sources are pinned, so it works with and
  * without a flake. `microvm`: a Nix expression for the source of microvm.nix.
  */
-export function hostLines(host: Host, microvm: string, pin: GitPin | undefined): string {
+export function hostLines(host: NewHost, microvm: string, pin: GitPin | undefined): string {
   const { name, facts, uplink } = host;
-  const ours = fetchable(host, pin);
+  const ours = usablePin(host, pin);
   const hasOwnBridge = uplink.link.kind === "bridge" && !facts.hasOurBridge;
   const keepsResolver = isOnWifi(host) && !facts.hasResolved;
   return moduleText(
@@ -46,7 +46,7 @@ export function hostLines(host: Host, microvm: string, pin: GitPin | undefined):
       keepsResolver && "{ lib, ... }:",
       "let",
       `  microvm = ${microvm};`,
-      `  pulumi-microvm = ${ours === undefined ? `./${COPY}` : fetchGit(ours.url, ours.rev)};`,
+      `  pulumi-microvm = ${ours === undefined ? `./${MODULE_COPY_FOLDER}` : fetchGit(ours.url, ours.rev)};`,
       "in",
     ],
     [
@@ -56,7 +56,7 @@ export function hostLines(host: Host, microvm: string, pin: GitPin | undefined):
       "];",
     ],
     uplink.nat !== undefined ? [] : hasOwnBridge ? ownBridge(host) : ourBridge(host),
-    (host.networks ?? []).map(nixOf),
+    (host.networks ?? []).map(networkNix),
     keepsResolver ? WITHOUT_RESOLVED : [],
   );
 }
@@ -66,7 +66,7 @@ const WITHOUT_RESOLVED = [
   "services.resolved.enable = lib.mkOverride 999 false;",
 ];
 
-function ownBridge({ facts, uplink: { bridge } }: Host): Line[] {
+function ownBridge({ facts, uplink: { bridge } }: NewHost): Line[] {
   return [
     "# The host already has a bridge. This connects the VMs to it.",
     "microvm-bridge.enable = false;",
@@ -80,13 +80,13 @@ function ownBridge({ facts, uplink: { bridge } }: Host): Line[] {
   ];
 }
 
-function ourBridge(host: Host): Line[] {
+function ourBridge(host: NewHost): Line[] {
   const { nic, bridge, address } = host.uplink;
   return [
     "# The card becomes a port of a bridge, which takes over its addresses and its default route.",
     `microvm-bridge.name = ${nixString(bridge)};`,
     `microvm-bridge.physicalNic = ${nixString(nic.name)};`,
-    `microvm-bridge.address = ${nixString(formatAddress(address))};`,
+    `microvm-bridge.address = ${nixString(formatCidr(address))};`,
     ...bridgeSettings(host, NOTHING),
   ];
 }
@@ -102,7 +102,7 @@ export interface Inherited {
 const NOTHING: Inherited = { gateway: undefined, nameservers: [], operatorKeys: [] };
 
 /** What the uplink has, apart from the keys of the site. */
-function bridgeSettings(host: Host, inherited: Inherited): Line[] {
+function bridgeSettings(host: NewHost, inherited: Inherited): Line[] {
   if (host.uplink.nat !== undefined) return cardSettings(host);
   const { link, address, bridge, gateway } = host.uplink;
   const { nameservers } = host.facts;
@@ -116,13 +116,13 @@ function bridgeSettings(host: Host, inherited: Inherited): Line[] {
       String(nameservers) !== String(inherited.nameservers) &&
       `microvm-bridge.nameservers = ${nixList(nameservers)};`,
     link.mtu !== 1500 && `microvm-bridge.mtu = ${link.mtu};`,
-    further.length > 0 && `${unit}.address = ${nixList(further.map(formatAddress))};`,
+    further.length > 0 && `${unit}.address = ${nixList(further.map(formatCidr))};`,
     gateway6 !== undefined && `${unit}.gateway = ${nixList([gateway6])};`,
   ];
 }
 
 /** The same for a card that is in no bridge. */
-function cardSettings({ uplink: { link, address }, facts }: Host): Line[] {
+function cardSettings({ uplink: { link, address }, facts }: NewHost): Line[] {
   const unit = `systemd.network.networks.${nixString(`10-${link.name}`)}`;
   const stated = [address, staticIPv6(link, facts).address];
   const further = link.addresses.filter((one) => !stated.includes(one) && !one.isDynamic);
@@ -130,12 +130,12 @@ function cardSettings({ uplink: { link, address }, facts }: Host): Line[] {
   return [
     nameservers.length > 0 && `networking.nameservers = ${nixList(nameservers)};`,
     link.mtu !== 1500 && `${unit}.linkConfig.MTUBytes = "${link.mtu}";`,
-    further.length > 0 && `${unit}.address = ${nixList(further.map(formatAddress))};`,
+    further.length > 0 && `${unit}.address = ${nixList(further.map(formatCidr))};`,
   ];
 }
 
 /** The text of hypervisors/NAME.nix, for a host whose system `up` deploys. */
-export function systemModule(host: Host, inherited: Inherited): string {
+export function managedHostNixModule(host: NewHost, inherited: Inherited): string {
   const { name, facts } = host;
   const { keyMap = "us" } = facts;
   const hasOtherName =
@@ -179,7 +179,7 @@ function bootLines(loader: BootLoader): Line[] {
 }
 
 function loginLines(
-  { hop: { user }, facts: { login } }: Host,
+  { hop: { user }, facts: { login } }: NewHost,
   { operatorKeys }: Inherited,
 ): Line[] {
   // A key that leaves the site must not stay here.
@@ -223,11 +223,13 @@ function loginLines(
 }
 
 /** The module that gives the VMs of ARM hosts that platform. */
-export function platformModule(armHosts: readonly string[]): string {
+export function platformNixModule(armHosts: readonly string[]): string {
   return moduleText(
-    `A VM has the platform of its hypervisor. The default is ${PLATFORMS.default}.`,
+    `A VM has the platform of its hypervisor. The default is ${NIX_PLATFORMS.default}.`,
     ["{ lib, machine, ... }:", "let", `  armHosts = ${nixList(armHosts)};`, "in"],
-    [`nixpkgs.hostPlatform = lib.mkIf (lib.elem machine.hypervisor armHosts) "${PLATFORMS.arm}";`],
+    [
+      `nixpkgs.hostPlatform = lib.mkIf (lib.elem machine.hypervisor armHosts) "${NIX_PLATFORMS.arm}";`,
+    ],
   );
 }
 
@@ -249,7 +251,7 @@ const lockFile = z.object({
 });
 
 /** A Nix expression for the source of microvm.nix that a flake.lock pins. */
-export function microvmSource(lock: string): string | undefined {
+export function microvmNixFetcher(lock: string): string | undefined {
   const { root, nodes } = lockFile.parse(JSON.parse(lock));
   const locked = nodes[String(nodes[root]?.inputs?.["microvm"])]?.locked ?? {};
   const { type, owner = "", repo = "", rev = "", url = "", narHash = "", path = "" } = locked;

@@ -5,15 +5,15 @@ import { join } from "node:path";
 import { outputOf } from "../../base/process";
 import { printable } from "../../base/printable";
 import { operatorKey } from "../../site/parse/scalars";
-import { messageOf, refuse } from "../errors";
+import { errorText, failUsage } from "../errors";
 
 /** The keys in `files`. Without files: those of the agent, or else those in ~/.ssh. */
-export async function operatorKeys(files: readonly string[]): Promise<string[]> {
+export async function findOperatorKeys(files: readonly string[]): Promise<string[]> {
   if (files.length > 0) return distinct(files.flatMap(keysOfFile));
   const inAgent = keysIn(await outputOf("ssh-add", ["-L"], { timeoutMs: 10_000 }).catch(() => ""));
   const keys = inAgent.length > 0 ? inAgent : ownKeys();
   if (keys.length > 0) return distinct(keys);
-  refuse(
+  failUsage(
     "neither the SSH agent nor ~/.ssh has a public key",
     "Pass the key that may log in to the VMs: --operator-key FILE.pub",
   );
@@ -30,12 +30,12 @@ function ownKeys(): string[] {
 
 function keysOfFile(file: string): string[] {
   const refuseFile = (what: string): never =>
-    refuse(`--operator-key ${file}: ${what}`, "Name a .pub file of SSH.");
+    failUsage(`--operator-key ${file}: ${what}`, "Name a .pub file of SSH.");
   let text: string;
   try {
     text = readFileSync(file, "utf8");
   } catch (error) {
-    return refuseFile(messageOf(error));
+    return refuseFile(errorText(error));
   }
   if (text.includes("PRIVATE KEY-----")) refuseFile("this is a private key");
   const faulty = text

@@ -1,14 +1,14 @@
 /** The site files of the repository's other stacks. They may not be up yet. */
 import { readFileSync } from "node:fs";
 import { relative } from "node:path";
-import { stackFiles } from "../../base/stackFiles";
-import { copyOfStack, stackOfCopy } from "../../contract/copies";
-import { hasCopies } from "../../site/load";
+import { siteFilesByStack } from "../../base/stackFiles";
+import { parseCopyStackName, copyStackName } from "../../contract/copies";
+import { hasCopiesKey } from "../../site/load";
 import type { SiteModel } from "../../site/model";
 import { decode } from "../../site/parse/encoding";
-import { modelsIn } from "../../site/stack";
+import { tryLoadSites } from "../../site/stack";
 
-export interface OtherSite {
+export interface OtherSiteFile {
   stack: string;
   file: string;
   /** From the repository. */
@@ -19,29 +19,29 @@ export interface OtherSite {
 }
 
 /** Reads the sites of all stacks but `own`. A site with `copies` has an entry for each copy. */
-export function otherSites(directory: string, own: string): OtherSite[] {
-  const files = [...stackFiles(directory)];
+export function readOtherSites(directory: string, own: string): OtherSiteFile[] {
+  const files = [...siteFilesByStack(directory)];
   // The settings of a copy may name the file of its site too.
   const sites = files.filter(
     ([stack, file]) =>
       !files.some(
-        ([of, same]) => of === copyOfStack(stack)?.of && same === file && hasCopies(file),
+        ([of, same]) => of === parseCopyStackName(stack)?.of && same === file && hasCopiesKey(file),
       ),
   );
   return [...new Map(sites.map(([stack, file]) => [file, stack]))]
     .filter(([, stack]) => stack !== own)
     .flatMap(([file, stack]) => {
       const site = { file, path: relative(directory, file), text: decode(readFileSync(file)).text };
-      return (modelsIn(file, stack) ?? [undefined]).map((model) => ({
+      return (tryLoadSites(file, stack) ?? [undefined]).map((model) => ({
         ...site,
-        stack: model?.copy === undefined ? stack : stackOfCopy(model.copy),
+        stack: model?.copy === undefined ? stack : copyStackName(model.copy),
         model,
       }));
     });
 }
 
 /** The hypervisor with this host key in each site that has it. */
-export const entriesOf = (sites: readonly OtherSite[], hostKey: string) =>
+export const entriesWithHostKey = (sites: readonly OtherSiteFile[], hostKey: string) =>
   sites.flatMap(({ model, ...site }) => {
     const entry = model?.hypervisors.find(({ endpoint }) => endpoint.hostKey === hostKey);
     return model === undefined || entry === undefined ? [] : [{ ...site, model, entry }];

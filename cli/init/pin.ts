@@ -14,13 +14,13 @@ export interface GitPin {
   rev: string;
 }
 
-export interface File {
+export interface GeneratedFile {
   content: string | Buffer;
   isExecutable?: boolean;
 }
 
 /** By path in the repository. */
-export type Files = Map<string, File>;
+export type RepoFiles = Map<string, GeneratedFile>;
 
 const NAME = "pulumi-microvm";
 
@@ -34,7 +34,7 @@ export function packageRoot(directory = __dirname): string {
 const isInstalled = (root: string): boolean => basename(dirname(root)) === "node_modules";
 
 /** The commit from which npm or npx installed this package. Undefined for other sources. */
-export function gitPinOf(root: string): GitPin | undefined {
+export function installedGitPin(root: string): GitPin | undefined {
   if (!isInstalled(root)) return undefined;
   const project = dirname(dirname(root));
   const lock = z.object({
@@ -44,7 +44,7 @@ export function gitPinOf(root: string): GitPin | undefined {
     .map((file) => lock.safeParse(readJson(join(project, file))).data)
     .map((one) => one?.packages[`node_modules/${basename(root)}`]?.resolved)
     .find((one) => one !== undefined);
-  return parseGitPin(resolved ?? "", dependencyOf(project) ?? "");
+  return parseGitPin(resolved ?? "", ownDependencySpec(project) ?? "");
 }
 
 /** Parses `resolved` of a lock file. `asked`: the dependency, as npm records SSH for forges. */
@@ -63,20 +63,20 @@ export function parseGitPin(resolved: string, asked: string): GitPin | undefined
 }
 
 /** How the package.json of `project` depends on this package. */
-export function dependencyOf(project: string): string | undefined {
+export function ownDependencySpec(project: string): string | undefined {
   const manifest = z.object({ dependencies: z.record(z.string(), z.string()) });
   return manifest.safeParse(readJson(join(project, "package.json"))).data?.dependencies[NAME];
 }
 
 /** The files of a directory, by their paths below it. */
-export function filesBelow(directory: string, below = ""): Files {
-  const files: Files = new Map();
+export function readFilesBelow(directory: string, below = ""): RepoFiles {
+  const files: RepoFiles = new Map();
   for (const name of readdirSync(join(directory, below)).sort()) {
     if (name === "node_modules") continue;
     const path = join(below, name);
     const status = statSync(join(directory, path));
     if (status.isDirectory()) {
-      for (const [inner, file] of filesBelow(directory, path)) files.set(inner, file);
+      for (const [inner, file] of readFilesBelow(directory, path)) files.set(inner, file);
       continue;
     }
     files.set(path, {
@@ -88,16 +88,16 @@ export function filesBelow(directory: string, below = ""): Files {
 }
 
 /** What Nix reads of this package. */
-export function flakeFiles(root: string): Files {
+export function ownFlakeFiles(root: string): RepoFiles {
   return new Map([
     ["flake.nix", { content: readFileSync(join(root, "flake.nix")) }],
-    ...filesBelow(root, "nixos"),
-    ...filesBelow(root, "provider/scripts"),
+    ...readFilesBelow(root, "nixos"),
+    ...readFilesBelow(root, "provider/scripts"),
   ]);
 }
 
 /** Packs this package. `npm pack` would build an installed one again, which lacks its sources. */
-export async function tarballOf(root: string, scratch: string): Promise<Buffer> {
+export async function packSelf(root: string, scratch: string): Promise<Buffer> {
   if (!isInstalled(root)) {
     const options = ["--ignore-scripts", "--silent", "--pack-destination", scratch];
     const name = (await outputOf("npm", ["pack", ...options], { cwd: root }))
@@ -107,7 +107,7 @@ export async function tarballOf(root: string, scratch: string): Promise<Buffer> 
     return readFileSync(join(scratch, name ?? ""));
   }
   const archive = pack();
-  for (const [path, { content, isExecutable = false }] of filesBelow(root)) {
+  for (const [path, { content, isExecutable = false }] of readFilesBelow(root)) {
     const mode = isExecutable ? 0o755 : 0o644;
     archive.entry({ name: `package/${path}`, mode, mtime: new Date(0) }, content);
   }

@@ -3,63 +3,67 @@ import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { findProgram } from "../../base/programs";
 import { DOCS } from "../../contract/manual";
-import { isThisMachine } from "../../site/hypervisor/thisMachine";
+import { isLocalEndpoint } from "../../site/hypervisor/thisMachine";
 import { parseSiteWithWarnings } from "../../site/load";
 import type { SiteModel } from "../../site/model";
 import { SiteError } from "../../site/parse/issues";
-import { nixOf } from "../../contract/resources/network";
-import { refuse } from "../errors";
-import { agrees } from "../question";
-import { isShared, notShared } from "./claims";
-import { addressesOf } from "./copies";
-import { freeAddresses, lanOf } from "./freeAddresses";
-import { PLATFORMS, warningsOf } from "./hosts";
-import type { Host } from "./hosts";
-import { addressesIn, networksOf } from "./nat";
-import { fetchable } from "./nixText";
-import { entriesOf } from "./otherSites";
-import type { Files } from "./pin";
-import { addressesNeeded, cluster, oneEach, propose, tooSmall } from "./proposal";
-import type { Kind, Proposal, Vm } from "./proposal";
+import { networkNix } from "../../contract/resources/network";
+import { failUsage } from "../errors";
+import { askYesNo } from "../question";
+import { isUsedByOtherStacks, notShared } from "./claims";
+import { siteIPv4s } from "./copies";
+import { findFreeAddresses, lanOfHosts } from "./freeAddresses";
+import { NIX_PLATFORMS, hostSetupWarnings } from "./hosts";
+import type { NewHost } from "./hosts";
+import { ipv4sInText, knownNetworks } from "./nat";
+import { usablePin } from "./nixText";
+import { entriesWithHostKey } from "./otherSites";
+import type { RepoFiles } from "./pin";
+import { lanAddressesNeeded, cluster, oneEach, buildSiteProposal, tooSmall } from "./proposal";
+import type { ProposedRole, Proposal, Vm } from "./proposal";
 import {
-  PLATFORM_MODULE,
-  VENDORED,
-  linesFile,
+  PLATFORM_NIX_FILE,
+  VENDOR_DIRECTORY,
+  hostModulePath,
   projectFiles,
-  systemFiles,
-  templateOf,
+  managedHostFiles,
+  templateDir,
   vendoredFiles,
-  workflowFiles,
+  ciWorkflowFiles,
 } from "./repository";
-import type { InitFlags, Request } from "./request";
-import { servicesWanted } from "./serviceRange";
-import { extendedSite, forwardsApi, newSite } from "./siteText";
+import type { InitFlags, InitArgs } from "./request";
+import { serviceAddressCount } from "./serviceRange";
+import { extendSiteText, forwardsApiPort, renderNewSite } from "./siteText";
 import type { Choices } from "./siteText";
 
-export interface Plan {
+export interface InitPlan {
   siteText: string;
   model: SiteModel;
   /** Without the site file and the tarball. */
-  files: Files;
+  files: RepoFiles;
   /** Paths that must not exist yet. */
   absent: string[];
   /** Files that take the place of unedited ones of the template. */
-  replacements?: Files;
+  replacements?: RepoFiles;
 }
 
 /** What the user is asked to accept. */
-export interface Draft {
-  plan: Plan;
+export interface InitDraft {
+  plan: InitPlan;
   summary: string;
   /** `kept`: the user's files that stay in place of ours. */
   notesWith(kept: readonly string[]): string[];
 }
 
 /** Proposes a cluster or plain VMs for the hosts. Asks the user if the flags do not decide. */
-export async function chooseVms(hosts: readonly Host[], { flags, site }: Request): Promise<Vm[]> {
+export async function chooseNewVms(
+  hosts: readonly NewHost[],
+  { flags, site }: InitArgs,
+): Promise<Vm[]> {
   if (flags.cluster === false) return oneEach(hosts, "vm");
   if (site !== undefined) {
-    const roleOn = ({ uplink }: Host): Kind => (uplink.nat === undefined ? "worker" : "vm");
+    const roleOn = ({ uplink }: NewHost): ProposedRole =>
+      uplink.nat === undefined ? "worker" : "vm";
     // No member of another host would reach a worker behind NAT.
     if (site.model.cluster !== undefined) {
       return [...new Set(hosts.map(roleOn))].flatMap((kind) =>
@@ -71,20 +75,20 @@ export async function chooseVms(hosts: readonly Host[], { flags, site }: Request
     }
     if (flags.cluster === undefined) return oneEach(hosts, "vm");
     const remedy = `Omit --cluster, or first add a cluster to the site: ${DOCS}/cluster.md.`;
-    refuse("the site has no cluster that the hosts could join", remedy);
+    failUsage("the site has no cluster that the hosts could join", remedy);
   }
   const members = cluster(hosts, flags.storage);
   const needsCluster = flags.cluster === true || flags.gitops === true;
   // Beside another cluster, plain VMs are not what the user expects.
   const isExpected = hosts.some(
-    (host) => isShared(host) && host.facts.claims.clusters.some(Boolean),
+    (host) => isUsedByOtherStacks(host) && host.facts.claims.clusters.some(Boolean),
   );
   if ((needsCluster || isExpected) && members === undefined)
     throw tooSmall(hosts, "controller", "worker");
   if (members === undefined) return oneEach(hosts, "vm");
   const isDecided = needsCluster || flags.yes === true || !process.stdin.isTTY;
   const question = "Run a Kubernetes cluster in the VMs?";
-  const isWanted = isDecided || (await agrees(question, "Pass --cluster or --no-cluster.", true));
+  const isWanted = isDecided || (await askYesNo(question, "Pass --cluster or --no-cluster.", true));
   return isWanted ? members : oneEach(hosts, "vm");
 }
 
@@ -92,7 +96,7 @@ export async function chooseVms(hosts: readonly Host[], { flags, site }: Request
 export const takenAddresses = (
   sites: readonly { text: string; model: SiteModel | undefined }[],
 ): string[] =>
-  sites.flatMap(({ text, model }) => [...addressesIn(text), ...(model ? addressesOf(model) : [])]);
+  sites.flatMap(({ text, model }) => [...ipv4sInText(text), ...(model ? siteIPv4s(model) : [])]);
 
 export const NO_RANGE =
   "Services of the type LoadBalancer get no address, because init found no free private one in " +
@@ -100,28 +104,28 @@ export const NO_RANGE =
   `${DOCS}/networks.md#addresses-for-services.`;
 
 /** Gives the VMs their addresses, and a new cluster in the LAN a range for its Services. */
-export async function place(
-  hosts: readonly Host[],
+export async function assignAddresses(
+  hosts: readonly NewHost[],
   vms: readonly Vm[],
-  { site, range, otherSites, copies: count }: Request,
+  { site, range, otherSites, copies: count }: InitArgs,
 ): Promise<Proposal> {
   const sites = [...(site === undefined ? [] : [site]), ...otherSites];
   const names = sites
     .flatMap(({ model }) => (model ? [...model.hypervisors, ...model.vms] : []))
     .map(({ name }) => name);
   const inLan = hosts.filter(({ uplink }) => uplink.nat === undefined);
-  const lan = lanOf(inLan);
+  const lan = lanOfHosts(inLan);
   const hasServices =
     site === undefined && vms.some(({ kind, host }) => kind === "worker" && inLan.includes(host));
   const wanted = {
-    machines: addressesNeeded(vms),
-    services: hasServices ? servicesWanted(count) : 0,
+    machines: lanAddressesNeeded(vms),
+    services: hasServices ? serviceAddressCount(count) : 0,
   };
   const withStep = async (addressStep: number): Promise<Proposal> => {
     const copies = count === undefined ? undefined : (site?.model.copies ?? { count, addressStep });
     const search = { hosts: inLan, range, taken: takenAddresses(sites), copies };
-    const free = lan && (await freeAddresses(lan, wanted, search));
-    const proposal = propose(hosts, vms, free?.machines ?? [], names, copies);
+    const free = lan && (await findFreeAddresses(lan, wanted, search));
+    const proposal = buildSiteProposal(hosts, vms, free?.machines ?? [], names, copies);
     return { ...proposal, ...(hasServices && free && { services: free.services }) };
   };
   const isNewWithCopies = count !== undefined && site === undefined;
@@ -146,7 +150,7 @@ const MAX_SPREAD = 100;
 const PLATFORM = `${process.arch === "arm64" ? "aarch64" : "x86_64"}-${process.platform}`;
 
 type Destination = Pick<
-  Request,
+  InitArgs,
   | "flags"
   | "directory"
   | "shortStack"
@@ -157,47 +161,51 @@ type Destination = Pick<
   | "pin"
   | "site"
 > &
-  Partial<Pick<Request, "otherSites">>;
+  Partial<Pick<InitArgs, "otherSites">>;
 
-export const choicesOf = ({ manageSystem }: InitFlags): Choices => ({
+export const systemChoicesFrom = ({ manageSystem }: InitFlags): Choices => ({
   managesSystem: manageSystem === true,
   platform: PLATFORM,
 });
 
 /** Plans the files of a new site, or of a site that gets further hosts. */
-export function planOf(
+export function planFromProposal(
   proposal: Proposal,
   request: Destination,
   operatorKeys: readonly string[],
-): Plan {
+): InitPlan {
   const { flags, project, root, site } = request;
-  const choices = choicesOf(flags);
-  const template = readFileSync(join(templateOf(root), "stacks", "prod.yaml"), "utf8");
+  const choices = systemChoicesFrom(flags);
+  const template = readFileSync(join(templateDir(root), "stacks", "prod.yaml"), "utf8");
   const siteText =
     site === undefined
-      ? newSite(proposal, {
+      ? renderNewSite(proposal, {
           ...choices,
           project,
           stack: request.shortStack,
           operatorKeys,
           template,
         })
-      : extendedSite(site, proposal, choices);
-  return planWith(siteText, proposal.hosts, request);
+      : extendSiteText(site, proposal, choices);
+  return planFromSiteText(siteText, proposal.hosts, request);
 }
 
 /** The files for a site text. `hosts`: those that are new in it. */
-export function planWith(siteText: string, hosts: readonly Host[], request: Destination): Plan {
+export function planFromSiteText(
+  siteText: string,
+  hosts: readonly NewHost[],
+  request: Destination,
+): InitPlan {
   const { flags, directory, project, hasProject, root, pin } = request;
-  const choices = choicesOf(flags);
-  const model = modelOf(siteText, request.siteFile);
+  const choices = systemChoicesFrom(flags);
+  const model = parseGeneratedSite(siteText, request.siteFile);
 
   const hasWorkers = model.vms.some(({ role }) => role === "worker");
-  const managed = hosts.filter((host) => choices.managesSystem && !isShared(host));
+  const managed = hosts.filter((host) => choices.managesSystem && !isUsedByOtherStacks(host));
   const kept = hosts.filter((host) => !managed.includes(host) && !host.facts.claims.isManaged);
   const needsVendoring =
-    (!hasProject && pin === undefined) || kept.some((host) => fetchable(host, pin) === undefined);
-  const isVendored = hasProject && existsSync(join(directory, VENDORED));
+    (!hasProject && pin === undefined) || kept.some((host) => usablePin(host, pin) === undefined);
+  const isVendored = hasProject && existsSync(join(directory, VENDOR_DIRECTORY));
   // The modules/host.nix of an existing repository may not pass these on.
   const inherited = {
     gateway:
@@ -207,19 +215,19 @@ export function planWith(siteText: string, hosts: readonly Host[], request: Dest
     nameservers: hasProject ? [] : (model.network?.nameservers ?? []),
     operatorKeys: hasProject ? [] : model.operatorKeys,
   };
-  const files: Files = new Map([
+  const files: RepoFiles = new Map([
     ...(hasProject
       ? []
       : projectFiles({ name: project, stack: request.shortStack, hosts, hasWorkers, root, pin })),
     ...newWorkflows(request, model),
     ...(needsVendoring && !isVendored ? vendoredFiles(root) : []),
-    ...systemFiles(managed, inherited),
+    ...managedHostFiles(managed, inherited),
   ]);
   // The lines of a previous host with the same name would give this host that host's address.
   const absent = [
     ...hosts
-      .filter(({ hop }) => entriesOf(request.otherSites ?? [], hop.hostKey).length === 0)
-      .map(({ name }) => linesFile(name)),
+      .filter(({ hop }) => entriesWithHostKey(request.otherSites ?? [], hop.hostKey).length === 0)
+      .map(({ name }) => hostModulePath(name)),
     ...(hasProject ? [] : ["Pulumi.yml"]),
   ];
   return { siteText, model, files, absent };
@@ -229,17 +237,17 @@ export function planWith(siteText: string, hosts: readonly Host[], request: Dest
  * The first lasting site brings its workflows, and the first site with copies brings its own. An
  * existing repository keeps its files, and gets none for a forge that it does not use.
  */
-function newWorkflows(request: Destination, { copies }: SiteModel): Files {
+function newWorkflows(request: Destination, { copies }: SiteModel): RepoFiles {
   const { root, shortStack, directory, hasProject, site, otherSites = [] } = request;
   const hasCopies = copies !== undefined;
   const isFirst = otherSites.every(({ model }) => (model?.copies !== undefined) !== hasCopies);
   const has = (path: string): boolean => existsSync(join(directory, path));
-  const files = isFirst && site === undefined ? workflowFiles(root, shortStack, hasCopies) : [];
+  const files = isFirst && site === undefined ? ciWorkflowFiles(root, shortStack, hasCopies) : [];
   return new Map(files.filter(([path]) => !hasProject || (has(dirname(path)) && !has(path))));
 }
 
 /** Parses a site that init has rendered. Errors have no lines: the user has not seen the text. */
-export function modelOf(text: string, file: string): SiteModel {
+export function parseGeneratedSite(text: string, file: string): SiteModel {
   try {
     return parseSiteWithWarnings(text, file).model;
   } catch (error) {
@@ -248,7 +256,7 @@ export function modelOf(text: string, file: string): SiteModel {
     const ofSite = error.issues.find(
       ({ path }) => path[0] === "copies" || path[1] === "loadBalancer",
     );
-    refuse(
+    failUsage(
       `the site would be invalid with these hosts: ${issues.join("; ")}`,
       ofSite?.remedy ??
         "Correct that on the host, in your SSH configuration, or in the existing site.",
@@ -258,15 +266,15 @@ export function modelOf(text: string, file: string): SiteModel {
 
 /** What the user must know before init writes. `kept`: the user's files that replace ours. */
 export function notesOf(
-  hosts: readonly Host[],
-  request: Request,
-  { model, files }: Plan,
+  hosts: readonly NewHost[],
+  request: InitArgs,
+  { model, files }: InitPlan,
   kept: readonly string[],
 ): string[] {
   const { flags, directory, root, site, hasProject } = request;
   const flake = readFileSync(
     join(
-      hasProject && existsSync(join(directory, "flake.nix")) ? directory : templateOf(root),
+      hasProject && existsSync(join(directory, "flake.nix")) ? directory : templateDir(root),
       "flake.nix",
     ),
     "utf8",
@@ -286,16 +294,16 @@ export function notesOf(
     model.hypervisors.some((one) => one.name === name && one.system !== undefined);
   const notes = [
     ...hosts.flatMap((host) =>
-      warningsOf(host, { hasNewVms, managesSystem: isManaged(host.name) }),
+      hostSetupWarnings(host, { hasNewVms, managesSystem: isManaged(host.name) }),
     ),
     notShared(hosts)?.remedy,
-    ...hosts.filter(isShared).flatMap((host) => sharingNotes(host, model, flags)),
+    ...hosts.filter(isUsedByOtherStacks).flatMap((host) => sharingNotes(host, model, flags)),
     ...hosts.map((host) => tunnelNote(host, model)),
     ...hosts.flatMap(({ name, facts }) => [
       releaseNote(name, facts.release, release, isManaged(name)),
       hasProject &&
-        facts.platform === PLATFORMS.arm &&
-        `${name} has ARM processors. Give its VMs that platform: in ${PLATFORM_MODULE} if the ` +
+        facts.platform === NIX_PLATFORMS.arm &&
+        `${name} has ARM processors. Give its VMs that platform: in ${PLATFORM_NIX_FILE} if the ` +
           `repository has it, else as ${DOCS}/nixos.md describes.`,
     ]),
     site === undefined &&
@@ -314,10 +322,10 @@ export function notesOf(
   return notes.filter((note) => typeof note === "string");
 }
 
-function sharingNotes({ name, facts }: Host, model: SiteModel, flags: InitFlags) {
+function sharingNotes({ name, facts }: NewHost, model: SiteModel, flags: InitFlags) {
   const { stacks, isManaged } = facts.claims;
   const missing = (model.hypervisors.find((one) => one.name === name)?.networks ?? []).filter(
-    (wanted) => !networksOf(facts).some((one) => one.name === wanted.name),
+    (wanted) => !knownNetworks(facts).some((one) => one.name === wanted.name),
   );
   return [
     `${name} is shared with ${stacks.join(" and ")}.` +
@@ -325,12 +333,15 @@ function sharingNotes({ name, facts }: Host, model: SiteModel, flags: InitFlags)
     isManaged &&
       !facts.isPrepared &&
       `${name} is no hypervisor yet. First run up in the stack that has its system.`,
-    ...missing.map((one) => `Add this to the configuration of ${name}, and switch: ${nixOf(one)}`),
+    ...missing.map(
+      (one) => `Add this to the configuration of ${name}, and switch: ${networkNix(one)}`,
+    ),
   ];
 }
 
-function tunnelNote(host: Host, { vms }: SiteModel): string | false {
-  if (host.uplink.nat === undefined || forwardsApi(host) || isThisMachine(host.hop)) return false;
+function tunnelNote(host: NewHost, { vms }: SiteModel): string | false {
+  if (host.uplink.nat === undefined || forwardsApiPort(host) || isLocalEndpoint(host.hop))
+    return false;
   const controller = vms.find((vm) => vm.hypervisor === host.name && vm.role === "controller");
   return (
     controller !== undefined &&

@@ -2,30 +2,30 @@
 import { MIB_PER_GIB, formatSize } from "../../contract/sizes";
 import { sum } from "../../contract/collections";
 import { CliError, EXIT } from "../errors";
-import { isShared, notShared } from "./claims";
-import { inAllCopies } from "./copies";
+import { isUsedByOtherStacks, notShared } from "./claims";
+import { addressInEachCopy } from "./copies";
 import type { Copies } from "./copies";
-import type { Facts } from "./facts";
-import type { Host } from "./hosts";
-import { firstFree } from "./lan";
+import type { Survey } from "./facts";
+import type { NewHost } from "./hosts";
+import { nextFreeName } from "./lan";
 import { freeBehind } from "./nat";
 import type { StorageKind } from "./request";
 
-export type Kind = "controller" | "worker" | "vm";
+export type ProposedRole = "controller" | "worker" | "vm";
 
-export interface Size {
+export interface VmSize {
   vcpu: number;
   memoryMiB: number;
   diskMiB: number;
 }
 
-export interface Vm extends Size {
-  kind: Kind;
-  host: Host;
+export interface Vm extends VmSize {
+  kind: ProposedRole;
+  host: NewHost;
 }
 
 export interface Proposal {
-  hosts: readonly Host[];
+  hosts: readonly NewHost[];
   vms: (Vm & { name: string; ip: string })[];
   virtualIp: string | undefined;
   copies?: Copies | undefined;
@@ -36,7 +36,7 @@ export interface Proposal {
 const PREFIX = { controller: "kc", worker: "kw", vm: "vm" };
 
 /** What a worker needs for Ceph. Room for a second stack is not taken from it. */
-export const CEPH_MEMORY_MIB = 6 * MIB_PER_GIB;
+export const CEPH_WORKER_MIB = 6 * MIB_PER_GIB;
 /**
  * What a controller needs in a cluster with Ceph. With the charts of Rook, etcd and the control
  * plane alone use 838 MiB. k0s, NixOS and its root file system need more.
@@ -50,13 +50,13 @@ const SECOND_STACK_MIB = 3 * MIB_PER_GIB;
  * and a worker with one pod 346 MiB. The rest of the worker is for Cilium, Flux and the apps.
  * Volumes start small, because they can grow and never shrink.
  */
-const SIZES: Record<Kind, { least: Size; most: Size }> = {
+const SIZES: Record<ProposedRole, { least: VmSize; most: VmSize }> = {
   controller: { least: size(2, 1, 4), most: size(2, 4, 8) },
   worker: { least: size(1, 1.5, 8), most: size(4, 16, 20) },
   vm: { least: size(1, 0.5, 1), most: size(2, 4, 10) },
 };
 
-function size(vcpu: number, memoryGiB: number, diskGiB: number): Size {
+function size(vcpu: number, memoryGiB: number, diskGiB: number): VmSize {
   return { vcpu, memoryMiB: memoryGiB * MIB_PER_GIB, diskMiB: diskGiB * MIB_PER_GIB };
 }
 
@@ -65,7 +65,7 @@ function size(vcpu: number, memoryGiB: number, diskGiB: number): Size {
  * quarter. It keeps a fifth of the free disk, and at least 5 GiB for the systems of the VMs.
  * The claims of other stacks count in full. `ownImages`: their present space counts as room.
  */
-export function roomOf(facts: Facts, ownImages: readonly string[] = []): Size {
+export function roomOf(facts: Survey, ownImages: readonly string[] = []): VmSize {
   const { processors, memoryMiB, availableMiB, volumes, claims, residentMiB, allocatedMiB } = facts;
   const resident = [...claims.memoryMiB].map(([vm, mib]) =>
     Math.min(mib, residentMiB.get(vm) ?? 0),
@@ -82,7 +82,7 @@ export function roomOf(facts: Facts, ownImages: readonly string[] = []): Size {
 }
 
 /** The room of one copy, or of a site without copies. */
-function shareOf({ facts, copies = 1 }: Host): Size {
+function shareOf({ facts, copies = 1 }: NewHost): VmSize {
   const { vcpu, memoryMiB, diskMiB } = roomOf(facts);
   return {
     vcpu,
@@ -92,9 +92,9 @@ function shareOf({ facts, copies = 1 }: Host): Size {
 }
 
 /** The memory that the first stack on a host leaves for a second one. */
-function spareMiB(host: Host): number {
+function spareMiB(host: NewHost): number {
   const { memoryMiB } = roomOf(host.facts);
-  if (isShared(host) || memoryMiB < 2 * SECOND_STACK_MIB) return 0;
+  if (isUsedByOtherStacks(host) || memoryMiB < 2 * SECOND_STACK_MIB) return 0;
   return Math.max(SECOND_STACK_MIB, memoryMiB / 3) / (host.copies ?? 1);
 }
 
@@ -104,19 +104,19 @@ function roundDown(mib: number, smallStep: number): number {
   return Math.max(0, Math.floor(mib / step) * step);
 }
 
-const fits = (kind: Kind, room: Size): boolean =>
+const fits = (kind: ProposedRole, room: VmSize): boolean =>
   SIZES[kind].least.memoryMiB <= room.memoryMiB && SIZES[kind].least.diskMiB <= room.diskMiB;
 
 /**
  * A VM that takes this share of the room, within the limits of its kind. `allowsCeph`: a worker
  * gets enough for Ceph if the room has it.
  */
-function vmIn(host: Host, kind: Kind, room: Size, allowsCeph: boolean, share = 1): Vm {
+function vmIn(host: NewHost, kind: ProposedRole, room: VmSize, allowsCeph: boolean, share = 1): Vm {
   const { least, most } = SIZES[kind];
   const within = (key: "memoryMiB" | "diskMiB", mib: number, step: number): number =>
     Math.max(least[key], Math.min(most[key], roundDown(mib, step)));
-  const isForCeph = allowsCeph && kind === "worker" && room.memoryMiB >= CEPH_MEMORY_MIB;
-  const forCeph = isForCeph ? CEPH_MEMORY_MIB : 0;
+  const isForCeph = allowsCeph && kind === "worker" && room.memoryMiB >= CEPH_WORKER_MIB;
+  const forCeph = isForCeph ? CEPH_WORKER_MIB : 0;
   const wanted = Math.max(forCeph, (room.memoryMiB - spareMiB(host)) * share);
   const memoryMiB = within("memoryMiB", wanted, MIB_PER_GIB / 2);
   return {
@@ -131,7 +131,7 @@ function vmIn(host: Host, kind: Kind, room: Size, allowsCeph: boolean, share = 1
 }
 
 /** Three controllers if three hosts have room for one, else one. A worker wherever one fits. */
-export function cluster(all: readonly Host[], storage?: StorageKind): Vm[] | undefined {
+export function cluster(all: readonly NewHost[], storage?: StorageKind): Vm[] | undefined {
   // Members must reach each other, and a nat network ends at its host.
   const inLan = all.filter(({ uplink }) => uplink.nat === undefined);
   const hosts = inLan.length > 0 ? inLan : all.slice(0, 1);
@@ -145,10 +145,10 @@ export function cluster(all: readonly Host[], storage?: StorageKind): Vm[] | und
 }
 
 const isLargeWorker = ({ kind, memoryMiB }: Vm): boolean =>
-  kind === "worker" && memoryMiB >= CEPH_MEMORY_MIB;
+  kind === "worker" && memoryMiB >= CEPH_WORKER_MIB;
 
 /** If a worker can be large enough for Ceph, the controllers must be large enough for it too. */
-function members(hosts: readonly Host[], allowsCeph: boolean): Vm[] | undefined {
+function members(hosts: readonly NewHost[], allowsCeph: boolean): Vm[] | undefined {
   const vms = membersWith(hosts, SIZES.controller.least.memoryMiB, true);
   if (vms?.some(isLargeWorker) !== true) return vms;
   return membersWith(hosts, CEPH_CONTROLLER_MIB, allowsCeph);
@@ -156,7 +156,7 @@ function members(hosts: readonly Host[], allowsCeph: boolean): Vm[] | undefined 
 
 /** The controllers and the workers. `leastMiB`: the least memory of a controller. */
 function membersWith(
-  hosts: readonly Host[],
+  hosts: readonly NewHost[],
   leastMiB: number,
   allowsCeph: boolean,
 ): Vm[] | undefined {
@@ -181,7 +181,7 @@ function membersWith(
 }
 
 /** A controller, and a worker if one fits beside it. */
-function controllerOn(host: Host, leastMiB: number, allowsCeph: boolean): Vm[] {
+function controllerOn(host: NewHost, leastMiB: number, allowsCeph: boolean): Vm[] {
   const room = shareOf(host);
   const controllerWith = (share: number): Vm => {
     const vm = vmIn(host, "controller", room, allowsCeph, share);
@@ -197,21 +197,21 @@ function controllerOn(host: Host, leastMiB: number, allowsCeph: boolean): Vm[] {
   return [controller, vmIn(host, "worker", rest, allowsCeph)];
 }
 
-function oneOn(host: Host, kind: Kind, allowsCeph = true): Vm[] {
+function oneOn(host: NewHost, kind: ProposedRole, allowsCeph = true): Vm[] {
   const room = shareOf(host);
   return fits(kind, room) ? [vmIn(host, kind, room, allowsCeph)] : [];
 }
 
 /** One VM on each host that has room for it. */
-export function oneEach(hosts: readonly Host[], kind: Kind): Vm[] {
+export function oneEach(hosts: readonly NewHost[], kind: ProposedRole): Vm[] {
   const vms = hosts.flatMap((host) => oneOn(host, kind));
   if (vms.length === 0) throw tooSmall(hosts, kind);
   return vms;
 }
 
 /** The error for hosts without room for VMs of these kinds. */
-export function tooSmall(hosts: readonly Host[], ...kinds: Kind[]): CliError {
-  const amounts = ({ memoryMiB, diskMiB }: Size): string =>
+export function tooSmall(hosts: readonly NewHost[], ...kinds: ProposedRole[]): CliError {
+  const amounts = ({ memoryMiB, diskMiB }: VmSize): string =>
     `${memoryMiB} MiB of memory and ${diskMiB / MIB_PER_GIB} GiB of disk`;
   const needs = kinds.map(
     (kind) => `a ${kind === "vm" ? "VM" : kind} needs ${amounts(SIZES[kind].least)}`,
@@ -226,7 +226,7 @@ export function tooSmall(hosts: readonly Host[], ...kinds: Kind[]): CliError {
   const remedies = [
     `Free some memory or disk space, or use a larger host${other}.`,
     copies > 1 && "Fewer copies need less.",
-    hosts.some(isShared) &&
+    hosts.some(isUsedByOtherStacks) &&
       "To free memory of another stack, lower `memory` of its VMs, and run up there.",
     notShared(hosts)?.remedy,
   ];
@@ -240,12 +240,12 @@ export function tooSmall(hosts: readonly Host[], ...kinds: Kind[]): CliError {
 const needsVirtualIp = (vms: readonly Vm[]): boolean =>
   vms.filter(({ kind }) => kind === "controller").length > 1;
 
-export const addressesNeeded = (vms: readonly Vm[]): number =>
+export const lanAddressesNeeded = (vms: readonly Vm[]): number =>
   vms.filter(({ host }) => host.uplink.nat === undefined).length + Number(needsVirtualIp(vms));
 
 /** Names the VMs, and gives them the free addresses. `taken`: the names that the site has. */
-export function propose(
-  hosts: readonly Host[],
+export function buildSiteProposal(
+  hosts: readonly NewHost[],
   vms: readonly Vm[],
   free: readonly string[],
   taken: readonly string[],
@@ -261,15 +261,15 @@ export function propose(
   const named = [...vms]
     .sort((a, b) => a.kind.localeCompare(b.kind))
     .map((vm) => {
-      const name = firstFree(names, (number) => `${PREFIX[vm.kind]}${number}`);
+      const name = nextFreeName(names, (number) => `${PREFIX[vm.kind]}${number}`);
       names.push(name);
       const { nat } = vm.host.uplink;
       const ip = nat ? freeBehind(nat, used, copies) : (addresses.shift() ?? "");
-      if (nat) used.push(...inAllCopies(ip, copies));
+      if (nat) used.push(...addressInEachCopy(ip, copies));
       return { ...vm, name, ip };
     });
   return { hosts, vms: named, virtualIp, copies };
 }
 
-export const describeSize = ({ vcpu, memoryMiB, diskMiB }: Size): string =>
+export const describeVmSize = ({ vcpu, memoryMiB, diskMiB }: VmSize): string =>
   `${vcpu} vCPU, ${formatSize(memoryMiB)} memory, ${formatSize(diskMiB)} disk`;

@@ -1,38 +1,38 @@
 /** Logs in to the hosts, reads them, and tells those of the site from new ones. */
-import { fingerprint, keyBlob } from "../../clients/ssh/hostKey";
+import { sshFingerprint, sshKeyBlob } from "../../clients/ssh/hostKey";
 import type { HypervisorModel, SshEndpoint } from "../../site/model";
-import { isHostOf, isIPv4Network } from "../../contract/ip";
+import { isUsableIp, isIPv4Network } from "../../contract/ip";
 import { DOCS } from "../../contract/manual";
-import { CliError, EXIT, refuse } from "../errors";
-import { agrees, answerTo } from "../question";
+import { CliError, EXIT, failUsage } from "../errors";
+import { askYesNo, askInterruptibly } from "../question";
 import type { Terminal } from "../terminal";
-import { claimsOn, isShared } from "./claims";
-import { parseFacts } from "./facts";
-import { nameOf, requireHypervisor, requireManageable } from "./hosts";
-import type { Host } from "./hosts";
-import { seenFromHypervisor } from "./inventory/machines";
-import type { ListedVm } from "./inventory/machines";
-import { connect, formatAddress, parseRange } from "./lan";
+import { readHostClaims, isUsedByOtherStacks } from "./claims";
+import { parseSurveyFacts } from "./facts";
+import { chooseHostName, requireUsableHost, requireManageableHost } from "./hosts";
+import type { NewHost } from "./hosts";
+import { withoutPortForward } from "./inventory/machines";
+import type { InventoryVm } from "./inventory/machines";
+import { assignUplinks, formatCidr, parseIPv4Range } from "./lan";
 import { natUplink } from "./nat";
-import { entriesOf } from "./otherSites";
-import type { Request } from "./request";
-import { resolveHop, survey } from "./ssh";
+import { entriesWithHostKey } from "./otherSites";
+import type { InitArgs } from "./request";
+import { resolveHop, runSurvey } from "./ssh";
 import type { Hop } from "./ssh";
 
-export interface Hosts {
+export interface KnownAndNewHosts {
   /** The site already has them: a previous run has written it. */
-  known: Host[];
-  fresh: Host[];
+  known: NewHost[];
+  fresh: NewHost[];
 }
 
 /** Logs in to each host, checks it, and gives it a name and an uplink. */
-export async function readHosts(
+export async function surveyHosts(
   terminal: Terminal,
   destinations: readonly string[],
-  request: Request,
+  request: InitArgs,
   scratch: string,
-  listed: readonly ListedVm[] = [],
-): Promise<Hosts> {
+  listed: readonly InventoryVm[] = [],
+): Promise<KnownAndNewHosts> {
   const { flags, site, range, otherSites, copies } = request;
   const stated = site?.model.hypervisors ?? [];
   const ofOthers = otherSites.flatMap(({ model }) => model?.hypervisors ?? []);
@@ -49,7 +49,7 @@ export async function readHosts(
   const added = hops.filter((hop) => inSite(hop) === undefined);
   if (site !== undefined && flags.add !== true && added.length > 0) {
     const missing = added.map((hop) => hop.destination).join(", ");
-    refuse(
+    failUsage(
       `${request.siteFile} already exists, without ${missing}`,
       `${listed.length === 0 ? "Pass --add to extend it. " : ""}For another site, use ` +
         "-C DIRECTORY or -s STACK.",
@@ -60,21 +60,21 @@ export async function readHosts(
     Promise.all(
       hops.map(async (hop) => ({
         hop,
-        facts: parseFacts(await survey(hop, { interface: "", ask: "" })),
+        facts: parseSurveyFacts(await runSurvey(hop, { interface: "", ask: "" })),
       })),
     ),
   );
   const names = [...stated, ...(site?.model.vms ?? []), ...listed].map(({ name }) => name);
   const named = answers.map(({ hop, facts }) => {
-    requireHypervisor(hop, facts);
+    requireUsableHost(hop, facts);
     // The files in hosts/ and hypervisors/ serve all stacks, so a name means one machine.
-    const usual = entriesOf(otherSites, hop.hostKey).map(({ entry }) => entry.name);
+    const usual = entriesWithHostKey(otherSites, hop.hostKey).map(({ entry }) => entry.name);
     const name =
       inSite(hop)?.name ??
       usual.find((one) => !names.includes(one)) ??
-      nameOf(facts.hostName, [...names, ...ofOthers.map((one) => one.name)]);
+      chooseHostName(facts.hostName, [...names, ...ofOthers.map((one) => one.name)]);
     names.push(name);
-    return { name, hop, copies, facts: { ...facts, claims: claimsOn(hop, facts, request) } };
+    return { name, hop, copies, facts: { ...facts, claims: readHostClaims(hop, facts, request) } };
   });
   const known = named.flatMap((host) => {
     const entry = inSite(host.hop);
@@ -83,44 +83,44 @@ export async function readHosts(
   const others = named.filter(({ hop }) => added.includes(hop));
   const fresh =
     listed.length === 0
-      ? connect(others, range, site?.text).map((host) => withUsualBridge(host, request))
-      : others.flatMap((host) => connect([host], range ?? lanOfVms(host, listed)));
+      ? assignUplinks(others, range, site?.text).map((host) => withUsualBridge(host, request))
+      : others.flatMap((host) => assignUplinks([host], range ?? lanOfVms(host, listed)));
   if (flags.manageSystem === true) {
-    for (const host of fresh.filter((one) => !isShared(one))) {
+    for (const host of fresh.filter((one) => !isUsedByOtherStacks(one))) {
       host.facts.stateVersion ??= flags.stateVersion;
       if (process.stdin.isTTY && flags.yes !== true)
         host.facts.stateVersion ??= await askStateVersion(host.name);
-      requireManageable(host);
+      requireManageableHost(host);
     }
   }
   return { known, fresh };
 }
 
 /** The bridge that another site states for the same address may not exist yet. */
-function withUsualBridge(host: Host, { otherSites }: Request): Host {
+function withUsualBridge(host: NewHost, { otherSites }: InitArgs): NewHost {
   const { hop, uplink } = host;
-  const usual = entriesOf(otherSites, hop.hostKey).find(
-    ({ entry }) => entry.lacksLan !== true && entry.hostIp === formatAddress(uplink.address),
+  const usual = entriesWithHostKey(otherSites, hop.hostKey).find(
+    ({ entry }) => entry.lacksLan !== true && entry.hostIp === formatCidr(uplink.address),
   );
   if (usual === undefined || uplink.nat !== undefined) return host;
   return { ...host, uplink: { ...uplink, bridge: usual.entry.bridge } };
 }
 
 /** VMs that exist show which LAN of their host is theirs. It may also be a public one. */
-function lanOfVms({ hop, facts }: Omit<Host, "uplink">, listed: readonly ListedVm[]) {
+function lanOfVms({ hop, facts }: Omit<NewHost, "uplink">, listed: readonly InventoryVm[]) {
   const networks = facts.links
     .flatMap(({ addresses }) => addresses)
-    .map(formatAddress)
+    .map(formatCidr)
     .filter(isIPv4Network);
   const ip = listed
     .filter(({ destination }) => destination === hop.destination)
-    .map(seenFromHypervisor)
+    .map(withoutPortForward)
     .map(({ address = "" }) => address)
-    .find((one) => networks.some((network) => isHostOf(network, one)));
-  return ip === undefined ? undefined : parseRange(`${ip}-${ip}`);
+    .find((one) => networks.some((network) => isUsableIp(network, one)));
+  return ip === undefined ? undefined : parseIPv4Range(`${ip}-${ip}`);
 }
 
-function asInSite(host: Omit<Host, "uplink">, entry: HypervisorModel): Host[] {
+function asInSite(host: Omit<NewHost, "uplink">, entry: HypervisorModel): NewHost[] {
   const { hostIp, bridge, lacksLan, networks } = entry;
   if (lacksLan === true || hostIp === "") {
     const uplink = natUplink(host.facts, "");
@@ -129,14 +129,14 @@ function asInSite(host: Omit<Host, "uplink">, entry: HypervisorModel): Host[] {
       : [{ ...host, uplink: { ...uplink, bridge: networks?.[0]?.bridge ?? bridge } }];
   }
   const [ip = ""] = hostIp.split("/");
-  return connect([host], parseRange(`${ip}-${ip}`)).map((one) => ({
+  return assignUplinks([host], parseIPv4Range(`${ip}-${ip}`)).map((one) => ({
     ...one,
     uplink: { ...one.uplink, bridge },
   }));
 }
 
 const keysOf = ({ hostKey, jump }: SshEndpoint): string[] => [
-  fingerprint(keyBlob(hostKey)),
+  sshFingerprint(sshKeyBlob(hostKey)),
   ...(jump === undefined ? [] : keysOf(jump)),
 ];
 
@@ -147,7 +147,7 @@ function requireDistinct(
 ): void {
   const twin = others.find(({ hostKey }) => hostKey === hop.hostKey);
   if (twin !== undefined) {
-    refuse(
+    failUsage(
       `${twin.destination} and ${hop.destination} have the same host key`,
       "Name each host once. If one is a clone of the other, give it new host keys and a " +
         "new /etc/machine-id.",
@@ -171,14 +171,14 @@ function requireDistinct(
 /** A flag can answer this, like each question of init. */
 async function askStateVersion(host: string): Promise<string | undefined> {
   const question = `What is system.stateVersion in the configuration of ${host}? `;
-  return /\d\d\.\d\d/.exec(await answerTo(question, "Pass --state-version."))?.[0];
+  return /\d\d\.\d\d/.exec(await askInterruptibly(question, "Pass --state-version."))?.[0];
 }
 
 /** `trusted`: fingerprints. `--yes` is no answer to this question. */
 function keyConfirmation(trusted: readonly string[]) {
   const accepted = new Set(trusted);
   return async (destination: string, hostKey: string): Promise<void> => {
-    const shown = fingerprint(keyBlob(hostKey));
+    const shown = sshFingerprint(sshKeyBlob(hostKey));
     if (accepted.has(shown)) return;
     const type = /ed25519|ecdsa|rsa/.exec(hostKey)?.[0] ?? "";
     const what = `${destination}: known_hosts lacks its host key ${shown}`;
@@ -186,8 +186,9 @@ function keyConfirmation(trusted: readonly string[]) {
     const compare = `Compare it on the host's console: ssh-keygen -lf ${file}`;
     const remedy = `${compare}\n  If it is the same, pass: --host-key ${shown}`;
     const isTrusted =
-      process.stdin.isTTY && (await agrees(`${what}\n${compare}\nIs it the same?`, remedy, false));
-    if (!isTrusted) refuse(what, remedy);
+      process.stdin.isTTY &&
+      (await askYesNo(`${what}\n${compare}\nIs it the same?`, remedy, false));
+    if (!isTrusted) failUsage(what, remedy);
     accepted.add(shown);
   };
 }

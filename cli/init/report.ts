@@ -2,27 +2,27 @@
 import { basename, dirname, join } from "node:path";
 import { rangeText } from "../../contract/loadBalancer";
 import { DOCS } from "../../contract/manual";
-import { inAllCopies } from "./copies";
+import { addressInEachCopy } from "./copies";
 import type { Copies } from "./copies";
-import { zfsCommands } from "./hosts";
-import type { Host } from "./hosts";
-import { formatAddress } from "./lan";
+import { zfsAclCommands } from "./hosts";
+import type { NewHost } from "./hosts";
+import { formatCidr } from "./lan";
 import { isOnWifi } from "./nat";
-import { fetchable } from "./nixText";
+import { usablePin } from "./nixText";
 import type { GitPin } from "./pin";
-import { describeSize } from "./proposal";
+import { describeVmSize } from "./proposal";
 import type { Proposal } from "./proposal";
 import { shellWord } from "./quote";
-import { VENDORED, linesFile } from "./repository";
-import { forSsh } from "./ssh";
+import { VENDOR_DIRECTORY, hostModulePath } from "./repository";
+import { toSshDestination } from "./ssh";
 
-export const hostLine = ({ name, facts, uplink }: Host): string =>
-  `${name}: ${formatAddress(uplink.address)} on ${uplink.nic.name}, ` +
+export const hostSummaryLine = ({ name, facts, uplink }: NewHost): string =>
+  `${name}: ${formatCidr(uplink.address)} on ${uplink.nic.name}, ` +
   `NixOS ${facts.release ?? "unknown"}, ${facts.platform}, ` +
   `${facts.processors} CPU, ${Math.round(facts.memoryMiB / 1024)}GiB memory`;
 
-export function servicesLine(range: readonly string[], copies: Copies | undefined): string {
-  const all = range.map((ip) => inAllCopies(ip, copies));
+export function serviceRangeLine(range: readonly string[], copies: Copies | undefined): string {
+  const all = range.map((ip) => addressInEachCopy(ip, copies));
   const ofCopies = Array.from({ length: copies?.count ?? 1 }, (_, index) =>
     rangeText(all.flatMap((ips) => ips[index] ?? [])),
   );
@@ -33,8 +33,8 @@ export function proposalText({ hosts, vms, virtualIp, copies, services = [] }: P
   const lines = hosts.flatMap((host) => {
     const own = vms.filter((vm) => vm.host === host);
     return [
-      hostLine(host),
-      ...own.map((vm) => `  ${vm.name}  ${vm.ip}  ${vm.kind.padEnd(10)}  ${describeSize(vm)}`),
+      hostSummaryLine(host),
+      ...own.map((vm) => `  ${vm.name}  ${vm.ip}  ${vm.kind.padEnd(10)}  ${describeVmSize(vm)}`),
       ...(own.length === 0 ? ["  no room for a VM"] : []),
     ];
   });
@@ -43,20 +43,20 @@ export function proposalText({ hosts, vms, virtualIp, copies, services = [] }: P
     ...(virtualIp === undefined ? [] : [`The API's virtual IP: ${virtualIp}`]),
     ...(copies === undefined ? [] : ["Each copy has these VMs, with these addresses:"]),
     ...vms.flatMap(({ name, ip }) =>
-      copies === undefined ? [] : `  ${name}  ${inAllCopies(ip, copies).join(" ")}`,
+      copies === undefined ? [] : `  ${name}  ${addressInEachCopy(ip, copies).join(" ")}`,
     ),
-    ...(services.length === 0 ? [] : [servicesLine(services, copies)]),
+    ...(services.length === 0 ? [] : [serviceRangeLine(services, copies)]),
   ].join("\n");
 }
 
-export interface Remaining {
+export interface InitNextSteps {
   directory: string;
   isCurrentDirectory: boolean;
   /** Undefined if the repository has no other one. */
   stack?: string | undefined;
   /** Hosts that keep their own configuration, each with its module. */
-  kept: readonly { host: Host; lines: string }[];
-  managed: readonly Host[];
+  kept: readonly { host: NewHost; lines: string }[];
+  managed: readonly NewHost[];
   pin: GitPin | undefined;
   /** With `--add`: the user knows the site, and needs only the steps for the new hosts. */
   isAddition?: boolean;
@@ -73,7 +73,7 @@ export interface Remaining {
   steps?: { before: readonly string[]; after: readonly string[] } | undefined;
 }
 
-export const indented = (lines: readonly string[]): string =>
+export const indentLines = (lines: readonly string[]): string =>
   lines.map((line) => (line === "" ? "" : `    ${line}`)).join("\n");
 
 /** Beside the configuration of a host. */
@@ -84,13 +84,13 @@ const UNDO = "undo-hypervisor";
 const TRIAL = [
   "Then switch each of these hosts, as root, with your usual options of nixos-rebuild. In case " +
     "that cuts the host off, it REBOOTS into its previous system after five minutes:",
-  indented([
+  indentLines([
     "nixos-rebuild build &&",
     `  systemd-run --unit=${UNDO} --on-active=5m systemctl reboot &&`,
     "  nixos-rebuild test",
   ]),
   "Within that time, try a NEW login. If it works, cancel the reboot and keep the change:",
-  indented([`systemctl stop ${UNDO}.timer && nixos-rebuild switch`]),
+  indentLines([`systemctl stop ${UNDO}.timer && nixos-rebuild switch`]),
   "If you deploy a host from another machine, put the module into that configuration, and see " +
     `${DOCS}/getting-started.md#prepare-the-hosts`,
 ].join("\n");
@@ -98,14 +98,14 @@ const TRIAL = [
 /** A workstation keeps its cards, and its user is at the console. */
 const SWITCH = [
   "A hypervisor does not sleep, even with its lid closed. On a laptop that you carry, also set:",
-  indented(["microvm-virtualization.allowSleep = true;"]),
+  indentLines(["microvm-virtualization.allowSleep = true;"]),
   "Then switch, with your usual options:",
-  indented(["sudo nixos-rebuild switch"]),
+  indentLines(["sudo nixos-rebuild switch"]),
 ].join("\n");
 
-export function remainingText(remaining: Remaining): string {
+export function describeNextSteps(remaining: InitNextSteps): string {
   const { directory, kept, managed, steps, isAddition = false } = remaining;
-  const { passphraseFile, copies }: Partial<Remaining> = isAddition ? {} : remaining;
+  const { passphraseFile, copies }: Partial<InitNextSteps> = isAddition ? {} : remaining;
   const open = kept.filter(({ host }) => !isPrepared(host));
   const commands = [
     ...(remaining.isCurrentDirectory ? [] : [`cd ${shellWord(directory)}`]),
@@ -123,17 +123,17 @@ export function remainingText(remaining: Remaining): string {
         "options: compare it with the present configuration of the host.",
     ),
     ...[...kept.map(({ host }) => host), ...managed].flatMap(({ name, facts }) => {
-      const zfs = zfsCommands(facts);
+      const zfs = zfsAclCommands(facts);
       return zfs.length === 0
         ? []
-        : [`VMs need POSIX ACLs on ZFS. Run on ${name}, as root:\n${indented(zfs)}`];
+        : [`VMs need POSIX ACLs on ZFS. Run on ${name}, as root:\n${indentLines(zfs)}`];
     }),
     ...(passphraseFile === undefined
       ? []
       : [
           `Keep a copy of ${passphraseFile} in a safe place: it opens the state.\n` +
             "Only Pulumi's own commands need these settings:\n" +
-            indented([
+            indentLines([
               `export PULUMI_CONFIG_PASSPHRASE_FILE=${shellWord(passphraseFile)}`,
               "export PULUMI_OPTION_SUPPRESS_OUTPUTS=true",
             ]),
@@ -145,7 +145,7 @@ export function remainingText(remaining: Remaining): string {
       ? []
       : [
           "The copies have an age key of their own. Encrypt the files that they apply also for:\n" +
-            indented([`age-keygen -y ${shellWord(copies.keyFile)}`]),
+            indentLines([`age-keygen -y ${shellWord(copies.keyFile)}`]),
         ]),
     ...(copies === undefined
       ? []
@@ -154,15 +154,15 @@ export function remainingText(remaining: Remaining): string {
             `workflow copy.yml, and set the forge's variable COPIES_STACK to ${copies.stack}.`,
         ]),
     ...(steps?.before ?? []),
-    `Next:\n${indented(commands)}`,
+    `Next:\n${indentLines(commands)}`,
     ...(steps?.after ?? []),
   ].join("\n\n");
 }
 
-const programOf = ({ stack }: Remaining): string =>
+const programOf = ({ stack }: InitNextSteps): string =>
   `npx pulumi-microvm${stack === undefined ? "" : ` --stack=${stack}`}`;
 
-function firstCommands(remaining: Remaining): string[] {
+function firstCommands(remaining: InitNextSteps): string[] {
   const { copies, hasCluster, kubeconfig, firstVm } = remaining;
   const nodes = (file = "kubeconfig"): string => `kubectl --kubeconfig ${file} get nodes`;
   if (copies !== undefined) {
@@ -177,17 +177,17 @@ function firstCommands(remaining: Remaining): string[] {
   return [up, ...(firstVm === undefined ? [] : [`${program} ssh ${firstVm}`])];
 }
 
-const isPrepared = ({ facts, uplink }: Host): boolean =>
+const isPrepared = ({ facts, uplink }: NewHost): boolean =>
   facts.isPrepared &&
   (uplink.nat === undefined
     ? uplink.link.kind === "bridge"
     : facts.links.some(({ name }) => name === uplink.bridge));
 
-function keptText(host: Host, lines: string, { directory, pin }: Remaining): string {
+function keptText(host: NewHost, lines: string, { directory, pin }: InitNextSteps): string {
   const { name, hop } = host;
-  const file = linesFile(name);
+  const file = hostModulePath(name);
   if (isPrepared(host)) return `${name} already is a hypervisor, so it does not need ${file}.`;
-  const paths = [file, ...(fetchable(host, pin) === undefined ? [VENDORED] : [])];
+  const paths = [file, ...(usablePin(host, pin) === undefined ? [VENDOR_DIRECTORY] : [])];
   const sources = paths.map(
     (path) => `-C ${shellWord(join(directory, dirname(path)))} ${basename(path)}`,
   );
@@ -195,14 +195,14 @@ function keptText(host: Host, lines: string, { directory, pin }: Remaining): str
   const unpack = `${sudo}tar -xof - -C /etc/nixos --one-top-level=${FOLDER}`;
   return [
     `${name} keeps its own configuration, and needs these lines. They are saved in ${file}:`,
-    indented(lines.trimEnd().split("\n")),
+    indentLines(lines.trimEnd().split("\n")),
     `If the host already imports microvm.nix, remove its import from ${file}.`,
     "Copy them beside its configuration.nix. In a flake, also run `git add` there. For /etc/nixos:",
-    indented([
+    indentLines([
       `tar -cf - ${sources.join(" ")} |`,
-      `  ssh ${shellWord(forSsh(hop.destination))} ${unpack}`,
+      `  ssh ${shellWord(toSshDestination(hop.destination))} ${unpack}`,
     ]),
     "Add this to `imports` in that configuration.nix:",
-    indented([`./${FOLDER}/${name}.nix`]),
+    indentLines([`./${FOLDER}/${name}.nix`]),
   ].join("\n");
 }

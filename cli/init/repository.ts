@@ -12,42 +12,42 @@ import {
 import { dirname, join } from "node:path";
 import { stringify } from "yaml";
 import { z } from "zod";
-import { CliError, EXIT, messageOf, refuse } from "../errors";
-import { PLATFORMS } from "./hosts";
-import type { Host } from "./hosts";
-import { COPY, platformModule, systemModule } from "./nixText";
+import { CliError, EXIT, errorText, failUsage } from "../errors";
+import { NIX_PLATFORMS } from "./hosts";
+import type { NewHost } from "./hosts";
+import { MODULE_COPY_FOLDER, platformNixModule, managedHostNixModule } from "./nixText";
 import type { Inherited } from "./nixText";
-import { dependencyOf, filesBelow, flakeFiles } from "./pin";
-import type { Files, GitPin } from "./pin";
+import { ownDependencySpec, readFilesBelow, ownFlakeFiles } from "./pin";
+import type { RepoFiles, GitPin } from "./pin";
 import { nixString } from "./quote";
 
 /** The module that the host's own configuration imports. */
-export const linesFile = (host: string): string => `hosts/${host}.nix`;
+export const hostModulePath = (host: string): string => `hosts/${host}.nix`;
 
 /** Our modules, for the flake and for hosts, where they cannot be fetched. */
-export const VENDORED = `vendor/${COPY}`;
-export const TARBALL = `${VENDORED}.tgz`;
-export const PLATFORM_MODULE = "modules/platform.nix";
+export const VENDOR_DIRECTORY = `vendor/${MODULE_COPY_FOLDER}`;
+export const VENDORED_TARBALL = `${VENDOR_DIRECTORY}.tgz`;
+export const PLATFORM_NIX_FILE = "modules/platform.nix";
 
 export interface Project {
   name: string;
   stack: string;
-  hosts: readonly Host[];
+  hosts: readonly NewHost[];
   hasWorkers: boolean;
   /** Where the package is. */
   root: string;
   pin: GitPin | undefined;
 }
 
-export const templateOf = (root: string): string => join(root, "templates", "site");
+export const templateDir = (root: string): string => join(root, "templates", "site");
 
 /** Never a Git URL: npm 12 refuses one by default, and each installation would compile it. */
-const PACKAGE_SPEC = `file:${TARBALL}`;
+const PACKAGE_SPEC = `file:${VENDORED_TARBALL}`;
 
 /** The template, without its example site, its example host and the files for npm. */
-function templateFiles(root: string): Files {
-  const files: Files = new Map(
-    [...filesBelow(templateOf(root))].filter(
+function templateFiles(root: string): RepoFiles {
+  const files: RepoFiles = new Map(
+    [...readFilesBelow(templateDir(root))].filter(
       ([path]) => !/^(stacks|hypervisors)\/|^\.npm(ignore|rc)/.test(path),
     ),
   );
@@ -59,7 +59,7 @@ function templateFiles(root: string): Files {
 }
 
 /** Everything except the site file, the workflows, the modules of the hosts, and vendor/. */
-export function projectFiles({ name, stack, hosts, hasWorkers, root, pin }: Project): Files {
+export function projectFiles({ name, stack, hosts, hasWorkers, root, pin }: Project): RepoFiles {
   const files = templateFiles(root);
   const textOf = (path: string): string => String(files.get(path)?.content);
   const edit = (path: string, pattern: RegExp, text: string): void => {
@@ -77,7 +77,7 @@ export function projectFiles({ name, stack, hosts, hasWorkers, root, pin }: Proj
   const own = { ...manifest, name: name.toLowerCase(), dependencies };
   files.set("package.json", { content: `${JSON.stringify(own, undefined, 2)}\n` });
 
-  const url = pin === undefined ? `path:./${VENDORED}` : `git+${pin.url}?rev=${pin.rev}`;
+  const url = pin === undefined ? `path:./${VENDOR_DIRECTORY}` : `git+${pin.url}?rev=${pin.rev}`;
   edit(
     "flake.nix",
     /( *#.*\n)* *pulumi-microvm\.url = .*/,
@@ -86,10 +86,10 @@ export function projectFiles({ name, stack, hosts, hasWorkers, root, pin }: Proj
   );
   // An entry that matches no VM causes a warning in each preview.
   if (!hasWorkers) edit("flake.nix", /roles\.worker =/, "# roles.worker =");
-  const armHosts = hosts.filter(({ facts }) => facts.platform === PLATFORMS.arm);
+  const armHosts = hosts.filter(({ facts }) => facts.platform === NIX_PLATFORMS.arm);
   if (armHosts.length > 0) {
-    files.set(PLATFORM_MODULE, { content: platformModule(armHosts.map((host) => host.name)) });
-    edit("flake.nix", /\.\/modules\/guest\.nix/, `[ ./modules/guest.nix ./${PLATFORM_MODULE} ]`);
+    files.set(PLATFORM_NIX_FILE, { content: platformNixModule(armHosts.map((host) => host.name)) });
+    edit("flake.nix", /\.\/modules\/guest\.nix/, `[ ./modules/guest.nix ./${PLATFORM_NIX_FILE} ]`);
   }
 
   for (const path of ["README.md", "flake.nix"]) files.set(path, forStack(textOf(path), stack));
@@ -106,40 +106,40 @@ const forStack = (text: string, stack: string) => ({
 });
 
 /** The workflows for a stack. A site with copies gets only those that manage copies. */
-export const workflowFiles = (root: string, stack: string, hasCopies: boolean) =>
+export const ciWorkflowFiles = (root: string, stack: string, hasCopies: boolean) =>
   [...templateFiles(root)]
     .filter(([path]) => WORKFLOW.test(path) && /\/(copy|sweep)\.yml$/.test(path) === hasCopies)
     .map(([path, { content }]) => [path, forStack(String(content), stack)] as const);
 
-export const vendoredFiles = (root: string): Files =>
-  new Map([...flakeFiles(root)].map(([path, file]) => [`${VENDORED}/${path}`, file]));
+export const vendoredFiles = (root: string): RepoFiles =>
+  new Map([...ownFlakeFiles(root)].map(([path, file]) => [`${VENDOR_DIRECTORY}/${path}`, file]));
 
 /** The system and the hardware module of each host. */
-export function systemFiles(hosts: readonly Host[], inherited: Inherited): Files {
+export function managedHostFiles(hosts: readonly NewHost[], inherited: Inherited): RepoFiles {
   return new Map(
     hosts.flatMap((host) => [
-      [`hypervisors/${host.name}.nix`, { content: systemModule(host, inherited) }],
+      [`hypervisors/${host.name}.nix`, { content: managedHostNixModule(host, inherited) }],
       [`hypervisors/${host.name}-hardware.nix`, { content: host.facts.hardware ?? "" }],
     ]),
   );
 }
 
 /** The paths that init may have written, in this run or in a previous one. */
-export function ownPaths(
+export function pathsWrittenByInit(
   { root, sitePath, shortStack }: { root: string; sitePath: string; shortStack: string },
-  hosts: readonly Host[],
+  hosts: readonly NewHost[],
 ): string[] {
   const ofHosts = hosts.flatMap(({ name }) => [
-    linesFile(name),
+    hostModulePath(name),
     ...["", "-hardware"].map((suffix) => `hypervisors/${name}${suffix}.nix`),
   ]);
   return [
     ...templateFiles(root).keys(),
     sitePath,
     ...ofHosts,
-    PLATFORM_MODULE,
-    VENDORED,
-    TARBALL,
+    PLATFORM_NIX_FILE,
+    VENDOR_DIRECTORY,
+    VENDORED_TARBALL,
     "flake.lock",
     "package-lock.json",
     `Pulumi.${shortStack}.yaml`,
@@ -151,20 +151,24 @@ export function ownPaths(
  * repository, or a Git URL. In an existing project, a Git URL is the user's choice.
  */
 export function packagesToInstall(directory: string, hasProject: boolean): string[] {
-  const dependency = dependencyOf(directory) ?? "";
+  const dependency = ownDependencySpec(directory) ?? "";
   const isOutside = /^file:(\.\.|\/)/.test(dependency) || (!hasProject && /^git/.test(dependency));
-  return isOutside && existsSync(join(directory, TARBALL)) ? [PACKAGE_SPEC] : [];
+  return isOutside && existsSync(join(directory, VENDORED_TARBALL)) ? [PACKAGE_SPEC] : [];
 }
 
 /**
  * Refuses files that exist with another content. Returns those of the user that may stay in place
  * of ours: a forge and Renovate create the first three, and `npm install` package.json.
  */
-export function checkFiles(directory: string, files: Files, absent: readonly string[]): string[] {
+export function checkFileConflicts(
+  directory: string,
+  files: RepoFiles,
+  absent: readonly string[],
+): string[] {
   const differing = [...files]
     .filter(([path, { content }]) => differs(join(directory, path), content))
     .map(([path]) => path);
-  const installs = dependencyOf(directory) === undefined ? [] : ["package.json"];
+  const installs = ownDependencySpec(directory) === undefined ? [] : ["package.json"];
   const mayStay = ["README.md", ".gitignore", "renovate.json", ...installs];
   const isFile = (path: string): boolean =>
     statSync(join(directory, path), { throwIfNoEntry: false })?.isDirectory() === false;
@@ -174,7 +178,7 @@ export function checkFiles(directory: string, files: Files, absent: readonly str
     ...[...new Set(absent.map((path) => dirname(path)))].filter(isFile),
   ];
   if (conflicts.length === 0) return differing;
-  refuse(
+  failUsage(
     `${directory} already has ${conflicts.join(", ")}; init overwrites no file`,
     "Move these files away, or use another directory: -C DIRECTORY",
   );
@@ -190,15 +194,15 @@ function differs(file: string, content: string | Buffer): boolean {
   }
 }
 
-export function writeFiles(directory: string, files: Files): void {
+export function writeMissingFiles(directory: string, files: RepoFiles): void {
   for (const [path, { content, isExecutable = false }] of files) {
     const file = join(directory, path);
-    if (!existsSync(file)) writeWhole(file, content, isExecutable ? 0o777 : 0o666);
+    if (!existsSync(file)) writeAtomically(file, content, isExecutable ? 0o777 : 0o666);
   }
 }
 
 /** Writes a file so that it is either complete or unchanged after a crash or on a full disk. */
-export function writeWhole(file: string, content: string | Buffer, mode: number): void {
+export function writeAtomically(file: string, content: string | Buffer, mode: number): void {
   const partial = `${file}.${process.pid}.partial`;
   try {
     mkdirSync(dirname(file), { recursive: true });
@@ -207,6 +211,6 @@ export function writeWhole(file: string, content: string | Buffer, mode: number)
   } catch (error) {
     if (existsSync(partial)) rmSync(partial);
     const remedy = "Correct that, and run the same command again: it resumes.";
-    throw new CliError(`${file} cannot be written: ${messageOf(error)}`, EXIT.failed, remedy);
+    throw new CliError(`${file} cannot be written: ${errorText(error)}`, EXIT.failed, remedy);
   }
 }

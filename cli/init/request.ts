@@ -2,17 +2,17 @@
 import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { findProgram } from "../../base/programs";
-import { copyOfStack } from "../../contract/copies";
+import { parseCopyStackName } from "../../contract/copies";
 import { DOCS } from "../../contract/manual";
 import { MAX_COPIES } from "../../site/copies/schema";
 import { loadSiteWithWarnings } from "../../site/load";
 import { decode } from "../../site/parse/encoding";
-import { refuse } from "../errors";
-import { projectName } from "../state/pulumi";
-import { parseRange } from "./lan";
-import { otherSites } from "./otherSites";
-import type { OtherSite } from "./otherSites";
-import { gitPinOf, packageRoot } from "./pin";
+import { failUsage } from "../errors";
+import { readProjectName } from "../state/pulumi";
+import { parseIPv4Range } from "./lan";
+import { readOtherSites } from "./otherSites";
+import type { OtherSiteFile } from "./otherSites";
+import { installedGitPin, packageRoot } from "./pin";
 
 /** Where the volumes of apps are: on one worker with OpenEBS, or also replicated by Ceph. */
 export type StorageKind = "local" | "ceph";
@@ -40,7 +40,7 @@ export interface InitFlags {
   fromInventory?: string;
 }
 
-export type Request = ReturnType<typeof requestOf>;
+export type InitArgs = ReturnType<typeof resolveInitRequest>;
 
 /** The directory of a site in a repository that has other files where ours would be. */
 const NESTED = "pulumi";
@@ -49,11 +49,11 @@ const NAME = /^[A-Za-z0-9][\w.-]{0,99}$/;
 const NAME_REMEDY = "Use up to 100 letters, digits, '-', '_' and '.', and begin with a letter.";
 
 /** Checks the arguments, and reads what the directory already has. */
-export function requestOf(destinations: readonly string[], flags: InitFlags) {
+export function resolveInitRequest(destinations: readonly string[], flags: InitFlags) {
   checkArguments(destinations, flags);
   const { directory: given, stack = flags.copies === undefined ? "prod" : "dev" } = flags;
   if (statSync(given, { throwIfNoEntry: false })?.isDirectory() === false) {
-    refuse(`${given} is not a directory`, "Correct -C DIRECTORY.");
+    failUsage(`${given} is not a directory`, "Correct -C DIRECTORY.");
   }
   const isNested = flags.fromInventory !== undefined && isTaken(given);
   const directory = isNested ? join(given, NESTED) : given;
@@ -63,7 +63,7 @@ export function requestOf(destinations: readonly string[], flags: InitFlags) {
   const sitePath = found ?? `stacks/${shortStack}.yaml`;
   const siteFile = join(directory, sitePath);
   if (found === undefined && flags.add === true) {
-    refuse(`there is no ${siteFile} to extend`, "Name the site with -C and -s, or omit --add.");
+    failUsage(`there is no ${siteFile} to extend`, "Name the site with -C and -s, or omit --add.");
   }
   const stacks = join(directory, "stacks");
   // init writes the site file last. So without one, the other files may be incomplete.
@@ -71,21 +71,21 @@ export function requestOf(destinations: readonly string[], flags: InitFlags) {
     existsSync(join(directory, "Pulumi.yaml")) &&
     existsSync(stacks) &&
     readdirSync(stacks).some((name) => /\.ya?ml$/.test(name));
-  const project = hasProject ? projectName(directory) : (flags.name ?? nameAfter(given));
+  const project = hasProject ? readProjectName(directory) : (flags.name ?? nameAfter(given));
   if (flags.name !== undefined && flags.name !== project) {
-    refuse(`the project in ${directory} already has the name ${project}`, "Omit --name.");
+    failUsage(`the project in ${directory} already has the name ${project}`, "Omit --name.");
   }
   const root = packageRoot();
   const site = found === undefined ? undefined : siteIn(siteFile, flags);
   const copies = site === undefined ? flags.copies : site.model.copies?.count;
   if (flags.copies !== undefined && flags.copies !== copies) {
     const remedy = copies === undefined ? "Name a new site: -s STACK" : "Edit copies.count there.";
-    refuse(`${siteFile} already exists, and --copies does not change it`, remedy);
+    failUsage(`${siteFile} already exists, and --copies does not change it`, remedy);
   }
   if (copies !== undefined && flags.manageSystem === true) {
-    refuse("a site with copies cannot deploy the system of a host", "Omit --manage-system.");
+    failUsage("a site with copies cannot deploy the system of a host", "Omit --manage-system.");
   }
-  const others = hasProject ? otherSites(directory, shortStack) : [];
+  const others = hasProject ? readOtherSites(directory, shortStack) : [];
   if (site === undefined) requireOwnStacks(shortStack, copies !== undefined, others);
   return {
     flags,
@@ -101,20 +101,20 @@ export function requestOf(destinations: readonly string[], flags: InitFlags) {
     site,
     copies,
     otherSites: others,
-    pin: gitPinOf(root),
-    range: parseRange(flags.addresses ?? ""),
+    pin: installedGitPin(root),
+    range: parseIPv4Range(flags.addresses ?? ""),
   };
 }
 
 /** The stack dev-2 cannot be both a copy of dev and a site of its own. */
-function requireOwnStacks(own: string, hasCopies: boolean, others: readonly OtherSite[]): void {
+function requireOwnStacks(own: string, hasCopies: boolean, others: readonly OtherSiteFile[]): void {
   const rival = others.find(({ stack, model }) =>
     model?.copy === undefined
-      ? hasCopies && copyOfStack(stack)?.of === own
-      : model.copy.of === copyOfStack(own)?.of,
+      ? hasCopies && parseCopyStackName(stack)?.of === own
+      : model.copy.of === parseCopyStackName(own)?.of,
   );
   if (rival === undefined) return;
-  refuse(`${own} and ${rival.path} could have stacks of one name`, "Use another name: -s STACK");
+  failUsage(`${own} and ${rival.path} could have stacks of one name`, "Use another name: -s STACK");
 }
 
 /** The flake of the present systems must stay, and so must an inventory that is called hosts. */
@@ -128,56 +128,60 @@ function checkArguments(destinations: readonly string[], flags: InitFlags): void
   const { stack = "prod", name, addresses, hostKey = [], stateVersion } = flags;
   const ofFlux = flags.storage === undefined ? "--gitops" : "--storage";
   if (flags.fromInventory === undefined && destinations.length === 0) {
-    refuse("init needs hosts", "Name them as [USER@]HOST, or pass --from-inventory FILE.");
+    failUsage("init needs hosts", "Name them as [USER@]HOST, or pass --from-inventory FILE.");
   }
   if (flags.fromInventory !== undefined && destinations.length > 0) {
-    refuse("--from-inventory takes the hosts from the inventory", "Name no hosts.");
+    failUsage("--from-inventory takes the hosts from the inventory", "Name no hosts.");
   }
   if (flags.fromInventory !== undefined && flags.add === true) {
-    refuse("--from-inventory does not extend a site", "Omit --add. For a second site: -s STACK");
+    failUsage("--from-inventory does not extend a site", "Omit --add. For a second site: -s STACK");
   }
   if (flags.storage !== undefined && flags.gitops === false) {
-    refuse("--storage needs Flux, which runs the storage", "Omit --storage or --no-gitops.");
+    failUsage("--storage needs Flux, which runs the storage", "Omit --storage or --no-gitops.");
   }
   if (flags.gitops === true && flags.fromInventory !== undefined) {
-    refuse(
+    failUsage(
       `${ofFlux} does not take over an imported cluster`,
       `Omit it, and see ${DOCS}/import.md.`,
     );
   }
   if (flags.copies !== undefined && flags.fromInventory !== undefined) {
-    refuse("imported VMs cannot be copies", "Omit --copies or --from-inventory.");
+    failUsage("imported VMs cannot be copies", "Omit --copies or --from-inventory.");
   }
   if ((flags.copies ?? 0) > MAX_COPIES) {
-    refuse(`a site has at most ${MAX_COPIES} copies`, "Lower --copies.");
+    failUsage(`a site has at most ${MAX_COPIES} copies`, "Lower --copies.");
   }
   if (flags.gitops === true && flags.cluster === false) {
-    refuse(`${ofFlux} needs a cluster`, `Omit ${ofFlux} or --no-cluster.`);
+    failUsage(`${ofFlux} needs a cluster`, `Omit ${ofFlux} or --no-cluster.`);
   }
   for (const destination of destinations) {
     if (/^(ssh:\/\/)?(\w[\w.@-]*@)?[\w[][\w.:[\]-]*$/.test(destination)) continue;
-    refuse(`${JSON.stringify(destination)} is not a host`, "Write [USER@]HOST as for ssh.");
+    failUsage(`${JSON.stringify(destination)} is not a host`, "Write [USER@]HOST as for ssh.");
   }
   if (!stack.split("/").every((part) => NAME.test(part))) {
-    refuse(`--stack ${stack} is not a valid name`, NAME_REMEDY);
+    failUsage(`--stack ${stack} is not a valid name`, NAME_REMEDY);
   }
-  if (name !== undefined && !NAME.test(name)) refuse(`--name ${name} is not valid`, NAME_REMEDY);
-  if (addresses !== undefined && parseRange(addresses) === undefined) {
-    refuse(
+  if (name !== undefined && !NAME.test(name)) failUsage(`--name ${name} is not valid`, NAME_REMEDY);
+  if (addresses !== undefined && parseIPv4Range(addresses) === undefined) {
+    failUsage(
       `--addresses ${addresses} is not a range`,
       "Write 192.0.2.20-192.0.2.29, or 192.0.2.64/27.",
     );
   }
   for (const key of hostKey.filter((one) => !/^SHA256:[A-Za-z0-9+/]{43}$/.test(one))) {
-    refuse(`--host-key ${key} is not a fingerprint`, "Write it as ssh-keygen -l does: SHA256:...");
+    failUsage(
+      `--host-key ${key} is not a fingerprint`,
+      "Write it as ssh-keygen -l does: SHA256:...",
+    );
   }
   if (stateVersion !== undefined && !/^\d\d\.\d\d$/.test(stateVersion)) {
-    refuse(`--state-version ${stateVersion} is not a release of NixOS`, "Write it like 25.11.");
+    failUsage(`--state-version ${stateVersion} is not a release of NixOS`, "Write it like 25.11.");
   }
   if (flags.add === true && flags.operatorKey !== undefined) {
-    refuse("--add does not change the keys of a site", "Add the key to ssh.operatorKeys there.");
+    failUsage("--add does not change the keys of a site", "Add the key to ssh.operatorKeys there.");
   }
-  if (findProgram("ssh") === undefined) refuse("ssh is not on PATH", "Install OpenSSH's client.");
+  if (findProgram("ssh") === undefined)
+    failUsage("ssh is not on PATH", "Install OpenSSH's client.");
 }
 
 const nameAfter = (directory: string): string =>
@@ -192,7 +196,7 @@ function siteIn(file: string, { add, gitops }: InitFlags) {
   const { text, isLossy } = decode(bytes);
   if (isLossy && (add === true || gitops === true)) {
     const flag = add === true ? "--add" : "--gitops";
-    refuse(
+    failUsage(
       `${file} has characters in another encoding, such as Latin-1, which ${flag} would damage`,
       "Save it as UTF-8.",
     );

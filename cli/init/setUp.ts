@@ -2,16 +2,16 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gitOutput, runGit } from "../../base/git";
-import { isNotInstalled, outputOf } from "../../base/process";
-import { messageOf } from "../errors";
+import { isProgramMissing, outputOf } from "../../base/process";
+import { errorText } from "../errors";
 import type { Terminal } from "../terminal";
-import type { Host } from "./hosts";
-import { hostLines, microvmSource } from "./nixText";
+import type { NewHost } from "./hosts";
+import { hostLines, microvmNixFetcher } from "./nixText";
 import type { GitPin } from "./pin";
-import { linesFile, writeFiles } from "./repository";
+import { hostModulePath, writeMissingFiles } from "./repository";
 import { ensureStack } from "./stack";
 
-export interface SetUp {
+export interface ProjectSetup {
   directory: string;
   stack: string;
   /** Whether the project existed before this command. */
@@ -23,7 +23,7 @@ export interface SetUp {
   /** For `npm install`, if package.json is the user's. */
   packages: readonly string[];
   /** The hosts that keep their own configuration. */
-  kept: readonly Host[];
+  kept: readonly NewHost[];
   pin: GitPin | undefined;
 }
 
@@ -35,7 +35,7 @@ const SOURCES: Readonly<Record<string, string>> = {
 };
 
 /** Runs Git, Nix, npm and Pulumi, and returns the failures. Independent steps go on after one. */
-export async function setUp(terminal: Terminal, setup: SetUp): Promise<string[]> {
+export async function setUpProject(terminal: Terminal, setup: ProjectSetup): Promise<string[]> {
   const { directory: cwd, stack, packages } = setup;
   const failures: string[] = [];
   const step = async (command: string, work: () => Promise<unknown>): Promise<boolean> => {
@@ -45,10 +45,10 @@ export async function setUp(terminal: Terminal, setup: SetUp): Promise<string[]>
     } catch (error) {
       const [program = ""] = command.split(" ");
       const isMissing =
-        isNotInstalled(error) && error instanceof Error && /^spawn/.test(error.message);
+        isProgramMissing(error) && error instanceof Error && /^spawn/.test(error.message);
       const cause = isMissing
         ? `${program} is not on PATH. Install it: ${SOURCES[program] ?? ""}`
-        : messageOf(error).split("\n").filter(Boolean).slice(-8).join("\n    ");
+        : errorText(error).split("\n").filter(Boolean).slice(-8).join("\n    ");
       failures.push(`${command} failed: ${cause}`);
       return false;
     }
@@ -66,7 +66,7 @@ export async function setUp(terminal: Terminal, setup: SetUp): Promise<string[]>
   return failures;
 }
 
-async function track({ directory: cwd, paths }: SetUp): Promise<void> {
+async function track({ directory: cwd, paths }: ProjectSetup): Promise<void> {
   // 1: a repository has this directory, and does not ignore it. That may be a parent's.
   const { code } = await runGit(cwd, ["check-ignore", "--quiet", "flake.nix"]);
   if (code !== 1 && !existsSync(join(cwd, ".git"))) {
@@ -78,16 +78,16 @@ async function track({ directory: cwd, paths }: SetUp): Promise<void> {
 }
 
 /** The hosts get the revision of microvm.nix that the VMs have. */
-async function lock({ directory: cwd, kept, pin }: SetUp): Promise<void> {
+async function lock({ directory: cwd, kept, pin }: ProjectSetup): Promise<void> {
   const features = ["--extra-experimental-features", "nix-command flakes"];
   await outputOf("nix", ["flake", "lock", ...features], { cwd });
   if (kept.length === 0) return;
-  const microvm = microvmSource(readFileSync(join(cwd, "flake.lock"), "utf8"));
+  const microvm = microvmNixFetcher(readFileSync(join(cwd, "flake.lock"), "utf8"));
   if (microvm === undefined) {
     throw new Error("flake.lock pins no input microvm that a host can fetch; add it to flake.nix");
   }
   const files = kept.map(
-    (host) => [linesFile(host.name), { content: hostLines(host, microvm, pin) }] as const,
+    (host) => [hostModulePath(host.name), { content: hostLines(host, microvm, pin) }] as const,
   );
-  writeFiles(cwd, new Map(files));
+  writeMissingFiles(cwd, new Map(files));
 }

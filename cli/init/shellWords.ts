@@ -3,7 +3,7 @@
 const PART = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\#]+)|(\s+)|(#)|(.)/gs;
 
 /** Splits a line up to an unquoted `#`, as Python's shlex does. Undefined for an open quote. */
-export function shellWords(line: string): string[] | undefined {
+export function splitShellWords(line: string): string[] | undefined {
   const words: string[] = [];
   let word: string | undefined;
   for (const [, single, double, escaped, plain, space, comment, stray] of line.matchAll(PART)) {

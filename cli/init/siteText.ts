@@ -1,23 +1,23 @@
 /** A proposal as the text of a site file, new or extended. Pure. */
 import { Document, isMap, isScalar, parse, parseDocument } from "yaml";
 import { z } from "zod";
-import { routerIdOf } from "../../site/cluster/virtualIp";
+import { vrrpRouterId } from "../../site/cluster/virtualIp";
 import type { SiteModel } from "../../site/model";
-import { withPlainLines } from "../../site/parse/encoding";
-import { isHostOf, isIPv4Network, networkOf, overlap } from "../../contract/ip";
+import { normalizeLineBreaks } from "../../site/parse/encoding";
+import { isUsableIp, isIPv4Network, ipNetwork, overlap } from "../../contract/ip";
 import { rangeText } from "../../contract/loadBalancer";
 import { DOCS } from "../../contract/manual";
 import { formatSize } from "../../contract/sizes";
-import { refuse } from "../errors";
-import { isShared } from "./claims";
-import type { Facts } from "./facts";
-import { validName } from "./hosts";
-import type { Host } from "./hosts";
-import { firstFree, formatAddress } from "./lan";
-import type { Uplink } from "./uplink";
+import { failUsage } from "../errors";
+import { isUsedByOtherStacks } from "./claims";
+import type { Survey } from "./facts";
+import { toValidName } from "./hosts";
+import type { NewHost } from "./hosts";
+import { nextFreeName, formatCidr } from "./lan";
+import type { HostUplink } from "./uplink";
 import { isOnWifi, staticIPv6 } from "./nat";
 import { roomOf } from "./proposal";
-import type { Proposal, Size } from "./proposal";
+import type { Proposal, VmSize } from "./proposal";
 import type { Hop } from "./ssh";
 
 export interface Choices {
@@ -26,7 +26,7 @@ export interface Choices {
   platform: string;
 }
 
-export interface NewSite extends Choices {
+export interface NewSiteOptions extends Choices {
   project: string;
   stack: string;
   operatorKeys: readonly string[];
@@ -34,9 +34,9 @@ export interface NewSite extends Choices {
   template: string;
 }
 
-export interface ImportSite extends Choices {
+export interface ImportSiteInput extends Choices {
   operatorKeys: readonly string[];
-  hosts: readonly Host[];
+  hosts: readonly NewHost[];
   /** Further keys of each hypervisor, by its name. */
   ofHosts: ReadonlyMap<string, object>;
   network: object | undefined;
@@ -84,12 +84,12 @@ const HOST_COMMENTS: Readonly<Record<string, string>> = {
   system: "`up` deploys its system from hypervisors/, and rolls back if no login succeeds.",
 };
 
-export function newSite(proposal: Proposal, site: NewSite): string {
+export function renderNewSite(proposal: Proposal, site: NewSiteOptions): string {
   const { hosts, vms } = proposal;
   const jumps = new JumpHosts([]);
   const hypervisors = hypervisorsOf(hosts, site, jumps);
-  const smallest = (kind: string): Size => {
-    const least = (key: keyof Size): number =>
+  const smallest = (kind: string): VmSize => {
+    const least = (key: keyof VmSize): number =>
       Math.min(...vms.filter((vm) => vm.kind === kind).map((vm) => vm[key]));
     return { vcpu: least("vcpu"), memoryMiB: least("memoryMiB"), diskMiB: least("diskMiB") };
   };
@@ -118,7 +118,7 @@ export function newSite(proposal: Proposal, site: NewSite): string {
   return HEAD + body;
 }
 
-export function importSite(site: ImportSite): string {
+export function renderImportSite(site: ImportSiteInput): string {
   const { hosts, operatorKeys, ofHosts, network, networks, cluster, vms } = site;
   const jumps = new JumpHosts([]);
   // The memory that a host has free says nothing about the VMs that it already runs.
@@ -136,20 +136,20 @@ export function importSite(site: ImportSite): string {
 }
 
 /** Inserts the new entries into the text. Every line that it had stays as it is. */
-export function extendedSite(
+export function extendSiteText(
   { text, model }: { text: string; model: SiteModel },
   proposal: Proposal,
   choices: Choices,
 ): string {
-  return editedSite(text, (plain) => withEntries(plain, model, proposal, choices));
+  return editSiteText(text, (plain) => withEntries(plain, model, proposal, choices));
 }
 
 /** Applies an edit, and keeps the byte order mark and the line breaks of the text. */
-export function editedSite(text: string, edit: (plain: string) => string): string {
+export function editSiteText(text: string, edit: (plain: string) => string): string {
   const mark = /^\uFEFF*/.exec(text)?.[0] ?? "";
   // The parser knows only LF and CR LF as line breaks.
   const other = /\r\r\n|\r(?!\n)/.exec(text)?.[0];
-  const plain = other === undefined ? text.slice(mark.length) : withPlainLines(text);
+  const plain = other === undefined ? text.slice(mark.length) : normalizeLineBreaks(text);
   return mark + edit(plain).replaceAll("\n", other ?? "\n");
 }
 
@@ -163,11 +163,11 @@ function withEntries(text: string, model: SiteModel, proposal: Proposal, choices
     .parse(parse(text, { merge: true, maxAliasCount: -1 }));
   const jumps = new JumpHosts(Object.entries(stated.ssh?.jumpHosts ?? {}));
   const hypervisors = hypervisorsOf(hosts, choices, jumps);
-  const ownNetwork = (host: Host): object | string | undefined => {
+  const ownNetwork = (host: NewHost): object | string | undefined => {
     if (host.uplink.nat !== undefined) return host.uplink.nat.name;
     const cidr = host.uplink.network;
     const isThere = model.hypervisors.every(
-      ({ hostIp }) => isIPv4Network(hostIp) && networkOf(hostIp) === cidr,
+      ({ hostIp }) => isIPv4Network(hostIp) && ipNetwork(hostIp) === cidr,
     );
     const { gateway = null, nameservers } = networkKeysOf(host);
     const inherits = isThere && (stated.network != null || gateway === null);
@@ -176,10 +176,10 @@ function withEntries(text: string, model: SiteModel, proposal: Proposal, choices
   const added = vms.map(
     (vm) => [vm.name, { ...vmKeys(vm), ...sizeKeys(vm), network: ownNetwork(vm.host) }] as const,
   );
-  const withJumps = insert(text, ["ssh", "jumpHosts"], jumps.added() ?? {});
-  return insert(
-    insert(
-      insert(withJumps, ["networks"], natNetworksOf(proposal) ?? {}),
+  const withJumps = insertYamlEntries(text, ["ssh", "jumpHosts"], jumps.added() ?? {});
+  return insertYamlEntries(
+    insertYamlEntries(
+      insertYamlEntries(withJumps, ["networks"], natNetworksOf(proposal) ?? {}),
       ["hypervisors"],
       hypervisors,
     ),
@@ -189,13 +189,13 @@ function withEntries(text: string, model: SiteModel, proposal: Proposal, choices
 }
 
 function hypervisorsOf(
-  hosts: readonly Host[],
+  hosts: readonly NewHost[],
   choices: Choices,
   jumps: JumpHosts,
   {
     limitsMemory = true,
     ofHosts,
-  }: { limitsMemory?: boolean; ofHosts?: ImportSite["ofHosts"] } = {},
+  }: { limitsMemory?: boolean; ofHosts?: ImportSiteInput["ofHosts"] } = {},
 ): object {
   const entries = hosts.map(({ name, hop, facts, uplink }) => {
     const { address, ...ssh } = jumps.keysOf(hop);
@@ -203,14 +203,14 @@ function hypervisorsOf(
       address,
       ssh,
       ...(uplink.nat === undefined
-        ? { nic: uplink.nic.name, bridge: uplink.bridge, hostIp: formatAddress(uplink.address) }
+        ? { nic: uplink.nic.name, bridge: uplink.bridge, hostIp: formatCidr(uplink.address) }
         : !isOnWifi({ uplink }) && { nic: uplink.nic.name, ...ownAddresses(uplink, facts) }),
       ...ofHosts?.get(name),
       shared: true,
       ...(limitsMemory && { memory: formatSize(Math.max(1, roomOf(facts).memoryMiB)) }),
       ...(facts.platform !== choices.platform && { build: "host" }),
       ...(!facts.hasKvm && { checks: { kvm: "warn" } }),
-      ...(choices.managesSystem && !isShared({ facts }) && { system: {} }),
+      ...(choices.managesSystem && !isUsedByOtherStacks({ facts }) && { system: {} }),
     };
     return [name, keys] as const;
   });
@@ -224,13 +224,10 @@ export function oneOrList(...all: (string | undefined)[]): string | string[] | u
 }
 
 /** The card of a host without a LAN keeps what it has. */
-function ownAddresses({ link, address, gateway }: Uplink, facts: Facts): object {
+function ownAddresses({ link, address, gateway }: HostUplink, facts: Survey): object {
   const { address: ipv6, gateway: gateway6 } = staticIPv6(link, facts);
   return {
-    hostIp: oneOrList(
-      address.isDynamic ? "dhcp" : formatAddress(address),
-      ipv6 && formatAddress(ipv6),
-    ),
+    hostIp: oneOrList(address.isDynamic ? "dhcp" : formatCidr(address), ipv6 && formatCidr(ipv6)),
     gateway: oneOrList(address.isDynamic ? undefined : gateway, ipv6 && gateway6),
   };
 }
@@ -240,8 +237,8 @@ function ownAddresses({ link, address, gateway }: Uplink, facts: Facts): object 
  * is taken, or needs a switch that this stack does not make. Copies cannot share one port. A
  * workstation reaches its VMs, and must not offer them to each Wi-Fi.
  */
-export const forwardsApi = (host: Host): boolean =>
-  !isShared(host) && host.copies === undefined && !isOnWifi(host);
+export const forwardsApiPort = (host: NewHost): boolean =>
+  !isUsedByOtherStacks(host) && host.copies === undefined && !isOnWifi(host);
 
 function natNetworksOf({ hosts, vms }: Proposal): object | undefined {
   const entries = hosts.flatMap((host) => {
@@ -249,7 +246,7 @@ function natNetworksOf({ hosts, vms }: Proposal): object | undefined {
     if (nat === undefined) return [];
     const controller = vms.find((vm) => vm.host === host && vm.kind === "controller");
     const forward =
-      controller && forwardsApi(host) ? [{ port: 6443, to: controller.name }] : undefined;
+      controller && forwardsApiPort(host) ? [{ port: 6443, to: controller.name }] : undefined;
     // Without the key, network.nameservers applies, which the warning about this host names.
     const nameservers = host.facts.nameservers.length > 0 ? host.facts.nameservers : undefined;
     return [[nat.name, { kind: "nat", cidr: nat.cidr, nameservers, forward }] as const];
@@ -281,19 +278,19 @@ class JumpHosts {
     );
     if (same !== undefined) return same[0];
     const taken = this.entries.map(([name]) => name);
-    const name = firstFree(taken, (number) => `jump${number}`);
+    const name = nextFreeName(taken, (number) => `jump${number}`);
     this.entries.push([name, keys]);
     return name;
   }
 }
 
-function networkKeysOf({ facts, uplink: { gateway } }: Host) {
+function networkKeysOf({ facts, uplink: { gateway } }: NewHost) {
   const fallback = gateway === undefined ? [] : [gateway];
   return { gateway, nameservers: facts.nameservers.length > 0 ? facts.nameservers : fallback };
 }
 
 /** For nat networks whose host has no name server that VMs can reach. */
-function guessed(hosts: readonly Host[]): object | undefined {
+function guessed(hosts: readonly NewHost[]): object | undefined {
   const host = hosts.find(
     ({ facts, uplink }) => uplink.nat !== undefined && facts.nameservers.length === 0,
   );
@@ -301,16 +298,16 @@ function guessed(hosts: readonly Host[]): object | undefined {
 }
 
 /** Without a gateway, VMs reach only the name servers in the LAN. */
-function isolated(hosts: readonly Host[]): object | undefined {
+function isolated(hosts: readonly NewHost[]): object | undefined {
   const inLan = hosts.flatMap(({ facts, uplink }) =>
-    facts.nameservers.filter((ip) => isHostOf(uplink.network, ip)),
+    facts.nameservers.filter((ip) => isUsableIp(uplink.network, ip)),
   );
   return inLan.length === 0 ? undefined : { nameservers: [...new Set(inLan)] };
 }
 
 function clusterOf(
   { hosts, vms, virtualIp, copies, services = [] }: Proposal,
-  { project, stack, template }: NewSite,
+  { project, stack, template }: NewSiteOptions,
 ): object {
   const { cluster, gitops } = z
     .object({ cluster: z.object({ k0sVersion: z.string() }), gitops: z.unknown() })
@@ -319,7 +316,7 @@ function clusterOf(
     hosts.some(({ uplink }) => overlap(inner, uplink.network)),
   );
   const host = vms.find(({ kind }) => kind === "controller")?.host;
-  const names = [project, `${project}-${stack}`].map((one) => validName(one) || "cluster");
+  const names = [project, `${project}-${stack}`].map((one) => toValidName(one) || "cluster");
   const clusters = hosts.flatMap(({ facts }) => facts.claims.clusters);
   // A copy appends its number. The name of the project stays free for a lasting stack.
   const taken = copies
@@ -327,11 +324,11 @@ function clusterOf(
     : clusters;
   return {
     cluster: {
-      name: firstFree(taken, (number) => names[number - 1] ?? `${names[1] ?? ""}-${number - 1}`),
+      name: nextFreeName(taken, (number) => names[number - 1] ?? `${names[1] ?? ""}-${number - 1}`),
       ...cluster,
       ...(virtualIp !== undefined && { api: virtualIpKeys(virtualIp, hosts) }),
       ...(host?.uplink.nat !== undefined &&
-        forwardsApi(host) && { api: { endpoint: host.uplink.address.ip } }),
+        forwardsApiPort(host) && { api: { endpoint: host.uplink.address.ip } }),
       ...(collides && { network: { pods: "172.28.0.0/16", services: "172.29.0.0/16" } }),
       ...(services.length > 0 && { loadBalancer: { range: rangeText(services) } }),
       ...(!copies && { retainVolumes: true }),
@@ -340,10 +337,10 @@ function clusterOf(
   };
 }
 
-function virtualIpKeys(virtualIp: string, hosts: readonly Host[]): object {
+function virtualIpKeys(virtualIp: string, hosts: readonly NewHost[]): object {
   const taken = hosts.flatMap(({ facts }) => [...facts.routerIds, ...facts.claims.routerIds]);
-  if (!taken.includes(routerIdOf(virtualIp))) return { virtualIp };
-  return { virtualIp, virtualRouterId: Number(firstFree(taken.map(String), String)) };
+  if (!taken.includes(vrrpRouterId(virtualIp))) return { virtualIp };
+  return { virtualIp, virtualRouterId: Number(nextFreeName(taken.map(String), String)) };
 }
 
 const vmKeys = ({ host, kind, ip }: Proposal["vms"][number]) => ({
@@ -353,14 +350,14 @@ const vmKeys = ({ host, kind, ip }: Proposal["vms"][number]) => ({
   ip,
 });
 
-const sizeKeys = ({ vcpu, memoryMiB, diskMiB }: Size) => ({
+const sizeKeys = ({ vcpu, memoryMiB, diskMiB }: VmSize) => ({
   vcpu,
   memory: formatSize(memoryMiB),
   volumes: { var: { size: formatSize(diskMiB), mountPoint: "/var" } },
 });
 
 /** The keys in which a VM differs from its profile. */
-const beyond = (profile: Size, { vcpu, memoryMiB, diskMiB }: Size) => ({
+const beyond = (profile: VmSize, { vcpu, memoryMiB, diskMiB }: VmSize) => ({
   ...(vcpu !== profile.vcpu && { vcpu }),
   ...(memoryMiB !== profile.memoryMiB && { memory: formatSize(memoryMiB) }),
   ...(diskMiB !== profile.diskMiB && { volumes: { var: { size: formatSize(diskMiB) } } }),
@@ -393,12 +390,12 @@ export function render(entries: object, path: readonly string[] = [], comments =
 }
 
 /** Appends entries to the map at `path`, and creates the maps that are missing. */
-export function insert(text: string, path: readonly string[], entries: object): string {
+export function insertYamlEntries(text: string, path: readonly string[], entries: object): string {
   if (Object.keys(entries).length === 0) return text;
   const document = parseDocument(text);
   const map: unknown = path.length === 0 ? document.contents : document.getIn(path, true);
   const name = path.at(-1) ?? "";
-  if (map === undefined) return insert(text, path.slice(0, -1), { [name]: entries });
+  if (map === undefined) return insertYamlEntries(text, path.slice(0, -1), { [name]: entries });
   const newline = text.includes("\r\n") ? "\r\n" : "\n";
   const columnOf = (at: number): number => at - text.lastIndexOf("\n", at - 1) - 1;
   /** Puts the entries below the line in which the text before `end` ends. */
@@ -421,5 +418,5 @@ export function insert(text: string, path: readonly string[], entries: object): 
     return below(text.slice(0, start) + text.slice(end), start, line.search(/\S/) + 2);
   }
   const remedy = "Write its entries in place, without an alias.";
-  refuse(`init cannot extend ${path.join(".")} of the site`, remedy);
+  failUsage(`init cannot extend ${path.join(".")} of the site`, remedy);
 }

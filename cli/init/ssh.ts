@@ -5,14 +5,14 @@ import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { runProgram } from "../../base/process";
 import type { Finished } from "../../base/process";
-import { fingerprint, keyBlob } from "../../clients/ssh/hostKey";
-import { COMMAND, encodeStdin, script } from "../../clients/ssh/script";
+import { sshFingerprint, sshKeyBlob } from "../../clients/ssh/hostKey";
+import { SCRIPT_LOADER, encodeScriptStdin, assembleScript } from "../../clients/ssh/script";
 import type { Parameters } from "../../clients/ssh/script";
-import { configOptions, settingsOf } from "../../clients/ssh/userConfig";
+import { sshConfigArgs, effectiveSshSettings } from "../../clients/ssh/userConfig";
 import type { Settings } from "../../clients/ssh/userConfig";
-import { CliError, EXIT, messageOf, refuse } from "../errors";
-import { parseAnswer } from "./facts";
-import type { Answer } from "./facts";
+import { CliError, EXIT, errorText, failUsage } from "../errors";
+import { parseSurveyAnswer } from "./facts";
+import type { SurveyAnswer } from "./facts";
 import { shellWord } from "./quote";
 
 /** A host or a jump host, with a key that the user trusts. */
@@ -29,7 +29,7 @@ export interface Hop {
   options: string[];
 }
 
-export interface Trust {
+export interface HostKeyTrust {
   /** A private directory. */
   scratch: string;
   /** Throws unless the user trusts this key, which known_hosts lacks. */
@@ -57,7 +57,7 @@ const ALWAYS = settings(
 );
 
 const ssh = (args: readonly string[], input?: string): Promise<Finished> =>
-  runProgram("ssh", [...configOptions(), ...args], {
+  runProgram("ssh", [...sshConfigArgs(), ...args], {
     timeoutMs: TIMEOUT_MS,
     ...(input !== undefined && { input }),
   });
@@ -65,13 +65,13 @@ const ssh = (args: readonly string[], input?: string): Promise<Finished> =>
 /** Finds the way to a host, and the key of each hop. `before`: the jump hosts, as in ProxyJump. */
 export async function resolveHop(
   destination: string,
-  trust: Trust,
+  trust: HostKeyTrust,
   before: readonly string[] = [],
   depth = 0,
 ): Promise<Hop> {
   if (depth > MAX_HOPS) {
     const remedy = "Correct ProxyJump in your SSH configuration.";
-    refuse(`${destination}: the jump hosts form a loop`, remedy);
+    failUsage(`${destination}: the jump hosts form a loop`, remedy);
   }
   const configuration = await configurationOf(destination);
   const { hostName, port, user, proxyJump } = configuration;
@@ -107,7 +107,7 @@ export async function resolveHop(
 }
 
 /** A VM, by way of its hypervisor, which has told its host key. */
-export function behind(
+export function sshHopToGuest(
   jump: Hop,
   login: Pick<Hop, "address" | "port" | "user" | "hostKey">,
   scratch: string,
@@ -121,20 +121,20 @@ export function behind(
 }
 
 /** Runs a script as root, as the provider runs its scripts. */
-export async function survey(hop: Hop, parameters: Parameters, name = "survey") {
+export async function runSurvey(hop: Hop, parameters: Parameters, name = "survey") {
   const nonce = randomBytes(8).toString("hex");
-  const run = hop.user === "root" ? COMMAND : COMMAND.replace("exec", "exec sudo -n");
+  const run = hop.user === "root" ? SCRIPT_LOADER : SCRIPT_LOADER.replace("exec", "exec sudo -n");
   // The first echo ends a line that a start-up file has left open.
   const command = `echo; echo ${nonce} connection "$SSH_CONNECTION"; ${run}`;
-  const input = encodeStdin(script(name), { ...parameters, nonce, user: hop.user });
+  const input = encodeScriptStdin(assembleScript(name), { ...parameters, nonce, user: hop.user });
   const options = [...hop.options, ...settings("ClearAllForwardings=yes")];
   const { stdout, stderr } = await ssh([...options, ...target(hop.destination), command], input);
-  const answer = parseAnswer(stdout, nonce);
+  const answer = parseSurveyAnswer(stdout, nonce);
   if (answer.has("done")) return answer;
   throw failureOf(hop, answer, stderr);
 }
 
-function failureOf({ destination, user }: Hop, answer: Answer, stderr: string): CliError {
+function failureOf({ destination, user }: Hop, answer: SurveyAnswer, stderr: string): CliError {
   const cause = answer.get("fail")?.[0]?.split("\t")[1] ?? lastLine(stderr);
   const fail = (what: string, remedy: string): CliError =>
     new CliError(`${destination}: ${what}: ${cause}`, EXIT.failed, remedy);
@@ -156,27 +156,27 @@ function failureOf({ destination, user }: Hop, answer: Answer, stderr: string): 
 }
 
 /** Turns USER@HOST:PORT of ProxyJump into a URL, because ssh accepts a port only there. */
-export function forSsh(destination: string): string {
+export function toSshDestination(destination: string): string {
   const hasPort = /^([^@:]*@)?(\[.*\]|[^:]*):\d+$/.test(destination);
   return hasPort ? `ssh://${destination}` : destination;
 }
 
-const target = (destination: string): string[] => ["--", forSsh(destination)];
+const target = (destination: string): string[] => ["--", toSshDestination(destination)];
 
 async function configurationOf(destination: string): Promise<Settings> {
   try {
-    const found = await settingsOf({ host: forSsh(destination) });
+    const found = await effectiveSshSettings({ host: toSshDestination(destination) });
     if (found === undefined) throw new Error("ssh is not on PATH");
     return found;
   } catch (error) {
     const remedy = "Write [USER@]HOST as for ssh, and check your SSH configuration.";
-    refuse(messageOf(error), remedy);
+    failUsage(errorText(error), remedy);
   }
 }
 
 /** ProxyJump would not pass our options on to the connection to the jump host. */
 function through(jump: Hop, to: string): string[] {
-  const words = ["ssh", ...configOptions(), ...jump.options, "-W", to, ...target(jump.destination)];
+  const words = ["ssh", ...sshConfigArgs(), ...jump.options, "-W", to, ...target(jump.destination)];
   return settings(`ProxyCommand=${words.map(shellWord).join(" ").replaceAll("%", "%%")}`);
 }
 
@@ -227,7 +227,7 @@ async function keyOf(destination: string, way: readonly string[], file: string) 
     throw new CliError(`${destination}: ssh cannot connect: ${lastLine(second)}`, EXIT.failed);
   }
   const isKnown = /^debug1: Host '.*' is known and matches/m.test(log);
-  return { hostKey, isKnown: isKnown && fingerprint(keyBlob(hostKey)) === shown };
+  return { hostKey, isKnown: isKnown && sshFingerprint(sshKeyBlob(hostKey)) === shown };
 }
 
 function lastLine(text: string): string {

@@ -4,11 +4,11 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, statSync } from "node:f
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { z } from "zod";
-import { isNotInstalled, outputOf } from "../../base/process";
-import { CliError, EXIT, messageOf, refuse } from "../errors";
-import { passphraseFile } from "../state/passphrase";
-import { stackName } from "../state/target";
-import { writeWhole } from "./repository";
+import { isProgramMissing, outputOf } from "../../base/process";
+import { CliError, EXIT, errorText, failUsage } from "../errors";
+import { defaultPassphraseFile } from "../state/passphrase";
+import { bareStackName } from "../state/target";
+import { writeAtomically } from "./repository";
 
 const setting = (name: string): string | undefined => process.env[name] || undefined;
 
@@ -40,16 +40,16 @@ async function stackNames(cwd: string, args: string[], env?: NodeJS.ProcessEnv):
  * Throws if the backend has this project and stack. Hypervisors know the owner of a VM by these
  * names, so a second repository with them would delete the VMs of the first.
  */
-export async function requireUnusedName(scratch: string, project: string, stack: string) {
+export async function requireNewStack(scratch: string, project: string, stack: string) {
   const local = isLoggedIn() ? {} : { PULUMI_BACKEND_URL: "file://~" };
   const stacks = await stackNames(scratch, ["--all"], local).catch((error: unknown) => {
     // The creation of the stack reports it, after the files are written.
-    if (isNotInstalled(error)) return [];
+    if (isProgramMissing(error)) return [];
     const remedy = "Check your login with `pulumi whoami --verbose`, and run init again.";
-    throw new CliError(`the stacks cannot be listed: ${messageOf(error)}`, EXIT.failed, remedy);
+    throw new CliError(`the stacks cannot be listed: ${errorText(error)}`, EXIT.failed, remedy);
   });
-  if (!stacks.some((name) => `/${name}`.endsWith(`/${project}/${stackName(stack)}`))) return;
-  refuse(
+  if (!stacks.some((name) => `/${name}`.endsWith(`/${project}/${bareStackName(stack)}`))) return;
+  failUsage(
     `Pulumi's backend already has the stack ${stack} of a project ${project}`,
     "Give this project another name: --name NAME",
   );
@@ -59,18 +59,18 @@ export async function requireUnusedName(scratch: string, project: string, stack:
 function ensurePassphrase(file: string): void {
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
   if (existsSync(file) && statSync(file).size > 0) chmodSync(file, 0o600);
-  else writeWhole(file, `${randomBytes(32).toString("hex")}\n`, 0o600);
+  else writeAtomically(file, `${randomBytes(32).toString("hex")}\n`, 0o600);
 }
 
-/** Creates and selects the stack. `isUnused`: `requireUnusedName` has checked its name. */
+/** Creates and selects the stack. `isUnused`: `requireNewStack` has checked its name. */
 export async function ensureStack(
   directory: string,
   stack: string,
   isUnused: boolean,
 ): Promise<void> {
-  const settings = `Pulumi.${stackName(stack)}.yaml`;
+  const settings = `Pulumi.${bareStackName(stack)}.yaml`;
   if (existsSync(join(directory, settings))) return selectStack(directory, stack, settings);
-  const own = passphraseFile();
+  const own = defaultPassphraseFile();
   const file = own ?? setting("PULUMI_CONFIG_PASSPHRASE_FILE");
   if (file !== undefined && (own !== undefined || !existsSync(file))) ensurePassphrase(file);
   if (!isLoggedIn()) await pulumi(directory, ["login", "--local"]);
@@ -91,8 +91,8 @@ export async function ensureStack(
 /** The stack was created before. A second one, in another backend, would claim the same VMs. */
 async function selectStack(directory: string, stack: string, settings: string): Promise<void> {
   await pulumi(directory, ["stack", "select", `--stack=${stack}`]).catch((error: unknown) => {
-    if (isNotInstalled(error)) throw error;
+    if (isProgramMissing(error)) throw error;
     const remedy = `Log in to the backend of this stack. If it has none, delete ${settings}.`;
-    throw new Error(`${messageOf(error)}\n${remedy}`, { cause: error });
+    throw new Error(`${errorText(error)}\n${remedy}`, { cause: error });
   });
 }

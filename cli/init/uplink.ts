@@ -1,26 +1,26 @@
 /** How a host connects its VMs. */
-import type { Address, Link } from "./facts";
+import type { LinkAddress, HostLink } from "./facts";
 
-export interface Nat {
+export interface NatNetwork {
   /** Its name in the site. */
   name: string;
   cidr: string;
 }
 
 /** The place of one host in a LAN. */
-export interface Uplink {
+export interface HostUplink {
   /** With its first address. */
   network: string;
   /** The link that has the host's address now. */
-  link: Link;
-  address: Address;
+  link: HostLink;
+  address: LinkAddress;
   /** `link`, or its port if it is a bridge. */
-  nic: Link;
+  nic: HostLink;
   bridge: string;
   gateway: string | undefined;
   /**
    * The host has no LAN. `network` and `bridge` are then those of this nat network. In an
    * import, it can be a named network of another kind.
    */
-  nat?: Nat;
+  nat?: NatNetwork;
 }

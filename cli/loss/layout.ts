@@ -4,20 +4,20 @@
  */
 import { z } from "zod";
 import { ZONE_LABEL, isWorker } from "../../contract/names";
-import { role } from "../../contract/resources/fields";
-import { stopsAll } from "../../contract/stoppedCluster";
+import { roleRule } from "../../contract/resources/fields";
+import { stopsAllMembers } from "../../contract/stoppedCluster";
 import { parseUrn } from "../../base/urn";
 import { parseJson } from "../../contract/json";
 
-export interface Declared {
+export interface DeclaredResource {
   urn: string;
   inputs: unknown;
 }
 
-export interface Member {
+export interface LayoutMember {
   hypervisor: string;
   address: string;
-  role: z.infer<typeof role>;
+  role: z.infer<typeof roleRule>;
   isRunning: boolean;
   memoryMiB: number;
   hasGitea: boolean;
@@ -27,7 +27,7 @@ export interface Member {
 
 export interface Layout {
   hypervisors: string[];
-  members: Member[];
+  members: LayoutMember[];
   endpoint: string;
   hasBackups: boolean;
   /** The addresses of `cluster.loadBalancer`. Absent: the site has none. */
@@ -44,7 +44,7 @@ const cluster = z.object({
   serviceAddresses: z.array(text).optional().catch(undefined),
   members: z.record(
     text,
-    z.object({ host: text, address: text, role, running: z.boolean().catch(true) }),
+    z.object({ host: text, address: text, role: roleRule, running: z.boolean().catch(true) }),
   ),
 });
 const node = z.object({ name: text, hostName: text, labels: z.record(text, text).catch({}) });
@@ -56,7 +56,7 @@ const withBackups = z.object({
 });
 
 /** Finds the hypervisor and the duties of each member. Undefined for a site without a cluster. */
-export function layoutOf(resources: readonly Declared[]): Layout | undefined {
+export function buildClusterLayout(resources: readonly DeclaredResource[]): Layout | undefined {
   const all = <T>(type: string, schema: z.ZodType<T>): T[] =>
     resources
       .filter(({ urn }) => parseUrn(urn).type === type)
@@ -70,7 +70,7 @@ export function layoutOf(resources: readonly Declared[]): Layout | undefined {
   const hasCeph = resources.some(({ urn }) => urn.includes(":components:RookCeph$"));
   const withOsd = hasCeph ? all("microvm:index:Volume", rawVolume).map(({ vm }) => vm) : [];
 
-  const members = Object.entries(found.members).map(([name, member]): Member => {
+  const members = Object.entries(found.members).map(([name, member]): LayoutMember => {
     const { hostName = name, labels = {} } = nodes.find((one) => one.name === name) ?? {};
     const hasOsd = isWorker(member.role) && withOsd.includes(name);
     return {
@@ -78,7 +78,7 @@ export function layoutOf(resources: readonly Declared[]): Layout | undefined {
       address: member.address,
       role: member.role,
       // A stopped cluster is judged as it will run.
-      isRunning: member.running || stopsAll(Object.values(found.members)),
+      isRunning: member.running || stopsAllMembers(Object.values(found.members)),
       memoryMiB: vms.find((vm) => vm.name === name)?.memoryMiB ?? 0,
       hasGitea: gitea?.node === hostName,
       cephZone: hasOsd ? labels[ZONE_LABEL] : undefined,

@@ -1,10 +1,10 @@
 /** What the loss of each hypervisor would cost: docs/cluster.md#the-loss-of-a-hypervisor. Pure. */
 import { isController, isWorker } from "../../contract/names";
-import type { Layout, Member } from "./layout";
+import type { Layout, LayoutMember } from "./layout";
 
 type Outcome = "kept" | "lost";
 
-export interface Loss {
+export interface HostLoss {
   hypervisor: string;
   quorum: Outcome;
   endpoint: Outcome;
@@ -32,18 +32,18 @@ const COLUMNS = [
   "workerMemoryMiB",
   "services",
 ] as const;
-export type Column = (typeof COLUMNS)[number];
+export type HostLossColumn = (typeof COLUMNS)[number];
 
-export interface ChangedLoss extends Loss {
+export interface PlannedHostLoss extends HostLoss {
   /** What a change makes worse. */
-  worse: Column[];
+  worse: HostLossColumn[];
 }
 
 /** What the loss of each hypervisor would cost. `services`: those that are announced now. */
-export const lossesOf = (layout: Layout | undefined, services: string[] = []): Loss[] =>
+export const assessHostLosses = (layout: Layout | undefined, services: string[] = []): HostLoss[] =>
   layout?.hypervisors.map((hypervisor) => lossOf(layout, hypervisor, services)) ?? [];
 
-function lossOf(layout: Layout, hypervisor: string, names: string[]): Loss {
+function lossOf(layout: Layout, hypervisor: string, names: string[]): HostLoss {
   const { members, endpoint } = layout;
   const running = members.filter(({ isRunning }) => isRunning);
   const left = running.filter((member) => member.hypervisor !== hypervisor);
@@ -51,8 +51,10 @@ function lossOf(layout: Layout, hypervisor: string, names: string[]): Loss {
   const owners = members.filter(({ address }) => address === endpoint);
   const servers = owners.length > 0 ? owners : members;
   const gitea = members.find(({ hasGitea }) => hasGitea);
-  const part = (count: (some: readonly Member[]) => number, whole: readonly Member[]) =>
-    count(whole) === 0 ? null : { remaining: count(left), all: count(whole) };
+  const part = (
+    count: (some: readonly LayoutMember[]) => number,
+    whole: readonly LayoutMember[],
+  ) => (count(whole) === 0 ? null : { remaining: count(left), all: count(whole) });
   // A stopped controller still has a vote.
   const hasQuorum = controllers(left).length * 2 > controllers(members).length;
   // A node announces an address only while it can renew a lease in the API.
@@ -70,7 +72,7 @@ function lossOf(layout: Layout, hypervisor: string, names: string[]): Loss {
   };
 }
 
-function backupOf({ hasBackups, hypervisors, members }: Layout, lost: string): Loss["backup"] {
+function backupOf({ hasBackups, hypervisors, members }: Layout, lost: string): HostLoss["backup"] {
   if (!hasBackups) return "none";
   if (hypervisors.length === 1) return "lost";
   return controllers(members).every(({ hypervisor }) => hypervisor === lost) ? "copies" : "kept";
@@ -78,27 +80,27 @@ function backupOf({ hasBackups, hypervisors, members }: Layout, lost: string): L
 
 const keptIf = (isKept: boolean): Outcome => (isKept ? "kept" : "lost");
 
-const controllers = (members: readonly Member[]): Member[] =>
+const controllers = (members: readonly LayoutMember[]): LayoutMember[] =>
   members.filter(({ role }) => isController(role));
 
-const cephZones = (members: readonly Member[]): number =>
+const cephZones = (members: readonly LayoutMember[]): number =>
   new Set(members.flatMap(({ cephZone }) => cephZone ?? [])).size;
 
-const workerMemoryMiB = (members: readonly Member[]): number =>
+const workerMemoryMiB = (members: readonly LayoutMember[]): number =>
   members.reduce((sum, { role, memoryMiB }) => sum + (isWorker(role) ? memoryMiB : 0), 0);
 
-export const isBelowHalf = (memory: Loss["workerMemoryMiB"]): boolean =>
+export const isMemoryBelowHalf = (memory: HostLoss["workerMemoryMiB"]): boolean =>
   memory !== null && memory.remaining * 2 < memory.all;
 
 /**
  * The losses after a change, or none if it makes no row worse. `formerName`: of a hypervisor before
  * the change. A new hypervisor is compared with one whose loss costs nothing.
  */
-export function worseLosses(
-  before: readonly Loss[],
-  after: readonly Loss[],
+export function worsenedHostLosses(
+  before: readonly HostLoss[],
+  after: readonly HostLoss[],
   formerName: (hypervisor: string) => string,
-): ChangedLoss[] {
+): PlannedHostLoss[] {
   const rows = after.map((loss) => {
     const former = before.find(({ hypervisor }) => hypervisor === formerName(loss.hypervisor));
     return { ...loss, worse: COLUMNS.filter((column) => isWorse(column, former, loss)) };
@@ -108,7 +110,7 @@ export function worseLosses(
 
 const BACKUP_HARM = { kept: 0, copies: 1, lost: 2, none: 2 };
 
-function isWorse(column: Column, before: Loss | undefined, after: Loss): boolean {
+function isWorse(column: HostLossColumn, before: HostLoss | undefined, after: HostLoss): boolean {
   switch (column) {
     case "backup":
       if (before === undefined) return after.backup === "lost";
@@ -118,7 +120,7 @@ function isWorse(column: Column, before: Loss | undefined, after: Loss): boolean
         after.cephZones !== null && after.cephZones.remaining < (before?.cephZones?.remaining ?? 1)
       );
     case "workerMemoryMiB":
-      return isBelowHalf(after[column]) && !isBelowHalf(before?.[column] ?? null);
+      return isMemoryBelowHalf(after[column]) && !isMemoryBelowHalf(before?.[column] ?? null);
     case "services":
       return after.services?.addresses === "lost" && before?.services?.addresses !== "lost";
     default:

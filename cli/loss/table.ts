@@ -1,13 +1,13 @@
 /** The table of losses in words, for `status` and the comment. Pure. */
 import { list, shortList } from "../../contract/plural";
-import { isBelowHalf } from "./losses";
-import type { Column, Loss } from "./losses";
+import { isMemoryBelowHalf } from "./losses";
+import type { HostLossColumn, HostLoss } from "./losses";
 
 interface Shown {
-  column: Column;
+  column: HostLossColumn;
   title: string;
   /** Undefined if the site has no such thing. */
-  text: (loss: Loss) => string | undefined;
+  text: (loss: HostLoss) => string | undefined;
 }
 
 const BACKUP = { kept: "kept", lost: "lost", copies: "kept, unless scheduled", none: "none made" };
@@ -30,16 +30,16 @@ const SHOWN: readonly Shown[] = [
   { column: "services", title: "Services", text: ({ services }) => services?.addresses },
 ];
 
-function memoryText({ workerMemoryMiB: memory }: Loss): string | undefined {
+function memoryText({ workerMemoryMiB: memory }: HostLoss): string | undefined {
   if (memory === null) return undefined;
   const percent = `${Math.floor((memory.remaining * 100) / memory.all)}% left`;
-  return isBelowHalf(memory) ? `${percent}, less than half` : percent;
+  return isMemoryBelowHalf(memory) ? `${percent}, less than half` : percent;
 }
 
 const MAX_NAMES = 12;
 
 /** The sentence below the table that names the lost Services. Empty if none is lost. */
-export function lostServices(losses: readonly Loss[]): string[] {
+export function describeLostServices(losses: readonly HostLoss[]): string[] {
   const rows = losses.filter(({ services }) => services?.addresses === "lost");
   const names = rows[0]?.services?.names;
   if (names === undefined) return [];
@@ -50,5 +50,5 @@ export function lostServices(losses: readonly Loss[]): string[] {
 }
 
 /** The columns that this site has. */
-export const shownColumns = (losses: readonly Loss[]): Shown[] =>
+export const hostLossColumns = (losses: readonly HostLoss[]): Shown[] =>
   SHOWN.filter(({ text }) => losses.some((loss) => text(loss) !== undefined));

@@ -1,40 +1,40 @@
 /** The model of a preview, from what the engine and the provider wrote. Pure. */
 import { z } from "zod";
 import { parseUrn } from "../../base/urn";
-import { nameOf } from "../../base/configSchema";
-import type { Confirmation } from "../../contract/confirmation";
+import { hostNameNow } from "../../base/configSchema";
+import type { ConfirmedLosses } from "../../contract/confirmation";
 import type { FluxPlan } from "../../contract/fluxPlan";
-import { NO_CLUSTER_YET, fluxPlanLines } from "../../contract/fluxPlanText";
+import { NO_CLUSTER_YET_NOTE, fluxPlanLines } from "../../contract/fluxPlanText";
 import { parseJson } from "../../contract/json";
 import { confirmationOfPlan } from "./confirmation";
-import { plannedLosses } from "./losses";
-import { driftOf } from "./drift";
-import { parseEventLog } from "./events";
-import type { EventLog, Step } from "./events";
+import { hostLossesOfPlan } from "./losses";
+import { findDrift } from "./drift";
+import { parseEngineEventLog } from "./events";
+import type { PulumiLog, EngineStep } from "./events";
 import { planHash } from "./hash";
 import type { PlanHash } from "./hash";
-import { machinesOf } from "./machines";
-import type { AddOn, PreviewModel, Problem } from "./model";
-import { parseNotices } from "./notices";
-import type { Notices } from "./notices";
-import { parsePlanFile, withPlannedSecrets } from "./planFile";
+import { listMachineEffects } from "./machines";
+import type { PlannedAddOn, PreviewModel, PlanProblem } from "./model";
+import { parseProviderNotices } from "./notices";
+import type { RunNotices } from "./notices";
+import { parseSavedPlan, withPlannedSecrets } from "./planFile";
 import {
-  changesOf,
-  countsOf,
-  deletionsOf,
-  isChange,
-  isCreation,
-  keptVolumes,
-  textOf,
+  listResourceChanges,
+  countOperations,
+  listPlannedDeletions,
+  isChangeStep,
+  isCreateStep,
+  listKeptVolumes,
+  valueText,
   uncoveredField,
-  volumeChanges,
+  listVolumeChanges,
 } from "./plan";
-import { blockingHosts, problemsOf, unreadOf, warningsOf } from "./problems";
+import { blockingHosts, problemsOf, listUnreadableHosts, collectPreviewWarnings } from "./problems";
 import { startsWithoutState } from "./takeover";
-import { ValueReader, at } from "./values";
+import { SecretHidingReader, fieldAt } from "./values";
 
 /** What a preview left behind. */
-export interface Recording {
+export interface PulumiRunOutput {
   /** The engine's event log. */
   events: string;
   /** The provider's notices. */
@@ -48,12 +48,12 @@ export interface Recording {
   leftOut?: readonly string[];
 }
 
-export interface Preview {
+export interface PreviewResult {
   model: PreviewModel;
   /** Undefined if the plan is not whole: it cannot be reviewed. */
   hash: PlanHash | undefined;
   /** What an `up` of this plan may lose. */
-  confirmation: Confirmation;
+  confirmation: ConfirmedLosses;
   /** The hypervisors that block the plan, because they do not answer. */
   offHosts: string[];
 }
@@ -62,42 +62,42 @@ export interface Preview {
  * Turns what a preview has written into its model, hash and confirmation. `key` makes hashes of
  * secrets that nobody can guess. Without it they are not compared.
  */
-export function buildPreview(recording: Recording, key: string | undefined): Preview {
-  const reader = new ValueReader(key);
-  const values = parsePlanFile(recording.plan, reader);
-  const events = parseEventLog(recording.events, reader);
-  const notices = parseNotices(recording.notices, reader);
+export function buildPreview(recording: PulumiRunOutput, key: string | undefined): PreviewResult {
+  const reader = new SecretHidingReader(key);
+  const values = parseSavedPlan(recording.plan, reader);
+  const events = parseEngineEventLog(recording.events, reader);
+  const notices = parseProviderNotices(recording.notices, reader);
   const log = withFindings(withForgottenHosts(withPlannedSecrets(events, values)), notices);
   const problems = problemsOf(log, notices, reader.redact(recording.stderr.trim()));
   const isWhole = log.isComplete && recording.exitCode === 0 && problems.length === 0;
   const announced = notices.services.map(({ name }) => name);
   const unreachable = notices.services.filter(({ occasions }) => occasions.length > 0);
-  const losses = isWhole ? plannedLosses(log.steps, announced) : [];
-  const kept = keptVolumes(log.steps);
+  const losses = isWhole ? hostLossesOfPlan(log.steps, announced) : [];
+  const kept = listKeptVolumes(log.steps);
   const addOns = newAddOns(log.steps);
   const isFirst = startsWithoutState(log.steps);
   const { takenOverVms } = notices;
   const model: PreviewModel = {
     stack: stackOf(log),
     isWhole,
-    counts: countsOf(log.steps),
+    counts: countOperations(log.steps),
     problems,
-    warnings: warningsOf(log, problems, notices),
-    unread: unreadOf(log, notices),
-    deletions: deletionsOf(log.steps),
+    warnings: collectPreviewWarnings(log, problems, notices),
+    unread: listUnreadableHosts(log, notices),
+    deletions: listPlannedDeletions(log.steps),
     ...(kept.length > 0 && { keptVolumes: kept }),
     ...(addOns.length > 0 && { newAddOns: addOns }),
-    volumes: volumeChanges(log.steps),
-    machines: machinesOf(log, notices, isWhole),
+    volumes: listVolumeChanges(log.steps),
+    machines: listMachineEffects(log, notices, isWhole),
     ...(notices.cluster !== undefined && { cluster: notices.cluster }),
     ...(unreachable.length > 0 && { unreachableServices: unreachable }),
     ...fluxField(notices),
     ...(losses.length > 0 && { losses }),
     ...uncoveredField(log.steps),
     ...(isFirst && takenOverVms.length > 0 && { takenOverVms }),
-    drift: driftOf(withoutHosts(log, recording.leftOut), isWhole),
-    changes: changesOf(log.steps),
-    unchanged: log.steps.filter((step) => !isChange(step)).map(({ urn }) => urn),
+    drift: findDrift(withoutHosts(log, recording.leftOut), isWhole),
+    changes: listResourceChanges(log.steps),
+    unchanged: log.steps.filter((step) => !isChangeStep(step)).map(({ urn }) => urn),
   };
   return {
     model: redacted(model, reader),
@@ -111,23 +111,23 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
 }
 
 /** The changes that wait for a host look like drift, although nothing was read there. */
-function withoutHosts(log: EventLog, hosts: readonly string[] = []): EventLog {
-  const steps = log.steps.filter(({ after }) => !hosts.includes(textOf(after?.inputs["host"])));
+function withoutHosts(log: PulumiLog, hosts: readonly string[] = []): PulumiLog {
+  const steps = log.steps.filter(({ after }) => !hosts.includes(valueText(after?.inputs["host"])));
   return { ...log, steps };
 }
 
 /** The errors of a `pulumi up`. `plan` is that of its preview: it has the secrets to hide. */
-export function problemsOfUp(recording: Recording): Problem[] {
-  const reader = new ValueReader(undefined);
-  parsePlanFile(recording.plan, reader);
-  const log = { ...parseEventLog(recording.events, reader), hasGaps: false };
-  return redacted(problemsOf(log, parseNotices(recording.notices, reader), ""), reader);
+export function problemsOfUp(recording: PulumiRunOutput): PlanProblem[] {
+  const reader = new SecretHidingReader(undefined);
+  parseSavedPlan(recording.plan, reader);
+  const log = { ...parseEngineEventLog(recording.events, reader), hasGaps: false };
+  return redacted(problemsOf(log, parseProviderNotices(recording.notices, reader), ""), reader);
 }
 
-function fluxField(notices: Notices): { flux?: FluxPlan } {
+function fluxField(notices: RunNotices): { flux?: FluxPlan } {
   // A cluster that this run creates has nothing that the plan could miss.
   const isFounded = notices.cluster?.steps.some(({ action }) => action === "found") === true;
-  const isGap = (what: string): boolean => !isFounded || what !== NO_CLUSTER_YET;
+  const isGap = (what: string): boolean => !isFounded || what !== NO_CLUSTER_YET_NOTE;
   const plans = notices.flux
     .map((plan) => ({ ...plan, unread: plan.unread.filter(isGap) }))
     .filter((plan) => fluxPlanLines(plan).length > 0);
@@ -144,11 +144,11 @@ function fluxField(notices: Notices): { flux?: FluxPlan } {
   return plans.length === 0 ? {} : { flux };
 }
 
-function withFindings(log: EventLog, { findings }: Notices): EventLog {
+function withFindings(log: PulumiLog, { findings }: RunNotices): PulumiLog {
   return { ...log, steps: log.steps.map((step) => ({ ...step, found: findings.get(step.urn) })) };
 }
 
-function stackOf({ steps, refreshes }: EventLog): string {
+function stackOf({ steps, refreshes }: PulumiLog): string {
   const urn = [...steps, ...refreshes][0]?.urn;
   if (urn === undefined) return "";
   const { project, stack } = parseUrn(urn);
@@ -156,8 +156,8 @@ function stackOf({ steps, refreshes }: EventLog): string {
 }
 
 /** Every text without the secrets: one may be part of a value that is not marked. */
-function redacted<T>(value: T, reader: ValueReader): T;
-function redacted(value: unknown, reader: ValueReader): unknown {
+function redacted<T>(value: T, reader: SecretHidingReader): T;
+function redacted(value: unknown, reader: SecretHidingReader): unknown {
   if (typeof value === "string") return reader.redact(value);
   if (Array.isArray(value)) return value.map((item) => redacted<unknown>(item, reader));
   if (typeof value !== "object" || value === null) return value;
@@ -168,15 +168,15 @@ function redacted(value: unknown, reader: ValueReader): unknown {
 }
 
 /** The add-ons that a plan brings into the cluster. */
-function newAddOns(steps: readonly Step[]): AddOn[] {
+function newAddOns(steps: readonly EngineStep[]): PlannedAddOn[] {
   return steps
-    .filter(isCreation)
+    .filter(isCreateStep)
     .flatMap(addOnOf)
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-function addOnOf({ urn, after }: Step): AddOn[] {
-  const input = (path: string): string => textOf(at(after?.inputs, path));
+function addOnOf({ urn, after }: EngineStep): PlannedAddOn[] {
+  const input = (path: string): string => valueText(fieldAt(after?.inputs, path));
   const place = `in namespace ${input("namespace")}`;
   switch (parseUrn(urn).type) {
     case "microvm:index:Seed": {
@@ -199,16 +199,18 @@ const hostsSchema = z.record(
 type Hosts = z.infer<typeof hostsSchema>;
 
 /** Marks the steps on hosts with `forget: true`. A deletion there changes only the state. */
-function withForgottenHosts(log: EventLog): EventLog {
+function withForgottenHosts(log: PulumiLog): PulumiLog {
   const hosts = Object.fromEntries(log.steps.flatMap((step) => Object.entries(hostsIn(step))));
   const steps = log.steps.map((step) => {
-    const host = textOf((step.after ?? step.before)?.inputs["host"]);
-    return hosts[nameOf({ hosts }, host)]?.forget === true ? { ...step, isForgotten: true } : step;
+    const host = valueText((step.after ?? step.before)?.inputs["host"]);
+    return hosts[hostNameNow({ hosts }, host)]?.forget === true
+      ? { ...step, isForgotten: true }
+      : step;
   });
   return { ...log, steps };
 }
 
-function hostsIn({ urn, after }: Step): Hosts {
+function hostsIn({ urn, after }: EngineStep): Hosts {
   if (parseUrn(urn).type !== "pulumi:providers:microvm") return {};
-  return hostsSchema.safeParse(parseJson(textOf(after?.inputs["hosts"]))).data ?? {};
+  return hostsSchema.safeParse(parseJson(valueText(after?.inputs["hosts"]))).data ?? {};
 }

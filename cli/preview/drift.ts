@@ -2,32 +2,32 @@
 import { z } from "zod";
 import type { State as VmState } from "../../contract/resources/microVm";
 import { parseUrn } from "../../base/urn";
-import { schemasOf } from "../../provider/operations";
-import { differences } from "./differences";
-import type { EventLog, ResourceState, Step } from "./events";
+import { resourceSchemasFor } from "../../provider/operations";
+import { diffPropertyValues } from "./differences";
+import type { PulumiLog, ResourceState, EngineStep } from "./events";
 import type { Drift } from "./model";
-import { RETENTION, isChange, textOf, valueChanges } from "./plan";
+import { VOLUME_RETENTION_TYPE, isChangeStep, valueText, changedStepValues } from "./plan";
 import { siteKeyField } from "./siteKeys";
-import { shortName } from "./urn";
-import { Hidden, at, keysOf } from "./values";
-import type { ValueMap } from "./values";
+import { urnLabel } from "./urn";
+import { HiddenSecret, fieldAt, splitPropertyPath } from "./values";
+import type { EngineValueMap } from "./values";
 
 /**
  * Lists what has changed outside of Pulumi, from the refresh and from the planned repairs.
  * `isWhole`: the plan is complete, so its updates repair the drift that they touch.
  */
-export function driftOf(log: EventLog, isWhole: boolean): Drift[] {
+export function findDrift(log: PulumiLog, isWhole: boolean): Drift[] {
   const steps = log.steps.filter(canDrift);
   const refreshes = log.refreshes.filter(canDrift);
   const planned = new Map(steps.map((step) => [step.urn, step]));
   const read = refreshes.flatMap((refresh) => {
     const step = planned.get(refresh.urn);
-    const isUpdated = step !== undefined && step.op !== "same" && isChange(step);
+    const isUpdated = step !== undefined && step.op !== "same" && isChangeStep(step);
     const found = ofRefresh(refresh, isWhole && isUpdated).filter(
       ({ path }) => !(CHANGED_BY_BOOT.includes(path) && hasBootedRecorded(refresh)),
     );
     if (!isRecordedByNode(refresh, refreshes)) return found;
-    return found.filter(({ path }) => !CHANGED_BY_NODE.includes(keysOf(path)[0] ?? ""));
+    return found.filter(({ path }) => !CHANGED_BY_NODE.includes(splitPropertyPath(path)[0] ?? ""));
   });
   const seen = new Set(read.map(keyOf));
   const reported = steps.flatMap((step) => ofStep(step, isWhole));
@@ -37,7 +37,7 @@ export function driftOf(log: EventLog, isWhole: boolean): Drift[] {
 }
 
 /** A new claim is work for the next `up`, but nothing has gone wrong. */
-const canDrift = ({ urn }: Step): boolean => parseUrn(urn).type !== RETENTION;
+const canDrift = ({ urn }: EngineStep): boolean => parseUrn(urn).type !== VOLUME_RETENTION_TYPE;
 
 /** The outputs that change when a VM boots a system that it had only installed, or switched to. */
 const CHANGED_BY_BOOT: readonly string[] = [
@@ -50,7 +50,7 @@ const CHANGED_BY_BOOT: readonly string[] = [
 ] satisfies (keyof VmState)[];
 
 /** Whether a VM has restarted into the runner that the last `up` installed, as `restart` does. */
-function hasBootedRecorded({ urn, before, after }: Step): boolean {
+function hasBootedRecorded({ urn, before, after }: EngineStep): boolean {
   if (before === undefined || after === undefined) return false;
   const { type } = parseUrn(urn);
   const { runner, booted } = before.outputs;
@@ -83,7 +83,7 @@ const CHANGED_BY_NODE: readonly unknown[] = [
  * state of `MicroVm`, so that is stale after each change of a member. Faults that `MicroVm` repairs
  * itself are steps of the plan.
  */
-function isRecordedByNode({ urn, after }: Step, refreshes: readonly Step[]): boolean {
+function isRecordedByNode({ urn, after }: EngineStep, refreshes: readonly EngineStep[]): boolean {
   const { type, name } = parseUrn(urn);
   if (type !== "microvm:index:MicroVm" || after === undefined) return false;
   const node = refreshes.find((one) => one.urn.endsWith(`microvm:index:K0sNode::${name}`));
@@ -115,7 +115,7 @@ const IN_CLUSTER: readonly string[] = ["Seed", "GitSeed", "FluxControllers", "Fl
  * time, such as their status or the owner of a Helm release. For these objects the inputs count,
  * for which a plugin reads the live values.
  */
-function valuesOf({ urn }: Step, { inputs, outputs }: ResourceState): ValueMap {
+function valuesOf({ urn }: EngineStep, { inputs, outputs }: ResourceState): EngineValueMap {
   const [, own] = /^microvm:index:(.+)$/.exec(parseUrn(urn).type) ?? [];
   return own === undefined || IN_CLUSTER.includes(own) ? inputs : outputs;
 }
@@ -123,10 +123,10 @@ function valuesOf({ urn }: Step, { inputs, outputs }: ResourceState): ValueMap {
 /**
  * Differences between the recorded state and the refresh. A component has no id, and is not read.
  */
-function ofRefresh(refresh: Step, isRepaired: boolean): Found[] {
+function ofRefresh(refresh: EngineStep, isRepaired: boolean): Found[] {
   const { urn, before, after } = refresh;
   if (before === undefined || before.id === "") return [];
-  const resource = shortName(urn);
+  const resource = urnLabel(urn);
   if (after === undefined || after.id === "") {
     return [{ resource, path: "", recorded: before.id, observed: "gone", isRepaired }];
   }
@@ -134,16 +134,16 @@ function ofRefresh(refresh: Step, isRepaired: boolean): Found[] {
   const is = valuesOf(refresh, after);
   // The log contains no secrets, so only the provider knows whether a secret differs.
   const changedPaths = Object.keys(refresh.changes ?? {});
-  const secrets = changedPaths.filter((path) => at(was, path) instanceof Hidden);
-  const found = differences(was, is).filter(
+  const secrets = changedPaths.filter((path) => fieldAt(was, path) instanceof HiddenSecret);
+  const found = diffPropertyValues(was, is).filter(
     ({ path }) => !isAddedOutput(refresh, before, path) && !isEcho(refresh, after, path),
   );
   const hidden = secrets
     .filter((path) => !found.some((one) => one.path === path))
-    .map((path) => ({ path, named: path, before: at(was, path), after: at(is, path) }));
+    .map((path) => ({ path, named: path, before: fieldAt(was, path), after: fieldAt(is, path) }));
   return [...found, ...hidden].map(({ path, named, ...values }) => {
-    const recorded = textOf(values.before);
-    const observed = textOf(values.after);
+    const recorded = valueText(values.before);
+    const observed = valueText(values.after);
     const key = siteKeyField(refresh, path, named);
     return { resource, path, ...key, recorded, observed, isRepaired };
   });
@@ -153,10 +153,10 @@ function ofRefresh(refresh: Step, isRepaired: boolean): Found[] {
  * Whether the recorded outputs lack this property, because an older release wrote them. A new
  * element of a list or of a map is a difference.
  */
-function isAddedOutput(refresh: Step, before: ResourceState, path: string): boolean {
+function isAddedOutput(refresh: EngineStep, before: ResourceState, path: string): boolean {
   const { outputs } = before;
-  if (valuesOf(refresh, before) !== outputs || at(outputs, path) !== undefined) return false;
-  const [output = ""] = keysOf(path);
+  if (valuesOf(refresh, before) !== outputs || fieldAt(outputs, path) !== undefined) return false;
+  const [output = ""] = splitPropertyPath(path);
   if (outputs[output] === undefined) return true;
   return !/\[\d+\]$/.test(path) && !isMapOfObjects(refresh, output);
 }
@@ -165,28 +165,28 @@ function isAddedOutput(refresh: Step, before: ResourceState, path: string): bool
  * Whether this output only repeats an input. An input can change without an update, and the next
  * refresh copies it to the outputs.
  */
-function isEcho(refresh: Step, after: ResourceState, path: string): boolean {
-  const resource = schemasOf(parseUrn(refresh.urn).type);
+function isEcho(refresh: EngineStep, after: ResourceState, path: string): boolean {
+  const resource = resourceSchemasFor(parseUrn(refresh.urn).type);
   if (resource === undefined || valuesOf(refresh, after) !== after.outputs) return false;
-  const [key = ""] = keysOf(path);
+  const [key = ""] = splitPropertyPath(path);
   return key in resource.inputs.shape && !(key in resource.outputs.shape);
 }
 
 /** Whether the keys of this output name real objects. Those of `verdicts` name our own checks. */
-function isMapOfObjects({ urn }: Step, output: string): boolean {
-  const schema: unknown = schemasOf(parseUrn(urn).type)?.outputs.shape[output];
+function isMapOfObjects({ urn }: EngineStep, output: string): boolean {
+  const schema: unknown = resourceSchemasFor(parseUrn(urn).type)?.outputs.shape[output];
   const plain = schema instanceof z.ZodDefault ? schema.unwrap() : schema;
   return plain instanceof z.ZodRecord && output !== "verdicts";
 }
 
 /** Drift that the plan repairs. An earlier refresh may have recorded it. */
-function ofStep(step: Step, isRepaired: boolean): Found[] {
-  return valueChanges(step)
+function ofStep(step: EngineStep, isRepaired: boolean): Found[] {
+  return changedStepValues(step)
     .filter(({ isIntended }) => !isIntended)
     .map(({ path, before, after }) => {
-      const recorded = textOf(after);
-      const observed = textOf(before);
+      const recorded = valueText(after);
+      const observed = valueText(before);
       const key = siteKeyField(step, path);
-      return { resource: shortName(step.urn), path, ...key, recorded, observed, isRepaired };
+      return { resource: urnLabel(step.urn), path, ...key, recorded, observed, isRepaired };
     });
 }

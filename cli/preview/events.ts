@@ -3,12 +3,12 @@
  * that this file does not know are ignored. Pure.
  */
 import { z } from "zod";
-import { fromEngineText } from "../../base/printable";
-import { parseAs } from "../../contract/json";
-import type { Finding } from "../../contract/notices";
-import { byUrn, isEvaluator, isOwn } from "./urn";
-import { ValueReader } from "./values";
-import type { ValueMap } from "./values";
+import { unescapeEngineText } from "../../base/printable";
+import { fromJson } from "../../contract/json";
+import type { HostLeftoverKind } from "../../contract/notices";
+import { compareUrn, isHelperProviderUrn, isOwnUrn } from "./urn";
+import { SecretHidingReader } from "./values";
+import type { EngineValueMap } from "./values";
 
 const properties = z
   .record(z.string(), z.unknown())
@@ -66,9 +66,9 @@ export type EngineEvent = z.infer<typeof eventSchema>;
 export interface ResourceState {
   id: string;
   /** Options of the resource that decide about its deletion. */
-  options: ValueMap;
-  inputs: ValueMap;
-  outputs: ValueMap;
+  options: EngineValueMap;
+  inputs: EngineValueMap;
+  outputs: EngineValueMap;
   /** Why the provider could not read the resource or complete it. */
   initErrors: string[];
 }
@@ -82,7 +82,7 @@ interface PropertyChange {
   inputDiff: boolean;
 }
 
-export interface Step {
+export interface EngineStep {
   op: string;
   urn: string;
   /** The URN in the recorded state. It differs after a rename. */
@@ -95,21 +95,21 @@ export interface Step {
   /** Its host has `forget: true`, so the provider does not contact it. */
   isForgotten?: boolean;
   /** What the provider has found on the host. Undefined if it has not said so. */
-  found?: Finding | undefined;
+  found?: HostLeftoverKind | undefined;
 }
 
-export interface Diagnostic {
+export interface EngineDiagnostic {
   urn: string;
   severity: "info" | "warning" | "error";
   text: string;
 }
 
-export interface EventLog {
+export interface PulumiLog {
   /** Planned operations, `same` included, in the order of their URNs. */
-  steps: Step[];
+  steps: EngineStep[];
   /** What the refresh before the plan read. */
-  refreshes: Step[];
-  diagnostics: Diagnostic[];
+  refreshes: EngineStep[];
+  diagnostics: EngineDiagnostic[];
   /** Whether the engine finished. Otherwise it was killed or failed early. */
   isComplete: boolean;
   /** Whether events are missing. The engine does not fail if it cannot write an event. */
@@ -120,18 +120,18 @@ type RawStep = z.infer<typeof stepSchema>;
 type RawState = z.infer<typeof stateSchema>;
 
 /** Reads a log. The last line may be cut off. */
-export function parseEventLog(text: string, reader: ValueReader): EventLog {
-  const events = parseEvents(text);
+export function parseEngineEventLog(text: string, reader: SecretHidingReader): PulumiLog {
+  const events = parseEngineEvents(text);
   const hasGaps = events.some(({ sequence }, index) => sequence !== index);
-  const log: EventLog = { steps: [], refreshes: [], diagnostics: [], isComplete: false, hasGaps };
+  const log: PulumiLog = { steps: [], refreshes: [], diagnostics: [], isComplete: false, hasGaps };
   for (const event of events) {
     const { resourcePreEvent: planned, resOutputsEvent: done } = event;
-    if (isEvaluator((planned ?? done)?.metadata.urn ?? "")) continue;
+    if (isHelperProviderUrn((planned ?? done)?.metadata.urn ?? "")) continue;
     if (planned !== undefined && planned.metadata.op !== REFRESH) {
       log.steps.push(step(planned.metadata, reader));
     }
     if (done?.metadata.op === REFRESH) log.refreshes.push(step(done.metadata, reader));
-    log.diagnostics.push(...diagnosticsOf(event));
+    log.diagnostics.push(...diagnosticsInEvent(event));
     if (event.summaryEvent !== undefined) log.isComplete = true;
   }
   const read = new Map(log.refreshes.map((refresh) => [refresh.urn, refresh]));
@@ -139,19 +139,19 @@ export function parseEventLog(text: string, reader: ValueReader): EventLog {
   // Must happen after all values were read, because a diagnostic may quote a secret of a later
   // event.
   for (const diagnostic of log.diagnostics) diagnostic.text = reader.redact(diagnostic.text);
-  for (const list of [log.steps, log.refreshes, log.diagnostics]) list.sort(byUrn);
+  for (const list of [log.steps, log.refreshes, log.diagnostics]) list.sort(compareUrn);
   return log;
 }
 
 const REFRESH = "refresh";
 
-export function parseEvents(text: string): EngineEvent[] {
-  return text.split("\n").flatMap((line) => parseAs(eventSchema, line) ?? []);
+export function parseEngineEvents(text: string): EngineEvent[] {
+  return text.split("\n").flatMap((line) => fromJson(eventSchema, line) ?? []);
 }
 
-export function diagnosticsOf(event: EngineEvent): Diagnostic[] {
+export function diagnosticsInEvent(event: EngineEvent): EngineDiagnostic[] {
   const { diagnosticEvent: diagnostic, policyEvent: policy, errorEvent: error } = event;
-  const found: Diagnostic[] = [];
+  const found: EngineDiagnostic[] = [];
   if (diagnostic !== undefined && !diagnostic.ephemeral) {
     const { urn, message, severity } = diagnostic;
     found.push({ urn, severity: severityOf(severity), text: plain(message) });
@@ -164,16 +164,16 @@ export function diagnosticsOf(event: EngineEvent): Diagnostic[] {
   return found.filter(({ text }) => text !== "");
 }
 
-function severityOf(text: string): Diagnostic["severity"] {
+function severityOf(text: string): EngineDiagnostic["severity"] {
   return text === "error" || text === "warning" ? text : "info";
 }
 
 /** Removes the engine's marks for colors, such as `<{%reset%}>`. */
 export function plain(text: string): string {
-  return fromEngineText(text).trim();
+  return unescapeEngineText(text).trim();
 }
 
-function step(raw: RawStep, reader: ValueReader): Step {
+function step(raw: RawStep, reader: SecretHidingReader): EngineStep {
   const before = state(raw.old, reader);
   const after = state(raw.new, reader);
   const { op, urn, detailedDiff } = raw;
@@ -192,7 +192,7 @@ function step(raw: RawStep, reader: ValueReader): Step {
  * Uses the inputs of the last `up` as `before`. Some providers replace them with the values of the
  * real object in a refresh. Drift would then look like a changed input.
  */
-function withAppliedInputs(planned: Step, recorded: ResourceState | undefined): Step {
+function withAppliedInputs(planned: EngineStep, recorded: ResourceState | undefined): EngineStep {
   const { op, before } = planned;
   if (op !== "update" || before === undefined || recorded === undefined) return planned;
   return { ...planned, before: { ...before, inputs: recorded.inputs } };
@@ -204,13 +204,13 @@ function changesOf(
   diff: NonNullable<RawStep["detailedDiff"]>,
 ): Record<string, PropertyChange> {
   const entries = Object.entries(diff).map(([path, { diffKind, inputDiff }]) => {
-    const whole = inputDiff && isOwn(urn) ? path.replace(/\[\d+\]$/, "") : path;
+    const whole = inputDiff && isOwnUrn(urn) ? path.replace(/\[\d+\]$/, "") : path;
     return [whole, { kind: whole === path ? diffKind : "update", inputDiff }] as const;
   });
   return Object.fromEntries(entries);
 }
 
-function state(raw: RawState, reader: ValueReader): ResourceState | undefined {
+function state(raw: RawState, reader: SecretHidingReader): ResourceState | undefined {
   if (raw === undefined || raw === null) return undefined;
   const { id, protect, retainOnDelete, initErrors } = raw;
   const inputs = reader.map(raw.inputs);

@@ -7,21 +7,21 @@
  */
 import { sha256 } from "../../base/hash";
 import { parseUrn } from "../../base/urn";
-import { CHECKOUT_INPUTS } from "../../contract/checkouts";
-import { isIgnored, joinPath } from "../../base/diff";
+import { CHECKOUT_SPECIFIC_INPUTS } from "../../contract/checkouts";
+import { isIgnoredPath, joinPropertyPath } from "../../base/diff";
 import type { FluxLoss, FluxNotice } from "../../contract/fluxPlan";
-import type { Step } from "./events";
+import type { EngineStep } from "./events";
 import {
-  fateOf,
-  isChange,
-  isCreation,
+  deletionOutcome,
+  isChangeStep,
+  isCreateStep,
   isDeletion,
-  isImport,
-  operationOf,
-  valueChanges,
+  isImportStep,
+  plannedOperation,
+  changedStepValues,
 } from "./plan";
-import { canonical, isMap } from "./values";
-import type { Value, ValueMap } from "./values";
+import { canonicalJson, isEngineValueMap } from "./values";
+import type { LogValue, EngineValueMap } from "./values";
 
 /** Must change if the same plan gets another hash. All plans must then be reviewed again. */
 const VERSION = "2";
@@ -38,7 +38,7 @@ export interface PlanHash {
   entries: Record<string, string>;
 }
 
-export function planHash(steps: readonly Step[], flux: readonly FluxNotice[]): PlanHash {
+export function planHash(steps: readonly EngineStep[], flux: readonly FluxNotice[]): PlanHash {
   const lines = steps
     .flatMap((step) => {
       const what = whatHappens(step);
@@ -60,42 +60,43 @@ export function planHash(steps: readonly Step[], flux: readonly FluxNotice[]): P
  */
 function lossesOf({ urn, isPushed, losses, released = [] }: FluxNotice): [string, string][] {
   const part = (verb: string, all: readonly FluxLoss[]): string[] =>
-    all.length === 0 ? [] : [`${verb} ${canonical(all.map(({ object }) => object).sort())}`];
+    all.length === 0 ? [] : [`${verb} ${canonicalJson(all.map(({ object }) => object).sort())}`];
   const parts = [...part("loses", losses), ...part("releases", released)];
   return isPushed && parts.length > 0 ? [[urn, parts.join(" ")]] : [];
 }
 
 /** Undefined if the hash does not cover the step: it changes nothing, or only repairs drift. */
-function whatHappens(step: Step): string | undefined {
-  if (!isChange(step)) return undefined;
+function whatHappens(step: EngineStep): string | undefined {
+  if (!isChangeStep(step)) return undefined;
   const { after } = step;
-  const op = operationOf(step);
+  const op = plannedOperation(step);
   const { type } = parseUrn(step.urn);
   const ofWarnings = WARNING_INPUTS[type] ?? [];
-  const left = [...(CHECKOUT_INPUTS[type] ?? []), ...ofWarnings];
-  if (isCreation(step) || isImport(step)) {
-    return `${op} ${canonical(after?.options)} ${canonical(without(left, after?.inputs ?? {}))}`;
+  const left = [...(CHECKOUT_SPECIFIC_INPUTS[type] ?? []), ...ofWarnings];
+  if (isCreateStep(step) || isImportStep(step)) {
+    return `${op} ${canonicalJson(after?.options)} ${canonicalJson(without(left, after?.inputs ?? {}))}`;
   }
   // Includes the fate of the data, because the site may have changed it since the review.
-  if (isDeletion(step)) return `${op} ${fateOf(step).fate}`;
+  if (isDeletion(step)) return `${op} ${deletionOutcome(step).fate}`;
   if (op !== "update") return op;
-  const intended = valueChanges(step).filter(
-    ({ isIntended, path }) => isIntended && !left.includes(path) && !isIgnored(path, ofWarnings),
+  const intended = changedStepValues(step).filter(
+    ({ isIntended, path }) =>
+      isIntended && !left.includes(path) && !isIgnoredPath(path, ofWarnings),
   );
   if (intended.length === 0) return undefined;
   const paths = intended.map(({ path, kind, after: value }) => {
-    const covered = isMap(value) ? without(left, value, path) : value;
-    return `${JSON.stringify(path)} ${kind} ${canonical(covered)}`;
+    const covered = isEngineValueMap(value) ? without(left, value, path) : value;
+    return `${JSON.stringify(path)} ${kind} ${canonicalJson(covered)}`;
   });
   return [op, ...paths].join(" ");
 }
 
 /** The values of a map, except those at these paths. */
-function without(paths: readonly string[], values: ValueMap, prefix = ""): ValueMap {
-  const rest = Object.entries(values).flatMap(([key, value]): [string, Value][] => {
-    const path = joinPath(prefix, key);
+function without(paths: readonly string[], values: EngineValueMap, prefix = ""): EngineValueMap {
+  const rest = Object.entries(values).flatMap(([key, value]): [string, LogValue][] => {
+    const path = joinPropertyPath(prefix, key);
     if (paths.includes(path)) return [];
-    return [[key, isMap(value) ? without(paths, value, path) : value]];
+    return [[key, isEngineValueMap(value) ? without(paths, value, path) : value]];
   });
   return Object.fromEntries(rest);
 }
@@ -109,7 +110,7 @@ interface PlanDifference {
   unnamed: number;
 }
 
-export function planDifference(
+export function diffReviewedPlan(
   reviewed: Record<string, string>,
   now: PlanHash,
   urns: readonly string[],

@@ -1,7 +1,7 @@
 /** The result of a preview, in the terms of its reviewers. No text contains secrets. */
 import type { FluxPlan } from "../../contract/fluxPlan";
 import type { ClusterPlan, PackageChange, PlanEffect, ServiceOutage } from "../../contract/notices";
-import type { ChangedLoss } from "../loss/losses";
+import type { PlannedHostLoss } from "../loss/losses";
 
 export interface PreviewModel {
   /** `PROJECT/STACK`. Empty if the preview failed before it had a resource. */
@@ -9,17 +9,17 @@ export interface PreviewModel {
   /** Whether the plan is complete: the engine finished, and nothing failed. */
   isWhole: boolean;
   /** Resources by what happens to them. */
-  counts: Counts;
-  problems: Problem[];
-  warnings: Problem[];
+  counts: ResourceCounts;
+  problems: PlanProblem[];
+  warnings: PlanProblem[];
   unread: UnreadHost[];
   deletions: Deletion[];
   /** The resources of `deletions` that are volumes whose image stays. Absent if there are none. */
   keptVolumes?: string[];
   /** Absent if there are none. */
-  newAddOns?: AddOn[];
+  newAddOns?: PlannedAddOn[];
   volumes: VolumeChange[];
-  machines: Machine[];
+  machines: PlannedMachine[];
   /** What happens to the k0s cluster. Absent if it does not change, or if there is none. */
   cluster?: ClusterPlan;
   /** The Services that can be unreachable during the change. Absent if there are none. */
@@ -27,18 +27,18 @@ export interface PreviewModel {
   /** What Flux does with the tree. Absent if that is nothing. */
   flux?: FluxPlan;
   /** What the loss of each hypervisor would cost. Absent unless the change makes that worse. */
-  losses?: ChangedLoss[];
+  losses?: PlannedHostLoss[];
   /** The claims whose volume the `up` retains. Absent if there are none. */
   uncoveredClaims?: string[];
   /** The VMs that an empty state takes over. Absent if there are none. */
   takenOverVms?: string[];
   drift: Drift[];
-  changes: Change[];
+  changes: ResourceChange[];
   /** URNs of the resources that do not change. */
   unchanged: string[];
 }
 
-export interface Counts {
+export interface ResourceCounts {
   create: number;
   update: number;
   delete: number;
@@ -48,7 +48,7 @@ export interface Counts {
 }
 
 /** An error, which blocks the change, or a warning. */
-export interface Problem {
+export interface PlanProblem {
   /** `MicroVm kw1`. Empty if the problem concerns the whole run. */
   resource: string;
   text: string;
@@ -77,7 +77,7 @@ export interface Deletion {
   losesData: boolean;
 }
 
-export interface AddOn {
+export interface PlannedAddOn {
   /** The name of its Helm release, or `flux`. */
   name: string;
   /** What is installed, and where. */
@@ -101,7 +101,7 @@ export interface VolumeChange {
  */
 export type MachineEffect = PlanEffect | "create" | "import" | "remove" | "blocked" | "unknown";
 
-export interface Machine {
+export interface PlannedMachine {
   name: string;
   kind: "VM" | "hypervisor";
   /** The hypervisor of a VM. */
@@ -125,7 +125,7 @@ export interface Drift {
   isConsequence: boolean;
 }
 
-export interface Change {
+export interface ResourceChange {
   urn: string;
   resource: string;
   op: string;

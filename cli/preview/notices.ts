@@ -2,22 +2,22 @@
 import { z } from "zod";
 import { FLUX_ACTIONS } from "../../contract/fluxPlan";
 import type { FluxNotice } from "../../contract/fluxPlan";
-import { CLUSTER_ACTIONS, FINDINGS, PLAN_EFFECTS } from "../../contract/notices";
+import { CLUSTER_ACTIONS, HOST_LEFTOVER_KINDS, PLAN_EFFECTS } from "../../contract/notices";
 import type {
   ClusterNotice,
   ClusterPlan,
   FailureNotice,
-  Finding,
-  FoundNotice,
+  HostLeftoverKind,
+  HostLeftoverNotice,
   PlanNotice,
   ServiceOutage,
-  ServicesNotice,
+  ServiceOutageNotice,
   TakeoverNotice,
 } from "../../contract/notices";
-import { parseAs } from "../../contract/json";
-import { mergedOutages } from "../../contract/outages";
-import { byUrn } from "./urn";
-import type { ValueReader } from "./values";
+import { fromJson } from "../../contract/json";
+import { mergeOutages } from "../../contract/outages";
+import { compareUrn } from "./urn";
+import type { SecretHidingReader } from "./values";
 
 const change = z.object({
   name: z.string(),
@@ -50,7 +50,7 @@ const servicesNotice = z.object({
   kind: z.literal("services"),
   urn: z.string(),
   services: z.array(z.object({ name: z.string(), occasions: z.array(z.string()) })),
-}) satisfies z.ZodType<ServicesNotice>;
+}) satisfies z.ZodType<ServiceOutageNotice>;
 const fluxChange = z.object({
   action: z.enum(FLUX_ACTIONS),
   object: z.string(),
@@ -72,8 +72,8 @@ const fluxNotice = z.object({
 const foundNotice = z.object({
   kind: z.literal("found"),
   urn: z.string(),
-  found: z.enum(FINDINGS),
-}) satisfies z.ZodType<FoundNotice>;
+  found: z.enum(HOST_LEFTOVER_KINDS),
+}) satisfies z.ZodType<HostLeftoverNotice>;
 const failureNotice = z.object({
   kind: z.literal("failure"),
   urn: z.string(),
@@ -98,7 +98,7 @@ const notice = z.discriminatedUnion("kind", [
 ]);
 
 /** The plan of each resource, and each failure once. */
-export interface Notices {
+export interface RunNotices {
   plans: ReadonlyMap<string, PlanNotice>;
   failures: readonly FailureNotice[];
   /** Undefined if the cluster does not change, or if there is none. */
@@ -107,21 +107,21 @@ export interface Notices {
   services: ServiceOutage[];
   /** The last plan of each resource. A program with several sites can have several. */
   flux: readonly FluxNotice[];
-  findings: ReadonlyMap<string, Finding>;
+  findings: ReadonlyMap<string, HostLeftoverKind>;
   /** The VMs of this stack on hypervisors that are new to the state. */
   takenOverVms: string[];
 }
 
-export function parseNotices(text: string, reader: ValueReader): Notices {
+export function parseProviderNotices(text: string, reader: SecretHidingReader): RunNotices {
   const plans = new Map<string, PlanNotice>();
   const failures = new Map<string, FailureNotice>();
   const flux = new Map<string, FluxNotice>();
-  const services = new Map<string, ServicesNotice>();
-  const findings = new Map<string, Finding>();
+  const services = new Map<string, ServiceOutageNotice>();
+  const findings = new Map<string, HostLeftoverKind>();
   const takenOver = new Set<string>();
   let cluster: ClusterPlan | undefined;
   for (const line of text.split("\n")) {
-    const found = parseAs(notice, reader.redact(line));
+    const found = fromJson(notice, reader.redact(line));
     if (found === undefined) continue;
     if (found.kind === "plan") plans.set(found.urn, found);
     else if (found.kind === "cluster") cluster = planIn(found);
@@ -133,10 +133,10 @@ export function parseNotices(text: string, reader: ValueReader): Notices {
   }
   return {
     plans,
-    failures: [...failures.values()].sort(byUrn),
+    failures: [...failures.values()].sort(compareUrn),
     cluster,
-    services: mergedOutages([...services.values()].sort(byUrn).flatMap((one) => one.services)),
-    flux: [...flux.values()].sort(byUrn),
+    services: mergeOutages([...services.values()].sort(compareUrn).flatMap((one) => one.services)),
+    flux: [...flux.values()].sort(compareUrn),
     findings,
     takenOverVms: [...takenOver].sort(),
   };

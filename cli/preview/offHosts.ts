@@ -1,11 +1,11 @@
 /** Hypervisors that are off: which of them a run leaves out, and what the user is told. */
-import { stackFiles } from "../../base/stackFiles";
-import { ifPossible } from "../../contract/errors";
+import { siteFilesByStack } from "../../base/stackFiles";
+import { unlessThrown } from "../../contract/errors";
 import { list } from "../../contract/plural";
-import { loadStackSite, siteOfStack } from "../../site/stack";
-import { stackName } from "../state/target";
+import { loadStackSite, findStackSiteFile } from "../../site/stack";
+import { bareStackName } from "../state/target";
 import type { StackFlags } from "../state/target";
-import type { PreviewModel, Problem } from "./model";
+import type { PreviewModel, PlanProblem } from "./model";
 import { CONTINUE_ON_ERROR } from "./options";
 
 /**
@@ -13,10 +13,10 @@ import { CONTINUE_ON_ERROR } from "./options";
  * refresh would wait for them until an `up` has recorded the key. The program reports a site file
  * that cannot be read.
  */
-export function hostsClosedBySite({ directory, stack }: StackFlags): string[] {
-  const name = stackName(stack);
-  const site = ifPossible(() =>
-    loadStackSite(siteOfStack(directory, name, stackFiles(directory).get(name))),
+export function hostsToSkipBySite({ directory, stack }: StackFlags): string[] {
+  const name = bareStackName(stack);
+  const site = unlessThrown(() =>
+    loadStackSite(findStackSiteFile(directory, name, siteFilesByStack(directory).get(name))),
   );
   return (site?.model.hypervisors ?? [])
     .filter(({ maintenance, forget }) => maintenance || forget)
@@ -24,7 +24,7 @@ export function hostsClosedBySite({ directory, stack }: StackFlags): string[] {
 }
 
 /** The two ways to change the VMs of the other hosts. */
-export function adviceForOffHosts(hosts: readonly string[]): string {
+export function offlineHostsAdvice(hosts: readonly string[]): string {
   return (
     `To go on without ${list(hosts)}, set maintenance: true for ` +
     `${hosts.length === 1 ? "it" : "them"} in the site file.\n` +
@@ -33,11 +33,11 @@ export function adviceForOffHosts(hosts: readonly string[]): string {
 }
 
 /** For each host that is left out, a warning about the changes that wait for it. */
-export function warningsOfLeftOut(
+export function skippedHostWarnings(
   { machines }: PreviewModel,
   hosts: readonly string[],
   silent: readonly string[],
-): Problem[] {
+): PlanProblem[] {
   return hosts.flatMap((host) => {
     // A machine without changes has no reason.
     const waiting = machines

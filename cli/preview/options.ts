@@ -1,12 +1,12 @@
 /** Sorts the options after `--` by the command of Pulumi that knows them. Pure. */
-import { refuse } from "../errors";
+import { failUsage } from "../errors";
 
-export type EngineCommand = "preview" | "up";
+export type PulumiSubcommand = "preview" | "up";
 
 export const CONTINUE_ON_ERROR = "--continue-on-error";
 
 /** The options that only one of the two commands has. Both get all others. */
-const ONLY_FOR: ReadonlyMap<string, { command: EngineCommand; hasValue?: true }> = new Map([
+const ONLY_FOR: ReadonlyMap<string, { command: PulumiSubcommand; hasValue?: true }> = new Map([
   [CONTINUE_ON_ERROR, { command: "up" }],
   ["--skip-preview", { command: "up" }],
   ["--yes", { command: "up" }],
@@ -23,13 +23,16 @@ const OWN_FILES = ["--save-plan", "--event-log"];
 const SHORT_OPTIONS = /^-(?<switches>[defhjryQ]*)(?<rest>[a-zA-Z].*)?$/s;
 
 /** The options of the user that this command of Pulumi gets. */
-export function optionsForCommand(command: EngineCommand, options: readonly string[]): string[] {
+export function optionsForCommand(command: PulumiSubcommand, options: readonly string[]): string[] {
   const words = options.flatMap(withLongNames);
   const kept: string[] = [];
   for (let word = words.shift(); word !== undefined; word = words.shift()) {
     const [name = ""] = word.split("=", 1);
     if (OWN_FILES.includes(name)) {
-      refuse(`pulumi-microvm needs ${name} itself`, "Remove the option, or use Pulumi's command.");
+      failUsage(
+        `pulumi-microvm needs ${name} itself`,
+        "Remove the option, or use Pulumi's command.",
+      );
     }
     const only = ONLY_FOR.get(name);
     const value = only?.hasValue === true && word === name ? words.splice(0, 1) : [];
@@ -58,7 +61,7 @@ export const overridesSite = (options: readonly string[]): boolean =>
   options.some((word) => /^--config-file(=|$)|^(-\w*c=?|--config=)?([\w.-]+:)?site=/.test(word));
 
 /** Whether the user wants the run to go on after a failure. The last option counts. */
-export function continuesOnError(options: readonly string[]): boolean {
+export function hasContinueOnError(options: readonly string[]): boolean {
   const last = options.findLast((word) => word.split("=", 1)[0] === CONTINUE_ON_ERROR);
   return last !== undefined && !/=(0|f|false)$/i.test(last);
 }

@@ -1,23 +1,30 @@
 /** The planned changes: of resources, of volumes, and what is deleted. Pure. */
 import { parseUrn } from "../../base/urn";
 import { parseJson } from "../../contract/json";
-import { differences } from "./differences";
-import type { ResourceState, Step } from "./events";
-import type { Change, ChangedPath, Counts, Deletion, VolumeChange } from "./model";
-import { fateOfRelease } from "../../contract/resources/seed";
+import { diffPropertyValues } from "./differences";
+import type { ResourceState, EngineStep } from "./events";
+import type { ResourceChange, ChangedPath, ResourceCounts, Deletion, VolumeChange } from "./model";
+import { releaseRemovalText } from "../../contract/resources/seed";
 import { formatSize } from "../../contract/sizes";
 import { siteKeyField } from "./siteKeys";
-import { isComponent, shortName } from "./urn";
-import { Hidden, Unknown, ValueReader, at, canonical, isMap } from "./values";
-import type { Value, ValueMap } from "./values";
+import { isComponentUrn, urnLabel } from "./urn";
+import {
+  HiddenSecret,
+  PreviewUnknown,
+  SecretHidingReader,
+  fieldAt,
+  canonicalJson,
+  isEngineValueMap,
+} from "./values";
+import type { LogValue, EngineValueMap } from "./values";
 
-export const VOLUME = "microvm:index:Volume";
-export const MICRO_VM = "microvm:index:MicroVm";
-export const K0S_NODE = "microvm:index:K0sNode";
-export const RETENTION = "microvm:index:VolumeRetention";
+export const VOLUME_TYPE = "microvm:index:Volume";
+export const MICRO_VM_TYPE = "microvm:index:MicroVm";
+export const K0S_NODE_TYPE = "microvm:index:K0sNode";
+export const VOLUME_RETENTION_TYPE = "microvm:index:VolumeRetention";
 
 /** Operations that change nothing. `discard` forgets an object that an earlier run has read. */
-export const SILENT: readonly string[] = ["same", "read", "discard"];
+export const NO_CHANGE_OPS: readonly string[] = ["same", "read", "discard"];
 const DELETING: readonly string[] = ["delete", "delete-replaced", "discard-replaced"];
 const CREATING: readonly string[] = ["create", "create-replacement"];
 const IMPORTING: readonly string[] = ["import", "import-replacement"];
@@ -26,27 +33,28 @@ const IMPORTING: readonly string[] = ["import", "import-replacement"];
  * The planned operation. If only options change, the engine reports `same`. But the state gets the
  * new options only by an `up`, so this counts as an update.
  */
-export const operationOf = (step: Step): string =>
+export const plannedOperation = (step: EngineStep): string =>
   step.op === "same" && changedOptions(step).length > 0 ? "update" : step.op;
 
-function changedOptions({ before, after }: Step): string[] {
+function changedOptions({ before, after }: EngineStep): string[] {
   if (before === undefined || after === undefined) return [];
-  return differences(before.options, after.options).map(({ path }) => path);
+  return diffPropertyValues(before.options, after.options).map(({ path }) => path);
 }
 
-export const isChange = (step: Step): boolean => !SILENT.includes(operationOf(step));
+export const isChangeStep = (step: EngineStep): boolean =>
+  !NO_CHANGE_OPS.includes(plannedOperation(step));
 export const isDeletion = ({ op }: { op: string }): boolean => DELETING.includes(op);
-export const isCreation = ({ op }: { op: string }): boolean => CREATING.includes(op);
-export const isImport = ({ op }: Step): boolean => IMPORTING.includes(op);
+export const isCreateStep = ({ op }: { op: string }): boolean => CREATING.includes(op);
+export const isImportStep = ({ op }: EngineStep): boolean => IMPORTING.includes(op);
 
 /** Counts the steps by operation, without components: nothing happens to them. */
-export function countsOf(steps: readonly Step[]): Counts {
-  const counts: Counts = { create: 0, update: 0, delete: 0, same: 0, other: 0 };
-  for (const step of steps.filter(({ urn }) => !isComponent(urn))) {
-    const op = operationOf(step);
+export function countOperations(steps: readonly EngineStep[]): ResourceCounts {
+  const counts: ResourceCounts = { create: 0, update: 0, delete: 0, same: 0, other: 0 };
+  for (const step of steps.filter(({ urn }) => !isComponentUrn(urn))) {
+    const op = plannedOperation(step);
     if (op === "update") counts.update += 1;
     else if (op === "same") counts.same += 1;
-    else if (isCreation(step)) counts.create += 1;
+    else if (isCreateStep(step)) counts.create += 1;
     else if (isDeletion(step)) counts.delete += 1;
     else counts.other += 1;
   }
@@ -59,31 +67,31 @@ interface ValueChange {
   path: string;
   kind: string;
   isIntended: boolean;
-  before: Value | undefined;
-  after: Value | undefined;
+  before: LogValue | undefined;
+  after: LogValue | undefined;
 }
 
 /** The changed paths of an update, sorted. Empty for other operations. */
-export function valueChanges(step: Step): ValueChange[] {
+export function changedStepValues(step: EngineStep): ValueChange[] {
   const { before, after, changes } = step;
-  if (operationOf(step) !== "update" || before === undefined || after === undefined) return [];
+  if (plannedOperation(step) !== "update" || before === undefined || after === undefined) return [];
   const options = changedOptions(step).map((path) => {
     const values = { before: before.options[path], after: after.options[path] };
     return { path, kind: "update", isIntended: true, ...values };
   });
   const inputs = changedPaths(step, before).map((path) => {
     const { kind = "update", inputDiff = true } = changes?.[path] ?? {};
-    const was = at(before.inputs, path);
-    const is = at(after.inputs, path);
+    const was = fieldAt(before.inputs, path);
+    const is = fieldAt(after.inputs, path);
     // Many providers never report an `inputDiff`.
-    const isIntended = inputDiff || canonical(was) !== canonical(is);
-    const old = isIntended ? was : at(before.outputs, path);
+    const isIntended = inputDiff || canonicalJson(was) !== canonicalJson(is);
+    const old = isIntended ? was : fieldAt(before.outputs, path);
     return { path, kind, isIntended, before: old, after: is };
   });
   return [...options, ...inputs];
 }
 
-function changedPaths({ op, changes, keys }: Step, before: ResourceState): string[] {
+function changedPaths({ op, changes, keys }: EngineStep, before: ResourceState): string[] {
   if (changes !== undefined) return Object.keys(changes).sort();
   // A component has no id and no provider that could name paths. The engine also updates a resource
   // if the refresh could not read it.
@@ -93,137 +101,140 @@ function changedPaths({ op, changes, keys }: Step, before: ResourceState): strin
 }
 
 /** A value as text: `"live"`, `[secret]`. Empty for none. */
-export function textOf(value: Value | undefined): string {
+export function valueText(value: LogValue | undefined): string {
   if (value === undefined) return "";
   if (typeof value === "string") return value;
-  if (value instanceof Hidden || value instanceof Unknown) return value.toJSON();
+  if (value instanceof HiddenSecret || value instanceof PreviewUnknown) return value.toJSON();
   return JSON.stringify(value);
 }
 
 /** The resources that the plan changes, each with its changed properties as text. */
-export function changesOf(steps: readonly Step[]): Change[] {
+export function listResourceChanges(steps: readonly EngineStep[]): ResourceChange[] {
   return steps
-    .filter(isChange)
+    .filter(isChangeStep)
     .map((step) => {
-      const paths = valueChanges(step)
+      const paths = changedStepValues(step)
         // It repeats what the volumes show.
         .filter(({ path }) => !path.startsWith("dataVolumes"))
         // The model has them in `uncoveredClaims`, and they are no drift.
-        .filter(({ isIntended }) => isIntended || parseUrn(step.urn).type !== RETENTION)
+        .filter(({ isIntended }) => isIntended || parseUrn(step.urn).type !== VOLUME_RETENTION_TYPE)
         .flatMap((change) => displayed(step, change));
-      return { urn: step.urn, resource: shortName(step.urn), op: operationOf(step), paths };
+      return { urn: step.urn, resource: urnLabel(step.urn), op: plannedOperation(step), paths };
     })
     .sort((a, b) => (a.resource < b.resource ? -1 : 1));
 }
 
 /** Lists and maps may be long: only their differences are shown. */
-function displayed(step: Step, change: ValueChange): ChangedPath[] {
+function displayed(step: EngineStep, change: ValueChange): ChangedPath[] {
   const { kind, isIntended } = change;
   const was = decoded(step, change.before);
   const is = decoded(step, change.after);
   const found =
     isContainer(was) && isContainer(is)
-      ? differences(was, is, change.path)
+      ? diffPropertyValues(was, is, change.path)
       : [{ ...change, named: change.path }];
   return found.map(({ path, named, before, after }) => {
-    const isNewSecret = before instanceof Hidden && after instanceof Hidden;
+    const isNewSecret = before instanceof HiddenSecret && after instanceof HiddenSecret;
     const texts = {
-      before: textOf(before),
-      after: isNewSecret ? "[another secret]" : textOf(after),
+      before: valueText(before),
+      after: isNewSecret ? "[another secret]" : valueText(after),
     };
     return { path, kind, isIntended, ...texts, ...siteKeyField(step, path, named) };
   });
 }
 
 /** Our provider gets its maps and lists as JSON. */
-function decoded({ urn }: Step, value: Value | undefined): Value | undefined {
+function decoded({ urn }: EngineStep, value: LogValue | undefined): LogValue | undefined {
   const isJson = typeof value === "string" && parseUrn(urn).type === "pulumi:providers:microvm";
-  return isJson ? new ValueReader(undefined).value(parseJson(value)) : value;
+  return isJson ? new SecretHidingReader(undefined).value(parseJson(value)) : value;
 }
 
-function isContainer(value: Value | undefined): value is Value[] | ValueMap {
-  return Array.isArray(value) || isMap(value);
+function isContainer(value: LogValue | undefined): value is LogValue[] | EngineValueMap {
+  return Array.isArray(value) || isEngineValueMap(value);
 }
 
 /** Each deletion with its effect. Lost data comes first, then volumes, then VMs. */
-export function deletionsOf(steps: readonly Step[]): Deletion[] {
+export function listPlannedDeletions(steps: readonly EngineStep[]): Deletion[] {
   return steps
-    .filter((step) => isDeletion(step) && !isComponent(step.urn))
+    .filter((step) => isDeletion(step) && !isComponentUrn(step.urn))
     .map((step) => ({
       step,
-      resource: shortName(step.urn),
-      ...(takeoverOf(step, steps) ?? endWithCluster(step, steps) ?? fateOf(step)),
+      resource: urnLabel(step.urn),
+      ...(takeoverOf(step, steps) ?? endWithCluster(step, steps) ?? deletionOutcome(step)),
     }))
     .sort((a, b) => rankOf(a) - rankOf(b) || (a.resource < b.resource ? -1 : 1))
     .map(({ resource, fate, losesData }) => ({ resource, fate, losesData }));
 }
 
-function rankOf({ step, losesData }: { step: Step; losesData: boolean }): number {
+function rankOf({ step, losesData }: { step: EngineStep; losesData: boolean }): number {
   if (losesData) return 0;
-  const rank = [VOLUME, MICRO_VM].indexOf(parseUrn(step.urn).type);
+  const rank = [VOLUME_TYPE, MICRO_VM_TYPE].indexOf(parseUrn(step.urn).type);
   return rank === -1 ? 3 : 1 + rank;
 }
 
 type Fate = Omit<Deletion, "resource">;
 
-function endWithCluster({ urn }: Step, steps: readonly Step[]): Fate | undefined {
+function endWithCluster({ urn }: EngineStep, steps: readonly EngineStep[]): Fate | undefined {
   const inside = /^microvm:index:(Seed|GitSeed|Flux|LoadBalancer|VolumeRetention)/;
   const isInside = inside.test(parseUrn(urn).type);
-  const ends = (one: Step): boolean =>
-    parseUrn(one.urn).type === "microvm:index:K0sCluster" && isDeletion(one) && !isRetained(one);
+  const ends = (one: EngineStep): boolean =>
+    parseUrn(one.urn).type === "microvm:index:K0sCluster" &&
+    isDeletion(one) &&
+    !isRetainedStep(one);
   const fate = "it ends with the cluster; its data is on the volumes of the members";
   return isInside && steps.some(ends) ? { fate, losesData: false } : undefined;
 }
 
 /** The fate of a removed volume whose image a new volume gets. */
-function takeoverOf({ before }: Step, steps: readonly Step[]): Fate | undefined {
+function takeoverOf({ before }: EngineStep, steps: readonly EngineStep[]): Fate | undefined {
   const { host, image, onDelete } = before?.inputs ?? {};
   if (onDelete !== "retain") return undefined;
   const heir = steps.find(
     ({ found, after }) =>
       found === "kept" && after?.inputs["host"] === host && after?.inputs["image"] === image,
   );
-  return heir && { fate: `${shortName(heir.urn)} takes over its image`, losesData: false };
+  return heir && { fate: `${urnLabel(heir.urn)} takes over its image`, losesData: false };
 }
 
 /** Whether a deletion only leaves the state: the engine does not call the provider for it. */
-export const isRetained = ({ before }: Step): boolean => before?.options["retainOnDelete"] === true;
+export const isRetainedStep = ({ before }: EngineStep): boolean =>
+  before?.options["retainOnDelete"] === true;
 
 /** What remains of a deleted resource. */
-export function fateOf(step: Step): Fate {
+export function deletionOutcome(step: EngineStep): Fate {
   const inputs = step.before?.inputs ?? {};
   const { type } = parseUrn(step.urn);
-  if (isRetained(step))
+  if (isRetainedStep(step))
     return { fate: "it only leaves the state (retainOnDelete)", losesData: false };
   // A forgotten member is still removed from the cluster.
-  if (step.isForgotten === true && type !== K0S_NODE) {
+  if (step.isForgotten === true && type !== K0S_NODE_TYPE) {
     return { fate: "it leaves the state; the host is not contacted", losesData: false };
   }
-  if (type === VOLUME) return fateOfVolume(inputs);
+  if (type === VOLUME_TYPE) return fateOfVolume(inputs);
   if (type !== "microvm:index:Seed") return { fate: FATES[type] ?? "", losesData: false };
-  const then = fateOfRelease(step.before?.outputs["owner"], inputs["adopter"] !== undefined);
+  const then = releaseRemovalText(step.before?.outputs["owner"], inputs["adopter"] !== undefined);
   return { fate: `the release leaves the state; ${then}`, losesData: false };
 }
 
 const FLUX_STAYS = "Flux is not uninstalled, and still applies its source";
 
 const FATES: Readonly<Record<string, string>> = {
-  [MICRO_VM]: "the VM is stopped and removed",
+  [MICRO_VM_TYPE]: "the VM is stopped and removed",
   "microvm:index:NixosSystem": "the host keeps its system",
   "microvm:index:HypervisorReboot": "nothing changes on the host",
   "microvm:index:Hypervisor": "the host is released",
   "microvm:index:NixClosure": "its store paths may be collected",
-  [K0S_NODE]: "the member leaves the cluster",
+  [K0S_NODE_TYPE]: "the member leaves the cluster",
   "microvm:index:K0sCluster": "k0s stops on all members",
-  [RETENTION]: "retained volumes stay so; new ones go with their claims",
+  [VOLUME_RETENTION_TYPE]: "retained volumes stay so; new ones go with their claims",
   "microvm:index:LoadBalancer": "the pool and the policy go, unless Flux applies them",
   "microvm:index:GitSeed": "the repository stays in Gitea",
   "microvm:index:FluxControllers": FLUX_STAYS,
   "microvm:index:FluxHandOver": FLUX_STAYS,
 };
 
-function fateOfVolume({ onDelete, image }: ValueMap): Fate {
-  const path = textOf(image);
+function fateOfVolume({ onDelete, image }: EngineValueMap): Fate {
+  const path = valueText(image);
   switch (onDelete) {
     case "delete":
       return { fate: `the image ${path} is deleted with its data`, losesData: true };
@@ -235,70 +246,70 @@ function fateOfVolume({ onDelete, image }: ValueMap): Fate {
 }
 
 /** The volumes that only leave the state: their images stay where they are. */
-export function keptVolumes(steps: readonly Step[]): string[] {
+export function listKeptVolumes(steps: readonly EngineStep[]): string[] {
   return steps
-    .filter((step) => parseUrn(step.urn).type === VOLUME && isDeletion(step))
+    .filter((step) => parseUrn(step.urn).type === VOLUME_TYPE && isDeletion(step))
     .filter(
       (step) =>
         step.isForgotten === true ||
-        isRetained(step) ||
+        isRetainedStep(step) ||
         step.before?.inputs["onDelete"] === "retain",
     )
-    .map(({ urn }) => shortName(urn));
+    .map(({ urn }) => urnLabel(urn));
 }
 
 /** The claims that the refresh has found with a volume that is not retained yet. */
-export function uncoveredField(steps: readonly Step[]): { uncoveredClaims?: string[] } {
+export function uncoveredField(steps: readonly EngineStep[]): { uncoveredClaims?: string[] } {
   const uncoveredClaims = steps
-    .filter((step) => parseUrn(step.urn).type === RETENTION && step.op === "update")
+    .filter((step) => parseUrn(step.urn).type === VOLUME_RETENTION_TYPE && step.op === "update")
     .flatMap(({ before }) => before?.outputs["uncovered"] ?? [])
-    .map(textOf);
+    .map(valueText);
   return uncoveredClaims.length === 0 ? {} : { uncoveredClaims };
 }
 
-export function volumeChanges(steps: readonly Step[]): VolumeChange[] {
+export function listVolumeChanges(steps: readonly EngineStep[]): VolumeChange[] {
   return steps
-    .filter((step) => parseUrn(step.urn).type === VOLUME && isChange(step))
+    .filter((step) => parseUrn(step.urn).type === VOLUME_TYPE && isChangeStep(step))
     .flatMap((step) => {
       const inputs = step.after?.inputs ?? step.before?.inputs ?? {};
       const text = volumeText(step, inputs);
       if (text === "") return [];
       const isDeleted = isDeletion(step);
-      const losesData = isDeleted ? fateOf(step).losesData : isWiped(step);
-      const volume = `${textOf(inputs["vm"])}.${textOf(inputs["name"])}`;
-      const isNew = isCreation(step) || isImport(step);
-      const host = textOf(inputs["host"]);
+      const losesData = isDeleted ? deletionOutcome(step).losesData : isWiped(step);
+      const volume = `${valueText(inputs["vm"])}.${valueText(inputs["name"])}`;
+      const isNew = isCreateStep(step) || isImportStep(step);
+      const host = valueText(inputs["host"]);
       return [{ volume, host, text, isDeleted, losesData, ...(isNew && { isNew }) }];
     });
 }
 
 /** Whether an existing image is erased. Unless the provider has looked, a new `wipe` counts. */
-export function isWiped(step: Step): boolean {
+export function isWiped(step: EngineStep): boolean {
   if (step.found !== undefined) return step.found === "erased";
-  if (isCreation(step)) return step.after?.inputs["wipe"] !== undefined;
-  return valueChanges(step).some(({ path, after }) => path === "wipe" && after !== undefined);
+  if (isCreateStep(step)) return step.after?.inputs["wipe"] !== undefined;
+  return changedStepValues(step).some(({ path, after }) => path === "wipe" && after !== undefined);
 }
 
-function newVolumeText(step: Step, size: string): string {
+function newVolumeText(step: EngineStep, size: string): string {
   if (isWiped(step)) return `a disk of ${size}; all of its data is erased`;
   if (step.found === "kept") return `the existing image with its data, as a disk of ${size}`;
   const doubt = step.found === undefined ? ", unless the host has kept its image" : "";
   return `a new empty disk of ${size}${doubt}`;
 }
 
-const sizeText = (mib: Value | undefined): string =>
-  typeof mib === "number" ? formatSize(mib) : textOf(mib);
+const sizeText = (mib: LogValue | undefined): string =>
+  typeof mib === "number" ? formatSize(mib) : valueText(mib);
 
-function volumeText(step: Step, inputs: ValueMap): string {
-  if (isDeletion(step)) return fateOf(step).fate;
+function volumeText(step: EngineStep, inputs: EngineValueMap): string {
+  if (isDeletion(step)) return deletionOutcome(step).fate;
   const size = sizeText(inputs["sizeMiB"]);
-  if (isCreation(step)) return newVolumeText(step, size);
-  if (isImport(step)) return `the existing image ${textOf(inputs["image"])} is taken over`;
-  const parts = valueChanges(step).flatMap(({ path, before, after, isIntended }) => {
+  if (isCreateStep(step)) return newVolumeText(step, size);
+  if (isImportStep(step)) return `the existing image ${valueText(inputs["image"])} is taken over`;
+  const parts = changedStepValues(step).flatMap(({ path, before, after, isIntended }) => {
     if (!isIntended || INCIDENTAL.includes(path) || path === "wipe") return [];
     if (path === "sizeMiB") return [`grows from ${sizeText(before)} to ${size}`];
     const key = siteKeyField(step, path).siteKey ?? path;
-    return [`${key} changes from ${textOf(before) || "none"} to ${textOf(after) || "none"}`];
+    return [`${key} changes from ${valueText(before) || "none"} to ${valueText(after) || "none"}`];
   });
   return [...parts, ...(isWiped(step) ? ["all of its data is erased"] : [])].join("; ");
 }

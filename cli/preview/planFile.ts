@@ -3,10 +3,10 @@
  * each secret as `[secret]`; the plan has the new values. Nothing else of it is used. Pure.
  */
 import { z } from "zod";
-import { parseAs } from "../../contract/json";
-import type { EventLog } from "./events";
-import { Hidden, isMap } from "./values";
-import type { Value, ValueMap, ValueReader } from "./values";
+import { fromJson } from "../../contract/json";
+import type { PulumiLog } from "./events";
+import { HiddenSecret, isEngineValueMap } from "./values";
+import type { LogValue, EngineValueMap, SecretHidingReader } from "./values";
 
 const values = z.record(z.string(), z.unknown()).default({});
 const schema = z.object({
@@ -23,12 +23,12 @@ const schema = z.object({
 });
 
 /** URN -> new values of its inputs, by name. */
-export type PlannedValues = ReadonlyMap<string, ValueMap>;
+export type PlannedInputsByUrn = ReadonlyMap<string, EngineValueMap>;
 
 /** Reads the new inputs of each resource. Empty for another text: secrets are then not compared. */
-export function parsePlanFile(text: string, reader: ValueReader): PlannedValues {
+export function parseSavedPlan(text: string, reader: SecretHidingReader): PlannedInputsByUrn {
   return new Map(
-    Object.entries(parseAs(schema, text)?.resourcePlans ?? {}).map(([urn, { goal }]) => {
+    Object.entries(fromJson(schema, text)?.resourcePlans ?? {}).map(([urn, { goal }]) => {
       const { adds = {}, updates = {} } = goal?.inputDiff ?? {};
       return [urn, reader.map({ ...adds, ...updates })];
     }),
@@ -36,7 +36,7 @@ export function parsePlanFile(text: string, reader: ValueReader): PlannedValues 
 }
 
 /** The log, with the new values of inputs that have secrets. */
-export function withPlannedSecrets(log: EventLog, planned: PlannedValues): EventLog {
+export function withPlannedSecrets(log: PulumiLog, planned: PlannedInputsByUrn): PulumiLog {
   const steps = log.steps.map((step) => {
     const known = planned.get(step.urn);
     if (step.after === undefined || known === undefined) return step;
@@ -48,8 +48,8 @@ export function withPlannedSecrets(log: EventLog, planned: PlannedValues): Event
   return { ...log, steps };
 }
 
-function hasSecret(value: Value): boolean {
-  if (value instanceof Hidden) return true;
+function hasSecret(value: LogValue): boolean {
+  if (value instanceof HiddenSecret) return true;
   if (Array.isArray(value)) return value.some(hasSecret);
-  return isMap(value) && Object.values(value).some(hasSecret);
+  return isEngineValueMap(value) && Object.values(value).some(hasSecret);
 }

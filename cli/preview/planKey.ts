@@ -1,8 +1,8 @@
 /** The key for hashes of secrets, and for the signature of a comment. */
 import { scryptSync } from "node:crypto";
-import { readIfPossible } from "../../base/files";
+import { tryReadFile } from "../../base/files";
 import { sha256 } from "../../base/hash";
-import { refuse } from "../errors";
+import { failUsage } from "../errors";
 
 const SALT = "pulumi-microvm plan key 1";
 /**
@@ -16,7 +16,7 @@ const MIN_KEY_LENGTH = 32;
  * PULUMI_MICROVM_PLAN_KEY, or else the passphrase of the stack. Undefined if there is neither, for
  * example with another secrets provider. Secret values are not compared then.
  */
-export function planKey(env: NodeJS.ProcessEnv): string | undefined {
+export function derivePlanSigningKey(env: NodeJS.ProcessEnv): string | undefined {
   const { PULUMI_MICROVM_PLAN_KEY: key = "", PULUMI_CONFIG_PASSPHRASE: phrase = "" } = env;
   if (key !== "") return ofKey(key);
   const source = phrase === "" ? passphraseOfFile(env) : phrase;
@@ -26,7 +26,7 @@ export function planKey(env: NodeJS.ProcessEnv): string | undefined {
 /** Random, so it needs no slow derivation. */
 function ofKey(key: string): string {
   if (key.length >= MIN_KEY_LENGTH) return sha256(`${SALT}\n${key}`);
-  return refuse(
+  return failUsage(
     `PULUMI_MICROVM_PLAN_KEY has fewer than ${MIN_KEY_LENGTH} characters`,
     "Make a random one: openssl rand -hex 32",
   );
@@ -34,5 +34,5 @@ function ofKey(key: string): string {
 
 function passphraseOfFile({ PULUMI_CONFIG_PASSPHRASE_FILE: file = "" }: NodeJS.ProcessEnv): string {
   // Pulumi reports a file that cannot be read.
-  return readIfPossible(file)?.trim() ?? "";
+  return tryReadFile(file)?.trim() ?? "";
 }

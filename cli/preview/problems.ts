@@ -1,19 +1,19 @@
 /** Errors and warnings of a preview, and hosts that it could not read. Pure. */
-import { withTarget } from "../../base/advice";
+import { addTargetToCommands } from "../../base/advice";
 import { parseUrn } from "../../base/urn";
 import type { FluxNotice } from "../../contract/fluxPlan";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
-import { CHECK_NAMES } from "../../contract/names";
+import { HOST_CHECK_NAMES } from "../../contract/names";
 import { UNREAD_CAUSES } from "../../contract/notices";
 import type { FailureNotice } from "../../contract/notices";
 import { plain as withoutMarks } from "./events";
-import type { Diagnostic, EventLog } from "./events";
-import type { Problem, UnreadHost } from "./model";
-import type { Notices } from "./notices";
-import { isComponent, isOwn, shortName } from "./urn";
-import { textOf } from "./plan";
+import type { EngineDiagnostic, PulumiLog } from "./events";
+import type { PlanProblem, UnreadHost } from "./model";
+import type { RunNotices } from "./notices";
+import { isComponentUrn, isOwnUrn, urnLabel } from "./urn";
+import { valueText } from "./plan";
 
-const INCOMPLETE_LOG: Problem = {
+const INCOMPLETE_LOG: PlanProblem = {
   resource: "",
   text: "Pulumi's event log is incomplete, so the preview may lack changes",
   remedy: "Free some space in the directory for temporary files, then run the preview again.",
@@ -25,12 +25,12 @@ const INCOMPLETE_LOG: Problem = {
  * that is one problem of its Hypervisor. `tail`: the engine's output before its first event, for
  * example that the stack is locked.
  */
-export function problemsOf(log: EventLog, notices: Notices, tail: string): Problem[] {
+export function problemsOf(log: PulumiLog, notices: RunNotices, tail: string): PlanProblem[] {
   const all = log.diagnostics.filter(({ severity }) => severity === "error");
   // The engine adds an error for the whole run, which only says that there were others.
   const ofResources = all.filter(({ urn }) => urn !== "");
   const errors = ofResources.length > 0 ? ofResources.sort(byResource) : all;
-  const problems = new Map<string, { problem: Problem; urns: Set<string> }>();
+  const problems = new Map<string, { problem: PlanProblem; urns: Set<string> }>();
   for (const error of errors) {
     const { key, problem } = problemOf(error, notices.failures);
     const known = problems.get(key) ?? { problem, urns: new Set() };
@@ -46,22 +46,22 @@ export function problemsOf(log: EventLog, notices: Notices, tail: string): Probl
 
 const compare = (a: string, b: string): number => Number(a > b) - Number(a < b);
 
-const byResource = (a: Diagnostic, b: Diagnostic): number =>
-  compare(shortName(a.urn), shortName(b.urn));
+const byResource = (a: EngineDiagnostic, b: EngineDiagnostic): number =>
+  compare(urnLabel(a.urn), urnLabel(b.urn));
 
 /** How the engine begins an error of Check that names no property. */
 const OF_CHECK = /^microvm:index:\w+ resource '[^']*' has a problem: /;
 
 /** How the engine begins the error of a change that was made in part. */
 const ONE = /^1 error occurred:\s+\* /;
-export const withoutCount = (error: string): string => error.replace(ONE, "");
+export const stripErrorCount = (error: string): string => error.replace(ONE, "");
 
 /** `key` is the same for errors with the same cause. */
 function problemOf(
-  { urn, text }: Diagnostic,
+  { urn, text }: EngineDiagnostic,
   failures: readonly FailureNotice[],
-): { key: string; problem: Problem } {
-  const plain = { resource: shortName(urn), text: withoutCount(text), remedy: "", others: 0 };
+): { key: string; problem: PlanProblem } {
+  const plain = { resource: urnLabel(urn), text: stripErrorCount(text), remedy: "", others: 0 };
   if (OF_CHECK.test(text)) {
     const fault = text.replace(OF_CHECK, "");
     return { key: fault, problem: { ...plain, text: fault } };
@@ -69,15 +69,15 @@ function problemOf(
   const failure = failures.findLast((one) => one.urn === urn);
   if (failure === undefined) return { key: JSON.stringify([urn, text]), problem: plain };
   const problem = { ...plain, text: failure.what, remedy: failure.remedy ?? "" };
-  if (!isUnread(failure)) {
+  if (!isReadFailure(failure)) {
     const place = failure.cause === "maintenance" ? failure.host : urn;
     return { key: JSON.stringify([place, failure.what]), problem };
   }
   // A resource of the cluster also fails if a hypervisor does.
   const same = failures.filter(({ what }) => what === failure.what);
-  const subject = same.find((one) => SUBJECT.test(shortName(one.urn)) && one.host !== "");
+  const subject = same.find((one) => SUBJECT.test(urnLabel(one.urn)) && one.host !== "");
   const { host, urn: named } = subject ?? failure;
-  return { key: `host ${host}`, problem: { ...problem, resource: shortName(named) } };
+  return { key: `host ${host}`, problem: { ...problem, resource: urnLabel(named) } };
 }
 
 /**
@@ -85,7 +85,7 @@ function problemOf(
  * is silent in the refresh too, but blocks nothing.
  */
 export function blockingHosts(
-  problems: readonly Problem[],
+  problems: readonly PlanProblem[],
   failures: readonly FailureNotice[],
 ): string[] {
   const blocks = ({ cause, host, what }: FailureNotice): boolean =>
@@ -96,35 +96,35 @@ export function blockingHosts(
 
 const SUBJECT = /^(Hypervisor|K0sCluster) /;
 
-export const isUnread = ({ cause }: FailureNotice): boolean => UNREAD_CAUSES.includes(cause);
+export const isReadFailure = ({ cause }: FailureNotice): boolean => UNREAD_CAUSES.includes(cause);
 
 /** The engine's warning about a resource that the refresh could not read. */
 const NOT_READ = "Refreshed resource is in an unhealthy state";
 
 /** A check of a hypervisor that the site has set to `warn`. */
-const ACCEPTED = new RegExp(`^Hypervisor (\\S+) \\1: (${CHECK_NAMES.join("|")}): `);
+const ACCEPTED = new RegExp(`^Hypervisor (\\S+) \\1: (${HOST_CHECK_NAMES.join("|")}): `);
 
 /** What the plugin `kubernetes` says of each object while it has no API. */
 const NO_API = /^(configured Kubernetes cluster|Cluster) is unreachable/;
 
 /** Whether the site stops the API before or after this run. */
-const hasStoppedApi = ({ steps }: EventLog): boolean =>
+const hasStoppedApi = ({ steps }: PulumiLog): boolean =>
   steps
-    .filter(({ urn }) => shortName(urn).startsWith("ClusterApi "))
+    .filter(({ urn }) => urnLabel(urn).startsWith("ClusterApi "))
     .some(({ before, after }) => [before, after].some((one) => one?.inputs["stopped"] === true));
 
 /** The plan as the program logs it, and as older releases did. */
 function loggedLines(notice: FluxNotice): string[] {
   const { stack } = parseUrn(notice.urn);
-  return fluxPlanLines(notice).flatMap((line) => [withTarget(line, { stack }), line]);
+  return fluxPlanLines(notice).flatMap((line) => [addTargetToCommands(line, { stack }), line]);
 }
 
-/** All warnings except those that repeat a problem, the plan, or a read of `unreadOf`. */
-export function warningsOf(
-  log: EventLog,
-  problems: readonly Problem[],
-  { flux }: Notices,
-): Problem[] {
+/** All warnings except those that repeat a problem, the plan, or a read of `listUnreadableHosts`. */
+export function collectPreviewWarnings(
+  log: PulumiLog,
+  problems: readonly PlanProblem[],
+  { flux }: RunNotices,
+): PlanProblem[] {
   const ofFlux = new Set(flux.flatMap(loggedLines).map(withoutMarks));
   const repeats = (text: string): boolean =>
     text.startsWith(NOT_READ) ||
@@ -133,9 +133,9 @@ export function warningsOf(
     text.split("\n").every((line) => ofFlux.has(line.trim()));
   const found = log.diagnostics
     .filter(({ severity, text }) => severity === "warning" && !repeats(text))
-    .map(({ urn, text }): Problem => {
-      const resource = shortName(urn);
-      const isOurs = urn !== "" && (isOwn(urn) || isComponent(urn));
+    .map(({ urn, text }): PlanProblem => {
+      const resource = urnLabel(urn);
+      const isOurs = urn !== "" && (isOwnUrn(urn) || isComponentUrn(urn));
       const needsAttention = isOurs && !ACCEPTED.test(`${resource} ${text}`);
       return { resource, text, remedy: "", others: 0, ...(needsAttention && { needsAttention }) };
     });
@@ -143,25 +143,25 @@ export function warningsOf(
   return once.sort((a, b) => compare(a.resource, b.resource) || compare(a.text, b.text));
 }
 
-const isNotRead = ({ after }: EventLog["refreshes"][number]): boolean =>
+const isNotRead = ({ after }: PulumiLog["refreshes"][number]): boolean =>
   after !== undefined && after.initErrors.length > 0;
 
 /** By host, what was not read: by the refresh, or by a later step. */
-export function unreadOf(log: EventLog, notices: Notices): UnreadHost[] {
+export function listUnreadableHosts(log: PulumiLog, notices: RunNotices): UnreadHost[] {
   const hosts = new Map<string, UnreadHost>();
   const add = (host: string, urn: string, text: string, remedy: string): void => {
     const known = hosts.get(host) ?? { host, text, remedy, resources: [] };
     hosts.set(host, known);
-    const resource = shortName(urn);
+    const resource = urnLabel(urn);
     if (!known.resources.includes(resource)) known.resources.push(resource);
   };
-  for (const failure of notices.failures.filter(isUnread)) {
+  for (const failure of notices.failures.filter(isReadFailure)) {
     add(failure.host, failure.urn, failure.what, failure.remedy ?? "");
   }
   for (const { urn, after } of log.refreshes.filter(isNotRead)) {
     const failure = notices.failures.find((one) => one.urn === urn);
     const text = failure?.what ?? after?.initErrors[0] ?? "";
-    const host = failure?.host ?? textOf(after?.inputs["host"]);
+    const host = failure?.host ?? valueText(after?.inputs["host"]);
     add(host, urn, text, failure?.remedy ?? "");
   }
   return [...hosts.values()]

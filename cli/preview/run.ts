@@ -5,14 +5,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { makePrivateDirectory, removePrivateDirectory } from "../../base/privateDirectory";
 import type { Finished } from "../../base/process";
-import type { Confirmation } from "../../contract/confirmation";
-import { LEFT_OUT_HOSTS } from "../../contract/leftOutHosts";
-import { NOTICES_FILE } from "../../contract/notices";
-import { writeConfirmation } from "../confirmation";
+import type { ConfirmedLosses } from "../../contract/confirmation";
+import { LEFT_OUT_HOSTS_ENV } from "../../contract/leftOutHosts";
+import { NOTICES_FILE_ENV } from "../../contract/notices";
+import { writeLossConfirmation } from "../confirmation";
 import { startPulumi } from "../state/pulumi";
-import type { Recording } from "./build";
+import type { PulumiRunOutput } from "./build";
 import { optionsForCommand } from "./options";
-import { watchSilences } from "./silences";
+import { watchUnreachableHosts } from "./silences";
 
 interface RunOptions {
   /** The user's project. */
@@ -28,7 +28,7 @@ interface RunOptions {
 
 interface UpOptions extends RunOptions {
   /** The losses that the run may cause. */
-  confirmation: Confirmation;
+  confirmation: ConfirmedLosses;
 }
 
 /** Shows a run from its event log, until Pulumi has finished. */
@@ -41,7 +41,7 @@ const OF_OUTPUT = /^(-[djv]|--(diff|json|debug|verbose|logtostderr|output|show-)
 const MAX_LINES = 40;
 
 /** Runs `pulumi preview`, and returns its events, notices and saved plan. */
-export function runPreview(options: RunOptions, follow: Follower): Promise<Recording> {
+export function runPulumiPreview(options: RunOptions, follow: Follower): Promise<PulumiRunOutput> {
   const command = ["preview", "--diff", "--color=never", "--non-interactive"];
   // The event log contains no secrets. The plan does, so that a changed secret changes the hash.
   // Pulumi then also prints them to stdout.
@@ -55,7 +55,7 @@ export function runPreview(options: RunOptions, follow: Follower): Promise<Recor
 }
 
 /** Runs `pulumi up` without its display of the stack outputs, which would hide its errors. */
-export function runUp(options: UpOptions, follow: Follower): Promise<Recording> {
+export function runPulumiUp(options: UpOptions, follow: Follower): Promise<PulumiRunOutput> {
   const command = ["up", "--yes", "--skip-preview", "--non-interactive", "--suppress-outputs"];
   const args = optionsForCommand("up", options.args);
   if (args.some((word) => OF_OUTPUT.test(word))) {
@@ -76,7 +76,7 @@ async function record(
   output: "discard" | "inherit" | "text",
   command: (planFile: string) => string[],
   follow?: Follower,
-): Promise<Recording> {
+): Promise<PulumiRunOutput> {
   const place = makePrivateDirectory(tmpdir());
   const events = join(place, "events");
   const notices = join(place, "notices");
@@ -87,16 +87,16 @@ async function record(
     const env = {
       ...process.env,
       PULUMI_DEBUG_COMMANDS: "true",
-      [NOTICES_FILE]: notices,
-      [LEFT_OUT_HOSTS]: leftOut.join(),
-      ...(confirmation && writeConfirmation(place, confirmation)),
+      [NOTICES_FILE_ENV]: notices,
+      [LEFT_OUT_HOSTS_ENV]: leftOut.join(),
+      ...(confirmation && writeLossConfirmation(place, confirmation)),
     };
     const words = [...command(plan), ...log, ...args];
     const pulumi = startPulumi(words, { cwd: directory, env, output });
-    passSignals(pulumi.child);
+    forwardSignals(pulumi.child);
     await Promise.all([
       follow?.(events, pulumi.finished),
-      onSilence && watchSilences(notices, pulumi.finished, onSilence),
+      onSilence && watchUnreachableHosts(notices, pulumi.finished, onSilence),
     ]);
     const { code, stderr } = await pulumi.finished;
     const read = (file: string): string => readFileSync(file, "utf8");
@@ -113,7 +113,7 @@ async function record(
  * stops it at once. A terminal sends SIGINT to both processes, so this does not pass it on there.
  * SIGHUP, from a closed terminal, becomes SIGTERM.
  */
-export function passSignals(child: ChildProcess): void {
+export function forwardSignals(child: ChildProcess): void {
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
     const pass = (): void => {
       if (signal !== "SIGINT") child.kill("SIGTERM");

@@ -1,9 +1,9 @@
 /** Follows the notices of a running preview, for hypervisors that do not answer. */
 import { z } from "zod";
-import { readIfPossible } from "../../base/files";
+import { tryReadFile } from "../../base/files";
 import { pause } from "../../base/wait";
-import { parseAs } from "../../contract/json";
-import type { SilenceNotice } from "../../contract/notices";
+import { fromJson } from "../../contract/json";
+import type { HostUnreachableNotice } from "../../contract/notices";
 
 const LOOK_MS = 500;
 
@@ -12,10 +12,10 @@ const silenceNotice = z.object({
   urn: z.string(),
   host: z.string(),
   what: z.string(),
-}) satisfies z.ZodType<SilenceNotice>;
+}) satisfies z.ZodType<HostUnreachableNotice>;
 
 /** Reports each such host in the file of notices once, until Pulumi has finished. */
-export async function watchSilences(
+export async function watchUnreachableHosts(
   file: string,
   finished: Promise<unknown>,
   report: (host: string, what: string) => void,
@@ -26,9 +26,9 @@ export async function watchSilences(
   const reported = new Set<string>();
   do {
     await pause(LOOK_MS, ended.signal);
-    const lines = (readIfPossible(file) ?? "").split("\n");
+    const lines = (tryReadFile(file) ?? "").split("\n");
     const notices = lines.filter((line) => line.includes('"silence"'));
-    for (const { host, what } of notices.flatMap((line) => parseAs(silenceNotice, line) ?? [])) {
+    for (const { host, what } of notices.flatMap((line) => fromJson(silenceNotice, line) ?? [])) {
       if (!reported.has(host)) report(host, what);
       reported.add(host);
     }

@@ -4,7 +4,7 @@
  * Returns the first line, which says what failed. If it ends with a colon, it adds the causes from
  * the next lines, without their remedies. Another section shows those.
  */
-export function summaryOf(text: string): string {
+export function summarizeError(text: string): string {
   const lines = text.split("\n").map((line) => line.trim());
   const [first = "", ...more] = lines.filter((line) => line !== "");
   if (!first.endsWith(":")) return first;

@@ -2,48 +2,48 @@
  * The question before a stack without a state takes over the VMs of its name. That recovers a lost
  * state. But if the state is only in another backend, two states then undo each other's changes.
  */
-import { JOINING } from "../../base/remedies";
+import { COLLEAGUE_DOCS_LINK } from "../../base/remedies";
 import { parseUrn } from "../../base/urn";
-import type { Confirmation } from "../../contract/confirmation";
+import type { ConfirmedLosses } from "../../contract/confirmation";
 import { shortList } from "../../contract/plural";
-import { refuse } from "../errors";
-import { answerTo } from "../question";
-import { stackName } from "../state/target";
+import { failUsage } from "../errors";
+import { askInterruptibly } from "../question";
+import { bareStackName } from "../state/target";
 import type { Terminal } from "../terminal";
-import type { Step } from "./events";
+import type { EngineStep } from "./events";
 import type { PreviewModel } from "./model";
-import { isCreation } from "./plan";
+import { isCreateStep } from "./plan";
 
 const NAMES_SHOWN = 5;
 
 const REMEDY =
-  `If a colleague has the state, log in to that backend: ${JOINING}\n` +
+  `If a colleague has the state, log in to that backend: ${COLLEAGUE_DOCS_LINK}\n` +
   "  If the state is lost, take the VMs over: pulumi-microvm up --take-over";
 
 /** Whether the plan has hypervisors, and the state has none. */
-export function startsWithoutState(steps: readonly Step[]): boolean {
+export function startsWithoutState(steps: readonly EngineStep[]): boolean {
   const hosts = steps.filter(({ urn }) => parseUrn(urn).type === "microvm:index:Hypervisor");
-  return hosts.length > 0 && hosts.every(isCreation);
+  return hosts.length > 0 && hosts.every(isCreateStep);
 }
 
 /** The confirmation of a run that may take VMs over. */
-export const allowingTakeover = (confirmation: Confirmation): Confirmation => ({
+export const allowVmTakeover = (confirmation: ConfirmedLosses): ConfirmedLosses => ({
   ...confirmation,
   refusesTakeover: false,
 });
 
 /** Whether the user types the name of the stack. Throws if `mayAsk` is false: `--yes` is no yes. */
-export async function agreesToTakeover(
+export async function askToTakeOverVms(
   terminal: Terminal,
   { stack, takenOverVms = [] }: PreviewModel,
   mayAsk: boolean,
 ): Promise<boolean> {
   const vms = shortList(NAMES_SHOWN, takenOverVms);
-  const name = stackName(stack);
+  const name = bareStackName(stack);
   const what = `the hosts have VMs of ${name} that its state lacks: ${vms}`;
-  if (!mayAsk) refuse(`${what}; --yes does not take them over`, REMEDY);
+  if (!mayAsk) failUsage(`${what}; --yes does not take them over`, REMEDY);
   terminal.note(`This backend may be the wrong one: ${what}.`);
-  const answer = await answerTo(
+  const answer = await askInterruptibly(
     `Only if the state is lost, type ${name} to take them over: `,
     REMEDY,
   );

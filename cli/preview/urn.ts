@@ -1,20 +1,21 @@
 /** What the URNs of a preview stand for. Pure. */
 import { parseUrn } from "../../base/urn";
-import { COMPONENTS } from "../../contract/components";
+import { COMPONENT_PREFIX } from "../../contract/components";
 
 const OWN = "microvm:index:";
 
 const NATURAL = new Intl.Collator("en", { numeric: true });
 
 /** The engine works on resources in parallel, so only the events of one resource have an order. */
-export const byUrn = (a: { urn: string }, b: { urn: string }): number =>
+export const compareUrn = (a: { urn: string }, b: { urn: string }): number =>
   NATURAL.compare(a.urn, b.urn) || Number(a.urn > b.urn) - Number(a.urn < b.urn);
 
 /** A resource of our provider. */
-export const isOwn = (urn: string): boolean => parseUrn(urn).type.startsWith(OWN);
+export const isOwnUrn = (urn: string): boolean => parseUrn(urn).type.startsWith(OWN);
 
 /** A group of resources. It is nothing real. */
-export const isComponent = (urn: string): boolean => parseUrn(urn).type.startsWith(COMPONENTS);
+export const isComponentUrn = (urn: string): boolean =>
+  parseUrn(urn).type.startsWith(COMPONENT_PREFIX);
 
 /**
  * Whether this is the default provider of `command`. The engine creates it in a pass that evaluates
@@ -22,7 +23,7 @@ export const isComponent = (urn: string): boolean => parseUrn(urn).type.startsWi
  * and changes nothing, so it is not part of a plan. Pulumi's own output omits it too. The same
  * holds for the engine's own provider `pulumi`, through which the program reads the last state.
  */
-export function isEvaluator(urn: string): boolean {
+export function isHelperProviderUrn(urn: string): boolean {
   const { type, name } = parseUrn(urn);
   return /^pulumi:providers:(command|pulumi)$/.test(type) && /^default(_\d|$)/.test(name);
 }
@@ -31,11 +32,11 @@ export function isEvaluator(urn: string): boolean {
  * `MicroVm kw1`, `component MicroVm kw1`. Types of other packages keep their full name. Empty for
  * no URN.
  */
-export function shortName(urn: string): string {
+export function urnLabel(urn: string): string {
   if (urn === "") return "";
   const { type, name } = parseUrn(urn);
   if (type.startsWith(OWN)) return `${type.slice(OWN.length)} ${name}`;
-  return isComponent(urn)
-    ? `component ${type.slice(COMPONENTS.length)} ${name}`
+  return isComponentUrn(urn)
+    ? `component ${type.slice(COMPONENT_PREFIX.length)} ${name}`
     : `${type} ${name}`;
 }

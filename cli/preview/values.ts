@@ -1,13 +1,13 @@
 /**
- * Property values of the engine's event log. A secret becomes a `Hidden` as soon as it is read, so
+ * Property values of the engine's event log. A secret becomes a `HiddenSecret` as soon as it is read, so
  * that nothing after this file can show it.
  */
 import { createHmac } from "node:crypto";
-import { SECRET_SIGNATURE, SIGNATURE_KEY, isUnknown } from "../../base/wire";
-import { isMap as isObject, parseJson } from "../../contract/json";
+import { SECRET_SIGNATURE, WIRE_SIG_KEY, isUnknownMarker } from "../../base/wire";
+import { isJsonMap, parseJson } from "../../contract/json";
 
 /** A secret, of which only a keyed hash is kept. Empty without a key, or without the value. */
-export class Hidden {
+export class HiddenSecret {
   constructor(readonly keyedHash: string) {}
   toJSON(): string {
     return "[secret]";
@@ -15,35 +15,36 @@ export class Hidden {
 }
 
 /** A value that the preview cannot know. */
-export class Unknown {
+export class PreviewUnknown {
   toJSON(): string {
     return "[unknown]";
   }
 }
 
-export type Value = null | boolean | number | string | Hidden | Unknown | Value[] | ValueMap;
-export interface ValueMap {
-  [key: string]: Value;
+export type LogValue =
+  null | boolean | number | string | HiddenSecret | PreviewUnknown | LogValue[] | EngineValueMap;
+export interface EngineValueMap {
+  [key: string]: LogValue;
 }
 
 /** Reads values of one log: hides its secrets, and learns them to redact texts. */
-export class ValueReader {
+export class SecretHidingReader {
   private readonly secrets = new Set<string>();
 
   /** Without a key, secret values cannot be compared. */
   constructor(private readonly key: string | undefined) {}
 
-  map(data: Record<string, unknown>): ValueMap {
+  map(data: Record<string, unknown>): EngineValueMap {
     const entries = Object.entries(data).map(([name, item]) => [name, this.value(item)] as const);
     return Object.fromEntries(entries);
   }
 
-  value(data: unknown): Value {
-    if (typeof data === "string") return isUnknown(data) ? new Unknown() : data;
+  value(data: unknown): LogValue {
+    if (typeof data === "string") return isUnknownMarker(data) ? new PreviewUnknown() : data;
     if (typeof data === "number" || typeof data === "boolean") return data;
     if (Array.isArray(data)) return data.map((item) => this.value(item));
-    if (!isObject(data)) return null;
-    return data[SIGNATURE_KEY] === SECRET_SIGNATURE ? this.hide(data["plaintext"]) : this.map(data);
+    if (!isJsonMap(data)) return null;
+    return data[WIRE_SIG_KEY] === SECRET_SIGNATURE ? this.hide(data["plaintext"]) : this.map(data);
   }
 
   /** The text without the secrets of the values that were read before. */
@@ -52,12 +53,12 @@ export class ValueReader {
     return longestFirst.reduce((rest, secret) => rest.replaceAll(secret, "[secret]"), text);
   }
 
-  private hide(plaintext: unknown): Hidden {
-    if (typeof plaintext !== "string") return new Hidden("");
+  private hide(plaintext: unknown): HiddenSecret {
+    if (typeof plaintext !== "string") return new HiddenSecret("");
     // The engine writes the plain value of a secret as JSON.
     this.learn(parseJson(plaintext) ?? plaintext);
-    if (this.key === undefined) return new Hidden("");
-    return new Hidden(createHmac("sha256", this.key).update(plaintext).digest("hex"));
+    if (this.key === undefined) return new HiddenSecret("");
+    return new HiddenSecret(createHmac("sha256", this.key).update(plaintext).digest("hex"));
   }
 
   private learn(value: unknown): void {
@@ -75,20 +76,20 @@ export class ValueReader {
 
 const MIN_SECRET_LENGTH = 6;
 
-export function isMap(value: Value | undefined): value is ValueMap {
-  return isObject(value) && !(value instanceof Hidden) && !(value instanceof Unknown);
+export function isEngineValueMap(value: LogValue | undefined): value is EngineValueMap {
+  return isJsonMap(value) && !(value instanceof HiddenSecret) && !(value instanceof PreviewUnknown);
 }
 
 /**
  * The value at a property path as the engine writes it: `a.b`, `a["b.c"]`, `a[0]`. An empty path is
  * the whole value. A part of a secret is the secret itself. Undefined if there is none.
  */
-export function at(whole: Value | undefined, path: string): Value | undefined {
+export function fieldAt(whole: LogValue | undefined, path: string): LogValue | undefined {
   let value = whole;
-  for (const key of keysOf(path)) {
-    if (value instanceof Hidden || value instanceof Unknown) return value;
+  for (const key of splitPropertyPath(path)) {
+    if (value instanceof HiddenSecret || value instanceof PreviewUnknown) return value;
     if (Array.isArray(value)) value = value[Number(key)];
-    else if (isMap(value)) value = Object.hasOwn(value, key) ? value[key] : undefined;
+    else if (isEngineValueMap(value)) value = Object.hasOwn(value, key) ? value[key] : undefined;
     else return undefined;
   }
   return value;
@@ -96,7 +97,7 @@ export function at(whole: Value | undefined, path: string): Value | undefined {
 
 const KEY = /\["((?:[^"\\]|\\.)*)"\]|\[(\d+)\]|\.?([^.[]+)/gy;
 
-export function keysOf(path: string): string[] {
+export function splitPropertyPath(path: string): string[] {
   return [...path.matchAll(KEY)].map(([, quoted, index, name]) =>
     quoted === undefined ? (index ?? name ?? "") : unquoted(quoted),
   );
@@ -108,14 +109,14 @@ function unquoted(text: string): string {
 }
 
 /** JSON with sorted keys. A secret is its keyed hash. Equal values have equal texts. */
-export function canonical(value: Value | undefined): string {
+export function canonicalJson(value: LogValue | undefined): string {
   if (value === undefined) return "absent";
-  if (value instanceof Hidden) return `secret:${JSON.stringify(value.keyedHash)}`;
-  if (value instanceof Unknown) return "unknown";
-  if (Array.isArray(value)) return `[${value.map(canonical).join(",")}]`;
-  if (!isMap(value)) return JSON.stringify(value);
+  if (value instanceof HiddenSecret) return `secret:${JSON.stringify(value.keyedHash)}`;
+  if (value instanceof PreviewUnknown) return "unknown";
+  if (Array.isArray(value)) return `[${value.map(canonicalJson).join(",")}]`;
+  if (!isEngineValueMap(value)) return JSON.stringify(value);
   const items = Object.keys(value)
     .sort()
-    .map((key) => `${JSON.stringify(key)}:${canonical(value[key])}`);
+    .map((key) => `${JSON.stringify(key)}:${canonicalJson(value[key])}`);
   return `{${items.join(",")}}`;
 }

@@ -1,9 +1,9 @@
 /** Lines at the bottom of a terminal that are replaced, below text that stays. */
-import { advice } from "../advice";
+import { withCliTarget } from "../advice";
 import { printable, printableLines } from "../../base/printable";
 import { wrapForTerminal } from "../wrap";
 
-export interface Screen {
+export interface TtyScreen {
   /** 0 if the terminal does not report its size. */
   columns: number;
   rows: number;
@@ -13,7 +13,7 @@ export interface Screen {
 const CSI = "\u001b[";
 
 /** Cuts a line to the screen. The last column stays empty, because some terminals wrap there. */
-export function fitted(line: string, { columns }: Pick<Screen, "columns">): string {
+export function fitLine(line: string, { columns }: Pick<TtyScreen, "columns">): string {
   const width = (columns || 80) - 1;
   const characters = Array.from(printable(line));
   if (characters.length <= width) return characters.join("");
@@ -25,11 +25,11 @@ export function fitted(line: string, { columns }: Pick<Screen, "columns">): stri
  * resize that wraps them cannot make the next call erase other text. Wrapping is off while they are
  * written, because a character can take two columns.
  */
-export function draw(screen: Screen, lasting: readonly string[], live: readonly string[]): void {
+export function draw(screen: TtyScreen, lasting: readonly string[], live: readonly string[]): void {
   const above = lasting
-    .map((text) => `${wrapForTerminal(printableLines(advice(text)), screen.columns)}\n`)
+    .map((text) => `${wrapForTerminal(printableLines(withCliTarget(text)), screen.columns)}\n`)
     .join("");
-  const lines = live.slice(0, (screen.rows || 24) - 1).map((line) => fitted(line, screen));
+  const lines = live.slice(0, (screen.rows || 24) - 1).map((line) => fitLine(line, screen));
   const back = lines.length > 1 ? `${CSI}${lines.length - 1}A` : "";
   screen.write(`\r${CSI}J${above}${CSI}?7l${lines.join("\n")}${CSI}?7h${back}\r`);
 }

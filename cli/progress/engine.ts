@@ -2,19 +2,19 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { withPrivateDirectory } from "../../base/privateDirectory";
-import type { Finished, Started } from "../../base/process";
-import type { Confirmation } from "../../contract/confirmation";
-import { NOTICES_FILE } from "../../contract/notices";
-import { hasRefusedLoss, writeConfirmation } from "../confirmation";
+import type { Finished, StartedProgram } from "../../base/process";
+import type { ConfirmedLosses } from "../../contract/confirmation";
+import { NOTICES_FILE_ENV } from "../../contract/notices";
+import { hasUnconfirmedLoss, writeLossConfirmation } from "../confirmation";
 import { problemsOfUp } from "../preview/build";
-import { passSignals } from "../preview/run";
-import { failureText } from "../report/failure";
-import { displayOn, progressOn } from "./follow";
+import { forwardSignals } from "../preview/run";
+import { formatFailedRun } from "../report/failure";
+import { makeProgressDisplay, followProgress } from "./follow";
 import type { ProgressOutput } from "./follow";
 import type { Shown } from "./tracker";
 
 /** Starts Pulumi with these further arguments and variables. */
-type Start = (args: string[], variables: NodeJS.ProcessEnv) => Started;
+type Start = (args: string[], variables: NodeJS.ProcessEnv) => StartedProgram;
 
 interface Ended extends Finished {
   /** The run has refused a loss that its confirmation lacks. */
@@ -25,28 +25,28 @@ interface Ended extends Finished {
  * Runs Pulumi, and shows its progress on `output`, or else its log on stderr. The caller reports
  * Pulumi's own stderr. `confirmation`: the losses that the run may cause. Default: all.
  */
-export function runEngine(
+export function runPulumiWithProgress(
   output: ProgressOutput | undefined,
   shown: Shown,
   start: Start,
-  confirmation?: Confirmation,
+  confirmation?: ConfirmedLosses,
 ): Promise<Ended> {
   return withPrivateDirectory(async (directory) => {
     const files = { events: join(directory, "events"), notices: join(directory, "notices") };
     for (const file of Object.values(files)) writeFileSync(file, "");
     const variables = {
-      [NOTICES_FILE]: files.notices,
-      ...(confirmation && writeConfirmation(directory, confirmation)),
+      [NOTICES_FILE_ENV]: files.notices,
+      ...(confirmation && writeLossConfirmation(directory, confirmation)),
     };
     const bound: Start = (args, more) => start(args, { ...variables, ...more });
     const result = await (output ? runFollowed(output, shown, bound, files) : runWithLog(bound));
-    return { ...result, hasRefused: hasRefusedLoss(readFileSync(files.notices, "utf8")) };
+    return { ...result, hasRefused: hasUnconfirmedLoss(readFileSync(files.notices, "utf8")) };
   });
 }
 
 function runWithLog(start: Start): Promise<Finished> {
   const { child, finished } = start([], {});
-  passSignals(child);
+  forwardSignals(child);
   child.stdout?.on("data", (text: string) => process.stderr.write(text));
   return finished;
 }
@@ -58,9 +58,9 @@ async function runFollowed(
   { events, notices }: { events: string; notices: string },
 ): Promise<Finished> {
   const { child, finished } = start([`--event-log=${events}`], { PULUMI_DEBUG_COMMANDS: "true" });
-  passSignals(child);
+  forwardSignals(child);
   const withoutStderr = finished.then((result) => ({ ...result, stderr: "" }));
-  await progressOn(output, "", shown)(events, withoutStderr);
+  await followProgress(output, "", shown)(events, withoutStderr);
   const result = await finished;
   if (result.code === 0) return result;
   const problems = problemsOfUp({
@@ -70,6 +70,7 @@ async function runFollowed(
     stderr: "",
     exitCode: result.code,
   });
-  if (problems.length > 0) displayOn(output)([failureText(problems, String, shown.command)], []);
+  if (problems.length > 0)
+    makeProgressDisplay(output)([formatFailedRun(problems, String, shown.command)], []);
   return result;
 }

@@ -1,13 +1,13 @@
 /** Shows a running `pulumi up` on a terminal or in a log, in place of Pulumi's own output. */
 import type { Finished } from "../../base/process";
-import { parsePlanFile } from "../preview/planFile";
+import { parseSavedPlan } from "../preview/planFile";
 import type { Follower } from "../preview/run";
-import { ValueReader } from "../preview/values";
+import { SecretHidingReader } from "../preview/values";
 import type { Terminal } from "../terminal";
 import { draw } from "./display";
-import type { Screen } from "./display";
-import { GrowingFile } from "./growingFile";
-import { Tracker } from "./tracker";
+import type { TtyScreen } from "./display";
+import { FileTailReader } from "./growingFile";
+import { ProgressTracker } from "./tracker";
 import type { Shown } from "./tracker";
 
 const EVERY_MS = 250;
@@ -16,16 +16,16 @@ const EVERY_MS = 250;
 const SILENCE_SECONDS = { changed: 10, same: 60 };
 
 /** A screen, or the function that adds a line to a log. */
-export type ProgressOutput = Screen | ((text: string) => void);
+export type ProgressOutput = TtyScreen | ((text: string) => void);
 
-export const progressOutputOf = (terminal: Terminal): ProgressOutput =>
+export const chooseProgressOutput = (terminal: Terminal): ProgressOutput =>
   terminal.screen ?? ((text) => terminal.note(text));
 
 /** `lasting`: new lines that stay. `live`: what runs now. */
 type Display = (lasting: readonly string[], live: readonly string[]) => void;
 
 /** Redraws a screen at each call. A log gets the running steps only after a silence. */
-export function displayOn(output: ProgressOutput): Display {
+export function makeProgressDisplay(output: ProgressOutput): Display {
   if (typeof output !== "function") return (lasting, live) => draw(output, lasting, live);
   let lastMs = Date.now();
   let lastLive = "";
@@ -42,16 +42,16 @@ export function displayOn(output: ProgressOutput): Display {
 }
 
 /** Shows the progress of a run from its event log. `savedPlan` has the secrets to hide. */
-export function progressOn(output: ProgressOutput, savedPlan: string, shown?: Shown): Follower {
-  const reader = new ValueReader(undefined);
-  parsePlanFile(savedPlan, reader);
+export function followProgress(output: ProgressOutput, savedPlan: string, shown?: Shown): Follower {
+  const reader = new SecretHidingReader(undefined);
+  parseSavedPlan(savedPlan, reader);
   const redact = (text: string): string => reader.redact(text);
   return async (eventLog, finished) => {
-    const tracker = new Tracker(redact, shown, typeof output === "function");
-    const display = displayOn(output);
+    const tracker = new ProgressTracker(redact, shown, typeof output === "function");
+    const display = makeProgressDisplay(output);
     const start = Date.now();
     const seconds = (): number => Math.round((Date.now() - start) / 1000);
-    const log = new GrowingFile(eventLog);
+    const log = new FileTailReader(eventLog);
     const news = (): string[] => tracker.read(log.news());
     const update = (): void =>
       display(news(), [tracker.headline(seconds()), ...tracker.activities()]);
@@ -72,6 +72,6 @@ export function progressOn(output: ProgressOutput, savedPlan: string, shown?: Sh
 }
 
 /** What Pulumi has printed, and its event log may lack. */
-function unlogged({ stdout, stderr }: Finished, { isComplete }: Tracker): string[] {
+function unlogged({ stdout, stderr }: Finished, { isComplete }: ProgressTracker): string[] {
   return [isComplete ? "" : stdout.trim(), stderr.trim()].filter((text) => text !== "");
 }

@@ -2,7 +2,7 @@
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { StringDecoder } from "node:string_decoder";
 
-export class GrowingFile {
+export class FileTailReader {
   private readonly descriptor: number;
   private readonly decoder = new StringDecoder();
 

@@ -1,22 +1,22 @@
 /** The progress of a preview, in one line. */
-import { parseEvents, plain } from "../preview/events";
+import { parseEngineEvents, plain } from "../preview/events";
 import type { EngineEvent } from "../preview/events";
 import type { Follower } from "../preview/run";
-import { isComponent, isOwn } from "../preview/urn";
-import { GrowingFile } from "./growingFile";
+import { isComponentUrn, isOwnUrn } from "../preview/urn";
+import { FileTailReader } from "./growingFile";
 import { isStackUrn } from "./subjects";
 
 /** The engine refreshes, then starts the program, which registers the site after its evaluation. */
 const PHASES = ["reading the hosts", "evaluating the site", "comparing the site with the hosts"];
 
-export class PlanningProgress {
-  private log: GrowingFile | undefined;
+export class PreviewProgress {
+  private log: FileTailReader | undefined;
   private partialLine = "";
   private phase = 0;
   private evaluated = "";
 
   readonly follow: Follower = async (eventLog, finished) => {
-    const log = new GrowingFile(eventLog);
+    const log = new FileTailReader(eventLog);
     this.log = log;
     await finished.finally(() => {
       this.log = undefined;
@@ -28,7 +28,7 @@ export class PlanningProgress {
   line(): string {
     const lines = (this.partialLine + (this.log?.news() ?? "")).split("\n");
     this.partialLine = lines.pop() ?? "";
-    for (const event of parseEvents(lines.join("\n"))) this.track(event);
+    for (const event of parseEngineEvents(lines.join("\n"))) this.track(event);
     const detail = this.phase === 1 && this.evaluated !== "" ? `, ${this.evaluated}` : "";
     return `plan: step ${this.phase + 1} of ${PHASES.length}: ${PHASES[this.phase] ?? ""}${detail}`;
   }
@@ -39,7 +39,7 @@ export class PlanningProgress {
     if (count) this.evaluated = count[0];
     if (begun === undefined || begun.metadata.op === "refresh") return;
     const { urn } = begun.metadata;
-    if (isComponent(urn) || isOwn(urn)) this.phase = 2;
+    if (isComponentUrn(urn) || isOwnUrn(urn)) this.phase = 2;
     else if (isStackUrn(urn)) this.phase = Math.max(this.phase, 1);
   }
 }

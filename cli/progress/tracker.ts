@@ -1,12 +1,12 @@
 /** The progress of a `pulumi up`, from its event log. Pure. */
-import { atMost } from "../../contract/plural";
-import { diagnosticsOf, parseEvents, plain } from "../preview/events";
-import type { Diagnostic, EngineEvent } from "../preview/events";
-import { SILENT } from "../preview/plan";
-import { withoutCount } from "../preview/problems";
-import { summaryOf } from "../preview/summary";
-import { shortName } from "../preview/urn";
-import { countsAsStep, isStackUrn, stepSubject, stepVerbs } from "./subjects";
+import { capList } from "../../contract/plural";
+import { diagnosticsInEvent, parseEngineEvents, plain } from "../preview/events";
+import type { EngineDiagnostic, EngineEvent } from "../preview/events";
+import { NO_CHANGE_OPS } from "../preview/plan";
+import { stripErrorCount } from "../preview/problems";
+import { summarizeError } from "../preview/summary";
+import { urnLabel } from "../preview/urn";
+import { countsAsProgressStep, isStackUrn, stepLabel, progressStepVerbs } from "./subjects";
 
 const MAX_RESOURCES = 5;
 
@@ -17,7 +17,7 @@ export interface Shown {
   /** The URNs of the resources that the plan changes. Without them, the total is unknown. */
   planned?: readonly string[];
   /** Whether the plan has shown this message already. Errors always appear. */
-  isKnown?: (message: Diagnostic) => boolean;
+  isKnown?: (message: EngineDiagnostic) => boolean;
 }
 
 interface Activity {
@@ -27,7 +27,7 @@ interface Activity {
   status?: string;
 }
 
-export class Tracker {
+export class ProgressTracker {
   /** By URN, oldest first. */
   private readonly running = new Map<string, Activity>();
   private readonly reported = new Set<string>();
@@ -47,7 +47,7 @@ export class Tracker {
     private readonly shown: Shown = {},
     private readonly listsSteps = false,
   ) {
-    this.steps = new Set(shown.planned?.filter(countsAsStep));
+    this.steps = new Set(shown.planned?.filter(countsAsProgressStep));
   }
 
   /** Takes the next part of the log. Returns the new messages that must stay on the screen. */
@@ -55,7 +55,7 @@ export class Tracker {
     const text = this.partialLine + part;
     const end = text.lastIndexOf("\n") + 1;
     this.partialLine = text.slice(end);
-    return parseEvents(text.slice(0, end))
+    return parseEngineEvents(text.slice(0, end))
       .flatMap((event) => [...this.messagesOf(event), ...this.track(event)])
       .filter((message) => !this.reported.has(message) && this.reported.add(message));
   }
@@ -81,12 +81,12 @@ export class Tracker {
     const isSilent = ({ status }: Activity): number => Number(status === undefined);
     const all = [...this.running]
       .sort(([, a], [, b]) => isSilent(a) - isSilent(b))
-      .map(([urn, { doing, status }]) => `${stepSubject(urn)}: ${status ?? doing}`);
+      .map(([urn, { doing, status }]) => `${stepLabel(urn)}: ${status ?? doing}`);
     if (this.programStatus !== "") all.unshift(`evaluating: ${this.programStatus}`);
     // Between the refresh and the first step, the program runs.
     const isStarting = all.length + this.done.size + this.failed.size === 0;
     if (isStarting && this.shown.command !== "destroy") all.push("reading the site");
-    return atMost(MAX_RESOURCES, all).map((line) => `  ${line}`);
+    return capList(MAX_RESOURCES, all).map((line) => `  ${line}`);
   }
 
   private total(): string {
@@ -108,13 +108,13 @@ export class Tracker {
     if (step === undefined) return [];
     const { urn, op } = step;
     this.programStatus = "";
-    if (!countsAsStep(urn)) return [];
-    if (SILENT.includes(op)) {
+    if (!countsAsProgressStep(urn)) return [];
+    if (NO_CHANGE_OPS.includes(op)) {
       // The preview could not know that it stays the same.
       if (!this.done.has(urn)) this.steps.delete(urn);
       return [];
     }
-    const { doing, done } = stepVerbs(urn, op);
+    const { doing, done } = progressStepVerbs(urn, op);
     if (begun !== undefined) this.running.set(urn, { doing });
     else this.running.delete(urn);
     if (op === "refresh" && failed === undefined) return [];
@@ -123,7 +123,7 @@ export class Tracker {
     (failed === undefined ? this.done : this.failed).add(urn);
     const number = this.done.size + this.failed.size;
     const result = failed === undefined ? done : "failed";
-    return this.listsSteps ? [`step ${number}${this.total()}: ${stepSubject(urn)}: ${result}`] : [];
+    return this.listsSteps ? [`step ${number}${this.total()}: ${stepLabel(urn)}: ${result}`] : [];
   }
 
   private noteStatus(urn: string, status: string): void {
@@ -136,20 +136,20 @@ export class Tracker {
     if (event.diagnosticEvent?.severity === "debug") return [];
     // For example, the engine's answer to Ctrl-C.
     if (event.stdoutEvent !== undefined) return [this.redact(plain(event.stdoutEvent.message))];
-    return diagnosticsOf(event)
+    return diagnosticsInEvent(event)
       .map((one) => ({ ...one, text: this.redact(one.text) }))
       .filter((one) => one.severity === "error" || this.shown.isKnown?.(one) !== true)
       .map((one) => this.lineOf(one));
   }
 
-  private lineOf({ urn, severity, text }: Diagnostic): string {
+  private lineOf({ urn, severity, text }: EngineDiagnostic): string {
     if (urn === "" || isStackUrn(urn)) return severity === "info" ? text : `${severity}: ${text}`;
-    const name = shortName(urn);
+    const name = urnLabel(urn);
     if (severity === "info") return `${name}: ${text}`;
     if (severity === "warning") return `warning ${name}: ${text}`;
     // `apply` ends with the whole error. The last status can say what a cleanup has left behind.
     const status = this.running.get(urn)?.status;
     const last = status === undefined ? "" : `\n  last status: ${status}`;
-    return `error ${name}: ${summaryOf(withoutCount(text))}${last}`;
+    return `error ${name}: ${summarizeError(stripErrorCount(text))}${last}`;
   }
 }

@@ -1,17 +1,17 @@
 /** The plan of the k0s cluster in a comment. Without a cluster that changes, nothing. Pure. */
 import type { ClusterAction, ClusterPlan, ClusterStep } from "../../contract/notices";
-import { code, oneLine } from "./escape";
-import type { Section } from "./sections";
+import { code, safeLine } from "./escape";
+import type { CommentSection } from "./sections";
 
 /** The most important facts about the cluster, without Markdown. */
-export interface ClusterOverview {
+export interface ClusterPlanOverview {
   /** What -> a sentence about it. */
   facts: [string, string][];
   /** What -> names. */
   lists: [string, string[]][];
 }
 
-export function clusterOverview(cluster: ClusterPlan | undefined): ClusterOverview {
+export function summarizeClusterPlan(cluster: ClusterPlan | undefined): ClusterPlanOverview {
   if (cluster === undefined) return { facts: [], lists: [] };
   const { interruption, unread } = cluster;
   const blocked = blockedSteps(cluster).map(
@@ -30,7 +30,7 @@ export function clusterOverview(cluster: ClusterPlan | undefined): ClusterOvervi
   };
 }
 
-export function clusterHeadline(cluster: ClusterPlan | undefined): string[] {
+export function clusterHeadlineParts(cluster: ClusterPlan | undefined): string[] {
   if (cluster === undefined) return [];
   return [
     ...(blockedSteps(cluster).length > 0 ? ["a blocked step of the cluster"] : []),
@@ -38,7 +38,7 @@ export function clusterHeadline(cluster: ClusterPlan | undefined): string[] {
   ];
 }
 
-export function clusterSteps(cluster: ClusterPlan | undefined): Section {
+export function clusterStepsSection(cluster: ClusterPlan | undefined): CommentSection {
   if (cluster === undefined) return { head: "", items: [] };
   const { unread, remark, steps } = cluster;
   const said = [...given(unread), ...given(remark)].map((text) => `${code(text, MAX_TEXT)}\n\n`);
@@ -46,19 +46,19 @@ export function clusterSteps(cluster: ClusterPlan | undefined): Section {
 }
 
 /** The lines of a terminal. `detailsOf`: what happens to the VMs of a step. */
-export function clusterLines(
+export function clusterPlanLines(
   cluster: ClusterPlan | undefined,
   detailsOf: (step: ClusterStep) => string[],
 ): string[] {
   if (cluster === undefined) return [];
   const { name, steps, unread, remark } = cluster;
-  const note = (text: string): string => oneLine(`cluster ${name}: ${text}`, MAX_TEXT);
+  const note = (text: string): string => safeLine(`cluster ${name}: ${text}`, MAX_TEXT);
   return [
     ...given(unread).map(note),
     ...(steps.length === 0 ? [] : [`cluster ${name}:`]),
     ...steps.flatMap((step, index) => [
-      `  ${index + 1}. ${oneLine(step.text, MAX_TEXT)}`,
-      ...step.blockers.map((blocker) => `     blocked: ${oneLine(blocker, MAX_TEXT)}`),
+      `  ${index + 1}. ${safeLine(step.text, MAX_TEXT)}`,
+      ...step.blockers.map((blocker) => `     blocked: ${safeLine(blocker, MAX_TEXT)}`),
       ...detailsOf(step).map((line) => `     ${line}`),
     ]),
     ...given(remark).map(note),

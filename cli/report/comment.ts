@@ -2,26 +2,26 @@
  * The comment on a pull request. The most important parts come first, so that a review takes only a
  * minute. Pure.
  */
-import { withTarget } from "../../base/advice";
-import { MOST_CHANGES } from "../../contract/fluxPlanText";
+import { addTargetToCommands } from "../../base/advice";
+import { MAX_FLUX_CHANGES_SHOWN } from "../../contract/fluxPlanText";
 import type { PreviewModel } from "../preview/model";
-import { clusterSteps } from "./cluster";
-import { LONGEST_COMMENT, fit } from "./cut";
-import type { Block } from "./cut";
-import { code, link } from "./escape";
-import { fluxTable, fluxUnread, lastFluxDeletion } from "./flux";
+import { clusterStepsSection } from "./cluster";
+import { MAX_COMMENT_BYTES, fit } from "./cut";
+import type { CutBlock } from "./cut";
+import { code, markdownLink } from "./escape";
+import { fluxPlanTable, fluxPlanGapsSection, lastFluxDeletionRow } from "./flux";
 import {
-  details,
+  changeDetailsBlock,
   driftTable,
-  lossTable,
-  machineTable,
-  problemItems,
-  warningItems,
+  hostLossTable,
+  machineEffectsTable,
+  problemsSection,
+  warningsSection,
 } from "./sections";
-import type { Section } from "./sections";
-import { headline } from "./headline";
-import { otherWarnings, overview, urgentWarnings } from "./overview";
-import { uncoveredText } from "./volumes";
+import type { CommentSection } from "./sections";
+import { planHeadline } from "./headline";
+import { nonUrgentWarnings, renderPlanOverview, urgentWarnings } from "./overview";
+import { unretainedText } from "./volumes";
 
 /** Information about the run. Unknown values are empty. */
 export interface RunInfo {
@@ -54,7 +54,7 @@ const WORDING = {
 } as const;
 type Kind = keyof typeof WORDING;
 
-export interface CommentOptions {
+export interface PlanCommentOptions {
   /** In bytes. */
   longest?: number;
   /** Default: preview. */
@@ -62,46 +62,46 @@ export interface CommentOptions {
 }
 
 /** Renders the plan as Markdown of at most `longest` bytes, without the marker. */
-export function comment(
+export function planComment(
   model: PreviewModel,
   run: RunInfo,
-  { longest = LONGEST_COMMENT, kind = "preview" }: CommentOptions = {},
+  { longest = MAX_COMMENT_BYTES, kind = "preview" }: PlanCommentOptions = {},
 ): string {
   const listing = (most: number) =>
     fit(blocks(model, run, kind, most), WORDING[kind].rest, longest);
-  const text = listing(MOST_CHANGES);
+  const text = listing(MAX_FLUX_CHANGES_SHOWN);
   // If the cut has dropped a deletion by Flux, list only its deletions, and no other changes.
-  return text.includes(lastFluxDeletion(model.flux, MOST_CHANGES)) ? text : listing(0);
+  return text.includes(lastFluxDeletionRow(model.flux, MAX_FLUX_CHANGES_SHOWN)) ? text : listing(0);
 }
 
 /** The same report without any omissions. */
-export function wholeReport(model: PreviewModel, run: RunInfo): string {
+export function renderFullPlanReport(model: PreviewModel, run: RunInfo): string {
   return fit(blocks(model, run, "preview", Number.POSITIVE_INFINITY), "", Number.POSITIVE_INFINITY);
 }
 
-/** The parts of the report in their order. Each section has a noun and an importance: `Block`. */
-function blocks(model: PreviewModel, run: RunInfo, kind: Kind, mostOfFlux: number): Block[] {
+/** The parts of the report in their order. Each section has a noun and an importance: `CutBlock`. */
+function blocks(model: PreviewModel, run: RunInfo, kind: Kind, mostOfFlux: number): CutBlock[] {
   const { problems, cluster, flux, uncoveredClaims } = model;
   const { drift, renewal } = WORDING[kind];
   const all = [
     fixed(title(model, run)),
-    fixed(overview(model)),
-    section("Blocked", problemItems(problems), "problems", 9),
-    section("Needs attention", warningItems(urgentWarnings(model)), "warnings", 8.5),
-    section(`Cluster ${code(cluster?.name ?? "")}`, clusterSteps(cluster), "steps", 9),
-    section("Machines", machineTable(model.machines), "machines", 8),
-    section("Flux", fluxTable(flux, mostOfFlux), "rows", 4),
-    section("Not in the plan of Flux", fluxUnread(flux), "parts", 7),
-    section("If a hypervisor is lost", lossTable(model.losses ?? []), "hypervisors", 7),
-    fixed(uncoveredClaims ? `\n${uncoveredText(uncoveredClaims.map((one) => code(one)))}\n` : ""),
+    fixed(renderPlanOverview(model)),
+    section("Blocked", problemsSection(problems), "problems", 9),
+    section("Needs attention", warningsSection(urgentWarnings(model)), "warnings", 8.5),
+    section(`Cluster ${code(cluster?.name ?? "")}`, clusterStepsSection(cluster), "steps", 9),
+    section("Machines", machineEffectsTable(model.machines), "machines", 8),
+    section("Flux", fluxPlanTable(flux, mostOfFlux), "rows", 4),
+    section("Not in the plan of Flux", fluxPlanGapsSection(flux), "parts", 7),
+    section("If a hypervisor is lost", hostLossTable(model.losses ?? []), "hypervisors", 7),
+    fixed(uncoveredClaims ? `\n${unretainedText(uncoveredClaims.map((one) => code(one)))}\n` : ""),
     section("Drift", driftTable(model.drift, drift), "differences", 5),
-    section("Warnings", warningItems(otherWarnings(model)), "warnings", 6),
-    details(model),
+    section("Warnings", warningsSection(nonUrgentWarnings(model)), "warnings", 6),
+    changeDetailsBlock(model),
     fixed(again(run, renewal)),
   ];
   const stack = run.stackOption;
   if (stack === undefined) return all;
-  const named = (text: string): string => withTarget(text, { stack });
+  const named = (text: string): string => addTargetToCommands(text, { stack });
   return all.map((one) => ({
     ...one,
     head: named(one.head),
@@ -114,11 +114,11 @@ function title(model: PreviewModel, run: RunInfo): string {
   const stack = model.stack === "" ? run.stack : model.stack;
   const parts = [
     ...(run.commit === "" ? [] : [`commit ${code(run.commit.slice(0, 12))}`]),
-    ...(run.jobUrl === "" ? [] : [link("job", run.jobUrl)]),
+    ...(run.jobUrl === "" ? [] : [markdownLink("job", run.jobUrl)]),
     ...(run.hash === "" ? [] : [`plan ${code(run.hash.slice(0, 12))}`]),
   ];
   const facts = parts.length === 0 ? "" : `${parts.join(" · ")}\n\n`;
-  return `## ${code(stack) || "Preview"}: ${headline(model)}\n\n${facts}`;
+  return `## ${code(stack) || "Preview"}: ${planHeadline(model)}\n\n${facts}`;
 }
 
 function again({ command, ignoresSecrets, hash }: RunInfo, renewal: string): string {
@@ -130,11 +130,16 @@ function again({ command, ignoresSecrets, hash }: RunInfo, renewal: string): str
   return `\nRun it again: ${code(command)}. ${renewal}${secrets}\n`;
 }
 
-function fixed(text: string): Block {
+function fixed(text: string): CutBlock {
   return { head: text, items: [], foot: "", noun: "", importance: 10 };
 }
 
-function section(name: string, { head, items }: Section, noun: string, importance: number): Block {
+function section(
+  name: string,
+  { head, items }: CommentSection,
+  noun: string,
+  importance: number,
+): CutBlock {
   if (items.length === 0) return fixed("");
   return { head: `\n### ${name}\n\n${head}`, items, foot: "", noun, importance };
 }

@@ -4,7 +4,7 @@
  */
 
 /** Items of one section that may be left out from the end. */
-export interface Block {
+export interface CutBlock {
   /** Lines before the items. Empty if the block is empty. */
   head: string;
   items: string[];
@@ -17,7 +17,7 @@ export interface Block {
 }
 
 /** In bytes. GitHub refuses comments over 65,536 characters. Gitea and Forgejo accept more. */
-export const LONGEST_COMMENT = 60_000;
+export const MAX_COMMENT_BYTES = 60_000;
 
 const bytes = (text: string): number => Buffer.byteLength(text);
 
@@ -25,7 +25,7 @@ const bytes = (text: string): number => Buffer.byteLength(text);
  * The blocks as one text of at most `longest` bytes. `where` ends the notes about omissions:
  * `: the artifact has all`.
  */
-export function fit(blocks: readonly Block[], where: string, longest: number): string {
+export function fit(blocks: readonly CutBlock[], where: string, longest: number): string {
   const kept = new Map(blocks.map((block) => [block, block.items.length]));
   const text = (): string => blocks.map((block) => render(block, kept, where)).join("");
   const byImportance = [...blocks].sort((a, b) => a.importance - b.importance);
@@ -39,8 +39,8 @@ export function fit(blocks: readonly Block[], where: string, longest: number): s
 
 /** Finds the largest number of items with which the text still fits. */
 function leaveOut(
-  block: Block,
-  kept: Map<Block, number>,
+  block: CutBlock,
+  kept: Map<CutBlock, number>,
   text: () => string,
   longest: number,
 ): void {
@@ -55,7 +55,7 @@ function leaveOut(
   kept.set(block, fits);
 }
 
-function render(block: Block, kept: ReadonlyMap<Block, number>, where: string): string {
+function render(block: CutBlock, kept: ReadonlyMap<CutBlock, number>, where: string): string {
   const { head, items, foot, noun } = block;
   if (head === "" && items.length === 0) return "";
   const count = kept.get(block) ?? items.length;

@@ -10,7 +10,7 @@ const MAX_BLOCK = 2_000;
 const INVISIBLE = /[\p{Cc}\p{Cf}\u2028\u2029]+/gu;
 
 /** One line without invisible characters, cut where it is too long. */
-export function oneLine(text: string, longest = MAX_VALUE): string {
+export function safeLine(text: string, longest = MAX_VALUE): string {
   const line = text.replace(INVISIBLE, " ").trim();
   const characters = Array.from(line);
   return characters.length <= longest ? line : `${characters.slice(0, longest - 1).join("")}…`;
@@ -18,7 +18,7 @@ export function oneLine(text: string, longest = MAX_VALUE): string {
 
 /** Inline code on one line; empty for an empty text. */
 export function code(text: string, longest = MAX_VALUE): string {
-  const line = oneLine(text, longest);
+  const line = safeLine(text, longest);
   if (line === "") return "";
   const fence = "`".repeat(longestRun(line) + 1);
   // A space keeps a backtick of the text apart from the fence. Markdown removes one on each side.
@@ -27,12 +27,12 @@ export function code(text: string, longest = MAX_VALUE): string {
 }
 
 /** The same in a cell of a table, where a pipe would end the cell, also in code. */
-export function cell(text: string, longest = MAX_VALUE): string {
+export function mdCell(text: string, longest = MAX_VALUE): string {
   return code(text, longest).replaceAll("|", "\\|");
 }
 
 /** A block of code of several lines. */
-export function codeBlock(text: string): string {
+export function markdownCodeBlock(text: string): string {
   const lines = text.split("\n").map((line) => line.replace(INVISIBLE, " ").trimEnd());
   const whole = lines.join("\n");
   const short = whole.length <= MAX_BLOCK ? whole : `${whole.slice(0, MAX_BLOCK)}\n…`;
@@ -41,8 +41,8 @@ export function codeBlock(text: string): string {
 }
 
 /** Escapes a text as `<code>`, for HTML such as a `<summary>`. */
-export function html(text: string): string {
-  const escaped = oneLine(text).replace(/[&<>"'`|@#*_~[\]\\]/g, entity);
+export function htmlCodeElement(text: string): string {
+  const escaped = safeLine(text).replace(/[&<>"'`|@#*_~[\]\\]/g, entity);
   return `<code>${escaped}</code>`;
 }
 
@@ -53,7 +53,7 @@ function longestRun(text: string): number {
 }
 
 /** A link if the address is one of the web, else only the text. `text` is this program's own. */
-export function link(text: string, address: string): string {
+export function markdownLink(text: string, address: string): string {
   if (!URL.canParse(address)) return text;
   const url = new URL(address);
   if (!["http:", "https:"].includes(url.protocol)) return text;

@@ -1,18 +1,18 @@
 /** Problems on a terminal. Pure. */
 import { withRemedyBelow } from "../../contract/faults";
 import { plural } from "../../contract/plural";
-import type { Problem } from "../preview/model";
+import type { PlanProblem } from "../preview/model";
 
 /** `WORD Hypervisor hv2: the cause`, and the remedy below it. */
-export function problemText(word: string, { resource, text, remedy, others }: Problem): string {
+export function problemText(word: string, { resource, text, remedy, others }: PlanProblem): string {
   const more = others === 0 ? "" : ` and ${others} more`;
   const where = resource === "" ? "" : `${resource}${more}: `;
   return withRemedyBelow(`${word} ${where}${text.trim()}`, remedy || undefined);
 }
 
 /** The end of a failed run of Pulumi. */
-export function failureText(
-  problems: readonly Problem[],
+export function formatFailedRun(
+  problems: readonly PlanProblem[],
   red: (text: string) => string,
   command = "up",
 ): string {

@@ -2,27 +2,27 @@
 import type { FluxChange, FluxLoss, FluxPlan, KustomizationPlan } from "../../contract/fluxPlan";
 import {
   FLUX_VERBS,
-  REATTACH,
-  fluxCounts,
+  REATTACH_COMMAND,
+  formatFluxCounts,
   isFluxDeletion,
-  shownChanges,
-  whenFluxActs,
+  truncateFluxChanges,
+  describeWhenFluxActs,
 } from "../../contract/fluxPlanText";
-import { atMost } from "../../contract/plural";
-import { cell, code } from "./escape";
-import { row, tableHead } from "./sections";
-import type { Section } from "./sections";
+import { capList } from "../../contract/plural";
+import { mdCell, code } from "./escape";
+import { markdownRow, markdownTableHead } from "./sections";
+import type { CommentSection } from "./sections";
 
 /** More than the kind, the namespace and the name of any object. */
 const MAX_TEXT = 600;
 
-export const fluxChanges = (plan: FluxPlan | undefined): FluxChange[] =>
+export const allFluxChanges = (plan: FluxPlan | undefined): FluxChange[] =>
   plan?.kustomizations.flatMap(({ changes }) => changes) ?? [];
 
 /** The items of the overview with every loss, and with every claim whose volume is released. */
-export function fluxLosses(plan: FluxPlan | undefined): string {
+export function fluxDataLossItems(plan: FluxPlan | undefined): string {
   const { losses = [], released = [], advice = "" } = plan ?? {};
-  const wayBack = `Their data stays. To use it again, run ${code(REATTACH)}`;
+  const wayBack = `Their data stays. To use it again, run ${code(REATTACH_COMMAND)}`;
   return [
     dataItem("Data that Flux deletes", losses, code(advice)),
     dataItem("Claims whose volumes are released", released, wayBack),
@@ -41,36 +41,36 @@ function dataItem(title: string, all: readonly FluxLoss[], last: string): string
   return [`- **${title} (${all.length})**:`, ...items, last].filter(Boolean).join("\n  - ");
 }
 
-/** One row for each object that Flux changes. `most`: as in `shownChanges`. */
-export function fluxTable(plan: FluxPlan | undefined, most: number): Section {
+/** One row for each object that Flux changes. `most`: as in `truncateFluxChanges`. */
+export function fluxPlanTable(plan: FluxPlan | undefined, most: number): CommentSection {
   if (plan === undefined) return { head: "", items: [] };
-  const head = tableHead(["Kustomization", "Effect", "Object", "Details"]);
+  const head = markdownTableHead(["Kustomization", "Effect", "Object", "Details"]);
   const items = plan.kustomizations.flatMap((one) => rowsOf(one, most));
-  return { head: `${whenFluxActs(plan)}:\n\n${head}`, items };
+  return { head: `${describeWhenFluxActs(plan)}:\n\n${head}`, items };
 }
 
-/** The row of `fluxTable` with the last deletion. Empty if nothing is deleted. */
-export const lastFluxDeletion = (plan: FluxPlan | undefined, most: number): string =>
-  fluxTable(plan, most).items.findLast((one) => one.includes(`**${FLUX_VERBS.delete}**`)) ?? "";
+/** The row of `fluxPlanTable` with the last deletion. Empty if nothing is deleted. */
+export const lastFluxDeletionRow = (plan: FluxPlan | undefined, most: number): string =>
+  fluxPlanTable(plan, most).items.findLast((one) => one.includes(`**${FLUX_VERBS.delete}**`)) ?? "";
 
 function rowsOf({ name, held, changes }: KustomizationPlan, most: number): string[] {
-  const { shown, rest } = shownChanges(changes, most);
+  const { shown, rest } = truncateFluxChanges(changes, most);
   return [
-    ...(held === "" ? [] : [["**on hold**", "", cell(held, MAX_TEXT)]]),
+    ...(held === "" ? [] : [["**on hold**", "", mdCell(held, MAX_TEXT)]]),
     ...shown.map((change) => {
       const verb = FLUX_VERBS[change.action];
-      const details = change.details.map((detail) => cell(detail, MAX_TEXT));
+      const details = change.details.map((detail) => mdCell(detail, MAX_TEXT));
       return [
         isFluxDeletion(change) ? `**${verb}**` : verb,
-        cell(change.object, MAX_TEXT),
-        atMost(most, details).join("<br>"),
+        mdCell(change.object, MAX_TEXT),
+        capList(most, details).join("<br>"),
       ];
     }),
-    ...(rest.length === 0 ? [] : [["", `*left out: ${fluxCounts(rest)}*`, ""]]),
-  ].map((cells) => row([cell(name), ...cells]));
+    ...(rest.length === 0 ? [] : [["", `*left out: ${formatFluxCounts(rest)}*`, ""]]),
+  ].map((cells) => markdownRow([mdCell(name), ...cells]));
 }
 
-export function fluxUnread(plan: FluxPlan | undefined): Section {
+export function fluxPlanGapsSection(plan: FluxPlan | undefined): CommentSection {
   const items = (plan?.unread ?? []).map((what) => `- ${code(what, MAX_TEXT)}\n`);
   return { head: "Flux may change or delete more than this report shows:\n\n", items };
 }

@@ -5,15 +5,15 @@
 import { parseUrn } from "../../base/urn";
 import { isFluxDeletion } from "../../contract/fluxPlanText";
 import { list, plural } from "../../contract/plural";
-import type { Change, Machine, MachineEffect, PreviewModel } from "../preview/model";
-import { isCreation, isDeletion } from "../preview/plan";
-import { isComponent } from "../preview/urn";
-import { clusterHeadline } from "./cluster";
-import { fluxChanges } from "./flux";
-import { driftedResources, kept, lostData, machinesWith, urgentWarnings } from "./overview";
-import { resourcesByWarning } from "./sections";
+import type { ResourceChange, PlannedMachine, MachineEffect, PreviewModel } from "../preview/model";
+import { isCreateStep, isDeletion } from "../preview/plan";
+import { isComponentUrn } from "../preview/urn";
+import { clusterHeadlineParts } from "./cluster";
+import { allFluxChanges } from "./flux";
+import { driftedResources, kept, lostData, machinesWithEffect, urgentWarnings } from "./overview";
+import { groupWarningsByText } from "./sections";
 
-export function headline(model: PreviewModel): string {
+export function planHeadline(model: PreviewModel): string {
   if (!model.isWhole && model.problems.length === 0) return "the preview did not end";
   const effects = [
     ...phrase(model.problems, "blocked by # problem", "blocked by # problems"),
@@ -25,7 +25,7 @@ export function headline(model: PreviewModel): string {
     ...otherDeletions(model),
     ...unknownPhrases(model),
   ];
-  const warnings = [...resourcesByWarning(urgentWarnings(model))];
+  const warnings = [...groupWarningsByText(urgentWarnings(model))];
   const all = [
     ...(effects.length > 0 ? effects : harmlessChanges(model)),
     ...fluxPhrases(model),
@@ -53,19 +53,19 @@ const VM_PHRASES: readonly [MachineEffect, string, string][] = [
   ["nextStart", "# VM changes at its next start", "# VMs change at their next start"],
 ];
 
-const vmsWith = (model: PreviewModel, ...effects: MachineEffect[]): Machine[] =>
-  machinesWith(model, ...effects).filter(({ kind }) => kind === "VM");
+const vmsWith = (model: PreviewModel, ...effects: MachineEffect[]): PlannedMachine[] =>
+  machinesWithEffect(model, ...effects).filter(({ kind }) => kind === "VM");
 
-const hostsWith = (model: PreviewModel, ...effects: MachineEffect[]): Machine[] =>
-  machinesWith(model, ...effects).filter(({ kind }) => kind === "hypervisor");
+const hostsWith = (model: PreviewModel, ...effects: MachineEffect[]): PlannedMachine[] =>
+  machinesWithEffect(model, ...effects).filter(({ kind }) => kind === "hypervisor");
 
 const vmPhrases = (model: PreviewModel): string[] =>
   VM_PHRASES.flatMap(([effect, one, several]) => phrase(vmsWith(model, effect), one, several));
 
-const isOfType = ({ urn }: Change, type: string): boolean =>
+const isOfType = ({ urn }: ResourceChange, type: string): boolean =>
   parseUrn(urn).type === `microvm:index:${type}`;
 
-const changesTo = ({ changes }: PreviewModel, type: string): Change[] =>
+const changesTo = ({ changes }: PreviewModel, type: string): ResourceChange[] =>
   changes.filter((change) => isOfType(change, type));
 
 /** The volumes of a new VM are part of that VM. */
@@ -115,7 +115,7 @@ function clusterPhrases(model: PreviewModel): string[] {
     ...(ends ? ["the cluster ends"] : []),
     ...phrase(membersThat("leave", "remove"), "# VM leaves the cluster", "# VMs leave the cluster"),
     ...phrase(membersThat("join"), "# VM joins the cluster", "# VMs join the cluster"),
-    ...clusterHeadline(cluster),
+    ...clusterHeadlineParts(cluster),
     ...phrase(unreachableServices, "an outage of # Service", "an outage of # Services"),
   ];
 }
@@ -146,7 +146,7 @@ const NAMED_TYPES = [
 
 function otherDeletions({ changes }: PreviewModel): string[] {
   const others = changes
-    .filter((change) => isDeletion(change) && !isComponent(change.urn))
+    .filter((change) => isDeletion(change) && !isComponentUrn(change.urn))
     .filter((change) => !NAMED_TYPES.some((type) => isOfType(change, type)));
   return phrase(others, "# resource is deleted", "# resources are deleted");
 }
@@ -154,7 +154,7 @@ function otherDeletions({ changes }: PreviewModel): string[] {
 function unknownPhrases(model: PreviewModel): string[] {
   if (!model.isWhole) return [];
   const unread = model.unread.flatMap(({ resources }) => resources);
-  const unknown = unread.length === 0 ? machinesWith(model, "unknown") : [];
+  const unknown = unread.length === 0 ? machinesWithEffect(model, "unknown") : [];
   return [
     ...phrase(unknown, "an unknown effect on # machine", "an unknown effect on # machines"),
     ...phrase(unread, "# resource not read", "# resources not read"),
@@ -168,7 +168,7 @@ function harmlessChanges(model: PreviewModel): string[] {
   if (length === 0) return [];
   // The resources then only carry the commit to Flux, which may restart pods.
   if (model.flux !== undefined) return ["no VM changes"];
-  const hosts = changesTo(model, "Hypervisor").filter(isCreation);
+  const hosts = changesTo(model, "Hypervisor").filter(isCreateStep);
   const changes =
     hosts.length > 0
       ? phrase(hosts, "# new host", "# new hosts")
@@ -177,7 +177,7 @@ function harmlessChanges(model: PreviewModel): string[] {
 }
 
 function fluxPhrases({ flux }: PreviewModel): string[] {
-  const all = fluxChanges(flux);
+  const all = allFluxChanges(flux);
   const deleted = all.filter(isFluxDeletion).length;
   const created = all.filter(({ action }) => action === "create").length;
   const counts = { deletes: deleted, creates: created, changes: all.length - deleted - created };

@@ -2,21 +2,21 @@
  * The overview at the top of a comment: one line for each thing that a reviewer must not miss, so
  * that deletions, restarts and blockers are always among the first lines. Pure.
  */
-import { fluxCounts, isFluxDeletion } from "../../contract/fluxPlanText";
-import { outageLines } from "../../contract/outages";
-import { atMost, list, plural } from "../../contract/plural";
+import { formatFluxCounts, isFluxDeletion } from "../../contract/fluxPlanText";
+import { serviceOutageLines } from "../../contract/outages";
+import { capList, list, plural } from "../../contract/plural";
 import type {
   Deletion,
-  Machine,
+  PlannedMachine,
   MachineEffect,
   PreviewModel,
-  Problem,
+  PlanProblem,
   UnreadHost,
 } from "../preview/model";
-import { summaryOf } from "../preview/summary";
-import { clusterOverview } from "./cluster";
+import { summarizeError } from "../preview/summary";
+import { summarizeClusterPlan } from "./cluster";
 import { code } from "./escape";
-import { fluxChanges, fluxLosses } from "./flux";
+import { allFluxChanges, fluxDataLossItems } from "./flux";
 
 /** Names in one line. The sections below have all. `Data lost` is never shortened. */
 const MAX_NAMES = 12;
@@ -29,10 +29,10 @@ export function lostData({ volumes, flux }: PreviewModel): string[] {
   return all.length === 0 ? [] : [list(all)];
 }
 
-export const urgentWarnings = ({ warnings }: PreviewModel): Problem[] =>
+export const urgentWarnings = ({ warnings }: PreviewModel): PlanProblem[] =>
   warnings.filter(({ needsAttention }) => needsAttention);
 
-export const otherWarnings = ({ warnings }: PreviewModel): Problem[] =>
+export const nonUrgentWarnings = ({ warnings }: PreviewModel): PlanProblem[] =>
   warnings.filter(({ needsAttention }) => !needsAttention);
 
 /** `3 restarts`. Empty if there are none. */
@@ -40,14 +40,17 @@ function counted(items: readonly unknown[], noun: string): string[] {
   return items.length === 0 ? [] : [plural(items.length, noun)];
 }
 
-export function machinesWith({ machines }: PreviewModel, ...effects: MachineEffect[]): Machine[] {
+export function machinesWithEffect(
+  { machines }: PreviewModel,
+  ...effects: MachineEffect[]
+): PlannedMachine[] {
   return machines.filter(({ effect }) => effects.includes(effect));
 }
 
 /** Counts, then a list in the order of importance. */
-export function overview(model: PreviewModel): string {
-  const cluster = clusterOverview(model.cluster);
-  const byFlux = fluxChanges(model.flux);
+export function renderPlanOverview(model: PreviewModel): string {
+  const cluster = summarizeClusterPlan(model.cluster);
+  const byFlux = allFluxChanges(model.flux);
   const found = [
     lines("Blocked", model.problems.map(problemLine)),
     line(
@@ -55,58 +58,58 @@ export function overview(model: PreviewModel): string {
       model.volumes.filter(({ losesData }) => losesData).map(({ volume }) => volume),
       Number.POSITIVE_INFINITY,
     ),
-    fluxLosses(model.flux),
+    fluxDataLossItems(model.flux),
     ...cluster.facts.map(([what, text]) => fact(what, text)),
-    ...outageLines(model.unreachableServices ?? []).map(
+    ...serviceOutageLines(model.unreachableServices ?? []).map(
       (text) => `- **Services that can be unreachable**: ${code(text, MAX_OUTAGE_TEXT)}`,
     ),
     ...cluster.lists.map(([what, names]) => line(what, names)),
-    lines("Deleted", deleted(model).map(fateLine)),
+    lines("Deleted", deletedResources(model).map(formatDeletion)),
     line(
       "Deleted by Flux",
       byFlux.filter(isFluxDeletion).map(({ object }) => object),
     ),
     lines(
       "Volumes",
-      volumesThatStay(model).map(({ volume, text }) => `${volume}: ${text}`),
+      nonDeletedVolumes(model).map(({ volume, text }) => `${volume}: ${text}`),
     ),
-    line("Hosts that reboot", names(machinesWith(model, "reboot"))),
-    line("VMs that restart", names(machinesWith(model, "restart"))),
-    line("Members on which k0s restarts", names(machinesWith(model, "k0sRestart"))),
-    line("VMs that stop", names(machinesWith(model, "stop"))),
+    line("Hosts that reboot", names(machinesWithEffect(model, "reboot"))),
+    line("VMs that restart", names(machinesWithEffect(model, "restart"))),
+    line("Members on which k0s restarts", names(machinesWithEffect(model, "k0sRestart"))),
+    line("VMs that stop", names(machinesWithEffect(model, "stop"))),
     ...unreadHosts(model),
-    lines("Kept, but no longer managed", kept(model).map(fateLine)),
+    lines("Kept, but no longer managed", kept(model).map(formatDeletion)),
     line("New add-ons", names(model.newAddOns ?? []), Number.POSITIVE_INFINITY),
     line("Drift", driftedResources(model)),
   ].filter((text) => text !== "");
   const items = found.length === 0 ? "" : `\n${found.join("\n")}\n`;
-  return `${countsText(model)}\n${items}`;
+  return `${formatResourceCounts(model)}\n${items}`;
 }
 
 /** The section below has all of it. */
-function problemLine({ resource, text }: Problem): string {
-  const what = summaryOf(text);
+function problemLine({ resource, text }: PlanProblem): string {
+  const what = summarizeError(text);
   return resource === "" ? what : `${resource}: ${what}`;
 }
 
-export const deleted = ({ deletions, keptVolumes = [] }: PreviewModel): Deletion[] =>
+export const deletedResources = ({ deletions, keptVolumes = [] }: PreviewModel): Deletion[] =>
   deletions.filter(({ resource }) => !keptVolumes.includes(resource));
 
 /** The volumes that only leave the state. Pulumi calls these deletions too. */
 export const kept = ({ deletions, keptVolumes = [] }: PreviewModel): Deletion[] =>
   deletions.filter(({ resource }) => keptVolumes.includes(resource));
 
-export const fateLine = ({ resource, fate }: Deletion): string =>
+export const formatDeletion = ({ resource, fate }: Deletion): string =>
   fate === "" ? resource : `${resource}: ${fate}`;
 
-export function volumesThatStay({ volumes }: PreviewModel): PreviewModel["volumes"] {
+export function nonDeletedVolumes({ volumes }: PreviewModel): PreviewModel["volumes"] {
   return volumes.filter(({ isDeleted }) => !isDeleted);
 }
 
 const names = (all: readonly { name: string }[]): string[] => all.map(({ name }) => name);
 
 /** `6 to update, 14 unchanged`. */
-export function countsText({
+export function formatResourceCounts({
   counts: { create, update, delete: removed, same, other },
   keptVolumes = [],
   isWhole,
@@ -122,7 +125,7 @@ export function countsText({
   ];
   const parts = all.filter(([count]) => count > 0).map(([count, what]) => `${count} ${what}`);
   const end = isWhole ? "" : " (until the preview failed)";
-  const ofFlux = fluxCounts(fluxChanges(flux));
+  const ofFlux = formatFluxCounts(allFluxChanges(flux));
   const objects = ofFlux && `. Objects of Flux: ${ofFlux}`;
   return `Resources: ${parts.join(", ") || "none"}${end}${objects}`;
 }
@@ -144,20 +147,20 @@ function lines(what: string, items: readonly string[]): string {
 
 function shortened(items: readonly string[], most = MAX_NAMES): string[] {
   const all = items.map((item) => code(item, 160));
-  return atMost(most, all);
+  return capList(most, all);
 }
 
 function unreadHosts({ unread, problems }: PreviewModel): string[] {
   return unread.map((one) => {
-    const why = code(whyUnread(one, problems));
+    const why = code(whyHostWasNotRead(one, problems));
     const name = `**Not read: ${code(one.host) || "a host"}**${why === "" ? "" : ` (${why})`}`;
     return `- ${name}, so the real state is unknown: ${shortened(one.resources).join(", ")}`;
   });
 }
 
 /** Why a host was not read. Empty if a problem says the same. */
-export function whyUnread({ text }: UnreadHost, problems: readonly Problem[]): string {
-  return problems.some((problem) => problem.text === text) ? "" : summaryOf(text);
+export function whyHostWasNotRead({ text }: UnreadHost, problems: readonly PlanProblem[]): string {
+  return problems.some((problem) => problem.text === text) ? "" : summarizeError(text);
 }
 
 export function driftedResources({ drift: all }: PreviewModel): string[] {

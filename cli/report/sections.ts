@@ -1,27 +1,27 @@
 /** The sections of a comment below its overview. Pure. */
-import { atMost } from "../../contract/plural";
-import type { ChangedLoss } from "../loss/losses";
-import { lostServices, shownColumns } from "../loss/table";
+import { capList } from "../../contract/plural";
+import type { PlannedHostLoss } from "../loss/losses";
+import { describeLostServices, hostLossColumns } from "../loss/table";
 import type { PackageChange } from "../../contract/notices";
-import { withUnit } from "../../contract/changes/siteWords";
+import { appendPropertyUnit } from "../../contract/changes/siteWords";
 import type {
   ChangedPath,
   Drift,
-  Machine,
+  PlannedMachine,
   MachineEffect,
   PreviewModel,
-  Problem,
+  PlanProblem,
 } from "../preview/model";
-import { isComponent } from "../preview/urn";
-import type { Block } from "./cut";
-import { cell, code, codeBlock, html } from "./escape";
+import { isComponentUrn } from "../preview/urn";
+import type { CutBlock } from "./cut";
+import { mdCell, code, markdownCodeBlock, htmlCodeElement } from "./escape";
 
-export interface Section {
+export interface CommentSection {
   head: string;
   items: string[];
 }
 
-export function problemItems(problems: readonly Problem[]): Section {
+export function problemsSection(problems: readonly PlanProblem[]): CommentSection {
   const items = problems.map(({ resource, text, remedy, others }) => {
     const more = others === 0 ? "" : ` and ${others} more`;
     return item(resource === "" ? "Pulumi" : `${code(resource)}${more}`, text, remedy);
@@ -30,7 +30,7 @@ export function problemItems(problems: readonly Problem[]): Section {
 }
 
 /** Warnings with the same text are one: text -> resources. */
-export function resourcesByWarning(warnings: readonly Problem[]): Map<string, string[]> {
+export function groupWarningsByText(warnings: readonly PlanProblem[]): Map<string, string[]> {
   const resources = new Map<string, string[]>();
   for (const { resource, text } of warnings) {
     // The provider's messages start with the name of their host.
@@ -41,8 +41,8 @@ export function resourcesByWarning(warnings: readonly Problem[]): Map<string, st
   return resources;
 }
 
-export function warningItems(warnings: readonly Problem[]): Section {
-  const items = [...resourcesByWarning(warnings)].map(([what, resources]) =>
+export function warningsSection(warnings: readonly PlanProblem[]): CommentSection {
+  const items = [...groupWarningsByText(warnings)].map(([what, resources]) =>
     item(resources.map((resource) => code(resource) || "Pulumi").join(", "), what, ""),
   );
   return { head: "", items };
@@ -52,7 +52,7 @@ function item(where: string, text: string, remedy: string): string {
   const how = remedy === "" ? "" : `  To do: ${code(remedy, MAX_REMEDY)}\n`;
   const isShort = !text.includes("\n") && text.length <= MAX_LINE;
   if (isShort) return `- ${where}: ${code(text, MAX_LINE)}\n${how}`;
-  return `- ${where}:\n\n${indented(codeBlock(folded(text)))}\n\n${how}`;
+  return `- ${where}:\n\n${indented(markdownCodeBlock(folded(text)))}\n\n${how}`;
 }
 
 const MAX_LINE = 300;
@@ -90,67 +90,67 @@ const EFFECT: Readonly<Record<MachineEffect, string>> = {
   nothing: "nothing",
 };
 
-export function machineTable(machines: readonly Machine[]): Section {
+export function machineEffectsTable(machines: readonly PlannedMachine[]): CommentSection {
   const hasPackages = machines.some(({ packages }) => packages.length > 0);
   const rows = machines.map(({ name, kind, host, effect, reason, packages }) => {
-    const where = kind === "VM" && host !== "" ? ` on ${cell(host)}` : "";
+    const where = kind === "VM" && host !== "" ? ` on ${mdCell(host)}` : "";
     const isNewHost = kind === "hypervisor" && effect === "create";
-    const cells = [`${cell(name)}${where}`, isNewHost ? "used" : EFFECT[effect], cell(reason)];
-    return row(hasPackages ? [...cells, packageText(packages)] : cells);
+    const cells = [`${mdCell(name)}${where}`, isNewHost ? "used" : EFFECT[effect], mdCell(reason)];
+    return markdownRow(hasPackages ? [...cells, packageText(packages)] : cells);
   });
   const columns = ["Machine", "Effect", "Why", ...(hasPackages ? ["Packages"] : [])];
-  return { head: tableHead(columns), items: rows };
+  return { head: markdownTableHead(columns), items: rows };
 }
 
-export function lossTable(losses: readonly ChangedLoss[]): Section {
-  const columns = shownColumns(losses);
-  const head = tableHead(["Without", ...columns.map(({ title }) => title)]);
+export function hostLossTable(losses: readonly PlannedHostLoss[]): CommentSection {
+  const columns = hostLossColumns(losses);
+  const head = markdownTableHead(["Without", ...columns.map(({ title }) => title)]);
   const rows = losses.map((loss) => {
     const cells = columns.map(({ column, text }) =>
       loss.worse.includes(column) ? `**${text(loss) ?? ""}**` : (text(loss) ?? ""),
     );
-    return row([cell(loss.hypervisor), ...cells]);
+    return markdownRow([mdCell(loss.hypervisor), ...cells]);
   });
   const said = [
     "This change makes the bold entries worse.",
-    ...lostServices(losses).map((text) => code(text, 600)),
+    ...describeLostServices(losses).map((text) => code(text, 600)),
   ];
   return { head: `${said.join(" ")}\n\n${head}`, items: rows };
 }
 
-export const row = (cells: readonly string[]): string => `| ${cells.join(" | ")} |\n`;
-export const tableHead = (columns: readonly string[]): string =>
-  row(columns) + row(columns.map(() => "---"));
+export const markdownRow = (cells: readonly string[]): string => `| ${cells.join(" | ")} |\n`;
+export const markdownTableHead = (columns: readonly string[]): string =>
+  markdownRow(columns) + markdownRow(columns.map(() => "---"));
 
 const MAX_PACKAGES = 8;
 
 function packageText(packages: readonly PackageChange[]): string {
   const all = packages.map(({ name, from, to }) => {
-    if (from === undefined) return cell(`+ ${name} ${to ?? ""}`);
-    if (to === undefined) return cell(`- ${name} ${from}`);
-    return cell(`${name} ${from} -> ${to}`);
+    if (from === undefined) return mdCell(`+ ${name} ${to ?? ""}`);
+    if (to === undefined) return mdCell(`- ${name} ${from}`);
+    return mdCell(`${name} ${from} -> ${to}`);
   });
-  return atMost(MAX_PACKAGES, all).join(", ");
+  return capList(MAX_PACKAGES, all).join(", ");
 }
 
-export function driftTable(drift: readonly Drift[], title: string): Section {
+export function driftTable(drift: readonly Drift[], title: string): CommentSection {
   const isRepairing = drift.some(({ isRepaired }) => isRepaired);
   const rows = drift
     .filter(({ isConsequence }) => !isConsequence)
     .map((one) => {
       const { resource, isRepaired } = one;
-      const { key, recorded, observed } = driftInSiteWords(one);
-      const cells = [cell(resource), cell(key) + withIt(one, drift), cell(recorded)];
+      const { key, recorded, observed } = driftAsSiteKeys(one);
+      const cells = [mdCell(resource), mdCell(key) + withIt(one, drift), mdCell(recorded)];
       const repair = isRepairing ? [isRepaired ? "put back" : ""] : [];
-      return row([...cells, cell(observed), ...repair]);
+      return markdownRow([...cells, mdCell(observed), ...repair]);
     });
   const columns = ["Resource", "Property", "Recorded", "Observed"];
-  const head = tableHead(isRepairing ? [...columns, "Next `up`"] : columns);
+  const head = markdownTableHead(isRepairing ? [...columns, "Next `up`"] : columns);
   return { head: `${title}\n\n${head}`, items: rows };
 }
 
 /** The key and the values as the site file has them. */
-export function driftInSiteWords({ resource, path, siteKey = path, recorded, observed }: Drift): {
+export function driftAsSiteKeys({ resource, path, siteKey = path, recorded, observed }: Drift): {
   key: string;
   recorded: string;
   observed: string;
@@ -162,7 +162,7 @@ export function driftInSiteWords({ resource, path, siteKey = path, recorded, obs
 const valueOf =
   (resource: string, path: string) =>
   (text: string): string =>
-    withUnit(resource.split(" ")[0] ?? "", path, text);
+    appendPropertyUnit(resource.split(" ")[0] ?? "", path, text);
 
 /** Names the consequences in the first row of a resource. Only the JSON has their values. */
 function withIt(one: Drift, drift: readonly Drift[]): string {
@@ -170,18 +170,18 @@ function withIt(one: Drift, drift: readonly Drift[]): string {
   const consequences = same.filter(({ isConsequence }) => isConsequence);
   const isFirst = same.find(({ isConsequence }) => !isConsequence) === one;
   if (consequences.length === 0 || !isFirst) return "";
-  const keys = consequences.map(({ path, siteKey }) => cell(siteKey ?? path));
+  const keys = consequences.map(({ path, siteKey }) => mdCell(siteKey ?? path));
   return ` and, with it, ${keys.join(", ")}`;
 }
 
 /** Lists the changed properties, folded, in one block for each resource. */
-export function details({ changes, keptVolumes = [], unread }: PreviewModel): Block {
-  const real = changes.filter(({ urn }) => !isComponent(urn));
+export function changeDetailsBlock({ changes, keptVolumes = [], unread }: PreviewModel): CutBlock {
+  const real = changes.filter(({ urn }) => !isComponentUrn(urn));
   const items = real.map(({ resource, op, paths }) => {
     const title = `${keptVolumes.includes(resource) ? "keep" : op} ${resource}`;
     // Two properties can come from one key.
     const lines = [...new Set(paths.map((path) => pathLine(resource, path)))];
-    const summary = `<summary>${html(title)}</summary>`;
+    const summary = `<summary>${htmlCodeElement(title)}</summary>`;
     const isUnread = op === "update" && unread.some((one) => one.resources.includes(resource));
     const why = isUnread ? ", only because it was not read" : "";
     if (lines.length === 0) return `- ${code(title)}${why}\n`;

@@ -1,7 +1,7 @@
 /** The Services of the type LoadBalancer in `status`, and why one cannot be reached. Pure. */
-import { CILIUM_CLASSES, L2_CLASS, policiesOf } from "../../clients/kube/servicePools";
-import type { BalancedService } from "../../clients/kube/services";
-import { hasAddress } from "../../contract/addressSpans";
+import { CILIUM_LB_CLASSES, L2_CLASS, l2PoliciesForService } from "../../clients/kube/servicePools";
+import type { LoadBalancerService } from "../../clients/kube/services";
+import { hasIpInSpans } from "../../contract/addressSpans";
 import { rangeText } from "../../contract/loadBalancer";
 import { list } from "../../contract/plural";
 import type { ServiceObservations } from "../../provider/operations";
@@ -29,7 +29,10 @@ const VALIDATE = "Run pulumi-microvm validate, which names what the tree lacks. 
 const NO_CAUSE: Cause = { reason: "", remedy: "" };
 
 /** The state of each Service, with the cause and a remedy if it cannot be reached. */
-export function servicesOf(found: ServiceObservations, range: readonly string[]): ServiceStatus[] {
+export function buildServiceStatuses(
+  found: ServiceObservations,
+  range: readonly string[],
+): ServiceStatus[] {
   const cluster = { ...found, range };
   return found.services.map((service): ServiceStatus => {
     const { name, addresses, node = null } = service;
@@ -42,9 +45,9 @@ export function servicesOf(found: ServiceObservations, range: readonly string[])
   });
 }
 
-function whyPending(service: BalancedService, cluster: Cluster): Cause {
+function whyPending(service: LoadBalancerService, cluster: Cluster): Cause {
   const { loadBalancerClass = L2_CLASS, refusal } = service;
-  if (!CILIUM_CLASSES.includes(loadBalancerClass)) {
+  if (!CILIUM_LB_CLASSES.includes(loadBalancerClass)) {
     return {
       reason: `Cilium does not serve its loadBalancerClass ${loadBalancerClass}`,
       remedy: "Start the controller of that class, or create the Service again without the class.",
@@ -83,7 +86,7 @@ const placeOfRange = ({ range }: Cluster): string =>
 
 /** Undefined if Cilium has a pool that it uses. */
 function withoutPool(
-  service: BalancedService,
+  service: LoadBalancerService,
   { pools, range, hasMetalLb }: Cluster,
 ): Cause | undefined {
   if (pools.some(({ isDisabled, hasConflict }) => !isDisabled && !hasConflict)) return undefined;
@@ -110,10 +113,10 @@ function withoutPool(
 }
 
 /** Undefined if the Service asks for no address, or only for free ones of a pool. */
-function ofFixedAddress({ requested }: BalancedService, cluster: Cluster): Cause | undefined {
+function ofFixedAddress({ requested }: LoadBalancerService, cluster: Cluster): Cause | undefined {
   const spans = cluster.pools.flatMap((pool) => pool.spans);
   for (const address of requested) {
-    if (!hasAddress(spans, address)) {
+    if (!hasIpInSpans(spans, address)) {
       return {
         reason: `its fixed address ${address} is outside ${rangeName(cluster)}`,
         remedy: `Choose an address of the range, or add this one to ${placeOfRange(cluster)}.`,
@@ -130,9 +133,9 @@ function ofFixedAddress({ requested }: BalancedService, cluster: Cluster): Cause
 }
 
 /** Undefined if Cilium is not meant to announce the Service, for example with BGP or MetalLB. */
-function whyUnannounced(service: BalancedService, cluster: Cluster): Cause | undefined {
+function whyUnannounced(service: LoadBalancerService, cluster: Cluster): Cause | undefined {
   const { addresses, isLocal, loadBalancerClass = L2_CLASS } = service;
-  if (policiesOf(service, cluster.policies).length === 0) {
+  if (l2PoliciesForService(service, cluster.policies).length === 0) {
     const isOfSite = addresses.some((address) => cluster.range.includes(address));
     if (!isOfSite || loadBalancerClass !== L2_CLASS || cluster.hasBgp) return undefined;
     return { reason: "no CiliumL2AnnouncementPolicy selects it", remedy: VALIDATE };
@@ -150,16 +153,16 @@ function whyUnannounced(service: BalancedService, cluster: Cluster): Cause | und
   };
 }
 
-export const SERVICE_COLUMNS = ["SERVICE", "ADDRESS", "NODE"];
+export const SERVICE_TABLE_COLUMNS = ["SERVICE", "ADDRESS", "NODE"];
 
-export const serviceRow = ({ name, addresses, node, state }: ServiceStatus): string[] => [
+export const serviceTableRow = ({ name, addresses, node, state }: ServiceStatus): string[] => [
   name,
   addresses.join(", ") || "pending",
   node ?? (state === "not announced" ? "none" : "-"),
 ];
 
 /** One text for each cause, with the remedy in a second line. */
-export function serviceProblems(services: readonly ServiceStatus[]): string[] {
+export function describeServiceProblems(services: readonly ServiceStatus[]): string[] {
   const names = new Map<string, string[]>();
   for (const { name, state, reason, remedy } of services.filter((one) => one.reason !== "")) {
     const text = `${state}: ${reason}\n${remedy}`;

@@ -1,14 +1,14 @@
 /** The status of a stack, as `status --json` prints it. Pure. */
 import { z } from "zod";
-import type { Closed } from "../../base/configSchema";
-import type { ValueMap } from "../../base/wire";
+import type { ClosedHostReason } from "../../base/configSchema";
+import type { WireMap } from "../../base/wire";
 import { API_PORT } from "../../contract/names";
-import { NO_SERVICES } from "../../provider/operations";
-import type { HostStatus, Observations, ResourceStatus } from "../../provider/operations";
-import type { Retention, Room } from "../../provider/operations";
+import { NO_SERVICE_DATA } from "../../provider/operations";
+import type { HostStatus, StackObservations, ResourceStatus } from "../../provider/operations";
+import type { RetentionStatus, FreeHostCapacity } from "../../provider/operations";
 import { parseSize } from "../../site/parse/units";
-import type { Loss } from "../loss/losses";
-import { serviceProblems, servicesOf } from "./services";
+import type { HostLoss } from "../loss/losses";
+import { describeServiceProblems, buildServiceStatuses } from "./services";
 import type { ServiceStatus } from "./services";
 
 export interface Status {
@@ -20,7 +20,7 @@ export interface Status {
   hypervisors: HypervisorStatus[];
   vms: VmStatus[];
   /** Members of the k0s cluster. */
-  members: MemberStatus[];
+  members: ClusterMemberStatus[];
   /** Of the type LoadBalancer. Absent if there are none. */
   services?: ServiceStatus[];
   /** Why the Services could not be read. Absent if they were. */
@@ -29,12 +29,12 @@ export interface Status {
   warnings: string[];
   ownership: Ownership;
   /** What the loss of each hypervisor would cost. Empty without a cluster. */
-  losses: Loss[];
+  losses: HostLoss[];
   /** Other resources that are not as recorded. */
   others: OtherStatus[];
   orphans: { host: string; kind: string; name: string; text: string }[];
   /** Released volumes, and claims that are not covered yet. They are no findings. */
-  volumes?: Retention;
+  volumes?: RetentionStatus;
   /** A last run that has not succeeded, and differences from the site file. Absent: none. */
   unfinished?: string[];
   /** Nothing needs attention. */
@@ -43,13 +43,13 @@ export interface Status {
 
 interface HypervisorStatus {
   name: string;
-  state: "ok" | "unreachable" | Closed;
+  state: "ok" | "unreachable" | ClosedHostReason;
   reason: string;
   remedy: string;
   rebootRequired: boolean;
   /** Names of checks that fail. */
   failedChecks: string[];
-  room: Room | undefined;
+  room: FreeHostCapacity | undefined;
 }
 
 interface VmStatus {
@@ -86,13 +86,13 @@ const OWN_ROWS: ReadonlySet<string> = new Set([`${TYPE}MicroVm`, `${TYPE}K0sNode
  * Builds the status from what was observed. `range`: the site's addresses for Services. With it, an
  * unreachable Service is a finding.
  */
-export function statusOf(
-  { hosts, resources }: Observations,
-  losses: Loss[] = [],
-  live = NO_SERVICES,
+export function buildStackStatus(
+  { hosts, resources }: StackObservations,
+  losses: HostLoss[] = [],
+  live = NO_SERVICE_DATA,
   range: readonly string[] = [],
 ): Status {
-  const services = servicesOf(live, range);
+  const services = buildServiceStatuses(live, range);
   const ofServices = {
     ...(services.length > 0 && { services }),
     ...(live.unread !== "" && { servicesUnread: live.unread }),
@@ -122,7 +122,7 @@ export function statusOf(
 }
 
 /** The status with these findings, each of which needs attention. */
-export const withUnfinished = (status: Status, unfinished: string[]): Status =>
+export const addUnfinishedWork = (status: Status, unfinished: string[]): Status =>
   unfinished.length === 0 ? status : { ...status, unfinished, isFine: false };
 
 /** A new claim is work for the next `up`, but nothing has gone wrong. */
@@ -142,7 +142,7 @@ export function serviceWarnings({
   services = [],
   servicesUnread,
 }: Pick<Status, "services" | "servicesUnread">): string[] {
-  if (servicesUnread === undefined) return serviceProblems(services);
+  if (servicesUnread === undefined) return describeServiceProblems(services);
   return [`The Services were not read: ${servicesUnread}`];
 }
 
@@ -150,7 +150,7 @@ function hypervisorStatus(
   { host, closed, reason, remedy, room }: HostStatus,
   resources: readonly ResourceStatus[],
 ): HypervisorStatus {
-  const observed = (type: string): ValueMap | undefined =>
+  const observed = (type: string): WireMap | undefined =>
     resources.find(
       ({ resource }) => resource.type === `${TYPE}${type}` && resource.inputs["host"] === host,
     )?.observed;
@@ -220,11 +220,11 @@ function isFine({
   );
 }
 
-export const isClosed = (condition: ResourceStatus["condition"]): boolean =>
+export const isOnSkippedHost = (condition: ResourceStatus["condition"]): boolean =>
   condition === "in maintenance" || condition === "forgotten";
 
 const isCalm = (condition: ResourceStatus["condition"]): boolean =>
-  condition === "ok" || isClosed(condition);
+  condition === "ok" || isOnSkippedHost(condition);
 
 const text = (value: unknown): string => (typeof value === "string" ? value : "");
 
@@ -239,7 +239,7 @@ function ownershipIn(resources: readonly ResourceStatus[]): Ownership {
   return Object.fromEntries(found.sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-export interface MemberStatus {
+export interface ClusterMemberStatus {
   name: string;
   /** That of the last `up`, or the older one if its upgrade is pending. */
   k0sVersion: string;
@@ -256,7 +256,7 @@ export interface MemberStatus {
 function membersOf(
   nodes: readonly ResourceStatus[],
   clusters: readonly ResourceStatus[],
-): MemberStatus[] {
+): ClusterMemberStatus[] {
   const unavailable = texts.parse(clusters[0]?.observed?.["unavailable"]);
   const outdated = texts.parse(clusters[0]?.observed?.["outdated"]);
   return nodes

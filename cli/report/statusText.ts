@@ -1,17 +1,17 @@
 /** The status of a stack on a terminal. Pure. */
-import { siteKeyOf } from "../../contract/changes/siteWords";
+import { siteKeyForProperty } from "../../contract/changes/siteWords";
 import { shortList } from "../../contract/plural";
-import { formatSize, roughSize } from "../../contract/sizes";
-import type { Retention } from "../../provider/operations";
-import type { Loss } from "../loss/losses";
-import { lostServices, shownColumns } from "../loss/table";
+import { formatSize, formatRoundedSize } from "../../contract/sizes";
+import type { RetentionStatus } from "../../provider/operations";
+import type { HostLoss } from "../loss/losses";
+import { describeLostServices, hostLossColumns } from "../loss/table";
 import type { Terminal } from "../terminal";
-import { oneLine } from "./escape";
-import { SERVICE_COLUMNS, serviceRow } from "./services";
-import { isClosed, serviceWarnings } from "./status";
-import type { MemberStatus, Status } from "./status";
-import { table } from "./table";
-import { RELEASED_COLUMNS, releasedRow, retentionText } from "./volumes";
+import { safeLine } from "./escape";
+import { SERVICE_TABLE_COLUMNS, serviceTableRow } from "./services";
+import { isOnSkippedHost, serviceWarnings } from "./status";
+import type { ClusterMemberStatus, Status } from "./status";
+import { formatTable } from "./table";
+import { RELEASED_PV_COLUMNS, releasedVolumeRow, pvRetentionText } from "./volumes";
 
 const MAX_LINE = 1000;
 
@@ -19,12 +19,12 @@ const MAX_LINE = 1000;
 const warningText = (warning: string): string =>
   warning
     .split("\n")
-    .map((line) => oneLine(line.trim(), MAX_LINE))
+    .map((line) => safeLine(line.trim(), MAX_LINE))
     .join("\n  ");
 
 /** `resource` begins with the type. */
 const keysOf = (resource: string, paths: readonly string[]): string =>
-  paths.map((path) => siteKeyOf(resource.split(" ")[0] ?? "", path)).join(", ");
+  paths.map((path) => siteKeyForProperty(resource.split(" ")[0] ?? "", path)).join(", ");
 
 export function statusText(status: Status, terminal: Terminal, showsOwnership = false): string {
   const { hypervisors, vms, members, warnings, ownership, others, orphans, isFine } = status;
@@ -37,12 +37,12 @@ export function statusText(status: Status, terminal: Terminal, showsOwnership = 
   const hostRows = hypervisors.map(
     ({ name, state, reason, remedy, rebootRequired, failedChecks, room }) => [
       name,
-      sizeCell(room?.memoryMiB, roughSize),
-      sizeCell(room?.diskMiB, roughSize),
+      sizeCell(room?.memoryMiB, formatRoundedSize),
+      sizeCell(room?.diskMiB, formatRoundedSize),
       state === "ok" ? terminal.paint("green", state) : bad(state),
       [
-        ...(reason === "" ? [] : [oneLine(reason)]),
-        ...(remedy === "" ? [] : [`remedy: ${oneLine(remedy)}`]),
+        ...(reason === "" ? [] : [safeLine(reason)]),
+        ...(remedy === "" ? [] : [`remedy: ${safeLine(remedy)}`]),
         ...(rebootRequired ? [warn("reboot required")] : []),
         ...(failedChecks.length === 0 ? [] : [`failed checks: ${failedChecks.join(", ")}`]),
       ].join("; "),
@@ -56,14 +56,14 @@ export function statusText(status: Status, terminal: Terminal, showsOwnership = 
       String(vm.vcpu ?? "-"),
       sizeCell(vm.memoryMiB),
       sizeCell(vm.diskMiB),
-      running === null || isClosed(condition) ? "unknown" : running ? "running" : "stopped",
+      running === null || isOnSkippedHost(condition) ? "unknown" : running ? "running" : "stopped",
       [
         ...(stale ? [warn("stale: it does not run the installed system or hardware")] : []),
         ...(condition === "drifted" ? [warn(`drifted: ${keysOf("MicroVm", drifted)}`)] : []),
         ...(condition === "gone" ? [bad("gone")] : []),
-        ...(isClosed(condition) ? [condition] : []),
+        ...(isOnSkippedHost(condition) ? [condition] : []),
         ...(condition === "unread"
-          ? [bad(unreachable.has(hypervisor) ? "not read" : `not read: ${oneLine(reason)}`)]
+          ? [bad(unreachable.has(hypervisor) ? "not read" : `not read: ${safeLine(reason)}`)]
           : []),
       ].join("; "),
     ],
@@ -80,18 +80,18 @@ export function statusText(status: Status, terminal: Terminal, showsOwnership = 
     titled("Members of the cluster", MEMBER_COLUMNS, memberRows(members)),
     titled(
       "Services of the type LoadBalancer",
-      SERVICE_COLUMNS,
-      (status.services ?? []).map(serviceRow).map((row) => row.map((cell) => oneLine(cell))),
+      SERVICE_TABLE_COLUMNS,
+      (status.services ?? []).map(serviceTableRow).map((row) => row.map((cell) => safeLine(cell))),
     ),
     ...(status.volumes ? volumeSections(status.volumes) : []),
     showsOwnership ? titled("Ownership", OWNERSHIP_COLUMNS, Object.entries(ownership)) : "",
     lossTable(status.losses),
-    ...lostServices(status.losses),
+    ...describeLostServices(status.losses),
     ...[...new Set([...warnings, ...ofServices])].map((text) => warn(warningText(text))),
     ...others
       .filter(({ hypervisor, condition }) => condition !== "unread" || !unreachable.has(hypervisor))
       .map(({ resource, condition, drifted, reason }) =>
-        warn(`${resource}: ${condition} ${keysOf(resource, drifted)}${oneLine(reason)}`.trimEnd()),
+        warn(`${resource}: ${condition} ${keysOf(resource, drifted)}${safeLine(reason)}`.trimEnd()),
       ),
     ...orphans.map(({ host, kind, name, text: what }) =>
       warn(`${host}: ${kind} ${name} belongs to this stack, but is not in the state: ${what}`),
@@ -122,7 +122,7 @@ const HOW_TO_PURGE =
   "Erase all data of a removed VM, with its /etc: pulumi-microvm purge --erase VM";
 
 const titled = (title: string, head: string[], rows: string[][]): string =>
-  rows.length === 0 ? "" : `${title}:\n${table(head, rows)}`;
+  rows.length === 0 ? "" : `${title}:\n${formatTable(head, rows)}`;
 
 const sizeCell = (mib: number | undefined, format = formatSize): string =>
   mib === undefined ? "-" : format(mib);
@@ -132,18 +132,18 @@ function clusterText({ cluster, fluxRevisions }: Status): string {
   const lines = cluster === undefined ? [] : [`Cluster: ${cluster.name} at ${cluster.endpoint}`];
   if (fluxRevisions !== undefined) {
     const short = fluxRevisions.map((one) => one.replace(/(?<=:[0-9a-f]{12})[0-9a-f]+$/, ""));
-    lines.push(`Flux runs: ${oneLine(shortList(3, short)) || "unknown"}`);
+    lines.push(`Flux runs: ${safeLine(shortList(3, short)) || "unknown"}`);
   }
   return lines.join("\n");
 }
 
-function volumeSections(volumes: Retention): string[] {
-  const rows = volumes.released.map((one) => releasedRow(one).map((cell) => oneLine(cell)));
-  return [titled("Volumes of deleted claims", RELEASED_COLUMNS, rows), retentionText(volumes)];
+function volumeSections(volumes: RetentionStatus): string[] {
+  const rows = volumes.released.map((one) => releasedVolumeRow(one).map((cell) => safeLine(cell)));
+  return [titled("Volumes of deleted claims", RELEASED_PV_COLUMNS, rows), pvRetentionText(volumes)];
 }
 
-function lossTable(losses: readonly Loss[]): string {
-  const columns = shownColumns(losses);
+function lossTable(losses: readonly HostLoss[]): string {
+  const columns = hostLossColumns(losses);
   return titled(
     "What would happen if a hypervisor failed",
     ["IF DOWN", ...columns.map(({ title }) => title.toUpperCase())],
@@ -156,7 +156,7 @@ const OWNERSHIP_COLUMNS = ["OBJECT IN THE CLUSTER", "CHANGED BY"];
 const MEMBER_COLUMNS = ["NAME", "K0S", "ROLE", "STATE", ""];
 
 /** Several members that cannot be read have one reason, which is shown once. */
-function memberRows(members: readonly MemberStatus[]): string[][] {
+function memberRows(members: readonly ClusterMemberStatus[]): string[][] {
   const shown = new Set<string>();
   return members.map(({ name, k0sVersion, role, state, condition, drifted, reason }) => {
     const isNew = reason !== "" && !shown.has(reason);
@@ -165,14 +165,14 @@ function memberRows(members: readonly MemberStatus[]): string[][] {
       ...(condition === "ok" || condition === "drifted" ? [] : [condition]),
       ...drifted
         .filter((path) => path !== "status")
-        .map((path) => `drifted: ${siteKeyOf("K0sNode", path)}`),
-      ...(isNew ? [oneLine(reason)] : []),
+        .map((path) => `drifted: ${siteKeyForProperty("K0sNode", path)}`),
+      ...(isNew ? [safeLine(reason)] : []),
     ];
     return [
       name,
       k0sVersion || "-",
       role,
-      isClosed(condition) ? "unknown" : state,
+      isOnSkippedHost(condition) ? "unknown" : state,
       notes.join("; "),
     ];
   });

@@ -3,7 +3,7 @@
 // eslint-disable-next-line no-control-regex -- the marks of colors take no room
 const COLOR = /\u001b\[[0-9;]*m/g;
 
-export function table(head: string[], rows: string[][]): string {
+export function formatTable(head: string[], rows: string[][]): string {
   if (rows.length === 0) return "";
   const all = [head, ...rows];
   const width = (cell: string): number => cell.replace(COLOR, "").length;

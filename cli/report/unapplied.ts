@@ -1,6 +1,6 @@
 /** What the site file has and the stack lacks, and the reverse, for `status`. Pure. */
 import { parseUrn } from "../../base/urn";
-import { COMPONENTS } from "../../contract/components";
+import { COMPONENT_PREFIX } from "../../contract/components";
 import { shortList } from "../../contract/plural";
 import type { SiteModel } from "../../site/model";
 import type { StackState } from "../state/state";
@@ -12,13 +12,13 @@ const MAX_NAMES = 12;
  * One sentence for each kind of difference. Empty if the stack has all of the site. `digest`: that
  * of the site file now. It finds the edits that have no sentence of their own.
  */
-export function unappliedParts(
+export function describeUnappliedEdits(
   site: SiteModel,
   digest: string,
   { resources, declared = [] }: Pick<StackState, "resources" | "declared">,
   vms: Status["vms"],
 ): string[] {
-  const sites = declared.filter(({ type }) => type === `${COMPONENTS}Site`);
+  const sites = declared.filter(({ type }) => type === `${COMPONENT_PREFIX}Site`);
   // The stack's site file is at most a part of a program with several sites.
   if (sites.length > 1 || (sites.length === 0 && resources.length > 0)) return [];
   const namesOf = (kind: string): string[] =>

@@ -1,13 +1,13 @@
 /** The volumes of claims in a status and a preview. Pure. */
 import { plural, shortList } from "../../contract/plural";
-import type { ReleasedVolume, Retention } from "../../provider/operations";
-import { oneLine } from "./escape";
+import type { ReleasedVolume, RetentionStatus } from "../../provider/operations";
+import { safeLine } from "./escape";
 
 const MAX_NAMES = 20;
 
-export const RELEASED_COLUMNS = ["RELEASED VOLUME", "FORMER CLAIM", "SIZE", "AGE", "SINCE", ""];
+export const RELEASED_PV_COLUMNS = ["RELEASED VOLUME", "FORMER CLAIM", "SIZE", "AGE", "SINCE", ""];
 
-export function releasedRow(volume: ReleasedVolume, now = Date.now()): string[] {
+export function releasedVolumeRow(volume: ReleasedVolume, now = Date.now()): string[] {
   const { name, claim, size, created, since } = volume;
   return [name, claim, size, ageOf(created, now), `${ageOf(since, now)} ago`, noteOf(volume)];
 }
@@ -26,17 +26,17 @@ function ageOf(time: string, now: number): string {
   return hours < 48 ? plural(hours, "hour") : plural(Math.floor(hours / 24), "day");
 }
 
-export const uncoveredText = (claims: readonly string[]): string =>
+export const unretainedText = (claims: readonly string[]): string =>
   `Claims whose volume the next up retains: ${shortList(MAX_NAMES, claims)}`;
 
 /** The lines below the table. Empty if there is nothing to say. */
-export function retentionText({ released, uncovered, unbound, unread }: Retention): string {
-  const lines = unread === undefined ? [] : [`The volumes were not read: ${oneLine(unread)}`];
+export function pvRetentionText({ released, uncovered, unbound, unread }: RetentionStatus): string {
+  const lines = unread === undefined ? [] : [`The volumes were not read: ${safeLine(unread)}`];
   if (released.length > 0) {
     lines.push("Give one back to its claim: pulumi-microvm reattach NAMESPACE/CLAIM");
     lines.push("Erase one for good: pulumi-microvm purge VOLUME");
   }
-  if (uncovered.length > 0) lines.push(uncoveredText(uncovered));
+  if (uncovered.length > 0) lines.push(unretainedText(uncovered));
   if (unbound.length > 0) {
     lines.push(`Claims without a volume to retain yet: ${shortList(MAX_NAMES, unbound)}`);
   }

@@ -1,27 +1,27 @@
 /** Remedies for a state that Pulumi cannot find or decrypt, as in a colleague's new clone. */
 import { homedir } from "node:os";
-import { JOINING, LOST_STATE } from "../../base/remedies";
-import { passphraseFile } from "./passphrase";
+import { COLLEAGUE_DOCS_LINK, LOST_STATE_DOCS_LINK } from "../../base/remedies";
+import { defaultPassphraseFile } from "./passphrase";
 
 /** Without a login, Pulumi assumes Pulumi Cloud. */
-export const NOT_LOGGED_IN = /PULUMI_ACCESS_TOKEN must be set/;
+export const PULUMI_NOT_LOGGED_IN = /PULUMI_ACCESS_TOKEN must be set/;
 
 const LOG_IN =
   "Log in to the backend that has the state of this stack: pulumi login URL\n" +
-  `  If it is on a colleague's machine, share it first: ${JOINING}`;
+  `  If it is on a colleague's machine, share it first: ${COLLEAGUE_DOCS_LINK}`;
 
 /** What to do about this error of Pulumi. Undefined if it is not about the access to the state. */
-export function remedyForAccess(stderr: string): string | undefined {
-  if (NOT_LOGGED_IN.test(stderr)) return `Pulumi has no backend. ${LOG_IN}`;
+export function stateAccessRemedy(stderr: string): string | undefined {
+  if (PULUMI_NOT_LOGGED_IN.test(stderr)) return `Pulumi has no backend. ${LOG_IN}`;
   if (stderr.includes("no stack named")) {
     return (
       `${LOG_IN}\n` +
       "  To list the stacks of the present backend: pulumi stack ls\n" +
-      `  If the state is lost: ${LOST_STATE}`
+      `  If the state is lost: ${LOST_STATE_DOCS_LINK}`
     );
   }
   if (!/passphrase must be set|incorrect passphrase/.test(stderr)) return undefined;
-  const file = passphraseFile()?.replace(`${homedir()}/`, "~/");
+  const file = defaultPassphraseFile()?.replace(`${homedir()}/`, "~/");
   return (
     "Get the passphrase of the stack from whoever created it. Name its file in " +
     `PULUMI_CONFIG_PASSPHRASE_FILE${file === undefined ? "" : `, or save it as ${file}`}`

@@ -3,12 +3,12 @@ import { z } from "zod";
 import { pause, within } from "../../base/wait";
 import { ANSWER_SECONDS } from "../../clients/host/guest";
 import type { ObjectApi } from "../../clients/kube/objectClient";
-import { balancedServiceOf } from "../../clients/kube/services";
+import { parseLoadBalancer } from "../../clients/kube/services";
 import { StackHosts } from "../../provider/operations";
-import { interruptible } from "../interrupt";
+import { runInterruptibly } from "../interrupt";
 import type { Terminal } from "../terminal";
-import { stackCluster } from "./cluster";
-import { readState } from "./state";
+import { openStackCluster } from "./cluster";
+import { readStackState } from "./state";
 import type { StackFlags } from "./state";
 
 /** Flux looks at a dependency every 30 seconds. */
@@ -22,23 +22,23 @@ export async function findUnreachableApps(
   web: Readonly<Record<string, string>>,
   isApplying: boolean,
 ): Promise<Map<string, string>> {
-  const state = await readState(terminal, directory, stack);
+  const state = await readStackState(terminal, directory, stack);
   const deadline = Date.now() + (isApplying ? APPLY_SECONDS * 1000 : 0);
   const look = async (signal: AbortSignal): Promise<Map<string, string>> => {
     const hosts = new StackHosts(state, signal);
     try {
-      const { context } = stackCluster(terminal, hosts, state);
+      const { context } = openStackCluster(terminal, hosts, state);
       const api = () => context.pool.cluster().objects(within(context, ANSWER_SECONDS));
-      return await awaitAddresses(api, web, deadline, signal);
+      return await awaitServiceAddresses(api, web, deadline, signal);
     } finally {
       hosts.close();
     }
   };
-  return terminal.during("waiting for the addresses of the apps", () => interruptible(look));
+  return terminal.during("waiting for the addresses of the apps", () => runInterruptibly(look));
 }
 
 /** Looks until each Service has its address or is refused one, at most until `deadline`. */
-export async function awaitAddresses(
+export async function awaitServiceAddresses(
   api: () => Pick<ObjectApi, "get">,
   web: Readonly<Record<string, string>>,
   deadline: number,
@@ -79,7 +79,7 @@ async function lackOf(
   if (object === undefined) return { why: `${lacks}: Flux has not created it`, isFinal: false };
   const ports = nodePorts.safeParse(object.spec).data?.ports ?? [];
   if (ports.some(({ nodePort }) => nodePort === Number(port))) return undefined;
-  const [service] = balancedServiceOf(object);
+  const [service] = parseLoadBalancer(object);
   const addresses = service?.addresses ?? [];
   const refusal = service?.refusal;
   if (addresses.includes(hostname)) return undefined;

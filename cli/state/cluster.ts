@@ -3,9 +3,9 @@ import type { Context, StackHosts } from "../../provider/operations";
 import { CliError, EXIT } from "../errors";
 import type { Terminal } from "../terminal";
 import type { StackFlags, StackState } from "./state";
-import { withHosts } from "./state";
+import { withStackHosts } from "./state";
 
-export const CLUSTER = "microvm:index:K0sCluster";
+export const K0S_CLUSTER_TYPE = "microvm:index:K0sCluster";
 const WORK_SECONDS = 3600;
 
 export interface StackCluster {
@@ -19,23 +19,23 @@ export interface StackCluster {
  * state is empty, the cluster is that of the site: an `up` records nothing if its preview finds
  * that all controllers have lost their data.
  */
-export function withCluster<T>(
+export function withStackCluster<T>(
   terminal: Terminal,
   flags: StackFlags,
   work: (cluster: StackCluster) => Promise<T>,
 ): Promise<T> {
   const withContext = (stackHosts: StackHosts, state: StackState): Promise<T> =>
-    work(stackCluster(terminal, stackHosts, state));
-  return withHosts(terminal, flags, withContext, "hosts and cluster");
+    work(openStackCluster(terminal, stackHosts, state));
+  return withStackHosts(terminal, flags, withContext, "hosts and cluster");
 }
 
 /** The context for work on the cluster, for a command that has the hosts already. */
-export function stackCluster(
+export function openStackCluster(
   terminal: Terminal,
   stackHosts: StackHosts,
   state: StackState,
 ): StackCluster {
-  const { urn, caFingerprint } = clusterOf(state);
+  const { urn, caFingerprint } = clusterIdentityInState(state);
   // Ignores controllers with the data of another cluster. Their backup would replace an older one
   // of this cluster.
   if (caFingerprint !== undefined) stackHosts.pool.cluster().bind(caFingerprint);
@@ -51,17 +51,17 @@ export function stackCluster(
  * The URN and the CA of the stack's cluster. If the state has no cluster, the URN is constructed.
  * Records on members contain this URN, but only its stack matters.
  */
-export function clusterOf({ resources, config, prefix }: StackState) {
-  if (config.cluster === undefined) throw noCluster();
-  const found = resources.find(({ type }) => type === CLUSTER);
+export function clusterIdentityInState({ resources, config, prefix }: StackState) {
+  if (config.cluster === undefined) throw noClusterError();
+  const found = resources.find(({ type }) => type === K0S_CLUSTER_TYPE);
   const caFingerprint = found?.outputs["caFingerprint"];
   return {
-    urn: found?.urn ?? `${prefix}${CLUSTER}::cluster`,
+    urn: found?.urn ?? `${prefix}${K0S_CLUSTER_TYPE}::cluster`,
     caFingerprint: typeof caFingerprint === "string" ? caFingerprint : undefined,
   };
 }
 
-export function noCluster(): CliError {
+export function noClusterError(): CliError {
   return new CliError(
     "the stack has no cluster",
     EXIT.failed,

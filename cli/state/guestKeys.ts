@@ -1,11 +1,11 @@
 /** The SSH host key that a VM has already: on its hypervisor, or as far as the state knows. */
-import { GuestKey, KEY_FORMAT } from "../../contract/guestKey";
+import { GuestHostKey, KEY_FORMAT } from "../../contract/guestKey";
 import { VMS_DIRECTORY } from "../../contract/names";
-import { ProviderError, messageOf } from "../../base/errors";
-import { otherOwnerOf, refuseOthers, stackOwnership } from "../../base/ownership";
-import { reveal } from "../../base/wire";
+import { ProviderError, errorText } from "../../base/errors";
+import { otherOwnerUrn, refuseOtherOwners, stackOwnership } from "../../base/ownership";
+import { revealSecrets } from "../../base/wire";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { isStopped } from "../../clients/host/facts/vmFacts";
+import { isVmDown } from "../../clients/host/facts/vmFacts";
 import type { HostPool } from "../../provider/operations";
 import type { VmModel } from "../../site/model";
 import type { StackState } from "./state";
@@ -13,8 +13,8 @@ import type { StackState } from "./state";
 const READ_SECONDS = 120;
 
 /** Empty if the VM has no key yet. */
-export interface FoundKey {
-  key?: GuestKey;
+export interface ExistingVmHostKey {
+  key?: GuestHostKey;
   publicKey?: string;
   /** Why the hypervisor was not read. */
   unread?: string;
@@ -24,12 +24,12 @@ export interface FoundKey {
  * Reads the key from the VM's hypervisor. That may not exist before the first `up`, so one that
  * cannot be read is no error.
  */
-export async function findGuestKey(
+export async function findVmHostKey(
   pool: HostPool,
   state: StackState,
   vm: VmModel,
   signal: AbortSignal,
-): Promise<FoundKey> {
+): Promise<ExistingVmHostKey> {
   const { hypervisor: host } = vm;
   const closed = pool.closed(host);
   if (closed === "forgotten") return { unread: `${host} is ${closed}` };
@@ -41,21 +41,21 @@ export async function findGuestKey(
     facts = await pool.get(host).read(call);
   } catch (error) {
     if (signal.aborted || !(error instanceof ProviderError)) throw error;
-    return recorded(state, vm, messageOf(error));
+    return recorded(state, vm, errorText(error));
   }
   const name = directoryOf(facts, state, vm, urn);
   const parameters = { name, machine_id: facts.machineId };
   const lines = await pool.get(host).ask(call, "host-key-read", parameters);
   const place = `${VMS_DIRECTORY}/${name}/etc/ssh/ssh_host_ed25519_key`;
   if (lines.length === 0) {
-    if (isStopped(facts.vms.get(name))) return {};
+    if (isVmDown(facts.vms.get(name))) return {};
     throw new ProviderError(
       "checks",
       `${host}: VM ${name} runs, but ${place} is missing`,
       "Copy the key of the guest there. For a new key, stop the VM first.",
     );
   }
-  const key = GuestKey.parse(Buffer.from(lines.join(""), "base64").toString());
+  const key = GuestHostKey.parse(Buffer.from(lines.join(""), "base64").toString());
   if (key !== undefined) return { key, publicKey: key.publicKey };
   const remedy = "For a new key, stop the VM and delete that file.";
   throw new ProviderError("checks", `${host}: ${place} is not ${KEY_FORMAT}`, remedy);
@@ -68,9 +68,9 @@ function directoryOf(facts: HostFacts, state: StackState, vm: VmModel, urn: stri
   const ownerOf = (name: string): string =>
     stackOwnership(records.get(`vms/${name}`) ?? records.get(`shares/${name}`), { urn });
   const isUnmoved =
-    !vms.has(vm.name) && vms.has(renamedFrom) && otherOwnerOf(ownerOf(renamedFrom)) === undefined;
+    !vms.has(vm.name) && vms.has(renamedFrom) && otherOwnerUrn(ownerOf(renamedFrom)) === undefined;
   const name = isUnmoved ? renamedFrom : vm.name;
-  refuseOthers(ownerOf(name), `${host}: VM ${name}`);
+  refuseOtherOwners(ownerOf(name), `${host}: VM ${name}`);
   const isKnown = ownerOf(name) !== "missing" || vm.import || outputsOf(state, vm).length > 0;
   if (isKnown || vms.get(name)?.current === undefined) return name;
   throw new ProviderError(
@@ -83,11 +83,11 @@ function directoryOf(facts: HostFacts, state: StackState, vm: VmModel, urn: stri
 const outputsOf = ({ resources }: StackState, vm: VmModel) =>
   resources
     .filter(({ type }) => type === "microvm:index:MicroVm")
-    .map(({ outputs }) => reveal(outputs))
+    .map(({ outputs }) => revealSecrets(outputs))
     .filter(({ name }) => name === vm.name || name === vm.renamedFrom);
 
 /** Throws for an imported VM that the state lacks: it has a key, and only its host knows it. */
-function recorded(state: StackState, vm: VmModel, unread: string): FoundKey {
+function recorded(state: StackState, vm: VmModel, unread: string): ExistingVmHostKey {
   const [publicKey] = outputsOf(state, vm).flatMap(
     ({ guestHostKey }) => (typeof guestHostKey === "string" && guestHostKey) || [],
   );

@@ -1,7 +1,7 @@
 /** How the last run of Pulumi on a stack has ended. */
 import { z } from "zod";
 import { parseJson } from "../../contract/json";
-import { pulumiText, stackOption } from "./pulumi";
+import { pulumiStdout, stackOption } from "./pulumi";
 import type { StackFlags } from "./state";
 
 export interface LastRun {
@@ -21,7 +21,7 @@ const history = z.array(
 /** Reads the last `up` or `destroy` from the history, if any. Rejects if it cannot be read. */
 export async function readLastRun({ directory, stack }: StackFlags): Promise<LastRun | undefined> {
   const args = ["stack", "history", "--json", `--page-size=${MAX_ENTRIES}`, ...stackOption(stack)];
-  const entries = history.safeParse(parseJson(await pulumiText(directory, args))).data;
+  const entries = history.safeParse(parseJson(await pulumiStdout(directory, args))).data;
   if (entries === undefined) throw new Error("pulumi stack history has printed no list");
   const last = entries.find(({ kind }) => kind === "update" || kind === "destroy");
   if (last === undefined) return undefined;

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { z } from "zod";
 import { readJson } from "../../base/files";
 import { shownPath } from "../../base/project";
-import { decodePath } from "../../site/flakePath";
+import { decodeFlakePath } from "../../site/flakePath";
 import type { SiteModel } from "../../site/model";
 
 const schema = z.object({ hypervisors: z.record(z.string(), z.record(z.string(), z.unknown())) });
@@ -37,5 +37,5 @@ function directoryOf(flake: string): string | undefined {
     /^(path:|git\+file:(?:\/\/)?)?(\/[^?#]*)(\?[^#]*)?/.exec(flake) ?? [];
   if (path === undefined) return undefined;
   const below = new URLSearchParams(query).get("dir") ?? "";
-  return join(scheme === undefined ? path : decodePath(path), below);
+  return join(scheme === undefined ? path : decodeFlakePath(path), below);
 }

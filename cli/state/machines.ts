@@ -1,16 +1,16 @@
 /** Finds a hypervisor or a VM by its name, in the site file and in the state. */
 import type { ProviderConfig } from "../../base/configSchema";
-import { nameOf } from "../../base/configSchema";
-import { reveal } from "../../base/wire";
-import { CliError, EXIT, messageOf } from "../errors";
+import { hostNameNow } from "../../base/configSchema";
+import { revealSecrets } from "../../base/wire";
+import { CliError, EXIT, errorText } from "../errors";
 import type { Terminal } from "../terminal";
-import { hostConfig, readSite, siteFile } from "./site";
-import { readRecorded } from "./state";
+import { hostsConfig, readSiteModel, siteFile } from "./site";
+import { readRecordedState } from "./state";
 import type { StackFlags, StackState } from "./state";
 
 const VM = "microvm:index:MicroVm";
 
-export interface KnownVm {
+export interface VmLocation {
   name: string;
   /** In a copy: kw1 for dev-2-kw1. */
   nameInSite?: string | undefined;
@@ -19,41 +19,41 @@ export interface KnownVm {
 }
 
 /** What the site file or the state knows. */
-export interface Inventory {
+export interface VmInventory {
   config: ProviderConfig;
-  vms: KnownVm[];
+  vms: VmLocation[];
 }
 
-export interface Machine {
+export interface MachineAccess {
   /** It has `host`. */
   config: ProviderConfig;
   /** The hypervisor itself, or that of the VM. */
   host: string;
-  vm?: KnownVm;
+  vm?: VmLocation;
 }
 
 /**
  * Looks in the site file and in the state. One of them is enough, because a broken site file must
  * not lock the operator out.
  */
-export async function findMachine(
+export async function findMachineByName(
   terminal: Terminal,
   { directory, stack }: StackFlags,
   name: string,
-): Promise<Machine> {
+): Promise<MachineAccess> {
   const silent: Terminal = { ...terminal, note: () => undefined, during: (_, work) => work() };
   const sources = await Promise.allSettled([
     ofSite(silent, directory, stack),
-    readRecorded(silent, directory, stack).then((state) => state && ofState(state)),
+    readRecordedState(silent, directory, stack).then((state) => state && ofState(state)),
   ]);
   const [site, state] = sources.map((one) => (one.status === "fulfilled" ? one.value : undefined));
   const failed = sources.find((one) => one.status === "rejected");
-  const machine = machineOf(name, site, state);
+  const machine = resolveMachineAccess(name, site, state);
   if (machine === undefined)
     throw failed === undefined ? unknown(name, site, state) : failed.reason;
   if (failed !== undefined) {
     const source = site === undefined ? "the state" : "the site file";
-    terminal.note(`warning: using only ${source}: ${messageOf(failed.reason)}`);
+    terminal.note(`warning: using only ${source}: ${errorText(failed.reason)}`);
   }
   return machine;
 }
@@ -62,16 +62,16 @@ export async function findMachine(
  * Finds the machine and the way to it. The site file says how to reach a hypervisor, as in the next
  * `up`. The state says where a VM is, because a change of the site may not be applied yet. Pure.
  */
-export function machineOf(
+export function resolveMachineAccess(
   name: string,
-  site: Inventory | undefined,
-  state: Inventory | undefined,
-): Machine | undefined {
+  site: VmInventory | undefined,
+  state: VmInventory | undefined,
+): MachineAccess | undefined {
   const newest = site ?? state;
   if (newest === undefined) return undefined;
   const hosts = { ...state?.config.hosts, ...site?.config.hosts };
   const config = { ...state?.config, ...newest.config, hosts };
-  const currentName = (host: string): string => nameOf(newest.config, host);
+  const currentName = (host: string): string => hostNameNow(newest.config, host);
   const full = site?.vms.find(({ nameInSite }) => nameInSite === name)?.name ?? name;
   const vms = [state, site].flatMap((one) => one?.vms.filter((vm) => vm.name === full) ?? []);
   const vm = vms.find(({ host }) => hosts[currentName(host)]?.forget === false) ?? vms.at(-1);
@@ -79,12 +79,12 @@ export function machineOf(
   return Object.hasOwn(hosts, name) ? { config, host: currentName(name) } : undefined;
 }
 
-async function ofSite(terminal: Terminal, directory: string, stack: string): Promise<Inventory> {
-  const model = readSite(terminal, await siteFile(directory, stack));
+async function ofSite(terminal: Terminal, directory: string, stack: string): Promise<VmInventory> {
+  const model = readSiteModel(terminal, await siteFile(directory, stack));
   // Only the copies of such a site have VMs.
   const vms = model.copies !== undefined && model.copy === undefined ? [] : model.vms;
   return {
-    config: await hostConfig(directory, stack, model),
+    config: await hostsConfig(directory, stack, model),
     vms: vms.map(({ name, nameInSite, hypervisor, ip }) => ({
       name,
       nameInSite,
@@ -94,18 +94,18 @@ async function ofSite(terminal: Terminal, directory: string, stack: string): Pro
   };
 }
 
-function ofState({ config, resources }: StackState): Inventory {
+function ofState({ config, resources }: StackState): VmInventory {
   const vms = resources
     .filter(({ type }) => type === VM)
     .flatMap(({ inputs }) => {
-      const { name, host, address } = reveal(inputs);
+      const { name, host, address } = revealSecrets(inputs);
       const isVm = typeof name === "string" && typeof host === "string";
       return isVm && typeof address === "string" ? [{ name, host, address }] : [];
     });
   return { config, vms };
 }
 
-function unknown(name: string, ...sources: (Inventory | undefined)[]): CliError {
+function unknown(name: string, ...sources: (VmInventory | undefined)[]): CliError {
   const names = sources.flatMap((one) => [
     ...Object.entries(one?.config.hosts ?? {}).flatMap(([host, is]) => (is.retired ? [] : host)),
     ...(one?.vms.map((vm) => vm.name) ?? []),

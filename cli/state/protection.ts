@@ -1,9 +1,9 @@
 /** Reads what the site file and the state of a stack protect: site/protection.ts. */
 import { NoSiteFile } from "../../base/project";
-import { UnconfirmedError } from "../../base/errors";
+import { UnconfirmedLoss } from "../../base/errors";
 import type { SiteModel } from "../../site/model";
-import { findProtection } from "../../site/protection";
-import type { Protection } from "../../site/protection";
+import { findDeleteProtection } from "../../site/protection";
+import type { ProtectedItems } from "../../site/protection";
 import { CliError } from "../errors";
 import type { Terminal } from "../terminal";
 import { readSiteQuietly } from "./site";
@@ -27,20 +27,20 @@ export async function readSiteIfPresent(
   }
 }
 
-export function protectionOfStack(
+export function findStackProtection(
   site: SiteModel | undefined,
   { resources, declared = [] }: Pick<StackState, "resources" | "declared">,
-): Protection {
+): ProtectedItems {
   const isProtected = new Set(declared.filter(({ protect }) => protect).map(({ urn }) => urn));
   const others = declared.filter(({ type }) => !type.startsWith("microvm:"));
   const own = resources.map((one) => ({ ...one, protect: isProtected.has(one.urn) }));
-  return findProtection(site?.vms ?? [], [...own, ...others]);
+  return findDeleteProtection(site?.vms ?? [], [...own, ...others]);
 }
 
 /** Repeats a check after the answer. What it refuses now has changed since the question. */
-export async function checkAgain(check: () => Promise<void>): Promise<void> {
+export async function recheckAfterAnswer(check: () => Promise<void>): Promise<void> {
   await check().catch((error: unknown) => {
     if (!(error instanceof CliError)) throw error;
-    throw new UnconfirmedError(`since the question: ${error.message}`, error.remedy);
+    throw new UnconfirmedLoss(`since the question: ${error.message}`, error.remedy);
   });
 }

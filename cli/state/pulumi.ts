@@ -3,33 +3,33 @@ import { readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { parse } from "yaml";
 import { z } from "zod";
-import { withTarget } from "../../base/advice";
+import { addTargetToCommands } from "../../base/advice";
 import {
   makePrivateDirectory,
   removePrivateDirectory,
   sweepPrivateDirectories,
 } from "../../base/privateDirectory";
 import { runProgram, startProgram } from "../../base/process";
-import { projectFile } from "../../base/project";
-import type { Finished, ProgramOptions, Started } from "../../base/process";
-import { shellTarget } from "../advice";
-import { CliError, EXIT, messageOf } from "../errors";
-import { NOT_LOGGED_IN, remedyForAccess } from "./access";
+import { findProjectFile } from "../../base/project";
+import type { Finished, ProgramOptions, StartedProgram } from "../../base/process";
+import { adviceTargetFor } from "../advice";
+import { CliError, EXIT, errorText } from "../errors";
+import { PULUMI_NOT_LOGGED_IN, stateAccessRemedy } from "./access";
 import type { StackFlags } from "./target";
 
 /** Stdout of `pulumi ARGS`. Its own message is the error if it fails. */
-export async function pulumiText(
+export async function pulumiStdout(
   directory: string,
   args: readonly string[],
   remedy?: string,
   input?: string,
 ): Promise<string> {
-  const { code, stdout, stderr } = await run(directory, args, input);
+  const { code, stdout, stderr } = await runPulumiCommand(directory, args, input);
   if (code === 0) return stdout;
   throw new CliError(
     `pulumi ${args[0] ?? ""}: ${stderr.trim() || `exit code ${code}`}`,
     EXIT.failed,
-    remedyForAccess(stderr) ?? remedy,
+    stateAccessRemedy(stderr) ?? remedy,
   );
 }
 
@@ -38,11 +38,15 @@ export async function tryPulumi(
   directory: string,
   args: readonly string[],
 ): Promise<string | undefined> {
-  const result = await run(directory, args).catch(() => undefined);
+  const result = await runPulumiCommand(directory, args).catch(() => undefined);
   return result?.code === 0 ? result.stdout.trim() : undefined;
 }
 
-export const run = (cwd: string, args: readonly string[], input?: string): Promise<Finished> =>
+export const runPulumiCommand = (
+  cwd: string,
+  args: readonly string[],
+  input?: string,
+): Promise<Finished> =>
   runProgram("pulumi", [...args, "--non-interactive", "--color=never"], {
     cwd,
     ...(input !== undefined && { input }),
@@ -52,7 +56,7 @@ export const run = (cwd: string, args: readonly string[], input?: string): Promi
  * Starts Pulumi with a TMPDIR of its own, which goes when Pulumi ends. Plugins leave credentials
  * there. The directory of a killed command goes with the next one.
  */
-export function startPulumi(args: readonly string[], options: ProgramOptions): Started {
+export function startPulumi(args: readonly string[], options: ProgramOptions): StartedProgram {
   sweepPrivateDirectories();
   const TMPDIR = makePrivateDirectory(tmpdir());
   const env = { ...(options.env ?? process.env), TMPDIR };
@@ -63,8 +67,8 @@ export function startPulumi(args: readonly string[], options: ProgramOptions): S
 export const stackOption = (stack: string): string[] => [`--stack=${stack}`];
 
 /** A command of ours for the same stack, as a user types it. */
-export const ownCommand = (flags: StackFlags, words: string): string =>
-  withTarget(`pulumi-microvm ${words}`, shellTarget(flags));
+export const cliCommandForStack = (flags: StackFlags, words: string): string =>
+  addTargetToCommands(`pulumi-microvm ${words}`, adviceTargetFor(flags));
 
 /**
  * Returns a check that throws if the state has changed since this call. A plan takes no lock, so
@@ -74,7 +78,7 @@ export async function watchState(
   { directory, stack }: StackFlags,
   command: string,
 ): Promise<() => Promise<void>> {
-  const exported = () => pulumiText(directory, ["stack", "export", ...stackOption(stack)]);
+  const exported = () => pulumiStdout(directory, ["stack", "export", ...stackOption(stack)]);
   const before = await exported();
   return async () => {
     if ((await exported()) === before) return;
@@ -87,13 +91,13 @@ export async function watchState(
 }
 
 /** The name in the project file of `directory`. */
-export function projectName(directory: string): string {
-  const text = readFileSync(projectFile(directory) ?? "", "utf8");
+export function readProjectName(directory: string): string {
+  const text = readFileSync(findProjectFile(directory) ?? "", "utf8");
   return z.object({ name: z.string() }).parse(parse(text)).name;
 }
 
 /** The output of `pulumi config --json`. */
-export const configuration = z.record(
+export const stackConfigSchema = z.record(
   z.string(),
   z.object({ value: z.string().optional(), objectValue: z.unknown().optional() }),
 );
@@ -102,33 +106,33 @@ export const configuration = z.record(
  * A key of the project in the stack's configuration. Undefined if it is not set. A secret has no
  * `value`. `config get` fails for a missing key as it does for a configuration that it cannot read.
  */
-export async function configured(
+export async function configEntry(
   { directory, stack }: StackFlags,
   key: string,
   remedy?: string,
 ): Promise<{ value?: string | undefined } | undefined> {
   const args = ["config", "--json", "--open", ...stackOption(stack)];
-  const all = configuration.parse(JSON.parse(await pulumiText(directory, args, remedy)));
-  return Object.keys(all).length === 0 ? undefined : all[`${projectName(directory)}:${key}`];
+  const all = stackConfigSchema.parse(JSON.parse(await pulumiStdout(directory, args, remedy)));
+  return Object.keys(all).length === 0 ? undefined : all[`${readProjectName(directory)}:${key}`];
 }
 
 /** The value of a key, also of a secret one. Undefined if it is not set, or without the stack. */
-export async function configuredValue(flags: StackFlags, key: string): Promise<string | undefined> {
-  const entry = await configured(flags, key).catch((error: unknown) => {
+export async function readConfigValue(flags: StackFlags, key: string): Promise<string | undefined> {
+  const entry = await configEntry(flags, key).catch((error: unknown) => {
     // A free copy has no stack, and neither has a clone without a backend.
-    const message = messageOf(error);
-    if (!message.includes("no stack named") && !NOT_LOGGED_IN.test(message)) throw error;
+    const message = errorText(error);
+    if (!message.includes("no stack named") && !PULUMI_NOT_LOGGED_IN.test(message)) throw error;
   });
   if (entry === undefined) return undefined;
   const args = ["config", "get", key, ...stackOption(flags.stack)];
-  return (await pulumiText(flags.directory, args)).trim();
+  return (await pulumiStdout(flags.directory, args)).trim();
 }
 
 /** The values of the project's own configuration, with secrets in plain text. */
-export async function readSecrets(directory: string, stack: string): Promise<Map<string, string>> {
+export async function stackSecrets(directory: string, stack: string): Promise<Map<string, string>> {
   const args = ["config", "--json", "--open", "--show-secrets", ...stackOption(stack)];
-  const all = configuration.parse(JSON.parse(await pulumiText(directory, args)));
-  const prefix = `${projectName(directory)}:`;
+  const all = stackConfigSchema.parse(JSON.parse(await pulumiStdout(directory, args)));
+  const prefix = `${readProjectName(directory)}:`;
   return new Map(
     Object.entries(all).flatMap(([key, { value }]) =>
       key.startsWith(prefix) && value ? [[key.slice(prefix.length), value] as const] : [],
@@ -137,12 +141,12 @@ export async function readSecrets(directory: string, stack: string): Promise<Map
 }
 
 /** Pulumi reads the value from its standard input. */
-export async function setSecret(
+export async function setStackSecret(
   directory: string,
   stack: string,
   name: string,
   value: string,
 ): Promise<void> {
   const args = ["config", "set", "--secret", name, ...stackOption(stack)];
-  await pulumiText(directory, args, undefined, value);
+  await pulumiStdout(directory, args, undefined, value);
 }

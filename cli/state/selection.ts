@@ -1,15 +1,15 @@
 /** The only place that asks Pulumi which stack is selected. */
 import { z } from "zod";
-import { stackFiles, stacksWithSettings } from "../../base/stackFiles";
-import { ifPossible } from "../../contract/errors";
+import { siteFilesByStack, stacksWithSettings } from "../../base/stackFiles";
+import { unlessThrown } from "../../contract/errors";
 import { list } from "../../contract/plural";
-import { siteOfStack } from "../../site/stack";
-import { adviseFor } from "../advice";
-import { CliError, EXIT, messageOf } from "../errors";
-import { NOT_LOGGED_IN } from "./access";
-import { pulumiText } from "./pulumi";
-import { requireProject, stackName } from "./target";
-import type { Place, StackFlags } from "./target";
+import { findStackSiteFile } from "../../site/stack";
+import { setAdviceTarget } from "../advice";
+import { CliError, EXIT, errorText } from "../errors";
+import { PULUMI_NOT_LOGGED_IN } from "./access";
+import { pulumiStdout } from "./pulumi";
+import { requirePulumiProject, bareStackName } from "./target";
+import type { StackPlace, StackFlags } from "./target";
 
 const NOT_SELECTED = /no stack selected/;
 
@@ -17,37 +17,40 @@ const NOT_SELECTED = /no stack selected/;
  * The stack of the command line, else that of PULUMI_STACK, else the selected one, else the only
  * one. All later advice names it. `needsState`: whether a backend that fails is an error.
  */
-export async function resolveStack(place: Place, { needsState = true } = {}): Promise<StackFlags> {
+export async function resolveStack(
+  place: StackPlace,
+  { needsState = true } = {},
+): Promise<StackFlags> {
   const { directory, stack } = place;
-  adviseFor(place);
+  setAdviceTarget(place);
   const stated = stack || process.env["PULUMI_STACK"];
   const target = { ...place, stack: stated || (await defaultStack(directory, needsState)) };
-  adviseFor(target);
+  setAdviceTarget(target);
   return target;
 }
 
 async function defaultStack(directory: string, needsState: boolean): Promise<string> {
   try {
-    return await selectedStack(directory);
+    return await readSelectedStack(directory);
   } catch (error) {
-    requireProject(directory);
-    const message = messageOf(error);
+    requirePulumiProject(directory);
+    const message = errorText(error);
     if (NOT_SELECTED.test(message)) return onlyStack(directory, await backendStacks(directory));
     // Without a login, the next call of Pulumi fails, and leads to the backend.
-    if (needsState && !NOT_LOGGED_IN.test(message)) throw error;
+    if (needsState && !PULUMI_NOT_LOGGED_IN.test(message)) throw error;
     return onlyStack(directory, []);
   }
 }
 
 /** The stack that `pulumi stack select` has chosen for this clone. Throws if there is none. */
-export async function selectedStack(directory: string): Promise<string> {
+export async function readSelectedStack(directory: string): Promise<string> {
   const args = ["stack", "--show-name", "--fully-qualify-stack-names"];
-  return withoutDefaultOrganization((await pulumiText(directory, args)).trim());
+  return withoutDefaultOrganization((await pulumiStdout(directory, args)).trim());
 }
 
 async function backendStacks(directory: string): Promise<string[]> {
   const args = ["stack", "ls", "--json", "--fully-qualify-stack-names"];
-  const listed: unknown = JSON.parse(await pulumiText(directory, args));
+  const listed: unknown = JSON.parse(await pulumiStdout(directory, args));
   const stacks = z.array(z.object({ name: z.string() })).parse(listed);
   return stacks.map(({ name }) => withoutDefaultOrganization(name));
 }
@@ -64,11 +67,11 @@ const withoutDefaultOrganization = (stack: string): string =>
  * settings counts also if this backend lacks it, because the user may mean that one.
  */
 function onlyStack(directory: string, ofBackend: readonly string[]): string {
-  const names = new Set(ofBackend.map(stackName));
+  const names = new Set(ofBackend.map(bareStackName));
   const known = [...ofBackend, ...stacksWithSettings(directory).filter((one) => !names.has(one))];
-  const all = known.length > 0 ? known : [...stackFiles(directory).keys()];
+  const all = known.length > 0 ? known : [...siteFilesByStack(directory).keys()];
   const isCopy = (stack: string): boolean =>
-    ifPossible(() => siteOfStack(directory, stackName(stack)).copy) !== undefined;
+    unlessThrown(() => findStackSiteFile(directory, bareStackName(stack)).copy) !== undefined;
   const stacks = all.filter((stack) => !isCopy(stack)).sort();
   const [only] = stacks;
   if (only !== undefined && stacks.length === 1) return only;

@@ -1,31 +1,31 @@
 /** The site file of a stack, and the flake of it. */
 import { dirname, join, resolve } from "node:path";
-import { evaluateSite } from "../../evaluation/evaluate";
+import { evaluateSiteFlake } from "../../evaluation/evaluate";
 import type { FlakeOutput } from "../../evaluation/evaluate";
 import { runDirectly } from "../../evaluation/nix";
-import { hostsJson } from "../../components/providerInputs";
+import { providerHostsJson } from "../../components/providerInputs";
 import { NoSiteFile, nearestProject } from "../../base/project";
-import { stackFiles } from "../../base/stackFiles";
-import { copyOfStack } from "../../contract/copies";
-import { parseConfig } from "../../provider/operations";
+import { siteFilesByStack } from "../../base/stackFiles";
+import { parseCopyStackName } from "../../contract/copies";
+import { parseProviderConfig } from "../../provider/operations";
 import type { ProviderConfig } from "../../base/configSchema";
-import { hasCopies } from "../../site/load";
+import { hasCopiesKey } from "../../site/load";
 import type { LoadedSite } from "../../site/load";
-import { loadStackSite, siteOfStack } from "../../site/stack";
+import { loadStackSite, findStackSiteFile } from "../../site/stack";
 import type { StackSite } from "../../site/stack";
-import { SiteError, formatIssue } from "../../site/parse/issues";
+import { SiteError, formatSiteIssue } from "../../site/parse/issues";
 import type { SiteModel } from "../../site/model";
 import type { Terminal } from "../terminal";
 import { CliError, EXIT } from "../errors";
-import { configured, configuredValue } from "./pulumi";
-import { requireProject, stackName } from "./target";
-import type { Place, StackFlags } from "./target";
+import { configEntry, readConfigValue } from "./pulumi";
+import { requirePulumiProject, bareStackName } from "./target";
+import type { StackPlace, StackFlags } from "./target";
 
 /** The file of `--site`. It belongs to a stack only if the command line names one. */
-export function givenSite({ directory, stack }: Place, given: string): StackSite {
+export function siteFromArg({ directory, stack }: StackPlace, given: string): StackSite {
   const file = resolve(given);
   if (!stack) return { file, project: nearestProject(dirname(file)) ?? directory };
-  return siteOfStack(directory, stackName(stack), file);
+  return findStackSiteFile(directory, bareStackName(stack), file);
 }
 
 /**
@@ -38,21 +38,21 @@ export async function siteFile(
   given?: string,
   withoutState?: (error: unknown) => void,
 ): Promise<StackSite> {
-  if (given !== undefined) return givenSite({ directory, stack }, given);
-  requireProject(directory);
-  const name = stackName(stack);
+  if (given !== undefined) return siteFromArg({ directory, stack }, given);
+  requirePulumiProject(directory);
+  const name = bareStackName(stack);
   const remedy = "To check a file without its stack: --site FILE";
-  const entry = await configured({ directory, stack }, "site", remedy).catch((error: unknown) => {
+  const entry = await configEntry({ directory, stack }, "site", remedy).catch((error: unknown) => {
     // A site with copies needs no stack of its own, and a free copy has none.
-    const files = stackFiles(directory);
-    const file = files.get(name) ?? files.get(copyOfStack(name)?.of ?? name);
-    if (file !== undefined && hasCopies(file) !== false) return { value: file };
+    const files = siteFilesByStack(directory);
+    const file = files.get(name) ?? files.get(parseCopyStackName(name)?.of ?? name);
+    if (file !== undefined && hasCopiesKey(file) !== false) return { value: file };
     if (withoutState === undefined) throw error;
     withoutState(error);
     return { value: file };
   });
   try {
-    return siteOfStack(directory, name, entry?.value);
+    return findStackSiteFile(directory, name, entry?.value);
   } catch (error) {
     if (!(error instanceof NoSiteFile)) throw error;
     throw Object.assign(new CliError(error.message, EXIT.findings), { cause: error });
@@ -60,7 +60,7 @@ export async function siteFile(
 }
 
 /** Loads the site file, and prints its warnings. Throws all its faults as one error. */
-export const readSite = (terminal: Terminal, site: StackSite): SiteModel =>
+export const readSiteModel = (terminal: Terminal, site: StackSite): SiteModel =>
   readWholeSite(terminal, site).model;
 
 /** The site of the stack, without its warnings. */
@@ -69,7 +69,7 @@ export async function readSiteQuietly(
   { directory, stack }: StackFlags,
 ): Promise<SiteModel> {
   const silent = { ...terminal, note: () => undefined };
-  return readSite(silent, await siteFile(directory, stack));
+  return readSiteModel(silent, await siteFile(directory, stack));
 }
 
 /** The models that the stack stands for: all copies for dev, and otherwise one. */
@@ -77,7 +77,7 @@ export const deployedModels = ({ model, copies }: LoadedSite): SiteModel[] =>
   model.copy === undefined && copies.length > 0 ? copies : [model];
 
 /**
- * Like `readSite`, with the copies of the site. `isStrict`: refuses what a run refuses, and also
+ * Like `readSiteModel`, with the copies of the site. `isStrict`: refuses what a run refuses, and also
  * prints what only a host can confirm.
  */
 export function readWholeSite(
@@ -89,7 +89,7 @@ export function readWholeSite(
     const loaded = loadStackSite(site, isStrict);
     const { warnings, examples, lockOuts } = loaded;
     const all = [...warnings, ...examples, ...(isStrict ? lockOuts : [])];
-    for (const warning of all) terminal.note(`warning: ${formatIssue(warning)}`);
+    for (const warning of all) terminal.note(`warning: ${formatSiteIssue(warning)}`);
     return loaded;
   } catch (error) {
     if (error instanceof SiteError) throw new CliError(error.message, EXIT.findings);
@@ -107,20 +107,20 @@ export function evaluateFlake(
   const note = (text: string): void => terminal.note(text);
   const warn = (text: string): void => note(`warning: ${text}`);
   return terminal.during(`evaluating ${model.flake}`, () =>
-    evaluateSite(model, place, runDirectly, runDirectly, { progress: note, note, warn }),
+    evaluateSiteFlake(model, place, runDirectly, runDirectly, { progress: note, note, warn }),
   );
 }
 
 /** The provider's configuration for the hosts of a site. `stack` may have a key for them. */
-export async function hostConfig(
+export async function hostsConfig(
   directory: string,
   stack: string | undefined,
   { hypervisors, credentials }: SiteModel,
   cluster?: string,
 ): Promise<ProviderConfig> {
-  const key = stack && (await configuredValue({ directory, stack }, "sshPrivateKey"));
-  return parseConfig({
-    hosts: hostsJson(hypervisors),
+  const key = stack && (await readConfigValue({ directory, stack }, "sshPrivateKey"));
+  return parseProviderConfig({
+    hosts: providerHostsJson(hypervisors),
     agent: credentials.agent,
     identityFiles: [...credentials.identityFiles],
     ...(cluster !== undefined && { cluster }),

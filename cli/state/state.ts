@@ -1,18 +1,18 @@
 /** The state of a stack: what the provider manages, and how it reaches the hosts. */
 import { z } from "zod";
 import { clusterJson } from "../../components/providerInputs";
-import { prefixOf, stackPrefix } from "../../base/urn";
-import { StackHosts, parseConfig } from "../../provider/operations";
+import { urnPrefixForStack, urnStackPrefix } from "../../base/urn";
+import { StackHosts, parseProviderConfig } from "../../provider/operations";
 import type { ProviderConfig } from "../../base/configSchema";
-import { SIGNATURE_KEY, Secret, toMap, toValue } from "../../base/wire";
-import type { Value, ValueMap } from "../../base/wire";
+import { WIRE_SIG_KEY, SecretValue, toPropertyMap, toWireValue } from "../../base/wire";
+import type { WireValue, WireMap } from "../../base/wire";
 import type { Stack } from "../../provider/operations";
-import type { Declared } from "../loss/layout";
+import type { DeclaredResource } from "../loss/layout";
 import type { Terminal } from "../terminal";
-import { interruptible } from "../interrupt";
-import { projectName, pulumiText, stackOption } from "./pulumi";
-import { hostConfig, readSite, siteFile } from "./site";
-import { stackName } from "./target";
+import { runInterruptibly } from "../interrupt";
+import { readProjectName, pulumiStdout, stackOption } from "./pulumi";
+import { hostsConfig, readSiteModel, siteFile } from "./site";
+import { bareStackName } from "./target";
 import type { StackFlags } from "./target";
 
 const PROVIDER = "pulumi:providers:microvm";
@@ -42,7 +42,7 @@ const schema = z.object({
 
 export interface StackState extends Stack {
   /** The resources of all packages. Absent if the state has no site. */
-  declared?: (Declared & {
+  declared?: (DeclaredResource & {
     type: string;
     protect: boolean;
     retainOnDelete: boolean;
@@ -55,28 +55,28 @@ export interface StackState extends Stack {
 export type { StackFlags };
 
 /** What the site gives if the state is empty. */
-export type FromSite = "hosts" | "hosts and cluster";
+export type EmptyStateFallback = "hosts" | "hosts and cluster";
 
 /** Reads the stack's state. If that is empty, the result has only the hosts of the site file. */
-export async function readState(
+export async function readStackState(
   terminal: Terminal,
   directory: string,
   stack: string,
-  fromSite: FromSite = "hosts",
+  fromSite: EmptyStateFallback = "hosts",
 ): Promise<StackState> {
-  const recorded = await readRecorded(terminal, directory, stack);
+  const recorded = await readRecordedState(terminal, directory, stack);
   return recorded ?? stateOfSite(terminal, directory, stack, fromSite);
 }
 
 /** Exports the stack's state, with its secrets. Undefined if it has no provider. */
-export async function readRecorded(
+export async function readRecordedState(
   terminal: Terminal,
   directory: string,
   stack: string,
 ): Promise<StackState | undefined> {
   const args = ["stack", "export", "--show-secrets", ...stackOption(stack)];
-  const text = await terminal.during("reading the state", () => pulumiText(directory, args));
-  return parseState(text);
+  const text = await terminal.during("reading the state", () => pulumiStdout(directory, args));
+  return parseStackExport(text);
 }
 
 /**
@@ -87,29 +87,29 @@ async function stateOfSite(
   terminal: Terminal,
   directory: string,
   stack: string,
-  fromSite: FromSite,
+  fromSite: EmptyStateFallback,
 ): Promise<StackState> {
-  const model = readSite(terminal, await siteFile(directory, stack));
+  const model = readSiteModel(terminal, await siteFile(directory, stack));
   const hasCluster = fromSite === "hosts and cluster" && model.cluster !== undefined;
   return {
-    config: await hostConfig(directory, stack, model, hasCluster ? clusterJson(model) : undefined),
+    config: await hostsConfig(directory, stack, model, hasCluster ? clusterJson(model) : undefined),
     resources: [],
-    prefix: prefixOf({
-      stack: stackName(stack),
-      project: projectName(directory),
+    prefix: urnPrefixForStack({
+      stack: bareStackName(stack),
+      project: readProjectName(directory),
     }),
   };
 }
 
 /** Parses the output of `pulumi stack export`. Undefined if the state has no provider. */
-export function parseState(text: string): StackState | undefined {
+export function parseStackExport(text: string): StackState | undefined {
   const { deployment } = schema.parse(JSON.parse(text));
   const resources = deployment.resources ?? [];
   const providers = resources.filter(({ type }) => type === PROVIDER);
   const [provider] = providers;
   if (provider === undefined) return undefined;
   return {
-    config: providers.map(({ inputs }) => parseConfig(mapOf(inputs))).reduce(merged),
+    config: providers.map(({ inputs }) => parseProviderConfig(mapOf(inputs))).reduce(mergeConfigs),
     resources: resources
       .filter((one) => one.type.startsWith("microvm:") && !one.delete)
       .map(({ urn, type, id, inputs, outputs, customTimeouts }) => {
@@ -117,7 +117,7 @@ export function parseState(text: string): StackState | undefined {
         return { urn, type, id, inputs: mapOf(inputs), outputs: mapOf(outputs), ...limit };
       }),
     declared: resources.filter((one) => !one.delete),
-    prefix: stackPrefix(provider.urn),
+    prefix: urnStackPrefix(provider.urn),
     // An interrupted creation stays in this list, also after a later `up`.
     isBeingUpdated: deployment.pending_operations?.some(({ type }) => type !== "creating") ?? false,
   };
@@ -128,7 +128,7 @@ export function parseState(text: string): StackState | undefined {
  * them can have a cluster: the URNs of two clusters would be equal. A host that has moved from one
  * Site to the other is `retired` in the old one. Otherwise, the first Site takes precedence.
  */
-export function merged(one: ProviderConfig, other: ProviderConfig): ProviderConfig {
+export function mergeConfigs(one: ProviderConfig, other: ProviderConfig): ProviderConfig {
   const hosts = [other, one].flatMap((config) => Object.entries(config.hosts));
   const retiredFirst = hosts.sort(([, a], [, b]) => Number(b.retired) - Number(a.retired));
   return {
@@ -140,29 +140,29 @@ export function merged(one: ProviderConfig, other: ProviderConfig): ProviderConf
   };
 }
 
-const mapOf = (data: Record<string, unknown>): ValueMap =>
+const mapOf = (data: Record<string, unknown>): WireMap =>
   Object.fromEntries(Object.entries(data).map(([key, item]) => [key, valueOf(item)] as const));
 
-function valueOf(data: unknown): Value {
+function valueOf(data: unknown): WireValue {
   if (Array.isArray(data)) return data.map(valueOf);
-  if (typeof data !== "object" || data === null) return toValue(data);
-  const map = toMap(data);
+  if (typeof data !== "object" || data === null) return toWireValue(data);
+  const map = toPropertyMap(data);
   const { plaintext } = map;
-  if (map[SIGNATURE_KEY] === undefined || typeof plaintext !== "string") {
+  if (map[WIRE_SIG_KEY] === undefined || typeof plaintext !== "string") {
     return mapOf(Object.fromEntries(Object.entries(data)));
   }
-  return new Secret(toValue(JSON.parse(plaintext)));
+  return new SecretValue(toWireValue(JSON.parse(plaintext)));
 }
 
 /** Runs work that may change the hosts of the stack. Ctrl-C cancels it. */
-export async function withHosts<T>(
+export async function withStackHosts<T>(
   terminal: Terminal,
   { directory, stack }: StackFlags,
   work: (stackHosts: StackHosts, state: StackState) => Promise<T>,
-  fromSite?: FromSite,
+  fromSite?: EmptyStateFallback,
 ): Promise<T> {
-  const state = await readState(terminal, directory, stack, fromSite);
-  return interruptible(async (signal) => {
+  const state = await readStackState(terminal, directory, stack, fromSite);
+  return runInterruptibly(async (signal) => {
     const stackHosts = new StackHosts(state, signal);
     stackHosts.pool.isChanging = true;
     try {

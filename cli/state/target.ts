@@ -5,10 +5,10 @@
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
 import { nearestProject } from "../../base/project";
-import { refuse } from "../errors";
+import { failUsage } from "../errors";
 
 /** What the command line says. */
-export interface Place {
+export interface StackPlace {
   /** The Pulumi project. */
   directory: string;
   /** Undefined: the selected stack. */
@@ -18,25 +18,25 @@ export interface Place {
 }
 
 /** What a command works on. */
-export interface StackFlags extends Place {
+export interface StackFlags extends StackPlace {
   /** NAME, ORGANIZATION/NAME or ORGANIZATION/PROJECT/NAME, as for `pulumi --stack`. */
   stack: string;
 }
 
 /** The name without its organization and its project, as in URNs. */
-export const stackName = (stack: string): string => stack.replace(/^.*\//, "");
+export const bareStackName = (stack: string): string => stack.replace(/^.*\//, "");
 
 /** Finds the Pulumi project of a directory. As for Pulumi, it may be in a parent directory. */
-export function projectAt(directory: string): string {
+export function findProject(directory: string): string {
   if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true) {
-    refuse(`there is no directory ${directory}`, "Correct -C DIRECTORY.");
+    failUsage(`there is no directory ${directory}`, "Correct -C DIRECTORY.");
   }
   return nearestProject(directory) ?? directory;
 }
 
-export function requireProject(directory: string): void {
+export function requirePulumiProject(directory: string): void {
   if (nearestProject(directory) !== undefined) return;
-  refuse(
+  failUsage(
     `there is no Pulumi.yaml in ${directory}, nor in a directory above it`,
     "Run it in your repository, or pass -C DIRECTORY.",
   );
@@ -50,10 +50,10 @@ const SHORT_OPTION = /^-(?<switches>[defhjryQ]*)(?<name>[sC])(?:=?(?<value>.+))?
  * Moves `--stack` and `--cwd` from the options for Pulumi into the place. Left among the options,
  * they would redirect `pulumi up`, but not the checks and the question before it.
  */
-export function takePlace(
-  place: Place,
+export function extractStackOptions(
+  place: StackPlace,
   options: readonly string[],
-): { place: Place; args: string[] } {
+): { place: StackPlace; args: string[] } {
   const words = [...options];
   const args: string[] = [];
   let { directory, stack } = place;
@@ -65,12 +65,12 @@ export function takePlace(
       args.push(isMessage ? `--message=${words.shift() ?? ""}` : word);
       continue;
     }
-    const value = found["value"] ?? words.shift() ?? refuse(`${word} needs a value`, "Add it.");
+    const value = found["value"] ?? words.shift() ?? failUsage(`${word} needs a value`, "Add it.");
     if (found["switches"]) args.push(`-${found["switches"]}`);
     if (found["name"]?.startsWith("s") !== true) {
-      directory = projectAt(resolve(place.directory, value));
+      directory = findProject(resolve(place.directory, value));
     } else if (stack && stack !== value) {
-      refuse(`the command names two stacks: ${stack} and ${value}`, "Pass --stack only once.");
+      failUsage(`the command names two stacks: ${stack} and ${value}`, "Pass --stack only once.");
     } else stack = value;
   }
   return { place: { ...place, directory, stack }, args };

@@ -1,49 +1,49 @@
 /** Reads the GitOps tree as a preview does, but contacts no host, cluster or server of charts. */
 import { z } from "zod";
-import { exampleKeyWarnings } from "../../components/gitops/exampleKey";
-import { readGitOps } from "../../gitops/readGitOps";
-import type { GitOpsReading, GitOpsSecrets, StatedGitOps } from "../../gitops/readGitOps";
-import { disksOf } from "../../gitops/releases/cephDisks";
-import { inspectRepository } from "../../gitops/repository";
+import { exampleAgeKeyWarnings } from "../../components/gitops/exampleKey";
+import { loadGitOps } from "../../gitops/readGitOps";
+import type { GitOpsReading, GitOpsSecrets, GitOpsInput } from "../../gitops/readGitOps";
+import { mapDisksByNode } from "../../gitops/releases/cephDisks";
+import { inspectGitCheckout } from "../../gitops/repository";
 import {
   NO_PASSWORD,
   digestOfBuild,
-  isImported,
-  needsPassword,
-  submodulesOf,
+  isTakeover,
+  needsGiteaPassword,
+  readFluxSubmodules,
 } from "../../components/gitops/checks";
-import { repositoryRoot } from "../../gitops/tree/artifact";
-import { PROGRAMS } from "../../gitops/tree/commands";
-import { isUnavailable } from "../../gitops/tree/inputs";
-import { controllerOf } from "../../clients/flux/writers";
+import { findGitRoot } from "../../gitops/tree/artifact";
+import { TREE_PROGRAMS } from "../../gitops/tree/commands";
+import { isOfflineOrNoTool } from "../../gitops/tree/inputs";
+import { fluxControllerName } from "../../clients/flux/writers";
 import type { GitOpsModel } from "../../site/gitops/model";
 import type { SiteModel } from "../../site/model";
-import { CliError, EXIT, messageOf } from "../errors";
+import { CliError, EXIT, errorText } from "../errors";
 import type { Terminal } from "../terminal";
-import { configuration, projectName, stackOption, tryPulumi } from "./pulumi";
+import { stackConfigSchema, readProjectName, stackOption, tryPulumi } from "./pulumi";
 import type { StackFlags } from "./state";
 
 type Warn = (text: string) => void;
 
 /** Prints the warnings about the tree, and throws its errors. `flags`: absent without a stack. */
-export async function checkTree(
+export async function checkGitTree(
   terminal: Terminal,
-  gitOps: StatedGitOps,
+  gitOps: GitOpsInput,
   site: SiteModel,
   flags: StackFlags | undefined,
 ): Promise<void> {
   const { tree } = gitOps;
   const warn = (text: string): void => terminal.note(`warning: ${text}`);
-  const isNeeded = tree !== undefined || needsPassword(gitOps);
+  const isNeeded = tree !== undefined || needsGiteaPassword(gitOps);
   const stated = isNeeded && flags !== undefined ? await secretsOf(flags) : undefined;
-  if (stated?.hasPassword === false && needsPassword(gitOps)) warn(NO_PASSWORD);
+  if (stated?.hasPassword === false && needsGiteaPassword(gitOps)) warn(NO_PASSWORD);
   const secrets = stated ?? { areUnknown: true };
-  if (tree !== undefined) exampleKeyWarnings(tree.directory).forEach((text) => warn(text));
-  const disks = disksOf(site.vms, site.hypervisors);
+  if (tree !== undefined) exampleAgeKeyWarnings(tree.directory).forEach((text) => warn(text));
+  const disks = mapDisksByNode(site.vms, site.hypervisors);
   const faults: string[] = [];
   const skipping = (what: string) => (error: unknown) => {
-    if (!isUnavailable(error)) faults.push(messageOf(error));
-    else warn(`${what} is not checked: ${messageOf(error)}`);
+    if (!isOfflineOrNoTool(error)) faults.push(errorText(error));
+    else warn(`${what} is not checked: ${errorText(error)}`);
     return undefined;
   };
   const isInstalled = async (release: string): Promise<boolean | undefined> => {
@@ -51,11 +51,11 @@ export async function checkTree(
     return owners && release in owners;
   };
   const reader = { warn, isOffline: true, isInstalled };
-  const reading = readGitOps({ ...gitOps, site }, disks, secrets, PROGRAMS, reader);
+  const reading = loadGitOps({ ...gitOps, site }, disks, secrets, TREE_PROGRAMS, reader);
   const read = await reading.catch(skipping("the GitOps tree"));
   if (read) await refuseUnlessAdopted(read, flags, warn).catch(skipping("the seeds"));
   const ifEmpty = async (fault: string): Promise<void> => {
-    if (isImported(site) || (flags !== undefined && (await hasFlux(flags)) === true)) warn(fault);
+    if (isTakeover(site) || (flags !== undefined && (await hasFlux(flags)) === true)) warn(fault);
     else throw new Error(`${fault}. If Flux already runs, validate needs access to the stack`);
   };
   await digestOfBuild(gitOps, ifEmpty, true).catch(skipping("gitops.flux.manifests"));
@@ -67,16 +67,16 @@ export async function checkTree(
 async function checkPush(gitOps: GitOpsModel, read: GitOpsReading, warn: Warn): Promise<void> {
   const { tree, repository } = gitOps;
   if (tree === undefined || repository === undefined) return;
-  if (repositoryRoot(tree.directory) === undefined) {
+  if (findGitRoot(tree.directory) === undefined) {
     warn(`${tree.directory} is in no Git repository, so it cannot be pushed; commit it`);
     return;
   }
-  const pushed = await inspectRepository(tree.directory, read.paths).catch((error: unknown) => {
-    warn(`the repository is not checked: ${messageOf(error)}`);
+  const pushed = await inspectGitCheckout(tree.directory, read.paths).catch((error: unknown) => {
+    warn(`the repository is not checked: ${errorText(error)}`);
     return undefined;
   });
   const { faults = [], warnings = [] } =
-    (pushed && (await submodulesOf(gitOps, read, pushed))) ?? {};
+    (pushed && (await readFluxSubmodules(gitOps, read, pushed))) ?? {};
   for (const text of [...faults.map((one) => `an up is refused: ${one}`), ...warnings]) warn(text);
 }
 
@@ -108,7 +108,7 @@ async function ownersOf({ directory, stack }: StackFlags) {
 
 async function hasFlux(flags: StackFlags): Promise<boolean | undefined> {
   const owners = await ownersOf(flags);
-  return owners && Object.values(owners).some((owner) => controllerOf(owner) !== undefined);
+  return owners && Object.values(owners).some((owner) => fluxControllerName(owner) !== undefined);
 }
 
 interface StackSecrets extends GitOpsSecrets {
@@ -121,8 +121,8 @@ async function secretsOf({ directory, stack }: StackFlags): Promise<StackSecrets
   const args = ["config", "--json", "--open", "--show-secrets", ...stackOption(stack)];
   const text = await tryPulumi(directory, args);
   if (text === undefined) return undefined;
-  const all = configuration.parse(JSON.parse(text));
-  const entry = (name: string) => all[`${projectName(directory)}:${name}`];
+  const all = stackConfigSchema.parse(JSON.parse(text));
+  const entry = (name: string) => all[`${readProjectName(directory)}:${name}`];
   const ageKey = entry("ageKey")?.value;
   const stated = entry("clusterSecrets");
   const clusterSecrets = texts.safeParse(stated?.objectValue).data;

@@ -1,22 +1,22 @@
 /** What a stack still lacks by its last run and by its site file. The hosts cannot tell that. */
 import { NoSiteFile } from "../../base/project";
 import { siteFileDigest } from "../../site/load";
-import { messageOf } from "../errors";
+import { errorText } from "../errors";
 import type { Status } from "../report/status";
-import { unappliedParts } from "../report/unapplied";
+import { describeUnappliedEdits } from "../report/unapplied";
 import type { Terminal } from "../terminal";
 import { readLastRun } from "./lastRun";
-import { readSite, siteFile } from "./site";
+import { readSiteModel, siteFile } from "./site";
 import type { StackFlags, StackState } from "./state";
 
 /** Findings for `status`. A second line has the remedy. What cannot be read is a finding too. */
-export async function findUnfinished(
+export async function findUnfinishedWork(
   terminal: Terminal,
   flags: StackFlags,
   state: StackState,
   vms: Status["vms"],
 ): Promise<string[]> {
-  const unread = (what: string) => (error: unknown) => [`${what}: ${messageOf(error)}`];
+  const unread = (what: string) => (error: unknown) => [`${what}: ${errorText(error)}`];
   const found = await Promise.all([
     ofLastRun(flags, state).catch(unread("The result of the last run was not read")),
     ofSiteFile(terminal, flags, state, vms).catch(unread("The site file was not compared")),
@@ -51,8 +51,8 @@ async function ofSiteFile(
     throw error;
   });
   if (site === undefined) return [];
-  const model = readSite({ ...terminal, note: () => undefined }, site);
-  const parts = unappliedParts(model, siteFileDigest(site.file), state, vms);
+  const model = readSiteModel({ ...terminal, note: () => undefined }, site);
+  const parts = describeUnappliedEdits(model, siteFileDigest(site.file), state, vms);
   if (parts.length === 0) return [];
   return [
     ["The stack differs from its site file.", ...parts, "See the plan: pulumi-microvm up"].join(

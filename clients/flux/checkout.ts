@@ -3,7 +3,7 @@ import { tryGit } from "../../base/git";
 
 const COMMIT = /^[0-9a-f]{40,64}$/;
 
-export interface Standing {
+export interface CheckoutVersusFlux {
   /** The commit of the checkout. */
   head: string;
   /** `same`: in the GitOps tree. `lacking`: the fetched commit is not in the checkout's history. */
@@ -12,7 +12,7 @@ export interface Standing {
   equal: Set<string>;
 }
 
-export interface Commits {
+export interface FluxCommits {
   fetched: string;
   applied: readonly string[];
   /** What Flux reads, from the root of the repository. It counts as part of the tree. */
@@ -20,10 +20,10 @@ export interface Commits {
 }
 
 /** Compares HEAD with the fetched commit. Undefined without Git, the checkout or its history. */
-export async function standingOf(
+export async function compareCheckoutToFlux(
   tree: string,
-  { fetched, applied, paths }: Commits,
-): Promise<Standing | undefined> {
+  { fetched, applied, paths }: FluxCommits,
+): Promise<CheckoutVersusFlux | undefined> {
   if (!COMMIT.test(fetched)) return undefined;
   const found = await tryGit(tree, "rev-parse", "--is-shallow-repository", "HEAD");
   if (found === undefined) return undefined;

@@ -7,9 +7,9 @@ import { z } from "zod";
 import { statusConditions } from "../kube/objectClient";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
 import { ProviderError } from "../../base/errors";
-import type { Applied } from "../kube/apply";
+import type { ObjectToApply } from "../kube/apply";
 import type { Gate } from "../readiness/gate";
-import type { Labels } from "../kube/objects";
+import type { KubeLabels } from "../kube/objects";
 
 const GROUP = "fluxcd.controlplane.io";
 const KIND = "FluxInstance";
@@ -24,7 +24,7 @@ const withSync = z.looseObject({ spec: z.looseObject({ sync: z.looseObject({}) }
  * Whether the manifests contain a FluxInstance. Throws if it would create objects that Pulumi
  * creates.
  */
-export function hasInstance(manifests: string, objects: readonly Applied[]): boolean {
+export function hasFluxInstance(manifests: string, objects: readonly ObjectToApply[]): boolean {
   const instances = objects.filter(({ kind }) => kind === KIND);
   if (instances.some((one) => withSync.safeParse(one).success)) {
     throw new ProviderError(
@@ -44,14 +44,14 @@ export function hasInstance(manifests: string, objects: readonly Applied[]): boo
 export async function instanceOf(
   objects: ObjectApi,
   namespace: string,
-  controllers: readonly { metadata: { labels: Labels } }[],
+  controllers: readonly { metadata: { labels: KubeLabels } }[],
 ): Promise<KubeObject | undefined> {
   const isMade = controllers.some(({ metadata }) => `${GROUP}/name` in metadata.labels);
   return isMade ? objects.get(pathIn(namespace)) : undefined;
 }
 
 /** Waits until the flux-operator has made the current spec of the FluxInstance Ready. */
-export const instanceReady = (namespace: string): Gate => ({
+export const fluxInstanceGate = (namespace: string): Gate => ({
   what: `${KIND} ${namespace}/${NAME} is Ready`,
   async look(objects) {
     const found = await objects.get(pathIn(namespace));

@@ -7,14 +7,14 @@ import { conditionSchema } from "../kube/objectClient";
 export const REQUESTED_AT = "reconcile.fluxcd.io/requestedAt";
 
 /** The Kustomizations of all namespaces. */
-export const KUSTOMIZATIONS = "/apis/kustomize.toolkit.fluxcd.io/v1/kustomizations";
+export const KUSTOMIZATIONS_PATH = "/apis/kustomize.toolkit.fluxcd.io/v1/kustomizations";
 export const kustomizationPath = (namespace: string, name: string): string =>
   `/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/${namespace}/kustomizations/${name}`;
 export const gitRepositoryPath = (namespace: string, name: string): string =>
   `/apis/source.toolkit.fluxcd.io/v1/namespaces/${namespace}/gitrepositories/${name}`;
 
 /** The Kustomization that applies the GitOps tree, unless the tree gives it another name. */
-export const ROOT_KUSTOMIZATION = kustomizationPath(FLUX_NAMESPACE, FLUX_SYNC);
+export const ROOT_KUSTOMIZATION_PATH = kustomizationPath(FLUX_NAMESPACE, FLUX_SYNC);
 
 const reference = z.looseObject({
   kind: z.string().default(""),
@@ -30,7 +30,7 @@ const attempt = z.looseObject({
 });
 
 /** The fields of a source, a Kustomization or a HelmRelease that the provider reads. */
-export const fluxObject = z.looseObject({
+export const fluxObjectSchema = z.looseObject({
   metadata: z.looseObject({
     namespace: z.string().default(""),
     name: z.string().default(""),
@@ -67,7 +67,7 @@ export const fluxObject = z.looseObject({
     })
     .prefault({}),
 });
-export type FluxObject = z.infer<typeof fluxObject>;
+export type FluxObject = z.infer<typeof fluxObjectSchema>;
 
 /** `main@sha1:COMMIT` -> COMMIT. */
 export const commitIn = (revision: string): string => revision.replace(/^.*:/, "");
@@ -81,7 +81,7 @@ export function isRequested({ metadata, status }: FluxObject, requestedAt: strin
 }
 
 /** What the object waits for. Undefined if it has handled the request and is Ready. */
-export function unready(object: FluxObject, requestedAt: string): string | undefined {
+export function whyUnready(object: FluxObject, requestedAt: string): string | undefined {
   const { metadata, status } = object;
   const ready = status.conditions.find(({ type }) => type === "Ready");
   const said = ready === undefined ? "no condition Ready" : `${ready.reason}: ${ready.message}`;

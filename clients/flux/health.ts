@@ -3,10 +3,10 @@ import { z } from "zod";
 import { printable } from "../../base/printable";
 import type { FaultAndRemedy } from "../../contract/faults";
 import { DOCS } from "../../contract/manual";
-import { withoutValues } from "../kube/failure";
+import { redactRejectedValues } from "../kube/failure";
 import type { KubeObject } from "../kube/objectClient";
 import { commitIn } from "./fluxObjects";
-import { KINDS, sourceOf, titleOf } from "./view";
+import { FLUX_KIND_TABLE, sourceTitle, fluxObjectTitle } from "./view";
 import type { FluxView, Part } from "./view";
 
 /**
@@ -30,7 +30,7 @@ const WAITING = ["DependencyNotReady", "HealthCheckCanceled", "SourceNotReady", 
 const MAX_CAUSE_LENGTH = 500;
 
 /** Lists what is suspended, failing or late. Commits in `equal` have the same GitOps tree. */
-export function troublesIn(view: FluxView, equal: ReadonlySet<string> = new Set()): Trouble[] {
+export function fluxTroubles(view: FluxView, equal: ReadonlySet<string> = new Set()): Trouble[] {
   return [...view.values()]
     .flatMap((part) => suspensionOf(part) ?? troubleOf(part, view, equal) ?? [])
     .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
@@ -38,22 +38,23 @@ export function troublesIn(view: FluxView, equal: ReadonlySet<string> = new Set(
 
 function troubleOf(part: Part, view: FluxView, equal: ReadonlySet<string>): Trouble | undefined {
   const verdict = failureOf(part, view) ?? delayOf(part, view, equal);
-  return verdict && { title: titleOf(part), ...verdict };
+  return verdict && { title: fluxObjectTitle(part), ...verdict };
 }
 
-export const flux = (verb: string, { kind, metadata }: Part): string =>
-  `flux ${verb} ${KINDS[kind].words} ${metadata.name} --namespace ${metadata.namespace}`;
+export const fluxCommand = (verb: string, { kind, metadata }: Part): string =>
+  `flux ${verb} ${FLUX_KIND_TABLE[kind].words} ${metadata.name} --namespace ${metadata.namespace}`;
 
 const events = ({ kind, metadata }: Part): string =>
   `flux events --for ${kind}/${metadata.name} --namespace ${metadata.namespace}`;
 
-const isSource = ({ kind }: Part): boolean => KINDS[kind].controller === "source-controller";
+const isSource = ({ kind }: Part): boolean =>
+  FLUX_KIND_TABLE[kind].controller === "source-controller";
 
 const conditionOf = ({ status }: Part, wanted: string) =>
   status.conditions.find(({ type }) => type === wanted);
 
 function causeOf({ reason, message }: { reason: string; message: string }): string {
-  const text = printable(`${reason}: ${withoutValues(message)}`)
+  const text = printable(`${reason}: ${redactRejectedValues(message)}`)
     .replace(/ +/g, " ")
     .trim();
   return text.length > MAX_CAUSE_LENGTH ? `${text.slice(0, MAX_CAUSE_LENGTH)}…` : text;
@@ -66,20 +67,22 @@ const suspendedByTree = z.object({
 
 function suspensionOf(part: Part): Trouble | undefined {
   if (!part.spec.suspend) return undefined;
-  const title = titleOf(part);
+  const title = fluxObjectTitle(part);
   const effect = isSource(part) ? "it fetches nothing new" : "its objects do not follow the tree";
   // Flux would undo a `flux resume`.
   if (part.metadata.managedFields.some((one) => suspendedByTree.safeParse(one).success)) {
     const remedy = "To resume it, remove spec.suspend from the tree, and commit.";
     return { title, state: "parked", what: `is suspended by the tree, so ${effect}`, remedy };
   }
-  const remedy = `Run ${flux("resume", part)}.`;
+  const remedy = `Run ${fluxCommand("resume", part)}.`;
   return { title, state: "suspended", what: `is suspended, so ${effect}`, remedy };
 }
 
 /** The revision that a Kustomization must apply. Undefined if that is unknown. */
 const targetOf = (part: Part, view: FluxView): string | undefined =>
-  part.kind === "Kustomization" ? view.get(sourceOf(part))?.status.artifact?.revision : undefined;
+  part.kind === "Kustomization"
+    ? view.get(sourceTitle(part))?.status.artifact?.revision
+    : undefined;
 
 function failureOf(part: Part, view: FluxView): Verdict | undefined {
   const failure = currentFailure(part, view) ?? retriedFailure(part, view);
@@ -119,7 +122,7 @@ function retriedFailure(part: Part, view: FluxView) {
 }
 
 function remedyOf(part: Part, cause: string): string {
-  const retry = flux("reconcile", part);
+  const retry = fluxCommand("reconcile", part);
   if (isSource(part)) {
     const wanted = "Check that its server runs, accepts the login and has what the spec names.";
     return `${wanted} Then run ${retry}.`;
@@ -193,10 +196,10 @@ const deployment = z.object({
 });
 
 /** Finds required controllers that do not run. Their objects would still look Ready. */
-export function stoppedControllers(view: FluxView, deployments: readonly KubeObject[]): Trouble[] {
+export function downFluxControllers(view: FluxView, deployments: readonly KubeObject[]): Trouble[] {
   // Flux may have been installed with other labels.
   if (deployments.length === 0) return [];
-  const needed = new Set([...view.values()].map(({ kind }) => KINDS[kind].controller));
+  const needed = new Set([...view.values()].map(({ kind }) => FLUX_KIND_TABLE[kind].controller));
   return [...needed].flatMap((name): Trouble[] => {
     const trouble = (why: string, remedy: string): Trouble[] => [
       { title: name, state: "failing", what: `${why}, so nothing reconciles its objects`, remedy },

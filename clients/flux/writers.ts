@@ -2,8 +2,8 @@
  * Finds out who changes an object in the cluster, from the labels that controllers set. Used for
  * the stack output `ownership` and for `pulumi-microvm status`. Pure.
  */
-import type { Writers } from "../../contract/resources/fields";
-import type { Labels } from "../kube/objects";
+import type { KubeObjectWriters } from "../../contract/resources/fields";
+import type { KubeLabels } from "../kube/objects";
 
 export const PULUMI = "pulumi";
 
@@ -22,7 +22,7 @@ const CONTROLLERS = [
  * Names the controller of Flux that applies an object, if one does. Example: `kustomize-controller:
  * Kustomization flux-system/apps`.
  */
-export function fluxWriterIn(labels: Labels): string | undefined {
+export function fluxWriterIn(labels: KubeLabels): string | undefined {
   for (const [group, controller, kind] of CONTROLLERS) {
     const name = labels[`${group}/name`];
     const namespace = labels[`${group}/namespace`];
@@ -33,7 +33,7 @@ export function fluxWriterIn(labels: Labels): string | undefined {
 }
 
 /** The controller that a writer names. Undefined if it is none of Flux. */
-export function controllerOf(writer: string): (typeof CONTROLLERS)[number][1] | undefined {
+export function fluxControllerName(writer: string): (typeof CONTROLLERS)[number][1] | undefined {
   const [name] = writer.split(":");
   return CONTROLLERS.find(([, controller]) => controller === name)?.[1];
 }
@@ -44,9 +44,9 @@ const nameOf = (kind: string, { namespace, name }: { namespace: string; name: st
 /** Maps each object to who changes it. `otherwise`: for objects that Flux does not apply. */
 export function writersOf(
   kind: string,
-  objects: readonly { metadata: { namespace: string; name: string; labels: Labels } }[],
+  objects: readonly { metadata: { namespace: string; name: string; labels: KubeLabels } }[],
   otherwise = PULUMI,
-): Writers {
+): KubeObjectWriters {
   return Object.fromEntries(
     objects.map(({ metadata }) => {
       return [nameOf(kind, metadata), fluxWriterIn(metadata.labels) ?? otherwise];
@@ -69,12 +69,12 @@ interface ReleaseNames {
 }
 
 /** Tells who changes a Helm release and its HelmRelease. `status`: from Helm's record. */
-export function releaseWriters(
+export function helmReleaseWriters(
   { releaseName, storageNamespace, adopter }: ReleaseNames,
   isHandedOver: boolean,
   helmRelease: Manager | undefined,
   status = "deployed",
-): Writers {
+): KubeObjectWriters {
   const release = nameOf("Helm release", { namespace: storageNamespace, name: releaseName });
   if (helmRelease !== undefined) {
     const name = nameOf("HelmRelease", helmRelease);

@@ -9,12 +9,12 @@
 import { basename, dirname } from "node:path";
 import { z } from "zod";
 import { tryGit } from "../../base/git";
-import { COMPONENTS } from "../../contract/components";
+import { COMPONENT_PREFIX } from "../../contract/components";
 import type { FaultAndRemedy } from "../../contract/faults";
 import { shortList } from "../../contract/plural";
 
 /** The variable that allows the removals. It names the commit, so it is void for a newer one. */
-export const ROLL_BACK = "PULUMI_MICROVM_ROLL_BACK";
+export const ROLL_BACK_VARIABLE = "PULUMI_MICROVM_ROLL_BACK";
 
 const SHORT_ID = 12;
 const MAX_NAMES = 20;
@@ -22,10 +22,10 @@ const MAX_NAMES = 20;
 const commitId = z.string().regex(/^[0-9a-f]{40,64}$/);
 const checkoutSchema = z.object({ commit: commitId, committedAtSeconds: z.number() });
 /** The HEAD of a checkout. Each `up` records it as the output `checkout` of its Site. */
-export type Checkout = z.infer<typeof checkoutSchema>;
+export type CheckoutHead = z.infer<typeof checkoutSchema>;
 
 const siteSchema = z.object({
-  type: z.literal(`${COMPONENTS}Site`),
+  type: z.literal(`${COMPONENT_PREFIX}Site`),
   outputs: z.object({ checkout: checkoutSchema }),
 });
 const seedSchema = z.object({
@@ -47,7 +47,7 @@ export interface SitePaths {
 }
 
 /** Reads the HEAD of the site file's repository. Undefined if Git does not track the file. */
-export async function readCheckout(siteFile: string): Promise<Checkout | undefined> {
+export async function readCheckoutHead(siteFile: string): Promise<CheckoutHead | undefined> {
   const directory = dirname(siteFile);
   const [tracked, head = ""] = await Promise.all([
     tryGit(directory, "ls-files", "--", `:(literal)${basename(siteFile)}`),
@@ -66,7 +66,7 @@ export async function findNewerCommit(
   { siteFile, tree }: SitePaths,
   resources: readonly unknown[],
 ): Promise<NewerCommit | undefined> {
-  const isTracked = siteFile !== undefined && (await readCheckout(siteFile)) !== undefined;
+  const isTracked = siteFile !== undefined && (await readCheckoutHead(siteFile)) !== undefined;
   const directory = isTracked ? dirname(siteFile) : undefined;
   for (const resource of resources) {
     const deployed = siteSchema.safeParse(resource).data?.outputs.checkout;
@@ -74,7 +74,7 @@ export async function findNewerCommit(
       return { commit: deployed.commit, source: "which the last up has deployed" };
     }
     const pushed = seedSchema.safeParse(resource).data?.outputs.seeded;
-    if (tree && pushed && (await lacksPublished(tree, pushed))) {
+    if (tree && pushed && (await lacksPublishedCommit(tree, pushed))) {
       return { commit: pushed, source: "which the cluster's Git server has" };
     }
   }
@@ -82,7 +82,7 @@ export async function findNewerCommit(
 }
 
 /** Whether the checkout lacks a commit of a branch that only grows, such as the one Flux reads. */
-export async function lacksPublished(directory: string, commit: string): Promise<boolean> {
+export async function lacksPublishedCommit(directory: string, commit: string): Promise<boolean> {
   const relation = await relate(directory, commit);
   if (relation === "contained" || relation === "ahead") return relation === "ahead";
   return (await tryGit(directory, "rev-parse", "--is-shallow-repository")) === "false";
@@ -92,7 +92,7 @@ export async function lacksPublished(directory: string, commit: string): Promise
  * An `up` can run on any branch. A squash or a rebase of its commit is made later than that commit,
  * so a checkout with only older commits cannot have one.
  */
-async function lacksDeployed(directory: string, deployed: Checkout): Promise<boolean> {
+async function lacksDeployed(directory: string, deployed: CheckoutHead): Promise<boolean> {
   const relation = await relate(directory, deployed.commit);
   if (relation === "contained" || relation === "ahead") return relation === "ahead";
   const times = (...range: string[]) =>
@@ -113,7 +113,7 @@ async function findInUpstream(directory: string): Promise<NewerCommit | undefine
   if ((await relate(directory, commit)) === "ahead") return newer;
   const visited = await tryGit(directory, "rev-list", "--walk-reflogs", "HEAD", "--");
   if (visited?.includes(commit) === true) return undefined;
-  return (await lacksPublished(directory, commit)) ? newer : undefined;
+  return (await lacksPublishedCommit(directory, commit)) ? newer : undefined;
 }
 
 /**
@@ -136,18 +136,18 @@ async function relate(directory: string, commit: string): Promise<Relation> {
 }
 
 /** Why these removals are refused, and the remedy. Undefined if the user has allowed them. */
-export function refusalOfRemovals(
+export function staleCheckoutRefusal(
   { commit, source }: NewerCommit,
   removed: readonly string[],
 ): FaultAndRemedy | undefined {
   const short = commit.slice(0, SHORT_ID);
-  if (process.env[ROLL_BACK]?.startsWith(short) === true) return undefined;
+  if (process.env[ROLL_BACK_VARIABLE]?.startsWith(short) === true) return undefined;
   return {
     what:
       `the checkout is behind: it lacks the commit ${short}, ${source}. ` +
       `So it may not remove: ${shortList(MAX_NAMES, removed)}`,
     remedy:
       "Pull or merge that commit, and repeat the command. For a deliberate rollback, repeat it " +
-      `with ${ROLL_BACK}=${short} in the environment.`,
+      `with ${ROLL_BACK_VARIABLE}=${short} in the environment.`,
   };
 }

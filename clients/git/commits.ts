@@ -6,47 +6,47 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gitOutput } from "../../base/git";
-import { ProviderError, messageOf } from "../../base/errors";
+import { ProviderError, errorText } from "../../base/errors";
 import type { Call } from "../host/operation";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import { printable } from "../../base/printable";
-import { Git } from "./gitProcess";
-import { wrongPassword } from "./gitServer";
-import type { GitServer, Repository } from "./gitServer";
+import { IsolatedGit } from "./gitProcess";
+import { wrongGitPasswordError } from "./gitServer";
+import type { GitServer, GitRepoName } from "./gitServer";
 import { withLocalPort } from "../kube/localPort";
 
 /** The server's branch, compared with the site's commit. `behind`: a push is a fast-forward. */
-export type Relation = "equal" | "behind" | "ahead" | "diverged";
+export type BranchRelation = "equal" | "behind" | "ahead" | "diverged";
 
-export interface Source {
+export interface LocalCommit {
   /** A directory in the user's repository. */
   directory: string;
   commit: string;
 }
 
-export interface Destination {
+export interface ServerBranch {
   server: GitServer;
-  repository: Repository;
+  repository: GitRepoName;
   branch: string;
 }
 
 /** A private repository with the user's objects. */
-export class Commits {
+export class ScratchRepo {
   private constructor(
-    private readonly git: Git,
+    private readonly git: IsolatedGit,
     private readonly bare: string,
     private readonly commit: string,
   ) {}
 
   static async with<T>(
     call: Call,
-    { directory, commit }: Source,
+    { directory, commit }: LocalCommit,
     account: GitServer["account"],
-    work: (commits: Commits) => Promise<T>,
+    work: (commits: ScratchRepo) => Promise<T>,
   ): Promise<T> {
     await refuseIncomplete(directory);
     const objects = await fromRepository(directory, ["--git-path", "objects"]);
-    return Commits.borrowing(call, objects, commit, account, async (commits) => {
+    return ScratchRepo.borrowing(call, objects, commit, account, async (commits) => {
       await commits.requireCommit(call, directory);
       return work(commits);
     });
@@ -59,14 +59,14 @@ export class Commits {
    */
   static async isInBranch(
     call: Call,
-    { directory, commit }: Source,
-    to: Destination,
+    { directory, commit }: LocalCommit,
+    to: ServerBranch,
     head: string,
   ): Promise<boolean> {
     const objects = await refuseIncomplete(directory)
       .then(() => fromRepository(directory, ["--git-path", "objects"]))
       .catch(() => "");
-    return Commits.borrowing(call, objects, commit, to.server.account, async (commits) => {
+    return ScratchRepo.borrowing(call, objects, commit, to.server.account, async (commits) => {
       if (await commits.has(call, head)) return commits.contains(call, head, commit);
       await commits.fetch(call, to);
       return commits.contains(call, `refs/remotes/server/${to.branch}`, commit);
@@ -79,16 +79,16 @@ export class Commits {
     objects: string,
     commit: string,
     account: GitServer["account"],
-    work: (commits: Commits) => Promise<T>,
+    work: (commits: ScratchRepo) => Promise<T>,
   ): Promise<T> {
     return withPrivateDirectory(async (path) => {
-      const git = new Git(path, account);
+      const git = new IsolatedGit(path, account);
       const bare = join(path, "repository.git");
       const doing = "making a private Git repository";
       await git.require(call, doing, ["init", "--quiet", "--bare", "--template=", bare]);
       mkdirSync(join(bare, "objects", "info"), { recursive: true });
       writeFileSync(join(bare, "objects", "info", "alternates"), `${objects}\n`);
-      return work(new Commits(git, bare, commit));
+      return work(new ScratchRepo(git, bare, commit));
     });
   }
 
@@ -111,7 +111,7 @@ export class Commits {
   }
 
   /** Compares the commit with `head`. Fetches the branch if `head` is not known here. */
-  async relation(call: Call, to: Destination, head: string): Promise<Relation> {
+  async relation(call: Call, to: ServerBranch, head: string): Promise<BranchRelation> {
     if (head === this.commit) return "equal";
     if (!(await this.has(call, head))) await this.fetch(call, to);
     if (await this.isAncestor(call, head, this.commit)) return "behind";
@@ -137,7 +137,7 @@ export class Commits {
     );
   }
 
-  private async fetch(call: Call, to: Destination): Promise<void> {
+  private async fetch(call: Call, to: ServerBranch): Promise<void> {
     const { branch, server } = to;
     call.status(`fetching ${branch} of the Git server`);
     await this.remote(call, to, `${server.title}: fetching ${branch}`, (url) => [
@@ -150,7 +150,7 @@ export class Commits {
   }
 
   /** Pushes the commit as a fast-forward. Git rejects any other push. */
-  async push(call: Call, to: Destination): Promise<void> {
+  async push(call: Call, to: ServerBranch): Promise<void> {
     const { branch, server } = to;
     call.status(`pushing ${this.commit.slice(0, 12)} to ${branch}`);
     await this.remote(call, to, `${server.title}: pushing to ${branch}`, (url) => [
@@ -164,7 +164,7 @@ export class Commits {
 
   private remote(
     call: Call,
-    { server, repository }: Destination,
+    { server, repository }: ServerBranch,
     doing: string,
     args: (url: string) => readonly string[],
   ): Promise<void> {
@@ -212,17 +212,17 @@ async function fromRepository(directory: string, question: readonly string[]): P
   } catch (error) {
     throw new ProviderError(
       "input",
-      `${directory}: its Git repository cannot be read: ${printable(messageOf(error)).trim()}`,
+      `${directory}: its Git repository cannot be read: ${printable(errorText(error)).trim()}`,
       "Run up on a machine that has the checkout of the site's repository.",
     );
   }
 }
 
-export const checkoutOf = (directory: string): Promise<string> =>
+export const checkoutRoot = (directory: string): Promise<string> =>
   fromRepository(directory, ["--show-toplevel"]);
 
 /** Whether the checkout has merged `head`, and then returned to `content`, which `head` lacks. */
-export async function hasReverted(
+export async function hasRevertedCommit(
   directory: string,
   head: string,
   content: string,
@@ -253,7 +253,7 @@ async function refuseIncomplete(directory: string): Promise<void> {
  * The messages of a push that came too late. The first two are from the client. The server's
  * messages depend on its version (refs.c of Git).
  */
-export const STALE_PUSH = new RegExp(
+export const STALE_PUSH_PATTERN = new RegExp(
   "non-fast-forward|fetch first|failed to update ref|cannot lock ref|" +
     "incorrect old value provided|reference already exists",
 );
@@ -264,7 +264,7 @@ export const STALE_PUSH = new RegExp(
  */
 function remoteFailure(server: GitServer, doing: string, stderr: string): ProviderError {
   if (/Authentication failed|could not read (Username|Password)/.test(stderr)) {
-    return wrongPassword(server.title, server.account.user);
+    return wrongGitPasswordError(server.title, server.account.user);
   }
   if (/protected branch/i.test(stderr)) {
     return new ProviderError(
@@ -273,7 +273,7 @@ function remoteFailure(server: GitServer, doing: string, stderr: string): Provid
       `Allow pushes of ${server.account.user} in the settings of the repository.`,
     );
   }
-  if (STALE_PUSH.test(stderr)) {
+  if (STALE_PUSH_PATTERN.test(stderr)) {
     return new ProviderError(
       "stale",
       `${doing}: somebody has pushed meanwhile:\n${stderr}`,

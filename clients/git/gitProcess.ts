@@ -1,13 +1,13 @@
 /** Runs `git` without the user's configuration, hooks and credential helpers. */
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { isAborted, runProgram } from "../../base/process";
+import { isAbortError, runProgram } from "../../base/process";
 import type { Finished } from "../../base/process";
-import { ProviderError, messageOf } from "../../base/errors";
+import { ProviderError, errorText } from "../../base/errors";
 import type { Call } from "../host/operation";
 import { printable } from "../../base/printable";
 import { Wait } from "../../base/wait";
-import type { Account } from "./gitServer";
+import type { GitAccount } from "./gitServer";
 
 const LAST_LINES = 20;
 
@@ -23,10 +23,10 @@ const SETTINGS = {
 } as const;
 
 /** Runs Git with the private `directory` as its home, and `account` as its login. */
-export class Git {
+export class IsolatedGit {
   constructor(
     private readonly directory: string,
-    account: Account,
+    account: GitAccount,
   ) {
     writeFileSync(join(directory, "user"), account.user, { mode: 0o600 });
     writeFileSync(join(directory, "password"), account.password, { mode: 0o600 });
@@ -47,7 +47,7 @@ export class Git {
       const finished = await runProgram("git", [...settings, ...args], options);
       return { ...finished, stderr: lastLines(finished.stderr) };
     } catch (error) {
-      throw isAborted(error) ? wait.over() : cannotRun(doing, error);
+      throw isAbortError(error) ? wait.over() : cannotRun(doing, error);
     }
   }
 
@@ -84,7 +84,7 @@ esac
 function cannotRun(doing: string, error: unknown): ProviderError {
   return new ProviderError(
     "operation",
-    `${doing}: cannot run git: ${messageOf(error)}`,
+    `${doing}: cannot run git: ${errorText(error)}`,
     "Install Git on this machine.",
   );
 }

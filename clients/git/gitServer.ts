@@ -5,13 +5,13 @@
 import { Agent, request as httpRequest } from "node:http";
 import { z } from "zod";
 import type { Webhook } from "../../contract/resources/gitSeed";
-import { connectWith, sendRequest } from "../kube/connection";
-import type { ApiAnswer } from "../kube/connection";
-import { ProviderError, messageOf } from "../../base/errors";
+import { setAgentConnector, sendHttpRequest } from "../kube/connection";
+import type { HttpAnswer } from "../kube/connection";
+import { ProviderError, errorText } from "../../base/errors";
 import { printable } from "../../base/printable";
 import { Wait, within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
-import type { Streams } from "../kube/localPort";
+import type { TcpStreamOpener } from "../kube/localPort";
 
 const REQUEST_SECONDS = 60;
 
@@ -22,18 +22,18 @@ const hooks = z.array(
   z.looseObject({ id: z.number(), config: z.looseObject({ url: z.string() }) }),
 );
 
-export interface Account {
+export interface GitAccount {
   user: string;
   password: string;
 }
 
 /** OWNER/NAME */
-export interface Repository {
+export interface GitRepoName {
   owner: string;
   name: string;
 }
 
-export const repositoryOf = (text: string): Repository => {
+export const parseRepositoryName = (text: string): GitRepoName => {
   const [owner = "", name = ""] = text.split("/");
   return { owner, name };
 };
@@ -58,12 +58,12 @@ export class GitServer {
   constructor(
     /** For messages. */
     readonly title: string,
-    readonly streams: Streams,
-    readonly account: Account,
+    readonly streams: TcpStreamOpener,
+    readonly account: GitAccount,
     private readonly limits: Limits,
   ) {
     this.agent = new StreamAgent({ keepAlive: true, maxSockets: 1 });
-    connectWith(this.agent, () => streams.open(within(limits, REQUEST_SECONDS)));
+    setAgentConnector(this.agent, () => streams.open(within(limits, REQUEST_SECONDS)));
   }
 
   close(): void {
@@ -71,19 +71,19 @@ export class GitServer {
   }
 
   /** Branch -> commit. Undefined if the repository does not exist. */
-  async heads({ owner, name }: Repository): Promise<Map<string, string> | undefined> {
+  async heads({ owner, name }: GitRepoName): Promise<Map<string, string> | undefined> {
     const path = `/${owner}/${name}.git/info/refs?service=git-upload-pack`;
     const answer = await this.request("GET", path);
     if (answer.status === 404) return undefined;
     this.require(answer, `reading the branches of ${owner}/${name}`);
-    return parseHeads(answer.body);
+    return parseBranchHeads(answer.body);
   }
 
   /**
    * Creates the repository if it does not exist, and an organization as its owner. Throws if the
    * organization belongs to somebody else. `isPublic` also opens a repository that exists.
    */
-  async ensureRepository(repository: Repository, branch: string, isPublic = false): Promise<void> {
+  async ensureRepository(repository: GitRepoName, branch: string, isPublic = false): Promise<void> {
     const { owner, name } = repository;
     const isOwn = owner.toLowerCase() === this.account.user.toLowerCase();
     if (!isOwn) await this.ensureOrganization(owner);
@@ -99,19 +99,19 @@ export class GitServer {
   }
 
   /** Requires a login for the repository, if it exists. */
-  async makePrivate({ owner, name }: Repository): Promise<void> {
+  async makePrivate({ owner, name }: GitRepoName): Promise<void> {
     const path = `repos/${owner}/${name}`;
     if ((await this.get(path)) !== undefined) await this.change("PATCH", path, { private: true });
   }
 
   /** The ids of the repository's webhooks that call the URL. */
-  async webhooks({ owner, name }: Repository, url: string): Promise<number[]> {
+  async webhooks({ owner, name }: GitRepoName, url: string): Promise<number[]> {
     const all = hooks.parse((await this.get(`repos/${owner}/${name}/hooks?limit=50`)) ?? []);
     return all.filter(({ config }) => config.url === url).map(({ id }) => id);
   }
 
   /** Replaces the webhook `before`. Keeps all others, and one that calls the URL already. */
-  async setWebhook(repository: Repository, wanted?: Webhook, before?: Webhook): Promise<void> {
+  async setWebhook(repository: GitRepoName, wanted?: Webhook, before?: Webhook): Promise<void> {
     const path = `repos/${repository.owner}/${repository.name}/hooks`;
     if (wanted !== undefined && (await this.webhooks(repository, wanted.url)).length === 0) {
       const config = { content_type: "json", url: wanted.url, secret: wanted.token };
@@ -172,10 +172,10 @@ export class GitServer {
     this.require(answer, `making ${made}`);
   }
 
-  private require({ status, body }: ApiAnswer, doing: string): void {
+  private require({ status, body }: HttpAnswer, doing: string): void {
     if (status >= 200 && status < 300) return;
     const { title, account } = this;
-    if (status === 401) throw wrongPassword(title, account.user);
+    if (status === 401) throw wrongGitPasswordError(title, account.user);
     const said = printable(messageIn(body)).slice(0, 200);
     throw new ProviderError(
       "operation",
@@ -186,7 +186,7 @@ export class GitServer {
     );
   }
 
-  private async request(method: string, path: string, body?: string): Promise<ApiAnswer> {
+  private async request(method: string, path: string, body?: string): Promise<HttpAnswer> {
     const limits = within(this.limits, REQUEST_SECONDS);
     const wait = new Wait(this.title, {
       ...limits,
@@ -201,12 +201,12 @@ export class GitServer {
     };
     const { agent } = this;
     const options = { agent, host: "git", method, path, headers, signal: wait.signal };
-    const answer = sendRequest((onResponse) => httpRequest(options, onResponse), body);
+    const answer = sendHttpRequest((onResponse) => httpRequest(options, onResponse), body);
     return wait.until(answer).catch((error: unknown) => {
       if (error instanceof ProviderError) throw error;
       throw new ProviderError(
         "unreachable",
-        `${this.title}: the Git server does not answer: ${printable(messageOf(error))}`,
+        `${this.title}: the Git server does not answer: ${printable(errorText(error))}`,
       );
     });
   }
@@ -223,7 +223,7 @@ function foreignOwner(title: string, user: string, owner: string): ProviderError
 }
 
 /** The error for a login that the Git server rejects. `title`: the server, for the message. */
-export function wrongPassword(title: string, user: string): ProviderError {
+export function wrongGitPasswordError(title: string, user: string): ProviderError {
   return new ProviderError(
     "authentication",
     `${title}: the Git server rejects the password of ${user}`,
@@ -247,7 +247,7 @@ const HEADS = "refs/heads/";
  * Branches in the answer of a Git server: pkt-lines of `COMMIT REF`, the first with capabilities
  * behind a NUL (gitprotocol-http(5), gitprotocol-pack(5)). Pure.
  */
-export function parseHeads(body: string): Map<string, string> {
+export function parseBranchHeads(body: string): Map<string, string> {
   const heads = new Map<string, string>();
   // Lengths count bytes.
   const bytes = Buffer.from(body).toString("latin1");

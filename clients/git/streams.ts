@@ -1,16 +1,16 @@
 /** TCP streams to the Git server in the cluster: port-forwards to a pod of its service. */
 import type { Duplex } from "node:stream";
 import { z } from "zod";
-import { isTrue } from "../kube/objectClient";
+import { isConditionTrue } from "../kube/objectClient";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
 import type { PodPort } from "../kube/portForward";
 import { ProviderError } from "../../base/errors";
 import type { Limits } from "../../base/wait";
 import { DOCS } from "../../contract/manual";
-import type { Streams } from "../kube/localPort";
+import type { TcpStreamOpener } from "../kube/localPort";
 
 /** The part of ClusterAccess that this needs. */
-export interface ForwardingCluster {
+export interface PortForwardApi {
   objects(call: Limits): ObjectApi;
   forward(call: Limits, target: PodPort): Promise<Duplex>;
 }
@@ -46,11 +46,11 @@ const podSchema = z.looseObject({
 });
 
 /** Opens streams to one ready pod of a Service. After a failure, it looks for a pod again. */
-export class ServiceStreams implements Streams {
+export class ServicePortForwarder implements TcpStreamOpener {
   private found: PodPort | undefined;
 
   constructor(
-    private readonly cluster: ForwardingCluster,
+    private readonly cluster: PortForwardApi,
     private readonly at: ServicePort,
   ) {}
 
@@ -91,7 +91,7 @@ export class ServiceStreams implements Streams {
 }
 
 const isReady = (pod: KubeObject): boolean =>
-  pod.metadata["deletionTimestamp"] === undefined && isTrue(pod, "Ready");
+  pod.metadata["deletionTimestamp"] === undefined && isConditionTrue(pod, "Ready");
 
 /**
  * The remedy for a lost volume. The volume is on one node. If it is lost, its claim remains, and

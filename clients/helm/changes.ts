@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { pairedLeaves } from "../../base/pairedFields";
 import { plural, shortList } from "../../contract/plural";
-import { isWorkload, objectName } from "./manifests";
+import { isWorkload, kubeTitle } from "./manifests";
 import type { Manifest } from "./manifests";
 
 const PATHS_PER_OBJECT = 5;
@@ -11,7 +11,7 @@ const PATHS_PER_OBJECT = 5;
 const MAX_LINES = 40;
 
 /** One line for each object. */
-export interface Changes {
+export interface ManifestChanges {
   restarted: string[];
   removed: string[];
   changed: string[];
@@ -23,10 +23,13 @@ const kept = z.object({
 });
 
 /** Lists the changed objects. It names fields, never their values, which may be secret. */
-export function changesOf(before: readonly Manifest[], after: readonly Manifest[]): Changes {
-  const old = new Map(before.map((one) => [objectName(one), one]));
-  const fresh = new Map(after.map((one) => [objectName(one), one]));
-  const changes: Changes = { restarted: [], removed: [], changed: [], added: [] };
+export function diffHelmManifests(
+  before: readonly Manifest[],
+  after: readonly Manifest[],
+): ManifestChanges {
+  const old = new Map(before.map((one) => [kubeTitle(one), one]));
+  const fresh = new Map(after.map((one) => [kubeTitle(one), one]));
+  const changes: ManifestChanges = { restarted: [], removed: [], changed: [], added: [] };
   for (const [label, { content }] of old) {
     if (fresh.has(label)) continue;
     if (!kept.safeParse(content).success) changes.removed.push(`- ${label}`);
@@ -44,7 +47,7 @@ export function changesOf(before: readonly Manifest[], after: readonly Manifest[
 }
 
 /** Formats the changes, restarts and removals first. A long list begins with their numbers. */
-export function linesOf({ restarted, removed, changed, added }: Changes): string[] {
+export function helmDiffLines({ restarted, removed, changed, added }: ManifestChanges): string[] {
   const first = [...restarted, ...removed];
   const others = [...changed, ...added];
   if (first.length + others.length === 0) return ["no object changes"];

@@ -3,11 +3,11 @@ import { chartName } from "../../contract/gitops";
 import type { HelmAction, SeedChart } from "../../contract/gitops";
 
 /** The name of a private chart repository in Helm's configuration. */
-export const PRIVATE_REPOSITORY = "source";
+export const PRIVATE_CHART_REPO = "source";
 /** The CA of the chart's source, in Helm's working directory. */
-export const CA_FILE = "ca.crt";
+export const CHART_CA_FILE = "ca.crt";
 
-export interface CommandTarget {
+export interface HelmTarget {
   releaseName: string;
   namespace: string;
   chart: SeedChart;
@@ -16,7 +16,7 @@ export interface CommandTarget {
 }
 
 /** Helm waits only for hooks. Gates wait for everything else. */
-export interface Applying extends CommandTarget {
+export interface HelmApplyOptions extends HelmTarget {
   /** Labels of the release's record. They remain when somebody else upgrades the release. */
   labels: Readonly<Record<string, string>>;
   /** Actions for which Helm runs no hooks. Default: none. */
@@ -25,17 +25,17 @@ export interface Applying extends CommandTarget {
 }
 
 /** The arguments of `helm install`. `replaces`: an uninstalled release has kept its history. */
-export function installArgs(applying: Applying, replaces = false): string[] {
+export function helmInstallArgs(applying: HelmApplyOptions, replaces = false): string[] {
   const more = replaces ? ["--replace"] : [];
   return [...applyArgs("install", applying), "--create-namespace", ...more];
 }
 
 /** The arguments of `helm upgrade`. Without the reset, empty values would keep the old ones. */
-export function upgradeArgs(applying: Applying): string[] {
+export function helmUpgradeArgs(applying: HelmApplyOptions): string[] {
   return [...applyArgs("upgrade", applying), "--reset-values"];
 }
 
-function applyArgs(action: HelmAction, applying: Applying): string[] {
+function applyArgs(action: HelmAction, applying: HelmApplyOptions): string[] {
   const { labels, withoutHooks = [], timeoutSeconds, ...target } = applying;
   const pairs = Object.entries(labels).map(([key, value]) => `${key}=${value}`);
   return [
@@ -50,7 +50,7 @@ function applyArgs(action: HelmAction, applying: Applying): string[] {
   ];
 }
 
-export interface Rendering {
+export interface HelmRenderOptions {
   by: "server" | "client";
   isUpgrade: boolean;
   /** Additional entries of `.Capabilities.APIVersions`, for the client. Default: none. */
@@ -63,9 +63,9 @@ export interface Rendering {
  * Renders the manifests, and changes nothing. With `by: server`, Helm uses the
  * versions and objects of the cluster, and the cluster checks the result.
  */
-export function renderArgs(
-  target: CommandTarget,
-  { by, isUpgrade, apiVersions = [], withHooks = false }: Rendering,
+export function helmTemplateArgs(
+  target: HelmTarget,
+  { by, isUpgrade, apiVersions = [], withHooks = false }: HelmRenderOptions,
 ): string[] {
   const more = [
     ...(withHooks ? [] : ["--no-hooks"]),
@@ -76,23 +76,23 @@ export function renderArgs(
 }
 
 /** Reads the chart's description, without a cluster. */
-export const showArgs = (source: Pick<CommandTarget, "chart" | "needsLogin">): string[] => [
+export const helmShowChartArgs = (source: Pick<HelmTarget, "chart" | "needsLogin">): string[] => [
   "show",
   "chart",
   ...chartArgs(source),
 ];
 
-function targetArgs({ releaseName, namespace, ...source }: CommandTarget): string[] {
+function targetArgs({ releaseName, namespace, ...source }: HelmTarget): string[] {
   return [releaseName, ...chartArgs(source), `--namespace=${namespace}`, "--values=-"];
 }
 
 /** Helm ignores the login in its configuration if `--repo` is set. */
-function chartArgs({ chart, needsLogin }: Pick<CommandTarget, "chart" | "needsLogin">): string[] {
+function chartArgs({ chart, needsLogin }: Pick<HelmTarget, "chart" | "needsLogin">): string[] {
   switch (chart.kind) {
     case "repository":
       return [
         ...(needsLogin
-          ? [`${PRIVATE_REPOSITORY}/${chart.name}`]
+          ? [`${PRIVATE_CHART_REPO}/${chart.name}`]
           : [chart.name, `--repo=${chart.url}`]),
         `--version=${chart.version}`,
         ...caArgs(chart),
@@ -110,7 +110,7 @@ function chartArgs({ chart, needsLogin }: Pick<CommandTarget, "chart" | "needsLo
 }
 
 const caArgs = ({ ca }: { ca?: string | undefined }): string[] =>
-  ca === undefined ? [] : [`--ca-file=${CA_FILE}`];
+  ca === undefined ? [] : [`--ca-file=${CHART_CA_FILE}`];
 
 /** For people: `cilium 1.18.2`. */
 export function chartText(chart: SeedChart): string {

@@ -1,8 +1,8 @@
 /** Turns the output of a failed Helm into one error with a remedy, without secrets. Pure. */
 import { ProviderError } from "../../base/errors";
 import { printable } from "../../base/printable";
-import { NAMESPACE_ENDING } from "../kube/failure";
-import { MissingKinds, missingIn } from "./leftOut";
+import { ENDING_NAMESPACE_REMEDY } from "../kube/failure";
+import { MissingKindsError, parseMissingKinds } from "./leftOut";
 
 const MAX_LENGTH = 1_500;
 const HIDDEN = "(hidden)";
@@ -34,19 +34,19 @@ const REFUSALS = [
       "object, delete it with kubectl, and run up to create it again. That ends its pods.",
   ],
   ["quota", /exceeded quota/, "Raise the ResourceQuota of the namespace, or request less."],
-  ["ending", /because it is being terminated/, NAMESPACE_ENDING],
+  ["ending", /because it is being terminated/, ENDING_NAMESPACE_REMEDY],
   [
     "invalid",
     /" is invalid: |failed to create typed patch|quantities must match|illegal base64/,
     "Correct the values or the manifest that set this field.",
   ],
 ] as const;
-export type RefusalCause = (typeof REFUSALS)[number][0];
+export type ApiRefusalCause = (typeof REFUSALS)[number][0];
 
-export const refusalCause = (message: string): RefusalCause | undefined =>
+export const classifyApiRefusal = (message: string): ApiRefusalCause | undefined =>
   REFUSALS.find(([, pattern]) => pattern.test(message))?.[0];
 
-export const refusalRemedy = (cause: RefusalCause | undefined): string =>
+export const apiRefusalRemedy = (cause: ApiRefusalCause | undefined): string =>
   REFUSALS.find(([name]) => name === cause)?.[2] ??
   "Fix the reported problem, or undo the last change of this add-on. Then run up.";
 
@@ -104,11 +104,12 @@ export function helmFailure(
   secrets: readonly string[],
 ): ProviderError {
   const text = errorIn(complained);
-  const said = printable(withoutSecrets(text, secrets)).slice(0, MAX_LENGTH).trim();
-  const remedy = REMEDIES.find(([pattern]) => pattern.test(text))?.[1] ?? refusalRemedy(undefined);
+  const said = printable(redactSecrets(text, secrets)).slice(0, MAX_LENGTH).trim();
+  const remedy =
+    REMEDIES.find(([pattern]) => pattern.test(text))?.[1] ?? apiRefusalRemedy(undefined);
   const error = new ProviderError("operation", `${doing}: ${said || "helm failed"}`, remedy);
-  const kinds = missingIn(text);
-  return kinds.length === 0 ? error : new MissingKinds(error, kinds);
+  const kinds = parseMissingKinds(text);
+  return kinds.length === 0 ? error : new MissingKindsError(error, kinds);
 }
 
 /** The error comes after the warnings. */
@@ -120,7 +121,7 @@ function errorIn(complained: string): string {
 }
 
 /** Hides each secret in the text, also in the base64 form that Helm writes into a Secret. */
-export function withoutSecrets(text: string, secrets: readonly string[]): string {
+export function redactSecrets(text: string, secrets: readonly string[]): string {
   return secrets
     .filter((secret) => secret.length >= MIN_SECRET_LENGTH)
     .flatMap((secret) => [secret, JSON.stringify(secret).slice(1, -1), base64(secret)])
@@ -131,9 +132,9 @@ export function withoutSecrets(text: string, secrets: readonly string[]): string
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 
 /** All texts and numbers in the values. */
-export function leavesOf(values: unknown): string[] {
+export function leafStrings(values: unknown): string[] {
   if (typeof values === "string") return [values, ...values.split("\n")];
   if (typeof values === "number") return [String(values)];
   if (typeof values !== "object" || values === null) return [];
-  return Object.values(values).flatMap(leavesOf);
+  return Object.values(values).flatMap(leafStrings);
 }

@@ -6,16 +6,16 @@ import type { ChildProcess } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { startProgram } from "../../base/process";
-import type { ClusterAccess } from "../k0s/access";
-import { API_SERVER_NAME, makeKubeconfig } from "../k0s/kubeconfig";
-import { ProviderError, messageOf } from "../../base/errors";
+import type { ClusterClient } from "../k0s/access";
+import { API_TLS_SERVER_NAME, makeKubeconfig } from "../k0s/kubeconfig";
+import { ProviderError, errorText } from "../../base/errors";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import type { Call } from "../host/operation";
 import { Wait, within } from "../../base/wait";
 import { withLocalPort } from "../kube/localPort";
-import { CA_FILE, PRIVATE_REPOSITORY } from "./commands";
+import { CHART_CA_FILE, PRIVATE_CHART_REPO } from "./commands";
 import { helmFailure } from "./failures";
-import { leftOutArgs, writePostRenderer } from "./leftOut";
+import { helmSkipKindsArgs, writePostRenderer } from "./leftOut";
 import type { ChartLogin } from "../../contract/resources/seed";
 import type { SeedChart } from "../../contract/gitops";
 
@@ -42,16 +42,16 @@ export interface HelmCommand {
   /** For messages: `cilium: installing`. */
   doing: string;
   /** Absent: the chart is public. */
-  login?: SourceLogin | undefined;
+  login?: ChartSourceLogin | undefined;
   /** The CA of the chart's source, in PEM. Absent: the CAs of this machine. */
   ca?: string | undefined;
   /** Kinds whose objects are left out. Absent: none. */
   leftOut?: readonly string[];
 }
 
-export type HelmCluster = Pick<ClusterAccess, "config" | "identity" | "stream">;
+export type HelmClusterAccess = Pick<ClusterClient, "config" | "identity" | "stream">;
 
-export class Helm {
+export class HelmRunner {
   private version: Promise<void> | undefined;
 
   constructor(private readonly program = "helm") {}
@@ -59,7 +59,7 @@ export class Helm {
   /**
    * Runs a command, and returns its standard output. The connection closes when the command ends.
    */
-  async run(call: Call, cluster: HelmCluster, command: HelmCommand): Promise<string> {
+  async run(call: Call, cluster: HelmClusterAccess, command: HelmCommand): Promise<string> {
     await this.requireVersion(call);
     const identity = await cluster.identity(call);
     // The connection ignores a cancellation, because an interrupted Helm records the interruption.
@@ -70,14 +70,14 @@ export class Helm {
         const { name } = cluster.config;
         const server = `https://127.0.0.1:${port}`;
         const file = join(directory, "kubeconfig");
-        const kubeconfig = makeKubeconfig(name, server, identity, API_SERVER_NAME);
+        const kubeconfig = makeKubeconfig(name, server, identity, API_TLS_SERVER_NAME);
         writeFileSync(file, kubeconfig, { mode: 0o600 });
         const environment = environmentIn(directory, file);
         await this.prepareSource(call, command, environment);
         const { leftOut = [] } = command;
         const plugins = environment["HELM_PLUGINS"] ?? "";
         const more = leftOut.length > 0 && writePostRenderer(plugins, leftOut);
-        const args = [...command.args, ...leftOutArgs(leftOut)];
+        const args = [...command.args, ...helmSkipKindsArgs(leftOut)];
         return this.execute(call, { ...command, args }, { ...environment, ...more });
       }),
     );
@@ -103,12 +103,12 @@ export class Helm {
     environment: NodeJS.ProcessEnv,
   ): Promise<void> {
     if (ca !== undefined) {
-      writeFileSync(join(environment["HOME"] ?? "", CA_FILE), ca, { mode: 0o600 });
+      writeFileSync(join(environment["HOME"] ?? "", CHART_CA_FILE), ca, { mode: 0o600 });
     }
     if (login === undefined) return;
-    writeLogin(environment["HELM_CONFIG_HOME"] ?? "", login);
+    writeHelmLogin(environment["HELM_CONFIG_HOME"] ?? "", login);
     if (login.chart.kind !== "repository") return;
-    const args = ["repo", "update", PRIVATE_REPOSITORY];
+    const args = ["repo", "update", PRIVATE_CHART_REPO];
     await this.execute(call, { ...command, args, input: "" }, environment);
   }
 
@@ -157,7 +157,7 @@ export class Helm {
   private missing(error: unknown): ProviderError {
     return new ProviderError(
       "input",
-      `cannot run ${this.program}: ${messageOf(error)}`,
+      `cannot run ${this.program}: ${errorText(error)}`,
       `Install Helm ${MAJOR} on this machine, or set the provider's \`helm\` to its path.`,
     );
   }
@@ -196,7 +196,7 @@ function environmentIn(directory: string, kubeconfig: string): NodeJS.ProcessEnv
   };
 }
 
-export interface SourceLogin extends ChartLogin {
+export interface ChartSourceLogin extends ChartLogin {
   chart: SeedChart;
 }
 
@@ -208,11 +208,11 @@ const OF_DOCKER_HUB = ["docker.io", "registry-1.docker.io"];
  * Writes the login to a chart's source into `configuration`, a private HELM_CONFIG_HOME.
  * Command-line options would show the password in the process list.
  */
-export function writeLogin(configuration: string, login: SourceLogin): void {
+export function writeHelmLogin(configuration: string, login: ChartSourceLogin): void {
   const { chart, username, password, passCredentials = false } = login;
   if (chart.kind === "repository") {
-    const source = { name: PRIVATE_REPOSITORY, url: chart.url, username, password };
-    const ca = chart.ca !== undefined && { caFile: CA_FILE };
+    const source = { name: PRIVATE_CHART_REPO, url: chart.url, username, password };
+    const ca = chart.ca !== undefined && { caFile: CHART_CA_FILE };
     const repositories = [{ ...source, ...ca, pass_credentials_all: passCredentials }];
     writePrivate(configuration, "repositories.yaml", { repositories });
   } else if (chart.kind === "oci") {

@@ -4,7 +4,7 @@ import { sha256 } from "../../base/hash";
 import type { KubeObject } from "../kube/objectClient";
 import { fluxWriterIn } from "../flux/writers";
 
-export const HELM_RELEASES = "/apis/helm.toolkit.fluxcd.io/v2/helmreleases";
+export const HELM_RELEASES_PATH = "/apis/helm.toolkit.fluxcd.io/v2/helmreleases";
 
 const helmRelease = z.object({
   spec: z
@@ -46,7 +46,7 @@ export interface HelmRelease {
 }
 
 /** Parses a HelmRelease of Flux. Undefined if its release is in another cluster. */
-export function helmReleaseOf(object: KubeObject): HelmRelease | undefined {
+export function parseHelmRelease(object: KubeObject): HelmRelease | undefined {
   const { name, namespace, labels } = object.metadata;
   const { spec, status } = helmRelease.parse(object);
   if (spec.kubeConfig !== undefined) return undefined;

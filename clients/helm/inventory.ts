@@ -4,17 +4,17 @@
  */
 import { posix } from "node:path";
 import { z } from "zod";
-import { ProviderError, isSilence } from "../../base/errors";
-import { Shared } from "../../base/shared";
+import { ProviderError, isUnanswered } from "../../base/errors";
+import { SharedTask } from "../../base/shared";
 import { Wait } from "../../base/wait";
 import type { Limits } from "../../base/wait";
-import { callFor } from "../host/operation";
-import { Applier, groupPath, inOrder, objectPath, servedKinds } from "../kube/apply";
-import type { Applied, Kinds } from "../kube/apply";
+import { callFromWait } from "../host/operation";
+import { Applier, apiGroupPath, sortForApply, objectApiPath, listServedKinds } from "../kube/apply";
+import type { ObjectToApply, ApiResourceList } from "../kube/apply";
 import { ApiFailure } from "../kube/failure";
-import { PAGE } from "../kube/lists";
-import { ObjectClient } from "../kube/objectClient";
-import type { KubeObject, KubeRequests } from "../kube/objectClient";
+import { PAGE_SIZE } from "../kube/lists";
+import { KubeRestClient } from "../kube/objectClient";
+import type { KubeObject, KubeRequestSender } from "../kube/objectClient";
 import { isWorkload } from "./manifests";
 import type { Manifest } from "./manifests";
 
@@ -25,18 +25,18 @@ const READS_AT_ONCE = 4;
 const TRANSIENT = ["Job", "Pod"];
 
 /** `namespace` is empty for a cluster-wide object. */
-export interface Located extends Manifest {
+export interface ManifestWithPath extends Manifest {
   path: string;
 }
 
 /** What can be restored. */
-export interface Damage {
+export interface ReleaseDamage {
   missing: Manifest[];
   /** Workloads that are scaled to 0, although their manifest has replicas. */
-  stopped: Located[];
+  stopped: ManifestWithPath[];
 }
 
-export interface Findings extends Damage {
+export interface ObjectDrift extends ReleaseDamage {
   /** Deleted objects that a finalizer still holds. */
   ending: Manifest[];
   /** Objects whose kind the cluster lacks. */
@@ -47,7 +47,7 @@ export interface Findings extends Damage {
   unread?: string;
 }
 
-export const noFindings = (): Findings => ({
+export const emptyDrift = (): ObjectDrift => ({
   missing: [],
   stopped: [],
   ending: [],
@@ -55,18 +55,18 @@ export const noFindings = (): Findings => ({
   workloads: [],
 });
 
-export const isDamaged = ({ missing, stopped }: Damage): boolean =>
+export const hasObjectsToRestore = ({ missing, stopped }: ReleaseDamage): boolean =>
   missing.length + stopped.length > 0;
 
 const scaled = z.object({ spec: z.object({ replicas: z.number() }) });
-export const replicasOf = (object: unknown): number =>
+export const replicaCount = (object: unknown): number =>
   scaled.safeParse(object).data?.spec.replicas ?? 1;
 
-export class Inventory {
-  private readonly kinds = new Map<string, Shared<Kinds>>();
-  private readonly lists = new Map<string, Shared<KubeObject[]>>();
+export class LiveObjectInventory {
+  private readonly kinds = new Map<string, SharedTask<ApiResourceList>>();
+  private readonly lists = new Map<string, SharedTask<KubeObject[]>>();
 
-  constructor(private readonly api: KubeRequests) {}
+  constructor(private readonly api: KubeRequestSender) {}
 
   /** Must be called after a change. */
   forget(): void {
@@ -75,8 +75,8 @@ export class Inventory {
   }
 
   /** `label`: a selector that should match all objects. Each other one costs a request. */
-  async compare(call: Limits, manifests: readonly Manifest[], label: string): Promise<Findings> {
-    const findings = noFindings();
+  async compare(call: Limits, manifests: readonly Manifest[], label: string): Promise<ObjectDrift> {
+    const findings = emptyDrift();
     const lasting = manifests.filter(({ kind }) => !TRANSIENT.includes(kind));
     const lookups = readAhead(lasting, (manifest) => this.lookUp(call, manifest, label));
     for (const [manifest, lookup] of lookups) {
@@ -84,7 +84,7 @@ export class Inventory {
         classify(manifest, await lookup, findings);
       } catch (error) {
         // One kind can fail, for example by its webhook. That must not block the repairing upgrade.
-        if (!(error instanceof ApiFailure || isSilence(error))) throw error;
+        if (!(error instanceof ApiFailure || isUnanswered(error))) throw error;
         const why = error instanceof ProviderError ? error.what : error.message;
         return { ...findings, unread: `the kind ${manifest.kind} cannot be read: ${why}` };
       }
@@ -95,16 +95,16 @@ export class Inventory {
   /** `whole`: the object to apply for a missing one. Other objects do not change. */
   async restore(
     call: Limits,
-    { missing, stopped }: Damage,
+    { missing, stopped }: ReleaseDamage,
     manager: string,
-    whole: (manifest: Manifest) => Applied,
+    whole: (manifest: Manifest) => ObjectToApply,
   ): Promise<void> {
     try {
       const applier = new Applier(this.api, call, manager);
-      for (const manifest of inOrder(missing)) await applier.apply(whole(manifest));
+      for (const manifest of sortForApply(missing)) await applier.apply(whole(manifest));
       for (const { path, content } of stopped) {
-        const spec = { replicas: replicasOf(content) };
-        await new ObjectClient(this.api, call).patch(`${path}?fieldManager=${manager}`, { spec });
+        const spec = { replicas: replicaCount(content) };
+        await new KubeRestClient(this.api, call).patch(`${path}?fieldManager=${manager}`, { spec });
       }
     } finally {
       this.forget();
@@ -119,39 +119,39 @@ export class Inventory {
   ): Promise<Lookup | undefined> {
     const { apiVersion, kind, name } = manifest;
     const kinds = await once(this.kinds, apiVersion, call, (limits) =>
-      servedKinds(this.api, limits, apiVersion),
+      listServedKinds(this.api, limits, apiVersion),
     );
     const served = kinds.find((one) => one.kind === kind);
     if (served === undefined) return undefined;
     const namespace = served.namespaced ? manifest.namespace : "";
-    const path = objectPath(apiVersion, served, manifest);
+    const path = objectApiPath(apiVersion, served, manifest);
     // Workloads are read with their status, and therefore only in their namespace.
     const isWhole = isWorkload(manifest);
-    const all = isWhole ? posix.dirname(path) : `${groupPath(apiVersion)}/${served.name}`;
+    const all = isWhole ? posix.dirname(path) : `${apiGroupPath(apiVersion)}/${served.name}`;
     const listed = await once(this.lists, `${all}?${labelSelector}`, call, (limits) => {
-      const objects = new ObjectClient(this.api, limits);
-      const query = { labelSelector, limit: String(PAGE) };
+      const objects = new KubeRestClient(this.api, limits);
+      const query = { labelSelector, limit: String(PAGE_SIZE) };
       return isWhole ? objects.list(all, query) : objects.listMetadata(all, query);
     });
     const found =
       listed.find(({ metadata }) => metadata.name === name && metadata.namespace === namespace) ??
-      (await new ObjectClient(this.api, call).get(path));
+      (await new KubeRestClient(this.api, call).get(path));
     return { located: { ...manifest, namespace, path }, found };
   }
 }
 
 interface Lookup {
-  located: Located;
+  located: ManifestWithPath;
   found: KubeObject | undefined;
 }
 
-function classify(manifest: Manifest, lookup: Lookup | undefined, findings: Findings): void {
+function classify(manifest: Manifest, lookup: Lookup | undefined, findings: ObjectDrift): void {
   if (lookup === undefined) return void findings.unserved.push(manifest);
   const { located, found } = lookup;
   const isWhole = isWorkload(manifest);
   if (found === undefined) findings.missing.push(located);
   else if (found.metadata["deletionTimestamp"] !== undefined) findings.ending.push(located);
-  else if (isWhole && replicasOf(found) === 0 && replicasOf(manifest.content) > 0) {
+  else if (isWhole && replicaCount(found) === 0 && replicaCount(manifest.content) > 0) {
     findings.stopped.push(located);
   } else if (isWhole) findings.workloads.push({ ...found, kind: manifest.kind });
 }
@@ -173,12 +173,12 @@ function* readAhead<Item, Result>(
 }
 
 function once<T>(
-  known: Map<string, Shared<T>>,
+  known: Map<string, SharedTask<T>>,
   key: string,
   call: Limits,
   read: (limits: Limits) => Promise<T>,
 ): Promise<T> {
-  const shared = known.get(key) ?? new Shared(key, LOOK_MS, (wait) => read(callFor(wait)));
+  const shared = known.get(key) ?? new SharedTask(key, LOOK_MS, (wait) => read(callFromWait(wait)));
   known.set(key, shared);
   return shared.join(new Wait(key, call));
 }

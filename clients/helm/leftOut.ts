@@ -6,18 +6,18 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ProviderError } from "../../base/errors";
-import { compiledFile } from "../../base/programs";
+import { binModulePath } from "../../base/programs";
 
 const PLUGIN = "leave-out";
 const DESCRIPTION = "Without objects of these kinds: ";
 
-export const kindOf = ({ apiVersion, kind }: { apiVersion: string; kind: string }): string =>
+export const versionedKind = ({ apiVersion, kind }: { apiVersion: string; kind: string }): string =>
   `${apiVersion}/${kind}`;
 
-export const apiVersionOf = (kind: string): string => kind.slice(0, kind.lastIndexOf("/"));
+export const apiVersionOfKind = (kind: string): string => kind.slice(0, kind.lastIndexOf("/"));
 
 /** Helm has refused objects of these kinds. */
-export class MissingKinds extends ProviderError {
+export class MissingKindsError extends ProviderError {
   constructor(
     { reason, what, remedy }: ProviderError,
     readonly kinds: readonly string[],
@@ -27,9 +27,11 @@ export class MissingKinds extends ProviderError {
 }
 
 /** The kinds that an error of Helm names as missing. */
-export function missingIn(complained: string): string[] {
+export function parseMissingKinds(complained: string): string[] {
   const found = complained.matchAll(/no matches for kind "(\w+)" in version "([\w./-]+)"/g);
-  const kinds = [...found].map(([, kind = "", apiVersion = ""]) => kindOf({ apiVersion, kind }));
+  const kinds = [...found].map(([, kind = "", apiVersion = ""]) =>
+    versionedKind({ apiVersion, kind }),
+  );
   return [...new Set(kinds)];
 }
 
@@ -41,7 +43,7 @@ export async function leavingOut<T>(
   try {
     return { result: await attempt(leftOut), leftOut };
   } catch (error) {
-    const missing = error instanceof MissingKinds ? error.kinds : [];
+    const missing = error instanceof MissingKindsError ? error.kinds : [];
     const more = missing.filter((kind) => !leftOut.includes(kind));
     if (more.length === 0) throw error;
     return leavingOut(attempt, [...leftOut, ...more].sort());
@@ -49,13 +51,13 @@ export async function leavingOut<T>(
 }
 
 /** The flags that leave these kinds out, and record them where `helm history` shows them. */
-export const leftOutArgs = (kinds: readonly string[]): string[] =>
+export const helmSkipKindsArgs = (kinds: readonly string[]): string[] =>
   kinds.length === 0
     ? []
     : [`--post-renderer=${PLUGIN}`, `--description=${DESCRIPTION}${kinds.join(" ")}`];
 
 /** Reads from the description of a revision which kinds it has left out. */
-export const leftOutOf = ({ description }: { description: string }): string[] =>
+export const leftOutKinds = ({ description }: { description: string }): string[] =>
   description.startsWith(DESCRIPTION) ? description.slice(DESCRIPTION.length).split(" ") : [];
 
 /** Writes the post-renderer into Helm's private directory. Returns the variables that it needs. */
@@ -72,5 +74,5 @@ export function writePostRenderer(plugins: string, kinds: readonly string[]): No
   mkdirSync(join(plugins, PLUGIN));
   writeFileSync(join(plugins, PLUGIN, "plugin.yaml"), JSON.stringify(manifest));
   // Helm splits a command at its spaces before it expands variables.
-  return { FILTER_NODE: process.execPath, FILTER_FILE: compiledFile("clients/helm/postRenderer") };
+  return { FILTER_NODE: process.execPath, FILTER_FILE: binModulePath("clients/helm/postRenderer") };
 }

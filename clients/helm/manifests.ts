@@ -1,8 +1,8 @@
 /** The manifests of a release: its objects and its workloads. */
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import type { Applied } from "../kube/apply";
-import { yamlDocuments } from "../kube/yamlDocuments";
+import type { ObjectToApply } from "../kube/apply";
+import { parseYamlStream } from "../kube/yamlDocuments";
 
 const WORKLOADS: Readonly<Record<string, string>> = {
   DaemonSet: "daemonsets",
@@ -28,10 +28,10 @@ export interface Manifest {
 
 /** Parses a YAML stream of objects. Those without a namespace get `namespace`. */
 export async function parseManifests(text: string, namespace: string): Promise<Manifest[]> {
-  return (await yamlDocuments(text)).flatMap(objectsIn).map((one) => manifestOf(one, namespace));
+  return (await parseYamlStream(text)).flatMap(objectsIn).map((one) => toManifest(one, namespace));
 }
 
-export function manifestOf(content: Rendered | Applied, namespace: string): Manifest {
+export function toManifest(content: Rendered | ObjectToApply, namespace: string): Manifest {
   const { apiVersion, kind, metadata } = content;
   const stated = metadata.namespace ?? "";
   return { apiVersion, kind, namespace: stated || namespace, name: metadata.name, content };
@@ -41,7 +41,7 @@ export function manifestOf(content: Rendered | Applied, namespace: string): Mani
  * Like `parseManifests`, but only workloads are sure to have their whole content. Each refresh
  * reads the manifests, and the CRDs of Rook alone take a second to parse.
  */
-export function outlineOf(text: string, namespace: string): Promise<Manifest[]> {
+export function parseOutlines(text: string, namespace: string): Promise<Manifest[]> {
   const outlines = text.split(/^(?=---)/m).map((document) => {
     const kind = /^kind: *["']?(\w+)/m.exec(document)?.[1];
     if (kind === undefined || kind in WORKLOADS) return document;
@@ -54,16 +54,16 @@ export function outlineOf(text: string, namespace: string): Promise<Manifest[]> 
 }
 
 /** The label that Helm adds to each object of a release. */
-export const OF_HELM = "app.kubernetes.io/managed-by=Helm";
+export const MANAGED_BY_HELM = "app.kubernetes.io/managed-by=Helm";
 
 /** Helm makes an empty text of a label without a value. */
 const texts = z.record(z.string(), z.string().catch("")).catch({});
 
 /** The object as Helm applies it, with the marks of its release (pkg/action/validate.go). */
-export function asOfRelease(
+export function withHelmMetadata(
   { content, namespace }: Manifest,
   release: { name: string; namespace: string },
-): Applied {
+): ObjectToApply {
   const { metadata, ...object } = rendered.parse(content);
   const labels = { ...texts.parse(metadata["labels"]), "app.kubernetes.io/managed-by": "Helm" };
   const annotations = {
@@ -74,17 +74,17 @@ export function asOfRelease(
   return { ...object, metadata: { ...metadata, namespace, labels, annotations } };
 }
 
-export const isClaim = ({ kind }: Manifest): boolean => kind === "PersistentVolumeClaim";
+export const isVolumeClaim = ({ kind }: Manifest): boolean => kind === "PersistentVolumeClaim";
 
 /** Empty for the core group. */
-export const groupOf = ({ apiVersion }: { apiVersion: string }): string =>
+export const apiGroupName = ({ apiVersion }: { apiVersion: string }): string =>
   apiVersion.replace(/\/?[^/]*$/, "");
 
 /** Whether the manifests have a CRD in the API group of the object. */
-export const definesGroupOf = (all: readonly Manifest[], object: { apiVersion: string }): boolean =>
+export const hasCrdForGroup = (all: readonly Manifest[], object: { apiVersion: string }): boolean =>
   all.some(
     ({ kind, name }) =>
-      kind === "CustomResourceDefinition" && name.replace(/^[^.]*\./, "") === groupOf(object),
+      kind === "CustomResourceDefinition" && name.replace(/^[^.]*\./, "") === apiGroupName(object),
   );
 
 function objectsIn(content: unknown): Rendered[] {
@@ -105,7 +105,7 @@ export interface Workload {
 
 export const isWorkload = ({ kind }: Manifest): boolean => kind in WORKLOADS;
 
-export function workloadsIn(manifests: readonly Manifest[]): Workload[] {
+export function workloadsInManifests(manifests: readonly Manifest[]): Workload[] {
   return manifests.filter(isWorkload).map(workloadOf);
 }
 
@@ -117,29 +117,29 @@ function workloadOf({ kind, namespace, name }: WorkloadKey): Workload {
 }
 
 /** A cluster-wide object has an empty namespace. */
-export const objectName = ({ kind, namespace, name }: WorkloadKey): string =>
+export const kubeTitle = ({ kind, namespace, name }: WorkloadKey): string =>
   `${kind} ${namespace === "" ? name : `${namespace}/${name}`}`;
 
-/** The workload of an `objectName`. */
-export function workloadNamed(text: string): Workload {
+/** The workload of an `kubeTitle`. */
+export function parseWorkloadTitle(text: string): Workload {
   const [, kind = "", namespace = "", name = ""] = /^(\S+) ([^/]+)\/(.+)$/.exec(text) ?? [];
   return workloadOf({ kind, namespace, name });
 }
 
 /** Workloads whose pods differ between two revisions: the second one has restarted them. */
-export function restartedBetween(
+export function restartedWorkloads(
   before: readonly Manifest[],
   after: readonly Manifest[],
 ): string[] {
   const template = z.looseObject({ spec: z.looseObject({ template: z.unknown() }) });
   const podsOf = (manifest: Manifest | undefined): unknown =>
     template.safeParse(manifest?.content).data?.spec.template;
-  const old = new Map(before.map((one) => [objectName(one), one]));
+  const old = new Map(before.map((one) => [kubeTitle(one), one]));
   return after
     .filter(isWorkload)
-    .filter((one) => old.has(objectName(one)))
-    .filter((one) => !isDeepStrictEqual(podsOf(old.get(objectName(one))), podsOf(one)))
-    .map(objectName);
+    .filter((one) => old.has(kubeTitle(one)))
+    .filter((one) => !isDeepStrictEqual(podsOf(old.get(kubeTitle(one))), podsOf(one)))
+    .map(kubeTitle);
 }
 
 const labelled = z.object({
@@ -151,12 +151,12 @@ const labelled = z.object({
 const APP_VERSION = "app.kubernetes.io/version";
 
 /** Workloads whose pods have the version of the chart in a label: `helm.sh/chart: demo-1.2.3`. */
-export function labelledWith(version: string, manifests: readonly Manifest[]): string[] {
+export function workloadsWithVersion(version: string, manifests: readonly Manifest[]): string[] {
   const isLabelled = ({ content }: Manifest): boolean => {
     const { labels = {} } = labelled.safeParse(content).data?.spec.template.metadata ?? {};
     return Object.entries(labels).some(
       ([key, value]) => key !== APP_VERSION && value.includes(version),
     );
   };
-  return manifests.filter((one) => isWorkload(one) && isLabelled(one)).map(objectName);
+  return manifests.filter((one) => isWorkload(one) && isLabelled(one)).map(kubeTitle);
 }

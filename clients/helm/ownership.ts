@@ -4,7 +4,7 @@
  */
 import { sha256 } from "../../base/hash";
 import { parseUrn } from "../../base/urn";
-import type { Labels } from "../kube/objects";
+import type { KubeLabels } from "../kube/objects";
 
 export const STACK_LABEL = "pulumi-microvm/stack";
 const PROJECT_LABEL = "pulumi-microvm/project";
@@ -14,17 +14,17 @@ const HASH = 10;
 const VALID = /^[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?$/;
 
 /** The labels that mark a release as created by the stack of `urn`. */
-export function ownerLabels(urn: string): Labels {
+export function stackOwnerLabels(urn: string): KubeLabels {
   const { stack, project } = parseUrn(urn);
   return { [STACK_LABEL]: labelValue(stack), [PROJECT_LABEL]: labelValue(project) };
 }
 
-export function isOurs(labels: Labels, urn: string): boolean {
-  return Object.entries(ownerLabels(urn)).every(([key, value]) => labels[key] === value);
+export function isOurs(labels: KubeLabels, urn: string): boolean {
+  return Object.entries(stackOwnerLabels(urn)).every(([key, value]) => labels[key] === value);
 }
 
 /** The stack that created a release, as `PROJECT/STACK`. Undefined if no stack did. */
-export function stackIn(labels: Labels): string | undefined {
+export function ownerStackInLabels(labels: KubeLabels): string | undefined {
   const stack = labels[STACK_LABEL];
   return stack && `${labels[PROJECT_LABEL] ?? ""}/${stack}`;
 }

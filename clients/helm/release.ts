@@ -5,11 +5,11 @@
 import { gunzipSync, gzipSync } from "node:zlib";
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import { chartName, isOneVersion } from "../../contract/gitops";
+import { chartName, isExactSemver } from "../../contract/gitops";
 import type { SeedChart } from "../../contract/gitops";
 import type { SeedRelease } from "../../contract/resources/seed";
 import type { KubeObject } from "../kube/objectClient";
-import { isMap } from "../../contract/json";
+import { isJsonMap } from "../../contract/json";
 import type { JsonMap } from "../../contract/json";
 
 const GZIP_MAGIC = Buffer.from([0x1f, 0x8b, 0x08]);
@@ -32,7 +32,7 @@ const stored = z.object({
 });
 
 /** The latest record of a release. */
-export interface Release {
+export interface HelmState {
   name: string;
   /** The namespace of the record. */
   namespace: string;
@@ -49,7 +49,7 @@ export interface Release {
 }
 
 /** Decodes the record of a release from its Secret. Undefined if it is unreadable. */
-export function releaseOf(secret: KubeObject): Release | undefined {
+export function parseHelmRecord(secret: KubeObject): HelmState | undefined {
   const { labels, namespace } = secret.metadata;
   const parsed = stored.safeParse(decoded(secret));
   if (!parsed.success) return undefined;
@@ -69,12 +69,12 @@ export function releaseOf(secret: KubeObject): Release | undefined {
 }
 
 /** The newest of the records of one release. */
-export function latest(secrets: readonly KubeObject[]): KubeObject | undefined {
+export function latestHelmSecret(secrets: readonly KubeObject[]): KubeObject | undefined {
   const revision = ({ metadata }: KubeObject): number => Number(metadata.labels["version"] ?? "0");
   return [...secrets].sort((a, b) => revision(b) - revision(a))[0];
 }
 
-export const recordPath = (namespace: string, name: string, revision: number): string =>
+export const helmRecordPath = (namespace: string, name: string, revision: number): string =>
   `/api/v1/namespaces/${namespace}/secrets/sh.helm.release.v1.${name}.v${revision}`;
 
 const data = z.object({ release: z.string() });
@@ -91,20 +91,20 @@ function decoded(secret: KubeObject): unknown {
   }
 }
 
-export function encodeRelease(record: object): string {
+export function encodeHelmRecord(record: object): string {
   const packed = gzipSync(JSON.stringify(record)).toString("base64");
   return Buffer.from(packed).toString("base64");
 }
 
 /** Helm is working on the release, or was killed meanwhile. */
-export const isPending = (status: string): boolean =>
+export const isPendingHelmStatus = (status: string): boolean =>
   ["pending-install", "pending-upgrade", "pending-rollback"].includes(status);
 
 /**
  * A merge patch that marks a pending release as failed, as helm-controller does
  * (internal/reconcile/unlock.go). The patch fails if the record has changed.
  */
-export function unlockPatch({ secret, status }: Release, now = Date.now()): object {
+export function helmUnlockPatch({ secret, status }: HelmState, now = Date.now()): object {
   const record = whole.parse(decoded(secret));
   const description = `Release unlocked from stale '${status}' state`;
   const info = { ...record.info, status: "failed", description };
@@ -113,18 +113,19 @@ export function unlockPatch({ secret, status }: Release, now = Date.now()): obje
       resourceVersion: secret.metadata.resourceVersion,
       labels: { status: "failed", modifiedAt: String(Math.floor(now / 1000)) },
     },
-    data: { release: encodeRelease({ ...record, info }) },
+    data: { release: encodeHelmRecord({ ...record, info }) },
   };
 }
 
 /** Whether the release has the wanted chart and values. */
-export function isAsWanted(
-  { chart, values }: Pick<Release, "chart" | "values">,
+export function isReleaseUpToDate(
+  { chart, values }: Pick<HelmState, "chart" | "values">,
   wanted: Pick<SeedRelease, "chart" | "values">,
 ): boolean {
   return (
     chart.name === chartName(wanted.chart) &&
-    (isRange(wanted.chart) || plainVersion(chart.version) === plainVersion(wanted.chart.version)) &&
+    (isVersionRange(wanted.chart) ||
+      bareVersion(chart.version) === bareVersion(wanted.chart.version)) &&
     isDeepStrictEqual(values, JSON.parse(wanted.values))
   );
 }
@@ -133,15 +134,15 @@ export function isAsWanted(
  * Whether the version is a range. Any installed version is accepted then, because Flux selects the
  * right one when it adopts the release. A chart in a path has the version of its Chart.yaml.
  */
-export function isRange({ kind, version }: SeedChart): boolean {
-  return kind !== "path" && !isOneVersion(version);
+export function isVersionRange({ kind, version }: SeedChart): boolean {
+  return kind !== "path" && !isExactSemver(version);
 }
 
 /**
  * The version without `v` and without the part after `+`. Helm finds 1.2.3 for v1.2.3, and ignores
  * that part in tags of OCI registries.
  */
-export function plainVersion(version: string): string {
+export function bareVersion(version: string): string {
   return version.replace(/^v/, "").replace(/\+.*$/, "");
 }
 
@@ -151,7 +152,7 @@ export function sameKeys(from: JsonMap, shape: JsonMap): JsonMap {
   return Object.fromEntries(
     entries.map(([key, value]) => {
       const inner = shape[key];
-      return [key, isMap(value) && isMap(inner) ? sameKeys(value, inner) : value];
+      return [key, isJsonMap(value) && isJsonMap(inner) ? sameKeys(value, inner) : value];
     }),
   );
 }

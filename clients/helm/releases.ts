@@ -2,61 +2,63 @@
  * The Helm releases of the cluster. Each provider process has one instance. All Seeds share one
  * observation, which takes two list calls, and one inventory.
  */
-import type { ClusterAccess } from "../k0s/access";
+import type { ClusterClient } from "../k0s/access";
 import type { KubeObject } from "../kube/objectClient";
 import { ProviderError } from "../../base/errors";
-import { callFor } from "../host/operation";
-import { Shared } from "../../base/shared";
+import { callFromWait } from "../host/operation";
+import { SharedTask } from "../../base/shared";
 import { Wait } from "../../base/wait";
 import type { Limits } from "../../base/wait";
-import { HELM_RELEASES, helmReleaseOf } from "./helmReleases";
+import { HELM_RELEASES_PATH, parseHelmRelease } from "./helmReleases";
 import type { HelmRelease } from "./helmReleases";
-import { Helm } from "./helm";
-import { Inventory, isDamaged, noFindings } from "./inventory";
-import type { Findings } from "./inventory";
-import { OF_HELM, definesGroupOf, outlineOf } from "./manifests";
-import { latest, recordPath, releaseOf } from "./release";
-import type { Release } from "./release";
+import { HelmRunner } from "./helm";
+import { LiveObjectInventory, hasObjectsToRestore, emptyDrift } from "./inventory";
+import type { ObjectDrift } from "./inventory";
+import { MANAGED_BY_HELM, hasCrdForGroup, parseOutlines } from "./manifests";
+import { latestHelmSecret, helmRecordPath, parseHelmRecord } from "./release";
+import type { HelmState } from "./release";
 import { STACK_LABEL } from "./ownership";
 
 const LOOK_MS = 120_000;
 
-export interface Releases {
+export interface ObservedReleases {
   /**
    * `NAMESPACE/NAME` of the record -> the latest record. Has only releases that a stack created.
    */
-  made: ReadonlyMap<string, Release>;
+  made: ReadonlyMap<string, HelmState>;
   helmReleases: readonly HelmRelease[];
 }
 
 /** The part of ClusterAccess that add-ons use. */
-export type AddOnCluster = Pick<
-  ClusterAccess,
+export type AddOnClusterAccess = Pick<
+  ClusterClient,
   "config" | "identity" | "objects" | "request" | "stream"
 >;
 
-export class ClusterReleases {
-  readonly helm: Helm;
-  readonly inventory: Inventory;
+export class ClusterHelmReleases {
+  readonly helm: HelmRunner;
+  readonly inventory: LiveObjectInventory;
   /** Kinds that the releases of this preview would define -> whether they have namespaces. */
   readonly foreseen = new Map<string, boolean>();
-  private readonly seen: Shared<Releases>;
+  private readonly seen: SharedTask<ObservedReleases>;
 
   constructor(
-    readonly cluster: AddOnCluster,
+    readonly cluster: AddOnClusterAccess,
     helm: string | undefined,
   ) {
-    this.helm = new Helm(helm);
-    this.inventory = new Inventory(cluster);
-    this.seen = new Shared(cluster.config.name, LOOK_MS, (wait) => this.look(callFor(wait)));
+    this.helm = new HelmRunner(helm);
+    this.inventory = new LiveObjectInventory(cluster);
+    this.seen = new SharedTask(cluster.config.name, LOOK_MS, (wait) =>
+      this.look(callFromWait(wait)),
+    );
   }
 
   /** The current releases. All callers share one result until `forget` is called. */
-  observe(call: Limits): Promise<Releases> {
+  observe(call: Limits): Promise<ObservedReleases> {
     return this.seen.join(new Wait(this.cluster.config.name, call));
   }
 
-  observeAgain(call: Limits): Promise<Releases> {
+  observeAgain(call: Limits): Promise<ObservedReleases> {
     this.forget();
     return this.observe(call);
   }
@@ -71,16 +73,16 @@ export class ClusterReleases {
    * Compares the objects of a release with the cluster. Its record has neither hooks nor objects
    * that were left out. `parse`: with `parseManifests`, the findings have their whole content.
    */
-  async inspect(call: Limits, release: Release, parse = outlineOf): Promise<Findings> {
+  async inspect(call: Limits, release: HelmState, parse = parseOutlines): Promise<ObjectDrift> {
     const manifests = await parse(release.manifest, release.namespace);
-    const found = await this.inventory.compare(call, manifests, OF_HELM);
+    const found = await this.inventory.compare(call, manifests, MANAGED_BY_HELM);
     // Only a finished revision has created all its objects.
-    if (release.status !== "deployed") return { ...noFindings(), workloads: found.workloads };
+    if (release.status !== "deployed") return { ...emptyDrift(), workloads: found.workloads };
     if (found.unserved.length === 0) return found;
     // A deleted CRD takes its objects with it. They can follow if a release restores it.
     const made = [...(await this.observe(call)).made.values()];
-    const all = (await Promise.all(made.map(({ manifest }) => outlineOf(manifest, "")))).flat();
-    const following = found.unserved.filter((one) => definesGroupOf(all, one));
+    const all = (await Promise.all(made.map(({ manifest }) => parseOutlines(manifest, "")))).flat();
+    const following = found.unserved.filter((one) => hasCrdForGroup(all, one));
     const unserved = found.unserved.filter((one) => !following.includes(one));
     return { ...found, missing: [...found.missing, ...following], unserved };
   }
@@ -91,18 +93,18 @@ export class ClusterReleases {
       (one) => one.namespace === namespace,
     );
     const findings = await Promise.all(releases.map((one) => this.inspect(call, one)));
-    return findings.some(isDamaged);
+    return findings.some(hasObjectsToRestore);
   }
 
   /** The latest record of a release, even if no stack created the release. */
-  async find(call: Limits, namespace: string, name: string): Promise<Release | undefined> {
+  async find(call: Limits, namespace: string, name: string): Promise<HelmState | undefined> {
     const objects = this.cluster.objects(call);
     const path = `/api/v1/namespaces/${namespace}/secrets`;
     const listed = await objects.listMetadata(path, { labelSelector: `owner=helm,name=${name}` });
-    const revision = latest(listed)?.metadata.labels["version"];
+    const revision = latestHelmSecret(listed)?.metadata.labels["version"];
     if (revision === undefined) return undefined;
-    const secret = await objects.get(recordPath(namespace, name, Number(revision)));
-    const release = secret && releaseOf(secret);
+    const secret = await objects.get(helmRecordPath(namespace, name, Number(revision)));
+    const release = secret && parseHelmRecord(secret);
     // An unreadable record is an error. Otherwise, Helm would install the release again.
     if (secret !== undefined && release === undefined) throw unreadable(secret);
     return release;
@@ -114,35 +116,35 @@ export class ClusterReleases {
     namespace: string,
     name: string,
     revision: number,
-  ): Promise<Release | undefined> {
-    const secret = await this.cluster.objects(call).get(recordPath(namespace, name, revision));
-    return secret && releaseOf(secret);
+  ): Promise<HelmState | undefined> {
+    const secret = await this.cluster.objects(call).get(helmRecordPath(namespace, name, revision));
+    return secret && parseHelmRecord(secret);
   }
 
   /** Excludes records of earlier revisions, because they are large and not needed. */
-  private async look(call: Limits): Promise<Releases> {
+  private async look(call: Limits): Promise<ObservedReleases> {
     const objects = this.cluster.objects(call);
     const [secrets, helmReleases] = await Promise.all([
       objects.list("/api/v1/secrets", {
         labelSelector: `owner=helm,${STACK_LABEL},status!=superseded`,
       }),
-      objects.list(HELM_RELEASES),
+      objects.list(HELM_RELEASES_PATH),
     ]);
     return {
       made: latestByName(secrets),
-      helmReleases: helmReleases.flatMap((one) => helmReleaseOf(one) ?? []),
+      helmReleases: helmReleases.flatMap((one) => parseHelmRelease(one) ?? []),
     };
   }
 }
 
-function latestByName(secrets: readonly KubeObject[]): Map<string, Release> {
+function latestByName(secrets: readonly KubeObject[]): Map<string, HelmState> {
   const keyOf = ({ metadata }: KubeObject): string =>
     `${metadata.namespace}/${metadata.labels["name"] ?? ""}`;
   const keys = [...new Set(secrets.map(keyOf))];
   return new Map(
-    keys.flatMap((key): [string, Release][] => {
-      const secret = latest(secrets.filter((one) => keyOf(one) === key));
-      const release = secret && releaseOf(secret);
+    keys.flatMap((key): [string, HelmState][] => {
+      const secret = latestHelmSecret(secrets.filter((one) => keyOf(one) === key));
+      const release = secret && parseHelmRecord(secret);
       return release === undefined ? [] : [[key, release]];
     }),
   );

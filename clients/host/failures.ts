@@ -1,10 +1,10 @@
 /** Failures of a whole host affect every resource on it. The full text is reported once. */
 import { parseUrn } from "../../base/urn";
 import { ProviderError } from "../../base/errors";
-import type { Cause } from "../../base/errors";
+import type { ErrorReason } from "../../base/errors";
 
 /** The words of a reference to the full text. */
-const WORDS: Partial<Record<Cause, string>> = {
+const WORDS: Partial<Record<ErrorReason, string>> = {
   unreachable: "cannot be reached",
   "host-key": "showed another host key than the pinned one",
   authentication: "refused the login",
@@ -14,10 +14,10 @@ const WORDS: Partial<Record<Cause, string>> = {
 export class ReportedElsewhere extends ProviderError {}
 
 /** The name with which the message of a connection's failure begins. */
-export const machineOf = ({ what }: ProviderError): string | undefined =>
+export const machineNameInError = ({ what }: ProviderError): string | undefined =>
   /^([^\s:()]+)(?: \(|: )/.exec(what)?.[1];
 
-export class HostFailures {
+export class ReportedHostFailures {
   /** Full text -> the resource that reported it as an error. */
   private readonly reported = new Map<string, string>();
   /** Full text -> the resource that has it as a warning. */
@@ -38,7 +38,7 @@ export class HostFailures {
   shorten(urn: string, error: unknown, isRemoval = false): unknown {
     if (!(error instanceof ProviderError)) return error;
     const words = WORDS[error.reason];
-    const host = machineOf(error);
+    const host = machineNameInError(error);
     if (words === undefined || host === undefined) return error;
     const see = (kind: string, other: string): ProviderError =>
       new ReportedElsewhere(error.reason, `${host} ${words}: see the ${kind} of ${nameOf(other)}`);

@@ -3,16 +3,16 @@
  * path with a fault, with the path as its first field.
  */
 import type { Call } from "./operation";
-import { Rounds } from "./rounds";
-import type { Asked } from "./rounds";
+import { HostQueryBatcher } from "./rounds";
+import type { QueryableHost } from "./rounds";
 
-export class Faults {
-  private readonly rounds: Rounds;
+export class HostPathChecker {
+  private readonly rounds: HostQueryBatcher;
   /** Paths without a fault. They are not checked again in this pass. */
   private readonly found = new Set<string>();
 
-  constructor(host: Asked, script: string) {
-    this.rounds = new Rounds(host, script, "paths");
+  constructor(host: QueryableHost, script: string) {
+    this.rounds = new HostQueryBatcher(host, script, "paths");
   }
 
   /** Returns the lines of the paths that have a fault, in the same order. */

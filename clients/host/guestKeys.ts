@@ -1,5 +1,5 @@
 /** The way into a guest that knows none of our keys: root on its hypervisor owns its /etc share. */
-import type { Hypervisor } from "./host";
+import type { HostClient } from "./host";
 import type { Call } from "./operation";
 
 /** The limit for keys that no activation replaces. It also covers the time zone of a guest. */
@@ -12,7 +12,7 @@ export function hasOwnKey(operatorKeys: readonly string[], own: readonly string[
 }
 
 /** The parameters of guest-keys.sh. The comments of the keys are left out. */
-export function keyParameters(operatorKeys: readonly string[], now: Date): Record<string, string> {
+export function guestKeyParams(operatorKeys: readonly string[], now: Date): Record<string, string> {
   const until = new Date(now.getTime() + KEY_HOURS * 3_600_000);
   return {
     keys: operatorKeys.map((line) => line.split(" ", 2).join(" ")).join(","),
@@ -21,12 +21,12 @@ export function keyParameters(operatorKeys: readonly string[], now: Date): Recor
 }
 
 /** Lets these keys log in to a guest for `KEY_HOURS`. `call.urn` must be the owning `MicroVm`. */
-export async function authorizeInGuest(
-  host: Hypervisor,
+export async function authorizeKeysInGuest(
+  host: HostClient,
   call: Call,
   { name, machineId }: { name: string; machineId: string },
   operatorKeys: readonly string[],
 ): Promise<void> {
-  const parameters = { name, ...keyParameters(operatorKeys, new Date()) };
+  const parameters = { name, ...guestKeyParams(operatorKeys, new Date()) };
   await host.operate(call, { script: "guest-keys", machineId, parameters, seconds: WRITE_SECONDS });
 }

@@ -1,21 +1,21 @@
 /** Logs in to a guest through its hypervisor, with the key that the hypervisor's probe reports. */
 import type { Duplex } from "node:stream";
 import type { SshHop } from "../../contract/resources/config";
-import { ProviderError, hasReason, isSilence } from "../../base/errors";
-import type { Cause } from "../../base/errors";
+import { ProviderError, hasReason, isUnanswered } from "../../base/errors";
+import type { ErrorReason } from "../../base/errors";
 import type { GuestFacts } from "./facts/guestFacts";
 import type { HostFacts } from "./facts/hostFacts";
-import { isStopped } from "./facts/vmFacts";
+import { isVmDown } from "./facts/vmFacts";
 import type { GuestAddress } from "./guest";
-import type { Host, Hypervisor } from "./host";
-import { callFor } from "./operation";
+import type { MachineClient, HostClient } from "./host";
+import { callFromWait } from "./operation";
 import type { Call } from "./operation";
 import type { ProviderConfig } from "../../base/configSchema";
 import type { Client } from "../ssh/client";
 import { login } from "../ssh/connection";
-import { remedyFor } from "../ssh/loginErrors";
-import type { Advice } from "../ssh/loginErrors";
-import { NotYet, poll, within } from "../../base/wait";
+import { networkErrorRemedy } from "../ssh/loginErrors";
+import type { LoginRemedies } from "../ssh/loginErrors";
+import { PollAgain, poll, within } from "../../base/wait";
 import type { Wait } from "../../base/wait";
 
 const PORT = 22;
@@ -32,7 +32,7 @@ const SILENT_AFTER_MS = 14_000;
 /** Each resource of a preview would wait for a silent guest again. */
 const SILENT_MS = 60_000;
 /** These errors of a tunnel are not about the guest, and no retry helps. */
-const FINAL: readonly Cause[] = ["cancelled", "checks", "authentication", "host-key"];
+const FINAL: readonly ErrorReason[] = ["cancelled", "checks", "authentication", "host-key"];
 
 /** Opens the connection to a guest, and knows whether its pinned key is still current. */
 export class GuestLogin {
@@ -43,7 +43,7 @@ export class GuestLogin {
 
   /** `isChanging`: whether the process changes something, so that guests may start at any time. */
   constructor(
-    private readonly via: Hypervisor,
+    private readonly via: HostClient,
     private readonly guest: GuestAddress,
     private readonly config: ProviderConfig,
     private readonly isChanging: () => boolean,
@@ -59,7 +59,7 @@ export class GuestLogin {
         if (waitedMs() >= SILENT_AFTER_MS) this.keepSilence(wait, error);
         if (waitedMs() >= CONNECT_MS) throw error;
         const doing = `waiting for the SSH server of ${where(this.guest)}`;
-        return new NotYet(error, () => wait.failed(doing, error));
+        return new PollAgain(error, () => wait.failed(doing, error));
       }),
     );
     return client;
@@ -68,8 +68,8 @@ export class GuestLogin {
   /** Fails at once if the VM does not run, or if the guest was silent a moment ago. */
   private async refuseSilent(wait: Wait): Promise<void> {
     if (this.silence !== undefined && Date.now() < this.silence.until) throw this.silence.error;
-    const { vms } = await this.via.read(callFor(wait));
-    if (isStopped(vms.get(this.guest.name))) throw this.stopped();
+    const { vms } = await this.via.read(callFromWait(wait));
+    if (isVmDown(vms.get(this.guest.name))) throw this.stopped();
   }
 
   private stopped(): ProviderError {
@@ -110,7 +110,7 @@ export class GuestLogin {
 
   private async requirePin(wait: Wait): Promise<string> {
     const { name } = this.guest;
-    const facts = await this.via.read(callFor(wait));
+    const facts = await this.via.read(callFromWait(wait));
     const hostKey = facts.vms.get(name)?.hostKey;
     if (hostKey !== undefined) return hostKey;
     throw new ProviderError(
@@ -122,7 +122,7 @@ export class GuestLogin {
 
   private async tunnel(wait: Wait): Promise<Duplex> {
     const { name, address } = this.guest;
-    const call = callFor(wait);
+    const call = callFromWait(wait);
     const { deadline } = within(call, TUNNEL_SECONDS);
     wait.doing = () => `opening a tunnel to ${where(this.guest)}`;
     try {
@@ -132,11 +132,11 @@ export class GuestLogin {
       if (!(error instanceof ProviderError) || FINAL.includes(error.reason)) throw error;
       // Only a failure of the hypervisor's own connection has a remedy.
       const isOfGuest = error.remedy === undefined;
-      if (isOfGuest && isStopped((await this.via.read(call)).vms.get(name))) throw this.stopped();
+      if (isOfGuest && isVmDown((await this.via.read(call)).vms.get(name))) throw this.stopped();
       throw new ProviderError(
         "unreachable",
         `${name} (${address}:${PORT}): cannot be reached from ${this.via.name}: ${error.what}`,
-        error.remedy ?? remedyFor(error.what, adviceOf(this.via.name, name)),
+        error.remedy ?? networkErrorRemedy(error.what, adviceOf(this.via.name, name)),
       );
     }
   }
@@ -146,8 +146,8 @@ export class GuestLogin {
  * The guest's facts. If the guest runs but does not respond in time, the error names the guest and
  * the cause.
  */
-export async function readGuest(
-  host: Host<GuestFacts>,
+export async function readGuestFacts(
+  host: MachineClient<GuestFacts>,
   guest: GuestAddress,
   call: Call,
   seconds: number,
@@ -156,7 +156,7 @@ export async function readGuest(
   try {
     return await host.read(within(call, seconds));
   } catch (error) {
-    if (call.signal.aborted || !isSilence(error)) throw error;
+    if (call.signal.aborted || !isUnanswered(error)) throw error;
     const took = Math.round((Date.now() - started) / 1000);
     throw new ProviderError(
       "guest",
@@ -170,7 +170,7 @@ function where({ name, address }: GuestAddress): string {
   return `${name} (${address})`;
 }
 
-function adviceOf(hypervisor: string, name: string): Advice {
+function adviceOf(hypervisor: string, name: string): LoginRemedies {
   const logs = `Check what the guest prints: pulumi-microvm logs ${name}`;
   const silent = `The guest is still booting, hangs, or does not have this address. ${logs}`;
   const noServer = `The guest is still booting, or its sshd has failed. ${logs}`;

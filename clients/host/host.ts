@@ -1,14 +1,14 @@
 /** A machine as the resources use it: facts, operations, and TCP streams. */
 import type { Duplex } from "node:stream";
 import { FactsCache } from "./facts/cache";
-import type { Probe, Taken } from "./facts/cache";
+import type { FactProbe, ProbeTimestamp } from "./facts/cache";
 import type { HostFacts } from "./facts/hostFacts";
-import { operate } from "./operation";
-import type { Call, Operation } from "./operation";
-import type { Data } from "../ssh/exec";
-import { script } from "../ssh/script";
+import { runScriptOperation } from "./operation";
+import type { Call, ScriptOperation } from "./operation";
+import type { ScriptData } from "../ssh/exec";
+import { assembleScript } from "../ssh/script";
 import type { Parameters } from "../ssh/script";
-import type { Transport } from "../ssh/transport";
+import type { SshTransport } from "../ssh/transport";
 import { Wait } from "../../base/wait";
 
 const LOOK_SECONDS = 120;
@@ -20,8 +20,8 @@ function looking(call: Call): Call {
 }
 
 /** How operations run on a machine, and which probe reads its facts. */
-export interface HostOptions<F extends Taken> {
-  probe: Probe<F>;
+export interface MachineClientOptions<F extends ProbeTimestamp> {
+  probe: FactProbe<F>;
   /** The time limit for locks and slots, in seconds. */
   waitSeconds: number;
   /** Called with the facts after each read. */
@@ -34,12 +34,12 @@ export interface HostOptions<F extends Taken> {
 }
 
 /** Reads and changes a hypervisor, or a guest that is reached through one. */
-export class Host<F extends Taken> {
+export class MachineClient<F extends ProbeTimestamp> {
   private readonly facts: FactsCache<F>;
 
   constructor(
-    readonly transport: Transport,
-    private readonly options: HostOptions<F>,
+    readonly transport: SshTransport,
+    private readonly options: MachineClientOptions<F>,
   ) {
     const { probe, onFacts, unreachableSeconds } = options;
     this.facts = new FactsCache(transport, probe, onFacts, unreachableSeconds);
@@ -61,12 +61,12 @@ export class Host<F extends Taken> {
   }
 
   /** Runs an operation once, also if the connection is lost, and returns the facts after it. */
-  async operate(call: Call, operation: Operation): Promise<F> {
+  async operate(call: Call, operation: ScriptOperation): Promise<F> {
     const { probe, waitSeconds } = this.options;
     const { transport, facts } = this;
     const operator = { transport, probe: probe.script, waitSeconds, bootId: facts.bootId };
     try {
-      return this.facts.keep(await operate(operator, call, operation));
+      return this.facts.keep(await runScriptOperation(operator, call, operation));
     } catch (error) {
       this.facts.forget();
       throw error;
@@ -76,16 +76,16 @@ export class Host<F extends Taken> {
   /** The lines of a script that only reads. `freeText`: the lines are only shown to people. */
   ask(call: Call, name: string, parameters: Parameters, freeText = false): Promise<string[]> {
     const wait = new Wait(this.name, looking(call));
-    const run = { script: script(name), parameters, wait, freeText, isBrief: true };
+    const run = { script: assembleScript(name), parameters, wait, freeText, isBrief: true };
     return this.transport.run(run, `reading (${name})`);
   }
 
   /** Runs a script that takes or gives data. It ends with the connection, and may be repeated. */
-  transfer(call: Call, name: string, parameters: Parameters, data: Data): Promise<string[]> {
+  transfer(call: Call, name: string, parameters: Parameters, data: ScriptData): Promise<string[]> {
     // A stream can fail before the channel is open, when nothing else listens for its errors.
     for (const stream of [data.input, data.output]) stream?.on("error", () => undefined);
     const wait = new Wait(this.name, call);
-    const run = { script: script(name), parameters, wait, onStatus: call.status, data };
+    const run = { script: assembleScript(name), parameters, wait, onStatus: call.status, data };
     return this.transport.run(run, `transferring data (${name})`);
   }
 
@@ -106,4 +106,4 @@ export class Host<F extends Taken> {
   }
 }
 
-export type Hypervisor = Host<HostFacts>;
+export type HostClient = MachineClient<HostFacts>;

@@ -2,14 +2,14 @@
 import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { isAborted, runProgram } from "../../base/process";
+import { isAbortError, runProgram } from "../../base/process";
 import type { ProgramOptions } from "../../base/process";
-import { ProviderError, messageOf } from "../../base/errors";
+import { ProviderError, errorText } from "../../base/errors";
 import type { Call } from "./operation";
 import { printable } from "../../base/printable";
 import { withPrivateDirectory } from "../../base/privateDirectory";
-import { logins } from "../ssh/routes";
-import { alias, sshFiles, writeFiles } from "../ssh/sshConfig";
+import { lastSshLogins } from "../ssh/routes";
+import { sshHostAlias, sshConfigFiles, writeSshFiles } from "../ssh/sshConfig";
 import type { SshTarget } from "../ssh/sshConfig";
 import { Wait } from "../../base/wait";
 
@@ -20,7 +20,7 @@ const NIX = ["--extra-experimental-features", "nix-command flakes"];
  * the last lines of Nix, with the end of the build log. `roots`: a directory for GC roots, which
  * keep the outputs until it is removed.
  */
-export async function build(
+export async function buildDerivations(
   call: Call,
   name: string,
   derivations: string[],
@@ -46,7 +46,7 @@ const SHELL_FAULT = /protocol mismatch|nix-daemon: (command )?not found|lacks a 
 type Destination = SshTarget & { name: string };
 
 /** Copies store paths of `name`, or derivations with their dependencies, to a host. */
-export async function copy(
+export async function copyClosureToHost(
   call: Call,
   name: string,
   host: Destination,
@@ -55,9 +55,9 @@ export async function copy(
 ): Promise<void> {
   call.status(`copying to ${host.name}`);
   const kind = what === "derivations" ? ["--derivation"] : [];
-  const { user } = logins.get(host.hop)?.route ?? host.hop;
+  const { user } = lastSshLogins.get(host.hop)?.route ?? host.hop;
   const failure = await withPrivateDirectory(async (directory) => {
-    writeFiles(directory, sshFiles(directory, host));
+    writeSshFiles(directory, sshConfigFiles(directory, host));
     const copyTo = (store: string, cwd?: string): Promise<string | undefined> =>
       run(
         call,
@@ -95,14 +95,14 @@ function connector(user: string): string {
   const serve = `echo; echo ${marker}; unset NIX_REMOTE; PATH=${path}; exec nix-daemon --stdio`;
   return `mkfifo answers
 { while read -r line && [ "$line" != ${marker} ]; do :; done; exec cat; } <answers &
-exec ssh -F config -x ${alias(0)} >answers \\
+exec ssh -F config -x ${sshHostAlias(0)} >answers \\
   'exec ${user === "root" ? "" : "sudo -n "}/bin/sh -c '\\''${serve}'\\'
 `;
 }
 
 /** The host's Nix store. A user other than root reaches it with sudo. */
 function storeOf(user: string): string {
-  const store = `ssh-ng://${user}@${alias(0)}`;
+  const store = `ssh-ng://${user}@${sshHostAlias(0)}`;
   return user === "root" ? store : `${store}?remote-program=sudo%20-n%20nix-daemon`;
 }
 
@@ -123,10 +123,10 @@ async function run(
     errorLength: MAX_STDERR,
     signal: wait.signal,
   }).catch((error: unknown) => {
-    if (isAborted(error)) throw wait.over();
+    if (isAbortError(error)) throw wait.over();
     throw new ProviderError(
       "nix",
-      `${doing}: cannot run ${program}: ${messageOf(error)}`,
+      `${doing}: cannot run ${program}: ${errorText(error)}`,
       "Install Nix on this machine. It evaluates and builds the systems of hosts and VMs.",
     );
   });

@@ -1,12 +1,12 @@
 /** An operation: a script that changes something on a machine and runs there once, to its end. */
 import { randomBytes, randomUUID } from "node:crypto";
-import { withoutParents } from "../../base/urn";
-import { ProviderError, hasReason, isLinkLost } from "../../base/errors";
-import { encodeParameters, script } from "../ssh/script";
+import { urnWithoutParents } from "../../base/urn";
+import { ProviderError, hasReason, isConnectionLost } from "../../base/errors";
+import { encodeScriptParameters, assembleScript } from "../ssh/script";
 import type { Parameters } from "../ssh/script";
-import type { Run, Stage } from "../ssh/exec";
-import type { Transport } from "../ssh/transport";
-import { NotYet, Wait, poll } from "../../base/wait";
+import type { ScriptRun, ScriptStage } from "../ssh/exec";
+import type { SshTransport } from "../ssh/transport";
+import { PollAgain, Wait, poll } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 
 /** The context of a call: the resource, the deadline, and the cancellation. */
@@ -21,15 +21,15 @@ export interface Call extends Limits {
   warn?: (text: string) => void;
 }
 
-export const warn = (call: Call, text: string): void => (call.warn ?? call.status)(text);
+export const warnCall = (call: Call, text: string): void => (call.warn ?? call.status)(text);
 
 /** A call with the limits of a wait, for work that several calls wait for. */
-export function callFor(wait: Wait): Call {
+export function callFromWait(wait: Wait): Call {
   const deadline = Date.now() + wait.millisecondsLeft();
   return { urn: "", status: () => undefined, deadline, signal: wait.signal };
 }
 
-export interface Operation {
+export interface ScriptOperation {
   /** The name of the script. */
   script: string;
   machineId: string;
@@ -45,12 +45,12 @@ export interface Operation {
    * switches may restart its network. Default: a few attempts.
    */
   reconnectSeconds?: number;
-  onStage?: (stage: Stage) => void;
+  onStage?: (stage: ScriptStage) => void;
 }
 
 /** How operations of a machine run. */
-export interface Operator {
-  transport: Pick<Transport, "name" | "run">;
+export interface OperationTarget {
+  transport: Pick<SshTransport, "name" | "run">;
   /** The script that defines `probe`. Its answer is the result of each operation. */
   probe: string;
   /** The time limit for locks and slots, seconds. */
@@ -73,10 +73,10 @@ const REPORT_MS = 60_000;
  * unit, which survives a lost connection. The provider then attaches to it again by its id and
  * never runs it twice, also if the machine has rebooted in the meantime.
  */
-export async function operate(
-  { transport, probe, waitSeconds, bootId }: Operator,
+export async function runScriptOperation(
+  { transport, probe, waitSeconds, bootId }: OperationTarget,
   call: Call,
-  operation: Operation,
+  operation: ScriptOperation,
 ): Promise<string[]> {
   const limits = new StageLimits(call.deadline, waitSeconds, operation.seconds);
   const wait = new Wait(transport.name, { deadline: limits.deadline, signal: call.signal });
@@ -90,7 +90,7 @@ export async function operate(
       isSent = true;
       wait.extend(limits.sent());
     },
-    onStage: (stage: Stage) => {
+    onStage: (stage: ScriptStage) => {
       hasBegun ||= stage === "working";
       operation.onStage?.(stage);
       wait.extend(limits.reached(stage));
@@ -98,7 +98,7 @@ export async function operate(
   };
   const lost = (): void => wait.extend(limits.deadline);
   // One that still waited for a lock when the machine rebooted has changed nothing.
-  const next = (): Run =>
+  const next = (): ScriptRun =>
     hasBegun ? { ...run, parameters: { ...run.parameters, boot: bootId } } : run;
   return untilAnswered(next, transport, call, operation, lost).catch((error: unknown) => {
     throw isSent ? explained(error, transport.name, operation.script) : error;
@@ -128,7 +128,7 @@ class StageLimits {
   }
 
   /** After a new attachment, the operation repeats all of its stages. They extend no limit. */
-  reached(stage: Stage): number {
+  reached(stage: ScriptStage): number {
     if (stage === "refused") return this.refused();
     if (stage === "connecting") return this.connecting();
     this.reported += 1;
@@ -165,15 +165,15 @@ class StageLimits {
 
 /** `next`: what is sent, also after the connection was lost. */
 async function untilAnswered(
-  next: () => Run,
-  transport: Operator["transport"],
+  next: () => ScriptRun,
+  transport: OperationTarget["transport"],
   call: Call,
-  { script: name, reconnectSeconds = 0 }: Operation,
+  { script: name, reconnectSeconds = 0 }: ScriptOperation,
   onLost: () => void,
 ): Promise<string[]> {
   const { wait, onStage } = next();
   let lost: { at: number; attempts: number } | undefined;
-  const reached = (stage: Stage): void => {
+  const reached = (stage: ScriptStage): void => {
     // The operation reports again, so the next loss of the connection is a new one.
     if (stage === "waiting" || stage === "working") lost = undefined;
     onStage?.(stage);
@@ -182,7 +182,7 @@ async function untilAnswered(
   return poll({ signal: wait.signal, pauseMs }, () =>
     transport.run({ ...next(), onStage: reached }, `running ${name}`).catch((error: unknown) => {
       if (isOutcomeUnknown(error)) lost ??= { at: Date.now(), attempts: 0 };
-      if (lost === undefined || !isLinkLost(error)) throw error;
+      if (lost === undefined || !isConnectionLost(error)) throw error;
       lost.attempts += 1;
       const giveUpAt = lost.at + reconnectSeconds * 1000;
       if (lost.attempts >= REATTACH_ATTEMPTS && Date.now() >= giveUpAt) {
@@ -191,7 +191,7 @@ async function untilAnswered(
       call.status("the connection was lost; reconnecting");
       onLost();
       wait.failed("waiting to reconnect", error);
-      return new NotYet(() => wait.over());
+      return new PollAgain(() => wait.over());
     }),
   );
 }
@@ -199,14 +199,14 @@ async function untilAnswered(
 /** What is sent. Called once per operation, so that all attempts have the same id. */
 function sent(
   call: Call,
-  operation: Operation,
+  operation: ScriptOperation,
   probe: string,
   waitSeconds: number,
-): Pick<Run, "parameters" | "payload" | "script"> {
+): Pick<ScriptRun, "parameters" | "payload" | "script"> {
   const id = randomUUID();
   // Programs can read the id in the name of the unit, but not the nonce that marks the results.
   const nonce = randomBytes(12).toString("hex");
-  const inner = script(operation.script);
+  const inner = assembleScript(operation.script);
   const parameters = {
     ...operation.parameters,
     operation: id,
@@ -218,15 +218,15 @@ function sent(
     nonce,
   };
   return {
-    script: script(probe, "operate"),
+    script: assembleScript(probe, "operate"),
     parameters: { operation: id, nonce_inner: nonce },
-    payload: `${Buffer.byteLength(inner)}\n${inner}${encodeParameters(parameters)}`,
+    payload: `${Buffer.byteLength(inner)}\n${inner}${encodeScriptParameters(parameters)}`,
   };
 }
 
 /** An owner in the format of a record. `is_ours` in lib.sh compares it with records. */
 function ownerField(urn: string): string {
-  return `"urn":${JSON.stringify(withoutParents(urn))},`;
+  return `"urn":${JSON.stringify(urnWithoutParents(urn))},`;
 }
 
 export function isOutcomeUnknown(error: unknown): error is ProviderError {

@@ -1,5 +1,5 @@
 /** Reads from a hypervisor that are not part of its facts. */
-import type { Hypervisor } from "./host";
+import type { HostClient } from "./host";
 import type { Call } from "./operation";
 import { printable } from "../../base/printable";
 import { within } from "../../base/wait";
@@ -7,7 +7,7 @@ import { within } from "../../base/wait";
 const JOURNAL_SECONDS = 60;
 
 /** File system and label as blkid names them. Empty if it finds none. */
-export interface ImageContent {
+export interface DiskImageContent {
   sizeBytes: number;
   fsType: string;
   label: string;
@@ -16,18 +16,18 @@ export interface ImageContent {
 }
 
 /** The last lines of a VM's unit, made safe for messages, because its guest writes there too. */
-export async function journalTail(host: Hypervisor, call: Call, vm: string): Promise<string[]> {
+export async function vmJournalTail(host: HostClient, call: Call, vm: string): Promise<string[]> {
   const limited = within(call, JOURNAL_SECONDS);
   const lines = await host.ask(limited, "journal-tail", { name: vm }, true);
   return lines.map(printable);
 }
 
 /** The file system and label of an image. Undefined if the image does not exist. */
-export async function image(
-  host: Hypervisor,
+export async function inspectDiskImage(
+  host: HostClient,
   call: Call,
   path: string,
-): Promise<ImageContent | undefined> {
+): Promise<DiskImageContent | undefined> {
   const lines = await host.ask(call, "image", { image: path });
   const facts = new Map(lines.map((line) => line.split("\t")).map(([key, value]) => [key, value]));
   const size = facts.get("size");

@@ -1,8 +1,8 @@
 /** Questions to a hypervisor that many VMs of a pass ask. They share one run of the script. */
 import { getOrCreate } from "../../contract/collections";
-import type { Hypervisor } from "./host";
+import type { HostClient } from "./host";
 import type { Call } from "./operation";
-import { Shared } from "../../base/shared";
+import { SharedTask } from "../../base/shared";
 import { Wait, pause } from "../../base/wait";
 
 /**
@@ -12,14 +12,14 @@ import { Wait, pause } from "../../base/wait";
 const GATHER_MS = 50;
 const LOOK_SECONDS = 120;
 
-export type Asked = Pick<Hypervisor, "name" | "ask">;
+export type QueryableHost = Pick<HostClient, "name" | "ask">;
 
 interface Round {
   words: Set<string>;
-  lines: Shared<string[]>;
+  lines: SharedTask<string[]>;
 }
 
-export class Rounds {
+export class HostQueryBatcher {
   /** The round that still accepts words. */
   private open: Round | undefined;
   /** Resolves when the latest run has ended. There is at most one run at a time. */
@@ -27,7 +27,7 @@ export class Rounds {
 
   /** `parameter` of the script gets the words, separated by blanks. */
   constructor(
-    private readonly host: Asked,
+    private readonly host: QueryableHost,
     private readonly script: string,
     private readonly parameter: string,
   ) {}
@@ -51,20 +51,20 @@ export class Rounds {
       this.latest = asked.catch(() => undefined);
       return asked;
     };
-    return { words, lines: new Shared(this.host.name, 2 * LOOK_SECONDS * 1000, look) };
+    return { words, lines: new SharedTask(this.host.name, 2 * LOOK_SECONDS * 1000, look) };
   }
 }
 
-const ROUNDS = new WeakMap<Asked, Map<string, Rounds>>();
+const ROUNDS = new WeakMap<QueryableHost, Map<string, HostQueryBatcher>>();
 
 /** Runs a script once for all callers, with their words in `p_asked`. Returns its rows. */
-export async function askTogether(
-  host: Asked,
+export async function askHostBatched(
+  host: QueryableHost,
   call: Call,
   script: "address-users" | "image-writers" | "pci-devices",
   words: readonly string[],
 ): Promise<string[][]> {
-  const ofHost = getOrCreate(ROUNDS, host, () => new Map<string, Rounds>());
-  const rounds = getOrCreate(ofHost, script, () => new Rounds(host, script, "asked"));
+  const ofHost = getOrCreate(ROUNDS, host, () => new Map<string, HostQueryBatcher>());
+  const rounds = getOrCreate(ofHost, script, () => new HostQueryBatcher(host, script, "asked"));
   return (await rounds.ask(call, words)).map((line) => line.split("\t"));
 }

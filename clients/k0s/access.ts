@@ -5,71 +5,71 @@
  */
 import type { Duplex } from "node:stream";
 import { isController } from "../../contract/names";
-import { callFor } from "../host/operation";
+import { callFromWait } from "../host/operation";
 import type { Call } from "../host/operation";
-import type { Closed } from "../../base/configSchema";
-import { Shared } from "../../base/shared";
-import { Silences } from "../../base/silences";
+import type { ClosedHostReason } from "../../base/configSchema";
+import { SharedTask } from "../../base/shared";
+import { NoAnswerCache } from "../../base/silences";
 import { Wait } from "../../base/wait";
 import type { Limits } from "../../base/wait";
-import { hostNameOf } from "../../base/clusterConfig";
+import { vmHostName } from "../../base/clusterConfig";
 import type { ClusterConfig } from "../../base/clusterConfig";
 import type { ClusterMember } from "../../contract/resources/config";
-import { findIdentity, survivorOf } from "./identity";
-import type { FoundIdentity, KnownCluster } from "./identity";
-import type { ClusterGuest } from "./k0sGuest";
+import { findApiIdentity, findLiveController } from "./identity";
+import type { FoundApiIdentity, ClusterNameAndCa } from "./identity";
+import type { K0sGuestApi } from "./k0sGuest";
 import { ApiConnection } from "../kube/connection";
-import type { ApiAnswer, ApiRequest, Endpoint, Identity } from "../kube/connection";
+import type { HttpAnswer, KubeApiRequest, KubeApiEndpoint, KubeCert } from "../kube/connection";
 import { KubeClient } from "../kube/client";
 import type { KubeApi } from "../kube/client";
-import { Controllers } from "../kube/controllers";
+import { KubeApiFailover } from "../kube/controllers";
 import { listEtcdMembers, listNodes } from "../kube/lists";
-import { ObjectClient } from "../kube/objectClient";
+import { KubeRestClient } from "../kube/objectClient";
 import type { ObjectApi } from "../kube/objectClient";
 import type { PodPort } from "../kube/portForward";
 import type { EtcdMember } from "../kube/objects";
-import { requireReady } from "../kube/readyz";
-import { membersOf } from "./observed";
-import type { Observed } from "./observed";
+import { requireApiReady } from "../kube/readyz";
+import { listedMembers } from "./observed";
+import type { K0sState } from "./observed";
 import type { ObservedMember } from "./members";
 
 const LOOK_MS = 120_000;
 /** Callers that wait for a change accept observations of at most this age. */
 const FRESH_MS = 500;
 
-export type Place = Pick<ClusterMember, "host" | "address">;
+export type MemberLocation = Pick<ClusterMember, "host" | "address">;
 
 /** Reaches the members. The pool of hosts implements it. */
-export interface MemberHosts {
-  guest(name: string, place: Place): ClusterGuest;
+export interface MemberConnector {
+  guest(name: string, place: MemberLocation): K0sGuestApi;
   /** Opens a stream from the member's hypervisor to the member's address. */
-  stream(limits: Limits, place: Place, port: number): Promise<Duplex>;
+  stream(limits: Limits, place: MemberLocation, port: number): Promise<Duplex>;
   /** Why the provider must not contact the host. Undefined if it may. */
-  closed(host: string): Closed | undefined;
+  closed(host: string): ClosedHostReason | undefined;
 }
 
-interface Opened extends FoundIdentity {
-  controllers: Controllers;
+interface Opened extends FoundApiIdentity {
+  controllers: KubeApiFailover;
   connections: ApiConnection[];
 }
 
-export class ClusterAccess {
-  private readonly opened: Shared<Opened>;
-  private readonly seen: Shared<Observed>;
+export class ClusterClient {
+  private readonly opened: SharedTask<Opened>;
+  private readonly seen: SharedTask<K0sState>;
   /** When the latest observation began, in milliseconds since the epoch. */
   private lookedAt = 0;
   private caFingerprint: string | undefined;
 
   constructor(
-    private readonly hosts: MemberHosts,
+    private readonly hosts: MemberConnector,
     readonly config: ClusterConfig,
-    private readonly silences = new Silences(),
+    private readonly silences = new NoAnswerCache(),
   ) {
     const { name } = config;
-    this.opened = new Shared(name, LOOK_MS, (wait) =>
-      silences.run("identity", () => this.open(callFor(wait))),
+    this.opened = new SharedTask(name, LOOK_MS, (wait) =>
+      silences.run("identity", () => this.open(callFromWait(wait))),
     );
-    this.seen = new Shared(name, LOOK_MS, (wait) => this.look(callFor(wait)));
+    this.seen = new SharedTask(name, LOOK_MS, (wait) => this.look(callFromWait(wait)));
   }
 
   /**
@@ -82,7 +82,7 @@ export class ClusterAccess {
   }
 
   /** The provider's client certificate. Read from a controller once, and kept only in memory. */
-  async identity(call: Call): Promise<Identity> {
+  async identity(call: Call): Promise<KubeCert> {
     return (await this.session(call)).identity;
   }
 
@@ -100,7 +100,7 @@ export class ClusterAccess {
   /**
    * Sends a request for objects that KubeApi does not support. Throws the same errors as KubeApi.
    */
-  async request(call: Limits, request: ApiRequest): Promise<ApiAnswer> {
+  async request(call: Limits, request: KubeApiRequest): Promise<HttpAnswer> {
     const { controllers } = await this.session(call);
     return controllers.request(call, request);
   }
@@ -121,7 +121,7 @@ export class ClusterAccess {
 
   /** Objects of any kind, with the limits of this call. */
   objects(call: Limits): ObjectApi {
-    return new ObjectClient(this, call);
+    return new KubeRestClient(this, call);
   }
 
   /** A TCP stream to the API of a controller that answers. */
@@ -131,12 +131,12 @@ export class ClusterAccess {
   }
 
   /** The nodes and the etcd members. All resources share one result until `forget` is called. */
-  observe(call: Limits): Promise<Observed> {
+  observe(call: Limits): Promise<K0sState> {
     return this.seen.join(new Wait(this.config.name, call));
   }
 
   /** Reads the cluster again. Callers that wait at the same time share one read. */
-  observeAgain(call: Limits): Promise<Observed> {
+  observeAgain(call: Limits): Promise<K0sState> {
     if (Date.now() - this.lookedAt > FRESH_MS) this.forget();
     return this.observe(call);
   }
@@ -144,7 +144,7 @@ export class ClusterAccess {
   /** All members, from the same observation. */
   async members(call: Limits): Promise<ObservedMember[]> {
     const observed = await this.observe(call);
-    return membersOf(this.config, observed, (host) => this.hosts.closed(host));
+    return listedMembers(this.config, observed, (host) => this.hosts.closed(host));
   }
 
   /** Drops the observation. Must be called after a change that did not go through `api`. */
@@ -152,15 +152,15 @@ export class ClusterAccess {
     this.seen.forget();
   }
 
-  guest(name: string, place: Place): ClusterGuest {
+  guest(name: string, place: MemberLocation): K0sGuestApi {
     return this.hosts.guest(name, place);
   }
 
   /** Returns a controller whose API answers, to run k0s commands there. Never returns `except`. */
-  survivor(call: Call, except: string): Promise<ClusterGuest> {
+  survivor(call: Call, except: string): Promise<K0sGuestApi> {
     const others = this.controllers().filter(([name]) => name !== except);
     const guests = others.map(([name, member]) => this.guest(name, member));
-    return survivorOf(call, this.known(), guests);
+    return findLiveController(call, this.known(), guests);
   }
 
   close(): void {
@@ -174,7 +174,7 @@ export class ClusterAccess {
     return this.opened.join(new Wait(this.config.name, call));
   }
 
-  private known(): KnownCluster {
+  private known(): ClusterNameAndCa {
     return { name: this.config.name, caFingerprint: this.caFingerprint };
   }
 
@@ -186,7 +186,7 @@ export class ClusterAccess {
 
   private async open(call: Call): Promise<Opened> {
     const guests = this.controllers().map(([name, member]) => this.guest(name, member));
-    const { identity, controllerName } = await findIdentity(call, this.known(), guests);
+    const { identity, controllerName } = await findApiIdentity(call, this.known(), guests);
     const connections = this.controllers().map(
       ([name, member]) => new ApiConnection(this.endpointOf(name, member), identity),
     );
@@ -197,17 +197,17 @@ export class ClusterAccess {
       identity,
       controllerName,
       connections,
-      controllers: new Controllers(this.config.name, ordered, this.silences),
+      controllers: new KubeApiFailover(this.config.name, ordered, this.silences),
     };
   }
 
-  private endpointOf(name: string, place: Place): Endpoint {
-    const open: Endpoint["open"] = (limits, port) => this.hosts.stream(limits, place, port);
+  private endpointOf(name: string, place: MemberLocation): KubeApiEndpoint {
+    const open: KubeApiEndpoint["open"] = (limits, port) => this.hosts.stream(limits, place, port);
     return { name, address: place.address, open };
   }
 
   /** Lists the nodes and etcd members, and asks each controller whether its API is ready. */
-  private async look(call: Call): Promise<Observed> {
+  private async look(call: Call): Promise<K0sState> {
     this.lookedAt = Date.now();
     const { identity, controllers, connections } = await this.session(call);
     const [nodes, etcd, answering] = await Promise.all([
@@ -218,7 +218,7 @@ export class ClusterAccess {
     const left = this.connectionsToRemovedMembers(etcd, identity);
     const others = await answeringOf(left, call);
     for (const connection of left) connection.close();
-    const ours = answering.map((vm) => hostNameOf(this.config, vm));
+    const ours = answering.map((vm) => vmHostName(this.config, vm));
     return {
       nodes: new Map(nodes.map((node) => [node.name, node])),
       etcd: new Map(etcd.map((member) => [member.name, member])),
@@ -237,13 +237,13 @@ export class ClusterAccess {
    */
   private connectionsToRemovedMembers(
     etcd: readonly EtcdMember[],
-    identity: Identity,
+    identity: KubeCert,
   ): ApiConnection[] {
     const host = this.controllers()[0]?.[1].host;
     const controllers = Object.entries(this.config.members).filter(([, one]) =>
       isController(one.role),
     );
-    const known = new Set(controllers.map(([vm]) => hostNameOf(this.config, vm)));
+    const known = new Set(controllers.map(([vm]) => vmHostName(this.config, vm)));
     if (host === undefined) return [];
     return etcd
       .filter(({ name, isJoined }) => isJoined && !known.has(name))
@@ -255,7 +255,7 @@ export class ClusterAccess {
 
 /** Which controllers have an API that answers. */
 async function answeringOf(connections: readonly ApiConnection[], call: Limits): Promise<string[]> {
-  const checks = await Promise.allSettled(connections.map((one) => requireReady(one, call)));
+  const checks = await Promise.allSettled(connections.map((one) => requireApiReady(one, call)));
   const ready = connections.filter((_, index) => checks[index]?.status === "fulfilled");
   return ready.map(({ endpoint }) => endpoint.name);
 }

@@ -6,21 +6,21 @@ import { X509Certificate } from "node:crypto";
 import { ProviderError } from "../../base/errors";
 import { isFuture } from "../host/facts/k0sFacts";
 import type { Call } from "../host/operation";
-import { isSlow } from "../../base/silences";
+import { isSlowToAnswer } from "../../base/silences";
 import { within } from "../../base/wait";
-import { noAnswer } from "../kube/failure";
-import { causeText } from "../kube/noAnswer";
-import type { ClusterGuest, K0sFacts } from "./k0sGuest";
-import type { Identity } from "../kube/connection";
+import { noControllerError } from "../kube/failure";
+import { errorWithoutRemedy } from "../kube/noAnswer";
+import type { K0sGuestApi, K0sFacts } from "./k0sGuest";
+import type { KubeCert } from "../kube/connection";
 
 /**
  * The time limit for one controller. A connection to a guest that is down would take a minute to
  * fail.
  */
-export const GUEST_SECONDS = 20;
+export const CONTROLLER_READ_SECONDS = 20;
 
-export interface FoundIdentity {
-  identity: Identity;
+export interface FoundApiIdentity {
+  identity: KubeCert;
   /** The name of the controller that the identity was read from. */
   controllerName: string;
 }
@@ -28,7 +28,7 @@ export interface FoundIdentity {
 /** Why a controller is ignored. For example, its volume was restored from another cluster. */
 export const OTHER_CLUSTER = "it has the data of another cluster";
 
-export interface KnownCluster {
+export interface ClusterNameAndCa {
   name: string;
   /** The recorded fingerprint of the cluster's CA. Undefined if none is recorded yet. */
   caFingerprint: string | undefined;
@@ -38,34 +38,34 @@ export interface KnownCluster {
  * Asks one controller after the other, until one has a valid identity of this cluster. If one is
  * slow, all others are asked at once.
  */
-export async function findIdentity(
+export async function findApiIdentity(
   call: Call,
-  { name: cluster, caFingerprint }: KnownCluster,
-  controllers: readonly ClusterGuest[],
-): Promise<FoundIdentity> {
+  { name: cluster, caFingerprint }: ClusterNameAndCa,
+  controllers: readonly K0sGuestApi[],
+): Promise<FoundApiIdentity> {
   const causes: string[] = [];
   const errors: unknown[] = [];
   let lacking = 0;
-  const read = async (guest: ClusterGuest, index: number): Promise<FoundIdentity | undefined> => {
+  const read = async (guest: K0sGuestApi, index: number): Promise<FoundApiIdentity | undefined> => {
     try {
-      const stored = await guest.readIdentity(within(call, GUEST_SECONDS));
+      const stored = await guest.readIdentity(within(call, CONTROLLER_READ_SECONDS));
       const { hasData, identity } = stored;
-      const isOther = identity && !isOfCluster(caFingerprint, fingerprintOf(identity));
-      if (identity !== undefined && !isOther && hasIdentity(stored)) {
+      const isOther = identity && !matchesClusterCa(caFingerprint, fingerprintOf(identity));
+      if (identity !== undefined && !isOther && hasApiIdentity(stored)) {
         return { identity, controllerName: guest.name };
       }
       if (hasData && !isOther) lacking += 1;
       causes[index] = `${guest.name}: ${isOther ? OTHER_CLUSTER : whyNone(stored)}`;
     } catch (error) {
       if (call.signal.aborted) throw error;
-      causes[index] = causeText(error);
+      causes[index] = errorWithoutRemedy(error);
       errors.push(error);
     }
     return undefined;
   };
   const found = await firstFound(controllers.map((guest, index) => () => read(guest, index)));
   if (found !== undefined) return found;
-  throw lacking === 0 ? noAnswer(cluster, causes, errors) : noIdentity(cluster, causes);
+  throw lacking === 0 ? noControllerError(cluster, causes, errors) : noIdentity(cluster, causes);
 }
 
 async function firstFound<T>([first, ...rest]: (() => Promise<T | undefined>)[]): Promise<
@@ -73,7 +73,7 @@ async function firstFound<T>([first, ...rest]: (() => Promise<T | undefined>)[])
 > {
   if (first === undefined) return undefined;
   const asked = first();
-  if (!(await isSlow(asked))) return (await asked) ?? firstFound(rest);
+  if (!(await isSlowToAnswer(asked))) return (await asked) ?? firstFound(rest);
   const all = [asked, ...rest.map((next) => next())];
   const last = Promise.all(all).then((results) => results.find((one) => one !== undefined));
   return Promise.race([last, ...all.map(async (one) => (await one) ?? last)]);
@@ -82,21 +82,21 @@ async function firstFound<T>([first, ...rest]: (() => Promise<T | undefined>)[])
 type Having = Pick<K0sFacts, "hasData" | "identity">;
 
 /** Whether the controller has a valid identity. `K0sCluster` renews it before it expires. */
-export function hasIdentity({ hasData, identity }: Having): boolean {
+export function hasApiIdentity({ hasData, identity }: Having): boolean {
   if (!hasData || identity === undefined) return false;
   return !isFuture(identity.begins) && identity.expires.getTime() > Date.now();
 }
 
 /** Whether a controller has the recorded CA. Any CA matches as long as none is recorded. */
-export function isOfCluster(recorded: string | undefined, found: string | undefined): boolean {
+export function matchesClusterCa(recorded: string | undefined, found: string | undefined): boolean {
   return recorded === undefined || found === recorded;
 }
 
-const fingerprintOf = ({ ca }: Pick<Identity, "ca">): string =>
+const fingerprintOf = ({ ca }: Pick<KubeCert, "ca">): string =>
   new X509Certificate(ca).fingerprint256;
 
 /** Throws if the identity belongs to another cluster than the recorded one. */
-export function requireCa(cluster: string, identity: Pick<Identity, "ca">, expected: string): void {
+export function requireCa(cluster: string, identity: Pick<KubeCert, "ca">, expected: string): void {
   const found = fingerprintOf(identity);
   if (found === expected) return;
   throw new ProviderError(
@@ -128,18 +128,18 @@ function noIdentity(cluster: string, causes: readonly string[]): ProviderError {
  * A controller whose API answers. Prefers controllers that are not imported, because imported ones
  * cannot make backups.
  */
-export async function survivorOf(
+export async function findLiveController(
   call: Call,
-  cluster: KnownCluster,
-  controllers: readonly ClusterGuest[],
-): Promise<ClusterGuest> {
+  cluster: ClusterNameAndCa,
+  controllers: readonly K0sGuestApi[],
+): Promise<K0sGuestApi> {
   const known = await ask(cluster, controllers, call, (guest, own) => guest.read(own));
   if (known.survivor !== undefined) return known.survivor;
   // Their APIs may have started since the facts were read.
   const now = await ask(cluster, known.silent, call, (guest, own) => guest.readAgain(own));
   if (now.survivor !== undefined) return now.survivor;
   const silent = now.silent.map(({ name }) => `${name}: its API does not answer`);
-  throw noAnswer(
+  throw noControllerError(
     cluster.name,
     [...known.causes, ...now.causes, ...silent],
     [...known.errors, ...now.errors],
@@ -147,32 +147,32 @@ export async function survivorOf(
 }
 
 interface Answers {
-  survivor: ClusterGuest | undefined;
+  survivor: K0sGuestApi | undefined;
   /** Controllers of the cluster whose API does not answer. */
-  silent: ClusterGuest[];
+  silent: K0sGuestApi[];
   /** Why the others cannot be used. */
   causes: string[];
   errors: unknown[];
 }
 
 async function ask(
-  { caFingerprint }: KnownCluster,
-  controllers: readonly ClusterGuest[],
+  { caFingerprint }: ClusterNameAndCa,
+  controllers: readonly K0sGuestApi[],
   call: Call,
-  read: (guest: ClusterGuest, call: Call) => Promise<K0sFacts>,
+  read: (guest: K0sGuestApi, call: Call) => Promise<K0sFacts>,
 ): Promise<Answers> {
   const answers: Answers = { survivor: undefined, silent: [], causes: [], errors: [] };
   for (const guest of controllers) {
     try {
-      const k0s = await read(guest, within(call, GUEST_SECONDS));
-      if (!isOfCluster(caFingerprint, k0s.caFingerprint)) {
+      const k0s = await read(guest, within(call, CONTROLLER_READ_SECONDS));
+      if (!matchesClusterCa(caFingerprint, k0s.caFingerprint)) {
         answers.causes.push(`${guest.name}: ${OTHER_CLUSTER}`);
       } else if (!k0s.isApiReady) answers.silent.push(guest);
       else if (k0s.cluster !== "") return { ...answers, survivor: guest };
       else answers.survivor ??= guest;
     } catch (error) {
       if (call.signal.aborted) throw error;
-      answers.causes.push(causeText(error));
+      answers.causes.push(errorWithoutRemedy(error));
       answers.errors.push(error);
     }
   }

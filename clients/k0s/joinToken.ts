@@ -5,19 +5,19 @@
  * then contains a dummy that parses as a token. k0s-condition.sh does not start k0s with it.
  */
 import { gunzipSync, gzipSync } from "node:zlib";
-import { ifPossible } from "../../contract/errors";
+import { unlessThrown } from "../../contract/errors";
 
-export type TokenRole = "controller" | "worker";
+export type JoinTokenRole = "controller" | "worker";
 
 export interface JoinToken {
   /** k0s invalidates a token by this id. The rest of the token is secret. */
   id: string;
-  role: TokenRole;
+  role: JoinTokenRole;
   /** The URL at which the new node reaches the cluster. */
   server: string;
 }
 
-const USERS: Readonly<Record<TokenRole, string>> = {
+const USERS: Readonly<Record<JoinTokenRole, string>> = {
   controller: "controller-bootstrap",
   worker: "kubelet-bootstrap",
 };
@@ -28,7 +28,7 @@ const DUMMY = "000000.0000000000000000";
 const MAX_BYTES = 64 * 1024;
 
 /** The token that replaces a used one. Nothing listens on its port. */
-export function dummyToken(role: TokenRole): string {
+export function dummyJoinToken(role: JoinTokenRole): string {
   const user = USERS[role];
   const kubeconfig = [
     "apiVersion: v1",
@@ -69,5 +69,5 @@ export function parseJoinToken(text: string): JoinToken | undefined {
 function decode(text: string): string | undefined {
   if (!/^[A-Za-z0-9+/]+={0,2}$/.test(text)) return undefined;
   const packed = Buffer.from(text, "base64");
-  return ifPossible(() => gunzipSync(packed, { maxOutputLength: MAX_BYTES }).toString("utf8"));
+  return unlessThrown(() => gunzipSync(packed, { maxOutputLength: MAX_BYTES }).toString("utf8"));
 }

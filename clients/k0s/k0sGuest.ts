@@ -3,30 +3,30 @@ import type { Readable } from "node:stream";
 import { parseUrn } from "../../base/urn";
 import { ProviderError } from "../../base/errors";
 import type { GuestFacts } from "../host/facts/guestFacts";
-import { isFuture, parsePeers, validityOf } from "../host/facts/k0sFacts";
+import { isFuture, parseEtcdPeers, certValidity } from "../host/facts/k0sFacts";
 import type { K0sFacts } from "../host/facts/k0sFacts";
-import type { ClusterSettings } from "../../base/record";
-import type { Host } from "../host/host";
+import type { FixedClusterSettings } from "../../base/record";
+import type { MachineClient } from "../host/host";
 import type { Call } from "../host/operation";
 import type { Parameters } from "../ssh/script";
-import type { Registration } from "./registration";
-import { makeRecord } from "../../base/ownership";
+import type { KubeletRegistration } from "./registration";
+import { makeOwnershipRecord } from "../../base/ownership";
 import { DAY_MS } from "../../base/wait";
-import { dummyToken, parseJoinToken } from "./joinToken";
-import type { TokenRole } from "./joinToken";
-import type { Identity } from "../kube/connection";
+import { dummyJoinToken, parseJoinToken } from "./joinToken";
+import type { JoinTokenRole } from "./joinToken";
+import type { KubeCert } from "../kube/connection";
 
 export type { K0sFacts } from "../host/facts/k0sFacts";
 
 /** The provider's client certificate on a controller, if it has one. */
-export interface StoredIdentity {
+export interface StoredApiIdentity {
   /** The controller has the data of a cluster. */
   hasData: boolean;
-  identity: Identity | undefined;
+  identity: KubeCert | undefined;
 }
 
 /** The settings of a cluster that are recorded beside its data. */
-export interface RecordedCluster extends ClusterSettings {
+export interface NamedClusterSettings extends FixedClusterSettings {
   name: string;
 }
 
@@ -34,7 +34,7 @@ export interface RecordedCluster extends ClusterSettings {
  * A controller as the question of `restore` has found it. The guest refuses to stop k0s or to move
  * its data if there is more to lose.
  */
-export interface ListedController {
+export interface ControllerToRestore {
   hadData: boolean;
   hadQuorum: boolean;
   /** The host names of all controllers of the cluster. */
@@ -62,10 +62,10 @@ const BACKUP_SECONDS = 3600;
 const TOKEN_EXPIRY = "15m";
 
 /** The methods of `K0sGuest`. Tests replace them. */
-export type ClusterGuest = Pick<K0sGuest, keyof K0sGuest>;
+export type K0sGuestApi = Pick<K0sGuest, keyof K0sGuest>;
 
 export class K0sGuest {
-  constructor(private readonly host: Host<GuestFacts>) {}
+  constructor(private readonly host: MachineClient<GuestFacts>) {}
 
   get name(): string {
     return this.host.name;
@@ -91,12 +91,12 @@ export class K0sGuest {
    * Creates the cluster on this controller, waits until its API answers, and makes the provider's
    * identity.
    */
-  found(call: Call, cluster: RecordedCluster): Promise<K0sFacts> {
+  found(call: Call, cluster: NamedClusterSettings): Promise<K0sFacts> {
     return this.begin(call, cluster, "yes", START_SECONDS);
   }
 
   /** Starts k0s with its existing data. Without data, it fails and does not create a cluster. */
-  resume(call: Call, cluster: RecordedCluster, seconds = START_SECONDS): Promise<K0sFacts> {
+  resume(call: Call, cluster: NamedClusterSettings, seconds = START_SECONDS): Promise<K0sFacts> {
     return this.begin(call, cluster, "no", seconds);
   }
 
@@ -115,13 +115,13 @@ export class K0sGuest {
   /** The etcd members that this controller has recorded. Works without a quorum. */
   async recordedMembers(call: Call, address: string): Promise<K0sFacts["etcdMembers"]> {
     const lines = await this.host.ask(call, "k0s-peers", { address });
-    return parsePeers(lines[0]?.split("\t")[1]);
+    return parseEtcdPeers(lines[0]?.split("\t")[1]);
   }
 
   /** Makes the provider's identity here if it is missing, is not valid yet, or expires soon. */
   async ensureIdentity(call: Call): Promise<void> {
     const { identity } = await this.read(call);
-    if (identity !== undefined && !isFuture(identity.begins) && !expiresSoon(identity)) return;
+    if (identity !== undefined && !isFuture(identity.begins) && !certExpiresSoon(identity)) return;
     const made = await this.operate(call, "k0s-identity", {});
     if (!isFuture(made.identity?.begins)) return;
     throw new ProviderError(
@@ -132,7 +132,7 @@ export class K0sGuest {
   }
 
   /** Reads the provider's identity. Changes nothing, so it does not renew an expired one. */
-  async readIdentity(call: Call): Promise<StoredIdentity> {
+  async readIdentity(call: Call): Promise<StoredApiIdentity> {
     return parseIdentity(await this.host.ask(call, "k0s-identity-read", {}));
   }
 
@@ -141,14 +141,14 @@ export class K0sGuest {
    * sets later come too late for pods that wait for a node. Restarts nothing, and skips a unit that
    * is not ours.
    */
-  async ensureRegistration(call: Call, wanted: Registration): Promise<void> {
+  async ensureRegistration(call: Call, wanted: KubeletRegistration): Promise<void> {
     const { cluster, taints = "", labels = "" } = await this.read(call);
     if (cluster === "" || (taints === wanted.taints && labels === wanted.labels)) return;
     await this.operate(call, "k0s-taints", { ...wanted });
   }
 
   /** Creates a join token on a controller, for the member with this host name. It expires soon. */
-  async mintToken(call: Call, role: TokenRole, member: string): Promise<string> {
+  async mintToken(call: Call, role: JoinTokenRole, member: string): Promise<string> {
     const parameters = { role, member, expiry: TOKEN_EXPIRY };
     const lines = await this.host.ask(call, "k0s-token", parameters);
     const [, token = ""] = lines[0]?.split("\t") ?? [];
@@ -171,7 +171,7 @@ export class K0sGuest {
    * this also removes the objects of the old members, like `found`.
    */
   join(call: Call, { token, cluster }: { token: string; cluster: string }): Promise<K0sFacts> {
-    const record = makeRecord(call.urn, { cluster });
+    const record = makeOwnershipRecord(call.urn, { cluster });
     const seconds = String(START_SECONDS);
     const parameters = { token, cluster, record, seconds, pod_seconds: String(POD_SECONDS) };
     return this.operate(call, "k0s-join", parameters, START_SECONDS + COMMAND_SECONDS);
@@ -183,7 +183,7 @@ export class K0sGuest {
    */
   async retireToken(call: Call): Promise<void> {
     const { role } = await this.read(call);
-    await this.operate(call, "k0s-join-end", { dummy: dummyToken(role) });
+    await this.operate(call, "k0s-join-end", { dummy: dummyJoinToken(role) });
   }
 
   /** Stops k0s and moves its state to left-ID/ in the data directory. */
@@ -194,7 +194,7 @@ export class K0sGuest {
   /**
    * Like `setAside`, but only for data that a backup contains. Containers of a worker keep running.
    */
-  setControlPlaneAside(call: Call, reason: string, listed: ListedController): Promise<K0sFacts> {
+  setControlPlaneAside(call: Call, reason: string, listed: ControllerToRestore): Promise<K0sFacts> {
     const parameters = { reason, only: "etcd pki manifests", ...listedParameters(listed) };
     return this.operate(call, "k0s-set-aside", parameters);
   }
@@ -203,7 +203,7 @@ export class K0sGuest {
    * Stops k0s. It does not start again until `found` or `join` is called, even after a reboot.
    * Containers keep running.
    */
-  stopAndForbidStart(call: Call, reason: string, listed?: ListedController): Promise<K0sFacts> {
+  stopAndForbidStart(call: Call, reason: string, listed?: ControllerToRestore): Promise<K0sFacts> {
     const parameters = { reason, pod_seconds: "", ...(listed && listedParameters(listed)) };
     return this.operate(call, "k0s-stop", parameters);
   }
@@ -272,12 +272,12 @@ export class K0sGuest {
 
   private begin(
     call: Call,
-    { name: cluster, podNetwork, serviceNetwork, nodeLocalLoadBalancing }: RecordedCluster,
+    { name: cluster, podNetwork, serviceNetwork, nodeLocalLoadBalancing }: NamedClusterSettings,
     founds: "yes" | "no",
     seconds: number,
   ): Promise<K0sFacts> {
     const settings = { podNetwork, serviceNetwork, nodeLocalLoadBalancing };
-    const record = makeRecord(call.urn, { cluster, settings });
+    const record = makeOwnershipRecord(call.urn, { cluster, settings });
     const own = { cluster, record, founds, seconds: String(seconds) };
     const { stack, project } = parseUrn(call.urn);
     const parameters = { ...own, stack, project };
@@ -304,7 +304,7 @@ export class K0sGuest {
   }
 }
 
-function listedParameters({ hadData, hadQuorum, controllers }: ListedController): Parameters {
+function listedParameters({ hadData, hadQuorum, controllers }: ControllerToRestore): Parameters {
   return {
     had_data: hadData ? "yes" : "no",
     had_quorum: hadQuorum ? "yes" : "no",
@@ -313,15 +313,15 @@ function listedParameters({ hadData, hadQuorum, controllers }: ListedController)
 }
 
 /** Whether the identity should be renewed. */
-export function expiresSoon({ expires }: { expires: Date }): boolean {
+export function certExpiresSoon({ expires }: { expires: Date }): boolean {
   return expires.getTime() - Date.now() < RENEW_DAYS * DAY_MS;
 }
 
-function parseIdentity(lines: readonly string[]): StoredIdentity {
+function parseIdentity(lines: readonly string[]): StoredApiIdentity {
   const fields = new Map(lines.map((line) => line.split("\t")).map(([key, value]) => [key, value]));
   const hasData = fields.get("data") === "yes";
   const pem = (key: string): string => Buffer.from(fields.get(key) ?? "", "base64").toString();
-  const validity = validityOf(fields.get("certificate"));
+  const validity = certValidity(fields.get("certificate"));
   if (validity === undefined) return { hasData, identity: undefined };
   const identity = { ca: pem("ca"), cert: pem("certificate"), key: pem("key"), ...validity };
   return { hasData, identity };

@@ -1,12 +1,12 @@
 /** Makes the kubeconfig that the stack exports, and checks its status. Pure. */
-import { certificateOf, isFuture, validityOf } from "../host/facts/k0sFacts";
-import type { Validity } from "../host/facts/k0sFacts";
+import { parseCertificate, isFuture, certValidity } from "../host/facts/k0sFacts";
+import type { CertificateValidity } from "../host/facts/k0sFacts";
 import { API_PORT } from "../../base/clusterConfig";
-import { expiresSoon } from "./k0sGuest";
-import type { Identity } from "../kube/connection";
+import { certExpiresSoon } from "./k0sGuest";
+import type { KubeCert } from "../kube/connection";
 
 /** The URL of the API at the endpoint of the site. */
-export function serverOf(endpoint: string): string {
+export function kubeApiUrl(endpoint: string): string {
   return `https://${endpoint}:${API_PORT}`;
 }
 
@@ -16,7 +16,7 @@ const USER_PREFIX = "pulumi-microvm@";
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 
 /** A name that the API certificate of each controller contains. */
-export const API_SERVER_NAME = "kubernetes";
+export const API_TLS_SERVER_NAME = "kubernetes";
 
 /**
  * A kubeconfig in YAML, with one context that has the name of the cluster. `serverName`: the name
@@ -25,7 +25,7 @@ export const API_SERVER_NAME = "kubernetes";
 export function makeKubeconfig(
   cluster: string,
   server: string,
-  identity: Identity,
+  identity: KubeCert,
   serverName?: string,
 ): string {
   const user = `${USER_PREFIX}${cluster}`;
@@ -68,7 +68,7 @@ export const isOwnKubeconfig = (text: string): boolean =>
   clusterOfOwnKubeconfig(text) !== undefined;
 
 /** The same identity for another endpoint of the cluster. */
-export function withServer(kubeconfig: string, server: string): string {
+export function withApiUrl(kubeconfig: string, server: string): string {
   return kubeconfig.replace(/^( *server: ).*$/m, `$1${server}`);
 }
 
@@ -78,8 +78,8 @@ const fieldOf = (text: string, key: string): string | undefined =>
   new RegExp(`^ *${key}: (.+)$`, "m").exec(text)?.[1];
 
 /** When the client certificate of a kubeconfig is valid. Undefined if it has none. */
-export function clientValidity(text: string): Validity | undefined {
-  return validityOf(fieldOf(text, "client-certificate-data"));
+export function kubeconfigValidity(text: string): CertificateValidity | undefined {
+  return certValidity(fieldOf(text, "client-certificate-data"));
 }
 
 /**
@@ -90,9 +90,9 @@ export function kubeconfigStatus(
   text: string,
   { server, caFingerprint }: { server: string; caFingerprint: string },
 ): KubeconfigStatus {
-  const ca = certificateOf(fieldOf(text, "certificate-authority-data"))?.fingerprint256;
+  const ca = parseCertificate(fieldOf(text, "certificate-authority-data"))?.fingerprint256;
   if (ca !== caFingerprint || fieldOf(text, "server") !== server) return "outdated";
-  const validity = clientValidity(text);
+  const validity = kubeconfigValidity(text);
   if (validity === undefined || isFuture(validity.begins)) return "outdated";
-  return expiresSoon(validity) ? "expires soon" : "valid";
+  return certExpiresSoon(validity) ? "expires soon" : "valid";
 }

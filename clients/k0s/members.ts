@@ -1,8 +1,8 @@
 /** The members of a k0s cluster, as the site wants them and as they are. Pure. */
-import type { UpdatePolicy } from "../../contract/changes/effects";
+import type { UpdatePolicyName } from "../../contract/changes/effects";
 import { isController, isWorker } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
-import type { Taint } from "../kube/objects";
+import type { NodeTaint } from "../kube/objects";
 
 /** What a member runs. For the wanted state, the evaluation provides these values. */
 export interface Runs {
@@ -19,7 +19,7 @@ export interface Runs {
   /** False: the site stops the VM. */
   running?: boolean | undefined;
   /** How the member gets a new system. Absent: live. */
-  updatePolicy?: UpdatePolicy | undefined;
+  updatePolicy?: UpdatePolicyName | undefined;
 }
 
 export interface WantedMember {
@@ -46,7 +46,7 @@ export interface ObservedMember {
   /** Its node takes no more pods. */
   isCordoned?: boolean;
   /** Its node takes only pods that tolerate these taints. Absent: it has none. */
-  barriers?: readonly Taint[];
+  barriers?: readonly NodeTaint[];
   /**
    * A controller has lost its disk, and with it the data of its membership. Always false for
    * workers.
@@ -65,7 +65,7 @@ export interface ObservedMember {
 }
 
 /** The voting members of etcd. */
-export interface Quorum {
+export interface EtcdQuorum {
   voters: number;
   healthy: number;
 }
@@ -75,33 +75,33 @@ export function quorumSize(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
-export function hasQuorum({ voters, healthy }: Quorum): boolean {
+export function hasQuorum({ voters, healthy }: EtcdQuorum): boolean {
   return voters > 0 && healthy >= quorumSize(voters);
 }
 
-export function votersOf(members: readonly ObservedMember[]): ObservedMember[] {
+export function etcdVoters(members: readonly ObservedMember[]): ObservedMember[] {
   return members.filter(({ etcd }) => etcd === "voter");
 }
 
-export function quorumOf(members: readonly ObservedMember[]): Quorum {
-  const voters = votersOf(members);
+export function countEtcdVoters(members: readonly ObservedMember[]): EtcdQuorum {
+  const voters = etcdVoters(members);
   return { voters: voters.length, healthy: voters.filter(({ isHealthy }) => isHealthy).length };
 }
 
-export function controllersOf<T extends { role: K0sRole }>(members: readonly T[]): T[] {
+export function controllerMembers<T extends { role: K0sRole }>(members: readonly T[]): T[] {
   return members.filter(({ role }) => isController(role));
 }
 
-export function workersOf<T extends { role: K0sRole }>(members: readonly T[]): T[] {
+export function workerOnlyMembers<T extends { role: K0sRole }>(members: readonly T[]): T[] {
   return members.filter(({ role }) => !isController(role));
 }
 
 /** Whether it is healthy, and has the pod network and the storage that it had before a change. */
-export const isAvailable = ({ isHealthy, missingDuties }: ObservedMember): boolean =>
+export const isMemberUsable = ({ isHealthy, missingDuties }: ObservedMember): boolean =>
   isHealthy && missingDuties === undefined;
 
 /** The other members whose nodes take pods now. Each pod must also tolerate their `barriers`. */
-export function openWorkers(
+export function otherSchedulableNodes(
   own: readonly Pick<ObservedMember, "name">[],
   members: readonly ObservedMember[],
 ): ObservedMember[] {
@@ -111,7 +111,7 @@ export function openWorkers(
   );
 }
 
-export function namesOf(members: readonly { name: string }[]): string[] {
+export function nameList(members: readonly { name: string }[]): string[] {
   return members.map(({ name }) => name);
 }
 
@@ -126,7 +126,7 @@ export function findMember<T extends { name: string }>(
  * Counts members on drained hypervisors as down, except those in `names`. Somebody works on these
  * hypervisors, so their members may go down at any time.
  */
-export function drainedAsDown(
+export function markDrainedAsDown(
   members: readonly ObservedMember[],
   names: readonly string[],
 ): ObservedMember[] {

@@ -1,15 +1,15 @@
 /** Finds the members of the cluster in the objects that its API lists. Pure. */
 import { isController, isWorker } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
-import type { Closed } from "../../base/configSchema";
-import { memberNames } from "../../base/clusterConfig";
+import type { ClosedHostReason } from "../../base/configSchema";
+import { vmNameLookup } from "../../base/clusterConfig";
 import type { ClusterConfig } from "../../base/clusterConfig";
-import { barriersOf } from "../kube/objects";
+import { blockingTaints } from "../kube/objects";
 import type { EtcdMember, KubeNode } from "../kube/objects";
 import type { ObservedMember } from "./members";
 
 /** The keys are host names of VMs: their names in Kubernetes and etcd. */
-export interface Observed {
+export interface K0sState {
   nodes: ReadonlyMap<string, KubeNode>;
   etcd: ReadonlyMap<string, EtcdMember>;
   /** Controllers whose API answers. */
@@ -28,15 +28,15 @@ export const DRAINED = "pulumi-microvm/drained";
  * Annotation that these members also have until all pods on their hypervisor are evicted. Its value
  * is the id of the drain. If the drain was killed, it stays.
  */
-export const DRAINING = "pulumi-microvm/draining";
+export const DRAINING_KEY = "pulumi-microvm/draining";
 
 /** The present name of a member's hypervisor, if an operator has drained it. */
-export function drainedHost(
+export function drainedHypervisor(
   config: Pick<ClusterConfig, "members">,
   { name, annotations }: Pick<KubeNode | EtcdMember, "name" | "annotations">,
 ): string | undefined {
   const marked = annotations[DRAINED];
-  return marked && (config.members[memberNames(config)(name)]?.host ?? marked);
+  return marked && (config.members[vmNameLookup(config)(name)]?.host ?? marked);
 }
 
 /** The label that k0s sets on the node of a controller. */
@@ -47,15 +47,15 @@ const CONTROL_PLANE = "node-role.kubernetes.io/control-plane";
  * show what they run, or whether they have lost their data. `closed`: why a hypervisor must not be
  * contacted.
  */
-export function membersOf(
+export function listedMembers(
   config: Pick<ClusterConfig, "members">,
-  observed: Observed,
-  closed: (host: string) => Closed | undefined = () => undefined,
+  observed: K0sState,
+  closed: (host: string) => ClosedHostReason | undefined = () => undefined,
 ): ObservedMember[] {
   const { members: configured } = config;
-  const nameOf = memberNames(config);
+  const nameOf = vmNameLookup(config);
   const objects = [...observed.nodes.values(), ...observed.etcd.values()];
-  const drained = new Set(objects.map((object) => drainedHost(config, object)));
+  const drained = new Set(objects.map((object) => drainedHypervisor(config, object)));
   const joined = [...observed.etcd].filter(([, { isJoined }]) => isJoined);
   const hostNames = new Set([...joined.map(([one]) => one), ...observed.nodes.keys()]);
   return [...hostNames].map((hostName): ObservedMember => {
@@ -72,7 +72,7 @@ export function membersOf(
       ...ofNode(observed.nodes.get(hostName)),
       // Nobody will repair a member that has left the site.
       ...(configured[name] === undefined && { missingDuties: undefined }),
-      isHealthy: isHealthy(hostName, role, observed),
+      isHealthy: isMemberHealthy(hostName, role, observed),
       ...(drained.has(host) && { drainedHost: host }),
       ...(closed(host) === "in maintenance" && { isInMaintenance: true }),
       hasLostData: false,
@@ -88,7 +88,7 @@ function ofNode(
   "kubelet" | "isCordoned" | "barriers" | "missingDuties" | "hasDiskPressure"
 > {
   if (node === undefined) return {};
-  const barriers = barriersOf(node);
+  const barriers = blockingTaints(node);
   return {
     kubelet: node.version,
     ...(node.isUnschedulable && { isCordoned: true }),
@@ -102,7 +102,7 @@ function ofNode(
  * A controller is healthy if its API answers, and a worker if its node is Ready. A
  * controller+worker requires both.
  */
-export function isHealthy(hostName: string, role: K0sRole, observed: Observed): boolean {
+export function isMemberHealthy(hostName: string, role: K0sRole, observed: K0sState): boolean {
   const { nodes, etcd, answering } = observed;
   const controls = etcd.get(hostName)?.isJoined === true && answering.has(hostName);
   const works = nodes.get(hostName)?.isReady === true;
@@ -110,13 +110,13 @@ export function isHealthy(hostName: string, role: K0sRole, observed: Observed): 
 }
 
 /** Whether the cluster lists the whole membership: a controller in etcd, a worker as a node. */
-export function isListed(hostName: string, role: K0sRole, { nodes, etcd }: Observed): boolean {
+export function isK0sMember(hostName: string, role: K0sRole, { nodes, etcd }: K0sState): boolean {
   const controls = etcd.get(hostName)?.isJoined === true;
   return (!isController(role) || controls) && (!isWorker(role) || nodes.has(hostName));
 }
 
 /** The host name of the member with this address. Undefined if the cluster lists none. */
-export function hostNameAt(address: string, { etcd, nodes }: Observed): string | undefined {
+export function hostNameByAddress(address: string, { etcd, nodes }: K0sState): string | undefined {
   const members = [...etcd.values()].filter((one) => one.isJoined && one.peerAddress === address);
   const found = [
     ...members,
@@ -129,7 +129,7 @@ export function hostNameAt(address: string, { etcd, nodes }: Observed): string |
  * The present role of a member. It can differ from the role in the site: the node of a controller
  * may not exist yet, and a controller that came back as a worker may still have a vote.
  */
-function roleOf(hostName: string, { nodes, etcd }: Observed, wanted?: K0sRole): K0sRole {
+function roleOf(hostName: string, { nodes, etcd }: K0sState, wanted?: K0sRole): K0sRole {
   const node = nodes.get(hostName);
   if (etcd.get(hostName)?.isJoined === true) {
     return node === undefined || wanted === "controller" ? "controller" : "controller+worker";

@@ -1,7 +1,7 @@
 /** The taints and labels with which a kubelet registers its node. */
 
 /** Each list is separated by commas, as in the flags of k0s. */
-export interface Registration {
+export interface KubeletRegistration {
   taints: string;
   labels: string;
 }
@@ -13,13 +13,13 @@ export interface Registration {
 const TOPOLOGY = /^topology\.(kubernetes\.io\/(zone|region)$|rook\.io\/)/;
 
 /** Selects all taints and the topology labels of a node, for the flags of its kubelet. */
-export function registrationOf({
+export function kubeletRegistration({
   taints = [],
   labels = {},
 }: {
   taints?: readonly string[] | undefined;
   labels?: Readonly<Record<string, string>>;
-}): Registration {
+}): KubeletRegistration {
   const topology = Object.entries(labels).filter(([key]) => TOPOLOGY.test(key));
   const pairs = topology.map(([key, value]) => `${key}=${value}`);
   return { taints: taints.join(","), labels: pairs.sort().join(",") };

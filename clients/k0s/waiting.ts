@@ -1,10 +1,10 @@
 /** Waits until the cluster reaches a state. */
-import { ProviderError, hasReason, isLinkLost, isSilence } from "../../base/errors";
+import { ProviderError, hasReason, isConnectionLost, isUnanswered } from "../../base/errors";
 import type { Call } from "../host/operation";
-import { NotYet, Wait, poll } from "../../base/wait";
-import type { ClusterAccess } from "./access";
-import type { Observed } from "./observed";
-import type { Attempt } from "../../base/wait";
+import { PollAgain, Wait, poll } from "../../base/wait";
+import type { ClusterClient } from "./access";
+import type { K0sState } from "./observed";
+import type { RetryAttempt } from "../../base/wait";
 
 /** Most changes take seconds, and some take minutes. */
 const MIN_POLL_MS = 250;
@@ -17,19 +17,19 @@ const MAX_POLL_MS = 2_000;
 const AFTER_SLEEP_MS = 60_000;
 
 /** The pauses become longer with the duration of the wait. */
-export const growingPause = ({ waitedMs }: Attempt): number =>
+export const growingPollPause = ({ waitedMs }: RetryAttempt): number =>
   Math.min(MAX_POLL_MS, Math.max(MIN_POLL_MS, waitedMs() / 20));
 
-export interface ClusterWait {
+export interface ClusterWaitOptions {
   /** For the error: `kc2: waiting until ...`. */
   name: string;
   what: string;
   seconds: number;
-  until: (observed: Observed) => boolean;
+  until: (observed: K0sState) => boolean;
   /** Called each time that `until` returns false. */
-  act?: (observed: Observed) => Promise<void>;
+  act?: (observed: K0sState) => Promise<void>;
   /** The reason for the wait, for the status line and the error. */
-  why?: (observed: Observed) => string;
+  why?: (observed: K0sState) => string;
   remedy?: string;
   pollMs?: number;
 }
@@ -38,16 +38,16 @@ export interface ClusterWait {
  * Waits until `until` returns true. An API that does not answer for a while is not an error,
  * because controllers may be restarting.
  */
-export async function awaitCluster(
+export async function awaitClusterState(
   call: Call,
-  cluster: Pick<ClusterAccess, "observeAgain">,
-  { name, what, seconds, until, act, why, remedy, pollMs }: ClusterWait,
-): Promise<Observed> {
+  cluster: Pick<ClusterClient, "observeAgain">,
+  { name, what, seconds, until, act, why, remedy, pollMs }: ClusterWaitOptions,
+): Promise<K0sState> {
   const pace = {
     name,
     signal: call.signal,
     deadline: Math.min(call.deadline, Date.now() + seconds * 1000),
-    pauseMs: pollMs ?? growingPause,
+    pauseMs: pollMs ?? growingPollPause,
   };
   let hasSlept = false;
   let last = "";
@@ -60,8 +60,8 @@ export async function awaitCluster(
     } catch (error) {
       if (call.signal.aborted) throw error;
       const isOver = hasReason(error, "deadline");
-      if (!isOver && !isLinkLost(error)) throw error;
-      if (isLinkLost(error)) last = error.what;
+      if (!isOver && !isConnectionLost(error)) throw error;
+      if (isConnectionLost(error)) last = error.what;
     }
     if (!hasSlept && Date.now() - pace.deadline > AFTER_SLEEP_MS) {
       hasSlept = true;
@@ -70,7 +70,7 @@ export async function awaitCluster(
     const suffix = last === "" ? "" : `: ${last}`;
     const took = Math.round(waitedMs() / 1000);
     const text = `${name}: timed out after ${took} s waiting until ${what}${suffix}`;
-    return new NotYet(
+    return new PollAgain(
       () => new ProviderError("deadline", text, remedy),
       () => call.status(`waiting until ${what}, ${took} s${suffix}`),
     );
@@ -83,7 +83,7 @@ const RETRY_MS = 2_000;
  * Repeats the work until its target answers. The work may have a shorter deadline than the call.
  * `doing`: a status text such as `waiting for the API`.
  */
-export async function untilReachable<T>(
+export async function retryUntilReachable<T>(
   call: Call,
   { name, doing }: { name: string; doing: string },
   work: () => Promise<T>,
@@ -91,11 +91,11 @@ export async function untilReachable<T>(
   const wait = new Wait(name, call);
   return poll({ signal: wait.signal, pauseMs: RETRY_MS, endsInPause: true }, () =>
     work().catch((error: unknown) => {
-      if (!isSilence(error)) throw error;
+      if (!isUnanswered(error)) throw error;
       wait.failed(doing, error);
       wait.remedy = error.remedy;
       call.status(doing);
-      return new NotYet(() => wait.over());
+      return new PollAgain(() => wait.over());
     }),
   );
 }

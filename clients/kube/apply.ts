@@ -1,14 +1,14 @@
 /** Server-side apply of objects, at the paths that the API lists. */
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import type { ApiRequest } from "./connection";
-import { ApiFailure, ifNotFound, isNotFound, isUnprocessable } from "./failure";
-import type { KubeRequests } from "./objectClient";
+import type { KubeApiRequest } from "./connection";
+import { ApiFailure, ifNotFound, isNotFound, isHttpUnprocessable } from "./failure";
+import type { KubeRequestSender } from "./objectClient";
 import { ProviderError } from "../../base/errors";
-import { NotYet, cancelled, poll } from "../../base/wait";
+import { PollAgain, cancelledError, poll } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 
-export const kubeObject = z.looseObject({
+export const applyObjectSchema = z.looseObject({
   apiVersion: z.string().min(1),
   kind: z.string().min(1),
   metadata: z.looseObject({
@@ -17,14 +17,14 @@ export const kubeObject = z.looseObject({
     labels: z.record(z.string(), z.string()).optional(),
   }),
 });
-export type Applied = z.infer<typeof kubeObject>;
+export type ObjectToApply = z.infer<typeof applyObjectSchema>;
 
 const resourceList = z.looseObject({
   resources: z.array(
     z.looseObject({ name: z.string(), kind: z.string(), namespaced: z.boolean() }),
   ),
 });
-export type Kinds = z.infer<typeof resourceList>["resources"];
+export type ApiResourceList = z.infer<typeof resourceList>["resources"];
 
 /**
  * The path of the first manager. Managers that apply come first in managedFields, the oldest at the
@@ -36,17 +36,17 @@ const ATTEMPTS = 30;
 const POLL_MS = 500;
 
 export class Applier {
-  private readonly known = new Map<string, Kinds>();
+  private readonly known = new Map<string, ApiResourceList>();
   private hasNewKinds = false;
 
   constructor(
-    private readonly api: KubeRequests,
+    private readonly api: KubeRequestSender,
     private readonly call: Limits,
     /** The name of this manager in the objects' managedFields. */
     private readonly manager: string,
   ) {}
 
-  async apply(object: Applied): Promise<void> {
+  async apply(object: ObjectToApply): Promise<void> {
     const path = await this.pathOf(object);
     if (path === undefined) {
       const { kind, apiVersion } = object;
@@ -57,7 +57,7 @@ export class Applier {
   }
 
   /** Whether `apply` would change `found`, the object in the cluster. Changes nothing. */
-  async differs(object: Applied, path: string, found: unknown): Promise<boolean> {
+  async differs(object: ObjectToApply, path: string, found: unknown): Promise<boolean> {
     const { body } = await this.api.request(
       this.call,
       this.requestFor(object, path, "&dryRun=All"),
@@ -66,7 +66,7 @@ export class Applier {
   }
 
   /** Why the API would reject `apply`. Changes nothing. */
-  async refusalOf(object: Applied, path: string): Promise<ApiFailure | undefined> {
+  async refusalOf(object: ObjectToApply, path: string): Promise<ApiFailure | undefined> {
     try {
       await this.api.request(this.call, this.requestFor(object, path, "&dryRun=All"));
       return undefined;
@@ -76,7 +76,7 @@ export class Applier {
     }
   }
 
-  private requestFor(object: Applied, path: string, query = ""): ApiRequest {
+  private requestFor(object: ObjectToApply, path: string, query = ""): KubeApiRequest {
     return {
       method: "PATCH",
       path: `${path}?fieldManager=${this.manager}&force=true${query}`,
@@ -90,7 +90,7 @@ export class Applier {
    * Transfers the fields that `from` has applied to this manager. The object itself does not
    * change.
    */
-  async takeOver(object: Applied, from: string): Promise<void> {
+  async takeOver(object: ObjectToApply, from: string): Promise<void> {
     const path = await this.pathOf(object);
     if (path === undefined) return;
     const patch = [
@@ -101,52 +101,52 @@ export class Applier {
     const request = { method: "PATCH", path, headers, body: JSON.stringify(patch) };
     await this.api.request(this.call, request).catch((error: unknown) => {
       // There is no such object, or `from` has not applied it.
-      if (!isNotFound(error) && !isUnprocessable(error)) throw error;
+      if (!isNotFound(error) && !isHttpUnprocessable(error)) throw error;
     });
   }
 
   /** The API path of an object. Undefined if the cluster does not have its kind. */
-  async pathOf({ apiVersion, kind, metadata }: Applied): Promise<string | undefined> {
+  async pathOf({ apiVersion, kind, metadata }: ObjectToApply): Promise<string | undefined> {
     const found = await this.find(apiVersion, kind);
-    return found && objectPath(apiVersion, found, metadata);
+    return found && objectApiPath(apiVersion, found, metadata);
   }
 
   /** Waits for a new kind, because the API serves it a moment after its definition. */
-  private async find(group: string, kind: string): Promise<Kinds[number] | undefined> {
+  private async find(group: string, kind: string): Promise<ApiResourceList[number] | undefined> {
     return poll({ signal: this.call.signal, pauseMs: POLL_MS }, async ({ count }) => {
-      const kinds = this.known.get(group) ?? (await servedKinds(this.api, this.call, group));
+      const kinds = this.known.get(group) ?? (await listServedKinds(this.api, this.call, group));
       const found = kinds.find((one) => one.kind === kind);
       if (found !== undefined) this.known.set(group, kinds);
       if (found !== undefined || !this.hasNewKinds || count === ATTEMPTS) return found;
       this.known.delete(group);
-      return new NotYet(cancelled(kind));
+      return new PollAgain(cancelledError(kind));
     });
   }
 }
 
 /** The path of an object in the API. A kind without namespaces ignores `namespace`. */
-export function objectPath(
+export function objectApiPath(
   apiVersion: string,
-  kind: Kinds[number],
+  kind: ApiResourceList[number],
   { name, namespace = "default" }: { name: string; namespace?: string | undefined },
 ): string {
   const where = kind.namespaced ? `/namespaces/${segment(namespace)}` : "";
-  return `${groupPath(apiVersion)}${where}/${kind.name}/${segment(name)}`;
+  return `${apiGroupPath(apiVersion)}${where}/${kind.name}/${segment(name)}`;
 }
 
 /** A name may be invalid. Those of roles have colons. */
 const segment = (name: string): string => encodeURIComponent(name).replaceAll("%3A", ":");
 
-export const groupPath = (apiVersion: string): string =>
+export const apiGroupPath = (apiVersion: string): string =>
   apiVersion.includes("/") ? `/apis/${apiVersion}` : `/api/${apiVersion}`;
 
 /** The kinds of an API version, without subresources. Empty if the cluster does not serve it. */
-export async function servedKinds(
-  api: KubeRequests,
+export async function listServedKinds(
+  api: KubeRequestSender,
   call: Limits,
   apiVersion: string,
-): Promise<Kinds> {
-  const request = { method: "GET", path: groupPath(apiVersion), headers: {} };
+): Promise<ApiResourceList> {
+  const request = { method: "GET", path: apiGroupPath(apiVersion), headers: {} };
   const answer = await api.request(call, request).catch(ifNotFound(undefined));
   if (answer === undefined) return [];
   const { resources } = resourceList.parse(JSON.parse(answer.body));
@@ -160,7 +160,7 @@ const content = z.looseObject({ metadata: z.object({ labels: texts, annotations:
 const contentOf = (object: unknown): object => ({ ...content.parse(object), status: undefined });
 
 /** Sorts objects so that others can depend on them: namespaces first, then definitions of kinds. */
-export function inOrder<T extends { kind: string }>(objects: readonly T[]): T[] {
+export function sortForApply<T extends { kind: string }>(objects: readonly T[]): T[] {
   const rank = ({ kind }: T): number => {
     const index = ["Namespace", "CustomResourceDefinition"].indexOf(kind);
     return index < 0 ? 2 : index;

@@ -1,19 +1,19 @@
 /** The API calls that change a cluster, and those of a drain. */
 import { z } from "zod";
 import type { Limits } from "../../base/wait";
-import type { Controllers } from "./controllers";
+import type { KubeApiFailover } from "./controllers";
 import { workingDuties } from "./duties";
-import type { Duty } from "./duties";
+import type { NodeDuty } from "./duties";
 import { ifNotFound, isConflict, isNamespaceEnding } from "./failure";
-import { ETCD_MEMBERS, PAGE, listNodes } from "./lists";
+import { ETCD_MEMBER_API, PAGE_SIZE, listNodes } from "./lists";
 import { resetNetworkProbe } from "./networkProbe";
-import { ObjectClient } from "./objectClient";
-import type { KubeObject, Query } from "./objectClient";
-import { budgetOf, nodeOf, podOf } from "./objects";
-import type { Budget, KubeNode, Pod, Taint } from "./objects";
+import { KubeRestClient } from "./objectClient";
+import type { KubeObject, ListQuery } from "./objectClient";
+import { parseDisruptionBudget, parseKubeNode, parsePod } from "./objects";
+import type { DisruptionBudget, KubeNode, Pod, NodeTaint } from "./objects";
 import { excludesStoppingNodes } from "./servicePools";
-import { listBalancedServices } from "./services";
-import type { BalancedService } from "./services";
+import { listLoadBalancers } from "./services";
+import type { LoadBalancerService } from "./services";
 import { patchObject } from "./volumes";
 
 const lease = z.object({ renewTime: z.string().optional() });
@@ -25,15 +25,15 @@ const NODES = "/api/v1/nodes";
 const CONTROL_NODES = "/apis/autopilot.k0sproject.io/v1beta2/controlnodes";
 
 /** Null removes a key. */
-export type Annotations = Readonly<Record<string, string | null>>;
+export type AnnotationPatch = Readonly<Record<string, string | null>>;
 
 /** Null removes a key. */
 export interface NodePatch {
   /** The patch fails with a conflict if the node has changed since. */
   resourceVersion?: string;
   labels?: Readonly<Record<string, string | null>>;
-  annotations?: Annotations;
-  taints?: readonly Taint[];
+  annotations?: AnnotationPatch;
+  taints?: readonly NodeTaint[];
   unschedulable?: boolean;
 }
 
@@ -44,16 +44,16 @@ export interface KubeApi {
   /** Does nothing if the node does not exist. The other deletions work in the same way. */
   deleteNode(name: string): Promise<void>;
   setLeave(member: string, leave: boolean): Promise<void>;
-  annotateEtcdMember(name: string, annotations: Annotations): Promise<void>;
+  annotateEtcdMember(name: string, annotations: AnnotationPatch): Promise<void>;
   deleteEtcdMember(name: string): Promise<void>;
   deleteControlNode(name: string): Promise<void>;
   /** When the kubelet of a node last renewed its lease. Changes about every 10 s while it runs. */
   kubeletRenewal(node: string): Promise<string | undefined>;
-  workingDuties(node: KubeNode): Promise<Duty[]>;
+  workingDuties(node: KubeNode): Promise<NodeDuty[]>;
   resetNetworkProbe(node: string, anew: boolean): Promise<void>;
   listPods(node: string): Promise<Pod[]>;
-  listBudgets(): Promise<Budget[]>;
-  listBalancedServices(): Promise<BalancedService[]>;
+  listBudgets(): Promise<DisruptionBudget[]>;
+  listBalancedServices(): Promise<LoadBalancerService[]>;
   excludesStoppingNodes(): Promise<boolean>;
   /**
    * Does nothing if the pod is gone, if its namespace is being deleted, or if another pod has its
@@ -68,7 +68,7 @@ export class KubeClient implements KubeApi {
    * deletion, also after a failed one, which may have had its effect.
    */
   constructor(
-    private readonly controllers: Controllers,
+    private readonly controllers: KubeApiFailover,
     private readonly limits: Limits,
     private readonly onChange: () => void = () => undefined,
   ) {}
@@ -83,7 +83,7 @@ export class KubeClient implements KubeApi {
       metadata: { resourceVersion, labels, annotations },
       spec: { taints, unschedulable },
     };
-    return nodeOf(await this.patch(`${NODES}/${name}`, body));
+    return parseKubeNode(await this.patch(`${NODES}/${name}`, body));
   }
 
   deleteNode(name: string): Promise<void> {
@@ -91,16 +91,16 @@ export class KubeClient implements KubeApi {
   }
 
   async setLeave(name: string, leave: boolean): Promise<void> {
-    await this.patch(`${ETCD_MEMBERS}/${name}`, { spec: { leave } });
+    await this.patch(`${ETCD_MEMBER_API}/${name}`, { spec: { leave } });
   }
 
   /** k0s keeps annotations, also when the controller restarts. */
-  async annotateEtcdMember(name: string, annotations: Annotations): Promise<void> {
-    await this.patch(`${ETCD_MEMBERS}/${name}`, { metadata: { annotations } });
+  async annotateEtcdMember(name: string, annotations: AnnotationPatch): Promise<void> {
+    await this.patch(`${ETCD_MEMBER_API}/${name}`, { metadata: { annotations } });
   }
 
   deleteEtcdMember(name: string): Promise<void> {
-    return this.delete(`${ETCD_MEMBERS}/${name}`);
+    return this.delete(`${ETCD_MEMBER_API}/${name}`);
   }
 
   deleteControlNode(name: string): Promise<void> {
@@ -109,12 +109,12 @@ export class KubeClient implements KubeApi {
 
   async kubeletRenewal(name: string): Promise<string | undefined> {
     const path = `/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/${name}`;
-    const found = await new ObjectClient(this.controllers, this.limits).get(path);
+    const found = await new KubeRestClient(this.controllers, this.limits).get(path);
     return lease.safeParse(found?.spec).data?.renewTime;
   }
 
-  workingDuties(node: KubeNode): Promise<Duty[]> {
-    return workingDuties(new ObjectClient(this.controllers, this.limits), node);
+  workingDuties(node: KubeNode): Promise<NodeDuty[]> {
+    return workingDuties(new KubeRestClient(this.controllers, this.limits), node);
   }
 
   resetNetworkProbe(node: string, anew: boolean): Promise<void> {
@@ -123,20 +123,20 @@ export class KubeClient implements KubeApi {
 
   async listPods(node: string): Promise<Pod[]> {
     const pods = await this.list("/api/v1/pods", { fieldSelector: `spec.nodeName=${node}` });
-    return pods.map(podOf);
+    return pods.map(parsePod);
   }
 
-  async listBudgets(): Promise<Budget[]> {
+  async listBudgets(): Promise<DisruptionBudget[]> {
     const budgets = await this.list("/apis/policy/v1/poddisruptionbudgets");
-    return budgets.map(budgetOf);
+    return budgets.map(parseDisruptionBudget);
   }
 
-  listBalancedServices(): Promise<BalancedService[]> {
-    return listBalancedServices(new ObjectClient(this.controllers, this.limits));
+  listBalancedServices(): Promise<LoadBalancerService[]> {
+    return listLoadBalancers(new KubeRestClient(this.controllers, this.limits));
   }
 
   excludesStoppingNodes(): Promise<boolean> {
-    return excludesStoppingNodes(new ObjectClient(this.controllers, this.limits));
+    return excludesStoppingNodes(new KubeRestClient(this.controllers, this.limits));
   }
 
   /**
@@ -163,7 +163,7 @@ export class KubeClient implements KubeApi {
   }
 
   private patch(path: string, body: object): Promise<KubeObject> {
-    const objects = new ObjectClient(this.controllers, this.limits);
+    const objects = new KubeRestClient(this.controllers, this.limits);
     return patchObject(objects, path, body).finally(this.onChange);
   }
 
@@ -175,8 +175,8 @@ export class KubeClient implements KubeApi {
       .finally(this.onChange);
   }
 
-  private list(path: string, query?: Query): Promise<KubeObject[]> {
-    const objects = new ObjectClient(this.controllers, this.limits);
-    return objects.listRequired(path, { limit: String(PAGE), ...query });
+  private list(path: string, query?: ListQuery): Promise<KubeObject[]> {
+    const objects = new KubeRestClient(this.controllers, this.limits);
+    return objects.listRequired(path, { limit: String(PAGE_SIZE), ...query });
   }
 }

@@ -12,19 +12,19 @@ import { asError } from "../../base/errors";
 import { Wait, within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { API_PORT } from "../../base/clusterConfig";
-import { codeOf } from "../../contract/errors";
+import { nodeErrorCode } from "../../contract/errors";
 
 /**
  * The time limit for one controller. A controller that is down drops packets, and must leave time
  * for the others.
  */
-export const CONNECT_SECONDS = 15;
+export const API_CONNECT_SECONDS = 15;
 /** Longer than the minute after which the API server itself ends a request. */
 const REQUEST_SECONDS = 75;
 /** Requests for many nodes share these connections. */
 const SOCKETS = 8;
 
-export interface ApiRequest {
+export interface KubeApiRequest {
   method: string;
   /** With the query. */
   path: string;
@@ -32,13 +32,13 @@ export interface ApiRequest {
   body?: string | undefined;
 }
 
-export interface ApiAnswer {
+export interface HttpAnswer {
   status: number;
   body: string;
 }
 
 /** A client certificate with all rights, in PEM. Secret: it is kept only in memory. */
-export interface Identity {
+export interface KubeCert {
   ca: string;
   cert: string;
   key: string;
@@ -47,7 +47,7 @@ export interface Identity {
 }
 
 /** A controller, and how to reach its API. */
-export interface Endpoint {
+export interface KubeApiEndpoint {
   name: string;
   address: string;
   /** Opens a TCP stream to the address. */
@@ -65,19 +65,19 @@ export class ApiConnection {
   successes = 0;
 
   constructor(
-    readonly endpoint: Endpoint,
-    identity: Pick<Identity, "ca" | "cert" | "key">,
-    private readonly connectSeconds = CONNECT_SECONDS,
+    readonly endpoint: KubeApiEndpoint,
+    identity: Pick<KubeCert, "ca" | "cert" | "key">,
+    private readonly connectSeconds = API_CONNECT_SECONDS,
   ) {
     this.agent = new Agent({ keepAlive: true, maxSockets: SOCKETS });
-    connectWith(this.agent, () => this.secure(identity));
+    setAgentConnector(this.agent, () => this.secure(identity));
   }
 
   /**
    * Sends a request over an open connection, or over a new one. If the connection breaks, it sends
    * the request once more, because all requests can be repeated.
    */
-  async request(limits: Limits, request: ApiRequest): Promise<ApiAnswer> {
+  async request(limits: Limits, request: KubeApiRequest): Promise<HttpAnswer> {
     try {
       return await this.send(limits, request);
     } catch (error) {
@@ -88,8 +88,8 @@ export class ApiConnection {
 
   private async send(
     limits: Limits,
-    { method, path, headers, body }: ApiRequest,
-  ): Promise<ApiAnswer> {
+    { method, path, headers, body }: KubeApiRequest,
+  ): Promise<HttpAnswer> {
     const { name, address: host } = this.endpoint;
     const deadline = Math.min(limits.deadline, Date.now() + REQUEST_SECONDS * 1000);
     const wait = new Wait(name, { deadline, signal: limits.signal });
@@ -97,7 +97,7 @@ export class ApiConnection {
     const { agent } = this;
     const { signal } = wait;
     const options = { agent, host, port: API_PORT, method, path, headers, signal };
-    const answer = await wait.until(sendRequest((done) => httpsRequest(options, done), body));
+    const answer = await wait.until(sendHttpRequest((done) => httpsRequest(options, done), body));
     if (answer.status < 500) this.successes += 1;
     return answer;
   }
@@ -109,7 +109,7 @@ export class ApiConnection {
   /**
    * Opens a TLS connection. It has its own time limit, because several requests may wait for it.
    */
-  private async secure(identity: Pick<Identity, "ca" | "cert" | "key">): Promise<TLSSocket> {
+  private async secure(identity: Pick<KubeCert, "ca" | "cert" | "key">): Promise<TLSSocket> {
     const { name, address, open } = this.endpoint;
     const never = { deadline: 0, signal: new AbortController().signal };
     const limits = within(never, this.connectSeconds);
@@ -138,12 +138,12 @@ export class ApiConnection {
 
 /** Whether the connection was closed by the other end, or on the way. */
 function isBroken(error: unknown): boolean {
-  const code = codeOf(error);
+  const code = nodeErrorCode(error);
   return code === "ECONNRESET" || code === "EPIPE";
 }
 
 /** Makes the agent open its connections with `open`. */
-export function connectWith(agent: HttpAgent, open: () => Promise<Duplex>): void {
+export function setAgentConnector(agent: HttpAgent, open: () => Promise<Duplex>): void {
   agent.createConnection = (_options, done) => {
     open().then(
       (stream) => done?.(null, stream),
@@ -155,20 +155,20 @@ export function connectWith(agent: HttpAgent, open: () => Promise<Duplex>): void
 }
 
 /** Sends the request that `create` returns, and reads the whole answer. */
-export function sendRequest(
+export function sendHttpRequest(
   create: (onResponse: (response: IncomingMessage) => void) => ClientRequest,
   body?: string,
-): Promise<ApiAnswer> {
+): Promise<HttpAnswer> {
   return new Promise((resolve, reject) => {
     const request = create((response) => {
-      readAll(response).then(resolve, reject);
+      readHttpAnswer(response).then(resolve, reject);
     });
     request.on("error", reject);
     request.end(body);
   });
 }
 
-export async function readAll(response: IncomingMessage): Promise<ApiAnswer> {
+export async function readHttpAnswer(response: IncomingMessage): Promise<HttpAnswer> {
   let body = "";
   response.setEncoding("utf8");
   for await (const chunk of response) body += String(chunk);

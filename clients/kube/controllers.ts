@@ -1,18 +1,18 @@
 /** Sends requests to any controller whose API answers. */
 import { setMaxListeners } from "node:events";
 import type { Duplex } from "node:stream";
-import { NotYet, poll, within } from "../../base/wait";
+import { PollAgain, poll, within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { printable } from "../../base/printable";
-import { SLOW_MS, Silences } from "../../base/silences";
-import { CONNECT_SECONDS } from "./connection";
-import type { ApiAnswer, ApiConnection, ApiRequest } from "./connection";
+import { SLOW_ANSWER_MS, NoAnswerCache } from "../../base/silences";
+import { API_CONNECT_SECONDS } from "./connection";
+import type { HttpAnswer, ApiConnection, KubeApiRequest } from "./connection";
 import { API_PORT } from "../../base/clusterConfig";
-import { failureOf, noAnswer, tellsFailure } from "./failure";
-import { causeText } from "./noAnswer";
-import { forwardedStream } from "./portForward";
+import { parseKubeApiError, noControllerError, isFailureStatus } from "./failure";
+import { errorWithoutRemedy } from "./noAnswer";
+import { openPortForward } from "./portForward";
 import type { PodPort } from "./portForward";
-import { untilBroken } from "./readyz";
+import { watchApiUntilBroken } from "./readyz";
 
 /** client-go uses the same number. */
 const BUSY_ATTEMPTS = 10;
@@ -20,7 +20,7 @@ const BUSY_MS = 1_000;
 /** While a run changes controllers, etcd can pause for some seconds. */
 const PAUSE_OF_ETCD_MS = 30_000;
 
-export class Controllers {
+export class KubeApiFailover {
   /** The controller that answered last comes first. */
   private order: ApiConnection[];
 
@@ -28,7 +28,7 @@ export class Controllers {
     /** The name of the cluster, for messages. */
     private readonly cluster: string,
     connections: readonly ApiConnection[],
-    private readonly silences = new Silences(),
+    private readonly silences = new NoAnswerCache(),
   ) {
     this.order = [...connections];
   }
@@ -37,7 +37,7 @@ export class Controllers {
    * Sends the request to another controller if one is unreachable or has no etcd. All requests of
    * the provider can be repeated: reads, merge patches, deletions and evictions.
    */
-  async request(limits: Limits, request: ApiRequest): Promise<ApiAnswer> {
+  async request(limits: Limits, request: KubeApiRequest): Promise<HttpAnswer> {
     if (request.method !== "GET") {
       return granted(await this.first(limits, (one) => this.attempt(limits, one, request)));
     }
@@ -45,14 +45,14 @@ export class Controllers {
   }
 
   /** While a read is slow, this checks all controllers at once, and skips the broken ones. */
-  private async read(limits: Limits, request: ApiRequest): Promise<ApiAnswer> {
+  private async read(limits: Limits, request: KubeApiRequest): Promise<HttpAnswer> {
     const ended = new AbortController();
     const own = { ...limits, signal: AbortSignal.any([limits.signal, ended.signal]) };
     setMaxListeners(0, own.signal, ended.signal);
-    const pauseMs = this.silences.onlyReads() ? SLOW_MS : PAUSE_OF_ETCD_MS;
+    const pauseMs = this.silences.onlyReads() ? SLOW_ANSWER_MS : PAUSE_OF_ETCD_MS;
     const watch = (one: ApiConnection): Promise<never> =>
       this.silences.run(`API ${one.endpoint.name}`, () =>
-        untilBroken(one, limits, pauseMs, ended.signal),
+        watchApiUntilBroken(one, limits, pauseMs, ended.signal),
       );
     const broken = new Map(this.order.map((one) => [one, [watch(one)]]));
     void Promise.allSettled([...broken.values()].flat());
@@ -68,17 +68,17 @@ export class Controllers {
   /** A stream to a port of a pod. */
   forward(limits: Limits, target: PodPort): Promise<Duplex> {
     // The API waits for a node that hangs.
-    const { deadline } = this.silences.onlyReads() ? within(limits, CONNECT_SECONDS) : limits;
+    const { deadline } = this.silences.onlyReads() ? within(limits, API_CONNECT_SECONDS) : limits;
     const own = { ...limits, deadline: Math.min(limits.deadline, deadline) };
     return this.silences.run(`pod ${JSON.stringify(target)}`, () =>
-      this.first(own, (one) => forwardedStream(own, one, target)),
+      this.first(own, (one) => openPortForward(own, one, target)),
     );
   }
 
   /** A TCP stream to the API. */
   open(limits: Limits): Promise<Duplex> {
     return this.first(limits, ({ endpoint }) =>
-      endpoint.open(within(limits, CONNECT_SECONDS), API_PORT),
+      endpoint.open(within(limits, API_CONNECT_SECONDS), API_PORT),
     );
   }
 
@@ -96,11 +96,11 @@ export class Controllers {
         return result;
       } catch (error) {
         if (limits.signal.aborted || Date.now() >= limits.deadline) throw error;
-        causes.push(`${connection.endpoint.name}: ${printable(causeText(error))}`);
+        causes.push(`${connection.endpoint.name}: ${printable(errorWithoutRemedy(error))}`);
         errors.push(error);
       }
     }
-    throw noAnswer(this.cluster, causes, errors);
+    throw noControllerError(this.cluster, causes, errors);
   }
 
   close(): void {
@@ -110,12 +110,12 @@ export class Controllers {
   private async attempt(
     limits: Limits,
     connection: ApiConnection,
-    request: ApiRequest,
-  ): Promise<ApiAnswer> {
+    request: KubeApiRequest,
+  ): Promise<HttpAnswer> {
     return poll({ signal: limits.signal, pauseMs: BUSY_MS }, async ({ count }) => {
       const answer = await connection.request(limits, request);
-      const failure = (): Error => failureOf(answer.status, answer.body);
-      if (isBusy(answer, request) && count <= BUSY_ATTEMPTS) return new NotYet(failure);
+      const failure = (): Error => parseKubeApiError(answer.status, answer.body);
+      if (isBusy(answer, request) && count <= BUSY_ATTEMPTS) return new PollAgain(failure);
       if (isUnavailable(answer, request)) throw failure();
       return answer;
     });
@@ -129,7 +129,7 @@ export class Controllers {
 /**
  * The server is overloaded, or does not serve a new kind yet. For an eviction, 429 means a refusal.
  */
-function isBusy({ status }: ApiAnswer, { method }: ApiRequest): boolean {
+function isBusy({ status }: HttpAnswer, { method }: KubeApiRequest): boolean {
   return status === 429 && method === "GET";
 }
 
@@ -137,13 +137,13 @@ function isBusy({ status }: ApiAnswer, { method }: ApiRequest): boolean {
  * Without etcd, Kubernetes answers 500 to a read. It also answers 500 to a change that a webhook
  * prevents, so that code counts only for reads.
  */
-function isUnavailable({ status }: ApiAnswer, { method }: ApiRequest): boolean {
+function isUnavailable({ status }: HttpAnswer, { method }: KubeApiRequest): boolean {
   return status > 500 || (status === 500 && method === "GET");
 }
 
 /** Kubernetes can answer 201 to an eviction that it refuses. Only the body shows the refusal. */
-function granted(answer: ApiAnswer): ApiAnswer {
-  const isRefused = answer.status === 201 && tellsFailure(answer.body);
+function granted(answer: HttpAnswer): HttpAnswer {
+  const isRefused = answer.status === 201 && isFailureStatus(answer.body);
   if (answer.status >= 200 && answer.status < 300 && !isRefused) return answer;
-  throw failureOf(answer.status, answer.body);
+  throw parseKubeApiError(answer.status, answer.body);
 }

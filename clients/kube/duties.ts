@@ -3,9 +3,9 @@
  * after a reboot, because the CNI's file survives in /etc. Its duties work minutes later, or never.
  */
 import { z } from "zod";
-import { parseAs } from "../../contract/json";
-import { waitingProbe } from "./networkProbe";
-import { isTrue } from "./objectClient";
+import { fromJson } from "../../contract/json";
+import { pendingNetworkProbe } from "./networkProbe";
+import { isConditionTrue } from "./objectClient";
 import type { KubeObject, ObjectApi } from "./objectClient";
 import type { KubeNode } from "./objects";
 
@@ -13,7 +13,7 @@ import type { KubeNode } from "./objects";
  * Annotation with the duties that worked before a change. It stays until they work again, so a
  * later run also counts the node as unavailable.
  */
-export const DUTIES = "pulumi-microvm/duties";
+export const DUTIES_KEY = "pulumi-microvm/duties";
 
 const LABELS = ["k8s-app=cilium", "app=rook-ceph-osd", "app=rook-ceph-mon"];
 
@@ -26,12 +26,12 @@ const duty = z.object({
   bootId: z.string(),
   started: z.string(),
 });
-export type Duty = z.infer<typeof duty>;
+export type NodeDuty = z.infer<typeof duty>;
 
-export const nameOfDuty = ({ kind, namespace, name }: Duty): string =>
+export const dutyTitle = ({ kind, namespace, name }: NodeDuty): string =>
   `${kind} ${namespace}/${name}`;
 
-export const isPodNetwork = ({ kind }: Duty): boolean => kind === "DaemonSet";
+export const isPodNetwork = ({ kind }: NodeDuty): boolean => kind === "DaemonSet";
 
 export const lacksPodNetwork = ({ missingDuties = [] }: KubeNode): boolean =>
   missingDuties.some((name) => !name.startsWith("Deployment "));
@@ -52,16 +52,16 @@ const running = z.object({ running: z.object({ startedAt: z.string() }) });
  * Empty unless the pod is ready, and belongs to a DaemonSet or a Deployment. On a node that is
  * down, no pod is ready, so each one counts.
  */
-function dutyOf(object: KubeObject, node: KubeNode): Duty[] {
+function dutyOf(object: KubeObject, node: KubeNode): NodeDuty[] {
   const { bootId = "" } = node;
   const { metadata, status } = pod.parse(object);
-  const isReady = isTrue(object, "Ready");
+  const isReady = isConditionTrue(object, "Ready");
   if ((node.isReady && !isReady) || metadata.deletionTimestamp !== undefined) return [];
   const started = status.containerStatuses
     .map(({ state }) => running.safeParse(state).data?.running.startedAt)
     .join();
   const common = { namespace: metadata.namespace, bootId, started };
-  return metadata.ownerReferences.flatMap(({ kind, name }): Duty[] => {
+  return metadata.ownerReferences.flatMap(({ kind, name }): NodeDuty[] => {
     if (kind === "DaemonSet") return [{ kind, name, ...common }];
     const deployment = name.replace(/-[^-]+$/, "");
     return kind === "ReplicaSet" ? [{ kind: "Deployment", name: deployment, ...common }] : [];
@@ -73,7 +73,7 @@ const onNode = ({ name }: KubeNode): Record<string, string> => ({
 });
 
 /** Lists the ready pods of Cilium and Ceph on a node, as duties. Empty without those add-ons. */
-export async function workingDuties(objects: ObjectApi, node: KubeNode): Promise<Duty[]> {
+export async function workingDuties(objects: ObjectApi, node: KubeNode): Promise<NodeDuty[]> {
   const hasDuty = ({ metadata }: KubeObject): boolean =>
     Object.entries(metadata.labels).some((label) => LABELS.includes(label.join("=")));
   const pods = await objects.list("/api/v1/pods", onNode(node));
@@ -81,18 +81,18 @@ export async function workingDuties(objects: ObjectApi, node: KubeNode): Promise
 }
 
 /** Reads the duties from the node's annotation. A damaged one counts as removed. */
-export function recordedDuties({ annotations }: KubeNode): Duty[] {
-  return parseAs(z.array(duty), annotations[DUTIES]) ?? [];
+export function recordedNodeDuties({ annotations }: KubeNode): NodeDuty[] {
+  return fromJson(z.array(duty), annotations[DUTIES_KEY]) ?? [];
 }
 
 /** Adds the recorded duties that do not work. Without a record, this sends no request. */
 export async function withMissingDuties(objects: ObjectApi, node: KubeNode): Promise<KubeNode> {
-  const recorded = node.isReady ? recordedDuties(node) : [];
+  const recorded = node.isReady ? recordedNodeDuties(node) : [];
   const missing = await Promise.all(
-    recorded.map(async (one) => ((await isMissing(objects, node, one)) ? [nameOfDuty(one)] : [])),
+    recorded.map(async (one) => ((await isMissing(objects, node, one)) ? [dutyTitle(one)] : [])),
   );
   if (missing.flat().length === 0 && recorded.some(isPodNetwork)) {
-    missing.push(await waitingProbe(objects, node.name));
+    missing.push(await pendingNetworkProbe(objects, node.name));
   }
   return missing.flat().length === 0 ? node : { ...node, missingDuties: missing.flat() };
 }
@@ -102,7 +102,7 @@ const workload = z.object({
   selector: z.object({ matchLabels: z.record(z.string(), z.string()).default({}) }),
 });
 
-async function isMissing(objects: ObjectApi, node: KubeNode, before: Duty): Promise<boolean> {
+async function isMissing(objects: ObjectApi, node: KubeNode, before: NodeDuty): Promise<boolean> {
   const { kind, namespace, name } = before;
   const path = `/apis/apps/v1/namespaces/${namespace}/${kind.toLowerCase()}s/${name}`;
   const found = await objects.get(path);
@@ -117,7 +117,7 @@ async function isMissing(objects: ObjectApi, node: KubeNode, before: Duty): Prom
     ...(kind === "DaemonSet" && onNode(node)),
   });
   // After a reboot, a pod keeps its old status until the kubelet reports again.
-  const isCurrent = (now: Duty): boolean =>
+  const isCurrent = (now: NodeDuty): boolean =>
     now.bootId === before.bootId || now.started !== before.started;
   return !pods.flatMap((one) => dutyOf(one, node)).some(isCurrent);
 }

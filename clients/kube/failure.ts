@@ -1,8 +1,8 @@
 /** Errors of the Kubernetes API. */
 import { z } from "zod";
-import { withMachine } from "../../base/advice";
+import { fillSshMachineName } from "../../base/advice";
 import { ProviderError } from "../../base/errors";
-import { parseAs } from "../../contract/json";
+import { fromJson } from "../../contract/json";
 import { DOCS } from "../../contract/manual";
 import { connectionRemedy } from "./noAnswer";
 
@@ -19,7 +19,7 @@ const UNAUTHORIZED =
   "the controllers. Then run up, which renews an expired certificate.";
 
 /** The remedy if a namespace is Terminating. */
-export const NAMESPACE_ENDING =
+export const ENDING_NAMESPACE_REMEDY =
   "The namespace is being deleted. Run up when it is gone. If it stays, finalizers hold it: " +
   `${DOCS}/gitops.md#a-namespace-that-stays-terminating`;
 
@@ -41,15 +41,15 @@ export class ApiFailure extends Error {
 }
 
 /** Makes the error for a failed request. `body`: a Status object, or the text of a proxy. */
-export function failureOf(code: number, body: string): ApiFailure {
+export function parseKubeApiError(code: number, body: string): ApiFailure {
   const { message, reason, details } = parsed(body);
   const causes = (details?.causes ?? []).map((one) => one.reason);
   return new ApiFailure(code, reason, message === "" ? `HTTP status ${code}` : message, causes);
 }
 
 /** Whether the body is a Status object that reports a failure. Ignores the HTTP status code. */
-export function tellsFailure(body: string): boolean {
-  return parseAs(failedStatus, body) !== undefined;
+export function isFailureStatus(body: string): boolean {
+  return fromJson(failedStatus, body) !== undefined;
 }
 
 /**
@@ -73,11 +73,11 @@ export async function translating<T>(
 
 function remedyOf(error: ApiFailure): string | undefined {
   if (error.code === 401) return UNAUTHORIZED;
-  return isNamespaceEnding(error) ? NAMESPACE_ENDING : undefined;
+  return isNamespaceEnding(error) ? ENDING_NAMESPACE_REMEDY : undefined;
 }
 
 /** The error if no controller answers. Each cause begins with the name of its controller. */
-export function noAnswer(
+export function noControllerError(
   cluster: string,
   causes: readonly string[],
   errors: readonly unknown[] = [],
@@ -101,13 +101,13 @@ export function noAnswer(
   return new ProviderError(
     "unreachable",
     `${what}: ${causes.join("; ")}`,
-    controller === undefined ? remedy : withMachine(remedy, controller),
+    controller === undefined ? remedy : fillSshMachineName(remedy, controller),
     `cluster ${cluster}`,
   );
 }
 
 /** Removes the rejected values that Kubernetes quotes, because they may derive from secrets. */
-export function withoutValues(message: string): string {
+export function redactRejectedValues(message: string): string {
   return message
     .replace(/(for bound claims)\n[^]*/, "$1")
     .replace(
@@ -119,7 +119,7 @@ export function withoutValues(message: string): string {
 }
 
 function parsed(text: string): z.infer<typeof status> {
-  return parseAs(status, text) ?? { message: text.trim().slice(0, 200), reason: "" };
+  return fromJson(status, text) ?? { message: text.trim().slice(0, 200), reason: "" };
 }
 
 const hasCode =
@@ -138,14 +138,14 @@ export const ifNotFound =
 /** Somebody else has changed the object since it was read. */
 export const isConflict = hasCode(409);
 /** A test of a JSON patch has failed. */
-export const isUnprocessable = hasCode(422);
+export const isHttpUnprocessable = hasCode(422);
 /** The namespace is being deleted with all its pods. Nothing can be created or evicted there. */
 export const isNamespaceEnding = (error: unknown): boolean =>
   error instanceof ApiFailure && error.causes.includes("NamespaceTerminating");
 /** A PodDisruptionBudget does not allow the eviction now. */
 export const isTooManyRequests = hasCode(429);
 /** No verdict about the request: a webhook or an aggregated API is down, or the server is busy. */
-export const isOutage = (error: unknown): error is ApiFailure =>
+export const isApiOutage = (error: unknown): error is ApiFailure =>
   isTooManyRequests(error) ||
   // Server-side apply reports an unknown field as an internal error.
   (error instanceof ApiFailure && error.code >= 500 && !error.message.includes("typed patch"));
@@ -153,4 +153,4 @@ export const isOutage = (error: unknown): error is ApiFailure =>
  * The pod cannot be evicted: Kubernetes does not support several PodDisruptionBudgets for one pod.
  * See pkg/registry/core/pod/storage/eviction.go.
  */
-export const hasSeveralBudgets = hasCode(201);
+export const isMultiplePdbError = hasCode(201);

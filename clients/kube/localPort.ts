@@ -7,13 +7,13 @@ import { pipeline } from "node:stream";
 import type { Limits } from "../../base/wait";
 
 /** Opens TCP streams to what answers behind the port. */
-export interface Streams {
+export interface TcpStreamOpener {
   open(limits: Limits): Promise<Duplex>;
 }
 
 /** Runs the work with a local port that forwards to `streams`, and then closes all connections. */
 export async function withLocalPort<T>(
-  streams: Streams,
+  streams: TcpStreamOpener,
   limits: Limits,
   work: (port: number) => Promise<T>,
 ): Promise<T> {

@@ -7,11 +7,11 @@
  * `{ "f:data": { "f:second": {} } }`. With KEEPER as a second manager of that field, it stays.
  */
 import { z } from "zod";
-import { isMap, merged } from "../../contract/json";
+import { isJsonMap, helmMerge } from "../../contract/json";
 import type { Json, JsonMap } from "../../contract/json";
 
 /** Owns what people have added to our objects. */
-export const KEEPER = "pulumi-microvm-kept";
+export const KEPT_MANAGER = "pulumi-microvm-kept";
 
 /** The managers whose fields the plugin takes over. */
 const TAKEN_OVER = /^(kubectl|before-first-apply|pulumi-(resource-)?kubernetes)/;
@@ -24,7 +24,7 @@ const LAST_APPLIED = {
 const entry = z.object({
   manager: z.string().default(""),
   subresource: z.string().optional(),
-  fieldsV1: z.custom<JsonMap>(isMap).default({}),
+  fieldsV1: z.custom<JsonMap>(isJsonMap).default({}),
 });
 const managed = z.object({ metadata: z.object({ managedFields: z.array(entry).default([]) }) });
 
@@ -34,7 +34,7 @@ function fieldsOf(live: unknown, isSelected: (manager: string) => boolean): Json
     .parse(live)
     .metadata.managedFields.filter((one) => isSelected(one.manager) && !one.subresource)
     .map((one) => one.fieldsV1);
-  return sets.length === 0 ? undefined : sets.reduce((all, one) => merged(all, one));
+  return sets.length === 0 ? undefined : sets.reduce((all, one) => helmMerge(all, one));
 }
 
 /** The fields that none of the `stated` values has. */
@@ -42,10 +42,10 @@ function unstated(fields: JsonMap, stated: readonly (Json | undefined)[]): JsonM
   const rest: JsonMap = {};
   for (const [key, children] of Object.entries(fields)) {
     // The dot stands for the map itself, which is stated.
-    if (key === "." || !isMap(children)) continue;
+    if (key === "." || !isJsonMap(children)) continue;
     const name = key.replace(/^f:/, "");
     const values = stated.flatMap((one) =>
-      isMap(one) && Object.hasOwn(one, name) ? [one[name]] : [],
+      isJsonMap(one) && Object.hasOwn(one, name) ? [one[name]] : [],
     );
     const left = values.length === 0 ? children : unstated(children, values);
     if (values.length === 0 || Object.keys(left).length > 0) rest[key] = left;
@@ -58,12 +58,12 @@ function unstated(fields: JsonMap, stated: readonly (Json | undefined)[]): JsonM
  * touched the object.
  */
 export function manualFields(live: unknown, ours: readonly JsonMap[]): JsonMap | undefined {
-  const fields = fieldsOf(live, (manager) => TAKEN_OVER.test(manager) || manager === KEEPER);
+  const fields = fieldsOf(live, (manager) => TAKEN_OVER.test(manager) || manager === KEPT_MANAGER);
   return fields && unstated(fields, [...ours, LAST_APPLIED]);
 }
 
 /** Whether `manager` owns a field that `wanted` lacks, which its next apply would give up. */
-export function ownsMoreThan(live: unknown, manager: string, wanted: JsonMap): boolean {
+export function ownsUnwantedFields(live: unknown, manager: string, wanted: JsonMap): boolean {
   const fields = fieldsOf(live, (name) => name === manager) ?? {};
   return Object.keys(unstated(fields, [wanted])).length > 0;
 }

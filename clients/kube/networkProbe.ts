@@ -5,17 +5,17 @@
 import { z } from "zod";
 import type { Limits } from "../../base/wait";
 import { ifNotFound } from "./failure";
-import type { KubeRequests, ObjectApi } from "./objectClient";
+import type { KubeRequestSender, ObjectApi } from "./objectClient";
 
 const PODS = "/api/v1/namespaces/kube-system/pods";
 const PREFIX = "pulumi-microvm-network-";
 const headers = { accept: "application/json", "content-type": "application/json" };
 
-export const isNetworkProbe = ({ name }: { name: string }): boolean => name.startsWith(PREFIX);
+export const isNetworkProbePod = ({ name }: { name: string }): boolean => name.startsWith(PREFIX);
 
 /** Removes the probe of a node at once. `anew`: starts another one. */
 export async function resetNetworkProbe(
-  api: KubeRequests,
+  api: KubeRequestSender,
   limits: Limits,
   node: string,
   anew: boolean,
@@ -37,7 +37,7 @@ export async function resetNetworkProbe(
 const withoutAddress = z.object({ phase: z.literal("Pending"), podIP: z.undefined().optional() });
 
 /** Names the node's probe pod if it still waits for its address. Otherwise empty. */
-export async function waitingProbe(objects: ObjectApi, node: string): Promise<string[]> {
+export async function pendingNetworkProbe(objects: ObjectApi, node: string): Promise<string[]> {
   const pod = await objects.get(`${PODS}/${PREFIX}${node}`);
   const waits = withoutAddress.safeParse(pod?.status).success;
   return waits ? [`the network of pod kube-system/${PREFIX}${node}`] : [];

@@ -1,10 +1,10 @@
 /** The remedy when no controller answers. It depends on why they do not. Pure. */
-import { ProviderError, isTurnedAway, messageOf } from "../../base/errors";
-import { codeOf } from "../../contract/errors";
+import { ProviderError, isLoginRejected, errorText } from "../../base/errors";
+import { nodeErrorCode } from "../../contract/errors";
 
 /** The cause of one controller, without its remedy. */
-export function causeText(error: unknown): string {
-  return error instanceof ProviderError ? error.what : messageOf(error);
+export function errorWithoutRemedy(error: unknown): string {
+  return error instanceof ProviderError ? error.what : errorText(error);
 }
 
 const CLOCKS = "Compare the clocks of this machine and of the controllers.";
@@ -32,7 +32,7 @@ const TLS_REMEDIES: readonly [code: RegExp, remedy: string][] = [
 
 function remedyOf(error: unknown): string | undefined {
   if (error instanceof ProviderError) return error.remedy;
-  const code = String(codeOf(error));
+  const code = String(nodeErrorCode(error));
   return TLS_REMEDIES.find(([codes]) => codes.test(code))?.[1];
 }
 
@@ -41,6 +41,6 @@ function remedyOf(error: unknown): string | undefined {
  * comes first: that controller may be healthy.
  */
 export function connectionRemedy(errors: readonly unknown[]): string | undefined {
-  const ordered = [...errors.filter(isTurnedAway), ...errors];
+  const ordered = [...errors.filter(isLoginRejected), ...errors];
   return ordered.map(remedyOf).find((remedy) => remedy !== undefined);
 }

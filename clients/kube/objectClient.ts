@@ -1,7 +1,7 @@
 /** Reads and patches objects of any kind by their API paths, for example Helm and Flux objects. */
 import { z } from "zod";
 import type { Limits } from "../../base/wait";
-import type { ApiAnswer, ApiRequest } from "./connection";
+import type { HttpAnswer, KubeApiRequest } from "./connection";
 import { ifNotFound } from "./failure";
 
 /** How many objects of a list the API sends at once. A record of Helm can have a MiB. */
@@ -46,7 +46,7 @@ const withConditions = z.object({ conditions: z.array(conditionSchema) });
 export const statusConditions = ({ status }: KubeObject): StatusCondition[] =>
   withConditions.safeParse(status).data?.conditions ?? [];
 
-export const isTrue = (object: KubeObject, type: string): boolean =>
+export const isConditionTrue = (object: KubeObject, type: string): boolean =>
   statusConditions(object).some((one) => one.type === type && one.status === "True");
 
 const page = z.object({
@@ -55,14 +55,14 @@ const page = z.object({
   metadata: z.object({ continue: z.string().default("") }).prefault({}),
 });
 
-export type Query = Readonly<Record<string, string>>;
+export type ListQuery = Readonly<Record<string, string>>;
 
 /** Throws ApiFailure, or `unreachable`. */
 export interface ObjectApi {
   /** Returns an empty list if the API does not have this kind. */
-  list(path: string, query?: Query): Promise<KubeObject[]>;
+  list(path: string, query?: ListQuery): Promise<KubeObject[]>;
   /** Like `list`, but without specs, data and statuses. */
-  listMetadata(path: string, query?: Query): Promise<KubeObject[]>;
+  listMetadata(path: string, query?: ListQuery): Promise<KubeObject[]>;
   /** Undefined if the object does not exist. */
   get(path: string): Promise<KubeObject | undefined>;
   /**
@@ -73,27 +73,27 @@ export interface ObjectApi {
 }
 
 /** The part of ClusterAccess that this needs. */
-export interface KubeRequests {
-  request(call: Limits, request: ApiRequest): Promise<ApiAnswer>;
+export interface KubeRequestSender {
+  request(call: Limits, request: KubeApiRequest): Promise<HttpAnswer>;
 }
 
-export class ObjectClient implements ObjectApi {
+export class KubeRestClient implements ObjectApi {
   /** `limits`: the limits of the call that uses this client. */
   constructor(
-    private readonly api: KubeRequests,
+    private readonly api: KubeRequestSender,
     private readonly limits: Limits,
   ) {}
 
-  list(path: string, query: Query = {}): Promise<KubeObject[]> {
+  list(path: string, query: ListQuery = {}): Promise<KubeObject[]> {
     return this.listRequired(path, query).catch(ifNotFound([]));
   }
 
   /** Fails if the API does not have this kind. A drain must not take that for an empty node. */
-  listRequired(path: string, query: Query): Promise<KubeObject[]> {
+  listRequired(path: string, query: ListQuery): Promise<KubeObject[]> {
     return this.pages(path, query, "application/json");
   }
 
-  listMetadata(path: string, query: Query = {}): Promise<KubeObject[]> {
+  listMetadata(path: string, query: ListQuery = {}): Promise<KubeObject[]> {
     return this.pages(path, query, METADATA_ONLY).catch(ifNotFound([]));
   }
 
@@ -112,7 +112,7 @@ export class ObjectClient implements ObjectApi {
     return kubeObject.parse(JSON.parse(answer.body));
   }
 
-  private async pages(path: string, query: Query, accept: string): Promise<KubeObject[]> {
+  private async pages(path: string, query: ListQuery, accept: string): Promise<KubeObject[]> {
     const all: KubeObject[] = [];
     let from = "";
     do {
@@ -126,7 +126,7 @@ export class ObjectClient implements ObjectApi {
     return all;
   }
 
-  private async read(path: string, accept: string): Promise<ApiAnswer> {
+  private async read(path: string, accept: string): Promise<HttpAnswer> {
     return this.api.request(this.limits, { method: "GET", path, headers: { accept } });
   }
 }

@@ -3,9 +3,9 @@ import { z } from "zod";
 import type { Toleration } from "../../contract/names";
 import { printable } from "../../base/printable";
 
-export type Labels = Readonly<Record<string, string>>;
+export type KubeLabels = Readonly<Record<string, string>>;
 
-export interface Taint {
+export interface NodeTaint {
   key: string;
   value: string;
   effect: string;
@@ -14,7 +14,7 @@ export interface Taint {
 }
 
 /** The API keeps a deleted object until its finalizers are removed. */
-export interface Deletable {
+export interface DeletionState {
   /** Absent: it has none. */
   finalizers?: string[];
   isBeingDeleted?: true;
@@ -28,14 +28,14 @@ const deletable = {
 function deletableOf({
   finalizers = [],
   deletionTimestamp,
-}: z.infer<z.ZodObject<typeof deletable>> = {}): Deletable {
+}: z.infer<z.ZodObject<typeof deletable>> = {}): DeletionState {
   return {
     ...(finalizers.length > 0 && { finalizers }),
     ...(deletionTimestamp !== undefined && { isBeingDeleted: true }),
   };
 }
 
-export interface KubeNode extends Deletable {
+export interface KubeNode extends DeletionState {
   name: string;
   isReady: boolean;
   /** Why the node is not Ready, as its kubelet or Kubernetes reports it. */
@@ -43,9 +43,9 @@ export interface KubeNode extends Deletable {
   /** Its kubelet is short of space or inodes. */
   hasDiskPressure?: true;
   isUnschedulable: boolean;
-  labels: Labels;
-  annotations: Labels;
-  taints: Taint[];
+  labels: KubeLabels;
+  annotations: KubeLabels;
+  taints: NodeTaint[];
   /** IP addresses and the host name. */
   addresses: string[];
   /** A patch with this version fails if somebody else has changed the node. */
@@ -88,7 +88,7 @@ const node = z.object({
     .optional(),
 });
 
-export function nodeOf(object: unknown): KubeNode {
+export function parseKubeNode(object: unknown): KubeNode {
   const { metadata, spec, status } = node.parse(object);
   const ready = status?.conditions?.find(({ type }) => type === "Ready");
   const isReady = ready?.status === "True";
@@ -110,7 +110,7 @@ export function nodeOf(object: unknown): KubeNode {
   };
 }
 
-const taintOf = ({ key, value, effect, timeAdded }: z.infer<typeof taint>): Taint => ({
+const taintOf = ({ key, value, effect, timeAdded }: z.infer<typeof taint>): NodeTaint => ({
   key,
   value: value ?? "",
   effect,
@@ -118,7 +118,7 @@ const taintOf = ({ key, value, effect, timeAdded }: z.infer<typeof taint>): Tain
 });
 
 /** Parses `key=value:Effect` or `key:Effect`. */
-export function parseTaint(text: string): Taint {
+export function parseNodeTaint(text: string): NodeTaint {
   const [, key = "", value = "", effect = ""] = /^([^=:]+)(?:=([^:]*))?:(\w+)$/.exec(text) ?? [];
   return { key, value, effect };
 }
@@ -126,9 +126,9 @@ export function parseTaint(text: string): Taint {
 /**
  * k0s's record of a controller in etcd. It exists as soon as the member votes for the first time.
  */
-export interface EtcdMember extends Deletable {
+export interface EtcdMember extends DeletionState {
   name: string;
-  annotations: Labels;
+  annotations: KubeLabels;
   peerAddress: string;
   /** Hexadecimal. A member that joins again gets a new id. */
   memberId: string;
@@ -155,7 +155,7 @@ const etcdMember = z.object({
 
 const etcdMembers = z.object({ items: z.array(etcdMember) });
 
-export function etcdMembersOf(list: unknown): EtcdMember[] {
+export function parseEtcdMembers(list: unknown): EtcdMember[] {
   return etcdMembers.parse(list).items.map(({ metadata, spec, status }) => ({
     name: metadata.name,
     annotations: metadata.annotations ?? {},
@@ -175,7 +175,7 @@ const SYSTEM_CRITICAL = 2_000_000_000;
 const PASSING = /^node\.(kubernetes|cilium)\.io\//;
 
 /** The taints that keep pods off a node until somebody removes them. */
-export function barriersOf({ taints }: Pick<KubeNode, "taints">): Taint[] {
+export function blockingTaints({ taints }: Pick<KubeNode, "taints">): NodeTaint[] {
   return taints.filter(({ key, effect }) => effect !== "PreferNoSchedule" && !PASSING.test(key));
 }
 
@@ -183,7 +183,7 @@ export interface Pod {
   namespace: string;
   name: string;
   uid: string;
-  labels: Labels;
+  labels: KubeLabels;
   /** Succeeded or Failed. */
   isFinished: boolean;
   isReady: boolean;
@@ -234,7 +234,7 @@ const pod = some({
   }),
 });
 
-export function podOf(object: unknown): Pod {
+export function parsePod(object: unknown): Pod {
   const { metadata, spec, status } = pod.parse(object);
   const pinnedTo = spec?.nodeSelector?.["kubernetes.io/hostname"];
   const { finalizers } = deletableOf(metadata);
@@ -264,12 +264,12 @@ export function podOf(object: unknown): Pod {
 }
 
 export interface Selector {
-  matchLabels: Labels;
+  matchLabels: KubeLabels;
   matchExpressions: { key: string; operator: string; values: string[] }[];
 }
 
 /** A PodDisruptionBudget. */
-export interface Budget {
+export interface DisruptionBudget {
   namespace: string;
   name: string;
   /** Undefined: the budget selects no pod. */
@@ -285,7 +285,7 @@ export interface Budget {
   evictsUnready?: true;
 }
 
-export const requirement = z.object({
+export const labelRequirement = z.object({
   key: z.string(),
   operator: z.string(),
   values: z.array(z.string()).default([]),
@@ -295,7 +295,7 @@ const budget = some({
   spec: some({
     selector: z.object({
       matchLabels: texts.default({}),
-      matchExpressions: z.array(requirement).default([]),
+      matchExpressions: z.array(labelRequirement).default([]),
     }),
     unhealthyPodEvictionPolicy: z.string(),
   }),
@@ -308,7 +308,7 @@ const budget = some({
   }),
 });
 
-export function budgetOf(object: unknown): Budget {
+export function parseDisruptionBudget(object: unknown): DisruptionBudget {
   const { metadata, spec, status } = budget.parse(object);
   const isCounted = status?.observedGeneration === metadata?.generation;
   return {
@@ -325,7 +325,7 @@ export function budgetOf(object: unknown): Budget {
 }
 
 /** Whether the labels meet all requirements. An empty selector matches all, as in Kubernetes. */
-export function selects({ matchLabels, matchExpressions }: Selector, labels: Labels): boolean {
+export function selects({ matchLabels, matchExpressions }: Selector, labels: KubeLabels): boolean {
   return (
     Object.entries(matchLabels).every(([key, value]) => labels[key] === value) &&
     matchExpressions.every(({ key, operator, values }) => {

@@ -8,9 +8,9 @@ import type WebSocket from "ws";
 import type { Limits } from "../../base/wait";
 import { Wait } from "../../base/wait";
 import { API_PORT } from "../../base/clusterConfig";
-import { readAll } from "./connection";
+import { readHttpAnswer } from "./connection";
 import type { ApiConnection } from "./connection";
-import { failureOf } from "./failure";
+import { parseKubeApiError } from "./failure";
 
 export interface PodPort {
   namespace: string;
@@ -26,7 +26,7 @@ const ERROR = 1;
 const PORT_BYTES = 2;
 
 /** Opens a stream to a pod. Throws if its node is unreachable. Later failures end the stream. */
-export async function forwardedStream(
+export async function openPortForward(
   limits: Limits,
   connection: ApiConnection,
   { namespace, pod, port }: PodPort,
@@ -65,8 +65,8 @@ async function opened(
       resolve(stream);
     });
     socket.once("unexpected-response", (_request, response) => {
-      readAll(response)
-        .then(({ status, body }) => reject(failureOf(status, body)))
+      readHttpAnswer(response)
+        .then(({ status, body }) => reject(parseKubeApiError(status, body)))
         .catch(reject);
     });
   });

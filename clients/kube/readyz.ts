@@ -3,15 +3,15 @@ import { ProviderError } from "../../base/errors";
 import { pause, within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import type { ApiConnection } from "./connection";
-import { causeText } from "./noAnswer";
+import { errorWithoutRemedy } from "./noAnswer";
 
 const READY_SECONDS = 10;
 
 /** The API server runs, but cannot serve objects. */
-export class NotReady extends Error {}
+export class ApiNotReadyError extends Error {}
 
 /** Asks /readyz, and throws the reason if the API is not ready. */
-export async function requireReady(connection: ApiConnection, limits: Limits): Promise<void> {
+export async function requireApiReady(connection: ApiConnection, limits: Limits): Promise<void> {
   const request = { method: "GET", path: "/readyz", headers: {} };
   const { status, body } = await connection.request(within(limits, READY_SECONDS), request);
   if (status === 200) return;
@@ -19,14 +19,14 @@ export async function requireReady(connection: ApiConnection, limits: Limits): P
   const why = /^\[-\]etcd/m.test(body)
     ? "etcd is down or has no quorum"
     : `is not ready (HTTP status ${status})`;
-  throw new NotReady(`the API server runs, but ${why}`);
+  throw new ApiNotReadyError(`the API server runs, but ${why}`);
 }
 
 /**
  * Checks the API after each pause, and rejects when it does not work. A server that answers other
  * requests is only busy. Also rejects after `ended`, but a check that has begun gives its result.
  */
-export async function untilBroken(
+export async function watchApiUntilBroken(
   connection: ApiConnection,
   limits: Limits,
   pauseMs: number,
@@ -36,9 +36,9 @@ export async function untilBroken(
     await pause(pauseMs, ended);
     ended.throwIfAborted();
     const { successes } = connection;
-    await requireReady(connection, limits).catch((error: unknown) => {
+    await requireApiReady(connection, limits).catch((error: unknown) => {
       if (connection.successes !== successes) return;
-      throw new ProviderError("unreachable", causeText(error));
+      throw new ProviderError("unreachable", errorWithoutRemedy(error));
     });
   }
 }

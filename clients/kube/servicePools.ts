@@ -1,46 +1,46 @@
 /** Cilium's pools and policies: which Services get an address, and which nodes announce it. */
 import { z } from "zod";
-import { spanOfBlock } from "../../contract/addressSpans";
-import type { Span } from "../../contract/addressSpans";
+import { parseCiliumBlock } from "../../contract/addressSpans";
+import type { AddressSpan } from "../../contract/addressSpans";
 import { STOPPING } from "../../contract/loadBalancer";
-import { isTrue } from "./objectClient";
+import { isConditionTrue } from "./objectClient";
 import type { KubeObject, ObjectApi } from "./objectClient";
-import { requirement, selects } from "./objects";
-import type { Labels, Selector } from "./objects";
-import type { BalancedService } from "./services";
+import { labelRequirement, selects } from "./objects";
+import type { KubeLabels, Selector } from "./objects";
+import type { LoadBalancerService } from "./services";
 
 export const POOLS = "/apis/cilium.io/v2/ciliumloadbalancerippools";
-export const POLICIES = "/apis/cilium.io/v2alpha1/ciliuml2announcementpolicies";
+export const L2_POLICIES_PATH = "/apis/cilium.io/v2alpha1/ciliuml2announcementpolicies";
 const BGP = "/apis/cilium.io/v2/ciliumbgpclusterconfigs";
 const METAL_LB_POOLS = "/apis/metallb.io/v1beta1/ipaddresspools";
 
 /** The values of `loadBalancerClass` that Cilium's pools serve. */
 export const L2_CLASS = "io.cilium/l2-announcer";
-export const CILIUM_CLASSES = [L2_CLASS, "io.cilium/bgp-control-plane"];
+export const CILIUM_LB_CLASSES = [L2_CLASS, "io.cilium/bgp-control-plane"];
 
 /** The labels that Cilium adds to a Service before it applies a selector. */
 export const NAMESPACE_LABEL = "io.kubernetes.service.namespace";
-export const NAME_LABEL = "io.kubernetes.service.name";
+export const SERVICE_NAME_LABEL = "io.kubernetes.service.name";
 
 /** An absent selector selects everything. */
 const selector = z
   .object({
     matchLabels: z.record(z.string(), z.string()).default({}),
-    matchExpressions: z.array(requirement).default([]),
+    matchExpressions: z.array(labelRequirement).default([]),
   })
   .catch({ matchLabels: {}, matchExpressions: [] });
 
-export const selectorOf = (stated: unknown): Selector => selector.parse(stated);
+export const parseLabelSelector = (stated: unknown): Selector => selector.parse(stated);
 
-export interface ServicePool {
+export interface LoadBalancerIpPool {
   name: string;
-  spans: Span[];
+  spans: AddressSpan[];
   isDisabled: boolean;
   /** Cilium does not use a pool that overlaps another one. */
   hasConflict: boolean;
 }
 
-export interface AnnouncementPolicy {
+export interface L2AnnouncementPolicy {
   serviceSelector: Selector;
   nodeSelector: Selector;
 }
@@ -57,24 +57,26 @@ const policySpec = z.object({
   nodeSelector: selector,
 });
 
-export function servicePoolOf(object: KubeObject): ServicePool {
+export function parseCiliumIpPool(object: KubeObject): LoadBalancerIpPool {
   const { blocks, disabled } = poolSpec.parse(object.spec ?? {});
   return {
     name: object.metadata.name,
-    spans: blocks.flatMap((block) => spanOfBlock(block) ?? []),
+    spans: blocks.flatMap((block) => parseCiliumBlock(block) ?? []),
     isDisabled: disabled,
-    hasConflict: isTrue(object, "cilium.io/PoolConflict"),
+    hasConflict: isConditionTrue(object, "cilium.io/PoolConflict"),
   };
 }
 
 /** Lists Cilium's pools that have at least one address. */
-export async function listPools(objects: ObjectApi): Promise<ServicePool[]> {
-  return (await objects.list(POOLS)).map(servicePoolOf).filter(({ spans }) => spans.length > 0);
+export async function listCiliumIpPools(objects: ObjectApi): Promise<LoadBalancerIpPool[]> {
+  return (await objects.list(POOLS)).map(parseCiliumIpPool).filter(({ spans }) => spans.length > 0);
 }
 
 /** Lists Cilium's policies that announce the addresses of load balancers. */
-export async function listPolicies(objects: ObjectApi): Promise<AnnouncementPolicy[]> {
-  const policies = (await objects.list(POLICIES)).map(({ spec }) => policySpec.parse(spec ?? {}));
+export async function listPolicies(objects: ObjectApi): Promise<L2AnnouncementPolicy[]> {
+  const policies = (await objects.list(L2_POLICIES_PATH)).map(({ spec }) =>
+    policySpec.parse(spec ?? {}),
+  );
   return policies.filter(({ loadBalancerIPs }) => loadBalancerIPs);
 }
 
@@ -95,12 +97,12 @@ export async function hasMetalLb(objects: ObjectApi): Promise<boolean> {
 }
 
 /** The policies that make a node announce the Service. */
-export function policiesOf(
-  { name, labels, loadBalancerClass = L2_CLASS }: BalancedService,
-  policies: readonly AnnouncementPolicy[],
-): AnnouncementPolicy[] {
+export function l2PoliciesForService(
+  { name, labels, loadBalancerClass = L2_CLASS }: LoadBalancerService,
+  policies: readonly L2AnnouncementPolicy[],
+): L2AnnouncementPolicy[] {
   if (loadBalancerClass !== L2_CLASS) return [];
   const [namespace = "", own = ""] = name.split("/");
-  const all: Labels = { ...labels, [NAMESPACE_LABEL]: namespace, [NAME_LABEL]: own };
+  const all: KubeLabels = { ...labels, [NAMESPACE_LABEL]: namespace, [SERVICE_NAME_LABEL]: own };
   return policies.filter(({ serviceSelector }) => selects(serviceSelector, all));
 }

@@ -1,6 +1,6 @@
 /** The Services of the type LoadBalancer, and the nodes that announce their addresses. */
 import { z } from "zod";
-import { PAGE } from "./lists";
+import { PAGE_SIZE } from "./lists";
 import { conditionSchema } from "./objectClient";
 import type { KubeObject, ObjectApi } from "./objectClient";
 
@@ -12,9 +12,9 @@ const LEASE_PREFIX = "cilium-l2announce-";
 const SATISFIED = "cilium.io/IPAMRequestSatisfied";
 
 /** The annotations with which a Service asks Cilium for certain addresses. */
-export const REQUEST_ANNOTATIONS = ["lbipam.cilium.io/ips", "io.cilium/lb-ipam-ips"];
+export const IP_REQUEST_ANNOTATIONS = ["lbipam.cilium.io/ips", "io.cilium/lb-ipam-ips"];
 
-export interface BalancedService {
+export interface LoadBalancerService {
   /** NAMESPACE/NAME. */
   name: string;
   /** Absent: it has none. */
@@ -57,9 +57,9 @@ const service = z.object({
 const lease = z.object({ holderIdentity: z.string().default("") });
 
 /** Lists the Services by name. If one has an address, a second request finds their nodes. */
-export async function listBalancedServices(objects: ObjectApi): Promise<BalancedService[]> {
-  const query = { fieldSelector: "spec.type=LoadBalancer", limit: String(PAGE) };
-  const services = (await objects.list("/api/v1/services", query)).flatMap(balancedServiceOf);
+export async function listLoadBalancers(objects: ObjectApi): Promise<LoadBalancerService[]> {
+  const query = { fieldSelector: "spec.type=LoadBalancer", limit: String(PAGE_SIZE) };
+  const services = (await objects.list("/api/v1/services", query)).flatMap(parseLoadBalancer);
   const isAnyServed = services.some(({ addresses }) => addresses.length > 0);
   const holders = isAnyServed ? await leaseHolders(objects) : new Map<string, string>();
   return services
@@ -74,7 +74,7 @@ export async function listBalancedServices(objects: ObjectApi): Promise<Balanced
 
 /** The end of the name of each lease that is held -> its node. */
 async function leaseHolders(objects: ObjectApi): Promise<Map<string, string>> {
-  const query = { fieldSelector: "metadata.namespace!=kube-node-lease", limit: String(PAGE) };
+  const query = { fieldSelector: "metadata.namespace!=kube-node-lease", limit: String(PAGE_SIZE) };
   const holders = new Map<string, string>();
   for (const { metadata, spec } of await objects.list(LEASES, query)) {
     const node = lease.safeParse(spec).data?.holderIdentity ?? "";
@@ -85,12 +85,12 @@ async function leaseHolders(objects: ObjectApi): Promise<Map<string, string>> {
 }
 
 /** Parses a Service of the type LoadBalancer. Empty for another type. */
-export function balancedServiceOf(object: KubeObject): BalancedService[] {
+export function parseLoadBalancer(object: KubeObject): LoadBalancerService[] {
   const { namespace, name, labels, annotations } = object.metadata;
   const { spec, status } = service.parse(object);
   if (spec.type !== "LoadBalancer") return [];
   const { loadBalancerClass } = spec;
-  const asked = [spec.loadBalancerIP, ...REQUEST_ANNOTATIONS.map((key) => annotations[key])];
+  const asked = [spec.loadBalancerIP, ...IP_REQUEST_ANNOTATIONS.map((key) => annotations[key])];
   const refusal = status.conditions.find((one) => one.type === SATISFIED && one.status === "False");
   return [
     {

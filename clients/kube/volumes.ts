@@ -2,12 +2,12 @@
 import { z } from "zod";
 import { OWN_FIELD_MANAGER } from "../../contract/names";
 import type { KubeObject, ObjectApi } from "./objectClient";
-import { requirement, selects } from "./objects";
+import { labelRequirement, selects } from "./objects";
 
-export const VOLUMES = "/api/v1/persistentvolumes";
+export const PV_API = "/api/v1/persistentvolumes";
 
 /** The label of a volume whose reclaim policy we have changed. Its value is the former policy. */
-export const FORMER_POLICY = "pulumi-microvm/former-policy";
+export const FORMER_RECLAIM_LABEL = "pulumi-microvm/former-policy";
 
 /** Lists everything in one request. A volume or a claim has about 2 kB. */
 const ONE_PAGE = { limit: "0" };
@@ -33,7 +33,7 @@ const metadata = z.looseObject({
 /** The nodes that can use a volume, by their labels. */
 export const nodeAffinity = z.object({
   required: z.object({
-    nodeSelectorTerms: z.array(z.object({ matchExpressions: z.array(requirement).min(1) })),
+    nodeSelectorTerms: z.array(z.object({ matchExpressions: z.array(labelRequirement).min(1) })),
   }),
 });
 
@@ -67,40 +67,40 @@ const claim = z.object({
   spec: z.looseObject({ volumeName: text, volumeMode: text }),
   status: z.object({ phase: text }).prefault({}),
 });
-export type Claim = z.infer<typeof claim>;
+export type KubePvc = z.infer<typeof claim>;
 
-export interface ClaimName {
+export interface PvcName {
   namespace: string;
   name: string;
 }
 
-export const claimText = ({ namespace, name }: ClaimName): string => `${namespace}/${name}`;
+export const pvcTitle = ({ namespace, name }: PvcName): string => `${namespace}/${name}`;
 
-export const claimsPath = (namespace: string): string =>
+export const claimsApiPath = (namespace: string): string =>
   `/api/v1/namespaces/${namespace}/persistentvolumeclaims`;
 
-export const claimPath = ({ namespace, name }: ClaimName): string =>
-  `${claimsPath(namespace)}/${name}`;
+export const pvcApiPath = ({ namespace, name }: PvcName): string =>
+  `${claimsApiPath(namespace)}/${name}`;
 
-export async function listVolumes(objects: ObjectApi): Promise<PersistentVolume[]> {
-  return (await objects.list(VOLUMES, ONE_PAGE)).map((one) => volume.parse(one));
+export async function listPersistentVolumes(objects: ObjectApi): Promise<PersistentVolume[]> {
+  return (await objects.list(PV_API, ONE_PAGE)).map((one) => volume.parse(one));
 }
 
-export async function listClaims(objects: ObjectApi): Promise<Claim[]> {
+export async function listVolumeClaims(objects: ObjectApi): Promise<KubePvc[]> {
   const claims = await objects.list("/api/v1/persistentvolumeclaims", ONE_PAGE);
   return claims.map((one) => claim.parse(one));
 }
 
-export async function getVolume(
+export async function getPersistentVolume(
   objects: ObjectApi,
   name: string,
 ): Promise<PersistentVolume | undefined> {
-  const found = await objects.get(`${VOLUMES}/${name}`);
+  const found = await objects.get(`${PV_API}/${name}`);
   return found && volume.parse(found);
 }
 
-export async function getClaim(objects: ObjectApi, name: ClaimName): Promise<Claim | undefined> {
-  const found = await objects.get(claimPath(name));
+export async function getPvc(objects: ObjectApi, name: PvcName): Promise<KubePvc | undefined> {
+  const found = await objects.get(pvcApiPath(name));
   return found && claim.parse(found);
 }
 
@@ -108,19 +108,19 @@ export async function getClaim(objects: ObjectApi, name: ClaimName): Promise<Cla
 export const patchObject = (objects: ObjectApi, path: string, body: object): Promise<KubeObject> =>
   objects.patch(`${path}?fieldManager=${OWN_FIELD_MANAGER}`, body);
 
-export const volumePath = ({ metadata }: PersistentVolume): string => `${VOLUMES}/${metadata.name}`;
+export const pvApiPath = ({ metadata }: PersistentVolume): string => `${PV_API}/${metadata.name}`;
 
-export const isRetained = ({ spec }: PersistentVolume): boolean =>
+export const hasRetainPolicy = ({ spec }: PersistentVolume): boolean =>
   spec.persistentVolumeReclaimPolicy === "Retain";
 
 /** Whether its claim was deleted. The phase alone may be stale: a controller writes it later. */
-export const isReleased = ({ spec, status }: PersistentVolume): boolean =>
+export const isVolumeReleased = ({ spec, status }: PersistentVolume): boolean =>
   status.phase === "Released" && spec.claimRef.uid !== "";
 
 /** Whether it waits for the next claim with the name in its `claimRef`. */
-export const isReserved = ({ spec: { claimRef } }: PersistentVolume): boolean =>
+export const isPvReserved = ({ spec: { claimRef } }: PersistentVolume): boolean =>
   claimRef.name !== "" && claimRef.uid === "";
 
 /** The claim of a generic ephemeral volume, which ends with its pod. */
-export const isEphemeral = ({ metadata }: Claim): boolean =>
+export const isEphemeralClaim = ({ metadata }: KubePvc): boolean =>
   metadata.ownerReferences.some(({ kind, controller }) => kind === "Pod" && controller === true);

@@ -20,7 +20,7 @@ const OPTIONS = { merge: true, customTags: (tags: Tags): Tags => [...AS_IN_GO, .
  * The documents of a YAML stream. Sites without add-ons read none, so `yaml` is loaded late. Large
  * files take a second, so other work continues after each document.
  */
-export async function yamlDocuments(text: string): Promise<unknown[]> {
+export async function parseYamlStream(text: string): Promise<unknown[]> {
   const { Composer, Parser } = await import("yaml");
   const values: unknown[] = [];
   for (const document of new Composer(OPTIONS).compose(new Parser().parse(text))) {

@@ -3,15 +3,15 @@
  * wait.
  */
 import { ApiFailure } from "../kube/failure";
-import { causeText } from "../kube/noAnswer";
+import { errorWithoutRemedy } from "../kube/noAnswer";
 import type { ObjectApi } from "../kube/objectClient";
-import { growingPause } from "../k0s/waiting";
-import { ProviderError, hasReason, isLinkLost } from "../../base/errors";
+import { growingPollPause } from "../k0s/waiting";
+import { ProviderError, hasReason, isConnectionLost } from "../../base/errors";
 import type { Call } from "../host/operation";
-import { NotYet, cancelled, poll } from "../../base/wait";
+import { PollAgain, cancelledError, poll } from "../../base/wait";
 import type { Limits } from "../../base/wait";
-import { findImagePull, reasonsOf } from "./reasons";
-import type { Subject } from "./reasons";
+import { findPendingPull, explainNotReady } from "./reasons";
+import type { NotReadySubject } from "./reasons";
 
 const LOOK_SECONDS = 60;
 /** Additional time to find the reasons after the gate has timed out. */
@@ -30,10 +30,10 @@ export interface Unmet {
   /** The reason: `2 of 3 pods are ready`. */
   why: string;
   /** Objects whose conditions and events can explain it. */
-  about: readonly Subject[];
+  about: readonly NotReadySubject[];
 }
 
-export interface GateWait {
+export interface GateWaitOptions {
   /** For messages: `cilium`. */
   name: string;
   gates: readonly Gate[];
@@ -44,7 +44,7 @@ export interface GateWait {
   pollMs?: number;
 }
 
-export interface GateCluster {
+export interface ObjectApiSource {
   objects(call: Limits): ObjectApi;
 }
 
@@ -56,11 +56,11 @@ interface Closed {
 /** Waits until all gates are open. An API that does not answer for a while is not an error. */
 export async function awaitGates(
   call: Call,
-  cluster: GateCluster,
-  { name, gates, seconds, remedy, place, pollMs }: GateWait,
+  cluster: ObjectApiSource,
+  { name, gates, seconds, remedy, place, pollMs }: GateWaitOptions,
 ): Promise<void> {
   const deadline = Math.min(call.deadline, Date.now() + seconds * 1000);
-  const pace = { signal: call.signal, deadline, pauseMs: pollMs ?? growingPause };
+  const pace = { signal: call.signal, deadline, pauseMs: pollMs ?? growingPollPause };
   let closed: Closed[] = [];
   let image: { pull: string | undefined; askedMs: number } = { pull: undefined, askedMs: 0 };
   await poll(pace, async ({ waitedMs }) => {
@@ -72,20 +72,20 @@ export async function awaitGates(
     closed = await look(limits, cluster, waiting, known);
     // An open gate can close again: a DaemonSet is ready as long as no node has joined.
     if (closed.length === 0) closed = await look(limits, cluster, others);
-    if (call.signal.aborted) throw cancelled(name);
+    if (call.signal.aborted) throw cancelledError(name);
     if (closed.length === 0) return;
     const waited = (): number => Math.round(waitedMs() / 1000);
     const timedOut = async (): Promise<Error> => {
       const about = closed.flatMap(({ unmet }) => unmet.about);
-      const lines = [...closed.map(lineOf), ...(await reasonsFor(call, cluster, about))];
+      const lines = [...closed.map(lineOf), ...(await tryExplainNotReady(call, cluster, about))];
       const text = [`${name}: timed out after ${waited()} s waiting until:`, ...lines].join("\n  ");
       return new ProviderError("deadline", text, remedy, place);
     };
-    return new NotYet(timedOut, async () => {
+    return new PollAgain(timedOut, async () => {
       if (waitedMs() - image.askedMs >= IMAGE_SECONDS * 1000) {
         const about = closed.flatMap(({ unmet }) => unmet.about);
         // Only the status line needs it.
-        const pull = await findImagePull(cluster.objects(limits), about).catch(() => undefined);
+        const pull = await findPendingPull(cluster.objects(limits), about).catch(() => undefined);
         image = { pull, askedMs: waitedMs() };
       }
       const awaited = image.pull ?? `until ${closed.map(lineOf).join("; ")}`;
@@ -99,7 +99,7 @@ const lineOf = ({ gate, unmet }: Closed): string => `${gate.what}: ${unmet.why}`
 /** Returns the gates that are closed. If the time runs out, returns `known`, unless it is empty. */
 async function look(
   limits: Call,
-  cluster: GateCluster,
+  cluster: ObjectApiSource,
   asked: readonly Gate[],
   known: Closed[] = [],
 ): Promise<Closed[]> {
@@ -112,9 +112,10 @@ async function look(
     return (await Promise.all(looks)).flat();
   } catch (error) {
     const isOver = hasReason(error, "deadline");
-    if (limits.signal.aborted || !(isOver || isLinkLost(error) || isRefusal(error))) throw error;
+    if (limits.signal.aborted || !(isOver || isConnectionLost(error) || isRefusal(error)))
+      throw error;
     if (isOver && known.length > 0) return known;
-    return asked.map((gate) => ({ gate, unmet: { why: causeText(error), about: [] } }));
+    return asked.map((gate) => ({ gate, unmet: { why: errorWithoutRemedy(error), about: [] } }));
   }
 }
 
@@ -122,15 +123,15 @@ async function look(
 const isRefusal = (error: unknown): error is ApiFailure =>
   error instanceof ApiFailure && error.code >= 500;
 
-/** Like `reasonsOf`, with its own time limit. Empty if the reasons cannot be read. */
-export async function reasonsFor(
+/** Like `explainNotReady`, with its own time limit. Empty if the reasons cannot be read. */
+export async function tryExplainNotReady(
   call: Call,
-  cluster: GateCluster,
-  about: readonly Subject[],
+  cluster: ObjectApiSource,
+  about: readonly NotReadySubject[],
 ): Promise<string[]> {
   const limits = { ...call, deadline: Date.now() + REASONS_SECONDS * 1000 };
   try {
-    return await reasonsOf(cluster.objects(limits), about);
+    return await explainNotReady(cluster.objects(limits), about);
   } catch (error) {
     if (call.signal.aborted) throw error;
     return [];

@@ -1,7 +1,7 @@
 /** Gates of the cluster itself: nodes, kinds, storage. */
 import { z } from "zod";
 import { plural } from "../../contract/plural";
-import { isTrue } from "../kube/objectClient";
+import { isConditionTrue } from "../kube/objectClient";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
 import type { Gate, Unmet } from "./gate";
 
@@ -9,13 +9,13 @@ const NODES = "/api/v1/nodes";
 const DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class";
 
 /** Open if all nodes are Ready, except those in `stopped`. */
-export const nodesReady = (stopped: ReadonlySet<string>): Gate => ({
+export const nodesReadyGate = (stopped: ReadonlySet<string>): Gate => ({
   what: "all nodes are Ready",
   async look(objects) {
     const nodes = await objects.list(NODES);
     if (nodes.length === 0) return { why: "the cluster has no nodes", about: [] };
     const running = nodes.filter(({ metadata }) => !stopped.has(metadata.name));
-    const waiting = running.filter((node) => !isTrue(node, "Ready"));
+    const waiting = running.filter((node) => !isConditionTrue(node, "Ready"));
     if (waiting.length === 0) return undefined;
     const about = waiting.map((object) => {
       return { kind: "object", object: { ...object, kind: "Node" } } as const;
@@ -26,17 +26,18 @@ export const nodesReady = (stopped: ReadonlySet<string>): Gate => ({
 
 export async function countDown(objects: ObjectApi, names: ReadonlySet<string>): Promise<number> {
   const nodes = await objects.list(NODES);
-  return nodes.filter((node) => names.has(node.metadata.name) && !isTrue(node, "Ready")).length;
+  return nodes.filter((node) => names.has(node.metadata.name) && !isConditionTrue(node, "Ready"))
+    .length;
 }
 
 /** Open if the API serves the CRD, for example `helmreleases.helm.toolkit.fluxcd.io`. */
-export const crdEstablished = (name: string): Gate => ({
+export const crdEstablishedGate = (name: string): Gate => ({
   what: `CRD ${name} is established`,
   async look(objects) {
     const path = `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${name}`;
     const object = await objects.get(path);
     if (object === undefined) return { why: "it does not exist", about: [] };
-    if (isTrue(object, "Established")) return undefined;
+    if (isConditionTrue(object, "Established")) return undefined;
     return { why: "the API does not serve it yet", about: [{ kind: "object", object }] };
   },
 });
@@ -46,14 +47,14 @@ const isDefault = ({ metadata }: KubeObject): boolean =>
   metadata.annotations[DEFAULT_CLASS] === "true";
 
 /** Finds the default StorageClass. Of several, Kubernetes uses the newest. */
-export async function findDefaultClass(objects: ObjectApi): Promise<KubeObject | undefined> {
+export async function findDefaultStorageClass(objects: ObjectApi): Promise<KubeObject | undefined> {
   const created = ({ metadata }: KubeObject): number =>
     Date.parse(String(metadata["creationTimestamp"]));
   const classes = (await objects.list(CLASSES)).filter(isDefault);
   return classes.sort((a, b) => created(b) - created(a))[0];
 }
 
-export const defaultStorageClass: Gate = {
+export const storageClassGate: Gate = {
   what: "there is a default StorageClass",
   async look(objects) {
     const classes = await objects.list(CLASSES);
@@ -78,7 +79,7 @@ const ceph = z.object({
 const STALE_MS = 120_000;
 
 /** Open if Ceph has its OSDs and takes writes. A CephCluster can be Ready without either. */
-export function cephReady(namespace: string, name: string, osds: number, needsWrites = true): Gate {
+export function cephGate(namespace: string, name: string, osds: number, needsWrites = true): Gate {
   let staleSince: number | undefined;
   return {
     what: `CephCluster ${namespace}/${name} is Ready with ${plural(osds, "OSD")}`,
@@ -99,7 +100,7 @@ export function cephReady(namespace: string, name: string, osds: number, needsWr
       if (isStale(object) && Date.now() - (staleSince ??= Date.now()) < STALE_MS) {
         return { why: "Rook has not applied its last change yet", about };
       }
-      return blockedWrites(objects, namespace, name);
+      return whyCephBlocksWrites(objects, namespace, name);
     },
   };
 }
@@ -111,7 +112,7 @@ const BLOCKING = ["PG_AVAILABILITY", "OSD_FULL", "POOL_FULL", "error"];
  * Why a pool takes no write. Rook makes a block pool Ready after `rbd pool init`, which writes to
  * it (pkg/operator/ceph/pool/controller.go). Other pools show only in the health of the cluster.
  */
-export async function blockedWrites(
+export async function whyCephBlocksWrites(
   objects: ObjectApi,
   namespace: string,
   name: string,
@@ -147,5 +148,5 @@ function isPoolPending(pool: KubeObject): boolean {
 async function upOsds(objects: ObjectApi, namespace: string): Promise<number> {
   const path = `/apis/apps/v1/namespaces/${namespace}/deployments`;
   const osds = await objects.list(path, { labelSelector: "app=rook-ceph-osd" });
-  return osds.filter((one) => isTrue(one, "Available")).length;
+  return osds.filter((one) => isConditionTrue(one, "Available")).length;
 }

@@ -1,6 +1,6 @@
 /** Finds out why workloads are not ready, from their pods, events, claims and conditions. */
 import { z } from "zod";
-import { isTrue, statusConditions } from "../kube/objectClient";
+import { isConditionTrue, statusConditions } from "../kube/objectClient";
 import type { KubeObject, ObjectApi, StatusCondition } from "../kube/objectClient";
 import { printable } from "../../base/printable";
 
@@ -9,7 +9,7 @@ const EVENTS = 5;
 const MAX_LENGTH = 300;
 
 /** An object whose state can explain why a workload is not ready. */
-export type Subject =
+export type NotReadySubject =
   | { kind: "pods"; namespace: string; selector: Readonly<Record<string, string>> }
   | { kind: "object"; object: KubeObject };
 
@@ -55,9 +55,9 @@ const event = z.object({
 });
 
 /** Collects the bad conditions and the warning events of the subjects, one line for each. */
-export async function reasonsOf(
+export async function explainNotReady(
   objects: ObjectApi,
-  subjects: readonly Subject[],
+  subjects: readonly NotReadySubject[],
 ): Promise<string[]> {
   const found = await Promise.all(
     subjects.map((subject) =>
@@ -69,7 +69,7 @@ export async function reasonsOf(
   return [...new Set(found.flat())].map(safe);
 }
 
-type Pods = Extract<Subject, { kind: "pods" }>;
+type Pods = Extract<NotReadySubject, { kind: "pods" }>;
 
 /** The first few. */
 async function unreadyPods(
@@ -80,7 +80,7 @@ async function unreadyPods(
     .map(([key, value]) => `${key}=${value}`)
     .join(",");
   const pods = await objects.list(`/api/v1/namespaces/${namespace}/pods`, { labelSelector });
-  return pods.filter((one) => !isTrue(one, "Ready")).slice(0, PODS);
+  return pods.filter((one) => !isConditionTrue(one, "Ready")).slice(0, PODS);
 }
 
 async function reasonsOfPods(objects: ObjectApi, pods: Pods): Promise<string[]> {
@@ -90,9 +90,9 @@ async function reasonsOfPods(objects: ObjectApi, pods: Pods): Promise<string[]> 
 }
 
 /** The kubelet's words for an image that one of the pods still waits for. Undefined: none does. */
-export async function findImagePull(
+export async function findPendingPull(
   objects: ObjectApi,
-  subjects: readonly Subject[],
+  subjects: readonly NotReadySubject[],
 ): Promise<string | undefined> {
   for (const pods of subjects.filter((one) => one.kind === "pods").slice(0, PODS)) {
     for (const one of await unreadyPods(objects, pods)) {

@@ -1,11 +1,11 @@
 /** Gates of workloads: Deployments, DaemonSets and StatefulSets. */
 import { z } from "zod";
 import type { KubeObject } from "../kube/objectClient";
-import { objectName } from "../helm/manifests";
+import { kubeTitle } from "../helm/manifests";
 import type { Workload } from "../helm/manifests";
 import type { Gate, Unmet } from "./gate";
 import { countDown } from "./platform";
-import type { Subject } from "./reasons";
+import type { NotReadySubject } from "./reasons";
 
 const count = z.number().default(0);
 
@@ -30,14 +30,14 @@ const workload = z.object({
  * Open if all pods of the workload are ready and have its latest version. `stopped`: nodes that may
  * be down.
  */
-export function workloadReady(wanted: Workload, stopped: ReadonlySet<string> = new Set()): Gate {
+export function workloadGate(wanted: Workload, stopped: ReadonlySet<string> = new Set()): Gate {
   return {
-    what: `${objectName(wanted)} is ready`,
+    what: `${kubeTitle(wanted)} is ready`,
     async look(objects) {
       const object = await objects.get(wanted.path);
       if (object === undefined) return { why: "it does not exist", about: [] };
       const down = stopped.size === 0 ? 0 : await countDown(objects, stopped);
-      return unmetBy({ ...object, kind: wanted.kind }, down);
+      return whyWorkloadNotReady({ ...object, kind: wanted.kind }, down);
     },
   };
 }
@@ -46,13 +46,13 @@ export function workloadReady(wanted: Workload, stopped: ReadonlySet<string> = n
  * Why not all pods are ready and updated. Undefined if they are. `down`: the number of nodes that
  * may be down, whose pods Kubernetes still counts for a DaemonSet. Pure.
  */
-export function unmetBy(object: KubeObject, down = 0): Unmet | undefined {
+export function whyWorkloadNotReady(object: KubeObject, down = 0): Unmet | undefined {
   const { spec, status } = workload.parse(object);
   const isDaemonSet = object.kind === "DaemonSet";
   const wanted = isDaemonSet ? status.desiredNumberScheduled : spec.replicas;
   const updated = isDaemonSet ? status.updatedNumberScheduled : status.updatedReplicas;
   const ready = isDaemonSet ? status.numberReady : status.readyReplicas;
-  const about: Subject[] = [
+  const about: NotReadySubject[] = [
     { kind: "object", object },
     {
       kind: "pods",

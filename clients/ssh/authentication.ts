@@ -1,15 +1,15 @@
 /** The operator's keys and certificates, in the order in which a login offers them. */
-import { ProviderError, messageOf } from "../../base/errors";
+import { ProviderError, errorText } from "../../base/errors";
 import type { ProviderConfig } from "../../base/configSchema";
 import { runProgram } from "../../base/process";
-import { withoutConfiguration } from "../../base/programs";
-import { fingerprint } from "./hostKey";
-import { MISSING, parseKeyFile, readKeyFile, readPublicKey } from "./keyFiles";
-import type { KeyFile } from "./keyFiles";
-import { isSecurityKey, lineOf, publicKeyIn } from "./keyFormat";
-import type { PublicKey } from "./keyFormat";
-import type { Progress } from "./loginLog";
-import type { KeySettings } from "./userConfig";
+import { withoutPulumiConfig } from "../../base/programs";
+import { sshFingerprint } from "./hostKey";
+import { KEY_ABSENT, parseKeyFile, readKeyFile, readPublicKey } from "./keyFiles";
+import type { SshKeyFile } from "./keyFiles";
+import { isFidoKeyType, pubKeyLine, parsePublicKeyLine } from "./keyFormat";
+import type { SshPubKey } from "./keyFormat";
+import type { SshLoginProgress } from "./loginLog";
+import type { SshKeySettings } from "./userConfig";
 
 /** The name of the stack's secret key. */
 const SECRET = "privateKey";
@@ -18,16 +18,16 @@ const AGENT_TIMEOUT_MS = 30_000;
 const MAX_OFFERED_KEYS = 20;
 
 /** A key, or a certificate in an agent. The agent signs, or else `text`, or else `file`. */
-export interface Identity {
-  key: PublicKey;
-  certificates: PublicKey[];
+export interface LoginKey {
+  key: SshPubKey;
+  certificates: SshPubKey[];
   agent?: { socket: string; position: number };
   text?: string | undefined;
   file?: string;
 }
 
 /** The sockets of the agents. A site that works with SSH_AUTH_SOCK must not lose it. */
-function agentsOf(config: ProviderConfig, { agent, isExclusive }: KeySettings): string[] {
+function agentsOf(config: ProviderConfig, { agent, isExclusive }: SshKeySettings): string[] {
   if (!config.agent) return [];
   const usual = process.env["SSH_AUTH_SOCK"] ?? "";
   const sockets = isExclusive ? [agent ?? usual] : [agent ?? usual, usual];
@@ -47,35 +47,35 @@ export class Keyring {
   /** How many keys were offered. */
   count = 0;
   /** After a login: the keys with which it can be repeated. */
-  accepted: Identity[] = [];
+  accepted: LoginKey[] = [];
   /** Whether the last offer had a key of an agent. */
   usesAgent = false;
   /** Why an agent did not list its keys. */
   agentError: string | undefined;
 
-  private readonly named: KeyFile[];
-  private readonly defaults: KeyFile[];
+  private readonly named: SshKeyFile[];
+  private readonly defaults: SshKeyFile[];
   private readonly agents: string[];
-  private readonly certificates: PublicKey[] = [];
+  private readonly certificates: SshPubKey[] = [];
   private readonly notes = new Set<string>();
   private readonly offered = new Set<string>();
-  private readonly queue: Identity[];
+  private readonly queue: LoginKey[];
   private hasAskedAgents = false;
 
   constructor(
     config: ProviderConfig,
-    private readonly settings: KeySettings,
-    accepted: Identity[] = [],
+    private readonly settings: SshKeySettings,
+    accepted: LoginKey[] = [],
   ) {
     const site = siteKeys(config);
-    const isSilent = site.every(({ problem }) => problem === MISSING);
+    const isSilent = site.every(({ problem }) => problem === KEY_ABSENT);
     const own = isSilent ? settings.identityFiles.map(readKeyFile) : [];
     this.named = [...site, ...(settings.areDefaults ? [] : own)];
-    this.defaults = settings.areDefaults ? own.filter(({ problem }) => problem !== MISSING) : [];
+    this.defaults = settings.areDefaults ? own.filter(({ problem }) => problem !== KEY_ABSENT) : [];
     this.agents = agentsOf(config, settings);
     this.readCertificates();
     const signers = this.signersOf(this.named);
-    this.queue = [...accepted, ...signers.filter(({ key }) => !isSecurityKey(key.type))];
+    this.queue = [...accepted, ...signers.filter(({ key }) => !isFidoKeyType(key.type))];
     if ([accepted, signers, this.agents, this.signersOf(this.defaults)].flat().length > 0) return;
     throw new ProviderError(
       "authentication",
@@ -89,15 +89,15 @@ export class Keyring {
   /** What could not be used, each with the reason. */
   get skipped(): string[] {
     const files = [...this.named, ...this.defaults].flatMap(({ name, publicKey, problem }) => {
-      const wasOffered = publicKey !== undefined && this.offered.has(lineOf(publicKey));
-      if (problem === undefined || (wasOffered && problem !== MISSING)) return [];
+      const wasOffered = publicKey !== undefined && this.offered.has(pubKeyLine(publicKey));
+      if (problem === undefined || (wasOffered && problem !== KEY_ABSENT)) return [];
       return [`${name} ${problem}`];
     });
     return [...files, ...this.notes];
   }
 
   /** The keys that are left, also those of the agents. */
-  async all(signal: AbortSignal): Promise<Identity[]> {
+  async all(signal: AbortSignal): Promise<LoginKey[]> {
     if (!this.hasAskedAgents) this.queue.push(...(await this.others(signal)));
     this.hasAskedAgents = true;
     return this.left();
@@ -107,7 +107,7 @@ export class Keyring {
    * The next keys, as far as one run of OpenSSH keeps their order. It takes the keys of one agent
    * as the agent lists them, and then files, also those of certificates.
    */
-  async next(signal: AbortSignal): Promise<Identity[]> {
+  async next(signal: AbortSignal): Promise<LoginKey[]> {
     const left = this.left().length > 0 ? this.left() : await this.all(signal);
     const end = left.findIndex(({ agent }, index) => {
       if (index === 0 || agent === undefined) return false;
@@ -119,17 +119,17 @@ export class Keyring {
   }
 
   /** Notes what has become of an offer. Its first key always counts as tried. */
-  record(offer: Identity[], { offered, known, methods, messages }: Progress): void {
+  record(offer: LoginKey[], { offered, known, methods, messages }: SshLoginProgress): void {
     // A host that ends the connection may not have looked at the last key.
     const answered = offered.slice(0, -1);
     for (const [index, identity] of offer.entries()) {
-      const isAnswered = keysOf(identity).every((key) => answered.includes(labelOf(key)));
+      const isAnswered = keyAndCerts(identity).every((key) => answered.includes(labelOf(key)));
       if (index > 0 && methods === undefined && !isAnswered) continue;
-      for (const key of keysOf(identity)) this.offered.add(lineOf(key));
+      for (const key of keyAndCerts(identity)) this.offered.add(pubKeyLine(key));
       this.count += 1;
     }
     this.usesAgent = offer[0]?.agent !== undefined;
-    const matching = offer.filter((one) => keysOf(one).some((key) => labelOf(key) === known));
+    const matching = offer.filter((one) => keyAndCerts(one).some((key) => labelOf(key) === known));
     const [chosen] = matching;
     this.accepted = chosen === undefined ? offer : matching;
     const cause = messages.findLast((line) => /signing failed|^Load key/.test(line));
@@ -140,23 +140,23 @@ export class Keyring {
     );
   }
 
-  private left(): Identity[] {
+  private left(): LoginKey[] {
     const seen = new Set(this.offered);
     return this.queue.filter((identity) => {
       const { size } = seen;
-      for (const key of keysOf(identity)) seen.add(lineOf(key));
+      for (const key of keyAndCerts(identity)) seen.add(pubKeyLine(key));
       return seen.size > size;
     });
   }
 
-  private async heldBy(socket: string, signal: AbortSignal): Promise<Identity[]> {
-    const env = { ...withoutConfiguration(process.env), SSH_AUTH_SOCK: socket };
+  private async heldBy(socket: string, signal: AbortSignal): Promise<LoginKey[]> {
+    const env = { ...withoutPulumiConfig(process.env), SSH_AUTH_SOCK: socket };
     const listed = runProgram("ssh-add", ["-L"], { env, signal, timeoutMs: AGENT_TIMEOUT_MS });
-    const failed = (error: unknown) => ({ stdout: "", stderr: messageOf(error), code: -1 });
+    const failed = (error: unknown) => ({ stdout: "", stderr: errorText(error), code: -1 });
     const { stdout, stderr, code } = await listed.catch(failed);
     // An agent without keys is reported on the standard output.
     if (code !== 0 && stdout === "") this.agentError = `${socket}: ${stderr.trim() || "no answer"}`;
-    const keys = stdout.split("\n").flatMap((line) => publicKeyIn(line) ?? []);
+    const keys = stdout.split("\n").flatMap((line) => parsePublicKeyLine(line) ?? []);
     for (const key of keys) this.noteExpiry("a certificate in the agent", key);
     const inFiles = this.certificates.filter(({ blob }) => !keys.some((k) => k.blob.equals(blob)));
     return keys.map((key, position) => ({
@@ -166,9 +166,9 @@ export class Keyring {
     }));
   }
 
-  private async others(signal: AbortSignal): Promise<Identity[]> {
+  private async others(signal: AbortSignal): Promise<LoginKey[]> {
     const held = (await Promise.all(this.agents.map((one) => this.heldBy(one, signal)))).flat();
-    const of = (files: KeyFile[]): Identity[] =>
+    const of = (files: SshKeyFile[]): LoginKey[] =>
       files.flatMap(({ publicKey }) => held.filter(({ key }) => isSameKey(key, publicKey)));
     const isLimited = this.settings.identitiesOnly && this.settings.isExclusive;
     if (isLimited && of([...this.named, ...this.defaults]).length < held.length) {
@@ -176,11 +176,11 @@ export class Keyring {
     }
     const rest = isLimited ? of(this.defaults) : held;
     const all = [...of(this.named), ...rest, ...this.signersOf([...this.named, ...this.defaults])];
-    const rank = ({ key }: Identity): number => Number(isSecurityKey(key.type));
+    const rank = ({ key }: LoginKey): number => Number(isFidoKeyType(key.type));
     return all.sort((a, b) => rank(a) - rank(b));
   }
 
-  private signersOf(files: KeyFile[]): Identity[] {
+  private signersOf(files: SshKeyFile[]): LoginKey[] {
     return files.flatMap(({ name: file, publicKey: key, text, problem }) => {
       if (key === undefined || problem !== undefined) return [];
       const certificates = this.certificates.filter((one) => isSameKey(one, key));
@@ -204,14 +204,14 @@ export class Keyring {
     }
   }
 
-  private noteExpiry(name: string, { certifies }: PublicKey): void {
+  private noteExpiry(name: string, { certifies }: SshPubKey): void {
     if (certifies === undefined || certifies.until > Date.now()) return;
     this.notes.add(`${name} expired at ${new Date(certifies.until).toISOString()}: renew it`);
   }
 }
 
 /** A missing file is no error: it may exist for another operator. */
-function siteKeys({ privateKey, identityFiles }: ProviderConfig): KeyFile[] {
+function siteKeys({ privateKey, identityFiles }: ProviderConfig): SshKeyFile[] {
   const secret = privateKey === undefined ? [] : [parseKeyFile(SECRET, privateKey)];
   if (secret.some((key) => key.problem !== undefined)) {
     throw new ProviderError(
@@ -230,13 +230,13 @@ function siteKeys({ privateKey, identityFiles }: ProviderConfig): KeyFile[] {
   );
 }
 
-export const keysOf = ({ key, certificates }: Identity): PublicKey[] => [key, ...certificates];
+export const keyAndCerts = ({ key, certificates }: LoginKey): SshPubKey[] => [key, ...certificates];
 
-/** As in `Progress`. A certificate has the fingerprint of its key. */
-const labelOf = ({ blob, certifies }: PublicKey): string =>
-  certifies ? `CERT ${fingerprint(certifies.key.blob)}` : fingerprint(blob);
+/** As in `SshLoginProgress`. A certificate has the fingerprint of its key. */
+const labelOf = ({ blob, certifies }: SshPubKey): string =>
+  certifies ? `CERT ${sshFingerprint(certifies.key.blob)}` : sshFingerprint(blob);
 
 /** A certificate counts as its key. */
-function isSameKey(a: PublicKey, b: PublicKey | undefined): boolean {
+function isSameKey(a: SshPubKey, b: SshPubKey | undefined): boolean {
   return b !== undefined && (a.certifies?.key ?? a).blob.equals((b.certifies?.key ?? b).blob);
 }

@@ -1,9 +1,9 @@
 /** One session or tunnel of a control master, as a stream (RFC 4254, section 5). */
 import { Duplex, Readable } from "node:stream";
 import { strings, uint32 } from "./keyFormat";
-import type { Reader } from "./keyFormat";
+import type { SshWireReader } from "./keyFormat";
 
-export const MESSAGE = {
+export const SSH_MESSAGE = {
   open: 90,
   opened: 91,
   notOpened: 92,
@@ -18,13 +18,13 @@ export const MESSAGE = {
 };
 
 /** How much the host may send before we have read it, and in one message. */
-export const WINDOW_BYTES = 2 * 1024 * 1024;
-export const MESSAGE_BYTES = 32 * 1024;
+export const SSH_WINDOW_BYTES = 2 * 1024 * 1024;
+export const MAX_CHANNEL_BYTES = 32 * 1024;
 
-export type Send = (type: number, ...fields: Buffer[]) => void;
+export type SendSshMessage = (type: number, ...fields: Buffer[]) => void;
 
 /** A session or a tunnel. It closes when the host has closed it and its output has been read. */
-export class Channel extends Duplex {
+export class SshChannel extends Duplex {
   readonly stderr = new Readable({ read: () => undefined });
   /** Null until the command has ended, and if a signal or a lost connection has ended it. */
   exitCode: number | null = null;
@@ -36,7 +36,7 @@ export class Channel extends Duplex {
 
   /** `credit` and `largest`: how much we may send before the host has read it, and at once. */
   constructor(
-    private readonly toHost: Send,
+    private readonly toHost: SendSshMessage,
     private credit: number,
     private readonly largest: number,
   ) {
@@ -45,29 +45,29 @@ export class Channel extends Duplex {
 
   /** Starts the command of a session. False if the host does not start it. */
   start(command: string): Promise<boolean> {
-    this.send(MESSAGE.request, strings("exec"), Buffer.from([1]), strings(command));
+    this.send(SSH_MESSAGE.request, strings("exec"), Buffer.from([1]), strings(command));
     return new Promise((resolve) => (this.isOpen ? (this.onAnswer = resolve) : resolve(false)));
   }
 
-  receive(type: number, fields: Reader): void {
+  receive(type: number, fields: SshWireReader): void {
     if (!this.isOpen) return;
-    if (type === MESSAGE.data || type === MESSAGE.stderr) {
-      if (type === MESSAGE.stderr) fields.uint32();
+    if (type === SSH_MESSAGE.data || type === SSH_MESSAGE.stderr) {
+      if (type === SSH_MESSAGE.stderr) fields.uint32();
       const bytes = fields.string();
       this.received += bytes.length;
-      if (this.received > WINDOW_BYTES) this.destroy();
-      else if ((type === MESSAGE.data ? this : this.stderr).push(bytes)) this._read();
-    } else if (type === MESSAGE.window) {
+      if (this.received > SSH_WINDOW_BYTES) this.destroy();
+      else if ((type === SSH_MESSAGE.data ? this : this.stderr).push(bytes)) this._read();
+    } else if (type === SSH_MESSAGE.window) {
       this.credit += fields.uint32();
       this.flush();
-    } else if (type === MESSAGE.request) {
+    } else if (type === SSH_MESSAGE.request) {
       const name = fields.string().toString();
       // sshd's ClientAliveInterval ends a connection that does not answer.
-      if (fields.take(1)[0] !== 0) this.send(MESSAGE.failure);
+      if (fields.take(1)[0] !== 0) this.send(SSH_MESSAGE.failure);
       if (name === "exit-status") this.exitCode = fields.uint32();
-    } else if (type === MESSAGE.eof) this.push(null);
-    else if (type === MESSAGE.close) this.closedByHost();
-    else this.onAnswer?.(type === MESSAGE.success);
+    } else if (type === SSH_MESSAGE.eof) this.push(null);
+    else if (type === SSH_MESSAGE.close) this.closedByHost();
+    else this.onAnswer?.(type === SSH_MESSAGE.success);
   }
 
   /** Also called if the connection is lost. */
@@ -81,8 +81,8 @@ export class Channel extends Duplex {
   }
 
   override _read(): void {
-    if (this.received < WINDOW_BYTES / 2) return;
-    this.send(MESSAGE.window, uint32(this.received));
+    if (this.received < SSH_WINDOW_BYTES / 2) return;
+    this.send(SSH_MESSAGE.window, uint32(this.received));
     this.received = 0;
   }
 
@@ -92,7 +92,7 @@ export class Channel extends Duplex {
   }
 
   override _final(done: () => void): void {
-    this.send(MESSAGE.eof);
+    this.send(SSH_MESSAGE.eof);
     done();
   }
 
@@ -105,9 +105,9 @@ export class Channel extends Duplex {
     const { unsent } = this;
     if (unsent === undefined || !this.isOpen) return;
     while (unsent.bytes.length > 0) {
-      const part = unsent.bytes.subarray(0, Math.min(this.credit, this.largest, MESSAGE_BYTES));
+      const part = unsent.bytes.subarray(0, Math.min(this.credit, this.largest, MAX_CHANNEL_BYTES));
       if (part.length === 0) return;
-      this.send(MESSAGE.data, strings(part));
+      this.send(SSH_MESSAGE.data, strings(part));
       this.credit -= part.length;
       unsent.bytes = unsent.bytes.subarray(part.length);
     }
@@ -116,7 +116,7 @@ export class Channel extends Duplex {
   }
 
   private close(): void {
-    this.send(MESSAGE.close);
+    this.send(SSH_MESSAGE.close);
     this.isOpen = false;
     this.onAnswer?.(false);
   }

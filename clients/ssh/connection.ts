@@ -2,23 +2,23 @@
 import { once } from "node:events";
 import type { Duplex } from "node:stream";
 import { isDeepStrictEqual } from "node:util";
-import { ProviderError, hasReason, isSilence, messageOf } from "../../base/errors";
+import { ProviderError, hasReason, isUnanswered, errorText } from "../../base/errors";
 import { printable } from "../../base/printable";
 import { Keyring } from "./authentication";
-import type { Identity } from "./authentication";
+import type { LoginKey } from "./authentication";
 import type { ProviderConfig } from "../../base/configSchema";
 import type { SshHop } from "../../contract/resources/config";
-import { NotOpened } from "./client";
+import { ChannelOpenError } from "./client";
 import type { Client } from "./client";
-import { LOGIN_TIMEOUT_MS, handshake } from "./handshake";
-import { ALLOW_FORWARDING, HOST_ADVICE, remedyFor, routesError } from "./loginErrors";
-import type { Advice } from "./loginErrors";
-import { isSamePath, logins, refusals, routesTo } from "./routes";
-import type { Login, Route } from "./routes";
-import { NO_KEYS, readSettings } from "./userConfig";
-import type { KeySettings } from "./userConfig";
-import { NotYet, Wait, poll } from "../../base/wait";
-import type { Attempt } from "../../base/wait";
+import { LOGIN_TIMEOUT_MS, sshHandshake } from "./handshake";
+import { TCP_FORWARDING_REMEDY, HOST_ADVICE, networkErrorRemedy, routesError } from "./loginErrors";
+import type { LoginRemedies } from "./loginErrors";
+import { isSameNetworkPath, lastSshLogins, refusedSshRoutes, findSshRoutes } from "./routes";
+import type { SshLogin, Route } from "./routes";
+import { NO_KEYS, readUserSshSettings } from "./userConfig";
+import type { SshKeySettings } from "./userConfig";
+import { PollAgain, Wait, poll } from "../../base/wait";
+import type { RetryAttempt } from "../../base/wait";
 
 /** Until the host has greeted. */
 const CONNECT_TIMEOUT_MS = 10_000;
@@ -38,7 +38,7 @@ const ADMINISTRATIVELY_PROHIBITED = 1;
  * Connects to `hop`. Retries transient errors, never a rejected key or a wrong host key.
  * `onSilence` is called at once if the first attempt does not reach it.
  */
-export async function connect(
+export async function connectSsh(
   name: string,
   hop: SshHop,
   config: ProviderConfig,
@@ -50,7 +50,7 @@ export async function connect(
       if (count === 1 && hasReason(error, "unreachable")) onSilence?.(error);
       if (!(error instanceof ProviderError) || count >= attemptsFor(error)) throw error;
       wait.failed("waiting to connect again", error);
-      return new NotYet(error);
+      return new PollAgain(error);
     }),
   );
 }
@@ -61,7 +61,7 @@ function attemptsFor(error: ProviderError): number {
 }
 
 /** 0.5 s to 1 s, doubled each time up to a limit. Random, so that hosts do not retry together. */
-function jitter({ count }: Attempt): number {
+function jitter({ count }: RetryAttempt): number {
   return Math.min(MAX_PAUSE_MS, (250 + Math.random() * 250) * 2 ** count);
 }
 
@@ -89,7 +89,7 @@ async function connectOnce(to: Machine, config: ProviderConfig, wait: Wait): Pro
 }
 
 /** The first login to each jump host of a site, by its settings. */
-const firstLogins = new WeakMap<ProviderConfig, Record<string, Promise<Login | undefined>>>();
+const firstLogins = new WeakMap<ProviderConfig, Record<string, Promise<SshLogin | undefined>>>();
 
 /** One login finds the user and the key for all hosts behind it: sshd punishes many refusals. */
 async function toJumpHost(to: Machine, config: ProviderConfig, wait: Wait): Promise<Client> {
@@ -98,11 +98,11 @@ async function toJumpHost(to: Machine, config: ProviderConfig, wait: Wait): Prom
   if (first !== undefined) {
     wait.doing = () => `logging in to the jump host ${to.hop.address}`;
     const found = await wait.until(first);
-    if (found !== undefined) logins.set(to.hop, found);
+    if (found !== undefined) lastSshLogins.set(to.hop, found);
     return connectOnce(to, config, wait);
   }
   const opened = connectOnce(to, config, wait);
-  const found = Promise.allSettled([opened]).then(() => logins.get(to.hop));
+  const found = Promise.allSettled([opened]).then(() => lastSshLogins.get(to.hop));
   firstLogins.set(config, { ...firstLogins.get(config), [id]: found });
   return opened;
 }
@@ -114,24 +114,24 @@ async function byAnyRoute(
   wait: Wait,
   through: ((route: Route) => Promise<Duplex>) | undefined,
 ): Promise<Client> {
-  const last = logins.get(hop);
+  const last = lastSshLogins.get(hop);
   wait.doing = () => `reading your SSH configuration with ssh -G ${hop.address}`;
-  const routes = last === undefined ? await wait.until(routesTo(hop, config)) : [last.route];
+  const routes = last === undefined ? await wait.until(findSshRoutes(hop, config)) : [last.route];
   const failures: { route: Route; error: ProviderError }[] = [];
   for (const route of routes) {
     // Another user helps only where the login was refused.
     const closed = failures.filter(({ error }) => error.reason !== "authentication");
-    if (closed.some((failure) => isSamePath(failure.route, route))) continue;
+    if (closed.some((failure) => isSameNetworkPath(failure.route, route))) continue;
     const open = through && (() => through(route));
     // A proxy has a login of its own.
     const timeoutMs = route.proxy ? LOGIN_TIMEOUT_MS : CONNECT_TIMEOUT_MS;
     const peer = { name, hostKey: hop.hostKey, route, advice: HOST_ADVICE, timeoutMs, open };
     try {
       const keys = new Keyring(config, route.keys, last?.identities);
-      const client = await handshake(peer, keys, wait);
+      const client = await sshHandshake(peer, keys, wait);
       const rootFollows = route.user !== hop.user && route !== routes.at(-1);
       if (runsScripts && rootFollows) await requireSudo(name, route, client, wait);
-      logins.set(hop, { route, identities: keys.accepted });
+      lastSshLogins.set(hop, { route, identities: keys.accepted });
       return client;
     } catch (error) {
       if (!(error instanceof ProviderError) || wait.signal.aborted) throw error;
@@ -141,7 +141,7 @@ async function byAnyRoute(
     }
   }
   const refused = failures.find(({ error }) => error.reason === "authentication");
-  if (refused !== undefined) refusals.set(hop, refused.route);
+  if (refused !== undefined) refusedSshRoutes.set(hop, refused.route);
   const errors = failures.map(({ error }) => error);
   throw routesError(errors, routes[0]?.notes ?? []);
 }
@@ -171,12 +171,12 @@ export interface GuestPeer {
   name: string;
   hop: SshHop;
   via: SshHop | undefined;
-  advice: Advice;
+  advice: LoginRemedies;
   open: () => Promise<Duplex>;
 }
 
 /** The key that a guest of the site has accepted last. All guests have the same operator keys. */
-const guestKeys = new WeakMap<ProviderConfig, Identity[]>();
+const guestKeys = new WeakMap<ProviderConfig, LoginKey[]>();
 
 /**
  * Logs in to a guest with the keys for its hypervisor. Only if it refuses them, the user's
@@ -184,16 +184,16 @@ const guestKeys = new WeakMap<ProviderConfig, Identity[]>();
  */
 export async function login(guest: GuestPeer, config: ProviderConfig, wait: Wait): Promise<Client> {
   const { hop, via } = guest;
-  const outer = (via && logins.get(via))?.route;
+  const outer = (via && lastSshLogins.get(via))?.route;
   const options = outer?.options?.filter((line) => line.startsWith("securitykeyprovider ")) ?? [];
-  const withKeys = async (settings: KeySettings): Promise<Client> => {
+  const withKeys = async (settings: SshKeySettings): Promise<Client> => {
     const { address, port, user, hostKey } = hop;
     const route = { address, port, user, options, keys: settings, notes: [] };
     const keys = new Keyring(config, settings, guestKeys.get(config));
     const peer = { ...guest, hostKey, route, timeoutMs: LOGIN_TIMEOUT_MS };
-    const client = await handshake(peer, keys, wait);
+    const client = await sshHandshake(peer, keys, wait);
     guestKeys.set(config, keys.accepted);
-    logins.set(hop, { route, identities: keys.accepted });
+    lastSshLogins.set(hop, { route, identities: keys.accepted });
     return client;
   };
   const inherited = { ...(outer?.keys ?? NO_KEYS), isExclusive: false };
@@ -201,7 +201,7 @@ export async function login(guest: GuestPeer, config: ProviderConfig, wait: Wait
     return await withKeys(inherited);
   } catch (error) {
     if (!hasReason(error, "authentication")) throw error;
-    const read = readSettings({ host: hop.address, user: hop.user }).catch(() => undefined);
+    const read = readUserSshSettings({ host: hop.address, user: hop.user }).catch(() => undefined);
     const own = (await wait.until(read))?.keys;
     if (own === undefined || isDeepStrictEqual(own, inherited)) throw error;
     return withKeys(own);
@@ -220,20 +220,20 @@ async function tunnel(
   const limited = new Wait(via, { deadline, signal: wait.signal });
   wait.doing = () => limited.now();
   try {
-    return await forward(via, jump, address, port, limited);
+    return await openSshTunnel(via, jump, address, port, limited);
   } catch (error) {
     if (wait.signal.aborted) throw wait.over();
-    if (!isSilence(error)) throw error;
+    if (!isUnanswered(error)) throw error;
     throw new ProviderError(
       "unreachable",
       `${name} (${address}:${port}): cannot be reached: ${error.what}`,
-      remedyFor(error.what, HOST_ADVICE),
+      networkErrorRemedy(error.what, HOST_ADVICE),
     );
   }
 }
 
 /** A stream to `address:port`, opened by the remote end of `client`, the machine `via`. */
-export function forward(
+export function openSshTunnel(
   via: string,
   client: Client,
   address: string,
@@ -249,12 +249,12 @@ export function forward(
 }
 
 function notForwarded(via: string, to: string, error: unknown): ProviderError {
-  if (!(error instanceof NotOpened) || error.reason !== ADMINISTRATIVELY_PROHIBITED) {
-    return new ProviderError("unreachable", `${to}: ${printable(messageOf(error))}`);
+  if (!(error instanceof ChannelOpenError) || error.reason !== ADMINISTRATIVELY_PROHIBITED) {
+    return new ProviderError("unreachable", `${to}: ${printable(errorText(error))}`);
   }
   return new ProviderError(
     "checks",
     `${via}: its SSH server forbids TCP forwarding, which is required to reach ${to}`,
-    ALLOW_FORWARDING,
+    TCP_FORWARDING_REMEDY,
   );
 }

@@ -3,17 +3,17 @@ import { isUtf8 } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { finished } from "node:stream";
 import type { Readable, Writable } from "node:stream";
-import { withMachine } from "../../base/advice";
-import { ProviderError, causeOf, messageOf } from "../../base/errors";
+import { fillSshMachineName } from "../../base/advice";
+import { ProviderError, parseErrorReason, errorText } from "../../base/errors";
 import { printable } from "../../base/printable";
 import { BYTES_PER_MIB } from "../../contract/sizes";
-import type { Channel } from "./channel";
-import { NotOpened } from "./client";
+import type { SshChannel } from "./channel";
+import { ChannelOpenError } from "./client";
 import type { Client } from "./client";
-import { afterGreeting, marked, pipeAfterGreeting } from "./greeting";
-import { COMMAND, encodeStdin } from "./script";
+import { stripGreeting, withBeginMarker, pipeAfterShellGreeting } from "./greeting";
+import { SCRIPT_LOADER, encodeScriptStdin } from "./script";
 import type { Parameters } from "./script";
-import { shellError } from "./shellErrors";
+import { loginShellError } from "./shellErrors";
 import type { Wait } from "../../base/wait";
 
 /** The probe of a host with hundreds of VMs prints a few hundred KiB. */
@@ -27,9 +27,9 @@ const MAX_MARKER = 4096;
  * session, but the script has not reported yet. waiting: the script waits for a lock or a slot.
  * working: the script has all locks and slots.
  */
-export type Stage = "refused" | "connecting" | "waiting" | "working";
+export type ScriptStage = "refused" | "connecting" | "waiting" | "working";
 
-export interface Run {
+export interface ScriptRun {
   script: string;
   parameters: Parameters;
   payload?: string;
@@ -39,14 +39,14 @@ export interface Run {
   onStatus?: (text: string) => void;
   /** A channel is open, and the script is being sent. */
   onSent?: () => void;
-  onStage?: (stage: Stage) => void;
+  onStage?: (stage: ScriptStage) => void;
   /** Replace bytes that are not UTF-8, because the output is only shown. Default: an error. */
   freeText?: boolean;
-  data?: Data;
+  data?: ScriptData;
 }
 
 /** Data of any size that a script takes or gives, beside its parameters and its result. */
-export interface Data {
+export interface ScriptData {
   /** Follows the parameters, up to the end of stdin. */
   input?: Readable;
   /** Gets stdout. The script prints its result to stderr: `data.sh`. */
@@ -54,7 +54,7 @@ export interface Data {
 }
 
 /** The host did not open a channel, so nothing was sent. The run can be retried. */
-export class NothingSent extends ProviderError {
+export class ScriptNotSentError extends ProviderError {
   constructor(
     name: string,
     cause: string,
@@ -70,14 +70,14 @@ export class NothingSent extends ProviderError {
 }
 
 /** Opens a channel and starts COMMAND in it, which waits for its script. */
-export function openChannel(name: string, client: Client, wait: Wait): Promise<Channel> {
-  const command = client.user === "root" ? COMMAND : `exec sudo -n ${COMMAND.slice(5)}`;
+export function openScriptChannel(name: string, client: Client, wait: Wait): Promise<SshChannel> {
+  const command = client.user === "root" ? SCRIPT_LOADER : `exec sudo -n ${SCRIPT_LOADER.slice(5)}`;
   wait.doing = () => "opening a channel";
   const opened = client.exec(command).then(
     (channel) => (wait.signal.aborted ? channel.destroy() : channel),
     (error: unknown) => {
-      const isRefused = error instanceof NotOpened && error.reason !== undefined;
-      throw new NothingSent(name, messageOf(error), isRefused);
+      const isRefused = error instanceof ChannelOpenError && error.reason !== undefined;
+      throw new ScriptNotSentError(name, errorText(error), isRefused);
     },
   );
   return wait.until(opened);
@@ -87,9 +87,13 @@ export function openChannel(name: string, client: Client, wait: Wait): Promise<C
  * Returns the lines that the script printed, without markers. Every marker line begins with a nonce
  * that only this run knows, so no other program on the host can forge a result.
  */
-export async function exec(name: string, channel: Channel, run: Run): Promise<string[]> {
+export async function exec(name: string, channel: SshChannel, run: ScriptRun): Promise<string[]> {
   const nonce = randomBytes(12).toString("hex");
-  const stdin = encodeStdin(marked(run.script, nonce), { ...run.parameters, nonce }, run.payload);
+  const stdin = encodeScriptStdin(
+    withBeginMarker(run.script, nonce),
+    { ...run.parameters, nonce },
+    run.payload,
+  );
   const collected = await collect(name, channel, run, nonce, stdin);
   return result(name, nonce, collected, run.freeText ?? false);
 }
@@ -102,8 +106,8 @@ interface Collected {
 
 function collect(
   name: string,
-  channel: Channel,
-  run: Run,
+  channel: SshChannel,
+  run: ScriptRun,
   nonce: string,
   stdin: string,
 ): Promise<Collected> {
@@ -133,12 +137,12 @@ function collect(
       else markers.see(chunk);
     });
     if (target === undefined) channel.stderr.on("data", (chunk: Buffer) => errors.append(chunk));
-    else pipeAfterGreeting(channel, target.on("error", broken), nonce);
+    else pipeAfterShellGreeting(channel, target.on("error", broken), nonce);
     channel.on("close", () => {
       wait.signal.removeEventListener("abort", abort);
       const stderr = errors.content().toString("utf8");
       const done = (): void =>
-        resolve({ output: afterGreeting(output.content(), nonce), stderr, code: channel.exitCode });
+        resolve({ output: stripGreeting(output.content(), nonce), stderr, code: channel.exitCode });
       if (target === undefined) {
         done();
         return;
@@ -154,7 +158,7 @@ function collect(
 }
 
 function send(
-  channel: Channel,
+  channel: SshChannel,
   stdin: string,
   input: Readable | undefined,
   onBroken: (error: Error) => void,
@@ -180,7 +184,7 @@ class Markers {
 
   constructor(
     private readonly nonce: string,
-    private readonly run: Pick<Run, "onStatus" | "onStage">,
+    private readonly run: Pick<ScriptRun, "onStatus" | "onStage">,
   ) {}
 
   see(chunk: Buffer): void {
@@ -234,7 +238,7 @@ function result(
     );
   }
   const detail = stderr.trim().split("\n").slice(-5).map(printable).join("\n  ");
-  const known = shellError(name, detail);
+  const known = loginShellError(name, detail);
   if (known !== undefined) throw known;
   const printedText = detail === "" ? "it printed nothing" : detail;
   throw new ProviderError(
@@ -248,8 +252,8 @@ const FAILURE = /^\S+ fail (\S+)\t([^\t]*)(?:\t([^\t]*))?$/;
 
 function failed(name: string, cause: string, what: string, remedy = ""): ProviderError {
   const text = `${name}: ${printable(what)}`;
-  const advice = remedy === "" ? undefined : withMachine(printable(remedy), name);
-  return new ProviderError(causeOf(cause), text, advice);
+  const advice = remedy === "" ? undefined : fillSshMachineName(printable(remedy), name);
+  return new ProviderError(parseErrorReason(cause), text, advice);
 }
 
 /** The output of a host, collected from chunks up to a limit. */

@@ -4,20 +4,20 @@ import { ProviderError } from "../../base/errors";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import { findProgram } from "../../base/programs";
 import type { Wait } from "../../base/wait";
-import type { Identity, Keyring } from "./authentication";
+import type { LoginKey, Keyring } from "./authentication";
 import { Client } from "./client";
 import { loginError } from "./loginErrors";
-import type { Advice, Failure } from "./loginErrors";
-import { hasSoughtKey, progressIn } from "./loginLog";
-import type { Stage } from "./loginLog";
-import { portFor, startMaster } from "./master";
+import type { LoginRemedies, SshLoginFailure } from "./loginErrors";
+import { isHostKeyProved, parseSshLoginLog } from "./loginLog";
+import type { SshLoginStage } from "./loginLog";
+import { openTunnelPort, startMaster } from "./master";
 import type { Route } from "./routes";
-import { masterFiles, writeFiles } from "./sshConfig";
+import { masterFiles, writeSshFiles } from "./sshConfig";
 
 /** The agent may wait until its user enters a PIN or touches a hardware key. */
 export const LOGIN_TIMEOUT_MS = 30_000;
 
-export interface Server {
+export interface SshServer {
   hostKey: string;
   route: Route;
   /** Until the host has greeted. */
@@ -26,12 +26,12 @@ export interface Server {
   open: (() => Promise<Duplex>) | undefined;
 }
 
-export interface Peer extends Server {
+export interface SshPeer extends SshServer {
   name: string;
-  advice: Advice;
+  advice: LoginRemedies;
 }
 
-const DOING: Record<Stage, string> = {
+const DOING: Record<SshLoginStage, string> = {
   connecting: "connecting to",
   connected: "waiting for an SSH server's greeting from",
   greeted: "exchanging keys with",
@@ -39,10 +39,10 @@ const DOING: Record<Stage, string> = {
 };
 
 /** Logs in on one route. After sshd's MaxAuthTries, the other keys get a new connection. */
-export async function handshake(peer: Peer, keys: Keyring, wait: Wait): Promise<Client> {
+export async function sshHandshake(peer: SshPeer, keys: Keyring, wait: Wait): Promise<Client> {
   const { name, hostKey, route, advice } = peer;
   for (let offer = await keys.next(wait.signal); ;) {
-    const { client, progress } = await attempt(peer, offer, wait);
+    const { client, progress } = await attemptSshLogin(peer, offer, wait);
     keys.record(offer, progress);
     if (client !== undefined) return client;
     const isCut = /too many authentication failures/i.test(progress.farewell ?? "");
@@ -56,11 +56,11 @@ export async function handshake(peer: Peer, keys: Keyring, wait: Wait): Promise<
 }
 
 /** One run of OpenSSH. Without a client, it has failed. `isProved`: only for an empty offer. */
-export async function attempt(
-  server: Server,
-  offer: Identity[],
+export async function attemptSshLogin(
+  server: SshServer,
+  offer: LoginKey[],
   wait: Wait,
-): Promise<{ client: Client | undefined; progress: Failure; isProved: boolean }> {
+): Promise<{ client: Client | undefined; progress: SshLoginFailure; isProved: boolean }> {
   if (findProgram("ssh") === undefined) {
     throw new ProviderError("checks", "ssh is not on PATH", "Install OpenSSH on this machine.");
   }
@@ -69,10 +69,10 @@ export async function attempt(
   const late = new AbortController();
   const timer = setTimeout(() => late.abort(), Math.max(LOGIN_TIMEOUT_MS, 2 * server.timeoutMs));
   let loginTimer: NodeJS.Timeout | undefined;
-  let progress = progressIn("");
+  let progress = parseSshLoginLog("");
   let isProved = false;
   const see = (log: string, directory: string): void => {
-    [progress, isProved] = [progressIn(log), hasSoughtKey(log, directory)];
+    [progress, isProved] = [parseSshLoginLog(log), isHostKeyProved(log, directory)];
     if (progress.stage !== "authenticating") return;
     clearTimeout(timer);
     loginTimer ??= setTimeout(() => late.abort(), LOGIN_TIMEOUT_MS);
@@ -80,9 +80,9 @@ export async function attempt(
   wait.doing = () => `${DOING[progress.stage]} ${route.address}:${route.port}`;
   let socket: Duplex | undefined;
   try {
-    const near = tunnel && { ...route, address: "127.0.0.1", port: await portFor(tunnel) };
+    const near = tunnel && { ...route, address: "127.0.0.1", port: await openTunnelPort(tunnel) };
     socket = await withPrivateDirectory((directory) => {
-      writeFiles(directory, masterFiles(directory, { ...server, route: near ?? route }, offer));
+      writeSshFiles(directory, masterFiles(directory, { ...server, route: near ?? route }, offer));
       const signal = AbortSignal.any([wait.signal, late.signal]);
       const onLog = (log: string): void => see(log, directory);
       return startMaster({ directory, needsUserShell: route.proxy !== undefined, onLog, signal });

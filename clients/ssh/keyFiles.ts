@@ -1,15 +1,15 @@
 /** Reads the files of keys and certificates. */
 import { createPrivateKey } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
-import { messageOf } from "../../base/errors";
-import { codeOf, ifPossible } from "../../contract/errors";
-import { blobOf, openSshKeyIn, parseBlob, publicKeyIn } from "./keyFormat";
-import type { PublicKey } from "./keyFormat";
+import { errorText } from "../../base/errors";
+import { nodeErrorCode, unlessThrown } from "../../contract/errors";
+import { jwkToSshKeyBlob, openSshKeyIn, parseSshKeyBlob, parsePublicKeyLine } from "./keyFormat";
+import type { SshPubKey } from "./keyFormat";
 
-export interface KeyFile {
+export interface SshKeyFile {
   /** The path, or `privateKey` for the secret key of the stack. */
   name: string;
-  publicKey?: PublicKey | undefined;
+  publicKey?: SshPubKey | undefined;
   /** The private key, if OpenSSH needs a copy: it has no file, or OpenSSH would ignore its file. */
   text?: string | undefined;
   /** Why it cannot sign. The agent may have its key. */
@@ -18,29 +18,29 @@ export interface KeyFile {
   isBroken?: boolean;
 }
 
-export const MISSING = "does not exist";
+export const KEY_ABSENT = "does not exist";
 
 /** Removes carriage returns and adds a last line break, as OpenSSH requires. */
-export const keyText = (text: string): string => `${text.trim().replaceAll("\r", "")}\n`;
+export const cleanKeyText = (text: string): string => `${text.trim().replaceAll("\r", "")}\n`;
 
 /** Reads a key and its public part. A missing or unusable file gives a `problem`, not an error. */
-export function readKeyFile(name: string): KeyFile {
-  let file: KeyFile;
+export function readKeyFile(name: string): SshKeyFile {
+  let file: SshKeyFile;
   try {
     const text = readFileSync(name, "utf8");
     file = parseKeyFile(name, text);
     if ((statSync(name).mode & 0o077) === 0 && text === file.text) file.text = undefined;
   } catch (error) {
-    const isMissing = codeOf(error) === "ENOENT";
-    if (!isMissing) return { name, problem: `cannot be read: ${messageOf(error)}`, isBroken: true };
-    file = { name, problem: MISSING };
+    const isMissing = nodeErrorCode(error) === "ENOENT";
+    if (!isMissing) return { name, problem: `cannot be read: ${errorText(error)}`, isBroken: true };
+    file = { name, problem: KEY_ABSENT };
   }
   return { ...file, publicKey: file.publicKey ?? readPublicKey(`${name}.pub`) };
 }
 
 /** Parses a private key in OpenSSH's format or in PEM. `problem` says why it cannot sign. */
-export function parseKeyFile(name: string, text: string): KeyFile {
-  const shared = publicKeyIn(text);
+export function parseKeyFile(name: string, text: string): SshKeyFile {
+  const shared = parsePublicKeyLine(text);
   if (shared !== undefined) {
     const problem = "is a public key: add its private key to the agent with ssh-add";
     return { name, publicKey: shared, problem };
@@ -48,15 +48,15 @@ export function parseKeyFile(name: string, text: string): KeyFile {
   const { publicKey, isEncrypted } = openSshKeyIn(text) ?? pemKeyIn(text);
   const problem = "has a passphrase: add it to the agent with ssh-add";
   if (isEncrypted) return { name, publicKey, problem };
-  if (publicKey !== undefined) return { name, publicKey, text: keyText(text) };
+  if (publicKey !== undefined) return { name, publicKey, text: cleanKeyText(text) };
   return { name, problem: "is not a usable private key", isBroken: true };
 }
 
-function pemKeyIn(text: string): { publicKey?: PublicKey | undefined; isEncrypted: boolean } {
+function pemKeyIn(text: string): { publicKey?: SshPubKey | undefined; isEncrypted: boolean } {
   if (/BEGIN ENCRYPTED|^Proc-Type: 4,ENCRYPTED/m.test(text)) return { isEncrypted: true };
   try {
-    const numbers = createPrivateKey(keyText(text)).export({ format: "jwk" });
-    return { publicKey: parseBlob(blobOf(numbers)), isEncrypted: false };
+    const numbers = createPrivateKey(cleanKeyText(text)).export({ format: "jwk" });
+    return { publicKey: parseSshKeyBlob(jwkToSshKeyBlob(numbers)), isEncrypted: false };
   } catch {
     // The parser's message may quote the key.
     return { isEncrypted: false };
@@ -64,6 +64,6 @@ function pemKeyIn(text: string): { publicKey?: PublicKey | undefined; isEncrypte
 }
 
 /** Reads a public key or a certificate. Undefined if the file has neither. */
-export function readPublicKey(file: string): PublicKey | undefined {
-  return ifPossible(() => publicKeyIn(readFileSync(file, "utf8")));
+export function readPublicKey(file: string): SshPubKey | undefined {
+  return unlessThrown(() => parsePublicKeyLine(readFileSync(file, "utf8")));
 }

@@ -5,7 +5,7 @@ import { MAGIC, strings, uint32 } from "../../contract/guestKey";
 export { strings, uint32 };
 
 /** Reads the fields of SSH's binary format. Throws a RangeError at the end of the bytes. */
-export class Reader {
+export class SshWireReader {
   constructor(private rest: Buffer) {}
 
   take(length: number): Buffer {
@@ -25,11 +25,11 @@ export class Reader {
 }
 
 /** A public key, or a certificate. */
-export interface PublicKey {
+export interface SshPubKey {
   type: string;
   blob: Buffer;
   /** Only for a certificate: the key that it certifies, and its end in ms since the epoch. */
-  certifies?: { key: PublicKey; until: number };
+  certifies?: { key: SshPubKey; until: number };
 }
 
 /** How many fields the public key of a type has. Other types have one. */
@@ -45,15 +45,15 @@ const FIELDS = new Map([
 
 /** The type of a certificate's key. Others stay as they are. */
 function withoutCertificate(name: string): string {
-  return name.replace("-cert-v01@openssh.com", isSecurityKey(name) ? "@openssh.com" : "");
+  return name.replace("-cert-v01@openssh.com", isFidoKeyType(name) ? "@openssh.com" : "");
 }
 
-export const isSecurityKey = (type: string): boolean => type.startsWith("sk-");
+export const isFidoKeyType = (type: string): boolean => type.startsWith("sk-");
 
 /** Parses the bytes of a public key or a certificate. Undefined if they are damaged. */
-export function parseBlob(blob: Buffer): PublicKey | undefined {
+export function parseSshKeyBlob(blob: Buffer): SshPubKey | undefined {
   return unlessCut(() => {
-    const reader = new Reader(blob);
+    const reader = new SshWireReader(blob);
     const type = reader.string().toString();
     const plain = withoutCertificate(type);
     const length = FIELDS.get(plain) ?? 1;
@@ -72,16 +72,16 @@ export function parseBlob(blob: Buffer): PublicKey | undefined {
 const PRIVATE_KEY = /-----BEGIN OPENSSH PRIVATE KEY-----([^-]+)-----END/;
 
 /** Parses `TYPE BASE64`. */
-export function publicKeyIn(text: string): PublicKey | undefined {
-  return parseBlob(Buffer.from(text.trim().split(/\s+/)[1] ?? "", "base64"));
+export function parsePublicKeyLine(text: string): SshPubKey | undefined {
+  return parseSshKeyBlob(Buffer.from(text.trim().split(/\s+/)[1] ?? "", "base64"));
 }
 
 /** What a private key in OpenSSH's format shows without its passphrase. */
 export function openSshKeyIn(
   text: string,
-): { publicKey: PublicKey | undefined; isEncrypted: boolean } | undefined {
+): { publicKey: SshPubKey | undefined; isEncrypted: boolean } | undefined {
   return unlessCut(() => {
-    const reader = new Reader(Buffer.from(PRIVATE_KEY.exec(text)?.[1] ?? "", "base64"));
+    const reader = new SshWireReader(Buffer.from(PRIVATE_KEY.exec(text)?.[1] ?? "", "base64"));
     reader.take(MAGIC.length);
     const cipher = reader.string();
     reader.string(); // The key derivation function.
@@ -89,12 +89,12 @@ export function openSshKeyIn(
     reader.uint32(); // The number of keys.
     const blob = reader.string();
     reader.string(); // The private keys. This fails if the file is truncated.
-    return { publicKey: parseBlob(blob), isEncrypted: cipher.toString() !== "none" };
+    return { publicKey: parseSshKeyBlob(blob), isEncrypted: cipher.toString() !== "none" };
   });
 }
 
 /** The public key for the numbers of a key in a PEM file. */
-export function blobOf({ kty, crv = "", e, n, x, y }: JsonWebKey): Buffer {
+export function jwkToSshKeyBlob({ kty, crv = "", e, n, x, y }: JsonWebKey): Buffer {
   const bytes = (text = ""): Buffer => Buffer.from(text, "base64url");
   const positive = (digits: Buffer): Buffer =>
     Buffer.concat([Buffer.alloc((digits[0] ?? 0) >> 7), digits]);
@@ -106,7 +106,8 @@ export function blobOf({ kty, crv = "", e, n, x, y }: JsonWebKey): Buffer {
 }
 
 /** Formats a key as in a file KEY.pub. */
-export const lineOf = ({ type, blob }: PublicKey): string => `${type} ${blob.toString("base64")}\n`;
+export const pubKeyLine = ({ type, blob }: SshPubKey): string =>
+  `${type} ${blob.toString("base64")}\n`;
 
 function unlessCut<T>(read: () => T): T | undefined {
   try {

@@ -1,12 +1,12 @@
 /** The errors of a connection and its login, each with its remedy. Pure. */
-import { ProviderError, isTurnedAway } from "../../base/errors";
+import { ProviderError, isLoginRejected } from "../../base/errors";
 import type { Keyring } from "./authentication";
-import { fingerprint, keyBlob } from "./hostKey";
-import type { Progress } from "./loginLog";
+import { sshFingerprint, sshKeyBlob } from "./hostKey";
+import type { SshLoginProgress } from "./loginLog";
 import type { Route } from "./routes";
 import { printable } from "../../base/printable";
 
-export interface Failure extends Progress {
+export interface SshLoginFailure extends SshLoginProgress {
   /** What the login waited for, if its time has run out. */
   timedOutWhile: string | undefined;
 }
@@ -14,7 +14,7 @@ export interface Failure extends Progress {
 type Keys = Pick<Keyring, "skipped" | "count" | "usesAgent" | "agentError">;
 
 /** The remedies of login errors, and the origin of the pinned key. */
-export interface Advice {
+export interface LoginRemedies {
   /** Where the pinned key comes from, for example `the site`. */
   pinnedBy: string;
   wrongKey: string;
@@ -31,7 +31,7 @@ const NETWORK =
   "Check the address and the network. If the host is down, set maintenance: true on the " +
   "hypervisor.";
 
-export const HOST_ADVICE: Advice = {
+export const HOST_ADVICE: LoginRemedies = {
   pinnedBy: "the site",
   wrongKey:
     "Find out why. If the host was reinstalled, or the pin is wrong, set hostKey in the site to " +
@@ -55,32 +55,32 @@ export const HOST_ADVICE: Advice = {
   broken: "Run up again. If it persists, read sshd's log on the host: journalctl -u sshd",
 };
 
-export const ALLOW_FORWARDING =
+export const TCP_FORWARDING_REMEDY =
   "Set AllowTcpForwarding yes in its sshd_config (NixOS: services.openssh.settings). Also check " +
   "DisableForwarding and PermitOpen there, and the options of your key in authorized_keys.";
 
 /** The remedy for a connection that was not made. `text`: why. */
-export function remedyFor(text: string, advice: Advice): string {
+export function networkErrorRemedy(text: string, advice: LoginRemedies): string {
   return advice.network[networkFault(text) ?? "route"];
 }
 
 /** The fingerprint of the key that the host has shown, if that is not the pinned key. */
-export function wrongKeyIn({ shown }: Progress, hostKey: string): string | undefined {
-  return shown === fingerprint(keyBlob(hostKey)) ? undefined : shown;
+export function wrongKeyIn({ shown }: SshLoginProgress, hostKey: string): string | undefined {
+  return shown === sshFingerprint(sshKeyBlob(hostKey)) ? undefined : shown;
 }
 
 /** Turns a failed login into an error with its cause and its remedy. */
 export function loginError(
   where: string,
   { user, hostKey, proxy }: Pick<Route, "user" | "proxy"> & { hostKey: string },
-  failure: Failure,
+  failure: SshLoginFailure,
   keys: Keys,
-  advice: Advice,
+  advice: LoginRemedies,
 ): ProviderError {
   const { stage, messages, methods, farewell, offered, timedOutWhile } = failure;
   const shown = wrongKeyIn(failure, hostKey);
   if (shown !== undefined) {
-    const pin = `${advice.pinnedBy} pins ${fingerprint(keyBlob(hostKey))}`;
+    const pin = `${advice.pinnedBy} pins ${sshFingerprint(sshKeyBlob(hostKey))}`;
     const what = `${where}: the host showed the key ${shown}, but ${pin}`;
     return new ProviderError("host-key", what, advice.wrongKey);
   }
@@ -108,9 +108,9 @@ export function loginError(
 function refusal(
   where: string,
   user: string,
-  { methods, farewell }: Failure,
+  { methods, farewell }: SshLoginFailure,
   { skipped, count, agentError }: Keys,
-  advice: Advice,
+  advice: LoginRemedies,
 ): ProviderError {
   const error = (causes: string[], remedy: string): ProviderError =>
     new ProviderError("authentication", `${where}: ${causes.join("; ")}`, remedy);
@@ -145,7 +145,7 @@ function refusal(
 const DROPPED = /^(Exceeded MaxStartups|Not allowed at this time)/;
 
 /** Why OpenSSH has ended. The address is left out: that of a tunnel is on this machine. */
-export function causeIn({ messages, timedOutWhile }: Failure): string {
+export function sshFailureCause({ messages, timedOutWhile }: SshLoginFailure): string {
   if (timedOutWhile !== undefined) return `timed out while ${timedOutWhile}`;
   const last = messages.at(-1) ?? "";
   if (/^(Disconnected from|Connection closed by|$)/.test(last)) return "it closed the connection";
@@ -156,19 +156,19 @@ export function causeIn({ messages, timedOutWhile }: Failure): string {
 function connectionError(
   where: string,
   hostKey: string,
-  failure: Failure,
-  advice: Advice,
+  failure: SshLoginFailure,
+  advice: LoginRemedies,
 ): ProviderError {
   const unreachable = (cause: string, remedy: string): ProviderError =>
     new ProviderError("unreachable", `${where}: cannot be reached: ${cause}`, remedy);
-  const text = causeIn(failure);
+  const text = sshFailureCause(failure);
   const { stage, banner, timedOutWhile } = failure;
   const isSsh = stage === "authenticating" || stage === "greeted";
   if (!isSsh && banner !== undefined && !DROPPED.test(banner)) {
     return unreachable(`this is not an SSH server: it answered "${banner}"`, advice.notSsh);
   }
   if (stage === "connecting" && banner === undefined) {
-    return unreachable(withMeaning(text), remedyFor(text, advice));
+    return unreachable(withMeaning(text), networkErrorRemedy(text, advice));
   }
   if (!isSsh && timedOutWhile === undefined) {
     return new ProviderError(
@@ -213,7 +213,7 @@ function proxyError(where: string, cause: string): ProviderError {
     );
   }
   if (cause.includes("administratively prohibited")) {
-    return new ProviderError("unreachable", what, `On the jump host: ${ALLOW_FORWARDING}`);
+    return new ProviderError("unreachable", what, `On the jump host: ${TCP_FORWARDING_REMEDY}`);
   }
   const fault = networkFault(cause);
   const otherwise = fault === undefined ? "" : ` Otherwise: ${HOST_ADVICE.network[fault]}`;
@@ -223,7 +223,7 @@ function proxyError(where: string, cause: string): ProviderError {
 
 /** One error for all routes to a host. A host that answered says more than one that did not. */
 export function routesError(errors: ProviderError[], notes: string[]): ProviderError {
-  const main = errors.find(isTurnedAway) ?? errors[0];
+  const main = errors.find(isLoginRejected) ?? errors[0];
   if (main === undefined) throw new Error("no route was tried");
   const all = new Set([main.what, ...errors.map(({ what }) => what), ...notes]);
   return new ProviderError(main.reason, [...all].join("; "), main.remedy);

@@ -1,15 +1,15 @@
 /**
- * What `ssh -v` tells about a login. Pure. A host can forge lines of this log, so `Progress` only
+ * What `ssh -v` tells about a login. Pure. A host can forge lines of this log, so `SshLoginProgress` only
  * words errors and saves attempts.
  */
 import { basename } from "node:path";
 import { printable } from "../../base/printable";
 
 /** `greeted`: an SSH server has answered. `authenticating`: it has proved the pinned key. */
-export type Stage = "connecting" | "connected" | "greeted" | "authenticating";
+export type SshLoginStage = "connecting" | "connected" | "greeted" | "authenticating";
 
-export interface Progress {
-  stage: Stage;
+export interface SshLoginProgress {
+  stage: SshLoginStage;
   /** The last lines that `ssh` and its proxy print without -v. */
   messages: string[];
   /** The first line that the server has sent in place of a greeting. */
@@ -25,7 +25,7 @@ export interface Progress {
   farewell: string | undefined;
 }
 
-const STAGES: readonly [Stage, RegExp][] = [
+const STAGES: readonly [SshLoginStage, RegExp][] = [
   ["authenticating", /^debug1: SSH2_MSG_NEWKEYS received/m],
   ["greeted", /^debug1: Remote protocol version/m],
   ["connected", /^debug1: Connection established/m],
@@ -37,11 +37,11 @@ const LAST_LINES = 5;
  * Whether OpenSSH has looked for a key in `directory`, which it does only after the host has proved
  * its own. No host knows that directory, so none can forge the line.
  */
-export const hasSoughtKey = (log: string, directory: string): boolean =>
+export const isHostKeyProved = (log: string, directory: string): boolean =>
   new RegExp(`(no such identity|Will attempt key): .*${basename(directory)}`).test(log);
 
 /** Reads how far a login has come, and which keys it has used. */
-export function progressIn(log: string): Progress {
+export function parseSshLoginLog(log: string): SshLoginProgress {
   const all = (words: RegExp): string[] =>
     [...log.matchAll(words)].map(([, text = ""]) => printable(text));
   const messages = log.split(/\s*\n/).filter((line) => !NO_MESSAGE.test(line));

@@ -8,8 +8,8 @@ import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { z } from "zod";
 import { startProgram } from "../../base/process";
-import { withoutConfiguration } from "../../base/programs";
-import { alias } from "./sshConfig";
+import { withoutPulumiConfig } from "../../base/programs";
+import { sshHostAlias } from "./sshConfig";
 
 /**
  * The standard input of this shell ends when we close it, or when we are killed. The shell then
@@ -33,7 +33,7 @@ const LOG_GRACE_MS = 2_000;
 /** The path of a socket has at most 104 bytes, and OpenSSH expands tokens in it. */
 const FITS_SOCKET = /^[\w./-]{1,50}$/;
 
-export interface MasterOptions {
+export interface ControlMasterOptions {
   /** Has the file `config`. */
   directory: string;
   /** A ProxyCommand needs the user's shell. That of a service account may run nothing. */
@@ -45,14 +45,14 @@ export interface MasterOptions {
 }
 
 /** Logs in, and returns the control socket, whose end ends the master. Undefined on failure. */
-export async function startMaster(options: MasterOptions): Promise<Socket | undefined> {
+export async function startMaster(options: ControlMasterOptions): Promise<Socket | undefined> {
   const { directory, needsUserShell, onLog, signal } = options;
   if (signal.aborted) return undefined;
   const sockets = mkdtempSync(join(FITS_SOCKET.test(tmpdir()) ? tmpdir() : "/tmp", "microvm-ssh-"));
   const path = join(sockets, "master");
-  const ssh = ["-F", join(directory, "config"), "-vMNS", path, ...REPORT_READY, alias(0)];
+  const ssh = ["-F", join(directory, "config"), "-vMNS", path, ...REPORT_READY, sshHostAlias(0)];
   const env = {
-    ...withoutConfiguration(process.env),
+    ...withoutPulumiConfig(process.env),
     ...(!needsUserShell && { SHELL: "/bin/sh" }),
   };
   const words = ["-c", SUPERVISOR, "sh", directory, sockets, ...ssh];
@@ -92,7 +92,7 @@ export async function startMaster(options: MasterOptions): Promise<Socket | unde
 }
 
 /** Lets OpenSSH reach a tunnel of another master: a port of loopback, for one connection. */
-export async function portFor(tunnel: Duplex): Promise<number> {
+export async function openTunnelPort(tunnel: Duplex): Promise<number> {
   const server = createServer({ noDelay: true }, (socket) => {
     server.close();
     socket.on("error", () => undefined).on("close", () => tunnel.destroy());

@@ -1,17 +1,17 @@
 /** The public keys that a new login to a host would offer. */
 import type { SshHop } from "../../contract/resources/config";
 import type { ProviderConfig } from "../../base/configSchema";
-import { Keyring, keysOf } from "./authentication";
-import { logins } from "./routes";
+import { Keyring, keyAndCerts } from "./authentication";
+import { lastSshLogins } from "./routes";
 import { NO_KEYS } from "./userConfig";
 
 /** Lists the keys in base64. Call it after a login, which reads the user's settings. */
-export async function ownKeys(
+export async function offeredPublicKeys(
   hop: SshHop,
   config: ProviderConfig,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const last = logins.get(hop);
+  const last = lastSshLogins.get(hop);
   const all = await new Keyring(config, last?.route.keys ?? NO_KEYS, last?.identities).all(signal);
-  return [...new Set(all.flatMap(keysOf).map(({ blob }) => blob.toString("base64")))];
+  return [...new Set(all.flatMap(keyAndCerts).map(({ blob }) => blob.toString("base64")))];
 }

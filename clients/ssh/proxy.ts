@@ -1,10 +1,10 @@
 /** ProxyJump and ProxyCommand of the user's configuration. Both become a command of the shell. */
 import { shellQuoted } from "../../base/shell";
 import type { SshHop } from "../../contract/resources/config";
-import { argumentsOf, configOptions, readSettings } from "./userConfig";
-import type { Destination, Settings } from "./userConfig";
+import { sshDestinationArgs, sshConfigArgs, readUserSshSettings } from "./userConfig";
+import type { SshAddress, Settings } from "./userConfig";
 
-export interface Proxy {
+export interface SshProxy {
   /** As the user wrote it, for errors. */
   setting: string;
   command: string;
@@ -17,7 +17,7 @@ const MAX_JUMPS = 8;
 const STRICT = ["BatchMode=yes", "StrictHostKeyChecking=yes", "ControlMaster=no", "LogLevel=ERROR"];
 
 /** Makes the proxy command, or rejects if the settings are unusable. `pins`: the site's hosts. */
-export async function proxyOf(settings: Settings, pins: SshHop[]): Promise<Proxy | undefined> {
+export async function proxyOf(settings: Settings, pins: SshHop[]): Promise<SshProxy | undefined> {
   const { proxyJump, proxyCommand, passesDescriptor } = settings;
   if (proxyJump !== undefined) {
     const command = await jumpCommand(proxyJump.split(","), settings, pins, MAX_JUMPS);
@@ -36,7 +36,7 @@ async function jumpCommand(
 ): Promise<string> {
   const jump = parseJump(jumps.at(-1) ?? "");
   if (left === 0) throw new Error(`ProxyJump leads in a circle through ${jump.host}`);
-  const settings = await readSettings(jump);
+  const settings = await readUserSshSettings(jump);
   if (settings === undefined) throw new Error("ProxyJump requires the program ssh");
   const before = jumps.length > 1 ? jumps.slice(0, -1) : settings.proxyJump?.split(",");
   const options = [...STRICT, ...pinOptions(jump, settings, pins)];
@@ -45,17 +45,17 @@ async function jumpCommand(
     options.push(`ProxyCommand=${command.replaceAll("%", "%%")}`);
   }
   const words = [
-    ...configOptions(),
+    ...sshConfigArgs(),
     ...options.flatMap((option) => ["-o", option]),
     "-W",
     `[${to.hostName}]:${to.port}`,
-    ...argumentsOf(jump),
+    ...sshDestinationArgs(jump),
   ];
   return ["ssh", ...words.map(shellQuoted)].join(" ");
 }
 
 /** A jump host that is also a host of the site must show the pinned key. */
-function pinOptions({ host }: Destination, { hostName, port }: Settings, pins: SshHop[]): string[] {
+function pinOptions({ host }: SshAddress, { hostName, port }: Settings, pins: SshHop[]): string[] {
   const pin = pins.find(
     (one) =>
       ([host, hostName].includes(one.address) && one.port === port) ||
@@ -73,7 +73,7 @@ function pinOptions({ host }: Destination, { hostName, port }: Settings, pins: S
 }
 
 /** `[ssh://][USER@]HOST[:PORT]` */
-function parseJump(text: string): Destination {
+function parseJump(text: string): SshAddress {
   const [, user, bracketed, plain, port] =
     /^(?:ssh:\/\/)?(?:(.+)@)?(?:\[(.+)\]|([^:]+))(?::(\d+))?$/.exec(text) ?? [];
   const host = bracketed ?? plain;

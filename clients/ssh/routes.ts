@@ -5,36 +5,36 @@
 import { lookup } from "node:dns/promises";
 import type { SshHop } from "../../contract/resources/config";
 import type { ProviderConfig } from "../../base/configSchema";
-import { messageOf } from "../../base/errors";
-import type { Identity } from "./authentication";
+import { errorText } from "../../base/errors";
+import type { LoginKey } from "./authentication";
 import { proxyOf } from "./proxy";
-import type { Proxy } from "./proxy";
-import { NO_KEYS, namesUser, readSettings } from "./userConfig";
-import type { KeySettings, Settings } from "./userConfig";
+import type { SshProxy } from "./proxy";
+import { NO_KEYS, hasSshUserLine, readUserSshSettings } from "./userConfig";
+import type { SshKeySettings, Settings } from "./userConfig";
 
 export interface Route {
   address: string;
   port: number;
   user: string;
-  proxy?: Proxy | undefined;
+  proxy?: SshProxy | undefined;
   /** Lines of the user's configuration that OpenSSH gets unchanged. */
   options?: string[];
-  keys: KeySettings;
+  keys: SshKeySettings;
   /** What could not be used of the user's configuration. */
   notes: string[];
 }
 
 /** A login that has succeeded. */
-export interface Login {
+export interface SshLogin {
   route: Route;
-  identities: Identity[];
+  identities: LoginKey[];
 }
 
 /** The last login to each hop. Later connections, also those of `nix copy`, repeat it. */
-export const logins = new WeakMap<SshHop, Login>();
+export const lastSshLogins = new WeakMap<SshHop, SshLogin>();
 
 /** The first route on which a hop has refused our keys. `pulumi-microvm ssh` repeats it. */
-export const refusals = new WeakMap<SshHop, Route>();
+export const refusedSshRoutes = new WeakMap<SshHop, Route>();
 
 /** The values of a site that is silent. */
 const DEFAULT = { user: "root", port: 22 };
@@ -43,13 +43,13 @@ const DEFAULT = { user: "root", port: 22 };
  * The routes to try, in order. A site that works without the user's configuration must work with
  * any: root comes before the configured user, and the site's own route is the last.
  */
-export async function routesTo(hop: SshHop, config: ProviderConfig): Promise<Route[]> {
+export async function findSshRoutes(hop: SshHop, config: ProviderConfig): Promise<Route[]> {
   const { address, port, user } = hop;
   const stated: Route = { address, port, user, keys: NO_KEYS, notes: [] };
   try {
     return await withUserConfig(hop, stated, config);
   } catch (error) {
-    return [{ ...stated, notes: [`your SSH configuration is not used: ${messageOf(error)}`] }];
+    return [{ ...stated, notes: [`your SSH configuration is not used: ${errorText(error)}`] }];
   }
 }
 
@@ -59,7 +59,7 @@ async function withUserConfig(hop: SshHop, stated: Route, site: ProviderConfig):
     user: hop.user === DEFAULT.user && hop.isUserStated !== true ? undefined : hop.user,
     port: hop.port === DEFAULT.port && hop.isPortStated !== true ? undefined : hop.port,
   };
-  const settings = await readSettings(to);
+  const settings = await readUserSshSettings(to);
   if (settings === undefined) return [stated];
   const routeOf = async (one: Settings): Promise<Route> => ({
     address: one.hostName === hop.address.toLowerCase() ? hop.address : one.hostName,
@@ -72,20 +72,20 @@ async function withUserConfig(hop: SshHop, stated: Route, site: ProviderConfig):
   });
   const isOther = settings.user !== hop.user;
   // `Match user` can give the site's user other settings.
-  const forSite = isOther ? await readSettings({ ...to, user: hop.user }) : settings;
+  const forSite = isOther ? await readUserSshSettings({ ...to, user: hop.user }) : settings;
   const asSite = await routeOf(forSite ?? settings);
-  const asUser = isOther && (await namesUser(to, settings)) ? [await routeOf(settings)] : [];
+  const asUser = isOther && (await hasSshUserLine(to, settings)) ? [await routeOf(settings)] : [];
   const direct = { ...stated, keys: asSite.keys };
   const routes = [asSite, ...asUser];
-  if (routes.every((route) => isSamePath(route, direct))) return routes;
+  if (routes.every((route) => isSameNetworkPath(route, direct))) return routes;
   if (hop.jump !== undefined || (await resolves(hop.address))) {
-    return isSamePath(asSite, direct) ? routes : [...routes, direct];
+    return isSameNetworkPath(asSite, direct) ? routes : [...routes, direct];
   }
   // Only the user's configuration knows this name, so it applies as it does for ssh.
   return routes.reverse().map((one) => ({ ...one, keys: { ...one.keys, isExclusive: true } }));
 }
 
-export function isSamePath(a: Route, b: Route): boolean {
+export function isSameNetworkPath(a: Route, b: Route): boolean {
   return a.address === b.address && a.port === b.port && a.proxy?.command === b.proxy?.command;
 }
 
@@ -96,9 +96,9 @@ const resolves = (name: string): Promise<boolean> =>
   );
 
 /** The hop and its jump hosts, the outermost last. */
-export function chainOf(hop: SshHop | undefined): SshHop[] {
-  return hop === undefined ? [] : [hop, ...chainOf(hop.jump)];
+export function sshHopChain(hop: SshHop | undefined): SshHop[] {
+  return hop === undefined ? [] : [hop, ...sshHopChain(hop.jump)];
 }
 
 const hopsOf = ({ hosts }: ProviderConfig): SshHop[] =>
-  Object.values(hosts).flatMap((host) => (host.retired ? [] : chainOf(host)));
+  Object.values(hosts).flatMap((host) => (host.retired ? [] : sshHopChain(host)));

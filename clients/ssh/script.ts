@@ -5,10 +5,10 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { ProviderError } from "../../base/errors";
-import { SCRIPTS } from "../scriptDirectory";
+import { SCRIPTS_DIRECTORY } from "../scriptDirectory";
 
 /** Reads a line with the length of the script in bytes and then the script from stdin. Runs it. */
-export const COMMAND = `exec /bin/sh -c 'IFS= read -r n && s=$(head -c "$n") && eval "$s"'`;
+export const SCRIPT_LOADER = `exec /bin/sh -c 'IFS= read -r n && s=$(head -c "$n") && eval "$s"'`;
 
 export type Parameters = Readonly<Record<string, string>>;
 
@@ -21,7 +21,7 @@ let paths: ReadonlyMap<string, string> | undefined;
  * Braces make the text one command: a shell that receives only a part of it, because the connection
  * was lost, runs nothing.
  */
-export function script(...names: string[]): string {
+export function assembleScript(...names: string[]): string {
   return `{\n${withNeeds(names).map(textOf).join("\n")}\n}\n`;
 }
 
@@ -55,16 +55,16 @@ function textOf(name: string): string {
 
 /** Path by script name. The names are unique across all folders. */
 function findScripts(): Map<string, string> {
-  const files = readdirSync(SCRIPTS, { recursive: true, encoding: "utf8" });
+  const files = readdirSync(SCRIPTS_DIRECTORY, { recursive: true, encoding: "utf8" });
   return new Map(
     files
       .filter((file) => file.endsWith(".sh"))
-      .map((file) => [basename(file, ".sh"), join(SCRIPTS, file)]),
+      .map((file) => [basename(file, ".sh"), join(SCRIPTS_DIRECTORY, file)]),
   );
 }
 
 /** One `name=value` line per parameter, then an empty line. Rejects line breaks in values. */
-export function encodeParameters(parameters: Parameters): string {
+export function encodeScriptParameters(parameters: Parameters): string {
   const lines = Object.entries(parameters).map(([name, value]) => {
     if (!/^[a-z][a-z_]*$/.test(name)) throw new Error(`parameter name ${JSON.stringify(name)}`);
     // eslint-disable-next-line no-control-regex
@@ -77,6 +77,6 @@ export function encodeParameters(parameters: Parameters): string {
 }
 
 /** The stdin of COMMAND. `payload` follows the parameters; the script reads it. */
-export function encodeStdin(text: string, parameters: Parameters, payload = ""): string {
-  return `${Buffer.byteLength(text)}\n${text}${encodeParameters(parameters)}${payload}`;
+export function encodeScriptStdin(text: string, parameters: Parameters, payload = ""): string {
+  return `${Buffer.byteLength(text)}\n${text}${encodeScriptParameters(parameters)}${payload}`;
 }

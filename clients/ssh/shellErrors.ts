@@ -1,10 +1,10 @@
 /** Why a script did not run after the login, by what sudo or the login shell printed. Pure. */
 import { ProviderError } from "../../base/errors";
-import type { Cause } from "../../base/errors";
+import type { ErrorReason } from "../../base/errors";
 
 const OTHER_USER = "or set ssh.user in the site to root.";
 
-const FAULTS: readonly { words: RegExp; reason: Cause; what: string; remedy: string }[] = [
+const FAULTS: readonly { words: RegExp; reason: ErrorReason; what: string; remedy: string }[] = [
   {
     words: /^sudo.*(password is required|authentication is required|terminal is required)/im,
     reason: "authentication",
@@ -46,7 +46,7 @@ const FAULTS: readonly { words: RegExp; reason: Cause; what: string; remedy: str
 ];
 
 /** Recognizes a failure of sudo or the login shell in `stderr`, which must be printable. */
-export function shellError(name: string, stderr: string): ProviderError | undefined {
+export function loginShellError(name: string, stderr: string): ProviderError | undefined {
   const lines = stderr.split("\n").map((line) => line.trim());
   for (const { words, reason, what, remedy } of FAULTS) {
     const line = lines.find((one) => words.test(one));

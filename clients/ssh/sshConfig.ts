@@ -3,10 +3,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ProviderConfig } from "../../base/configSchema";
 import type { SshHop } from "../../contract/resources/config";
-import type { Identity } from "./authentication";
-import { keyText } from "./keyFiles";
-import { lineOf } from "./keyFormat";
-import { chainOf, logins, refusals } from "./routes";
+import type { LoginKey } from "./authentication";
+import { cleanKeyText } from "./keyFiles";
+import { pubKeyLine } from "./keyFormat";
+import { sshHopChain, lastSshLogins, refusedSshRoutes } from "./routes";
 import type { Route } from "./routes";
 import { NO_KEYS } from "./userConfig";
 
@@ -29,36 +29,36 @@ interface Way {
  * so connect first: the user's configuration applies only then. Other hops get the site's settings
  * and keys.
  */
-export function sshFiles(directory: string, { hop, config }: SshTarget): Map<string, string> {
+export function sshConfigFiles(directory: string, { hop, config }: SshTarget): Map<string, string> {
   const files = new Files(directory);
-  const hops = chainOf(hop);
-  const routes = hops.map((one) => logins.get(one)?.route ?? refusals.get(one));
+  const hops = sshHopChain(hop);
+  const routes = hops.map((one) => lastSshLogins.get(one)?.route ?? refusedSshRoutes.get(one));
   // A proxy has a login of its own.
   const timeoutMs = routes.at(-1)?.proxy === undefined ? 10_000 : 30_000;
   for (const [index, one] of hops.entries()) {
-    const login = logins.get(one);
+    const login = lastSshLogins.get(one);
     const route = routes[index];
     files.addHost(index, { hostKey: one.hostKey, route: route ?? one, timeoutMs }, [
       ...(login === undefined ? files.anyKey(config, route?.keys) : files.only(login.identities)),
-      ...(one.jump === undefined ? [] : [`ProxyJump ${alias(index + 1)}`]),
+      ...(one.jump === undefined ? [] : [`ProxyJump ${sshHostAlias(index + 1)}`]),
     ]);
   }
   return files.texts;
 }
 
 /** The same files for one hop, which is offered exactly these keys. */
-export function masterFiles(directory: string, way: Way, offer: Identity[]): Map<string, string> {
+export function masterFiles(directory: string, way: Way, offer: LoginKey[]): Map<string, string> {
   const files = new Files(directory);
   files.addHost(0, way, files.only(offer));
   return files.texts;
 }
 
-export function writeFiles(directory: string, files: Map<string, string>): void {
+export function writeSshFiles(directory: string, files: Map<string, string>): void {
   for (const [name, text] of files) writeFileSync(join(directory, name), text, { mode: 0o600 });
 }
 
 /** The name of a hop in the OpenSSH configuration. 0 is the host itself. */
-export function alias(index: number): string {
+export function sshHostAlias(index: number): string {
   return index === 0 ? "pulumi-microvm-host" : `pulumi-microvm-jump${index}`;
 }
 
@@ -69,11 +69,11 @@ class Files {
 
   addHost(index: number, { hostKey, route, timeoutMs }: Way, more: string[]): void {
     const [type = ""] = hostKey.split(" ");
-    const pins = `${this.texts.get("known_hosts") ?? ""}${alias(index)} ${hostKey}\n`;
+    const pins = `${this.texts.get("known_hosts") ?? ""}${sshHostAlias(index)} ${hostKey}\n`;
     const lines = [
-      `Host ${alias(index)}`,
+      `Host ${sshHostAlias(index)}`,
       `HostName ${literal(route.address)}`,
-      `HostKeyAlias ${alias(index)}`,
+      `HostKeyAlias ${sshHostAlias(index)}`,
       `HostKeyAlgorithms ${type === "ssh-rsa" ? "rsa-sha2-512,rsa-sha2-256" : type}`,
       `Port ${route.port}`,
       `User ${route.user}`,
@@ -95,7 +95,7 @@ class Files {
   }
 
   anyKey({ privateKey, identityFiles, agent }: ProviderConfig, keys = NO_KEYS): string[] {
-    const secret = privateKey === undefined ? [] : [this.add("identity", keyText(privateKey))];
+    const secret = privateKey === undefined ? [] : [this.add("identity", cleanKeyText(privateKey))];
     const named = [...identityFiles, ...(keys.areDefaults ? [] : keys.identityFiles)];
     return [
       ...[...secret, ...named.map(quoted)].map((file) => `IdentityFile ${file}`),
@@ -104,12 +104,12 @@ class Files {
   }
 
   /** sshd accepts only a few attempts. */
-  only(identities: Identity[]): string[] {
+  only(identities: LoginKey[]): string[] {
     const added = (name: string, text: string): string =>
       this.add(this.texts.has(name) ? `${name}${this.texts.size}` : name, text);
     const paths = identities.flatMap(({ key, certificates, file, text }) => [
-      (text && added("identity", text)) ?? (file && quoted(file)) ?? added("key", lineOf(key)),
-      ...certificates.map((one) => added("certificate", lineOf(one))),
+      (text && added("identity", text)) ?? (file && quoted(file)) ?? added("key", pubKeyLine(key)),
+      ...certificates.map((one) => added("certificate", pubKeyLine(one))),
     ]);
     const socket = identities[0]?.agent?.socket;
     // It turns the default files off. OpenSSH would offer a real CertificateFile before all keys.

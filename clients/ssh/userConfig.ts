@@ -3,14 +3,14 @@ import { createHash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { homedir, hostname, userInfo } from "node:os";
 import { join, resolve } from "node:path";
-import { isNotInstalled, outputOf } from "../../base/process";
-import { messageOf } from "../../base/errors";
+import { isProgramMissing, outputOf } from "../../base/process";
+import { errorText } from "../../base/errors";
 import { printable } from "../../base/printable";
 import { withPrivateDirectory } from "../../base/privateDirectory";
-import { ifPossible } from "../../contract/errors";
+import { unlessThrown } from "../../contract/errors";
 
 /** Names a file to read instead of ~/.ssh/config and /etc/ssh/ssh_config, or is `none`. */
-export const CONFIG_VARIABLE = "PULUMI_MICROVM_SSH_CONFIG";
+export const SSH_CONFIG_VARIABLE = "PULUMI_MICROVM_SSH_CONFIG";
 /** `Match exec` runs the user's commands. */
 const TIMEOUT_MS = 30_000;
 const DEFAULT_FILE = /^~\/\.ssh\/id_(rsa|dsa|xmss|(ecdsa|ed25519)(_sk)?|mldsa\w*)$/;
@@ -30,13 +30,13 @@ const OF_SOCKET = ["addressfamily", "bindaddress", "bindinterface", "ipqos"];
 const NO_USER = "pulumi-microvm-no-user";
 
 /** The arguments of `ssh`. The configuration supplies what is undefined. */
-export interface Destination {
+export interface SshAddress {
   host: string;
   user?: string | undefined;
   port?: number | undefined;
 }
 
-export interface KeySettings {
+export interface SshKeySettings {
   identityFiles: string[];
   /** The configuration names no file, so these are OpenSSH's defaults. */
   areDefaults: boolean;
@@ -48,7 +48,7 @@ export interface KeySettings {
   isExclusive: boolean;
 }
 
-export const NO_KEYS: KeySettings = {
+export const NO_KEYS: SshKeySettings = {
   identityFiles: [],
   areDefaults: true,
   certificateFiles: [],
@@ -67,37 +67,37 @@ export interface Settings {
   /** Lines for OpenSSH's configuration: for any connection, and for one from this machine. */
   options: string[];
   socketOptions: string[];
-  keys: KeySettings;
+  keys: SshKeySettings;
   /** Settings that we cannot follow. The error of a refused login names them. */
   unsupported: string[];
 }
 
 /** The options that make `ssh` read the same configuration. */
-export function configOptions(): string[] {
-  const file = process.env[CONFIG_VARIABLE] ?? "";
+export function sshConfigArgs(): string[] {
+  const file = process.env[SSH_CONFIG_VARIABLE] ?? "";
   return file === "" ? [] : ["-F", file === "none" ? file : resolve(file)];
 }
 
-export function argumentsOf({ host, user, port }: Destination): string[] {
+export function sshDestinationArgs({ host, user, port }: SshAddress): string[] {
   const login = user === undefined ? [] : ["-l", user];
   return [...login, ...(port === undefined ? [] : ["-p", String(port)]), "--", host];
 }
 
 /** Runs `ssh -G`, and rejects if it fails. Undefined without OpenSSH, or if it is turned off. */
-export async function readSettings(to: Destination): Promise<Settings | undefined> {
-  return process.env[CONFIG_VARIABLE] === "none" ? undefined : settingsOf(to);
+export async function readUserSshSettings(to: SshAddress): Promise<Settings | undefined> {
+  return process.env[SSH_CONFIG_VARIABLE] === "none" ? undefined : effectiveSshSettings(to);
 }
 
-/** As `readSettings`, but with OpenSSH's defaults if the user has turned the configuration off. */
-export async function settingsOf(to: Destination): Promise<Settings | undefined> {
-  const text = await evaluate(configOptions(), to);
+/** As `readUserSshSettings`, but with OpenSSH's defaults if the user has turned the configuration off. */
+export async function effectiveSshSettings(to: SshAddress): Promise<Settings | undefined> {
+  const text = await evaluate(sshConfigArgs(), to);
   return text === undefined ? undefined : parseSettings(to.host, text);
 }
 
 /** Whether a `User` line applies. Without one, `ssh -G` prints the name of the local user. */
-export async function namesUser(to: Destination, { user }: Settings): Promise<boolean> {
+export async function hasSshUserLine(to: SshAddress, { user }: Settings): Promise<boolean> {
   if (user !== account().username) return true;
-  const [, own] = configOptions();
+  const [, own] = sshConfigArgs();
   const usual = [pathOf("~/.ssh/config"), "/etc/ssh/ssh_config"];
   const files = own === undefined ? usual : [own];
   const lines = [...files.map((file) => `Include "${file}"`), "Match final all", `User ${NO_USER}`];
@@ -109,13 +109,13 @@ export async function namesUser(to: Destination, { user }: Settings): Promise<bo
   });
 }
 
-async function evaluate(options: string[], to: Destination): Promise<string | undefined> {
-  const args = ["-G", "-T", ...options, ...argumentsOf(to)];
+async function evaluate(options: string[], to: SshAddress): Promise<string | undefined> {
+  const args = ["-G", "-T", ...options, ...sshDestinationArgs(to)];
   try {
     return await outputOf("ssh", args, { signal: AbortSignal.timeout(TIMEOUT_MS) });
   } catch (error) {
-    if (isNotInstalled(error)) return undefined;
-    const cause = printable(messageOf(error).replace(/\s*\n/g, "; "));
+    if (isProgramMissing(error)) return undefined;
+    const cause = printable(errorText(error).replace(/\s*\n/g, "; "));
     throw new Error(`ssh -G ${to.host} failed: ${cause}`, { cause: error });
   }
 }
@@ -204,5 +204,5 @@ function socketOf(value: string | undefined): string | undefined {
 
 /** OpenSSH takes the home directory from passwd, not from HOME. A container may have no entry. */
 function account(): { homedir: string; username: string; uid: number } {
-  return ifPossible(() => userInfo()) ?? { homedir: homedir(), username: "", uid: -1 };
+  return unlessThrown(() => userInfo()) ?? { homedir: homedir(), username: "", uid: -1 };
 }

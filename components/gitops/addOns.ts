@@ -1,30 +1,30 @@
 /** The add-ons: Helm releases that are installed in order. gitea.ts builds on them. */
 import { chartName } from "../../contract/gitops";
-import type { HelmAction, SeedName } from "../../contract/gitops";
+import type { HelmAction, AddOnName } from "../../contract/gitops";
 import { parseValues } from "../../contract/json";
-import { ANNOUNCEMENT_VALUES } from "../../contract/loadBalancer";
+import { CILIUM_L2_VALUES } from "../../contract/loadBalancer";
 import { API_PORT } from "../../contract/names";
 import type { SeedGate, SeedRelease } from "../../contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
-import { noOutputsAfter } from "../sdk/registration";
+import { emptyOutputsAfter } from "../sdk/registration";
 import { Seed } from "./resources";
 import {
-  at,
-  isMap,
+  dig,
+  isJsonMap,
   isTrueAt,
   listAt,
   mapAt,
-  merged,
+  helmMerge,
   sortedJson,
   textAt,
 } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
-import { rookValues } from "../../gitops/releases/k0sValues";
-import { COMPONENTS } from "../../contract/components";
+import { rookValuesForK0s } from "../../gitops/releases/k0sValues";
+import { COMPONENT_PREFIX } from "../../contract/components";
 
 /** A seed of the site, with the releases that the program has read. */
-export interface SeedSpec {
-  name: SeedName;
+export interface AddOnSpec {
+  name: AddOnName;
   releases: { release: SeedRelease; isSecret: boolean }[];
   /** The time limit from the installation until the add-on is ready. */
   timeoutSeconds: number;
@@ -33,33 +33,33 @@ export interface SeedSpec {
 export interface AddOnArgs {
   /** Name of the cluster. */
   cluster: string;
-  seed: SeedSpec;
+  seed: AddOnSpec;
   /** Additional conditions after the last release, besides ready workloads. */
   gate?: SeedGate;
   /**
    * Default values for releases that no HelmRelease manages. The site can override them. Other
    * releases are installed with the values that Flux would use.
    */
-  defaults?: (release: SeedRelease) => Values;
+  defaults?: (release: SeedRelease) => ChartValues;
   /** Actions without hooks, for releases that no HelmRelease manages. Default: none. */
   withoutHooks?: HelmAction[];
   /** Values for the first installation only. Later changes have no effect. */
-  first?: Values;
+  first?: ChartValues;
   /** As in `SeedArgs`. */
   defaultIsCeph?: boolean;
   owner?: "flux" | "pulumi";
   after: pulumi.Input<pulumi.Input<pulumi.Resource>[]>;
 }
 
-export type Values = JsonMap;
+export type ChartValues = JsonMap;
 
-export class AddOn extends pulumi.ComponentResource {
+export class AddOnComponent extends pulumi.ComponentResource {
   readonly seeds: Seed[] = [];
 
   constructor(type: string, args: AddOnArgs, opts?: pulumi.ComponentResourceOptions) {
     const { cluster, seed, gate, defaults = () => ({}), first, owner = "flux", after } = args;
     const { withoutHooks, defaultIsCeph } = args;
-    super(`${COMPONENTS}${type}`, seed.name, {}, opts);
+    super(`${COMPONENT_PREFIX}${type}`, seed.name, {}, opts);
     seed.releases.forEach(({ release, isSecret }, index) => {
       const isLast = index === seed.releases.length - 1;
       const values = installedValues(release, defaults(release));
@@ -81,7 +81,7 @@ export class AddOn extends pulumi.ComponentResource {
       );
       this.seeds.push(one);
     });
-    this.registerOutputs(noOutputsAfter(this.ready));
+    this.registerOutputs(emptyOutputsAfter(this.ready));
   }
 
   /** Ready when the add-on is. */
@@ -91,13 +91,13 @@ export class AddOn extends pulumi.ComponentResource {
 }
 
 /** A text among the values of a release. Empty if they do not state it. */
-export function textIn(release: SeedRelease, ...keys: string[]): string {
+export function helmValueText(release: SeedRelease, ...keys: string[]): string {
   return textAt(effectiveValues(release, {}), ...keys);
 }
 
 /** The values that Helm gets, without the chart's own. */
-function effectiveValues(release: SeedRelease, defaults: Values): Values {
-  return merged(
+function effectiveValues(release: SeedRelease, defaults: ChartValues): ChartValues {
+  return helmMerge(
     parseValues(installedValues(release, defaults)),
     parseValues(release.overrides ?? "{}"),
   );
@@ -109,7 +109,7 @@ function effectiveValues(release: SeedRelease, defaults: Values): Values {
  */
 function installedValues({ adopter, values }: SeedRelease, defaults: JsonMap): string {
   if (adopter !== undefined) return values;
-  return sortedJson(merged(defaults, parseValues(values)));
+  return sortedJson(helmMerge(defaults, parseValues(values)));
 }
 
 export interface CiliumArgs extends Pick<AddOnArgs, "seed" | "after"> {
@@ -129,7 +129,7 @@ const LOCAL = { k8sServiceHost: "localhost", k8sServicePort: 7443 };
  * The pod network. Nodes become Ready only with it. So it does not wait for them, and everything
  * else in the cluster waits for it.
  */
-export class Cilium extends AddOn {
+export class Cilium extends AddOnComponent {
   constructor({ cluster, ...args }: CiliumArgs, opts?: pulumi.ComponentResourceOptions) {
     const defaults = () => ciliumValues(cluster);
     const more = { cluster: cluster.name, gate: { nodes: true }, defaults };
@@ -138,7 +138,7 @@ export class Cilium extends AddOn {
 }
 
 /** What k0s without kube-proxy and NixOS require. */
-function ciliumValues(cluster: CiliumArgs["cluster"]): Values {
+function ciliumValues(cluster: CiliumArgs["cluster"]): ChartValues {
   const { endpoint, nodeLocalLoadBalancing, dualStack, loadBalancer } = cluster;
   const api = nodeLocalLoadBalancing
     ? LOCAL
@@ -149,7 +149,7 @@ function ciliumValues(cluster: CiliumArgs["cluster"]): Values {
     // Otherwise, Cilium would use a separate pod network.
     ipam: { mode: "kubernetes" },
     ...(dualStack && { ipv6: { enabled: true }, k8s: { requireIPv6PodCIDR: true } }),
-    ...(loadBalancer && ANNOUNCEMENT_VALUES),
+    ...(loadBalancer && CILIUM_L2_VALUES),
     // Each replica needs its own running node without taints. If it tolerated all taints, it would
     // return to a node that is being drained (cilium#28549).
     operator: { replicas: 1, rollOutPods: true },
@@ -166,7 +166,7 @@ function ciliumValues(cluster: CiliumArgs["cluster"]): Values {
 export type OpenEbsArgs = Pick<AddOnArgs, "cluster" | "seed" | "after">;
 
 /** OpenEBS's other engines, and what the chart installs beside them since 4.3. */
-const OPENEBS_VALUES: Values = {
+const OPENEBS_VALUES: ChartValues = {
   "localpv-provisioner": {
     analytics: { enabled: false },
     hostpathClass: { isDefaultClass: true, basePath: "/var/openebs/local" },
@@ -187,12 +187,12 @@ const WITHOUT_HOOKS: HelmAction[] = ["upgrade"];
 const OPENEBS_CLASS = "openebs-hostpath";
 
 /** Volumes in directories of their node. */
-export class OpenEbs extends AddOn {
+export class OpenEbs extends AddOnComponent {
   /** Its StorageClass for such volumes. Undefined: it makes none. */
   readonly storageClass: string | undefined;
 
   constructor(args: OpenEbsArgs, opts?: pulumi.ComponentResourceOptions) {
-    const made = args.seed.releases.map(({ release }) => hostpathClassOf(release)).find(isMap);
+    const made = args.seed.releases.map(({ release }) => hostpathClassOf(release)).find(isJsonMap);
     const gate = { defaultStorageClass: isTrueAt(made, "isDefaultClass") };
     const more = { gate, defaults: () => OPENEBS_VALUES, withoutHooks: WITHOUT_HOOKS };
     super("OpenEbs", { ...args, ...more }, opts);
@@ -201,7 +201,7 @@ export class OpenEbs extends AddOn {
 }
 
 /** The values of the StorageClass. Undefined if the release makes none. */
-function hostpathClassOf(release: SeedRelease): Values | undefined {
+function hostpathClassOf(release: SeedRelease): ChartValues | undefined {
   const all = effectiveValues(release, OPENEBS_VALUES);
   const chart = chartName(release.chart);
   const values = chart === "localpv-provisioner" ? all : mapAt(all, "localpv-provisioner");
@@ -210,7 +210,7 @@ function hostpathClassOf(release: SeedRelease): Values | undefined {
   const hasClass =
     ["openebs", "localpv-provisioner"].includes(chart) || isTrueAt(found, "isDefaultClass");
   const switches = [found, mapAt(values, "localpv"), mapAt(all, "engines", "local", "hostpath")];
-  return hasClass && switches.every((one) => at(one, "enabled") !== false) ? found : undefined;
+  return hasClass && switches.every((one) => dig(one, "enabled") !== false) ? found : undefined;
 }
 
 export interface RookCephArgs extends Pick<AddOnArgs, "cluster" | "seed" | "after"> {
@@ -219,7 +219,7 @@ export interface RookCephArgs extends Pick<AddOnArgs, "cluster" | "seed" | "afte
 }
 
 /** Rook and its Ceph cluster. Nothing else waits for it. */
-export class RookCeph extends AddOn {
+export class RookCeph extends AddOnComponent {
   /** It makes one of its StorageClasses a default one. */
   readonly hasDefaultClass: boolean;
 
@@ -227,7 +227,7 @@ export class RookCeph extends AddOn {
     const release = args.seed.releases.at(-1)?.release;
     const isChecked = osds !== undefined && release !== undefined;
     const gate = isChecked && { gate: { cephCluster: { ...cephClusterOf(release), osds } } };
-    super("RookCeph", { ...args, ...gate, defaults: rookValues }, opts);
+    super("RookCeph", { ...args, ...gate, defaults: rookValuesForK0s }, opts);
     this.hasDefaultClass = args.seed.releases.some((one) => makesDefaultClass(one.release));
   }
 }
@@ -237,10 +237,10 @@ function makesDefaultClass(release: SeedRelease): boolean {
   if (chartName(release.chart) !== "rook-ceph-cluster") return false;
   const values = effectiveValues(release, {});
   const pools = [...listAt(values, "cephBlockPools"), ...listAt(values, "cephFileSystems")];
-  const isDefault = (one: Values): boolean =>
+  const isDefault = (one: ChartValues): boolean =>
     isTrueAt(one, "enabled") && isTrueAt(one, "isDefault");
   return (
-    at(values, "cephBlockPools") === undefined ||
+    dig(values, "cephBlockPools") === undefined ||
     pools.some((one) => isDefault(mapAt(one, "storageClass")))
   );
 }
@@ -248,5 +248,5 @@ function makesDefaultClass(release: SeedRelease): boolean {
 /** As the chart rook-ceph-cluster names it. */
 function cephClusterOf(release: SeedRelease): { namespace: string; name: string } {
   const { namespace } = release;
-  return { namespace, name: textIn(release, "clusterName") || namespace };
+  return { namespace, name: helmValueText(release, "clusterName") || namespace };
 }

@@ -5,29 +5,29 @@
  */
 import { readFileSync } from "node:fs";
 import { sha256 } from "../../base/hash";
-import { messageOf } from "../../contract/errors";
+import { errorText } from "../../contract/errors";
 import * as pulumi from "../sdk/pulumi";
-import { noOutputsAfter } from "../sdk/registration";
-import { ageSecretOf, loginOf } from "../../gitops/bootstrap/bootstrap";
-import type { Bootstrap } from "../../gitops/bootstrap/bootstrap";
-import type { StatedObject } from "../../gitops/bootstrap/files";
+import { emptyOutputsAfter } from "../sdk/registration";
+import { ageSecretName, gitLoginSecretName } from "../../gitops/bootstrap/bootstrap";
+import type { FluxSetup } from "../../gitops/bootstrap/bootstrap";
+import type { BootstrapObject } from "../../gitops/bootstrap/files";
 import { FluxControllers, FluxHandOver } from "./resources";
-import type { GitSeed, Writing } from "./resources";
-import { secretData } from "./kubernetes";
-import type { ObjectArgs } from "./kubernetes";
-import type { ClusterObject, ClusterObjects, ObjectOptions } from "./objects";
-import { merged, sortedJson } from "../../gitops/tree/json";
+import type { GitSeed, ResourceWithWriters } from "./resources";
+import { kubeSecretData } from "./kubernetes";
+import type { KubeObjectArgs } from "./kubernetes";
+import type { AppliedKubeObject, KubeObjectRegistrar, ObjectOptions } from "./objects";
+import { helmMerge, sortedJson } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
-import { dataOf, isSame, shown } from "../../gitops/tree/objects";
+import { dataTexts, isSame, shown } from "../../gitops/tree/objects";
 import {
   FLUX_NAMESPACE,
   FLUX_SYNC,
-  GITEA_ADMIN,
-  SECRETS,
-  SETTINGS,
+  GITEA_ADMIN_SECRET,
+  CLUSTER_SECRETS,
+  SETTINGS_MAP,
   rootKustomization,
 } from "../../gitops/tree/pulumiObjects";
-import { COMPONENTS } from "../../contract/components";
+import { COMPONENT_PREFIX } from "../../contract/components";
 
 const NAME = "flux";
 
@@ -39,7 +39,7 @@ export interface FluxArgs {
   manifests: string;
   /** Their SHA-256. Default: of that file. */
   digest?: string | undefined;
-  bootstrap?: (Bootstrap & { isRootInTree: boolean }) | undefined;
+  bootstrap?: (FluxSetup & { isRootInTree: boolean }) | undefined;
   /** Data of the ConfigMap cluster-settings. */
   settings: Record<string, string>;
   /** Data of the Secret cluster-secrets. */
@@ -65,16 +65,16 @@ export interface FluxArgs {
   push: (...after: pulumi.Resource[]) => GitSeed;
   /** The site stops the API. Default: false. */
   isStopped?: boolean | undefined;
-  objects: ClusterObjects;
+  objects: KubeObjectRegistrar;
   /** The API, and the resources that Flux's pods need. */
   after: pulumi.Input<pulumi.Resource>[];
 }
 
-export class Flux extends pulumi.ComponentResource {
-  readonly writing: readonly Writing[];
+export class FluxComponent extends pulumi.ComponentResource {
+  readonly writing: readonly ResourceWithWriters[];
 
   constructor(args: FluxArgs, opts?: pulumi.ComponentResourceOptions) {
-    super(`${COMPONENTS}Flux`, NAME, {}, opts);
+    super(`${COMPONENT_PREFIX}Flux`, NAME, {}, opts);
     const { manifests, settings, secrets, ageKey, source, path, push, objects, after } = args;
     const { caFingerprint, digest = digestOf(manifests), bootstrap } = args;
     const sync = bootstrap?.sync;
@@ -92,7 +92,7 @@ export class Flux extends pulumi.ComponentResource {
     // The push comes after the controllers, which refuse a cluster where an earlier Flux could
     // delete objects after a push.
     const seed = push(controllers);
-    const object = (name: string, what: ObjectArgs, dependsOn: ObjectOptions["dependsOn"]) =>
+    const object = (name: string, what: KubeObjectArgs, dependsOn: ObjectOptions["dependsOn"]) =>
       objects.add(
         name,
         // `flux bootstrap`, people or a tree may have created this object earlier. No tree contains
@@ -104,24 +104,24 @@ export class Flux extends pulumi.ComponentResource {
     // The component Gitea makes its own Secret, with the same entries.
     const stated = (bootstrap?.objects ?? []).filter(
       ({ kind, name, namespace }) =>
-        kind !== "Secret" || name !== GITEA_ADMIN || namespace !== bootstrap?.giteaNamespace,
+        kind !== "Secret" || name !== GITEA_ADMIN_SECRET || namespace !== bootstrap?.giteaNamespace,
     );
-    const isOurs = ({ kind, name, namespace = "" }: ObjectArgs): boolean =>
+    const isOurs = ({ kind, name, namespace = "" }: KubeObjectArgs): boolean =>
       name !== "" && !stated.some((one) => isSame(one, { kind, name, namespace }));
     // The API drops an empty `data`, so the plugin would find a difference in every run.
-    const secret = secrets && (args.areSecretsEmpty ? { type: "Opaque" } : secretData(secrets));
+    const secret = secrets && (args.areSecretsEmpty ? { type: "Opaque" } : kubeSecretData(secrets));
     const needed = [
-      objectOf(SETTINGS, { data: settings }),
-      ...(secret === undefined ? [] : [objectOf(SECRETS, secret)]),
-      ...(ageKey === undefined ? [] : [secretOf(ageSecretOf(sync), { "age.agekey": ageKey })]),
+      objectOf(SETTINGS_MAP, { data: settings }),
+      ...(secret === undefined ? [] : [objectOf(CLUSTER_SECRETS, secret)]),
+      ...(ageKey === undefined ? [] : [secretOf(ageSecretName(sync), { "age.agekey": ageKey })]),
     ]
       .filter(isOurs)
       .map((what) => object(what.name, { ...what, ...WATCHED }, [controllers]));
-    const login = loginOf(sync);
+    const login = gitLoginSecretName(sync);
     const credentials = [secretOf(login, { username, password })]
       .filter(isOurs)
       .map((what) => object(login, what, [controllers]));
-    const ownRoot = (): ClusterObject => {
+    const ownRoot = (): AppliedKubeObject => {
       const repository = object("git-repository", gitRepository(source), [
         ...whenApplied(credentials),
         seed,
@@ -155,26 +155,26 @@ export class Flux extends pulumi.ComponentResource {
     );
     // The hand-over reports who changes the GitRepository and the root Kustomization.
     this.writing = [...needed, ...credentials, controllers, handOver];
-    this.registerOutputs(noOutputsAfter([handOver]));
+    this.registerOutputs(emptyOutputsAfter([handOver]));
   }
 }
 
-const whenApplied = (objects: ClusterObject[]): Promise<pulumi.Resource>[] =>
+const whenApplied = (objects: AppliedKubeObject[]): Promise<pulumi.Resource>[] =>
   objects.map((one) => one.applied);
 
-function textsOf(stated: readonly StatedObject[]): Record<string, string> {
+function textsOf(stated: readonly BootstrapObject[]): Record<string, string> {
   return Object.fromEntries(stated.map((one) => [shown(one), sortedJson(applied(one))]));
 }
 
-function applied({ kind, object }: StatedObject): JsonMap {
+function applied({ kind, object }: BootstrapObject): JsonMap {
   if (kind !== "Secret" && kind !== "ConfigMap") return object;
-  const watched = merged({ metadata: WATCHED }, object);
+  const watched = helmMerge({ metadata: WATCHED }, object);
   if (kind === "ConfigMap") return watched;
   // The API does not remove an entry that leaves stringData.
   const { stringData = {}, ...others } = watched;
-  const entries = Object.entries(dataOf({ kind, stringData }));
+  const entries = Object.entries(dataTexts({ kind, stringData }));
   const data = entries.map(([key, text]) => [key, Buffer.from(text).toString("base64")] as const);
-  return merged(others, { data: Object.fromEntries(data) });
+  return helmMerge(others, { data: Object.fromEntries(data) });
 }
 
 interface ObjectHeader {
@@ -183,16 +183,16 @@ interface ObjectHeader {
   metadata: { name: string; namespace: string };
 }
 
-function objectOf({ apiVersion, kind, metadata }: ObjectHeader, content: object): ObjectArgs {
+function objectOf({ apiVersion, kind, metadata }: ObjectHeader, content: object): KubeObjectArgs {
   return { apiVersion, kind, ...metadata, content };
 }
 
-function secretOf(name: string, values: Parameters<typeof secretData>[0]): ObjectArgs {
+function secretOf(name: string, values: Parameters<typeof kubeSecretData>[0]): KubeObjectArgs {
   const metadata = { name, namespace: FLUX_NAMESPACE };
-  return objectOf({ apiVersion: "v1", kind: "Secret", metadata }, secretData(values));
+  return objectOf({ apiVersion: "v1", kind: "Secret", metadata }, kubeSecretData(values));
 }
 
-function gitRepository({ url, branch, hasSubmodules }: FluxArgs["source"]): ObjectArgs {
+function gitRepository({ url, branch, hasSubmodules }: FluxArgs["source"]): KubeObjectArgs {
   const spec = {
     interval: "1m",
     url,
@@ -213,7 +213,7 @@ function digestOf(file: string): string {
   try {
     return sha256(readFileSync(file));
   } catch (error) {
-    const cause = messageOf(error);
+    const cause = errorText(error);
     throw new pulumi.RunError(
       `gitops.flux.manifests cannot be read: ${cause}. Write the file by: flux install --export`,
     );

@@ -4,25 +4,25 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { printableLines } from "../../base/printable";
-import { messageOf } from "../../contract/errors";
+import { errorText } from "../../contract/errors";
 import type { FluxPlan } from "../../contract/fluxPlan";
-import { fluxDataLines, fluxPlanLines } from "../../contract/fluxPlanText";
-import { forecast } from "../../gitops/forecast/forecast";
-import type { Forecast } from "../../gitops/forecast/forecast";
-import type { Reading } from "../../gitops/forecast/versions";
-import { DETACHED } from "../../gitops/repository";
-import { at, mapAt, textAt } from "../../gitops/tree/json";
+import { fluxDataLossLines, fluxPlanLines } from "../../contract/fluxPlanText";
+import { forecastFluxChanges } from "../../gitops/forecast/forecast";
+import type { FluxForecast } from "../../gitops/forecast/forecast";
+import type { FluxTreeReading } from "../../gitops/forecast/versions";
+import { DETACHED_HEAD_TEXT } from "../../gitops/repository";
+import { dig, mapAt, textAt } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
-import { dataOf, isKustomization, isSame, keyOf } from "../../gitops/tree/objects";
-import { SECRETS, SETTINGS } from "../../gitops/tree/pulumiObjects";
-import { bindFluxToPlan, writeNotice } from "../confirmed";
-import { lastOutputsOf, lastResources } from "../sdk/lastState";
+import { dataTexts, isKustomization, isSame, kubeKey } from "../../gitops/tree/objects";
+import { CLUSTER_SECRETS, SETTINGS_MAP } from "../../gitops/tree/pulumiObjects";
+import { enforceFluxPlan, writeCliNotice } from "../confirmed";
+import { lastOutputsOfType, lastStateResources } from "../sdk/lastState";
 import * as pulumi from "../sdk/pulumi";
-import { allRegistered, knownValue, plainError } from "../sdk/registration";
-import { clusterAccessOf } from "./clusterAccess";
+import { awaitRegistrations, knownOutput, errorWithoutStack } from "../sdk/registration";
+import { kubeApiForResource } from "./clusterAccess";
 
 /** Asks the cluster after these resources. Rejects with a RunError if the run must not go on. */
-export type Forecaster = (
+export type FluxForecaster = (
   parent: pulumi.Resource,
   caFingerprint: pulumi.Output<string>,
   after: pulumi.Input<pulumi.Resource>[],
@@ -37,31 +37,31 @@ interface Push {
  * Makes the forecaster of a tree. Without `push`, Flux reads another Git server. `managesFlux`:
  * Pulumi applies its root. `retainsVolumes`: the site has `cluster.retainVolumes`.
  */
-export function forecasterOf(
-  reading: Reading,
+export function fluxForecaster(
+  reading: FluxTreeReading,
   push: Push | undefined,
   managesFlux: boolean,
   retainsVolumes = false,
-): Forecaster {
+): FluxForecaster {
   return async (parent, caFingerprint, after) => {
-    const cluster = clusterAccessOf(parent);
+    const cluster = kubeApiForResource(parent);
     if (cluster === undefined) return;
     const isPushed = push !== undefined;
     const last = isPushed ? await lastRun() : { seed: undefined, objects: [] };
-    const isKnown = (at(last.seed, "managesFlux") ?? managesFlux) === managesFlux;
+    const isKnown = (dig(last.seed, "managesFlux") ?? managesFlux) === managesFlux;
     if (isPushed && isKnown && isAsRecorded(reading, push, last)) return;
-    await allRegistered((await knownValue(pulumi.all(after))) ?? []);
-    const isAbsent = pulumi.isDryRun() && !(await knownValue(caFingerprint));
+    await awaitRegistrations((await knownOutput(pulumi.all(after))) ?? []);
+    const isAbsent = pulumi.isDryRun() && !(await knownOutput(caFingerprint));
     const isFirstPush = isPushed && (last.seed === undefined || !isKnown);
     const api = isAbsent ? undefined : cluster;
     const delivery = { isPushed, isFirstPush, managesFlux, retainsVolumes };
-    const found = await forecast(reading, api, delivery).catch((error: unknown) =>
+    const found = await forecastFluxChanges(reading, api, delivery).catch((error: unknown) =>
       unknownAfter(error, isPushed),
     );
     await report(parent, found.plan);
     for (const text of found.warnings) await pulumi.log.warn(printableLines(text), parent);
-    if (found.refusal !== undefined) throw plainError(printableLines(found.refusal));
-    if (isPushed) bindFluxToPlan(found.deletions ?? []);
+    if (found.refusal !== undefined) throw errorWithoutStack(printableLines(found.refusal));
+    if (isPushed) enforceFluxPlan(found.deletions ?? []);
   };
 }
 
@@ -72,36 +72,36 @@ interface LastRun {
 }
 
 async function lastRun(): Promise<LastRun> {
-  const resources = lastResources();
-  const seeds = await lastOutputsOf("microvm:index:GitSeed", resources);
-  const objects = await lastOutputsOf("kubernetes:", resources);
+  const resources = lastStateResources();
+  const seeds = await lastOutputsOfType("microvm:index:GitSeed", resources);
+  const objects = await lastOutputsOfType("kubernetes:", resources);
   // In a program with several sites, the records cannot be told apart.
   return { seed: seeds.length === 1 ? seeds[0] : undefined, objects };
 }
 
 /** Whether the run gives Flux nothing new: no commit, no variable and no path. */
-function isAsRecorded({ settings, path }: Reading, push: Push, last: LastRun): boolean {
+function isAsRecorded({ settings, path }: FluxTreeReading, push: Push, last: LastRun): boolean {
   const { seed, objects } = last;
   const hasData = (header: JsonMap, data: object | undefined): boolean => {
-    const isIt = isSame.bind(undefined, keyOf(header));
-    if (at(seed, "managesFlux") === false || settings.stated?.some(isIt) === true) return true;
-    const found = objects.find((one) => isIt(keyOf(one)));
-    return isDeepStrictEqual(found && dataOf(found), data && { ...data });
+    const isIt = isSame.bind(undefined, kubeKey(header));
+    if (dig(seed, "managesFlux") === false || settings.stated?.some(isIt) === true) return true;
+    const found = objects.find((one) => isIt(kubeKey(one)));
+    return isDeepStrictEqual(found && dataTexts(found), data && { ...data });
   };
-  const roots = objects.filter((one) => isKustomization(keyOf(one)));
+  const roots = objects.filter((one) => isKustomization(kubeKey(one)));
   return (
-    push.faults.every((fault) => fault === DETACHED) &&
+    push.faults.every((fault) => fault === DETACHED_HEAD_TEXT) &&
     textAt(seed, "commit") === push.commit &&
     textAt(seed, "status") === "seeded" &&
-    hasData(SETTINGS, settings.settings) &&
-    hasData(SECRETS, settings.secrets) &&
+    hasData(SETTINGS_MAP, settings.settings) &&
+    hasData(CLUSTER_SECRETS, settings.secrets) &&
     roots.every((one) => mapAt(one, "spec")["path"] === `./${path}`)
   );
 }
 
 /** A preview goes on, because its `up` may repair the cluster. That `up` asks again. */
-function unknownAfter(error: unknown, isPushed: boolean): Forecast {
-  const [cause = ""] = messageOf(error).split("\n");
+function unknownAfter(error: unknown, isPushed: boolean): FluxForecast {
+  const [cause = ""] = errorText(error).split("\n");
   const plan = { isPushed, losses: [], kustomizations: [], unread: [] };
   if (pulumi.isDryRun() || !isPushed) {
     return { plan: { ...plan, unread: [`all Kustomizations: ${cause}`] }, warnings: [] };
@@ -115,7 +115,7 @@ function unknownAfter(error: unknown, isPushed: boolean): Forecast {
 async function report(parent: pulumi.Resource, plan: FluxPlan): Promise<void> {
   const lines = fluxPlanLines(plan);
   if (lines.length === 0) return;
-  const deletesData = fluxDataLines(plan).length > 0;
+  const deletesData = fluxDataLossLines(plan).length > 0;
   await (deletesData ? pulumi.log.warn : pulumi.log.info)(lines.join("\n"), parent);
-  writeNotice({ kind: "flux", urn: (await knownValue(parent.urn)) ?? "", ...plan });
+  writeCliNotice({ kind: "flux", urn: (await knownOutput(parent.urn)) ?? "", ...plan });
 }

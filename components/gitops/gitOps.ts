@@ -4,26 +4,26 @@
  */
 import { join } from "node:path";
 import { sha256 } from "../../base/hash";
-import { fromProject } from "../../base/project";
-import type { SeedName } from "../../contract/gitops";
+import { relativeToProject } from "../../base/project";
+import type { AddOnName } from "../../contract/gitops";
 import * as pulumi from "../sdk/pulumi";
 import { ClusterApi, FluxWatch, GitSeed } from "./resources";
-import type { Submodule, Webhook } from "../../contract/resources/gitSeed";
-import type { Writers } from "../../contract/resources/fields";
-import type { Writing } from "./resources";
-import { dependencyOn, ifRegistered, knownValue } from "../sdk/registration";
-import type { SeedSpec } from "./addOns";
+import type { PushedSubmodule, Webhook } from "../../contract/resources/gitSeed";
+import type { KubeObjectWriters } from "../../contract/resources/fields";
+import type { ResourceWithWriters } from "./resources";
+import { dependencyOrFail, ifRegistered, knownOutput } from "../sdk/registration";
+import type { AddOnSpec } from "./addOns";
 import { Cilium, OpenEbs, RookCeph } from "./addOns";
 import { GITEA_USER, Gitea } from "./gitea";
-import type { Bootstrap } from "../../gitops/bootstrap/bootstrap";
-import { Flux } from "./flux";
-import type { Forecaster } from "./forecast";
-import { kubeconfigFor, kubernetesProvider } from "./kubernetes";
-import { ClusterObjects } from "./objects";
-import { clusterAccessOf } from "./clusterAccess";
-import type { SiteRepository } from "../../gitops/repository";
-import { at, sortedJson } from "../../gitops/tree/json";
-import { COMPONENTS } from "../../contract/components";
+import type { FluxSetup } from "../../gitops/bootstrap/bootstrap";
+import { FluxComponent } from "./flux";
+import type { FluxForecaster } from "./forecast";
+import { kubeconfigForPlugin, kubernetesProvider } from "./kubernetes";
+import { KubeObjectRegistrar } from "./objects";
+import { kubeApiForResource } from "./clusterAccess";
+import type { GitCheckoutState } from "../../gitops/repository";
+import { dig, sortedJson } from "../../gitops/tree/json";
+import { COMPONENT_PREFIX } from "../../contract/components";
 
 const NAME = "gitops";
 
@@ -31,14 +31,14 @@ const NAME = "gitops";
 const PUSH_WAITS = { ignoreChanges: ["commit", "content", "notApplied", "submodules"] };
 
 /** A seed with the settings that only some seeds have. */
-export interface ClusterSeed extends SeedSpec {
+export interface ClusterAddOnSpec extends AddOnSpec {
   osds?: number;
   /** The worker that has the volume. */
   node?: string;
 }
 
 /** The user's repository, and the part of it that Flux applies. */
-export interface PushedTree extends SiteRepository {
+export interface PushedGitOpsTree extends GitCheckoutState {
   /** Absolute path of the tree. */
   directory: string;
   /** What Flux applies, from the root of the repository. */
@@ -49,7 +49,7 @@ export interface PushedTree extends SiteRepository {
   /** As in the inputs of `GitSeed`. */
   notApplied?: string[] | undefined;
   /** Absent: Flux does not read them. */
-  submodules?: Submodule[] | undefined;
+  submodules?: PushedSubmodule[] | undefined;
   webhook?: Webhook | undefined;
 }
 
@@ -76,23 +76,23 @@ export interface GitOpsArgs {
   after: pulumi.Input<pulumi.Resource>[];
   /** VM -> its name in the cluster, for those that have a node. */
   nodes: ReadonlyMap<string, string>;
-  seeds: readonly ClusterSeed[];
+  seeds: readonly ClusterAddOnSpec[];
   /** Absent: nothing is pushed. */
-  tree?: PushedTree | undefined;
+  tree?: PushedGitOpsTree | undefined;
   /** The tree, if the user installs Flux. */
-  watched?: Pick<PushedTree, "directory" | "path"> | undefined;
+  watched?: Pick<PushedGitOpsTree, "directory" | "path"> | undefined;
   settings: Record<string, string>;
   /** Path of Flux's manifests in the tree. Absent: Flux is not installed. */
   manifests?: string | undefined;
   /** SHA-256 of the manifests, if they are a directory. */
   manifestsDigest?: string | undefined;
   /** `isRootInTree`: Flux applies the root Kustomization of the bootstrap itself. */
-  bootstrap?: (Bootstrap & { isRootInTree: boolean }) | undefined;
+  bootstrap?: (FluxSetup & { isRootInTree: boolean }) | undefined;
   secrets: ClusterSecrets;
   /** `clusterSecrets` is a map without entries. Default: false. */
   areSecretsEmpty?: boolean | undefined;
   /** Absent: nothing says what Flux does with the tree. */
-  forecaster?: Forecaster | undefined;
+  forecaster?: FluxForecaster | undefined;
 }
 
 /** The part of GitOpsArgs that the program reads from the site, the tree and the secrets. */
@@ -116,21 +116,21 @@ export type SiteGitOps = Pick<
 /** The API of the cluster, as this machine reaches it without the hypervisors. */
 interface DirectAccess {
   api: ClusterApi;
-  objects: ClusterObjects;
+  objects: KubeObjectRegistrar;
 }
 
-export class GitOps extends pulumi.ComponentResource {
+export class GitOpsComponent extends pulumi.ComponentResource {
   /** Object in the cluster -> who changes it, as this run has observed it. */
-  readonly ownership: pulumi.Output<Writers>;
+  readonly ownership: pulumi.Output<KubeObjectWriters>;
   /** Ready when Cilium runs on all members. */
   readonly network: pulumi.Input<pulumi.Resource>[];
-  private readonly seeds: ReadonlyMap<SeedName, ClusterSeed>;
+  private readonly seeds: ReadonlyMap<AddOnName, ClusterAddOnSpec>;
 
   constructor(
     private readonly args: GitOpsArgs,
     opts?: pulumi.ComponentResourceOptions,
   ) {
-    super(`${COMPONENTS}GitOps`, NAME, {}, opts);
+    super(`${COMPONENT_PREFIX}GitOps`, NAME, {}, opts);
     const { cluster, resource, after } = args;
     this.seeds = new Map(args.seeds.map((seed) => [seed.name, seed]));
     const parent = { parent: this };
@@ -162,7 +162,7 @@ export class GitOps extends pulumi.ComponentResource {
     });
     if (args.watched !== undefined) {
       const { directory, path } = args.watched;
-      const tree = { tree: fromProject(directory), path, isPushed: args.tree !== undefined };
+      const tree = { tree: relativeToProject(directory), path, isPushed: args.tree !== undefined };
       new FluxWatch(NAME, { cluster: name, ...tree }, { ...parent, dependsOn: [resource] });
     }
     const seeds = [cilium, openEbs, rook].flatMap((addOn) => addOn?.seeds ?? []);
@@ -181,7 +181,7 @@ export class GitOps extends pulumi.ComponentResource {
     return forecaster(this, resource.caFingerprint, after);
   }
 
-  private add<T>(name: SeedName, make: (seed: ClusterSeed) => T): T | undefined {
+  private add<T>(name: AddOnName, make: (seed: ClusterAddOnSpec) => T): T | undefined {
     const seed = this.seeds.get(name);
     return seed && make(seed);
   }
@@ -206,7 +206,7 @@ export class GitOps extends pulumi.ComponentResource {
       { parent: this, dependsOn: [resource, ...after] },
     );
     // The plugin decides once whether it can reach the API: when its provider is registered.
-    const ready = dependencyOn(api, `The API of ${cluster.name}`);
+    const ready = dependencyOrFail(api, `The API of ${cluster.name}`);
     // `--exclude` skips this component and `api`, but no providers. So the provider must not refer
     // to them: the engine could not read its state any more. Its inputs refer to K0sCluster, so a
     // new stack cannot exclude that: docs/gitops.md.
@@ -216,23 +216,23 @@ export class GitOps extends pulumi.ComponentResource {
       aliases: [{ parent: this }],
     };
     const { caFingerprint } = resource;
-    const connection = knownValue(pulumi.output(api.connection));
-    const kubeconfig = kubeconfigFor(resource.kubeconfig, connection, this.args.isStopped);
+    const connection = knownOutput(pulumi.output(api.connection));
+    const kubeconfig = kubeconfigForPlugin(resource.kubeconfig, connection, this.args.isStopped);
     const provider = kubernetesProvider(NAME, { caFingerprint, kubeconfig }, options);
     const access = ready.then(async () => {
-      const runs = this.args.isStopped !== true && (await knownValue(caFingerprint)) !== undefined;
+      const runs = this.args.isStopped !== true && (await knownOutput(caFingerprint)) !== undefined;
       // A run that does not target `api` goes on without the API.
-      const answers = runs && (await knownValue(api.status)) === "ready";
-      return answers ? clusterAccessOf(this) : undefined;
+      const answers = runs && (await knownOutput(api.status)) === "ready";
+      return answers ? kubeApiForResource(this) : undefined;
     });
-    return { api, objects: new ClusterObjects(provider, access, connection, parent) };
+    return { api, objects: new KubeObjectRegistrar(provider, access, connection, parent) };
   }
 
   private handOver(
     gitea: Gitea,
     { api, objects }: DirectAccess,
     network: pulumi.Input<pulumi.Resource>[],
-  ): Flux | undefined {
+  ): FluxComponent | undefined {
     const { tree, settings, manifests, secrets, resource, bootstrap, isStopped } = this.args;
     if (tree === undefined) return undefined;
     const { directory, commit, content, branch, repository, path, notApplied } = tree;
@@ -265,7 +265,7 @@ export class GitOps extends pulumi.ComponentResource {
     }
     const host = `${service}.${namespace}.svc.cluster.local`;
     const url = `http://${host}:${port}/${repository}.git`;
-    return new Flux(
+    return new FluxComponent(
       {
         manifests: join(directory, manifests),
         digest: this.args.manifestsDigest,
@@ -277,7 +277,7 @@ export class GitOps extends pulumi.ComponentResource {
         ageKey: secrets.ageKey,
         source: { url, branch, ...account, hasSubmodules: tree.submodules !== undefined },
         path,
-        tree: fromProject(directory),
+        tree: relativeToProject(directory),
         push,
         isStopped,
         objects,
@@ -298,13 +298,13 @@ export class GitOps extends pulumi.ComponentResource {
 }
 
 /** The inputs of `GitSeed` that only some trees need. */
-function besideBranch({ submodules, webhook }: PushedTree, bootstrap: Bootstrap | undefined) {
+function besideBranch({ submodules, webhook }: PushedGitOpsTree, bootstrap: FluxSetup | undefined) {
   const { root, source } = bootstrap?.sync ?? {};
   return {
     ...(submodules && { submodules }),
     ...(webhook && { webhook: pulumi.secret(webhook) }),
     ...(root && source && { sync: { gitRepository: source.name, kustomization: root.name } }),
-    ...(source && at(source.object, "spec", "secretRef") === undefined && { isPublic: true }),
+    ...(source && dig(source.object, "spec", "secretRef") === undefined && { isPublic: true }),
   };
 }
 
@@ -322,7 +322,7 @@ function digestsOf(args: GitOpsArgs): pulumi.Output<Record<string, string>> {
 }
 
 /** Combines the observed owners. A resource that has failed in this run has observed nothing. */
-function ownershipOf(resources: readonly Writing[]): pulumi.Output<Writers> {
+function ownershipOf(resources: readonly ResourceWithWriters[]): pulumi.Output<KubeObjectWriters> {
   const seen = resources.map(({ writers }) => ifRegistered(writers));
   return pulumi
     .all(seen)

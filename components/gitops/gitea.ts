@@ -5,15 +5,15 @@
 import { parseValues } from "../../contract/json";
 import type { SeedRelease } from "../../contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
-import { noOutputsAfter } from "../sdk/registration";
-import { secretData } from "./kubernetes";
-import type { ClusterObjects } from "./objects";
-import type { Writing } from "./resources";
-import { GITEA_ADMIN as ADMIN } from "../../gitops/tree/pulumiObjects";
-import { at } from "../../gitops/tree/json";
-import { COMPONENTS } from "../../contract/components";
-import { AddOn, textIn } from "./addOns";
-import type { AddOnArgs, Values } from "./addOns";
+import { emptyOutputsAfter } from "../sdk/registration";
+import { kubeSecretData } from "./kubernetes";
+import type { KubeObjectRegistrar } from "./objects";
+import type { ResourceWithWriters } from "./resources";
+import { GITEA_ADMIN_SECRET } from "../../gitops/tree/pulumiObjects";
+import { dig } from "../../gitops/tree/json";
+import { COMPONENT_PREFIX } from "../../contract/components";
+import { AddOnComponent, helmValueText } from "./addOns";
+import type { AddOnArgs, ChartValues } from "./addOns";
 
 /** The account that pushes, unless the bootstrap names one. Flux reads with it too. */
 export const GITEA_USER = "gitops";
@@ -29,33 +29,33 @@ export interface GiteaArgs extends Pick<AddOnArgs, "cluster" | "seed" | "after" 
   password: pulumi.Output<string>;
   /** The API, as this machine reaches it. The add-on depends on it. */
   api: pulumi.Resource;
-  objects: ClusterObjects;
+  objects: KubeObjectRegistrar;
 }
 
 export class Gitea extends pulumi.ComponentResource {
   readonly ready: pulumi.Resource[];
-  readonly writing: readonly Writing[];
+  readonly writing: readonly ResourceWithWriters[];
   /** Where it answers in the cluster, and the node that runs it. */
   readonly service: { namespace: string; name: string; port: number; node: string };
 
   constructor(args: GiteaArgs, opts?: pulumi.ComponentResourceOptions) {
-    super(`${COMPONENTS}Gitea`, "gitea-server", {}, opts);
+    super(`${COMPONENT_PREFIX}Gitea`, "gitea-server", {}, opts);
     const { cluster, seed, after, node, storageClass, password, api, objects } = args;
     const release = releaseOf(args);
     const { namespace, releaseName } = release;
-    const className = textIn(release, "global", "storageClass") || (storageClass ?? "");
+    const className = helmValueText(release, "global", "storageClass") || (storageClass ?? "");
     const space = objects.add(
       namespace,
       { apiVersion: "v1", kind: "Namespace", name: namespace },
       { parent: this, dependsOn: [api] },
     );
-    const content = secretData({ username: args.user, password });
+    const content = kubeSecretData({ username: args.user, password });
     const admin = objects.add(
-      ADMIN,
-      { apiVersion: "v1", kind: "Secret", name: ADMIN, namespace, content },
+      GITEA_ADMIN_SECRET,
+      { apiVersion: "v1", kind: "Secret", name: GITEA_ADMIN_SECRET, namespace, content },
       { parent: this, dependsOn: [space.applied] },
     );
-    const server = new AddOn(
+    const server = new AddOnComponent(
       "GiteaServer",
       {
         cluster,
@@ -73,9 +73,9 @@ export class Gitea extends pulumi.ComponentResource {
     );
     this.ready = server.ready;
     this.writing = [space, admin, ...server.seeds];
-    const fullName = textIn(release, "fullnameOverride") || releaseName;
+    const fullName = helmValueText(release, "fullnameOverride") || releaseName;
     this.service = { namespace, name: `${fullName}-http`, port: portOf(release), node };
-    this.registerOutputs(noOutputsAfter(this.ready));
+    this.registerOutputs(emptyOutputsAfter(this.ready));
   }
 }
 
@@ -87,7 +87,7 @@ function releaseOf({ seed }: GiteaArgs): SeedRelease {
 
 /** The HTTP port of Gitea's Service. */
 function portOf({ values }: SeedRelease): number {
-  const port = at(parseValues(values), "service", "http", "port");
+  const port = dig(parseValues(values), "service", "http", "port");
   return typeof port === "number" ? port : PORT;
 }
 
@@ -95,7 +95,7 @@ function portOf({ values }: SeedRelease): number {
  * Runs Gitea as one pod without other servers. The database and the queues are files, and caches
  * are in memory.
  */
-const values = (node: string, releaseName: string): Values => ({
+const values = (node: string, releaseName: string): ChartValues => ({
   // The provider finds the service by this name.
   fullnameOverride: releaseName,
   "valkey-cluster": { enabled: false },
@@ -107,7 +107,7 @@ const values = (node: string, releaseName: string): Values => ({
   strategy: { type: "Recreate" },
   nodeSelector: { "kubernetes.io/hostname": node },
   gitea: {
-    admin: { existingSecret: ADMIN, passwordMode: "keepUpdated" },
+    admin: { existingSecret: GITEA_ADMIN_SECRET, passwordMode: "keepUpdated" },
     config: {
       database: { DB_TYPE: "sqlite3" },
       session: { PROVIDER: "memory" },

@@ -1,15 +1,15 @@
 /** What the last run of the stack has found in the cluster. */
 import { z } from "zod";
-import { lastState } from "../sdk/lastState";
+import { readLastStackState } from "../sdk/lastState";
 import * as pulumi from "../sdk/pulumi";
-import { isImported } from "./checks";
-import type { Machines } from "./checks";
+import { isTakeover } from "./checks";
+import type { SiteMachines } from "./checks";
 
 const writing = z.object({ outputs: z.object({ writers: z.looseObject({}) }) });
 
 /** The names of the objects, as in the stack output `ownership`. */
 async function lastObjects(): Promise<string[]> {
-  const { resources, outputs } = await lastState();
+  const { resources, outputs } = await readLastStackState();
   const writers = resources.map((one) => writing.safeParse(one).data?.outputs.writers);
   return [...writers, outputs["ownership"]].flatMap((owners) => Object.keys(owners ?? {}));
 }
@@ -18,8 +18,8 @@ export const isInstalled = async (release: string): Promise<boolean> =>
   (await lastObjects()).includes(release);
 
 /** Throws the fault of empty manifests of Flux. Only warns if Flux runs already. */
-export async function refuseUnlessFluxRuns(site: Machines, fault: string): Promise<void> {
+export async function refuseUnlessFluxRuns(site: SiteMachines, fault: string): Promise<void> {
   const isFlux = (name: string): boolean => /^(Deployment|FluxInstance) flux-system\//.test(name);
-  if (!isImported(site) && !(await lastObjects()).some(isFlux)) throw new pulumi.RunError(fault);
+  if (!isTakeover(site) && !(await lastObjects()).some(isFlux)) throw new pulumi.RunError(fault);
   void pulumi.log.warn(fault);
 }

@@ -4,12 +4,12 @@ import type * as core from "@pulumi/kubernetes/core/v1";
 import type * as provider from "@pulumi/kubernetes/provider";
 import * as pulumi from "../sdk/pulumi";
 import { OWN_FIELD_MANAGER } from "../../contract/names";
-import { lastOutputsOf } from "../sdk/lastState";
-import { handled } from "../sdk/managed";
+import { lastOutputsOfType } from "../sdk/lastState";
+import { muteRejections } from "../sdk/managed";
 import { withoutCallSite } from "../sdk/callSite";
 import { loadPluginSdk } from "../sdk/pluginSdk";
-import { knownValue } from "../sdk/registration";
-import type { Writing } from "./resources";
+import { knownOutput } from "../sdk/registration";
+import type { ResourceWithWriters } from "./resources";
 
 /**
  * The time limit of a request, for a new stack. The plugin takes the API for unreachable unless its
@@ -18,7 +18,7 @@ import type { Writing } from "./resources";
 const TIMEOUT_SECONDS = 120;
 
 /** The plugin's variable for that limit. Without it, a stack keeps the limit that it has. */
-export const TIMEOUT_VARIABLE = "PULUMI_K8S_CLIENT_TIMEOUT";
+export const KUBE_TIMEOUT_ENV = "PULUMI_K8S_CLIENT_TIMEOUT";
 
 /** No request leaves this machine for such a server, and the plugin's warning quotes its name. */
 const STOPPED = JSON.stringify({
@@ -44,7 +44,7 @@ export interface KubernetesProviderArgs {
  * input changes, so the `connection` of `ClusterApi` is added as a comment. While the site stops
  * the API, the plugin gets no server: it would wait, or fail at a controller without a quorum.
  */
-export function kubeconfigFor(
+export function kubeconfigForPlugin(
   kubeconfig: pulumi.Output<string>,
   connection: Promise<string | undefined>,
   isStopped = false,
@@ -57,7 +57,7 @@ export function kubeconfigFor(
 }
 
 async function stoppedKubeconfig(): Promise<string> {
-  const providers = await lastOutputsOf("pulumi:providers:kubernetes");
+  const providers = await lastOutputsOfType("pulumi:providers:kubernetes");
   const isFormer = providers.some(({ kubeconfig }) => kubeconfig === FORMERLY_STOPPED);
   return isFormer ? FORMERLY_STOPPED : STOPPED;
 }
@@ -91,10 +91,10 @@ export function kubernetesProvider(
 }
 
 function statedTimeout(): number | undefined {
-  const text = process.env[TIMEOUT_VARIABLE] ?? "";
+  const text = process.env[KUBE_TIMEOUT_ENV] ?? "";
   if (text === "") return undefined;
   if (/^\d{1,6}$/.test(text)) return Number(text);
-  throw new pulumi.RunError(`${TIMEOUT_VARIABLE} must be a number of seconds, such as 600`);
+  throw new pulumi.RunError(`${KUBE_TIMEOUT_ENV} must be a number of seconds, such as 600`);
 }
 
 const CORE_FILES = { Namespace: "namespace", ConfigMap: "configMap", Secret: "secret" };
@@ -106,11 +106,13 @@ function coreClass<Kind extends keyof typeof CORE_FILES>(kind: Kind): (typeof co
 /** Lets the plugin read an object. That read stays in the state until the next run. */
 export async function reachesApi(options: pulumi.CustomResourceOptions): Promise<boolean> {
   const Namespace = coreClass("Namespace");
-  const probe = handled(withoutCallSite(() => Namespace.get("api-probe", "kube-system", options)));
-  return (await knownValue(probe.metadata))?.uid !== undefined;
+  const probe = muteRejections(
+    withoutCallSite(() => Namespace.get("api-probe", "kube-system", options)),
+  );
+  return (await knownOutput(probe.metadata))?.uid !== undefined;
 }
 
-export interface ObjectArgs {
+export interface KubeObjectArgs {
   apiVersion: string;
   kind: string;
   name: string;
@@ -135,7 +137,7 @@ const ANNOTATIONS = {
 const FORCED = { "pulumi.com/patchForce": "true" };
 
 /** The object as the API gets it. Its content can have outputs. */
-export function manifestOf(args: ObjectArgs): {
+export function buildKubeManifest(args: KubeObjectArgs): {
   apiVersion: string;
   kind: string;
   metadata: object;
@@ -154,13 +156,13 @@ export function manifestOf(args: ObjectArgs): {
  * Registers an object that stays when its resource is removed. Deleting a namespace or a
  * Kustomization would delete everything in it.
  */
-export function kubernetesObject(
+export function registerKubeObject(
   resourceName: string,
-  stated: ObjectArgs,
+  stated: KubeObjectArgs,
   opts: pulumi.CustomResourceOptions,
-): Writing & pulumi.CustomResource {
+): ResourceWithWriters & pulumi.CustomResource {
   const { name, namespace } = stated;
-  const { apiVersion, kind, ...args } = manifestOf(stated);
+  const { apiVersion, kind, ...args } = buildKubeManifest(stated);
   const options = pulumi.mergeOptions(opts, {
     retainOnDelete: true,
     // Tools such as `kubectl apply` repeat the values of a Secret in an annotation.
@@ -179,11 +181,11 @@ export function kubernetesObject(
   }
   const path = namespace === undefined ? name : `${namespace}/${name}`;
   const writers = object.urn.apply(() => ({ [`${kind} ${path}`]: "pulumi" }));
-  return Object.assign(handled(object), { writers });
+  return Object.assign(muteRejections(object), { writers });
 }
 
 /** The values of a Secret, which are secret also in the state. */
-export function secretData(
+export function kubeSecretData(
   values: pulumi.Input<Readonly<Record<string, pulumi.Input<string>>>>,
 ): object {
   const encoded = pulumi

@@ -9,64 +9,64 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { printable } from "../../base/printable";
-import { Applier, kubeObject, objectPath } from "../../clients/kube/apply";
-import type { Applied } from "../../clients/kube/apply";
-import { isUnprocessable, withoutValues } from "../../clients/kube/failure";
-import { manualFields, ownsMoreThan } from "../../clients/kube/managedFields";
-import { ObjectClient } from "../../clients/kube/objectClient";
-import { messageOf } from "../../contract/errors";
+import { Applier, applyObjectSchema, objectApiPath } from "../../clients/kube/apply";
+import type { ObjectToApply } from "../../clients/kube/apply";
+import { isHttpUnprocessable, redactRejectedValues } from "../../clients/kube/failure";
+import { manualFields, ownsUnwantedFields } from "../../clients/kube/managedFields";
+import { KubeRestClient } from "../../clients/kube/objectClient";
+import { errorText } from "../../contract/errors";
 import { OWN_FIELD_MANAGER } from "../../contract/names";
-import { isMap, merged, sortedJson } from "../../gitops/tree/json";
+import { isJsonMap, helmMerge, sortedJson } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
-import { keyOf, shown } from "../../gitops/tree/objects";
-import { plainError } from "../sdk/registration";
-import type { ClusterAccess } from "./clusterAccess";
+import { kubeKey, shown } from "../../gitops/tree/objects";
+import { errorWithoutStack } from "../sdk/registration";
+import type { KubeApiViaProvider } from "./clusterAccess";
 
 /** The provider limits and cancels each request. */
 const NO_LIMITS = { signal: new AbortController().signal, deadline: Infinity };
 
-export type Comparison =
+export type LiveObjectComparison =
   | { status: "same" | "differs"; live: JsonMap }
   | { status: "absent" }
   | { status: "unknown"; cause: string };
 
-export class ObjectCheck {
+export class KubeApplyCheck {
   /** `Secret flux-system/sops-age`. */
   readonly title: string;
-  private readonly object: Applied;
+  private readonly object: ObjectToApply;
   private readonly path: string;
   /** The object as the last run has stated it. `prepare` reads it. */
   private former: JsonMap | undefined;
 
   /** `recorded` gives the object as the last run has stated it, or undefined for a new one. */
   constructor(
-    private readonly cluster: ClusterAccess,
+    private readonly cluster: KubeApiViaProvider,
     private readonly wanted: JsonMap,
     private readonly recorded: () => Promise<JsonMap | undefined>,
   ) {
-    this.title = shown(keyOf(wanted));
-    this.object = kubeObject.parse(wanted);
+    this.title = shown(kubeKey(wanted));
+    this.object = applyObjectSchema.parse(wanted);
     const { apiVersion, kind, metadata } = this.object;
     // Our few kinds have regular plurals, which saves a request.
     const name = `${kind.toLowerCase().replace(/y$/, "ie")}s`;
     const namespaced = metadata.namespace !== undefined;
-    this.path = objectPath(apiVersion, { kind, name, namespaced }, metadata);
+    this.path = objectApiPath(apiVersion, { kind, name, namespaced }, metadata);
   }
 
   /** Compares the cluster with the site. Rejects with a RunError if the API refuses the change. */
-  async compare(): Promise<Comparison> {
+  async compare(): Promise<LiveObjectComparison> {
     try {
       const live = await this.read();
       if (live === undefined) return { status: "absent" };
       return { status: (await this.differs(live)) ? "differs" : "same", live };
     } catch (error) {
-      if (isUnprocessable(error)) throw this.rejected(error.message);
+      if (isHttpUnprocessable(error)) throw this.rejected(error.message);
       return { status: "unknown", cause: firstLineOf(error) };
     }
   }
 
   /** Makes an update of the object safe. Returns whether the plugin has something to apply. */
-  async prepare(found: Comparison): Promise<boolean> {
+  async prepare(found: LiveObjectComparison): Promise<boolean> {
     if (found.status === "absent") return true;
     if (found.status === "same" && manualFields(found.live, []) === undefined) return false;
     const former = (await this.recorded()) ?? this.wanted;
@@ -74,7 +74,7 @@ export class ObjectCheck {
     const isEdited = sortedJson(former) !== sortedJson(this.wanted);
     if (found.status !== "differs" && !isEdited) return false;
     await this.keepManualFields(former).catch((error: unknown) => {
-      throw plainError(
+      throw errorWithoutStack(
         `${this.title} was not updated, because entries that others have added could be lost: ` +
           `${firstLineOf(error)}\n` +
           "Check the cluster with pulumi-microvm status, and run up when its API answers.",
@@ -84,15 +84,15 @@ export class ObjectCheck {
   }
 
   private async read(): Promise<JsonMap | undefined> {
-    const live: unknown = await new ObjectClient(this.cluster, NO_LIMITS).get(this.path);
-    return isMap(live) ? live : undefined;
+    const live: unknown = await new KubeRestClient(this.cluster, NO_LIMITS).get(this.path);
+    return isJsonMap(live) ? live : undefined;
   }
 
   /** Asks the API by a dry run, unless the object plainly is as the site states it. */
   private async differs(live: JsonMap): Promise<boolean> {
     if (this.hasRemovedFields(live)) return true;
-    const hasValues = isDeepStrictEqual(merged(live, this.wanted), merged(live, live));
-    if (hasValues && !ownsMoreThan(live, OWN_FIELD_MANAGER, this.wanted)) return false;
+    const hasValues = isDeepStrictEqual(helmMerge(live, this.wanted), helmMerge(live, live));
+    if (hasValues && !ownsUnwantedFields(live, OWN_FIELD_MANAGER, this.wanted)) return false;
     const applier = new Applier(this.cluster, NO_LIMITS, OWN_FIELD_MANAGER);
     return applier.differs(this.object, this.path, live);
   }
@@ -119,10 +119,10 @@ export class ObjectCheck {
       ? "It exists with another type, or is immutable. Save the entries that you need, and " +
         `delete it: ${command} ${metadata.name}`
       : "Correct that value in the site file or in the stack's secrets.";
-    const cause = printable(withoutValues(message));
-    return plainError(`${this.title} cannot be updated: ${cause}\n${remedy}`);
+    const cause = printable(redactRejectedValues(message));
+    return errorWithoutStack(`${this.title} cannot be updated: ${cause}\n${remedy}`);
   }
 }
 
 const firstLineOf = (error: unknown): string =>
-  printable(withoutValues(messageOf(error)).split("\n")[0] ?? "");
+  printable(redactRejectedValues(errorText(error)).split("\n")[0] ?? "");

@@ -1,17 +1,17 @@
 /** Registers objects with the plugin `kubernetes`, each between the steps of objectCheck.ts. */
-import { isMap, mapAt } from "../../gitops/tree/json";
+import { isJsonMap, mapAt } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
-import { isSame, keyOf } from "../../gitops/tree/objects";
-import { lastOutputsOf, lastResources } from "../sdk/lastState";
+import { isSame, kubeKey } from "../../gitops/tree/objects";
+import { lastOutputsOfType, lastStateResources } from "../sdk/lastState";
 import * as pulumi from "../sdk/pulumi";
-import { allRegistered, knownValue, plainError } from "../sdk/registration";
-import type { ClusterAccess } from "./clusterAccess";
-import { TIMEOUT_VARIABLE, kubernetesObject, manifestOf, reachesApi } from "./kubernetes";
-import type { ObjectArgs } from "./kubernetes";
-import { ObjectCheck } from "./objectCheck";
-import type { Writing } from "./resources";
+import { awaitRegistrations, knownOutput, errorWithoutStack } from "../sdk/registration";
+import type { KubeApiViaProvider } from "./clusterAccess";
+import { KUBE_TIMEOUT_ENV, registerKubeObject, buildKubeManifest, reachesApi } from "./kubernetes";
+import type { KubeObjectArgs } from "./kubernetes";
+import { KubeApplyCheck } from "./objectCheck";
+import type { ResourceWithWriters } from "./resources";
 
-export interface ClusterObject extends Writing {
+export interface AppliedKubeObject extends ResourceWithWriters {
   /** For `dependsOn`: this resource, once the cluster has its content. Otherwise, it rejects. */
   readonly applied: Promise<pulumi.Resource>;
 }
@@ -21,11 +21,11 @@ export interface ObjectOptions {
   dependsOn: (pulumi.Resource | Promise<pulumi.Resource>)[];
 }
 
-export class ClusterObjects {
+export class KubeObjectRegistrar {
   /** Read at once, before this run changes it. A preview verifies nothing, and needs none. */
   private readonly state: Promise<unknown[]> = pulumi.isDryRun()
     ? Promise.resolve([])
-    : lastResources().catch(() => []);
+    : lastStateResources().catch(() => []);
   private isConnected: Promise<boolean> | undefined;
 
   /**
@@ -34,23 +34,23 @@ export class ClusterObjects {
    */
   constructor(
     private readonly provider: pulumi.ProviderResource,
-    private readonly cluster: Promise<ClusterAccess | undefined>,
+    private readonly cluster: Promise<KubeApiViaProvider | undefined>,
     private readonly connection: Promise<string | undefined>,
     private readonly site?: pulumi.Resource,
   ) {}
 
-  add(name: string, args: ObjectArgs, options: ObjectOptions): ClusterObject {
+  add(name: string, args: KubeObjectArgs, options: ObjectOptions): AppliedKubeObject {
     const before = Promise.all(options.dependsOn.map((one) => Promise.resolve(one)));
     const pending = this.prepare(args, before);
     const dependsOn = pending.then(() => before);
-    const object = kubernetesObject(name, args, {
+    const object = registerKubeObject(name, args, {
       ...options,
       provider: this.provider,
       dependsOn,
     });
     const applied = pending.then(async (check) => {
       // Without an id, the creation has failed or was not targeted. The engine reports that.
-      if (check !== undefined && (await knownValue(object.id))) await this.verify(check);
+      if (check !== undefined && (await knownOutput(object.id))) await this.verify(check);
       return object;
     });
     // The SDK reports them when it registers the dependent resource.
@@ -60,17 +60,17 @@ export class ClusterObjects {
 
   /** Returns the check of the object if this run must change it. */
   private async prepare(
-    args: ObjectArgs,
+    args: KubeObjectArgs,
     before: Promise<pulumi.Resource[]>,
-  ): Promise<ObjectCheck | undefined> {
+  ): Promise<KubeApplyCheck | undefined> {
     const cluster = await this.cluster;
-    const text = await knownValue(pulumi.jsonStringify(manifestOf(args)));
+    const text = await knownOutput(pulumi.jsonStringify(buildKubeManifest(args)));
     const wanted: unknown = JSON.parse(text ?? "null");
-    if (cluster === undefined || !isMap(wanted)) return undefined;
-    const check = new ObjectCheck(cluster, wanted, () => this.formerInputsOf(wanted));
+    if (cluster === undefined || !isJsonMap(wanted)) return undefined;
+    const check = new KubeApplyCheck(cluster, wanted, () => this.formerInputsOf(wanted));
     let found = await check.compare();
     if (pulumi.isDryRun()) return undefined;
-    await allRegistered(await before);
+    await awaitRegistrations(await before);
     // An API that has just started can fail once.
     if (found.status === "unknown") found = await check.compare();
     if (found.status === "unknown") {
@@ -80,16 +80,16 @@ export class ClusterObjects {
   }
 
   private async formerInputsOf(wanted: JsonMap): Promise<JsonMap | undefined> {
-    const recorded = await lastOutputsOf("kubernetes:", this.state);
+    const recorded = await lastOutputsOfType("kubernetes:", this.state);
     const inputs = recorded.map((outputs) => mapAt(outputs, "__inputs"));
-    return inputs.find((one) => isSame(keyOf(one), keyOf(wanted)));
+    return inputs.find((one) => isSame(kubeKey(one), kubeKey(wanted)));
   }
 
   /** Whether this run has brought the API back. Its refresh has then seen no object. */
   private async beganWithoutApi(): Promise<boolean> {
     const connection = await this.connection;
     if (connection === undefined) return false;
-    const recorded = await lastOutputsOf("microvm:index:ClusterApi", this.state);
+    const recorded = await lastOutputsOfType("microvm:index:ClusterApi", this.state);
     return !recorded.some((api) => api["connection"] === connection);
   }
 
@@ -97,11 +97,11 @@ export class ClusterObjects {
    * Rejects if the plugin has skipped the object. A plugin that reaches the API skips nothing. A
    * difference is then only a warning, because the user may have left the object out of this run.
    */
-  private async verify(check: ObjectCheck): Promise<void> {
+  private async verify(check: KubeApplyCheck): Promise<void> {
     const found = await check.compare();
     if (found.status === "same") return;
     if (found.status === "unknown") {
-      throw plainError(
+      throw errorWithoutStack(
         `It is unknown whether ${check.title} was applied: ${found.cause}\n` +
           "Check the cluster with pulumi-microvm status, and run up when its API answers.",
       );
@@ -109,7 +109,7 @@ export class ClusterObjects {
     const options = { provider: this.provider, ...(this.site && { parent: this.site }) };
     if (await (this.isConnected ??= reachesApi(options))) {
       if (await this.beganWithoutApi()) {
-        throw plainError(
+        throw errorWithoutStack(
           `${check.title} was not applied: it has changed in the cluster, and the API was down ` +
             "when this run looked for such changes.\nRun up again.",
         );
@@ -120,9 +120,9 @@ export class ClusterObjects {
       );
       return;
     }
-    throw plainError(
+    throw errorWithoutStack(
       `${check.title} was not applied: the plugin kubernetes did not get the schema of the API ` +
-        `in time.\nRun up again. If the link is slow, set ${TIMEOUT_VARIABLE}=600 for that run. ` +
+        `in time.\nRun up again. If the link is slow, set ${KUBE_TIMEOUT_ENV}=600 for that run. ` +
         "The stack keeps that time limit.",
     );
   }

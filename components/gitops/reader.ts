@@ -1,21 +1,21 @@
 /** Connects the reader of the GitOps tree and of its repository to Pulumi's engine. */
 import * as tree from "../../gitops/readGitOps";
 import type { Disks } from "../../gitops/releases/cephDisks";
-import { DETACHED, inspectRepository } from "../../gitops/repository";
-import type { SiteRepository } from "../../gitops/repository";
-import { PROGRAMS } from "../../gitops/tree/commands";
-import type { Programs } from "../../gitops/tree/commands";
+import { DETACHED_HEAD_TEXT, inspectGitCheckout } from "../../gitops/repository";
+import type { GitCheckoutState } from "../../gitops/repository";
+import { TREE_PROGRAMS } from "../../gitops/tree/commands";
+import type { TreePrograms } from "../../gitops/tree/commands";
 import * as pulumi from "../sdk/pulumi";
 import { isInstalled } from "./installed";
 
-export function readGitOps(
-  gitOps: tree.StatedGitOps,
+export function readGitOpsInProgram(
+  gitOps: tree.GitOpsInput,
   disks: Disks,
   secrets: tree.GitOpsSecrets = {},
-  programs: Programs = PROGRAMS,
+  programs: TreePrograms = TREE_PROGRAMS,
 ): Promise<tree.GitOpsReading> {
   const warn = (text: string): void => void pulumi.log.warn(text);
-  return tree.readGitOps(gitOps, disks, secrets, programs, { warn, isOffline: false, isInstalled });
+  return tree.loadGitOps(gitOps, disks, secrets, programs, { warn, isOffline: false, isInstalled });
 }
 
 /**
@@ -23,17 +23,17 @@ export function readGitOps(
  * for the site, in the tree and outside of it. Its faults are warnings in a preview, and an error
  * in an `up`. A copy of a site tests any commit, so it needs no branch.
  */
-export async function readRepository(
+export async function readCheckoutToPush(
   directory: string,
   paths?: readonly string[],
   followed?: string,
   isCopy = false,
-): Promise<SiteRepository> {
-  const repository = await inspectRepository(directory, paths, isCopy ? undefined : followed);
-  if (isCopy) repository.faults = repository.faults.filter((fault) => fault !== DETACHED);
+): Promise<GitCheckoutState> {
+  const repository = await inspectGitCheckout(directory, paths, isCopy ? undefined : followed);
+  if (isCopy) repository.faults = repository.faults.filter((fault) => fault !== DETACHED_HEAD_TEXT);
   refusePush(
     directory,
-    repository.faults.filter((fault) => fault !== DETACHED || !isReview()),
+    repository.faults.filter((fault) => fault !== DETACHED_HEAD_TEXT || !isReview()),
   );
   return repository;
 }

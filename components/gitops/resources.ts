@@ -1,18 +1,18 @@
 /** The resource classes of what runs in the cluster. components/resources.ts has the others. */
 import type { SeedChart } from "../../contract/gitops";
-import type { InputsOf, ResourceType } from "../../contract/resources";
-import type { Writers } from "../../contract/resources/fields";
+import type { ResourceInputs, ResourceType } from "../../contract/resources";
+import type { KubeObjectWriters } from "../../contract/resources/fields";
 import type { SeedGate } from "../../contract/resources/seed";
 import { resourceClass } from "../sdk/managed";
-import type { ArgsOf } from "../sdk/managed";
+import type { ResourceArgs } from "../sdk/managed";
 import type * as pulumi from "../sdk/pulumi";
 
 /** A resource that sees who changes what. */
-export interface Writing extends pulumi.Resource {
-  readonly writers: pulumi.Output<Writers>;
+export interface ResourceWithWriters extends pulumi.Resource {
+  readonly writers: pulumi.Output<KubeObjectWriters>;
 }
 
-type Args<T extends ResourceType> = ArgsOf<InputsOf<T>>;
+type Args<T extends ResourceType> = ResourceArgs<ResourceInputs<T>>;
 
 /** The API as this machine reaches it. Objects of @pulumi/kubernetes depend on it. */
 export class ClusterApi extends resourceClass("ClusterApi", "connection", "status")<
@@ -39,8 +39,8 @@ export class LoadBalancer extends resourceClass("LoadBalancer")<Args<"LoadBalanc
 /** The volume of each claim outlives that claim. */
 export class VolumeRetention extends resourceClass("VolumeRetention")<Args<"VolumeRetention">> {}
 
-export type SeedArgs = ArgsOf<
-  Omit<InputsOf<"Seed">, "chart" | "gate"> & { chart: SeedChart; gate: SeedGate },
+export type SeedArgs = ResourceArgs<
+  Omit<ResourceInputs<"Seed">, "chart" | "gate"> & { chart: SeedChart; gate: SeedGate },
   "gate" | "timeoutSeconds"
 >;
 

@@ -11,16 +11,16 @@
 import { z } from "zod";
 import * as pulumi from "../sdk/pulumi";
 import type { GitOpsModel } from "../../site/gitops/model";
-import type { Administrator } from "../../gitops/bootstrap/gitServer";
-import type { ClusterSecrets, PushedTree, SiteGitOps } from "./gitOps";
-import { forecasterOf } from "./forecast";
+import type { GiteaAdminLogin } from "../../gitops/bootstrap/gitServer";
+import type { ClusterSecrets, PushedGitOpsTree, SiteGitOps } from "./gitOps";
+import { fluxForecaster } from "./forecast";
 import { refuseUnlessFluxRuns } from "./installed";
-import { NO_PASSWORD, SET, digestOfBuild, needsPassword, submodulesOf } from "./checks";
-import type { Machines } from "./checks";
-import { exampleKeyWarnings } from "./exampleKey";
-import { readGitOps, readRepository, refusePush } from "./reader";
-import { webOf } from "./web";
-import { disksOf } from "../../gitops/releases/cephDisks";
+import { NO_PASSWORD, SET, digestOfBuild, needsGiteaPassword, readFluxSubmodules } from "./checks";
+import type { SiteMachines } from "./checks";
+import { exampleAgeKeyWarnings } from "./exampleKey";
+import { readGitOpsInProgram, readCheckoutToPush, refusePush } from "./reader";
+import { serviceCurlCommands } from "./web";
+import { mapDisksByNode } from "../../gitops/releases/cephDisks";
 import type { GitOpsReading, GitOpsSecrets } from "../../gitops/readGitOps";
 
 /**
@@ -32,16 +32,16 @@ const MIN_PASSWORD_BYTES = 8;
 /** Reads the secrets, the tree and its repository. Throws a RunError for a fault in them. */
 export async function readSiteGitOps(
   gitOps: GitOpsModel,
-  site: Machines,
+  site: SiteMachines,
   siteFile?: string,
 ): Promise<SiteGitOps> {
-  const disks = disksOf(site.vms, site.hypervisors);
+  const disks = mapDisksByNode(site.vms, site.hypervisors);
   const secrets = configured();
-  if (needsPassword(gitOps)) await requirePassword(secrets);
+  if (needsGiteaPassword(gitOps)) await requirePassword(secrets);
   const plain = await plainOf(secrets);
-  const read = await readGitOps({ ...gitOps, siteFile, site }, disks, plain);
+  const read = await readGitOpsInProgram({ ...gitOps, siteFile, site }, disks, plain);
   const { bootstrap } = read;
-  for (const text of gitOps.tree ? exampleKeyWarnings(gitOps.tree.directory) : []) {
+  for (const text of gitOps.tree ? exampleAgeKeyWarnings(gitOps.tree.directory) : []) {
     void pulumi.log.warn(text);
   }
   const tree = await pushedTree(gitOps, read, site);
@@ -50,7 +50,7 @@ export async function readSiteGitOps(
     seeds: read.seeds,
     tree,
     forecaster:
-      read.reading && forecasterOf(read.reading, tree, managesFlux, site.cluster?.retainVolumes),
+      read.reading && fluxForecaster(read.reading, tree, managesFlux, site.cluster?.retainVolumes),
     settings: gitOps.settings,
     watched:
       gitOps.flux === undefined && gitOps.tree && read.repository
@@ -59,14 +59,14 @@ export async function readSiteGitOps(
     manifests: gitOps.flux?.manifests,
     manifestsDigest: await digestOfBuild(gitOps, (fault) => refuseUnlessFluxRuns(site, fault)),
     bootstrap,
-    web: await webOf(read.reading?.tree.objects ?? [], site),
+    web: await serviceCurlCommands(read.reading?.tree.objects ?? [], site),
     secrets: bootstrap ? await withPasswordOf(bootstrap.administrator, secrets) : secrets,
     areSecretsEmpty: plain.clusterSecrets && Object.keys(plain.clusterSecrets).length === 0,
   };
 }
 
 async function withPasswordOf(
-  administrator: Administrator | undefined,
+  administrator: GiteaAdminLogin | undefined,
   secrets: ClusterSecrets,
 ): Promise<ClusterSecrets> {
   if (administrator === undefined) return requirePassword(secrets).then(() => secrets);
@@ -132,16 +132,16 @@ function valueOf<T>(output: pulumi.Output<T>): Promise<T> {
 async function pushedTree(
   gitOps: GitOpsModel,
   read: GitOpsReading,
-  { copy }: Machines,
-): Promise<PushedTree | undefined> {
+  { copy }: SiteMachines,
+): Promise<PushedGitOpsTree | undefined> {
   const { tree, repository, branch } = gitOps;
   const { repository: root, paths, notApplied, webhook } = read;
   if (tree === undefined || root === undefined || repository === undefined) return undefined;
   const { directory } = tree;
   const name = `${repository.owner}/${repository.name}`;
-  const pushed = await readRepository(directory, paths, branch, copy !== undefined);
+  const pushed = await readCheckoutToPush(directory, paths, branch, copy !== undefined);
   const all = { ...pushed, directory, path: root.path, branch, repository: name, notApplied };
-  const found = await submodulesOf(gitOps, read, pushed);
+  const found = await readFluxSubmodules(gitOps, read, pushed);
   if (found === undefined) return { ...all, webhook };
   for (const warning of found.warnings) void pulumi.log.warn(warning);
   refusePush(directory, found.faults);

@@ -2,13 +2,13 @@
  * The stack output `web`: a `curl` command for each Service of the tree that asks for one. It
  * follows from the tree and the site alone, so the cluster cannot make a preview show a change.
  */
-import { REQUEST_ANNOTATIONS } from "../../clients/kube/services";
+import { IP_REQUEST_ANNOTATIONS } from "../../clients/kube/services";
 import { isWorker } from "../../contract/names";
-import { at, listAt, textAt } from "../../gitops/tree/json";
+import { dig, listAt, textAt } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
-import { isMarked, labelOf } from "../../gitops/tree/objects";
+import { hasMarker, labelOf } from "../../gitops/tree/objects";
 import type { TreeObject } from "../../gitops/tree/objects";
-import type { Machines } from "./checks";
+import type { SiteMachines } from "./checks";
 
 /** A Service asks with this annotation and the value `enabled`. */
 const MARK = "pulumi-microvm/curl";
@@ -17,9 +17,9 @@ const MARK = "pulumi-microvm/curl";
 const CURL = "curl --retry 60 --retry-delay 2 --retry-all-errors --max-time 5";
 
 /** The commands by NAMESPACE/NAME of the Service. Undefined if there is none. */
-export async function webOf(
+export async function serviceCurlCommands(
   objects: readonly TreeObject[],
-  site: Machines,
+  site: SiteMachines,
 ): Promise<Record<string, string> | undefined> {
   const services = objects.filter(
     ({ apiVersion, kind, isEncrypted }) =>
@@ -29,20 +29,20 @@ export async function webOf(
   const entries = contents
     // The output is no secret.
     .map(({ redacted }) => redacted)
-    .filter((service) => isMarked(service, MARK, "enabled"))
+    .filter((service) => hasMarker(service, MARK, "enabled"))
     .flatMap((service) => entryOf(service, site));
   return entries.length === 0 ? undefined : Object.fromEntries(entries);
 }
 
 /** For the first port: at the fixed address, or else at the stated node port of a worker. */
-function entryOf(service: JsonMap, { cluster, vms }: Machines): [string, string][] {
+function entryOf(service: JsonMap, { cluster, vms }: SiteMachines): [string, string][] {
   const worker = vms.find(({ role, running }) => isWorker(role) && running);
   if (worker === undefined) return [];
   const name = labelOf(service);
   const type = textAt(service, "spec", "type");
   const [first] = listAt(service, "spec", "ports");
-  const port = at(first, "port");
-  const nodePort = at(first, "nodePort");
+  const port = dig(first, "port");
+  const nodePort = dig(first, "nodePort");
   const fixed = requestedBy(service).find((ip) => cluster?.loadBalancer?.range.includes(ip));
   if (type === "LoadBalancer" && fixed !== undefined && typeof port === "number") {
     return [[name, commandOf(fixed, port)]];
@@ -54,7 +54,7 @@ function entryOf(service: JsonMap, { cluster, vms }: Machines): [string, string]
 }
 
 const requestedBy = (service: JsonMap): string[] =>
-  REQUEST_ANNOTATIONS.flatMap((key) =>
+  IP_REQUEST_ANNOTATIONS.flatMap((key) =>
     textAt(service, "metadata", "annotations", key).split(/[\s,]+/),
   );
 

@@ -6,9 +6,9 @@
 import { readdirSync, realpathSync } from "node:fs";
 import type { Dirent } from "node:fs";
 import { join, relative } from "node:path";
-import { ifPossible } from "../../contract/errors";
+import { unlessThrown } from "../../contract/errors";
 
-export interface LinkedTree {
+export interface SymlinkedTree {
   /** Relative to the project. */
   link: string;
   target: string;
@@ -24,7 +24,7 @@ const BIG_TREE = 5_000;
 const LIMIT = 5_000;
 
 /** Links to large trees outside of the project. */
-export function treesBehindLinks(project: string, bigTree = BIG_TREE): LinkedTree[] {
+export function findLargeLinkedTrees(project: string, bigTree = BIG_TREE): SymlinkedTree[] {
   const root = realpathSync(project);
   const outside = linksIn(root).filter(({ target }) => relative(root, target).startsWith(".."));
   return outside
@@ -33,8 +33,8 @@ export function treesBehindLinks(project: string, bigTree = BIG_TREE): LinkedTre
 }
 
 /** The links in the project, each with its final target. */
-function linksIn(root: string): LinkedTree[] {
-  const found: LinkedTree[] = [];
+function linksIn(root: string): SymlinkedTree[] {
+  const found: SymlinkedTree[] = [];
   let left = LIMIT;
   let directories = [root];
   for (let depth = 0; depth < DEPTH && left > 0; depth += 1) {
@@ -76,10 +76,10 @@ function entriesIn(directory: string, limit: number): number {
 
 /** Empty if it is not a readable directory. The language host skips it too. */
 function list(directory: string): Dirent[] {
-  return ifPossible(() => readdirSync(directory, { withFileTypes: true })) ?? [];
+  return unlessThrown(() => readdirSync(directory, { withFileTypes: true })) ?? [];
 }
 
 function targetOf(link: string): string {
   // If it leads nowhere, it has no entries as a directory.
-  return ifPossible(() => realpathSync(link)) ?? link;
+  return unlessThrown(() => realpathSync(link)) ?? link;
 }

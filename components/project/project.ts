@@ -3,33 +3,35 @@ import { realpathSync } from "node:fs";
 import { isAbsolute } from "node:path";
 import * as pulumi from "../sdk/pulumi";
 import { NoSiteFile, nearestProject, shownPath } from "../../base/project";
-import { ifPossible } from "../../contract/errors";
+import { unlessThrown } from "../../contract/errors";
 import type { SiteModel } from "../../site/model";
-import { SiteError, formatIssue } from "../../site/parse/issues";
+import { SiteError, formatSiteIssue } from "../../site/parse/issues";
 import type { Issue } from "../../site/parse/issues";
-import { locateIn, siteFileDigest } from "../../site/load";
-import { loadStackSite, siteOfStack } from "../../site/stack";
+import { locateSiteIssues, siteFileDigest } from "../../site/load";
+import { loadStackSite, findStackSiteFile } from "../../site/stack";
 import type { StackSite } from "../../site/stack";
 
 /** The file of each site that was read, and its content at that time. */
 const files = new WeakMap<SiteModel, { file: string; digest: string }>();
 
-export const fileOfSite = (model: SiteModel): string | undefined => files.get(model)?.file;
+export const loadedSiteFile = (model: SiteModel): string | undefined => files.get(model)?.file;
 
 export const digestOfSite = (model: SiteModel): string | undefined => files.get(model)?.digest;
 
 /** Returns `changed`, which now has the file of the model that it was made from. */
-export function withFileOf(model: SiteModel, changed: SiteModel): SiteModel {
+export function inheritSiteFile(model: SiteModel, changed: SiteModel): SiteModel {
   const file = files.get(model);
   if (file !== undefined) files.set(changed, file);
   return changed;
 }
 
 /** Locates issues in the site file. A model that a program has made has no positions. */
-export function siteError(model: SiteModel, issues: readonly Issue[]): pulumi.RunError {
-  const file = fileOfSite(model);
+export function siteIssuesError(model: SiteModel, issues: readonly Issue[]): pulumi.RunError {
+  const file = loadedSiteFile(model);
   const located =
-    file === undefined ? issues.map((one) => ({ ...one, file: "site" })) : locateIn(file, issues);
+    file === undefined
+      ? issues.map((one) => ({ ...one, file: "site" }))
+      : locateSiteIssues(file, issues);
   return new pulumi.RunError(new SiteError(located).message);
 }
 
@@ -42,7 +44,7 @@ export function siteError(model: SiteModel, issues: readonly Issue[]): pulumi.Ru
 export function projectDirectory(): string {
   const passed = pulumi.getRootDirectory();
   // The SDK's default is a text that is not a path.
-  if (isAbsolute(passed)) return ifPossible(() => realpathSync(passed)) ?? passed;
+  if (isAbsolute(passed)) return unlessThrown(() => realpathSync(passed)) ?? passed;
   const current = process.cwd();
   return nearestProject(current) ?? current;
 }
@@ -53,19 +55,19 @@ export function projectDirectory(): string {
  * the keys in it that are still our examples. For the stack of a copy, it returns that copy.
  */
 export function loadSite(file?: string): SiteModel {
-  const model = readSite(findSite(file), { refusesExamples: true });
+  const model = readSiteInProgram(findSite(file), { refusesExamples: true });
   if (model.copies === undefined || model.copy !== undefined) return model;
   const stack = pulumi.getStack();
   const what = `only the copies of this site can be deployed, such as ${stack}-1, and not ${stack}`;
   const remedy =
     `run: pulumi-microvm copy up HOLDER --stack ${stack}. If ${stack} is a lasting stack, ` +
     "move copies to a site file with another name and other addresses";
-  throw siteError(model, [{ path: ["copies"], code: "inconsistent", what, remedy }]);
+  throw siteIssuesError(model, [{ path: ["copies"], code: "inconsistent", what, remedy }]);
 }
 
 function findSite(file = new pulumi.Config().get("site")): StackSite {
   try {
-    return siteOfStack(projectDirectory(), pulumi.getStack(), file);
+    return findStackSiteFile(projectDirectory(), pulumi.getStack(), file);
   } catch (error) {
     if (error instanceof NoSiteFile) throw new pulumi.RunError(error.message);
     throw error;
@@ -73,11 +75,11 @@ function findSite(file = new pulumi.Config().get("site")): StackSite {
 }
 
 /** Logs each warning of the site once. Throws a RunError with all its faults. */
-export function readSite(site: StackSite, { refusesExamples = false } = {}): SiteModel {
+export function readSiteInProgram(site: StackSite, { refusesExamples = false } = {}): SiteModel {
   try {
     const { model, warnings, examples } = loadStackSite(site, true);
     if (refusesExamples && examples.length > 0) throw new SiteError(examples);
-    for (const warning of warnings) void pulumi.log.warn(formatIssue(warning));
+    for (const warning of warnings) void pulumi.log.warn(formatSiteIssue(warning));
     files.set(model, { file: shownPath(site.file), digest: siteFileDigest(site.file) });
     return model;
   } catch (error) {

@@ -2,7 +2,7 @@
 import { z } from "zod";
 import type { SiteModel } from "../../site/model";
 import * as pulumi from "../sdk/pulumi";
-import { siteError } from "./project";
+import { siteIssuesError } from "./project";
 
 const ofHost = z.object({
   type: z.literal("microvm:index:Hypervisor"),
@@ -13,7 +13,7 @@ const ofHost = z.object({
  * Throws if a lasting stack would become a copy, or the reverse. `resources`: of the last state.
  * The provider checks this too, but only for a host that stays.
  */
-export function requireSameKind(model: SiteModel, resources: readonly unknown[]): void {
+export function requireSameStackKind(model: SiteModel, resources: readonly unknown[]): void {
   const hosts = resources.flatMap((one) => ofHost.safeParse(one).data?.outputs ?? []);
   const other = hosts.find(({ copyOf }) => copyOf !== model.copy?.of);
   if (other === undefined) return;
@@ -26,5 +26,5 @@ export function requireSameKind(model: SiteModel, resources: readonly unknown[])
     other.copyOf === undefined
       ? `restore its own site file, such as stacks/${stack}.yaml`
       : `restore its site, or erase it first: pulumi destroy --stack ${stack}`;
-  throw siteError(model, [{ path: ["copies"], code: "inconsistent", what, remedy }]);
+  throw siteIssuesError(model, [{ path: ["copies"], code: "inconsistent", what, remedy }]);
 }

@@ -6,7 +6,7 @@ import * as pulumi from "./pulumi";
 let declared: { monitor?: unknown; names: Set<string> } = { names: new Set() };
 
 /** Notes a resource, also under its former names. */
-export function declare(type: string, name: string, opts: pulumi.ResourceOptions = {}): void {
+export function noteResource(type: string, name: string, opts: pulumi.ResourceOptions = {}): void {
   const monitor = pulumi.getMonitor();
   if (declared.monitor !== monitor) declared = { monitor, names: new Set() };
   const former = (opts.aliases ?? []).map(
@@ -17,7 +17,7 @@ export function declare(type: string, name: string, opts: pulumi.ResourceOptions
   }
 }
 
-export function isDeclared(urn: string): boolean {
+export function isResourceDeclared(urn: string): boolean {
   const { type, name } = parseUrn(urn);
   return declared.names.has(`${type} ${name}`);
 }

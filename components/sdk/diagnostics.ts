@@ -5,7 +5,7 @@
  */
 // Not `import *`: a bundle would copy the module, and it is changed.
 import log = require("@pulumi/pulumi/log");
-import { SIGNATURE_KEY } from "../../base/wire";
+import { WIRE_SIG_KEY } from "../../base/wire";
 
 /** `@pulumi/resource.ts:1`, which is a file of `@pulumi/pulumi`. */
 const PATH_WITHOUT_PACKAGE = /@pulumi([/\\])(?=[^/\\:\s]+\.ts:)/g;
@@ -40,7 +40,7 @@ function showNoSecretAnswers(): void {
   const { debug } = log;
   const withoutSecrets: typeof debug = (message, ...more) =>
     debug(
-      message.includes(SIGNATURE_KEY) ? message.replace(ANSWER, "resp: [secret]") : message,
+      message.includes(WIRE_SIG_KEY) ? message.replace(ANSWER, "resp: [secret]") : message,
       ...more,
     );
   Reflect.set(log, "debug", withoutSecrets);

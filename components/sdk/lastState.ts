@@ -4,49 +4,49 @@ import type { InvokeResponse } from "@pulumi/pulumi/proto/provider_pb";
 import type * as messages from "@pulumi/pulumi/proto/resource_pb";
 import type * as structs from "google-protobuf/google/protobuf/struct_pb";
 import { z } from "zod";
-import { SECRET_SIGNATURE, SIGNATURE_KEY } from "../../base/wire";
-import { messageOf } from "../../contract/errors";
-import { isMap } from "../../contract/json";
+import { SECRET_SIGNATURE, WIRE_SIG_KEY } from "../../base/wire";
+import { errorText } from "../../contract/errors";
+import { isJsonMap } from "../../contract/json";
 import type { JsonMap } from "../../contract/json";
-import { handled } from "./managed";
+import { muteRejections } from "./managed";
 import * as pulumi from "./pulumi";
-import { knownValue } from "./registration";
+import { knownOutput } from "./registration";
 
 const MESSAGES = "@pulumi/pulumi/proto/resource_pb";
 const answer = z.object({ outputs: z.record(z.string(), z.unknown()) });
 let references = 0;
 
 /** A secret argument for `askEngine`. */
-export function secretText(value: string): Record<string, string> {
-  return { [SIGNATURE_KEY]: SECRET_SIGNATURE, value };
+export function asPulumiSecret(value: string): Record<string, string> {
+  return { [WIRE_SIG_KEY]: SECRET_SIGNATURE, value };
 }
 
 /** An answer of the engine, with the plain values of its secrets. */
-export function revealed(map: unknown): JsonMap {
+export function unwrapPulumiSecrets(map: unknown): JsonMap {
   const open = (_: string, one: unknown): unknown =>
-    isMap(one) && SIGNATURE_KEY in one ? one["value"] : one;
+    isJsonMap(one) && WIRE_SIG_KEY in one ? one["value"] : one;
   const plain: unknown = JSON.parse(JSON.stringify(map ?? {}), open);
-  return isMap(plain) ? plain : {};
+  return isJsonMap(plain) ? plain : {};
 }
 
 /**
  * The type and the outputs of each resource, or else the stack outputs, if the engine does not list
  * the resources. Rejects with a RunError if neither can be read.
  */
-export async function lastState(): Promise<{
+export async function readLastStackState(): Promise<{
   resources: unknown[];
   outputs: Record<string, unknown>;
 }> {
   const name = fullStackName();
   try {
-    return { resources: await lastResources(), outputs: {} };
+    return { resources: await lastStateResources(), outputs: {} };
   } catch (error) {
-    const fault = `the state of ${name} cannot be read: ${messageOf(error)}`;
+    const fault = `the state of ${name} cannot be read: ${errorText(error)}`;
     // The public way is the second choice: it adds a resource to the stack, and knows less.
-    const stack = handled(new pulumi.StackReference(`last-run-${++references}`, { name }));
-    if (!(await knownValue(stack.name))) throw new pulumi.RunError(`${fault}; try again`);
+    const stack = muteRejections(new pulumi.StackReference(`last-run-${++references}`, { name }));
+    if (!(await knownOutput(stack.name))) throw new pulumi.RunError(`${fault}; try again`);
     void pulumi.log.warn(`${fault}; its stack outputs are used instead`);
-    return { resources: [], outputs: (await knownValue(stack.outputs)) ?? {} };
+    return { resources: [], outputs: (await knownOutput(stack.outputs)) ?? {} };
   }
 }
 
@@ -54,12 +54,12 @@ export async function lastState(): Promise<{
 let kept: { monitor: unknown; resources: Record<string, unknown> } | undefined;
 
 /** The type and the outputs of each resource. Rejects if the engine does not list them. */
-export async function lastResources(): Promise<unknown[]> {
+export async function lastStateResources(): Promise<unknown[]> {
   return Object.values(await resourcesByUrn());
 }
 
 /** The URN of each resource. Undefined if the engine does not list them. */
-export function lastUrns(): Promise<string[] | undefined> {
+export function stateUrns(): Promise<string[] | undefined> {
   return resourcesByUrn().then(Object.keys, () => undefined);
 }
 
@@ -83,14 +83,14 @@ async function readResources(): Promise<Record<string, unknown>> {
  * The plain outputs of the resources whose type begins with `prefix`. Empty if the engine does not
  * list the resources.
  */
-export async function lastOutputsOf(
+export async function lastOutputsOfType(
   prefix: string,
-  resources: Promise<unknown[]> = lastResources(),
+  resources: Promise<unknown[]> = lastStateResources(),
 ): Promise<JsonMap[]> {
-  const all = (await resources.catch((): unknown[] => [])).filter(isMap);
+  const all = (await resources.catch((): unknown[] => [])).filter(isJsonMap);
   return all
     .filter(({ type }) => typeof type === "string" && type.startsWith(prefix))
-    .map(({ outputs }) => revealed(outputs));
+    .map(({ outputs }) => unwrapPulumiSecrets(outputs));
 }
 
 /**
@@ -101,7 +101,7 @@ export async function lastOutputsOf(
  * An empty map would not do: after Ctrl-C the engine stores what was registered, and the kubeconfig
  * would be lost. Never rejects, because only the display depends on it.
  */
-export async function keepLastOutputs(): Promise<void> {
+export async function keepLastStackOutputs(): Promise<void> {
   // A program that does not wait for `run` has registered its outputs already.
   const program = { hasOutputs: false };
   try {
@@ -116,16 +116,16 @@ export async function keepLastOutputs(): Promise<void> {
     );
     // Secrets keep their marks, because the values are not decoded.
     const outputs = found?.getFieldsMap().get("outputs")?.getStructValue();
-    const urn = await knownValue(stack.urn);
+    const urn = await knownOutput(stack.urn);
     const monitor = pulumi.getMonitor();
     if (!outputs || !urn || !monitor || program.hasOutputs) return;
-    const { RegisterResourceOutputsRequest } = pulumi.load<typeof messages>(MESSAGES);
+    const { RegisterResourceOutputsRequest } = pulumi.requireLazily<typeof messages>(MESSAGES);
     const request = new RegisterResourceOutputsRequest().setUrn(urn).setOutputs(outputs);
     await new Promise<void>((resolve, reject) => {
       monitor.registerResourceOutputs(request, (error) => (error ? reject(error) : resolve()));
     });
   } catch (error) {
-    void pulumi.log.debug(`the last stack outputs were not registered: ${messageOf(error)}`);
+    void pulumi.log.debug(`the last stack outputs were not registered: ${errorText(error)}`);
   }
 }
 
@@ -151,7 +151,7 @@ export async function askEngine(
   // The SDK's copy, which is loaded already. An import would add a second one to the bundle.
   const load: (id: string) => typeof structs = createRequire(require.resolve("@pulumi/pulumi"));
   const { Struct } = load("google-protobuf/google/protobuf/struct_pb");
-  const { ResourceInvokeRequest } = pulumi.load<typeof messages>(MESSAGES);
+  const { ResourceInvokeRequest } = pulumi.requireLazily<typeof messages>(MESSAGES);
   const request = new ResourceInvokeRequest().setTok(token).setProvider(provider);
   request.setArgs(Struct.fromJavaScript(args)).setAcceptresources(keepsReferences);
   const response = await new Promise<InvokeResponse>((resolve, reject) => {

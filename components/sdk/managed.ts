@@ -1,8 +1,8 @@
 /** Makes the classes of resources, and their types, from the declarations in contract/resources. */
-import type { OutputsOf, ResourceType } from "../../contract/resources";
-import { SECRETS } from "../../contract/resources/secrets";
+import type { ResourceOutputs, ResourceType } from "../../contract/resources";
+import { SECRET_PROPERTIES } from "../../contract/resources/secrets";
 import { hideCallSite } from "./callSite";
-import { declare } from "./declared";
+import { noteResource } from "./declared";
 import * as pulumi from "./pulumi";
 import { expectRegistration } from "./unfinished";
 
@@ -10,7 +10,7 @@ import { expectRegistration } from "./unfinished";
  * The arguments for these inputs. An input with a default is required, so that the program cannot
  * forget it, unless `Optional` names it. An input that a release adds must be optional.
  */
-export type ArgsOf<Inputs, Optional extends keyof Inputs = never> = {
+export type ResourceArgs<Inputs, Optional extends keyof Inputs = never> = {
   [K in keyof Omit<Inputs, Optional>]: Argument<Inputs[K]>;
 } & { [K in keyof Pick<Inputs, Optional>]?: Argument<Inputs[K] | undefined> };
 
@@ -24,13 +24,13 @@ type WithInputs<T> = T extends (infer Element)[]
     : T;
 
 /** Every key must be stated, also an optional one. Its value may still be undefined. */
-export type Complete<T> = { [K in keyof Required<T>]: T[K] };
+export type AllKeysStated<T> = { [K in keyof Required<T>]: T[K] };
 
 /**
  * Handles rejected outputs. The engine already reports the failure of a resource. Otherwise, the
  * SDK would report it again as an unhandled exception for each output that nothing reads.
  */
-export function handled<R extends pulumi.Resource>(resource: R): R {
+export function muteRejections<R extends pulumi.Resource>(resource: R): R {
   expectRegistration(resource);
   for (const value of Object.values(resource)) {
     if (pulumi.Output.isInstance(value)) pulumi.recover(value, () => undefined);
@@ -39,27 +39,27 @@ export function handled<R extends pulumi.Resource>(resource: R): R {
 }
 
 /** The SDK's class is abstract. */
-export class Managed extends pulumi.CustomResource {}
+export class CustomResourceBase extends pulumi.CustomResource {}
 
 /** A subclass states its arguments: `extends resourceClass("Volume")<VolumeArgs>`. */
-export type ResourceClass<State> = typeof Managed &
+export type ResourceClass<State> = typeof CustomResourceBase &
   (new <Args extends object>(
     name: string,
     args: Args,
     opts?: pulumi.CustomResourceOptions,
-  ) => Managed & { readonly [K in keyof State]: pulumi.Output<State[K]> });
+  ) => CustomResourceBase & { readonly [K in keyof State]: pulumi.Output<State[K]> });
 
 type Secrets = Partial<Record<"secretInputs" | "secretOutputs", readonly string[]>>;
-const secrets: Partial<Record<ResourceType, Secrets>> = SECRETS;
+const secrets: Partial<Record<ResourceType, Secrets>> = SECRET_PROPERTIES;
 
 /**
  * The base class of a resource. `outputs`: only those that the program reads, since each one costs
  * time in each pass.
  */
-export function resourceClass<T extends ResourceType, Name extends keyof OutputsOf<T> = never>(
-  type: T,
-  ...outputs: Name[]
-): ResourceClass<Pick<OutputsOf<T>, Name>>;
+export function resourceClass<
+  T extends ResourceType,
+  Name extends keyof ResourceOutputs<T> = never,
+>(type: T, ...outputs: Name[]): ResourceClass<Pick<ResourceOutputs<T>, Name>>;
 export function resourceClass(type: ResourceType, ...outputs: string[]): object {
   const { secretInputs = [], secretOutputs } = secrets[type] ?? {};
   const marked = ([key, value]: [string, unknown]): [string, unknown] =>
@@ -67,7 +67,7 @@ export function resourceClass(type: ResourceType, ...outputs: string[]): object 
   // The SDK makes an output for each property that it gets.
   const unset = outputs.map((key): [string, unknown] => [key, undefined]);
   const secret = secretOutputs && { additionalSecretOutputs: [...secretOutputs] };
-  return class extends Managed {
+  return class extends CustomResourceBase {
     constructor(name: string, args: object, opts?: pulumi.CustomResourceOptions) {
       const properties = Object.fromEntries([...unset, ...Object.entries(args).map(marked)]);
       const options = secret ? pulumi.mergeOptions(opts, secret) : opts;
@@ -77,8 +77,8 @@ export function resourceClass(type: ResourceType, ...outputs: string[]): object 
       } finally {
         restore();
       }
-      declare(`microvm:index:${type}`, name, opts);
-      handled(this);
+      noteResource(`microvm:index:${type}`, name, opts);
+      muteRejections(this);
     }
   };
 }

@@ -2,16 +2,16 @@
 import { RunError as SdkRunError } from "@pulumi/pulumi/errors";
 import * as sdkLog from "@pulumi/pulumi/log";
 import { getStack } from "@pulumi/pulumi/metadata";
-import { withTarget } from "../../base/advice";
-import { engineText } from "../../base/printable";
-import { copyOfStack } from "../../contract/copies";
+import { addTargetToCommands } from "../../base/advice";
+import { toEngineText } from "../../base/printable";
+import { parseCopyStackName } from "../../contract/copies";
 
 function shown(message: string): string {
   const stack = getStack() || undefined;
   // `copy up` sets this variable, and gives the copy the configuration of its site's stack.
   const isCopy = process.env["PULUMI_MICROVM_COPY_HOLDER"] !== undefined;
-  const configStack = isCopy ? copyOfStack(stack ?? "")?.of : undefined;
-  return engineText(withTarget(message, { stack, configStack }));
+  const configStack = isCopy ? parseCopyStackName(stack ?? "")?.of : undefined;
+  return toEngineText(addTargetToCommands(message, { stack, configStack }));
 }
 
 type Send = typeof sdkLog.info;

@@ -5,7 +5,7 @@ import type { CustomResourceOptions, ResourceOptions } from "./pulumi";
  * The alias with which Pulumi adopts the state of the old name. A URN contains the types of the
  * parents but not their names, so a component and each of its children need one.
  */
-export function aliasesOf(
+export function renameAliases(
   renamedFrom: string | undefined,
   suffix = "",
 ): Pick<ResourceOptions, "aliases"> {
@@ -25,12 +25,12 @@ export function importOptions(
 }
 
 /** Sets `protect`, or else leaves it to the parent. */
-export function protection(isProtected: boolean): Pick<ResourceOptions, "protect"> {
+export function protectOption(isProtected: boolean): Pick<ResourceOptions, "protect"> {
   return isProtected ? { protect: true } : {};
 }
 
 /** The same time limit for each listed kind of change. */
-export function timeouts(
+export function timeoutOptions(
   seconds: number,
   ...changes: ("create" | "update" | "delete")[]
 ): Pick<CustomResourceOptions, "customTimeouts"> {

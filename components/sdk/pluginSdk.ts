@@ -27,14 +27,15 @@ const exportsByFile = new Map<string, object>();
 export function loadPluginSdk<Module>(id: string): Module;
 export function loadPluginSdk(id: string): unknown {
   const hasIndex = require.resolve(INDEX) in require.cache;
-  return hasIndex ? pulumi.load(id) : exportsOf(require.resolve(id));
+  return hasIndex ? pulumi.requireLazily(id) : exportsOf(require.resolve(id));
 }
 
 /** The exports of the module `id`, which is loaded at the first name that `parts` lacks. */
 function lazyIndex(id: string, parts: object): object {
   const known = { ...parts, __esModule: true };
   return new Proxy(known, {
-    get: (_, name): unknown => Reflect.get(name in known ? known : pulumi.load<object>(id), name),
+    get: (_, name): unknown =>
+      Reflect.get(name in known ? known : pulumi.requireLazily<object>(id), name),
   });
 }
 

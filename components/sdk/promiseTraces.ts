@@ -3,11 +3,11 @@
  * sources. It prints these traces only with PULUMI_DEBUG_PROMISE_LEAKS. Without that variable they
  * are left empty, which halves the processor time of the program. Imported for its effect.
  */
-import { load } from "./pulumi";
+import { requireLazily } from "./pulumi";
 
 let debuggable = {};
 try {
-  debuggable = load("@pulumi/pulumi/runtime/debuggable");
+  debuggable = requireLazily("@pulumi/pulumi/runtime/debuggable");
 } catch {
   // The file is internal. Without it, the program is only slower.
 }

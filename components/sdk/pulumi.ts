@@ -36,4 +36,4 @@ export type {
 } from "@pulumi/pulumi/resource";
 
 /** Loads a module at its first use: one that is large, or that a newer SDK may lack. */
-export const load: <Module>(id: string) => Module = createRequire(__filename);
+export const requireLazily: <Module>(id: string) => Module = createRequire(__filename);

@@ -15,7 +15,7 @@ import * as pulumi from "./pulumi";
  * handles this only for the urn, so the failure of the resource is still reported. If the engine is
  * gone, the SDK settles no promise and ends the program.
  */
-export async function allRegistered(resources: pulumi.Resource[]): Promise<void> {
+export async function awaitRegistrations(resources: pulumi.Resource[]): Promise<void> {
   await Promise.all(resources.map(rejectionOf));
 }
 
@@ -23,8 +23,8 @@ export async function allRegistered(resources: pulumi.Resource[]): Promise<void>
  * For `registerOutputs` of a component without outputs. Pulumi reports a component as created when
  * its outputs arrive, so they wait for its last resources.
  */
-export const noOutputsAfter = (resources: pulumi.Resource[]): Promise<Record<string, never>> =>
-  allRegistered(resources).then(() => ({}));
+export const emptyOutputsAfter = (resources: pulumi.Resource[]): Promise<Record<string, never>> =>
+  awaitRegistrations(resources).then(() => ({}));
 
 /**
  * For `dependsOn`: the resource when it is registered. If its registration failed, this rejects
@@ -34,7 +34,7 @@ export const noOutputsAfter = (resources: pulumi.Resource[]): Promise<Record<str
  * that it did not register, here the VMs of the failed hypervisor. `--continue-on-error` does not
  * prevent this.
  */
-export function dependencyOn<R extends pulumi.Resource>(resource: R, what: string): Promise<R> {
+export function dependencyOrFail<R extends pulumi.Resource>(resource: R, what: string): Promise<R> {
   const promise = failureOf(resource).then((failure) => {
     if (failure === undefined) return resource;
     // The SDK reports each error object once: all that depends on one failure is one message.
@@ -52,7 +52,7 @@ export function dependencyOn<R extends pulumi.Resource>(resource: R, what: strin
  * An error that ends the run with only its text. Otherwise, the SDK would print a stack, and add
  * `error serializing property` for each dependent value.
  */
-export function plainError(text: string): Error {
+export function errorWithoutStack(text: string): Error {
   const error = Object.assign(new pulumi.RunError(text), { stack: "" });
   const { message } = error;
   return Object.defineProperty(error, "message", { get: () => message, set: () => undefined });
@@ -60,7 +60,7 @@ export function plainError(text: string): Error {
 
 /**
  * Throws in an inline program of the Automation API. Its host tells the engine that the program has
- * succeeded before it looks for errors, so the engine would delete what `dependencyOn` has skipped.
+ * succeeded before it looks for errors, so the engine would delete what `dependencyOrFail` has skipped.
  * Also throws if the SDK does not show which kind of program this is.
  */
 export function refuseInlineProgram(): void {
@@ -88,7 +88,7 @@ export function ifRegistered<T>(output: pulumi.Output<T>): pulumi.Output<T | und
   const recovered = pulumi.recover<T | undefined>(output, () => undefined);
   if (pulumi.isDryRun()) return recovered;
   const none: pulumi.Output<T | undefined> = pulumi.output(undefined);
-  const isKnown = knownValue(output).then((value) => value !== undefined);
+  const isKnown = knownOutput(output).then((value) => value !== undefined);
   return pulumi.output(isKnown).apply((known) => (known ? recovered : none));
 }
 
@@ -99,13 +99,13 @@ async function failureOf(resource: pulumi.Resource): Promise<unknown> {
   // If `--target` skips a creation, some outputs are unknown too, but not the plain inputs.
   for (const [name, value] of Object.entries(resource)) {
     if (["urn", "id"].includes(name) || !pulumi.Output.isInstance(value)) continue;
-    if ((await knownValue(value)) !== undefined) return undefined;
+    if ((await knownOutput(value)) !== undefined) return undefined;
   }
   return new Error("all outputs are unknown");
 }
 
 /** Undefined if the output is unknown or rejected. */
-export async function knownValue<T>(output: pulumi.Output<T>): Promise<T | undefined> {
+export async function knownOutput<T>(output: pulumi.Output<T>): Promise<T | undefined> {
   let known: T | undefined;
   const recovered = pulumi.recover<T | undefined>(output, () => undefined);
   // `apply` skips an unknown value. `isSecret` settles in both cases, and only after the callback.

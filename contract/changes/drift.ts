@@ -14,7 +14,7 @@ export interface DriftFact {
 }
 type Facts = Readonly<Record<string, DriftFact>>;
 
-export const VM_DRIFT = {
+export const VM_DRIFT_FACTS = {
   running: { what: "The VM was stopped or started.", mended: "start or stop" },
   runner: { what: "Another runner is installed (the link `current`).", mended: "restored" },
   toplevel: { what: "The link `toplevel` points to another system.", mended: "restored" },
@@ -40,9 +40,9 @@ export const VM_DRIFT = {
   ownership: { what: "The ownership record is missing or was edited.", mended: "recorded" },
   status: { what: "A start, a live switch or a rename was interrupted.", mended: "restored" },
 } as const satisfies Facts;
-export type VmDrift = keyof typeof VM_DRIFT;
+export type VmDriftProperty = keyof typeof VM_DRIFT_FACTS;
 
-export const OTHER_DRIFT = {
+export const NON_VM_DRIFT_FACTS = {
   Volume: {
     sizeMiB: { what: "The image has another size.", mended: "live" },
     content: {
@@ -93,7 +93,7 @@ export const OTHER_DRIFT = {
 } as const satisfies Record<string, Facts>;
 
 /** Facts that no pass checks, and the reasons. */
-export const NOT_SEEN: readonly { what: string; why: string }[] = [
+export const UNDETECTED_DRIFT: readonly { what: string; why: string }[] = [
   {
     what: "What happens in a guest: its network, its services, its files, its mounts",
     why:

@@ -11,7 +11,7 @@ export const VM_STATES = {
 export type VmState = keyof typeof VM_STATES;
 
 /** Effects on a VM, from the weakest to the strongest. The strongest of several applies. */
-export const EFFECTS = {
+export const VM_CHANGE_EFFECTS = {
   nothing: "Nothing happens to the VM.",
   recorded: "The new value is recorded. The VM is not affected.",
   varies: "The effect depends on the values that change with it.",
@@ -22,25 +22,25 @@ export const EFFECTS = {
   stop: "The VM stops.",
   refused: "The preview fails and shows the remedy. Nothing is changed.",
 } as const;
-export type Effect = keyof typeof EFFECTS;
+export type VmEffect = keyof typeof VM_CHANGE_EFFECTS;
 
-const STRENGTH = Object.keys(EFFECTS);
+const STRENGTH = Object.keys(VM_CHANGE_EFFECTS);
 
 /** The strongest of effects; nothing if there are none. */
-export function strongest(effects: readonly Effect[]): Effect {
-  return effects.reduce<Effect>(
+export function strongestVmEffect(effects: readonly VmEffect[]): VmEffect {
+  return effects.reduce<VmEffect>(
     (most, one) => (STRENGTH.indexOf(one) > STRENGTH.indexOf(most) ? one : most),
     "nothing",
   );
 }
 
 /** A kind of change. kinds.ts lists them. */
-export interface Kind {
+export interface ChangeKindRule {
   /** What changes. In previews, this is the reason. */
   what: string;
-  vms: Readonly<Record<VmState, Effect>>;
+  vms: Readonly<Record<VmState, VmEffect>>;
   /** The effect that replaces `live` if the VM does not meet its requirements. */
-  otherwise?: Effect;
+  otherwise?: VmEffect;
   /** The effect on the hypervisor. */
   host?: string;
   byPolicy?: true;
@@ -49,11 +49,12 @@ export interface Kind {
 }
 
 /** A row of effects: one for each state in which the VM runs, and another for a stopped VM. */
-export function onRunning(running: Effect, stopped: Effect): Kind["vms"] {
+export function effectIfRunning(running: VmEffect, stopped: VmEffect): ChangeKindRule["vms"] {
   return { running, switchedLive: running, imported: running, startFailed: running, stopped };
 }
 
-export const always = (effect: Effect): Kind["vms"] => onRunning(effect, effect);
+export const effectInAllStates = (effect: VmEffect): ChangeKindRule["vms"] =>
+  effectIfRunning(effect, effect);
 
 /** The requirements of the effect `live`, each with the reason to show if a VM lacks it. */
 export const LIVE_NEEDS = {
@@ -62,7 +63,7 @@ export const LIVE_NEEDS = {
   hostKey: "the VM has no SSH host key",
   report: "the guest does not report its system",
 } as const;
-export type LiveNeed = keyof typeof LIVE_NEEDS;
+export type LiveSwitchBlocker = keyof typeof LIVE_NEEDS;
 
 /** Why a VM in one of these states cannot be switched live. */
 export const NOT_LIVE: Partial<Record<VmState, string>> = {
@@ -71,9 +72,9 @@ export const NOT_LIVE: Partial<Record<VmState, string>> = {
 };
 
 /** `updatePolicy` turns effects of kinds with `byPolicy` into others. */
-export const POLICIES = {
+export const UPDATE_POLICY_EFFECTS = {
   live: {},
   restart: { live: "restart" },
   onNextBoot: { live: "nextStart", restart: "nextStart" },
-} as const satisfies Record<string, Partial<Record<Effect, Effect>>>;
-export type UpdatePolicy = keyof typeof POLICIES;
+} as const satisfies Record<string, Partial<Record<VmEffect, VmEffect>>>;
+export type UpdatePolicyName = keyof typeof UPDATE_POLICY_EFFECTS;

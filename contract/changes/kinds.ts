@@ -2,57 +2,57 @@
  * What each kind of change does to a VM in each state. Previews, updates and docs/changes.md read
  * this table. siteKeys.ts says which kind of change each key of the site file is. Pure.
  */
-import { POLICIES, always, onRunning } from "./effects";
-import type { Effect, Kind, UpdatePolicy, VmState } from "./effects";
-import { VM_KINDS } from "./vmKinds";
+import { UPDATE_POLICY_EFFECTS, effectInAllStates, effectIfRunning } from "./effects";
+import type { VmEffect, ChangeKindRule, UpdatePolicyName, VmState } from "./effects";
+import { VM_CHANGE_KINDS } from "./vmKinds";
 
-export const KINDS = {
-  ...VM_KINDS,
+export const CHANGE_KINDS = {
+  ...VM_CHANGE_KINDS,
 
   // Kinds of changes that concern runs of Pulumi, or everything.
   nextRun: {
     what: "a setting that affects only how `up` works",
-    vms: always("nothing"),
+    vms: effectInAllStates("nothing"),
     host: "Nothing changes. The current run uses the new value.",
   },
   updatePolicy: {
     what: "how a running VM gets a new system",
-    vms: onRunning("varies", "nothing"),
+    vms: effectIfRunning("varies", "nothing"),
     note:
       "If you replace `onNextBoot` with another policy, `up` applies the waiting changes now. " +
       "The VM may restart.",
   },
   varies: {
     what: "this key only selects other settings",
-    vms: always("varies"),
+    vms: effectInAllStates("varies"),
     note: "See the rows of those settings.",
   },
 
   // Kinds of changes to the k0s cluster.
   k0sConfiguration: {
     what: "the k0s configuration of controllers",
-    vms: always("varies"),
+    vms: effectInAllStates("varies"),
     note:
       "The system of each controller changes, and k0s restarts on one controller after another. " +
       "Workers get the configuration from the controllers. Other VMs are not affected.",
   },
   clusterRunning: {
     what: "whether a k0s cluster runs",
-    vms: always("varies"),
+    vms: effectInAllStates("varies"),
     note:
       "All members [stop or start](cluster.md#stop-and-start-the-cluster) together. Other VMs " +
       "are not affected.",
   },
   clusterFixed: {
     what: "the name, networks, address families or node-local load balancing of a k0s cluster",
-    vms: always("refused"),
+    vms: effectInAllStates("refused"),
     remedy:
       "k0s cannot change it in a cluster that exists. Create another cluster in another stack, " +
       "move the workloads, and destroy this one.",
   },
   announcements: {
     what: "whether Services get addresses",
-    vms: always("nothing"),
+    vms: effectInAllStates("nothing"),
     host: "On a shared host, the claim of the stack changes.",
     note:
       "Without a tree, the values of the seed `cilium` change, and its agents restart on one " +
@@ -61,7 +61,7 @@ export const KINDS = {
   },
   serviceAddresses: {
     what: "the addresses that Services can get",
-    vms: always("nothing"),
+    vms: effectInAllStates("nothing"),
     host: "On a shared host, the claim of the stack gets the new range.",
     note:
       "Cilium's pool changes, with a tree through the settings. No agent restarts. A Service " +
@@ -69,40 +69,40 @@ export const KINDS = {
   },
   retention: {
     what: "whether the volumes of claims are retained",
-    vms: always("nothing"),
+    vms: effectInAllStates("nothing"),
     note:
       "The PersistentVolumes of claims get the reclaim policy Retain. If the key is removed, " +
       "they keep it, and new volumes have the policy of their StorageClass.",
   },
   backup: {
     what: "the backups of a k0s cluster",
-    vms: always("varies"),
+    vms: effectInAllStates("varies"),
     note:
       "With a `schedule`, the system of each controller changes, and k0s keeps running. Other " +
       "VMs are not affected.",
   },
   node: {
     what: "labels or taints of a Kubernetes node",
-    vms: always("nothing"),
+    vms: effectInAllStates("nothing"),
     note: "They are not part of a system. A VM without a node cannot have them.",
   },
 
   // Kinds of changes to hypervisors.
   access: {
     what: "how hosts are reached",
-    vms: always("nothing"),
+    vms: effectInAllStates("nothing"),
     host: "Nothing changes. The current run uses the new value.",
   },
   hostNetwork: {
     what: "the network of a hypervisor",
-    vms: always("nothing"),
+    vms: effectInAllStates("nothing"),
     host:
       "The preflight checks require the new value. If the site manages the system of the host, " +
       "that system is first switched on trial.",
   },
   hostAddress: {
     what: "the address of a hypervisor on its bridge",
-    vms: { ...onRunning("live", "nextStart"), imported: "restart", startFailed: "restart" },
+    vms: { ...effectIfRunning("live", "nextStart"), imported: "restart", startFailed: "restart" },
     otherwise: "restart",
     byPolicy: true,
     host:
@@ -115,7 +115,7 @@ export const KINDS = {
   },
   card: {
     what: "the named network of a VM, or the kind or the bridge of that network",
-    vms: onRunning("restart", "nextStart"),
+    vms: effectIfRunning("restart", "nextStart"),
     byPolicy: true,
     host: "As for `nic`, if the host gains or loses a network.",
     note:
@@ -124,7 +124,7 @@ export const KINDS = {
   },
   networkAddresses: {
     what: "the addresses of a named network",
-    vms: { ...onRunning("live", "nextStart"), imported: "restart", startFailed: "restart" },
+    vms: { ...effectIfRunning("live", "nextStart"), imported: "restart", startFailed: "restart" },
     otherwise: "restart",
     byPolicy: true,
     host: "As for `nic`, if an address of the host changes.",
@@ -132,17 +132,17 @@ export const KINDS = {
   },
   bridge: {
     what: "the bridge of a hypervisor",
-    vms: onRunning("live", "nothing"),
+    vms: effectIfRunning("live", "nothing"),
     host: "As for `nic`. Then the taps of running VMs are connected to the new bridge.",
   },
   claim: {
     what: "which stacks use a hypervisor",
-    vms: always("nothing"),
+    vms: effectInAllStates("nothing"),
     host: "Its ownership record changes.",
   },
   addOn: {
     what: "what is installed in the cluster, and its hand-over to Flux",
-    vms: always("nothing"),
+    vms: effectInAllStates("nothing"),
     note:
       "Helm installs or upgrades the add-on until Flux manages it. After that, a change in the " +
       "site has no effect, and the preview names the file of the tree to edit. A change of " +
@@ -150,7 +150,7 @@ export const KINDS = {
   },
   gitServer: {
     what: "Gitea, the Git server in the cluster",
-    vms: always("nothing"),
+    vms: effectInAllStates("nothing"),
     note:
       "Pulumi always manages Gitea, and upgrades it with Helm. A change of its namespace or of " +
       "the name of its release is refused. If both change, a second Gitea is installed, and the " +
@@ -158,30 +158,30 @@ export const KINDS = {
   },
   fluxSource: {
     what: "what Flux reads and applies",
-    vms: always("nothing"),
+    vms: effectInAllStates("nothing"),
     note:
       "Pulumi always manages the GitRepository, the root Kustomization and the settings. Flux " +
       "applies the objects that they refer to, and deletes objects that they no longer refer to.",
   },
   forget: {
     what: "the hypervisor is forgotten",
-    vms: always("nothing"),
+    vms: effectInAllStates("nothing"),
     host: "It is not contacted. Its resources are removed from the state, and its objects remain.",
   },
   hostRename: {
     what: "the name of a hypervisor",
-    vms: always("recorded"),
+    vms: effectInAllStates("recorded"),
     host: "Ownership records change.",
     note: "See [operations.md](operations.md#rename).",
   },
   hostSystem: {
     what: "whether the system of a hypervisor is managed",
-    vms: always("nothing"),
+    vms: effectInAllStates("nothing"),
     host: "The system is switched on trial. If the key is removed, the system does not change.",
   },
   reboot: {
     what: "whether a hypervisor may reboot",
-    vms: onRunning("restart", "nothing"),
+    vms: effectIfRunning("restart", "nothing"),
     host:
       "It reboots if the booted kernel, initrd or kernel modules differ from its system. Members " +
       "of a cluster are drained first.",
@@ -191,24 +191,24 @@ export const KINDS = {
   },
   hypervisor: {
     what: "a hypervisor is added or removed",
-    vms: always("nothing"),
+    vms: effectInAllStates("nothing"),
     host: "It is checked and claimed, or the claim is released.",
     note: "Remove its VMs first, or in the same change.",
   },
-} as const satisfies Record<string, Kind>;
-export type KindName = keyof typeof KINDS;
+} as const satisfies Record<string, ChangeKindRule>;
+export type KindName = keyof typeof CHANGE_KINDS;
 
-export function kindOf(name: KindName): Kind {
-  return KINDS[name];
+export function changeKind(name: KindName): ChangeKindRule {
+  return CHANGE_KINDS[name];
 }
 
 /** The effect of a change on a VM that lacks nothing for a live change, before its policy. */
-export const effectOn = (name: KindName, state: VmState): Effect => kindOf(name).vms[state];
+export const vmEffect = (name: KindName, state: VmState): VmEffect => changeKind(name).vms[state];
 
-export function underPolicy(effect: Effect, policy: UpdatePolicy): Effect {
-  const changed: Partial<Record<Effect, Effect>> = POLICIES[policy];
+export function applyUpdatePolicy(effect: VmEffect, policy: UpdatePolicyName): VmEffect {
+  const changed: Partial<Record<VmEffect, VmEffect>> = UPDATE_POLICY_EFFECTS[policy];
   return changed[effect] ?? effect;
 }
 
 /** The remedy of a kind of change that is refused. */
-export const remedyOf = (name: KindName): string => kindOf(name).remedy ?? "";
+export const remedyForChange = (name: KindName): string => changeKind(name).remedy ?? "";

@@ -3,8 +3,8 @@
  * ends with `.*` is an entry of a map that is added or removed. A test compares the table with the
  * schema. Pure.
  */
-import type { SeedName } from "../gitops";
-import { CHECK_NAMES } from "../names";
+import type { AddOnName } from "../gitops";
+import { HOST_CHECK_NAMES } from "../names";
 import type { KindName } from "./kinds";
 
 type Rows = Readonly<Record<string, KindName>>;
@@ -100,7 +100,7 @@ const HYPERVISOR: Rows = {
   reserve: "claim",
   buildTimeout: "nextRun",
   waitTimeout: "nextRun",
-  ...under("checks", Object.fromEntries(CHECK_NAMES.map((check) => [check, "nextRun"]))),
+  ...under("checks", Object.fromEntries(HOST_CHECK_NAMES.map((check) => [check, "nextRun"]))),
   "checks.address": "nextRun",
   maintenance: "nextRun",
   forget: "forget",
@@ -155,7 +155,7 @@ const SEED_KEYS = [
 
 const OF_GITEA = SEED_KEYS.filter((key) => !/^(helmRelease|firstValues)/.test(key));
 
-const seed = (name: SeedName, kind: KindName = "addOn", keys = SEED_KEYS): Rows => ({
+const seed = (name: AddOnName, kind: KindName = "addOn", keys = SEED_KEYS): Rows => ({
   [`seeds.${name}`]: kind,
   ...under(`seeds.${name}`, Object.fromEntries(keys.map((key) => [key, kind]))),
   [`seeds.${name}.timeout`]: "nextRun",
@@ -177,7 +177,7 @@ const GITOPS: Rows = {
   "seeds.gitea.node": "gitServer",
 };
 
-export const SITE_KEYS: Rows = {
+export const CHANGE_KIND_BY_SITE_KEY: Rows = {
   flake: "varies",
   onDestroy: "onDelete",
   copies: "varies",

@@ -52,7 +52,7 @@ const UNIT = /(?<=\b(?:size|memory|memoryLimit|memoryTarget|reserve))MiB$|(?<=[T
  * The site key behind a property: `ip` for the `address` of a `MicroVm`. It is relative to the VM,
  * volume, hypervisor or cluster. A path that has no key, or the same key, stays as it is.
  */
-export function siteKeyOf(type: string, path: string): string {
+export function siteKeyForProperty(type: string, path: string): string {
   const rules = Object.hasOwn(RULES, type) ? RULES[type] : undefined;
   const rule = rules?.find(([pattern]) => pattern.test(path));
   const key = rule === undefined ? path : path.replace(rule[0], rule[1]);
@@ -60,7 +60,7 @@ export function siteKeyOf(type: string, path: string): string {
 }
 
 /** Adds the unit in a property's name to its value: `512 MiB` for the number of a `sizeMiB`. */
-export function withUnit(type: string, path: string, value: string): string {
+export function appendPropertyUnit(type: string, path: string, value: string): string {
   if (!hasUnit(type, path) || !/^\d+(\.\d+)?$/.test(value)) return value;
   return `${value} ${path.endsWith("MiB") ? "MiB" : "s"}`;
 }
@@ -75,12 +75,12 @@ function hasUnit(type: string, path: string): boolean {
  * The whole key, `vms.kw1.volumes.var.size`, from the inputs of the resource. Undefined for a type
  * that has no single place in the site.
  */
-export function wholeSiteKeyOf(
+export function fullSiteKeyForProperty(
   type: string,
   path: string,
   { host, name, vm }: Readonly<Record<string, unknown>>,
 ): string | undefined {
-  const key = siteKeyOf(type, path);
+  const key = siteKeyForProperty(type, path);
   const under = (...parts: unknown[]): string | undefined =>
     parts.every((part) => typeof part === "string") ? parts.join(".") : undefined;
   // The name of a machine or a volume is the key of its entry.

@@ -1,7 +1,7 @@
 /** The kinds of changes to VMs and their volumes, as part of the table in kinds.ts. Pure. */
 import { DOCS } from "../manual";
-import { always, onRunning } from "./effects";
-import type { Kind } from "./effects";
+import { effectInAllStates, effectIfRunning } from "./effects";
+import type { ChangeKindRule } from "./effects";
 
 const NEVER_REPLACED =
   "A volume is never replaced: add another one, move the data, and remove this one.";
@@ -9,30 +9,30 @@ const NEVER_REPLACED =
 /** With the change still in the site, its volume would be refused again before the VM stops. */
 const STOP_FIRST = "Revert the change, set running: false, and run up. Then make the change again.";
 
-export const VM_KINDS = {
+export const VM_CHANGE_KINDS = {
   // Kinds that the provider finds by comparing a VM with what is wanted.
   running: {
     what: "whether the VM runs",
-    vms: onRunning("stop", "start"),
+    vms: effectIfRunning("stop", "start"),
   },
   name: {
     what: "it gets another name",
-    vms: onRunning("restart", "recorded"),
+    vms: effectIfRunning("restart", "recorded"),
     host: "The directory of the VM, its records and its volumes move to the new name.",
     note: "See [operations.md](operations.md#rename).",
   },
   restart: {
     what: "`restart` was changed",
-    vms: onRunning("restart", "recorded"),
+    vms: effectIfRunning("restart", "recorded"),
   },
   hardware: {
     what: "the hardware changes",
-    vms: onRunning("restart", "nextStart"),
+    vms: effectIfRunning("restart", "nextStart"),
     byPolicy: true,
   },
   address: {
     what: "the address changes",
-    vms: onRunning("restart", "nextStart"),
+    vms: effectIfRunning("restart", "nextStart"),
     byPolicy: true,
     note:
       "A live switch uses one address before and after it, so it cannot change the address. The " +
@@ -40,7 +40,7 @@ export const VM_KINDS = {
   },
   hostName: {
     what: "the host name changes",
-    vms: onRunning("restart", "nextStart"),
+    vms: effectIfRunning("restart", "nextStart"),
     byPolicy: true,
     note:
       "A live switch refuses a system with another host name, because it may belong to another " +
@@ -48,7 +48,7 @@ export const VM_KINDS = {
   },
   system: {
     what: "the system changes, the hardware does not",
-    vms: { ...onRunning("live", "nextStart"), imported: "restart", startFailed: "restart" },
+    vms: { ...effectIfRunning("live", "nextStart"), imported: "restart", startFailed: "restart" },
     otherwise: "restart",
     byPolicy: true,
     note:
@@ -58,7 +58,7 @@ export const VM_KINDS = {
   },
   memoryTarget: {
     what: "the memory target changes",
-    vms: onRunning("live", "recorded"),
+    vms: effectIfRunning("live", "recorded"),
     otherwise: "refused",
     remedy: "Set microvm.socket and microvm.balloon = true for the VM, or remove memoryTarget.",
     note:
@@ -67,25 +67,25 @@ export const VM_KINDS = {
   },
   tap: {
     what: "its tap is not connected to the bridge",
-    vms: onRunning("live", "nothing"),
+    vms: effectIfRunning("live", "nothing"),
     host: "The tap becomes a port of the bridge again and is set up.",
   },
   tapMissing: {
     what: "its tap is missing",
-    vms: onRunning("restart", "nothing"),
+    vms: effectIfRunning("restart", "nothing"),
   },
 
   // Kinds of other changes to a VM and its volumes.
   vm: {
     what: "the VM is added or removed",
-    vms: onRunning("stop", "start"),
+    vms: effectIfRunning("stop", "start"),
     host:
       "An added VM gets its volumes and its SSH host key. When a VM is removed, its volumes " +
       "remain unless they have another onDelete, and its /etc share remains.",
   },
   move: {
     what: "another hypervisor",
-    vms: always("refused"),
+    vms: effectInAllStates("refused"),
     remedy:
       "A VM and its volumes cannot move to another hypervisor. Remove the VM from the site, run " +
       "up, and add it there: it starts with empty volumes. onDelete decides about the old ones. " +
@@ -94,7 +94,7 @@ export const VM_KINDS = {
   },
   devices: {
     what: "the PCI devices of the VM",
-    vms: onRunning("restart", "nextStart"),
+    vms: effectIfRunning("restart", "nextStart"),
     byPolicy: true,
     host:
       "At the start of the VM, vfio-pci replaces the driver of each device. A removed device " +
@@ -103,12 +103,12 @@ export const VM_KINDS = {
   },
   vhost: {
     what: "vhost-net is switched on or off",
-    vms: { ...always("nextStart"), imported: "restart" },
+    vms: { ...effectInAllStates("nextStart"), imported: "restart" },
     note: "To apply it to a running VM, change its `restart` too.",
   },
   disk: {
     what: "a volume is added or removed",
-    vms: onRunning("restart", "nextStart"),
+    vms: effectIfRunning("restart", "nextStart"),
     byPolicy: true,
     host:
       "The image is created. When a volume is removed, its onDelete decides what happens to the " +
@@ -120,7 +120,7 @@ export const VM_KINDS = {
   },
   volumeSize: {
     what: "the size of a volume",
-    vms: { ...always("live"), stopped: "recorded" },
+    vms: { ...effectInAllStates("live"), stopped: "recorded" },
     otherwise: "refused",
     host: "The image grows. If the VM is stopped, the host checks and grows the file system too.",
     remedy: STOP_FIRST,
@@ -131,7 +131,7 @@ export const VM_KINDS = {
   },
   volumeFixed: {
     what: "the file system, the label or the image path of a volume",
-    vms: always("refused"),
+    vms: effectInAllStates("refused"),
     remedy: NEVER_REPLACED,
     note:
       "A changed `image` is accepted in a rename, where the directory of the VM moves. A changed " +
@@ -139,7 +139,7 @@ export const VM_KINDS = {
   },
   wipe: {
     what: "a raw volume is erased",
-    vms: { ...always("refused"), stopped: "recorded" },
+    vms: { ...effectInAllStates("refused"), stopped: "recorded" },
     host: "An empty file replaces the image.",
     remedy: STOP_FIRST,
     note:
@@ -149,6 +149,6 @@ export const VM_KINDS = {
   },
   onDelete: {
     what: "what happens to the image of a removed volume",
-    vms: always("recorded"),
+    vms: effectInAllStates("recorded"),
   },
-} as const satisfies Record<string, Kind>;
+} as const satisfies Record<string, ChangeKindRule>;

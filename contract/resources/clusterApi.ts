@@ -1,11 +1,11 @@
 /** The inputs and outputs of `ClusterApi`. */
 import { z } from "zod";
-import { caFingerprint } from "./fields";
+import { caFingerprintField } from "./fields";
 
 export const inputs = z.object({
   cluster: z.string().min(1).describe("Name of the cluster."),
   endpoint: z.string().min(1).describe("Where clients reach the API: address or DNS name."),
-  caFingerprint: caFingerprint.describe("SHA-256 of the CA's certificate: AB:CD:..."),
+  caFingerprint: caFingerprintField.describe("SHA-256 of the CA's certificate: AB:CD:..."),
   stopped: z
     .boolean()
     .optional()

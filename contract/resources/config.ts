@@ -1,6 +1,6 @@
 /** The provider's configuration: the hosts, the operator's credentials, and the cluster. */
 import { z } from "zod";
-import { role } from "./fields";
+import { roleRule } from "./fields";
 
 const hop = {
   address: z
@@ -97,7 +97,7 @@ const member = z
   .object({
     host: z.string().describe("Name of its hypervisor in `hosts`."),
     address: z.ipv4().describe("The guest's IPv4 address."),
-    role,
+    role: roleRule,
     hostName: z
       .string()
       .optional()
@@ -130,7 +130,7 @@ const backupConfig = z
   })
   .meta({ id: "Backup" });
 
-export const clusterSchema = z
+export const clusterConfigSchema = z
   .object({
     name: z.string().min(1).describe("Name of the cluster."),
     endpoint: z
@@ -156,12 +156,12 @@ export const clusterSchema = z
       .describe("Retain the volumes of claims around each change by Helm or Flux. Default: false."),
   })
   .meta({ id: "Cluster" });
-export type ClusterConfig = z.infer<typeof clusterSchema>;
+export type ClusterConfig = z.infer<typeof clusterConfigSchema>;
 export type ClusterMember = z.infer<typeof member>;
 export type DrainConfig = z.infer<typeof drainConfig>;
 export type BackupConfig = z.infer<typeof backupConfig>;
 
-export const config = z.object({
+export const providerConfigSchema = z.object({
   hosts: z.record(z.string(), hostSchema).describe("Name of a host -> how to reach it."),
   agent: z.boolean().default(true).describe("Use the agent at SSH_AUTH_SOCK. Default: true."),
   identityFiles: z
@@ -180,6 +180,6 @@ export const config = z.object({
     .min(1)
     .optional()
     .describe("The program `helm`, version 4, on this machine. Default: helm, found on PATH."),
-  cluster: clusterSchema.optional().describe("The k0s cluster of the site. Default: none."),
+  cluster: clusterConfigSchema.optional().describe("The k0s cluster of the site. Default: none."),
 });
-export type ProviderConfig = z.infer<typeof config>;
+export type ProviderConfig = z.infer<typeof providerConfigSchema>;

@@ -1,10 +1,10 @@
 /** The inputs and outputs of `FluxControllers`. */
 import { z } from "zod";
-import { caFingerprint, kubeName, localPath, writers } from "./fields";
+import { caFingerprintField, kubeNameField, localPathField, objectWritersField } from "./fields";
 
 export const inputs = z.object({
-  namespace: kubeName.describe("Namespace of the controllers."),
-  manifests: localPath.describe(
+  namespace: kubeNameField.describe("Namespace of the controllers."),
+  manifests: localPathField.describe(
     "File with the manifests, as `flux install --export` writes it, or with the " +
       "manifests of the flux-operator and a FluxInstance. Or a directory that kustomize builds.",
   ),
@@ -12,9 +12,9 @@ export const inputs = z.object({
     .string()
     .regex(/^[0-9a-f]{64}$/, "must be a SHA-256 hash")
     .describe("SHA-256 of that file, or of the build."),
-  caFingerprint: caFingerprint.describe("SHA-256 of the cluster's CA: AB:CD:..."),
+  caFingerprint: caFingerprintField.describe("SHA-256 of the cluster's CA: AB:CD:..."),
   root: z
-    .object({ name: kubeName, isInTree: z.boolean() })
+    .object({ name: kubeNameField, isInTree: z.boolean() })
     .meta({ id: "RootKustomization" })
     .optional()
     .describe(
@@ -34,7 +34,7 @@ export const outputs = z.object({
   owner: z
     .string()
     .describe("pulumi: the manifests are applied here; flux: Flux applies them itself; foreign."),
-  writers,
+  writers: objectWritersField,
 });
 export type State = z.infer<typeof outputs>;
 

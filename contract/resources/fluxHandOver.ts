@@ -1,12 +1,12 @@
 /** The inputs and outputs of `FluxHandOver`. */
 import { z } from "zod";
-import { kubeName, writers } from "./fields";
-import { SECRETS } from "./secrets";
+import { kubeNameField, objectWritersField } from "./fields";
+import { SECRET_PROPERTIES } from "./secrets";
 
 export const inputs = z.object({
-  namespace: kubeName.describe("Namespace of both objects."),
-  gitRepository: kubeName.describe("Name of the GitRepository."),
-  kustomization: kubeName.describe("Name of the root Kustomization."),
+  namespace: kubeNameField.describe("Namespace of both objects."),
+  gitRepository: kubeNameField.describe("Name of the GitRepository."),
+  kustomization: kubeNameField.describe("Name of the root Kustomization."),
   revision: z
     .string()
     .regex(/^[0-9a-f]{40,64}$/, "must be a commit")
@@ -44,7 +44,7 @@ export const outputs = z.object({
         "differs: somebody has changed an object that this resource applies.",
     ),
   revision: z.string().describe("The commit at which both objects were ready."),
-  writers,
+  writers: objectWritersField,
 });
 export type State = z.infer<typeof outputs>;
 
@@ -55,5 +55,5 @@ export const declaration = {
     "ready at the pushed commit. Removing the resource changes nothing.",
   inputs,
   outputs,
-  ...SECRETS.FluxHandOver,
+  ...SECRET_PROPERTIES.FluxHandOver,
 } as const;

@@ -1,8 +1,8 @@
 /** The inputs and outputs of `GitSeed`. */
 import { z } from "zod";
-import { BRANCH, REPOSITORY } from "../gitops";
-import { kubeName, localPath } from "./fields";
-import { SECRETS } from "./secrets";
+import { GIT_BRANCH_PATTERN, REPO_PATTERN } from "../gitops";
+import { kubeNameField, localPathField } from "./fields";
+import { SECRET_PROPERTIES } from "./secrets";
 
 const commitId = z
   .string()
@@ -15,28 +15,28 @@ const submodule = z
       .min(1)
       .describe("Its checkout, relative to the root of the user's repository."),
     commit: commitId,
-    repository: z.string().regex(REPOSITORY, "must be OWNER/NAME"),
+    repository: z.string().regex(REPO_PATTERN, "must be OWNER/NAME"),
   })
   .meta({ id: "Submodule" });
-export type Submodule = z.infer<typeof submodule>;
+export type PushedSubmodule = z.infer<typeof submodule>;
 
 const webhook = z.object({ url: z.string().min(1), token: z.string() }).meta({ id: "Webhook" });
 export type Webhook = z.infer<typeof webhook>;
 
 export const inputs = z.object({
-  directory: localPath.describe("The GitOps tree, a directory in the user's repository."),
+  directory: localPathField.describe("The GitOps tree, a directory in the user's repository."),
   commit: commitId.describe("The commit of that repository. It is pushed."),
   content: commitId.describe("Git tree of the commit. If it changes, the commit is pushed."),
   branch: z
     .string()
-    .regex(BRANCH, "must be the name of a branch")
+    .regex(GIT_BRANCH_PATTERN, "must be the name of a branch")
     .describe("The branch in the Git server."),
   repository: z
     .string()
-    .regex(REPOSITORY, "must be OWNER/NAME")
+    .regex(REPO_PATTERN, "must be OWNER/NAME")
     .describe("The repository in the Git server: OWNER/NAME."),
-  namespace: kubeName.describe("Namespace of the Git server."),
-  service: kubeName.describe("Its service."),
+  namespace: kubeNameField.describe("Namespace of the Git server."),
+  service: kubeNameField.describe("Its service."),
   port: z.int().min(1).max(65535).describe("The port of the service, with HTTP."),
   node: z
     .string()
@@ -60,7 +60,7 @@ export const inputs = z.object({
     .optional()
     .describe("Whether Pulumi makes Flux follow the branch. Default: false."),
   sync: z
-    .object({ gitRepository: kubeName, kustomization: kubeName })
+    .object({ gitRepository: kubeNameField, kustomization: kubeNameField })
     .meta({ id: "FluxSync" })
     .optional()
     .describe("Names of Flux's source and root Kustomization. Default: both flux-system."),
@@ -98,5 +98,5 @@ export const declaration = {
     "fast-forward, never by force. Removing the resource leaves the repository as it is.",
   inputs,
   outputs,
-  ...SECRETS.GitSeed,
+  ...SECRET_PROPERTIES.GitSeed,
 } as const;

@@ -1,51 +1,51 @@
 /** The inputs and outputs of `Hypervisor`. */
 import { z } from "zod";
-import { CHECK_MODES, forEachCheck } from "../names";
-import { interfaceName, interfaceNameOrEmpty, name, storePath } from "./fields";
-import { hostNetwork } from "./network";
-import { onHost } from "./placement";
-import { vmWants } from "./vm";
+import { HOST_CHECK_MODES, perHostCheck } from "../names";
+import { nicNameField, nicNameOrEmptyField, nameField, storePathField } from "./fields";
+import { hostNetworkSchema } from "./network";
+import { hostInputFields } from "./placement";
+import { vmReservationSchema } from "./vm";
 
-const mode = z.enum(CHECK_MODES).meta({ id: "CheckMode" });
-const checkModes = z.object(forEachCheck(() => mode.default("require"))).meta({ id: "CheckModes" });
+const mode = z.enum(HOST_CHECK_MODES).meta({ id: "CheckMode" });
+const checkModes = z.object(perHostCheck(() => mode.default("require"))).meta({ id: "CheckModes" });
 
 const verdict = z.enum(["ok", "failed", "off"]).meta({ id: "Verdict" });
-export type Verdict = z.infer<typeof verdict>;
+export type HostCheckResult = z.infer<typeof verdict>;
 
 /** In a state from before claims existed, while the host has no record. */
-export const UNCLAIMED = "unclaimed";
+export const OWNERSHIP_UNCLAIMED = "unclaimed";
 
 const erasure = z
   .object({
-    cluster: name.optional().describe("The cluster whose backups are erased. Default: none."),
-    spared: z.array(name).describe("The VMs whose data stays."),
+    cluster: nameField.optional().describe("The cluster whose backups are erased. Default: none."),
+    spared: z.array(nameField).describe("The VMs whose data stays."),
   })
   .meta({ id: "Erasure" });
 
 export const inputs = z.object({
-  ...onHost,
+  ...hostInputFields,
   endpoint: z
     .string()
     .default("")
     .describe("How the host is reached, for reviewers. The provider uses its own configuration."),
-  bridge: interfaceNameOrEmpty.describe("The bridge of the VMs in the LAN. Empty without one."),
-  nic: interfaceNameOrEmpty.describe(
+  bridge: nicNameOrEmptyField.describe("The bridge of the VMs in the LAN. Empty without one."),
+  nic: nicNameOrEmptyField.describe(
     "The physical network card, or empty. It must be a port of the bridge, if there is one.",
   ),
   bonds: z
-    .record(z.string(), z.array(interfaceName))
+    .record(z.string(), z.array(nicNameField))
     .optional()
     .describe("The bonds that its system creates, with their cards. Default: none."),
-  networks: z.array(hostNetwork).optional().describe("Its named networks. Default: none."),
+  networks: z.array(hostNetworkSchema).optional().describe("Its named networks. Default: none."),
   shared: z
     .boolean()
     .default(false)
     .describe("true: other stacks may use this host too. Each must set it. Default: false."),
   wants: z
-    .array(vmWants)
+    .array(vmReservationSchema)
     .default([])
     .describe("The VMs of this site on this host, for the checks and the claim. Default: none."),
-  cluster: name
+  cluster: nameField
     .optional()
     .describe("The cluster of this site, for the claim of a shared host. Default: none."),
   serviceAddresses: z
@@ -60,11 +60,11 @@ export const inputs = z.object({
         "only with `serviceAddresses`. Default: none.",
     ),
   renamedVms: z
-    .record(name, name)
+    .record(nameField, nameField)
     .default({})
     .describe("VM -> the name that it had before. Default: none."),
   stoppedVms: z
-    .array(name)
+    .array(nameField)
     .optional()
     .describe("The VMs of `wants` that do not run. Default: none."),
   memoryLimitMiB: z
@@ -102,11 +102,11 @@ export const inputs = z.object({
     .regex(/^[\dTZ:.+-]*$/, "is not a time")
     .optional()
     .describe("With `lease`: when any holder may erase the copy, in ISO 8601. Default: never."),
-  system: storePath
+  system: storePathField
     .optional()
     .describe("The NixOS system that this host must run before the checks apply."),
   checks: checkModes
-    .default(forEachCheck(() => "require" as const))
+    .default(perHostCheck(() => "require" as const))
     .describe("Per check: require (default) stops, warn only logs, off skips it."),
 });
 export type Inputs = z.infer<typeof inputs>;
@@ -122,7 +122,7 @@ export const outputs = z.object({
     .describe("How its named networks differ from its own system. Absent without such networks."),
   ownership: z
     .string()
-    .default(UNCLAIMED)
+    .default(OWNERSHIP_UNCLAIMED)
     .describe(
       "owned, renamed, altered, missing or `owned by URN`; unclaimed until its next change.",
     ),

@@ -41,5 +41,5 @@ export type ResourceType = Declaration["type"];
 type Declarations = { [D in Declaration as D["type"]]: D };
 
 /** The inputs with their defaults. */
-export type InputsOf<T extends ResourceType> = z.output<Declarations[T]["inputs"]>;
-export type OutputsOf<T extends ResourceType> = z.output<Declarations[T]["outputs"]>;
+export type ResourceInputs<T extends ResourceType> = z.output<Declarations[T]["inputs"]>;
+export type ResourceOutputs<T extends ResourceType> = z.output<Declarations[T]["outputs"]>;

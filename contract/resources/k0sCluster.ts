@@ -1,15 +1,23 @@
 /** The inputs and outputs of `K0sCluster`. */
 import { z } from "zod";
-import { absolutePath, caFingerprint, kubeName, name, role, storePath, taint } from "./fields";
-import { memberVm } from "./vm";
-import { SECRETS } from "./secrets";
+import {
+  absolutePathField,
+  caFingerprintField,
+  kubeNameField,
+  nameField,
+  roleRule,
+  storePathField,
+  taintField,
+} from "./fields";
+import { memberVmSchema } from "./vm";
+import { SECRET_PROPERTIES } from "./secrets";
 
 const member = z
   .object({
-    host: name.describe("Name of its hypervisor in the provider's configuration."),
+    host: nameField.describe("Name of its hypervisor in the provider's configuration."),
     address: z.ipv4().describe("The guest's IPv4 address."),
-    role,
-    closure: storePath
+    role: roleRule,
+    closure: storePathField
       .optional()
       .describe("The guest's system. Omit it for an imported VM, which keeps its current system."),
     k0sUnit: z
@@ -26,7 +34,7 @@ const member = z
       .describe("Hash of the VMM's configuration. Default: not known."),
     restart: z.string().optional().describe("The site's text `restart`. Default: not known."),
     running: z.boolean().optional().describe("False: the site stops its VM. Default: true."),
-    updatePolicy: memberVm.shape.updatePolicy
+    updatePolicy: memberVmSchema.shape.updatePolicy
       .unwrap()
       .optional()
       .describe("How its running VM gets a new system. Default: live."),
@@ -35,7 +43,7 @@ const member = z
 
 const dataVolume = z
   .object({
-    image: absolutePath.describe("The image's path on the host."),
+    image: absolutePathField.describe("The image's path on the host."),
     directory: z
       .string()
       .regex(/^(\/[a-z0-9]+)*$/, "must be empty, or a path such as /lib/k0s")
@@ -44,7 +52,7 @@ const dataVolume = z
   .meta({ id: "K0sDataVolume" });
 
 export const inputs = z.object({
-  name: kubeName.describe("Name of the cluster."),
+  name: kubeNameField.describe("Name of the cluster."),
   endpoint: z.string().min(1).describe("Where clients reach the API: address or DNS name."),
   virtualIp: z
     .ipv4()
@@ -58,14 +66,14 @@ export const inputs = z.object({
     .boolean()
     .optional()
     .describe("Whether volumes are retained, for the warning when that ends. Default: false."),
-  addressCheck: memberVm.shape.addressCheck.describe(
+  addressCheck: memberVmSchema.shape.addressCheck.describe(
     "Whether no other device may have these addresses. Default: require.",
   ),
   sans: z.array(z.string()).default([]).describe("More names of the API's certificate."),
   podNetwork: z.string().describe("Network of the pods. Dual-stack: IPv4, a comma, IPv6."),
   serviceNetwork: z.string().describe("Network of the services, in the same form."),
   nodeLocalLoadBalancing: z.boolean().describe("Workers have a load balancer for the API."),
-  caFingerprint: caFingerprint
+  caFingerprint: caFingerprintField
     .optional()
     .describe(
       "Fingerprint of the CA of an existing cluster to take over. Default: none; a new cluster " +
@@ -78,7 +86,7 @@ export const inputs = z.object({
     .describe("How many members may be down at the same time. Default: 1."),
   members: z.record(z.string(), member).describe("VM -> what it runs as a member."),
   taints: z
-    .record(z.string(), z.array(taint))
+    .record(z.string(), z.array(taintField))
     .optional()
     .describe(
       "Member -> the taints of its node. The founder registers with them, and they show which " +
@@ -128,5 +136,5 @@ export const declaration = {
     "its CA. Removing the resource stops k0s on all members. Their disks are not touched.",
   inputs,
   outputs,
-  ...SECRETS.K0sCluster,
+  ...SECRET_PROPERTIES.K0sCluster,
 } as const;

@@ -1,31 +1,31 @@
 /** The inputs and outputs of `K0sNode`. */
 import { z } from "zod";
-import { name, role, storePath, taint } from "./fields";
-import { onMachine } from "./placement";
-import { memberVm } from "./vm";
+import { nameField, roleRule, storePathField, taintField } from "./fields";
+import { pinnedHostFields } from "./placement";
+import { memberVmSchema } from "./vm";
 
 export const inputs = z.object({
-  ...onMachine,
-  name: name.describe("Name of the VM."),
+  ...pinnedHostFields,
+  name: nameField.describe("Name of the VM."),
   hostName: z
     .string()
     .regex(/^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/, "must be a host name in lower case")
     .describe("The guest's host name: its name in Kubernetes and etcd."),
   address: z.ipv4().describe("The guest's IPv4 address."),
-  role,
+  role: roleRule,
   cluster: z.string().min(1).describe("Name of the cluster."),
   labels: z
     .record(z.string(), z.string())
     .default({})
     .describe("Labels of the node. Others are left as they are."),
   taints: z
-    .array(taint)
+    .array(taintField)
     .default([])
     .describe("Taints of the node: `key=value:Effect`. Others are left as they are."),
-  closure: storePath.describe("The guest's system."),
+  closure: storePathField.describe("The guest's system."),
   k0sUnit: z.string().describe("Hash of the k0s unit: if it changes, k0s restarts."),
   k0sVersion: z.string().describe("Version of k0s: `1.36.3+k0s.2`."),
-  vm: memberVm
+  vm: memberVmSchema
     .optional()
     .describe("The rest of its VM, which this resource changes. Default: MicroVm changes it."),
   imported: z

@@ -1,10 +1,10 @@
 /** The inputs and outputs of `LoadBalancer`. */
 import { z } from "zod";
-import { caFingerprint } from "./fields";
+import { caFingerprintField } from "./fields";
 
 export const inputs = z.object({
   cluster: z.string().min(1).describe("Name of the cluster."),
-  caFingerprint: caFingerprint.describe("SHA-256 of the cluster's CA: AB:CD:..."),
+  caFingerprint: caFingerprintField.describe("SHA-256 of the cluster's CA: AB:CD:..."),
   range: z.array(z.ipv4()).min(1).describe("Each address that a Service can get."),
   addresses: z
     .record(z.string(), z.ipv4())

@@ -1,9 +1,9 @@
 /** The inputs and outputs of `MicroVm`. */
 import { z } from "zod";
-import { SECRETS } from "./secrets";
-import { vm } from "./vm";
+import { SECRET_PROPERTIES } from "./secrets";
+import { vmInputsSchema } from "./vm";
 
-export const inputs = vm;
+export const inputs = vmInputsSchema;
 export type Inputs = z.infer<typeof inputs>;
 
 export const outputs = z.object({
@@ -73,5 +73,5 @@ export const declaration = {
     "/etc share of the VM stay when it is removed.",
   inputs,
   outputs,
-  ...SECRETS.MicroVm,
+  ...SECRET_PROPERTIES.MicroVm,
 } as const;

@@ -4,69 +4,69 @@
  */
 import { z } from "zod";
 import { isCidr } from "../ip";
-import { NETWORK_KINDS, PROTOCOLS } from "../networks";
-import { cidr, interfaceName, ip, name } from "./fields";
+import { NETWORK_KINDS, FORWARD_PROTOCOLS } from "../networks";
+import { cidrField, nicNameField, ipField, nameField } from "./fields";
 
 const kind = z.enum(NETWORK_KINDS).meta({ id: "NetworkKind" });
 
-const bridge = interfaceName.optional().describe("Its bridge. A routed network has none.");
+const bridge = nicNameField.optional().describe("Its bridge. A routed network has none.");
 
-export const card = z
+export const vmNicSchema = z
   .object({
-    addresses: z.array(cidr).describe("At most one of each family, IPv4 first."),
-    gateways: z.array(ip).describe("At most one of each family."),
+    addresses: z.array(cidrField).describe("At most one of each family, IPv4 first."),
+    gateways: z.array(ipField).describe("At most one of each family."),
     network: z
-      .object({ name, kind, bridge })
+      .object({ name: nameField, kind, bridge })
       .meta({ id: "CardNetwork" })
       .optional()
       .describe("Its named network. Default: the bridge of the hypervisor's LAN."),
   })
   .meta({ id: "Card" });
-export type Card = z.infer<typeof card>;
+export type VmNic = z.infer<typeof vmNicSchema>;
 
 const port = z.int().min(1).max(65535);
 
 const forward = z
   .object({
-    protocol: z.enum(PROTOCOLS).meta({ id: "Protocol" }),
+    protocol: z.enum(FORWARD_PROTOCOLS).meta({ id: "Protocol" }),
     port: port.describe("The port of the host."),
-    to: ip,
+    to: ipField,
     toPort: port,
   })
   .meta({ id: "Forward" });
-export type Forward = z.infer<typeof forward>;
+export type PortForward = z.infer<typeof forward>;
 
 /** The fields of the NixOS option `microvm-networks.networks.NAME`, and that name. */
-export const hostNetwork = z
+export const hostNetworkSchema = z
   .object({
-    name,
+    name: nameField,
     kind,
     bridge,
-    nic: interfaceName.optional().describe("The port of the bridge, or the card of the VLAN."),
+    nic: nicNameField.optional().describe("The port of the bridge, or the card of the VLAN."),
     id: z.int().min(1).max(4094).optional().describe("The ID of the VLAN."),
-    addresses: z.array(cidr).describe("The addresses of the host on the bridge."),
-    gateways: z.array(ip).describe("Default routes of the host through the bridge."),
+    addresses: z.array(cidrField).describe("The addresses of the host on the bridge."),
+    gateways: z.array(ipField).describe("Default routes of the host through the bridge."),
     forward: z.array(forward).describe("Ports of the host that lead into a nat network."),
     allowFrom: z
-      .array(z.string().refine((text) => name.safeParse(text).success || isCidr(text)))
+      .array(z.string().refine((text) => nameField.safeParse(text).success || isCidr(text)))
       .describe("Names or addresses of networks that may connect into a nat network."),
     advertise: z.boolean().describe("The host announces the IPv6 prefix of a nat network."),
-    proxyArp: interfaceName
+    proxyArp: nicNameField
       .optional()
       .describe("The interface on which the host answers for routed VMs."),
   })
   .meta({ id: "HostNetwork" });
-export type HostNetwork = z.infer<typeof hostNetwork>;
+export type HostNetwork = z.infer<typeof hostNetworkSchema>;
 
 /** The port of a network's bridge. A VLAN's has the name that nixos/lib/networks.nix chooses. */
-export function portOf({ kind, nic, id, bridge }: HostNetwork): string | undefined {
+export function bridgePortName({ kind, nic, id, bridge }: HostNetwork): string | undefined {
   if (kind !== "vlan") return nic;
   const plain = `${nic}.${id}`;
   return plain.length <= 15 ? plain : `${bridge?.slice(0, 10)}.${id}`;
 }
 
 /** Writes the network as a NixOS option. The JSON of names, addresses and numbers is Nix too. */
-export function nixOf({ name, ...network }: HostNetwork): string {
+export function networkNix({ name, ...network }: HostNetwork): string {
   const textOf = (value: unknown): string => {
     if (Array.isArray(value)) return `[ ${value.map(textOf).join(" ")} ]`;
     if (typeof value !== "object" || value === null) return JSON.stringify(value);

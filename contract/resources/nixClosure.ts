@@ -1,25 +1,25 @@
 /** The inputs and outputs of `NixClosure`. */
 import { z } from "zod";
-import { buildPlace, name, storePath } from "./fields";
-import { onMachine } from "./placement";
+import { buildLocationField, nameField, storePathField } from "./fields";
+import { pinnedHostFields } from "./placement";
 
 const root = z
   .object({
-    drvPath: storePath.describe("The derivation."),
-    outPath: storePath.describe("Its output."),
+    drvPath: storePathField.describe("The derivation."),
+    outPath: storePathField.describe("Its output."),
   })
   .meta({ id: "ClosureRoot" });
 
 /** In a state from before closures had records, while the host has no record. */
-export const UNRECORDED = "unrecorded";
+export const UNRECORDED_OWNER = "unrecorded";
 
 export const inputs = z.object({
-  ...onMachine,
-  name: name.describe("Directory of the GC roots: /nix/var/nix/gcroots/pulumi-microvm/NAME."),
+  ...pinnedHostFields,
+  name: nameField.describe("Directory of the GC roots: /nix/var/nix/gcroots/pulumi-microvm/NAME."),
   roots: z
     .record(z.string().regex(/^[a-zA-Z][a-zA-Z0-9]*$/), root)
     .describe("Name of the GC root -> what it keeps."),
-  build: buildPlace,
+  build: buildLocationField,
   packages: z
     .record(z.string(), z.string())
     .default({})
@@ -31,7 +31,7 @@ export const outputs = z.object({
   paths: z.record(z.string(), z.string()).describe("GC root -> valid store path on the host."),
   ownership: z
     .string()
-    .default(UNRECORDED)
+    .default(UNRECORDED_OWNER)
     .describe(
       "owned, renamed, altered, missing or `owned by URN`; unrecorded until its next change.",
     ),

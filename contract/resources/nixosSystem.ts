@@ -1,18 +1,18 @@
 /** The inputs and outputs of `NixosSystem`. */
 import { z } from "zod";
-import { buildPlace, name, storePath } from "./fields";
-import { onHost } from "./placement";
-import { systemAccess } from "./systemAccess";
+import { buildLocationField, nameField, storePathField } from "./fields";
+import { hostInputFields } from "./placement";
+import { nixosAccessSchema } from "./systemAccess";
 
 export const inputs = z.object({
-  ...onHost,
-  drvPath: storePath.describe("Derivation of the system."),
-  toplevel: storePath.describe("Output path of the system: config.system.build.toplevel."),
+  ...hostInputFields,
+  drvPath: storePathField.describe("Derivation of the system."),
+  toplevel: storePathField.describe("Output path of the system: config.system.build.toplevel."),
   shared: z
     .boolean()
     .default(false)
     .describe("As in Hypervisor. Without it, a host that other stacks share is refused."),
-  build: buildPlace,
+  build: buildLocationField,
   rebootPolicy: z
     .enum(["never", "ifRequired", "afterDrain"])
     .meta({ id: "RebootPolicy" })
@@ -47,11 +47,11 @@ export const inputs = z.object({
     .default(14_400)
     .describe("Time limit of a build or of a copy to the host, seconds. Default: 14400."),
   stopOrder: z
-    .array(name)
+    .array(nameField)
     .default([])
     .describe("Order in which VMs stop before a reboot. Other VMs stop last."),
   vmDerivations: z
-    .array(storePath)
+    .array(storePathField)
     .default([])
     .describe(
       "Derivations of the runners of its VMs. With build: operator, they are built before the " +
@@ -75,7 +75,7 @@ export const inputs = z.object({
       "The implementation of D-Bus: dbus or broker. A switch cannot change it. A change of it " +
         "alone causes no update. Default: the host checks it during the switch.",
     ),
-  access: systemAccess
+  access: nixosAccessSchema
     .optional()
     .describe(
       "The network and the logins of the system. A switch is refused if they would lock the " +

@@ -1,10 +1,12 @@
 /** The inputs that place a resource on a hypervisor. */
 import { z } from "zod";
-import { name } from "./fields";
+import { nameField } from "./fields";
 
-export const host = name.describe("Name of the hypervisor in the provider's configuration.");
+export const hypervisorNameField = nameField.describe(
+  "Name of the hypervisor in the provider's configuration.",
+);
 
-const renamedFrom = name
+const renamedFrom = nameField
   .optional()
   .describe("The previous name. Records under it belong to this resource.");
 
@@ -14,6 +16,6 @@ const machineId = z
   .describe("/etc/machine-id of the host. The provider checks it before each change.");
 
 /** For a resource that makes the first contact, and records the machine-id itself. */
-export const onHost = { host, renamedFrom };
+export const hostInputFields = { host: hypervisorNameField, renamedFrom };
 
-export const onMachine = { ...onHost, machineId };
+export const pinnedHostFields = { ...hostInputFields, machineId };

@@ -2,7 +2,7 @@
  * The inputs and outputs that are always secret, by resource. The program and the provider both
  * mark them. This file has no schemas, because the program would build them at each start.
  */
-export const SECRETS = {
+export const SECRET_PROPERTIES = {
   FluxHandOver: { secretInputs: ["secretObjects"] },
   GitSeed: { secretInputs: ["password", "webhook"] },
   K0sCluster: { secretOutputs: ["kubeconfig"] },
@@ -11,4 +11,4 @@ export const SECRETS = {
 } as const;
 
 /** The same for the provider's configuration. */
-export const SECRET_CONFIG = ["privateKey"] as const;
+export const SECRET_CONFIG_KEYS = ["privateKey"] as const;

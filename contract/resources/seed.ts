@@ -2,8 +2,8 @@
 import { z } from "zod";
 import { HELM_ACTIONS } from "../gitops";
 import type { SeedChart } from "../gitops";
-import { writers } from "./fields";
-import { SECRETS } from "./secrets";
+import { objectWritersField } from "./fields";
+import { SECRET_PROPERTIES } from "./secrets";
 
 const label = z
   .string()
@@ -182,12 +182,12 @@ export const outputs = z.object({
     // States of older versions do not have it.
     .default(true)
     .describe("The conditions of `gate` were met once. If not, the next update waits for them."),
-  writers,
+  writers: objectWritersField,
 });
 export type State = z.infer<typeof outputs>;
 
 /** Describes the effect of a seed's removal. Flux may own the release before the state says so. */
-export const fateOfRelease = (recordedOwner: unknown, hasAdopter: boolean): string =>
+export const releaseRemovalText = (recordedOwner: unknown, hasAdopter: boolean): string =>
   recordedOwner === "flux" || hasAdopter
     ? "if its HelmRelease leaves the tree too, Flux prunes and uninstalls it"
     : "it is not uninstalled";
@@ -199,5 +199,5 @@ export const declaration = {
     "Removing the resource does not uninstall the release.",
   inputs,
   outputs,
-  ...SECRETS.Seed,
+  ...SECRET_PROPERTIES.Seed,
 } as const;

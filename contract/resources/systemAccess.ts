@@ -49,9 +49,9 @@ const login = z
       .describe("sshd has further sources of keys: files, a command or a certificate authority."),
   })
   .meta({ id: "SystemLogin" });
-export type SystemLogin = z.infer<typeof login>;
+export type NixosSshLogins = z.infer<typeof login>;
 
-export const systemAccess = z
+export const nixosAccessSchema = z
   .object({ network: network.optional(), login: login.optional() })
   .meta({ id: "SystemAccess" });
-export type SystemAccess = z.infer<typeof systemAccess>;
+export type SystemAccess = z.infer<typeof nixosAccessSchema>;

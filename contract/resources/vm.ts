@@ -1,27 +1,27 @@
 /** A VM as inputs: of `MicroVm`, of `K0sNode` for a member, and of `Hypervisor` for its checks. */
 import { z } from "zod";
-import { absolutePath, interfaceName, ipOrEmpty, name, storePath } from "./fields";
-import { card } from "./network";
-import { onMachine } from "./placement";
-import { GuestKey, KEY_FORMAT } from "../guestKey";
-import { CHECK_MODES, PCI_ADDRESS } from "../names";
+import { absolutePathField, nicNameField, ipOrEmpty, nameField, storePathField } from "./fields";
+import { vmNicSchema } from "./network";
+import { pinnedHostFields } from "./placement";
+import { GuestHostKey, KEY_FORMAT } from "../guestKey";
+import { HOST_CHECK_MODES, PCI_ADDRESS_REGEX } from "../names";
 
 const macOrEmpty = z
   .string()
   .regex(/^([0-9a-fA-F]{2}(:[0-9a-fA-F]{2}){5})?$/, "must be a MAC address, or empty")
   .default("");
 
-const optionalCard = card
+const optionalCard = vmNicSchema
   .optional()
   .describe("Its card, if that has IPv6 or is in a named network. Default: neither.");
 
-const pciDevices = z.array(z.string().regex(PCI_ADDRESS, "must be a PCI address")).optional();
+const pciDevices = z.array(z.string().regex(PCI_ADDRESS_REGEX, "must be a PCI address")).optional();
 
-export const vm = z.object({
-  ...onMachine,
-  name: name.describe("Name of the VM: /var/lib/microvms/NAME and microvm@NAME.service."),
-  runner: storePath.describe("microvm.nix's declaredRunner, valid on the host."),
-  toplevel: storePath.describe("The guest's system, valid on the host."),
+export const vmInputsSchema = z.object({
+  ...pinnedHostFields,
+  name: nameField.describe("Name of the VM: /var/lib/microvms/NAME and microvm@NAME.service."),
+  runner: storePathField.describe("microvm.nix's declaredRunner, valid on the host."),
+  toplevel: storePathField.describe("The guest's system, valid on the host."),
   address: ipOrEmpty.describe(
     "The guest's address, where its SSH server must respond. Empty: the provider does not wait.",
   ),
@@ -30,7 +30,7 @@ export const vm = z.object({
     .regex(/^[a-z0-9-]{0,63}$/, "must be a host name")
     .default("")
     .describe("The guest's host name. Default: empty, not known."),
-  bridge: interfaceName
+  bridge: nicNameField
     .optional()
     .describe("The bridge of the VM's tap. Without it, the tap is not checked."),
   mac: macOrEmpty.describe(
@@ -39,12 +39,12 @@ export const vm = z.object({
   card: optionalCard,
   vsockCid: z.int().min(3).optional().describe("Its vsock CID, for its record. Default: none."),
   addressCheck: z
-    .enum(CHECK_MODES)
+    .enum(HOST_CHECK_MODES)
     .meta({ id: "AddressCheck" })
     .optional()
     .describe("Whether no other device may have its address or MAC. Default: require."),
   shareSources: z
-    .array(absolutePath)
+    .array(absolutePathField)
     .default([])
     .describe(
       "Directories on the host that must exist before it starts: its shares. Default: none.",
@@ -55,7 +55,7 @@ export const vm = z.object({
     .describe("Public keys that its system authorizes, to prevent a lock-out. Default: not known."),
   guestKey: z
     .string()
-    .refine((text) => GuestKey.parse(text) !== undefined, `must be ${KEY_FORMAT}`)
+    .refine((text) => GuestHostKey.parse(text) !== undefined, `must be ${KEY_FORMAT}`)
     .optional()
     .describe(
       "The guest's private SSH host key. It is installed if the VM has none. A VM with another " +
@@ -95,7 +95,7 @@ export const vm = z.object({
     .describe(
       "Known parts of the hardware, for the preview: `memory` -> `192 MiB`. Default: none.",
     ),
-  closureInfo: storePath
+  closureInfo: storePathField
     .optional()
     .describe("nixpkgs' closureInfo of the guest's system, with its `registration`."),
   liveSwitch: z
@@ -125,7 +125,7 @@ export const vm = z.object({
 });
 
 /** What `K0sNode` applies to the VM of a member, besides what its own inputs say. */
-export const memberVm = vm
+export const memberVmSchema = vmInputsSchema
   .omit({
     host: true,
     renamedFrom: true,
@@ -146,10 +146,10 @@ export const memberVm = vm
       .describe("Time limit of a start, until the guest answers, seconds. Default: 600."),
   })
   .meta({ id: "MemberVm" });
-export type MemberVm = z.infer<typeof memberVm>;
+export type MemberVmInputs = z.infer<typeof memberVmSchema>;
 
-/** Inputs of `vm` and `memberVm` that alone cause no diff. Any other input causes an update. */
-export const VM_INCIDENTAL = [
+/** Inputs of `vm` and `memberVmSchema` that alone cause no diff. Any other input causes an update. */
+export const VM_INPUTS_WITHOUT_DIFF = [
   "bridge",
   "mac",
   "card",
@@ -165,19 +165,19 @@ export const VM_INCIDENTAL = [
   "liveSwitch",
   "updatePolicy",
   "switchTimeoutSeconds",
-] as const satisfies (keyof MemberVm)[];
+] as const satisfies (keyof MemberVmInputs)[];
 
 const volumeWants = z
   .object({
-    image: absolutePath.describe("The image's path on the host."),
+    image: absolutePathField.describe("The image's path on the host."),
     sizeMiB: z.int().min(0).describe("Size in MiB."),
   })
   .meta({ id: "VolumeWants" });
 
 /** What a VM uses on its host. */
-export const vmWants = z
+export const vmReservationSchema = z
   .object({
-    name: name.describe("Name of the VM."),
+    name: nameField.describe("Name of the VM."),
     memoryMiB: z.int().min(0).describe("Memory of the guest."),
     freesMemory: z
       .boolean()
@@ -191,4 +191,4 @@ export const vmWants = z
     pciDevices: pciDevices.describe("PCI devices of the host that it gets. Default: none."),
   })
   .meta({ id: "VmWants" });
-export type VmWants = z.infer<typeof vmWants>;
+export type VmWants = z.infer<typeof vmReservationSchema>;

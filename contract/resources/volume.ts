@@ -1,13 +1,13 @@
 /** The inputs and outputs of `Volume`. */
 import { z } from "zod";
-import { absolutePath, ip, name } from "./fields";
-import { onMachine } from "./placement";
+import { absolutePathField, ipField, nameField } from "./fields";
+import { pinnedHostFields } from "./placement";
 
 export const inputs = z.object({
-  ...onMachine,
-  vm: name.describe("The VM that uses the volume."),
-  name,
-  image: absolutePath.describe("The image's path on the host."),
+  ...pinnedHostFields,
+  vm: nameField.describe("The VM that uses the volume."),
+  name: nameField,
+  image: absolutePathField.describe("The image's path on the host."),
   sizeMiB: z
     .int()
     .min(1)
@@ -38,14 +38,14 @@ export const inputs = z.object({
     .describe(
       "Identifies the image to erase. If the text is wrong, the error shows the correct text.",
     ),
-  address: ip
+  address: ipField
     .optional()
     .describe("The guest's address. The provider logs in there to grow a mounted file system."),
 });
 export type Inputs = z.infer<typeof inputs>;
 
 /** The content of an image that is as the inputs say. */
-export const AS_STATED = "as stated";
+export const CONTENT_OK = "as stated";
 
 export const outputs = z.object({
   sizeMiB: z.number(),
@@ -58,7 +58,7 @@ export const outputs = z.object({
   ownership: z.string().describe("owned, renamed, altered, missing or `owned by URN`."),
   content: z
     .string()
-    .default(AS_STATED)
+    .default(CONTENT_OK)
     .describe(
       "The content of the image: `as stated`, `no label`, `no file system`, " +
         "`another file system: TYPE`, `another label: LABEL`, `truncated: it had N MiB`, " +

@@ -1,10 +1,10 @@
 /** The inputs and outputs of `VolumeRetention`. */
 import { z } from "zod";
-import { caFingerprint } from "./fields";
+import { caFingerprintField } from "./fields";
 
 export const inputs = z.object({
   cluster: z.string().min(1).describe("Name of the cluster."),
-  caFingerprint: caFingerprint.describe("SHA-256 of the cluster's CA: AB:CD:..."),
+  caFingerprint: caFingerprintField.describe("SHA-256 of the cluster's CA: AB:CD:..."),
 });
 export type Inputs = z.infer<typeof inputs>;
 

@@ -4,41 +4,41 @@
  */
 import { join } from "node:path";
 import { FLUX_NAMESPACE } from "../../contract/gitops";
-import { BLOCKS_SETTING } from "../../contract/loadBalancer";
+import { IP_POOL_SETTING } from "../../contract/loadBalancer";
 import type { GitOpsModel } from "../../site/gitops/model";
 import { InputError } from "../../contract/errors";
-import { formatFault, locator } from "../releases/fault";
-import type { Fault } from "../releases/fault";
-import { pathOf } from "../tree/build";
-import type { Programs } from "../tree/commands";
-import { substitute } from "../tree/substitute";
-import { isTrueAt, merged, textAt } from "../tree/json";
-import { dataOf, isKustomization, isSame, keyOf, shown } from "../tree/objects";
-import { AGE_SECRET, FLUX_SYNC, SECRETS, SETTINGS } from "../tree/pulumiObjects";
-import { PLACEHOLDER } from "../tree/sops";
-import { sourceKeyOf } from "../tree/sources";
-import { variableSources } from "../tree/variables";
-import { statedObjects } from "./files";
-import type { StatedObject } from "./files";
-import { administratorIn, giteaOf, loginFaults, sourceFaults } from "./gitServer";
-import type { Administrator } from "./gitServer";
+import { formatFault, manifestLocator } from "../releases/fault";
+import type { TreeFault } from "../releases/fault";
+import { specPath } from "../tree/build";
+import type { TreePrograms } from "../tree/commands";
+import { substituteVars } from "../tree/substitute";
+import { isTrueAt, helmMerge, textAt } from "../tree/json";
+import { dataTexts, isKustomization, isSame, kubeKey, shown } from "../tree/objects";
+import { AGE_SECRET_NAME, FLUX_SYNC, CLUSTER_SECRETS, SETTINGS_MAP } from "../tree/pulumiObjects";
+import { SECRET_STUB } from "../tree/sops";
+import { sourceRefKey } from "../tree/sources";
+import { substituteSources } from "../tree/variables";
+import { readBootstrapObjects } from "./files";
+import type { BootstrapObject } from "./files";
+import { findGiteaAdmin, giteaRelease, fluxLoginFaults, gitRepoFaults } from "./gitServer";
+import type { GiteaAdminLogin } from "./gitServer";
 
-export interface Bootstrap {
-  objects: StatedObject[];
+export interface FluxSetup {
+  objects: BootstrapObject[];
   /** Absent: Pulumi makes both. */
   sync?: StatedSync | undefined;
   /** The keys of the Secret with which the root Kustomization decrypts. */
   ageKey?: string | undefined;
   /** The name of that Secret. */
   ageSecret?: string | undefined;
-  administrator?: Administrator | undefined;
+  administrator?: GiteaAdminLogin | undefined;
   giteaNamespace?: string;
 }
 
 /** Both are in `objects`. */
 interface StatedSync {
-  root: StatedObject;
-  source: StatedObject;
+  root: BootstrapObject;
+  source: BootstrapObject;
 }
 
 interface StackSecrets {
@@ -46,7 +46,7 @@ interface StackSecrets {
   clusterSecrets?: object;
   /** The stack may have either of them. */
   areUnknown?: boolean;
-  /** As in `TreeSettings`. */
+  /** As in `FluxTreeOptions`. */
   guessed?: Set<string> | undefined;
 }
 
@@ -54,54 +54,54 @@ interface StackSecrets {
 export const DEFAULT_SETTINGS = ["CLUSTER_NAME", "API_HOST", "API_PORT"];
 
 /** The settings that the user has written, and can move. Those of a range are derived. */
-export function writtenSettings({ settings }: Pick<GitOpsModel, "settings">): string[] {
-  const ofRange = BLOCKS_SETTING in settings ? [BLOCKS_SETTING, "SERVICE_TYPE"] : [];
+export function userSettingNames({ settings }: Pick<GitOpsModel, "settings">): string[] {
+  const ofRange = IP_POOL_SETTING in settings ? [IP_POOL_SETTING, "SERVICE_TYPE"] : [];
   return Object.keys(settings).filter((name) => ![...DEFAULT_SETTINGS, ...ofRange].includes(name));
 }
 
 /** The name of the Secret with which Flux logs in to Gitea. Empty: the repository is public. */
-export const loginOf = (sync: StatedSync | undefined): string =>
+export const gitLoginSecretName = (sync: StatedSync | undefined): string =>
   sync ? textAt(sync.source.object, "spec", "secretRef", "name") : FLUX_SYNC;
 
 /** The name of the Secret that Pulumi makes from `ageKey`. */
-export const ageSecretOf = (sync: StatedSync | undefined): string =>
-  textAt(sync?.root.object, "spec", "decryption", "secretRef", "name") || AGE_SECRET;
+export const ageSecretName = (sync: StatedSync | undefined): string =>
+  textAt(sync?.root.object, "spec", "decryption", "secretRef", "name") || AGE_SECRET_NAME;
 
 /**
  * Reads and checks the objects of `gitops.flux.bootstrap`, if there is one. Throws an InputError
  * with all faults. `directory` is the repository's root, and `path` that of the root Kustomization.
  */
-export async function readBootstrap(
+export async function readFluxBootstrap(
   gitOps: GitOpsModel,
   { directory, path }: { directory: string; path: string },
   secrets: StackSecrets,
-  programs: Programs,
-): Promise<Bootstrap | undefined> {
+  programs: TreePrograms,
+): Promise<FluxSetup | undefined> {
   const { tree, flux } = gitOps;
   if (tree === undefined || flux?.bootstrap === undefined) return undefined;
   const paths = flux.bootstrap.map((one) => join(tree.directory, one));
   const { ageKey, guessed } = secrets;
-  const stated = await statedObjects({ root: directory, programs, ageKey, guessed }, paths);
+  const stated = await readBootstrapObjects({ root: directory, programs, ageKey, guessed }, paths);
   const objects = stated.map((one) => withPlainPlace(one, stated, gitOps, path));
   const { sync, faults } = syncIn(objects, path);
   const all = [
     ...objects.flatMap((one) => objectFaults(one, objects, gitOps)),
     ...faults,
-    ...loginFaults(objects, loginOf(sync)),
+    ...fluxLoginFaults(objects, gitLoginSecretName(sync)),
     ...(sync
-      ? [...sourceFaults(sync.source, gitOps), ...lackFaults(sync.root, objects, secrets)]
+      ? [...gitRepoFaults(sync.source, gitOps), ...lackFaults(sync.root, objects, secrets)]
       : []),
   ];
-  refuseBootstrap(directory, all);
-  const giteaNamespace = giteaOf(gitOps).namespace;
-  const administrator = administratorIn(objects, giteaNamespace);
+  refuseBootstrapFaults(directory, all);
+  const giteaNamespace = giteaRelease(gitOps).namespace;
+  const administrator = findGiteaAdmin(objects, giteaNamespace);
   return { objects, sync, ...ageKeyIn(objects, sync), administrator, giteaNamespace };
 }
 
 /** Throws an InputError that lists the faults with their files and lines, if there are any. */
-export function refuseBootstrap(directory: string, faults: readonly Fault[]): void {
+export function refuseBootstrapFaults(directory: string, faults: readonly TreeFault[]): void {
   if (faults.length === 0) return;
-  const lines = faults.map((fault) => formatFault(locator(directory), fault));
+  const lines = faults.map((fault) => formatFault(manifestLocator(directory), fault));
   throw new InputError(`gitops.flux.bootstrap does not fit the site:\n${lines.join("\n")}`);
 }
 
@@ -110,22 +110,22 @@ export function refuseBootstrap(directory: string, faults: readonly Fault[]): vo
  * cannot start. `${name}` is filled as Flux does it, and `{{ name }}` of kluctl from the site.
  */
 function withPlainPlace(
-  stated: StatedObject,
-  all: readonly StatedObject[],
+  stated: BootstrapObject,
+  all: readonly BootstrapObject[],
   { repository }: GitOpsModel,
   rootPath: string,
-): StatedObject {
+): BootstrapObject {
   const key = isKustomization(stated) ? "path" : "url";
   const text = textAt(stated.object, "spec", key);
   if (key === "url" && stated.kind !== "GitRepository") return stated;
   if (!/\$\{\w+\}|\{\{/.test(text)) return stated;
   const maps = all.filter(({ kind, isSecret }) => kind === "ConfigMap" && !isSecret);
-  const variables = new Map(maps.flatMap(({ object }) => Object.entries(dataOf(object))));
-  const known = substitute(text, (name) => variables.get(name) ?? `\${${name}}`);
+  const variables = new Map(maps.flatMap(({ object }) => Object.entries(dataTexts(object))));
+  const known = substituteVars(text, (name) => variables.get(name) ?? `\${${name}}`);
   const [, before = "", template = "", after = ""] = PLACES[key].exec(known) ?? [];
   const wanted = key === "path" ? rootPath : `${repository?.owner ?? ""}/${repository?.name ?? ""}`;
   const plain = fits(template, wanted) ? `${before}${wanted}${after}` : known;
-  const object = merged(stated.object, { spec: { [key]: plain } });
+  const object = helmMerge(stated.object, { spec: { [key]: plain } });
   const read = () => Promise.resolve({ object, redacted: stated.isSecret ? {} : object });
   return { ...stated, object, read };
 }
@@ -140,29 +140,29 @@ function fits(template: string, text: string): boolean {
 
 /** The root Kustomization is the one that applies `path` of a GitRepository. */
 function syncIn(
-  objects: readonly StatedObject[],
+  objects: readonly BootstrapObject[],
   path: string,
-): { sync?: StatedSync; faults: Fault[] } {
+): { sync?: StatedSync; faults: TreeFault[] } {
   const ofGit = objects
     .filter(isKustomization)
     .filter(({ object }) => textAt(object, "spec", "sourceRef", "kind") === "GitRepository");
-  const root = ofGit.find(({ object }) => pathOf(object) === path);
+  const root = ofGit.find(({ object }) => specPath(object) === path);
   if (root === undefined) {
     const remedy = "set gitops.path to the directory that the root Kustomization applies";
     const faults = ofGit.map((object) => {
-      const what = `it applies ${pathOf(object.object)}, but gitops.path is ${path}`;
+      const what = `it applies ${specPath(object.object)}, but gitops.path is ${path}`;
       return { object, path: ["spec", "path"], what, remedy };
     });
     return { faults: faults.length > 0 ? faults : objects.flatMap(secondOwnerFaults) };
   }
-  const key = sourceKeyOf(root.object);
+  const key = sourceRefKey(root.object);
   const source = objects.find((one) => isSame(one, key));
   if (source === undefined) {
     const what = `the bootstrap does not have its GitRepository ${key.namespace}/${key.name}`;
     const remedy = "add that file to gitops.flux.bootstrap";
     return { faults: [{ object: root, path: ["spec", "sourceRef"], what, remedy }] };
   }
-  const faults = [root, source].flatMap((object): Fault[] => {
+  const faults = [root, source].flatMap((object): TreeFault[] => {
     if (isTrueAt(object.object, "spec", "suspend")) {
       const what = "it is suspended, so Flux applies nothing";
       return [{ object, path: ["spec", "suspend"], what, remedy: "remove spec.suspend" }];
@@ -176,7 +176,7 @@ function syncIn(
 }
 
 /** Without a root Kustomization in the bootstrap, Pulumi makes one, and its GitRepository. */
-function secondOwnerFaults(object: StatedObject): Fault[] {
+function secondOwnerFaults(object: BootstrapObject): TreeFault[] {
   if (object.namespace !== FLUX_NAMESPACE || object.name !== FLUX_SYNC) return [];
   if (isKustomization(object)) {
     const what = "Flux would not read the Gitea of the site";
@@ -189,19 +189,19 @@ function secondOwnerFaults(object: StatedObject): Fault[] {
 
 /** Finds what the root Kustomization waits for, but only it could apply. */
 function lackFaults(
-  root: StatedObject,
-  objects: readonly StatedObject[],
+  root: BootstrapObject,
+  objects: readonly BootstrapObject[],
   { ageKey, clusterSecrets, areUnknown = false }: StackSecrets,
-): Fault[] {
+): TreeFault[] {
   const { namespace } = root;
   const name = textAt(root.object, "spec", "decryption", "secretRef", "name");
   const decrypting = { kind: "Secret", namespace, name };
   const made = [
-    keyOf(SETTINGS),
-    ...(areUnknown || clusterSecrets !== undefined ? [keyOf(SECRETS)] : []),
+    kubeKey(SETTINGS_MAP),
+    ...(areUnknown || clusterSecrets !== undefined ? [kubeKey(CLUSTER_SECRETS)] : []),
     ...(areUnknown || ageKey !== undefined ? [decrypting] : []),
   ];
-  const variables = variableSources(root.object).filter(({ isOptional }) => !isOptional);
+  const variables = substituteSources(root.object).filter(({ isOptional }) => !isOptional);
   return [...variables, ...(name === "" ? [] : [decrypting])]
     .filter((key) => ![...objects, ...made].some((one) => isSame(one, key)))
     .map((key) => ({
@@ -213,34 +213,34 @@ function lackFaults(
 }
 
 function objectFaults(
-  object: StatedObject,
-  all: readonly StatedObject[],
+  object: BootstrapObject,
+  all: readonly BootstrapObject[],
   gitOps: GitOpsModel,
-): Fault[] {
+): TreeFault[] {
   const first = all.find((one) => isSame(one, object));
   if (first !== undefined && first !== object) {
     const what = `${first.origin.file} has it too`;
     return [{ object, path: [], what, remedy: "keep one of the two in gitops.flux.bootstrap" }];
   }
-  const own = writtenSettings(gitOps);
-  if (own.length === 0 || !isSame(object, keyOf(SETTINGS))) return [];
+  const own = userSettingNames(gitOps);
+  if (own.length === 0 || !isSame(object, kubeKey(SETTINGS_MAP))) return [];
   const what = "it takes the place of gitops.settings";
   return [{ object, path: ["data"], what, remedy: `move ${own.join(", ")} from the site to here` }];
 }
 
 /** kustomize-controller imports every entry whose name ends with .agekey (ImportKeys). */
-function ageKeyIn(objects: readonly StatedObject[], sync?: StatedSync) {
+function ageKeyIn(objects: readonly BootstrapObject[], sync?: StatedSync) {
   const name = textAt(sync?.root.object, "spec", "decryption", "secretRef", "name");
   const secrets = objects.filter(
     (one) =>
       one.kind === "Secret" && one.namespace === FLUX_NAMESPACE && [one.name, ""].includes(name),
   );
-  const keysOf = ({ object }: StatedObject): string[] =>
-    Object.entries(dataOf(object))
-      .filter(([entry, key]) => entry.endsWith(".agekey") && key !== PLACEHOLDER)
+  const keysOf = ({ object }: BootstrapObject): string[] =>
+    Object.entries(dataTexts(object))
+      .filter(([entry, key]) => entry.endsWith(".agekey") && key !== SECRET_STUB)
       .map(([, key]) => key);
   const names = secrets.filter((one) => keysOf(one).length > 0).map((one) => one.name);
   if (names.length === 0) return {};
-  const ageSecret = names.includes(AGE_SECRET) ? AGE_SECRET : names[0];
+  const ageSecret = names.includes(AGE_SECRET_NAME) ? AGE_SECRET_NAME : names[0];
   return { ageKey: secrets.flatMap(keysOf).join("\n"), ageSecret };
 }

@@ -1,20 +1,20 @@
 /** Reads the objects of `gitops.flux.bootstrap`, as `sops --decrypt` and `kubectl apply` would. */
 import { statSync } from "node:fs";
 import { join, relative } from "node:path";
-import { InputError, messageOf } from "../../contract/errors";
+import { InputError, errorText } from "../../contract/errors";
 import { shownPath } from "../../base/project";
-import { kustomizationFile, manifestsIn, readLimited, textOf } from "../tree/artifact";
-import type { Programs } from "../tree/commands";
+import { findKustomization, listManifestPaths, readLimited, decodeUtfText } from "../tree/artifact";
+import type { TreePrograms } from "../tree/commands";
 import { parseGoYamlDocuments } from "../tree/goYaml";
-import { isMap } from "../tree/json";
+import { isJsonMap } from "../tree/json";
 import type { JsonMap } from "../tree/json";
-import { NotFetched, isUnavailable } from "../tree/inputs";
-import { keyOf, shown } from "../tree/objects";
+import { OfflineError, isOfflineOrNoTool } from "../tree/inputs";
+import { kubeKey, shown } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
-import { decrypt, isEncrypted, mayWorkElsewhere, withPlaceholders } from "../tree/sops";
+import { decrypt, isSopsEncrypted, mayWorkElsewhere, withSecretPlaceholders } from "../tree/sops";
 
 /** An object of the bootstrap, in plain text. */
-export interface StatedObject extends TreeObject {
+export interface BootstrapObject extends TreeObject {
   object: JsonMap;
   /** It is a Secret, or was encrypted. */
   isSecret: boolean;
@@ -23,24 +23,24 @@ export interface StatedObject extends TreeObject {
 interface Reader {
   /** The root of the repository. */
   root: string;
-  programs: Programs;
+  programs: TreePrograms;
   /** sops tries it beside the user's own keys. */
   ageKey: string | undefined;
-  /** As in `TreeSettings`. */
+  /** As in `FluxTreeOptions`. */
   guessed: Set<string> | undefined;
 }
 
 /** Reads and decrypts the objects in these absolute paths. No plain text is written to a file. */
-export async function statedObjects(
+export async function readBootstrapObjects(
   reader: Reader,
   paths: readonly string[],
-): Promise<StatedObject[]> {
+): Promise<BootstrapObject[]> {
   const all = await Promise.all(
     paths.flatMap(sourcesOf).map((path) =>
       objectsIn(reader, path).catch((error: unknown) => {
-        if (reader.guessed !== undefined && isUnavailable(error)) throw error;
+        if (reader.guessed !== undefined && isOfflineOrNoTool(error)) throw error;
         const what = `gitops.flux.bootstrap: ${shownPath(path)} cannot be read`;
-        throw new InputError(`${what}: ${messageOf(error)}`);
+        throw new InputError(`${what}: ${errorText(error)}`);
       }),
     ),
   );
@@ -51,21 +51,21 @@ const isDirectory = (path: string): boolean => statSync(path).isDirectory();
 
 /** A directory without a kustomization file stands for its manifests. */
 function sourcesOf(path: string): string[] {
-  if (!isDirectory(path) || kustomizationFile(path) !== undefined) return [path];
-  return manifestsIn(path).map((below) => join(path, below));
+  if (!isDirectory(path) || findKustomization(path) !== undefined) return [path];
+  return listManifestPaths(path).map((below) => join(path, below));
 }
 
-async function objectsIn(reader: Reader, path: string): Promise<StatedObject[]> {
-  const own = isDirectory(path) ? kustomizationFile(path) : undefined;
+async function objectsIn(reader: Reader, path: string): Promise<BootstrapObject[]> {
+  const own = isDirectory(path) ? findKustomization(path) : undefined;
   const text =
-    own === undefined ? textOf(readLimited(path)) : await reader.programs.kustomize(path);
+    own === undefined ? decodeUtfText(readLimited(path)) : await reader.programs.kustomize(path);
   const origin = { file: relative(reader.root, own ?? path), kustomization: "" };
   const documents = parseGoYamlDocuments(text).filter((one) => one !== null && one !== "");
   return Promise.all(
     documents.map(async (document, index) => {
-      const stated = isMap(document) ? document : {};
-      const object = isEncrypted(stated) ? await decrypted(reader, stated) : stated;
-      const key = keyOf(object);
+      const stated = isJsonMap(document) ? document : {};
+      const object = isSopsEncrypted(stated) ? await decrypted(reader, stated) : stated;
+      const key = kubeKey(object);
       if ([key.apiVersion, key.kind, key.name].includes("")) {
         throw new Error(`document ${index + 1} is not a Kubernetes object; leave the file out`);
       }
@@ -81,12 +81,13 @@ async function decrypted({ programs, ageKey, guessed }: Reader, object: JsonMap)
     return await decrypt({ run: programs.command, ageKey }, object);
   } catch (error) {
     if (guessed !== undefined && mayWorkElsewhere(error, ageKey)) {
-      const name = shown(keyOf(object));
-      if (name.includes("ENC[")) throw new NotFetched("sops cannot decrypt gitops.flux.bootstrap");
+      const name = shown(kubeKey(object));
+      if (name.includes("ENC["))
+        throw new OfflineError("sops cannot decrypt gitops.flux.bootstrap");
       guessed.add(name);
-      return withPlaceholders(object);
+      return withSecretPlaceholders(object);
     }
     const remedy = "give sops a key for it, or run pulumi config set --secret ageKey";
-    throw new Error(`${messageOf(error)}; ${remedy}`, { cause: error });
+    throw new Error(`${errorText(error)}; ${remedy}`, { cause: error });
   }
 }

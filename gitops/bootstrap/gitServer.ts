@@ -3,12 +3,12 @@ import { sha256 } from "../../base/hash";
 import { FLUX_NAMESPACE } from "../../contract/gitops";
 import type { Webhook } from "../../contract/resources/gitSeed";
 import type { GitOpsModel } from "../../site/gitops/model";
-import type { Fault } from "../releases/fault";
-import { at, isMap, listAt, mapAt, merged, textAt } from "../tree/json";
+import type { TreeFault } from "../releases/fault";
+import { dig, isJsonMap, listAt, mapAt, helmMerge, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
-import { dataOf, groupOf, isSame } from "../tree/objects";
+import { dataTexts, apiGroup, isSame } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
-import type { StatedObject } from "./files";
+import type { BootstrapObject } from "./files";
 
 /** The default of the chart, and the port of the pod. */
 const PORT = 3000;
@@ -19,35 +19,35 @@ const RECEIVER_TYPES = ["github", "generic"];
 
 const SERVICE_URL = /^http:\/\/([a-z0-9-]+)\.([a-z0-9-]+)(\.svc(\.cluster\.local\.?)?)?(:\d+)?\//;
 
-export interface Administrator {
+export interface GiteaAdminLogin {
   user: string;
   password: string;
   /** The file that has the Secret. */
   file: string;
 }
 
-export function giteaOf({ seeds }: GitOpsModel) {
+export function giteaRelease({ seeds }: GitOpsModel) {
   const [release] = seeds.find(({ name }) => name === "gitea")?.releases ?? [];
   const { namespace = "", releaseName = "", values } = release ?? {};
-  const port = isMap(values) ? at(values, "service", "http", "port") : undefined;
+  const port = isJsonMap(values) ? dig(values, "service", "http", "port") : undefined;
   return { namespace, releaseName, port: typeof port === "number" ? port : undefined };
 }
 
 /** Reads the login from the Secret in Gitea's namespace that suits the chart's `existingSecret`. */
-export function administratorIn(
-  objects: readonly StatedObject[],
+export function findGiteaAdmin(
+  objects: readonly BootstrapObject[],
   namespace: string,
-): Administrator | undefined {
+): GiteaAdminLogin | undefined {
   const secrets = objects.filter((one) => one.kind === "Secret" && one.namespace === namespace);
   for (const { object, origin } of secrets) {
-    const { username: user, password } = dataOf(object);
+    const { username: user, password } = dataTexts(object);
     if (user !== undefined && password !== undefined) return { user, password, file: origin.file };
   }
   return undefined;
 }
 
 /** Splits the URL of a GitRepository. Undefined if it names no Service of a Gitea chart. */
-function addressOf(source: StatedObject) {
+function addressOf(source: BootstrapObject) {
   const url = textAt(source.object, "spec", "url");
   const [start, service = "", namespace = "", , , port = ":80"] = SERVICE_URL.exec(url) ?? [];
   if (start === undefined || !service.endsWith("-http")) return undefined;
@@ -57,8 +57,8 @@ function addressOf(source: StatedObject) {
 }
 
 /** The repository's URL inside the cluster. The bootstrap's `source` may choose the port. */
-export function giteaUrl(gitOps: GitOpsModel, source?: StatedObject): string {
-  const { namespace, releaseName, port = source && addressOf(source)?.port } = giteaOf(gitOps);
+export function giteaUrl(gitOps: GitOpsModel, source?: BootstrapObject): string {
+  const { namespace, releaseName, port = source && addressOf(source)?.port } = giteaRelease(gitOps);
   const { owner = "", name = "" } = gitOps.repository ?? {};
   const host = `${releaseName}-http.${namespace}.svc.cluster.local:${port ?? PORT}`;
   return `http://${host}/${owner}/${name}.git`;
@@ -68,11 +68,11 @@ export function giteaUrl(gitOps: GitOpsModel, source?: StatedObject): string {
 const FOREIGN_TOKEN = /^(gh[pous]_|github_pat_|glpat-|gldt-)/;
 
 /** Checks that Flux can log in to Gitea with the bootstrap's Secret of this name. */
-export function loginFaults(objects: readonly StatedObject[], name: string): Fault[] {
+export function fluxLoginFaults(objects: readonly BootstrapObject[], name: string): TreeFault[] {
   const key = { kind: "Secret", namespace: FLUX_NAMESPACE, name };
   const object = objects.find((one) => isSame(one, key));
   if (object === undefined) return [];
-  const { username, password, bearerToken, identity } = dataOf(object.object);
+  const { username, password, bearerToken, identity } = dataTexts(object.object);
   const token = (username && password ? password : bearerToken) ?? "";
   if (token !== "" && !FOREIGN_TOKEN.test(token)) return [];
   const without = identity === undefined ? "no username and password" : "only an SSH key";
@@ -83,8 +83,8 @@ export function loginFaults(objects: readonly StatedObject[], name: string): Fau
 }
 
 /** Checks that a GitRepository reads the repository and the branch that `up` pushes. */
-export function sourceFaults(object: StatedObject, gitOps: GitOpsModel): Fault[] {
-  const { namespace, releaseName, port } = giteaOf(gitOps);
+export function gitRepoFaults(object: BootstrapObject, gitOps: GitOpsModel): TreeFault[] {
+  const { namespace, releaseName, port } = giteaRelease(gitOps);
   const repository = `${gitOps.repository?.owner ?? ""}/${gitOps.repository?.name ?? ""}`;
   const stated = addressOf(object);
   const path = ["spec", "url"];
@@ -118,9 +118,9 @@ export function sourceFaults(object: StatedObject, gitOps: GitOpsModel): Fault[]
 }
 
 /** The site with the values of Gitea that the bootstrap needs. The site's own values win. */
-export function withGiteaValues(gitOps: GitOpsModel, source?: StatedObject): GitOpsModel {
+export function withGiteaValues(gitOps: GitOpsModel, source?: BootstrapObject): GitOpsModel {
   const port = (source && addressOf(source)?.port) ?? PORT;
-  const needed = merged(
+  const needed = helmMerge(
     // By default, Gitea calls no address of a private network.
     { gitea: { config: { webhook: { ALLOWED_HOST_LIST: `external,${RECEIVER_HOST}` } } } },
     port === PORT ? {} : forwarding(port),
@@ -128,7 +128,7 @@ export function withGiteaValues(gitOps: GitOpsModel, source?: StatedObject): Git
   const seeds = gitOps.seeds.map((seed) => {
     if (seed.name !== "gitea") return seed;
     const releases = seed.releases.map(({ values, ...release }) => {
-      return { ...release, values: merged(needed, isMap(values) ? values : {}) };
+      return { ...release, values: helmMerge(needed, isJsonMap(values) ? values : {}) };
     });
     return { ...seed, releases };
   });
@@ -145,12 +145,12 @@ const forwarding = (port: number): JsonMap => ({
  * The webhook for the first Receiver that reconciles the GitRepository `source`. Its path is as in
  * notification-controller (GetWebhookPath). Undefined if the tree does not have its token.
  */
-export async function webhookIn(
+export async function findFluxWebhook(
   objects: readonly TreeObject[],
   source: string,
 ): Promise<Webhook | undefined> {
   const receivers = objects.filter(
-    (one) => one.kind === "Receiver" && groupOf(one) === "notification.toolkit.fluxcd.io",
+    (one) => one.kind === "Receiver" && apiGroup(one) === "notification.toolkit.fluxcd.io",
   );
   for (const { namespace, name, read } of receivers) {
     const spec = mapAt((await read()).object, "spec");
@@ -163,7 +163,7 @@ export async function webhookIn(
     if (!isForSource || !RECEIVER_TYPES.includes(textAt(spec, "type"))) continue;
     const key = { kind: "Secret", namespace, name: textAt(spec, "secretRef", "name") };
     const secret = await objects.find((one) => isSame(one, key))?.read();
-    const token = secret && dataOf(secret.object)["token"];
+    const token = secret && dataTexts(secret.object)["token"];
     if (token === undefined) continue;
     const digest = sha256(`${token}${name}${namespace}`);
     return { url: `http://${RECEIVER_HOST}/hook/${digest}`, token };

@@ -1,24 +1,24 @@
 /** What the values of a tree are compared with. Pure. */
-import { networkOf } from "../../contract/ip";
+import { ipNetwork } from "../../contract/ip";
 import { isImportedMember, isWorker } from "../../contract/names";
 import type { ClusterModel, SiteModel, VmModel } from "../../site/model";
-import type { Problem, Say } from "../releases/fault";
-import { at, isTrueAt, scalarText, textAt } from "../tree/json";
+import type { ValueIssue, FaultFormatter } from "../releases/fault";
+import { dig, isTrueAt, scalarText, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import type { TreeObject } from "../tree/objects";
 
-export type Machines = Pick<SiteModel, "vms" | "hypervisors" | "cluster" | "copies">;
+export type SiteTopology = Pick<SiteModel, "vms" | "hypervisors" | "cluster" | "copies">;
 
 /** An object, or the values of a release. */
-export interface Subject {
+export interface ManifestOrValues {
   /** The kind, or the name of the chart. */
   type: string;
   content: JsonMap;
 }
 
 /** A subject with its place. */
-export interface Placed extends Subject {
-  said: Say;
+export interface Placed extends ManifestOrValues {
+  said: FaultFormatter;
   /** The objects of the tree that have its content. Absent: the site states it. */
   sources?: readonly TreeObject[];
   /** Only for the values of a release. */
@@ -33,7 +33,7 @@ export interface Placed extends Subject {
   };
 }
 
-export interface Facts extends Machines {
+export interface FitFacts extends SiteTopology {
   cluster: ClusterModel;
   workers: VmModel[];
   /** The networks of the workers. */
@@ -51,45 +51,50 @@ export interface Facts extends Machines {
 }
 
 /** A problem at `path` in a value. It never quotes the value, which can be a secret. */
-export type Finding = Problem & { path?: string[] };
+export type SiteFitFinding = ValueIssue & { path?: string[] };
 
 /** Tests one value against the site. `whole` is the object or the Helm values that contain it. */
-export type Check = (value: Json, facts: Facts, whole: JsonMap) => Finding[];
+export type SiteFitCheck = (value: Json, facts: FitFacts, whole: JsonMap) => SiteFitFinding[];
 
 /** Checks a scalar, each item of a list, and each word of `a, b`. */
-export const eachWord =
-  (check: (word: string, facts: Facts, whole: JsonMap) => Problem | undefined): Check =>
+export const checkEachWord =
+  (
+    check: (word: string, facts: FitFacts, whole: JsonMap) => ValueIssue | undefined,
+  ): SiteFitCheck =>
   (value, facts, whole) =>
     [value].flat().flatMap((item, index) => {
       const path = Array.isArray(value) ? [String(index)] : [];
-      const [problem] = wordsOf(item).flatMap((word) => check(word, facts, whole) ?? []);
+      const [problem] = splitIntoWords(item).flatMap((word) => check(word, facts, whole) ?? []);
       return problem === undefined ? [] : [{ ...problem, path }];
     });
 
-export const wordsOf = (value: Json | undefined): string[] =>
+export const splitIntoWords = (value: Json | undefined): string[] =>
   [value].flat().flatMap((item) => scalarText(item).match(/[^\s,]+/g) ?? []);
 
-export const cidrsOf = ({ card, ip, prefixLength }: VmModel): string[] =>
+export const vmCidrs = ({ card, ip, prefixLength }: VmModel): string[] =>
   card?.addresses ?? [`${ip}/${prefixLength}`];
 
 /** Whether the VM is in a nat or routed network, which ARP does not leave. */
-export const isBehindHost = ({ card }: VmModel): boolean =>
+export const isNatOrRouted = ({ card }: VmModel): boolean =>
   card?.network?.kind === "nat" || card?.network?.kind === "routed";
 
 /** Collects the site's networks and the tree's announcements. Undefined without workers. */
-export function factsOf(site: Machines, subjects: readonly Subject[]): Facts | undefined {
+export function collectSiteFitFacts(
+  site: SiteTopology,
+  subjects: readonly ManifestOrValues[],
+): FitFacts | undefined {
   const { vms, cluster } = site;
   const workers = vms.filter(({ role }) => isWorker(role));
   if (cluster === undefined || workers.length === 0) return undefined;
   const families = [cluster, cluster.dualStack ?? []].flat();
   const cilium = subjects.find(({ type }) => type === "cilium")?.content;
-  const pool = wordsOf(at(cilium, "ipam", "operator", "clusterPoolIPv4PodCIDRList"));
+  const pool = splitIntoWords(dig(cilium, "ipam", "operator", "clusterPoolIPv4PodCIDRList"));
   const ofBgp = subjects.filter(({ type }) => type.includes("BGP"));
   return {
     ...site,
     cluster,
     workers,
-    links: [...new Set(workers.flatMap(cidrsOf).map(networkOf))],
+    links: [...new Set(workers.flatMap(vmCidrs).map(ipNetwork))],
     pods: [
       ...(textAt(cilium, "ipam", "mode") === "kubernetes" ? [] : pool),
       ...families.map(({ podNetwork }) => podNetwork),

@@ -1,14 +1,14 @@
 /** Checks of cards, disks, directories and nodes. Pure. */
-import { ifPossible } from "../../contract/errors";
+import { unlessThrown } from "../../contract/errors";
 import { isController } from "../../contract/names";
 import { shortList } from "../../contract/plural";
 import type { VmModel } from "../../site/model";
 import { nodeLabels } from "../../site/vm/nodeLabels";
 import { KUBELET_DIRECTORY, isPhysicalDisk } from "../releases/foreignValues";
-import { at, listAt, mapAt, scalarText, textAt, textMapAt, textsAt } from "../tree/json";
+import { dig, listAt, mapAt, scalarText, textAt, textMapAt, textsAt } from "../tree/json";
 import type { Json } from "../tree/json";
-import { eachWord, wordsOf } from "./facts";
-import type { Check, Facts, Finding } from "./facts";
+import { checkEachWord, splitIntoWords } from "./facts";
+import type { SiteFitCheck, FitFacts, SiteFitFinding } from "./facts";
 
 /** A pod or a NixOS module may add links with other names, such as wg0. */
 const OF_HARDWARE = /^\W*(bond|team|br|vmbr|vlan|lan|en|eth|em\d|p\d|ib|wl)/;
@@ -16,7 +16,7 @@ const OF_HARDWARE = /^\W*(bond|team|br|vmbr|vlan|lan|en|eth|em\d|p\d|ib|wl)/;
 const OTHER_SLOTS = 10;
 
 /** Lists the names that a worker's card can have. They depend on the hypervisor and the slot. */
-function cardNames({ workers }: Facts): string[] {
+function cardNames({ workers }: FitFacts): string[] {
   const slots = Math.max(...workers.map(({ volumes, shares }) => volumes.length + shares.length));
   const bySlot = Array.from({ length: slots + OTHER_SLOTS }, (_, n) => [`ens${n}`, `enp0s${n}`]);
   return ["eth0", ...bySlot.flat()];
@@ -27,7 +27,7 @@ function cardCheck(
   patternsOf: (value: Json) => string[],
   matches: (pattern: string, name: string) => boolean,
   remedy: string,
-): Check {
+): SiteFitCheck {
   return (value, facts) => {
     const hasPci = facts.workers.some(({ pciDevices }) => pciDevices !== undefined);
     const mayMatch = (pattern: string): boolean =>
@@ -42,30 +42,30 @@ function cardCheck(
 }
 
 /** Checks Cilium's patterns of cards, in which `+` at the end stands for any text. */
-export const ciliumCards = cardCheck(
-  wordsOf,
+export const ciliumNicFit = cardCheck(
+  splitIntoWords,
   (pattern, name) =>
     pattern.endsWith("+") ? name.startsWith(pattern.slice(0, -1)) : pattern === name,
   "remove it, and Cilium detects the card",
 );
 
-export const cardExpressions = cardCheck(
+export const checkNicRegexes = cardCheck(
   (value) => textsAt(value),
-  (pattern, name) => ifPossible(() => new RegExp(pattern).test(name)) ?? true,
+  (pattern, name) => unlessThrown(() => new RegExp(pattern).test(name)) ?? true,
   'write ["^(eth|en)"]',
 );
 
-export const cards = cardCheck(
-  wordsOf,
+export const checkNicNames = cardCheck(
+  splitIntoWords,
   (pattern, name) => pattern === name,
   "name the card that `ip link` shows on a worker",
 );
 
 /** Checks the card that the JSON of a CNI plugin names as `master`. */
-export const cniCards: Check = (value, facts, whole) =>
-  cards(/"master"\s*:\s*"([^"]*)"/.exec(scalarText(value))?.[1] ?? "", facts, whole);
+export const checkCniMasterNic: SiteFitCheck = (value, facts, whole) =>
+  checkNicNames(/"master"\s*:\s*"([^"]*)"/.exec(scalarText(value))?.[1] ?? "", facts, whole);
 
-export const disk = eachWord((path, { workers }) => {
+export const checkDiskPath = checkEachWord((path, { workers }) => {
   if (!isPhysicalDisk(path) || workers.some((vm) => vm.pciDevices !== undefined)) return undefined;
   const what = "names a physical disk, but a VM has only virtio disks";
   return { what, remedy: "write /dev/disk/by-id/virtio-VOLUME" };
@@ -80,8 +80,8 @@ const PATHS: readonly [RegExp, string][] = [
   [/^\/var\/lib\/rancher\/.*\/kubelet(\/|$)/, KUBELET_DIRECTORY],
 ];
 
-export const nodePath = eachWord((path, facts, whole) => {
-  if (path.startsWith("/dev/")) return disk(path, facts, whole)[0];
+export const checkHostPath = checkEachWord((path, facts, whole) => {
+  if (path.startsWith("/dev/")) return checkDiskPath(path, facts, whole)[0];
   const right = PATHS.find(([other]) => other.test(path))?.[1];
   if (right === undefined) return undefined;
   return { what: "is a path of another distribution of Kubernetes", remedy: `use ${right}` };
@@ -92,7 +92,7 @@ const HOST_NAME = "kubernetes.io/hostname";
 const OF_MACHINES =
   /^[^/]*$|^(topology|node-role)\.kubernetes\.io\/|\b(k3s\.io|talos\.dev|k0sproject\.io)\//;
 
-export const labelsOf = (vm: VmModel): Record<string, string> => ({
+export const expectedNodeLabels = (vm: VmModel): Record<string, string> => ({
   ...(isController(vm.role) && {
     "node-role.kubernetes.io/control-plane": "true",
     "node.k0sproject.io/role": "control-plane",
@@ -102,13 +102,14 @@ export const labelsOf = (vm: VmModel): Record<string, string> => ({
 });
 
 /** Whether the site tells which nodes have the label. */
-export const isKnownLabel = ({ isImported, workers }: Facts, key: string): boolean =>
-  !isImported && (OF_MACHINES.test(key) || workers.some((vm) => key in labelsOf(vm)));
+export const isKnownNodeLabel = ({ isImported, workers }: FitFacts, key: string): boolean =>
+  !isImported && (OF_MACHINES.test(key) || workers.some((vm) => key in expectedNodeLabels(vm)));
 
 /** Checks that a worker has the label with a wanted value. Without `wanted`, any value will do. */
-function label(facts: Facts, path: string[], key: string, wanted?: string[]): Finding[] {
-  const values = [...new Set(facts.workers.flatMap((vm) => labelsOf(vm)[key] ?? []))];
-  if (!isKnownLabel(facts, key) || values.some((one) => wanted?.includes(one) ?? true)) return [];
+function label(facts: FitFacts, path: string[], key: string, wanted?: string[]): SiteFitFinding[] {
+  const values = [...new Set(facts.workers.flatMap((vm) => expectedNodeLabels(vm)[key] ?? []))];
+  if (!isKnownNodeLabel(facts, key) || values.some((one) => wanted?.includes(one) ?? true))
+    return [];
   const remedy =
     values.length > 0
       ? `write one of: ${shortList(5, values)}`
@@ -116,10 +117,10 @@ function label(facts: Facts, path: string[], key: string, wanted?: string[]): Fi
   return [{ path, what: "selects no worker of the site", remedy }];
 }
 
-export const nodeName = eachWord((name, facts) => label(facts, [], HOST_NAME, [name])[0]);
+export const checkNodeName = checkEachWord((name, facts) => label(facts, [], HOST_NAME, [name])[0]);
 
 /** Checks that a map of labels, or a LabelSelector, selects a worker. */
-export const nodeSelector: Check = (value, facts) => [
+export const checkNodeSelector: SiteFitCheck = (value, facts) => [
   ...[[], ["matchLabels"]].flatMap((path) =>
     Object.entries(textMapAt(value, ...path)).flatMap(([key, text]) =>
       label(facts, [...path, key], key, [text]),
@@ -128,16 +129,16 @@ export const nodeSelector: Check = (value, facts) => [
   ...listAt(value, "matchExpressions").flatMap((one, index) => {
     const path = ["matchExpressions", String(index)];
     const key = textAt(one, "key");
-    const operator = at(one, "operator");
+    const operator = dig(one, "operator");
     if (operator === "Exists") return label(facts, [...path, "key"], key);
     if (operator !== "In") return [];
-    return label(facts, [...path, "values", "0"], key, wordsOf(at(one, "values")));
+    return label(facts, [...path, "values", "0"], key, splitIntoWords(dig(one, "values")));
   }),
 ];
 
 /** Checks that at least one selector of a list selects a worker. */
-export const anySelector: Check = (value, facts, whole) => {
-  const all = listAt(value).map((one) => nodeSelector(mapAt(one), facts, whole));
+export const checkNodeSelectors: SiteFitCheck = (value, facts, whole) => {
+  const all = listAt(value).map((one) => checkNodeSelector(mapAt(one), facts, whole));
   if (all.some(({ length }) => length === 0)) return [];
   return (all[0] ?? []).map(({ path = [], ...one }) => ({ ...one, path: ["0", ...path] }));
 };

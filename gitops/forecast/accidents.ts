@@ -7,31 +7,31 @@
  */
 import { basename } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { pathOf } from "../tree/build";
-import { at, isMap, listAt, textAt } from "../tree/json";
+import { specPath } from "../tree/build";
+import { dig, isJsonMap, listAt, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
-import { keyOf, shown } from "../tree/objects";
-import type { Content } from "../tree/objects";
+import { kubeKey, shown } from "../tree/objects";
+import type { ObjectContent } from "../tree/objects";
 import type { Unread } from "../tree/walk";
-import { mounts, valuesMount } from "./claims";
-import type { Draft, Loss } from "./draft";
+import { mountsPvc, valuesMountPvc } from "./claims";
+import type { FluxDraft, ForecastLoss } from "./draft";
 import {
-  CLAIM,
+  PVC_KIND,
   HELM_RELEASE,
   KUSTOMIZATION,
   KUSTOMIZE,
-  NAMESPACE,
-  VOLUME,
+  NAMESPACE_KIND,
+  PV_KIND,
   idOf,
   isKind,
-  isRemote,
+  isForOtherCluster,
   ownerOf,
 } from "./inventory";
 import type { Ref } from "./inventory";
-import { chartNameOf, plainValuesOf, releaseDifferences, targetOf } from "./releases";
+import { releaseChartName, nonSecretValues, helmReleaseChanges, releaseTarget } from "./releases";
 
 /** All objects of the new tree, among which the users of a deleted object are searched. */
-const contentsOf = ({ wanted }: Draft): Content[] =>
+const contentsOf = ({ wanted }: FluxDraft): ObjectContent[] =>
   [...wanted.values()].flat().map(({ content }) => content);
 
 /**
@@ -39,23 +39,23 @@ const contentsOf = ({ wanted }: Draft): Content[] =>
  * the deleted namespace, a claim of the deleted volume, or a workload that mounts the deleted
  * claim. Undefined if nothing does, so the deletion looks deliberate.
  */
-export async function needOf(draft: Draft, ref: Ref): Promise<string | undefined> {
+export async function needOf(draft: FluxDraft, ref: Ref): Promise<string | undefined> {
   // A Kustomization that stays may have lost its objects on purpose.
   if (draft.wanted.has(idOf(ref)) && !isKind(ref, KUSTOMIZATION)) return shown(ref);
   const first = (test: (object: JsonMap) => boolean): string | undefined => {
     const found = contentsOf(draft).find(({ object }) => test(object));
-    return found && shown(keyOf(found.object));
+    return found && shown(kubeKey(found.object));
   };
-  if (isKind(ref, NAMESPACE)) {
+  if (isKind(ref, NAMESPACE_KIND)) {
     return first((one) =>
-      [keyOf(one).namespace, textAt(one, "spec", "targetNamespace")].includes(ref.name),
+      [kubeKey(one).namespace, textAt(one, "spec", "targetNamespace")].includes(ref.name),
     );
   }
-  if (isKind(ref, VOLUME)) return first((one) => textAt(one, "spec", "volumeName") === ref.name);
-  if (!isKind(ref, CLAIM)) return undefined;
+  if (isKind(ref, PV_KIND)) return first((one) => textAt(one, "spec", "volumeName") === ref.name);
+  if (!isKind(ref, PVC_KIND)) return undefined;
   for (const content of contentsOf(draft)) {
     const isUser = await usesClaim(draft, content, ref);
-    if (isUser) return `${shown(keyOf(content.object))}, which mounts it`;
+    if (isUser) return `${shown(kubeKey(content.object))}, which mounts it`;
   }
   return undefined;
 }
@@ -64,45 +64,46 @@ export async function needOf(draft: Draft, ref: Ref): Promise<string | undefined
  * Whether an object of the new tree mounts the claim, so that deleting the claim is an accident.
  * Charts are not rendered here, so a HelmRelease is judged by its values and by Helm's record.
  */
-async function usesClaim(draft: Draft, content: Content, claim: Ref): Promise<boolean> {
+async function usesClaim(draft: FluxDraft, content: ObjectContent, claim: Ref): Promise<boolean> {
   const { object } = content;
-  const ref = keyOf(object);
+  const ref = kubeKey(object);
   if (!isKind(ref, HELM_RELEASE)) {
-    return ref.namespace === claim.namespace && mounts(object, claim.name);
+    return ref.namespace === claim.namespace && mountsPvc(object, claim.name);
   }
-  if (isRemote(object) || targetOf(object).targetNamespace !== claim.namespace) return false;
+  if (isForOtherCluster(object) || releaseTarget(object).targetNamespace !== claim.namespace)
+    return false;
   const next = { content, version: draft.versions.wanted };
-  if (valuesMount(await plainValuesOf(next), claim.name)) return true;
+  if (valuesMountPvc(await nonSecretValues(next), claim.name)) return true;
   // If Helm gets the same chart and values, its record tells what the release mounts.
   const label = draft.listed.get(idOf(ref)) ?? "";
   const before = draft.appliedBy(label)?.get(idOf(ref));
   const version = draft.versions.applied.get(label);
   if (before === undefined || version === undefined) return false;
-  if ((await releaseDifferences({ content: before, version }, next)).length > 0) return false;
+  if ((await helmReleaseChanges({ content: before, version }, next)).length > 0) return false;
   const running = await draft.live.find(ref, "whole");
   const manifests = (running && (await draft.live.manifestsOf(running))) ?? [];
-  return manifests.some((one) => mounts(one, claim.name));
+  return manifests.some((one) => mountsPvc(one, claim.name));
 }
 
 /**
  * Names a new HelmRelease that installs the application of a deleted one in its namespace. The user
  * has then probably renamed the release, and does not expect Helm to delete its data.
  */
-export async function successorOf(draft: Draft, release: JsonMap): Promise<string | undefined> {
+export async function successorOf(draft: FluxDraft, release: JsonMap): Promise<string | undefined> {
   const { wanted, applied } = draft.versions;
-  const old = targetOf(release);
+  const old = releaseTarget(release);
   const chart = textAt(listAt(release, "status", "history")[0], "chartName");
   const version = applied.get(ownerOf(release)) ?? wanted;
-  const values = await plainValuesOf({ content: { object: release, redacted: {} }, version });
+  const values = await nonSecretValues({ content: { object: release, redacted: {} }, version });
   for (const content of contentsOf(draft)) {
-    const ref = keyOf(content.object);
+    const ref = kubeKey(content.object);
     if (!isKind(ref, HELM_RELEASE) || draft.listed.has(idOf(ref))) continue;
-    const { releaseName, targetNamespace } = targetOf(content.object);
+    const { releaseName, targetNamespace } = releaseTarget(content.object);
     if (targetNamespace !== old.targetNamespace) continue;
     if (releaseName === old.releaseName) return shown(ref);
     const next = { content, version: wanted };
-    if (chartNameOf(next) !== chart) continue;
-    if (isSameApplication(values, await plainValuesOf(next))) return shown(ref);
+    if (releaseChartName(next) !== chart) continue;
+    if (isSameApplication(values, await nonSecretValues(next))) return shown(ref);
   }
   return undefined;
 }
@@ -124,7 +125,7 @@ function isSameApplication(before: JsonMap, after: JsonMap): boolean {
  */
 function imagesIn(value: Json): string[] {
   if (Array.isArray(value)) return value.flatMap(imagesIn);
-  return Object.entries(isMap(value) ? value : {}).flatMap(([key, inner]) => {
+  return Object.entries(isJsonMap(value) ? value : {}).flatMap(([key, inner]) => {
     const isImage = typeof inner === "string" && ["image", "repository"].includes(key);
     return isImage ? basename(inner).replace(/[:@].*/, "") : imagesIn(inner);
   });
@@ -134,7 +135,7 @@ function imagesIn(value: Json): string[] {
  * Finds a Kustomization that was not read, and to which the lost object may have moved. The loss
  * then counts as an accident, because nothing proves that it is deliberate.
  */
-export function unreadTakerOf(draft: Draft, loss: Loss): Unread | undefined {
+export function findUnreadNewOwner(draft: FluxDraft, loss: ForecastLoss): Unread | undefined {
   return draft.versions.wanted.unread.find((unread) => mayContain(draft, unread, loss));
 }
 
@@ -145,7 +146,11 @@ export function unreadTakerOf(draft: Draft, loss: Loss): Unread | undefined {
  * - A file below its path begins to mention the object.
  * - The commit breaks its build, and may have moved the object to files that it includes.
  */
-function mayContain(draft: Draft, { kustomization: label, isFault }: Unread, loss: Loss): boolean {
+function mayContain(
+  draft: FluxDraft,
+  { kustomization: label, isFault }: Unread,
+  loss: ForecastLoss,
+): boolean {
   const { wanted, applied, root } = draft.versions;
   const before = applied.get(root);
   const textNow = (path: string): string => wanted.files?.textOf(path) ?? "";
@@ -162,7 +167,7 @@ function mayContain(draft: Draft, { kustomization: label, isFault }: Unread, los
     return isNew && (!isFault || isStillStated());
   }
   const changed = before?.changed ?? [];
-  const isBelow = (path: string): boolean => `/${path}`.includes(`/${pathOf(running)}`);
+  const isBelow = (path: string): boolean => `/${path}`.includes(`/${specPath(running)}`);
   const gained = changed.filter(
     (path) => mentions(textNow(path), loss) && !mentions(textBefore(path), loss),
   );
@@ -170,9 +175,9 @@ function mayContain(draft: Draft, { kustomization: label, isFault }: Unread, los
 
   // Otherwise, only a build that this commit breaks can hide that it includes other files.
   if (!isFault || applied.get(label)?.builds.has(label) !== true) return false;
-  const next = draft.wanted.get(idOf(keyOf(running)))?.[0]?.content.object ?? running;
+  const next = draft.wanted.get(idOf(kubeKey(running)))?.[0]?.content.object ?? running;
   const isRedirected = ["path", "components"].some(
-    (key) => !isDeepStrictEqual(at(running, "spec", key), at(next, "spec", key)),
+    (key) => !isDeepStrictEqual(dig(running, "spec", key), dig(next, "spec", key)),
   );
   const reachesOut = (path: string): boolean =>
     (textNow(path).match(/\.\.\/[\w./-]*/g) ?? []).some((one) => !textBefore(path).includes(one));
@@ -185,7 +190,7 @@ function mayContain(draft: Draft, { kustomization: label, isFault }: Unread, los
  * deletion causes the loss. It is an estimate for files that cannot be built. A name with a
  * variable matches every name.
  */
-function mentions(text: string, { ref, within }: Loss): boolean {
+function mentions(text: string, { ref, within }: ForecastLoss): boolean {
   const hasVariableName = /metadata"?:\s*\{?\s*"?name"?:.*\$\{/.test(text);
   return [ref, ...within].some(
     ({ kind, name }) => text.includes(kind) && (text.includes(name) || hasVariableName),

@@ -2,7 +2,7 @@
  * Predicts what Flux creates and changes, for the preview. Nothing is applied.
  *
  * An example: a commit changes the storage class of a PersistentVolumeClaim.
- * 1. `candidatesOf` finds that the claim differs from the commit that Flux runs.
+ * 1. `findChangeCandidates` finds that the claim differs from the commit that Flux runs.
  * 2. `dryRun` sends it to the API server, which answers that the field is immutable.
  * 3. `recordChange` notes that the Kustomization will fail. With `force`, Flux deletes the claim
  *    and creates it again, so it records a loss of data instead.
@@ -15,48 +15,48 @@ import { plural, shortList } from "../../contract/plural";
 import type { Build } from "../tree/build";
 import { isTrueAt, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
-import { groupOf, isExcluded, isMarked, isSecretAt, shown } from "../tree/objects";
-import type { Content } from "../tree/objects";
-import { isEncrypted } from "../tree/sops";
+import { apiGroup, isIgnoredByFlux, hasMarker, isSecretAt, shown } from "../tree/objects";
+import type { ObjectContent } from "../tree/objects";
+import { isSopsEncrypted } from "../tree/sops";
 import { STATEFUL_SET } from "./claims";
-import { EARLY, cascade, scale, uninstall } from "./deletions";
-import { dataAtStake } from "./dependents";
-import { differences, isBump, liveDifferences } from "./details";
-import type { Draft } from "./draft";
-import { ignoredPaths, withValuesOf } from "./ignored";
+import { FLUX_RACE_NOTE, cascade, forecastScaleDown, forecastUninstall } from "./deletions";
+import { dataAtRiskInUpgrade } from "./dependents";
+import { fieldDifferences, isVersionBump, describeDryRunChanges } from "./details";
+import type { FluxDraft } from "./draft";
+import { fluxIgnoredPaths, copyAtJsonPointers } from "./ignored";
 import {
   CRD,
   HELM_RELEASE,
   KUSTOMIZE,
   RESOURCE_SET,
-  hasData,
+  isDataKind,
   idOf,
-  inventoryOf,
+  fluxInventory,
   isKind,
-  isOnlyCreated,
+  isCreateOnly,
   ownerOf,
   staysSuspended,
   isSuspended,
 } from "./inventory";
 import type { Ref } from "./inventory";
-import { isOfRelease, releaseDifferences, versionInCluster, whyReinstalled } from "./releases";
+import { isReleaseDiff, helmReleaseChanges, liveTreeVersion, whyHelmReinstalls } from "./releases";
 
 /** Limits the time of a preview: each dry run costs two requests. */
-export const MOST_DRY_RUNS = 100;
+export const MAX_DRY_RUNS = 100;
 const MAX_MESSAGE_LENGTH = 300;
 
-export const CORRECT_OBJECT =
+export const OBJECT_REMEDY =
   "Correct the object. If the field cannot change, add an object with a new name, and move any " +
   "data to it before you remove the old one";
 
 /** An object that Flux may create or change. */
-export interface Candidate {
+export interface ChangeCandidate {
   label: string;
   kustomization: JsonMap;
   ref: Ref;
-  content: Content;
+  content: ObjectContent;
   /** As the tree had it. Undefined: it is new, or that is unknown. */
-  before: Content | undefined;
+  before: ObjectContent | undefined;
   /** The Kustomization that has it now. Undefined: none. */
   from: string | undefined;
   /** The change of a HelmRelease's chart and values. */
@@ -69,21 +69,21 @@ export interface Candidate {
  * Lists the objects of a new build that differ from what the Kustomization has applied, or may
  * differ. Only these need a dry run and a line in the plan.
  */
-export async function candidatesOf(
-  draft: Draft,
+export async function findChangeCandidates(
+  draft: FluxDraft,
   label: string,
   build: Build,
-): Promise<Candidate[]> {
+): Promise<ChangeCandidate[]> {
   const { applied, wanted, ahead } = draft.versions;
   const now = draft.running.get(label);
-  const inventory = new Set(inventoryOf(now).map(idOf));
+  const inventory = new Set(fluxInventory(now).map(idOf));
   const own = draft.appliedBy(label);
   // After a failure, the cluster can have parts of two commits.
   const isSettled =
     textAt(now, "status", "lastAppliedRevision") === textAt(now, "status", "lastAttemptedRevision");
-  const all: Candidate[] = [];
+  const all: ChangeCandidate[] = [];
   for (const [id, content] of draft.objectsOf(build)) {
-    if (isExcluded(content.object)) continue;
+    if (isIgnoredByFlux(content.object)) continue;
     const ref = draft.refOf(content.object);
     const from = inventory.has(id) ? label : draft.listed.get(id);
     const before =
@@ -91,14 +91,14 @@ export async function candidatesOf(
     const version = applied.get(from ?? "");
     const kustomization = build.kustomization.object;
     // A rule that this commit adds can come too late.
-    const early = ignoredPaths(now ?? kustomization, content.object);
-    const ignored = ignoredPaths(kustomization, content.object).filter((one) =>
+    const early = fluxIgnoredPaths(now ?? kustomization, content.object);
+    const ignored = fluxIgnoredPaths(kustomization, content.object).filter((one) =>
       early.includes(one),
     );
     const old = before && withoutIgnored(before, content, ignored);
     const ofRelease =
       old && version && isKind(ref, HELM_RELEASE)
-        ? await releaseDifferences({ content: old, version }, { content, version: wanted })
+        ? await helmReleaseChanges({ content: old, version }, { content, version: wanted })
         : [];
     const isSame =
       ofRelease.length === 0 && isDeepStrictEqual(own?.get(id)?.object, content.object);
@@ -112,11 +112,15 @@ export async function candidatesOf(
  * Gives the old object the new values of the fields in `spec.ignore`. Flux does not change these
  * fields, so a comparison must not report them. An entirely secret object stays so.
  */
-function withoutIgnored(before: Content, after: Content, ignored: readonly string[]): Content {
+function withoutIgnored(
+  before: ObjectContent,
+  after: ObjectContent,
+  ignored: readonly string[],
+): ObjectContent {
   const isHidden = Object.keys(before.redacted).length === 0;
   return {
-    object: withValuesOf(after.object, ignored, before.object),
-    redacted: isHidden ? {} : withValuesOf(after.redacted, ignored, before.redacted),
+    object: copyAtJsonPointers(after.object, ignored, before.object),
+    redacted: isHidden ? {} : copyAtJsonPointers(after.redacted, ignored, before.redacted),
   };
 }
 
@@ -125,23 +129,23 @@ function withoutIgnored(before: Content, after: Content, ignored: readonly strin
  * what stays unchecked. Without Flux (`hasFlux`), there are no dry runs: the cluster also lacks the
  * namespaces and kinds that they need.
  */
-export async function recordChanges(
-  draft: Draft,
-  all: readonly Candidate[],
+export async function forecastChanges(
+  draft: FluxDraft,
+  all: readonly ChangeCandidate[],
   hasFlux: boolean,
 ): Promise<void> {
   const redefinedGroups = all.flatMap(({ ref }) =>
     ref.kind === CRD ? ref.name.replace(/^[^.]*\./, "") : [],
   );
   const possible = all.filter(
-    ({ ref, content }) => hasFlux && ref.kind !== CRD && !isEncrypted(content.object),
+    ({ ref, content }) => hasFlux && ref.kind !== CRD && !isSopsEncrypted(content.object),
   );
   const asked = selectForDryRun(possible);
   const answers = await Promise.all(
     all.map(async (one) => (asked.has(one) ? dryRun(draft, one, redefinedGroups) : undefined)),
   );
   for (const [index, one] of all.entries()) await recordChange(draft, one, answers[index]);
-  const note = (some: readonly Candidate[], why: string): void => {
+  const note = (some: readonly ChangeCandidate[], why: string): void => {
     const names = shortList(3, [...new Set(some.map(({ label }) => label))]);
     if (some.length > 0) draft.unread.push(`${plural(some.length, "object")} of ${names}: ${why}`);
   };
@@ -151,7 +155,7 @@ export async function recordChanges(
   );
   note(
     possible.filter((one) => !asked.has(one)),
-    `no dry run, because the API server is asked about ${MOST_DRY_RUNS} at most`,
+    `no dry run, because the API server is asked about ${MAX_DRY_RUNS} at most`,
   );
 }
 
@@ -159,15 +163,16 @@ export async function recordChanges(
  * Chooses the candidates that get a dry run. Up to the limit, edited objects come first, then new
  * ones, then the rest. Those whose change can delete data are added in any case.
  */
-function selectForDryRun(possible: readonly Candidate[]): Set<Candidate> {
-  const rank = ({ before, content, from }: Candidate): number => {
+function selectForDryRun(possible: readonly ChangeCandidate[]): Set<ChangeCandidate> {
+  const rank = ({ before, content, from }: ChangeCandidate): number => {
     if (from === undefined) return 1;
     const isEdited = before !== undefined && !isDeepStrictEqual(before, content);
     return isEdited ? 0 : 2;
   };
-  const canDeleteData = (one: Candidate): boolean =>
-    one.from !== undefined && (hasData(one.ref) || isKind(one.ref, STATEFUL_SET) || isForced(one));
-  const first = possible.toSorted((a, b) => rank(a) - rank(b)).slice(0, MOST_DRY_RUNS);
+  const canDeleteData = (one: ChangeCandidate): boolean =>
+    one.from !== undefined &&
+    (isDataKind(one.ref) || isKind(one.ref, STATEFUL_SET) || isForced(one));
+  const first = possible.toSorted((a, b) => rank(a) - rank(b)).slice(0, MAX_DRY_RUNS);
   return new Set([...first, ...possible.filter(canDeleteData)]);
 }
 
@@ -177,40 +182,40 @@ function selectForDryRun(possible: readonly Candidate[]): Set<Candidate> {
  * fails for this kind. Throws instead if `force` could delete data unnoticed.
  */
 async function dryRun(
-  draft: Draft,
-  one: Candidate,
+  draft: FluxDraft,
+  one: ChangeCandidate,
   redefinedGroups: readonly string[],
 ): Promise<Answer | undefined> {
   const both = await Promise.all([
     draft.live.get(one.ref),
     draft.live.dryRun(one.content.object, one.kustomization),
   ]).catch((error: unknown) => {
-    if (one.from !== undefined && hasData(one.ref) && isForced(one)) throw error;
+    if (one.from !== undefined && isDataKind(one.ref) && isForced(one)) throw error;
     return draft.noteUnreadableKind(one.ref, error);
   });
   if (both === null) return undefined;
   const [found, result] = both;
   if (result instanceof ApiFailure) {
     // The same commit can create the namespace, or change the schema of the kind.
-    const isTooEarly = result.code === 404 || redefinedGroups.includes(groupOf(one.ref));
+    const isTooEarly = result.code === 404 || redefinedGroups.includes(apiGroup(one.ref));
     return { found, result: isTooEarly ? undefined : result };
   }
   if (found === undefined || result === undefined) return { found, result };
-  return { found, result: withValuesOf(found, one.ignored, result) };
+  return { found, result: copyAtJsonPointers(found, one.ignored, result) };
 }
 
 /**
  * Records the changes that happen only in a race: a Kustomization applies the commit with its old
  * spec or variables, before its parent changes or deletes it. Objects of the new tree are skipped,
- * because `recordChanges` has them.
+ * because `forecastChanges` has them.
  */
-export function recordEarlyChanges(draft: Draft, all: readonly Candidate[]): void {
+export function forecastRaceChanges(draft: FluxDraft, all: readonly ChangeCandidate[]): void {
   for (const { label, ref, from, before } of all) {
     if (draft.wanted.has(idOf(ref)) || (from !== undefined && before === undefined)) continue;
     const known = draft.changes.get(label)?.get(idOf(ref));
     const action = from === undefined ? "create" : from === label ? "change" : "move";
-    if (known === undefined) draft.add(label, action, ref, [EARLY]);
-    else if (known.action === "abandon") known.details.push(`it changes ${EARLY}`);
+    if (known === undefined) draft.add(label, action, ref, [FLUX_RACE_NOTE]);
+    else if (known.action === "abandon") known.details.push(`it changes ${FLUX_RACE_NOTE}`);
   }
 }
 
@@ -227,15 +232,17 @@ interface Answer {
  * the object. `answer`: undefined without a dry run.
  */
 async function recordChange(
-  draft: Draft,
-  one: Candidate,
+  draft: FluxDraft,
+  one: ChangeCandidate,
   answer: Answer | undefined,
 ): Promise<void> {
   const { label, ref, content, from } = one;
   const { found, result } = answer ?? {};
   const exists = found !== undefined || (result === undefined && from !== undefined);
-  if (exists && (isOnlyCreated(content.object) || isExcluded(found ?? {}))) return;
-  const fields = detailsOf(one, answer).toSorted((a, b) => Number(isBump(b)) - Number(isBump(a)));
+  if (exists && (isCreateOnly(content.object) || isIgnoredByFlux(found ?? {}))) return;
+  const fields = detailsOf(one, answer).toSorted(
+    (a, b) => Number(isVersionBump(b)) - Number(isVersionBump(a)),
+  );
   const details = exists ? [...(await recordHelmEffects(draft, one)), ...fields] : [];
   if (result instanceof ApiFailure) {
     const said = safeMessageOf(one, result);
@@ -248,9 +255,9 @@ async function recordChange(
     const why = `the API server refuses ${shown(ref)}: ${said}`;
     if (isCertainRefusal(draft, one, result))
       draft.invalid.push(`Kustomization ${label} will fail, because ${why}`);
-    else draft.warnings.push(`Kustomization ${label} may fail, because ${why}. ${CORRECT_OBJECT}`);
+    else draft.warnings.push(`Kustomization ${label} may fail, because ${why}. ${OBJECT_REMEDY}`);
   } else if (found !== undefined && result !== undefined) {
-    await scale(draft, label, found, result);
+    await forecastScaleDown(draft, label, found, result);
   }
   if (isKind(ref, RESOURCE_SET) && details.length > 0) {
     draft.unread.push(`the objects of ${shown(ref)}: only the cluster evaluates its templates`);
@@ -267,13 +274,13 @@ async function recordChange(
  * between the two commits, whose secrets are known, and omits them if the dry run changes nothing.
  * Without such differences, it shows those between the cluster and the dry run.
  */
-function detailsOf(one: Candidate, answer?: Answer): string[] {
+function detailsOf(one: ChangeCandidate, answer?: Answer): string[] {
   const { ref, content, ofRelease, ignored } = one;
   const before = one.before && withoutIgnored(one.before, content, ignored);
   const { found, result } = answer ?? {};
   const isTried = found !== undefined && result !== undefined && !(result instanceof ApiFailure);
-  const real = isTried ? liveDifferences(found, result, content) : undefined;
-  const stated = before === undefined ? [] : differences(before, content);
+  const real = isTried ? describeDryRunChanges(found, result, content) : undefined;
+  const stated = before === undefined ? [] : fieldDifferences(before, content);
   if (stated.length === 0) {
     // Flux adds its labels to each object.
     return [
@@ -284,9 +291,9 @@ function detailsOf(one: Candidate, answer?: Answer): string[] {
     ];
   }
   if (real?.length === 0) return ofRelease;
-  if (isEncrypted(content.object)) return ["its encrypted content changes"];
+  if (isSopsEncrypted(content.object)) return ["its encrypted content changes"];
   const isSaid = (line: string) =>
-    isKind(ref, HELM_RELEASE) && ofRelease.length > 0 && isOfRelease(line);
+    isKind(ref, HELM_RELEASE) && ofRelease.length > 0 && isReleaseDiff(line);
   return [...ofRelease, ...stated.filter((line) => !isSaid(line))];
 }
 
@@ -295,24 +302,24 @@ function detailsOf(one: Candidate, answer?: Answer): string[] {
  * a note about the data that an upgrade may delete. Returns lines for the plan if Helm reinstalls
  * the release or waits until it is resumed. Does nothing for other kinds.
  */
-async function recordHelmEffects(draft: Draft, one: Candidate): Promise<string[]> {
+async function recordHelmEffects(draft: FluxDraft, one: ChangeCandidate): Promise<string[]> {
   const { label, ref, content, from = "" } = one;
   const object = isKind(ref, HELM_RELEASE) ? await draft.live.find(ref, "whole") : undefined;
   if (object === undefined) return [];
   const { applied, wanted } = draft.versions;
-  const version = applied.get(from) ?? (await versionInCluster(draft.live, object));
+  const version = applied.get(from) ?? (await liveTreeVersion(draft.live, object));
   const running = { content: { object, redacted: {} }, version };
-  const field = whyReinstalled(running, { content, version: wanted });
+  const field = whyHelmReinstalls(running, { content, version: wanted });
   const isIdle = isSuspended(content.object) || staysSuspended(object, content.object);
   const lines = isIdle && one.ofRelease.length > 0 ? ["Helm acts only when it is resumed"] : [];
   if (field === undefined) {
-    const data = one.ofRelease.length > 0 ? await dataAtStake(draft, object) : [];
+    const data = one.ofRelease.length > 0 ? await dataAtRiskInUpgrade(draft, object) : [];
     const names = data.map(shown).join(", ");
     const why = "Helm deletes what the changed chart or values no longer make";
     if (names !== "") draft.unread.push(`whether ${shown(ref)} keeps ${names}: ${why}`);
     return lines;
   }
-  await uninstall(draft, object, {
+  await forecastUninstall(draft, object, {
     by: label,
     within: [ref],
     how: "reinstalls",
@@ -325,9 +332,9 @@ async function recordHelmEffects(draft: Draft, one: Candidate): Promise<string[]
  * Whether Flux deletes the object and creates it again if an immutable field changes, which loses
  * its data. The Kustomization, the new object or the one in the cluster can ask for that.
  */
-function isForced({ kustomization, content }: Candidate, found: JsonMap = {}): boolean {
+function isForced({ kustomization, content }: ChangeCandidate, found: JsonMap = {}): boolean {
   const isMarkedSo = (object: JsonMap): boolean =>
-    isMarked(object, `${KUSTOMIZE}/force`, "enabled");
+    hasMarker(object, `${KUSTOMIZE}/force`, "enabled");
   return isTrueAt(kustomization, "spec", "force") || [content.object, found].some(isMarkedSo);
 }
 
@@ -339,11 +346,15 @@ const FIXED_GROUP =
  * Whether Flux gets the same answer, whatever else the commit changes: the object itself is
  * invalid. A policy, a quota or the holder of a port may be gone by then.
  */
-function isCertainRefusal(draft: Draft, one: Candidate, { code, message }: ApiFailure): boolean {
+function isCertainRefusal(
+  draft: FluxDraft,
+  one: ChangeCandidate,
+  { code, message }: ApiFailure,
+): boolean {
   const isInvalid = code === 422 || message.includes("typed patch");
   const dependsOnOthers = /denied|already allocated/.test(message);
   const isApplied = !staysSuspended(draft.running.get(one.label), one.kustomization);
-  return isInvalid && !dependsOnOthers && isApplied && FIXED_GROUP.test(groupOf(one.ref));
+  return isInvalid && !dependsOnOthers && isApplied && FIXED_GROUP.test(apiGroup(one.ref));
 }
 
 /**
@@ -357,7 +368,7 @@ const isImmutable = ({ code, message }: ApiFailure): boolean =>
  * The API server's reason for refusing a dry run, short enough for the plan. The server quotes old
  * and new values, so a general text replaces it if either may be secret.
  */
-function safeMessageOf({ content, before, from }: Candidate, failure: ApiFailure): string {
+function safeMessageOf({ content, before, from }: ChangeCandidate, failure: ApiFailure): string {
   const mayBeSecret = isSecretAt(content) || (before ? isSecretAt(before) : from !== undefined);
   const [line = ""] = failure.message.split("\n");
   if (!mayBeSecret) return line.slice(0, MAX_MESSAGE_LENGTH);

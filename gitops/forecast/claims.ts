@@ -2,48 +2,48 @@
  * How PersistentVolumeClaims and workloads refer to each other. The forecast of Flux's changes uses
  * it to find the claims that a commit deletes, and those that are still in use. Pure.
  */
-import { at, isMap, isTrueAt, listAt, textAt } from "../tree/json";
+import { dig, isJsonMap, isTrueAt, listAt, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
-import { keyOf } from "../tree/objects";
+import { kubeKey } from "../tree/objects";
 import { isKind } from "./inventory";
-import type { Kind } from "./inventory";
+import type { KubeKind } from "./inventory";
 
-export const STATEFUL_SET: Kind = { apiVersion: "apps/v1", kind: "StatefulSet" };
+export const STATEFUL_SET: KubeKind = { apiVersion: "apps/v1", kind: "StatefulSet" };
 
 /** Whether the claim is a generic ephemeral volume, whose data ends with its pod. */
-export const isEphemeral = (claim: JsonMap): boolean =>
+export const isEphemeralPvc = (claim: JsonMap): boolean =>
   listAt(claim, "metadata", "ownerReferences").some(
     (owner) => textAt(owner, "kind") === "Pod" && isTrueAt(owner, "controller"),
   );
 
 /** Whether the object is a StatefulSet that deletes the claims of the pods that it removes. */
-export const deletesWhenScaled = (object: JsonMap): boolean =>
-  isKind(keyOf(object), STATEFUL_SET) &&
+export const deletesPvcsWhenScaled = (object: JsonMap): boolean =>
+  isKind(kubeKey(object), STATEFUL_SET) &&
   textAt(object, "spec", "persistentVolumeClaimRetentionPolicy", "whenScaled") === "Delete";
 
 /**
  * Whether the claim belongs to a current replica of the StatefulSet. Its name tells it: `data-db-2`
  * is from the template `data` of the set `db`, and is in use with three replicas, but not with two.
  */
-export function isOfReplica(statefulSet: JsonMap, claim: string): boolean {
-  const first = Number(at(statefulSet, "spec", "ordinals", "start") ?? 0);
-  const replicas = Number(at(statefulSet, "spec", "replicas") ?? 1);
+export function isPvcOfReplica(statefulSet: JsonMap, claim: string): boolean {
+  const first = Number(dig(statefulSet, "spec", "ordinals", "start") ?? 0);
+  const replicas = Number(dig(statefulSet, "spec", "replicas") ?? 1);
   const [, prefix = "", digits = ""] = /^(.*)-(\d+)$/.exec(claim) ?? [];
   const ordinal = Number(digits);
   const hasTemplate = listAt(statefulSet, "spec", "volumeClaimTemplates").some(
-    (template) => `${textAt(template, "metadata", "name")}-${keyOf(statefulSet).name}` === prefix,
+    (template) => `${textAt(template, "metadata", "name")}-${kubeKey(statefulSet).name}` === prefix,
   );
   return hasTemplate && ordinal >= first && ordinal < first + replicas;
 }
 
 /** Whether the pods of a workload, or of a custom resource with a template, mount the claim. */
-export function mounts(object: JsonMap, claim: string): boolean {
-  if (isKind(keyOf(object), STATEFUL_SET) && isOfReplica(object, claim)) return true;
-  return hasEntry(at(object, "spec"), /^claimName$/, claim);
+export function mountsPvc(object: JsonMap, claim: string): boolean {
+  if (isKind(kubeKey(object), STATEFUL_SET) && isPvcOfReplica(object, claim)) return true;
+  return hasEntry(dig(object, "spec"), /^claimName$/, claim);
 }
 
 /** Whether the values of a chart name the claim, as `persistence.existingClaim` does. */
-export const valuesMount = (values: JsonMap, claim: string): boolean =>
+export const valuesMountPvc = (values: JsonMap, claim: string): boolean =>
   hasEntry(values, /(claim|claimName|existingPvc)$/i, claim);
 
 /**
@@ -52,7 +52,7 @@ export const valuesMount = (values: JsonMap, claim: string): boolean =>
  */
 function hasEntry(value: Json | undefined, key: RegExp, text: string): boolean {
   if (Array.isArray(value)) return value.some((item) => hasEntry(item, key, text));
-  if (!isMap(value) || value["enabled"] === false) return false;
+  if (!isJsonMap(value) || value["enabled"] === false) return false;
   return Object.entries(value).some(
     ([name, inner]) => (inner === text && key.test(name)) || hasEntry(inner, key, text),
   );

@@ -6,24 +6,24 @@
  * hold.
  */
 import {
-  formatReferences,
-  isAmong,
-  openReferences,
-  referenceWarnings,
-  referencesOf,
+  formatBrokenRefs,
+  includesFluxRef,
+  unresolvedFluxRefs,
+  brokenRefWarnings,
+  fluxReferences,
 } from "../references";
 import type { Reference } from "../references";
-import { ofSetting } from "../releases/fault";
+import { settingLocator } from "../releases/fault";
 import type { Locate } from "../releases/fault";
-import { valueLocator } from "../releases/valuePlace";
+import { valueLineLocator } from "../releases/valuePlace";
 import { FLUX_GROUPS, isKustomization, isSame, shown } from "../tree/objects";
 import type { ObjectKey } from "../tree/objects";
-import { namespaced } from "../tree/settle";
-import { sourceKeyOf } from "../tree/sources";
-import type { Draft } from "./draft";
+import { namespacedKey } from "../tree/settle";
+import { sourceRefKey } from "../tree/sources";
+import type { FluxDraft } from "./draft";
 import { HELM_RELEASE, KUSTOMIZATION, idOf } from "./inventory";
 import type { Ref } from "./inventory";
-import type { Reading } from "./versions";
+import type { FluxTreeReading } from "./versions";
 
 const API_VERSIONS: Readonly<Record<string, string>> = {
   Kustomization: KUSTOMIZATION.apiVersion,
@@ -41,48 +41,48 @@ const refOf = (key: ObjectKey): Ref => ({
  * Warns of each reference to an object that will not exist, unless it was reported already, and
  * marks the Kustomizations that it blocks. Call it when all deletions are known.
  */
-export async function checkReferences(draft: Draft, reading: Reading): Promise<void> {
+export async function warnOfBrokenRefs(draft: FluxDraft, reading: FluxTreeReading): Promise<void> {
   const { tree } = draft.versions;
   const broken: (Reference & { absence: string })[] = [];
-  for (const reference of await openReferences(tree)) {
+  for (const reference of await unresolvedFluxRefs(tree)) {
     const absence = await absenceOf(draft, reference);
     if (absence === undefined) continue;
     markAsBlocked(draft, reference);
     // A seed checks its release only until Flux has it.
     const isAdopted =
       !isKustomization(reference.from) && draft.listed.has(idOf(refOf(reference.from)));
-    const isReported = isAmong(reading.reported ?? [], reference) && !isAdopted;
+    const isReported = includesFluxRef(reading.reported ?? [], reference) && !isAdopted;
     if (!isReported) broken.push({ ...reference, absence });
   }
-  draft.warnings.push(...formatReferences(locatorOf({ ...reading, tree }), broken));
+  draft.warnings.push(...formatBrokenRefs(locatorOf({ ...reading, tree }), broken));
 }
 
 /**
  * Warns of broken references from the tree alone, for a cluster in which somebody else installs
  * Flux later.
  */
-export function warningsWithoutFlux(reading: Reading): Promise<string[]> {
+export function refWarningsBeforeFlux(reading: FluxTreeReading): Promise<string[]> {
   const context = { tree: reading.tree, locate: locatorOf(reading), isSourceUnknown: true };
-  return referenceWarnings(context, reading.reported ?? []);
+  return brokenRefWarnings(context, reading.reported ?? []);
 }
 
 /** Returns a function that finds the file and line of a value, so that a warning can name them. */
-const locatorOf = ({ directory, tree }: Reading): Locate =>
-  valueLocator(directory, tree.objects, ofSetting(undefined));
+const locatorOf = ({ directory, tree }: FluxTreeReading): Locate =>
+  valueLineLocator(directory, tree.objects, settingLocator(undefined));
 
 /**
  * Tells why the target of a reference will not exist, as a phrase for the warning. Undefined if it
  * will exist, or may: only a certain absence is reported.
  */
-async function absenceOf(draft: Draft, { from, to }: Reference): Promise<string | undefined> {
+async function absenceOf(draft: FluxDraft, { from, to }: Reference): Promise<string | undefined> {
   const { running, wanted, deleted, versions } = draft;
   const ref = refOf(to);
   const root = running.get(versions.root);
-  if (wanted.has(idOf(ref)) || (root && isSame(sourceKeyOf(root), to))) return undefined;
+  if (wanted.has(idOf(ref)) || (root && isSame(sourceRefKey(root), to))) return undefined;
   // A part that was not read can make it, unless it runs already and this commit cannot change it.
   const mayBeMade = versions.wanted.unread.some(
     ({ kustomization, isFault, missing }) =>
-      kustomization !== namespaced(from) &&
+      kustomization !== namespacedKey(from) &&
       (isFault || (!running.has(kustomization) && !(missing && isSame(missing, to)))),
   );
   if (mayBeMade) return undefined;
@@ -98,9 +98,9 @@ async function absenceOf(draft: Draft, { from, to }: Reference): Promise<string 
  * missing, so that the plan shows it as on hold. If only its new spec has the reference, it is not
  * blocked: it can still apply the commit with its old spec.
  */
-function markAsBlocked({ running, lacking }: Draft, { from, to }: Reference): void {
+function markAsBlocked({ running, lacking }: FluxDraft, { from, to }: Reference): void {
   if (!isKustomization(from)) return;
-  const now = running.get(namespaced(from));
-  const isBlocked = now === undefined || referencesOf(now).some((one) => isSame(one.to, to));
-  if (isBlocked) lacking.set(namespaced(from), shown(to));
+  const now = running.get(namespacedKey(from));
+  const isBlocked = now === undefined || fluxReferences(now).some((one) => isSame(one.to, to));
+  if (isBlocked) lacking.set(namespacedKey(from), shown(to));
 }

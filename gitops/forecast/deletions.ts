@@ -16,47 +16,48 @@ import { isDeepStrictEqual } from "node:util";
 import { plural } from "../../contract/plural";
 import type { Build } from "../tree/build";
 import type { JsonMap } from "../tree/json";
-import { keyOf, shown } from "../tree/objects";
+import { kubeKey, shown } from "../tree/objects";
 import { needOf, successorOf } from "./accidents";
-import { deletesWhenScaled, isOfReplica } from "./claims";
+import { deletesPvcsWhenScaled, isPvcOfReplica } from "./claims";
 import {
-  claimsOf,
-  deletableOf,
-  installedBy,
+  replicaPvcs,
+  helmDeletableObjects,
+  installedManifests,
   objectsInNamespace,
-  objectsOfDefinition,
-  objectsOfSet,
-  orphansOf,
+  listCustomResources,
+  resourceSetInventory,
+  findGarbageCollected,
 } from "./dependents";
-import type { Cause, Draft } from "./draft";
+import type { DeletionCause, FluxDraft } from "./draft";
 import {
   CRD,
   HELM_RELEASE,
   KUSTOMIZATION,
-  NAMESPACE,
+  NAMESPACE_KIND,
   RESOURCE_SET,
   awaitedBy,
-  hasData,
+  isDataKind,
   idOf,
-  inventoryOf,
+  fluxInventory,
   isKind,
-  isOnlyCreated,
-  isProtected,
+  isCreateOnly,
+  isPruneDisabled,
   isSuspended,
   ownerOf,
-  prunes,
-  whyOrphaned,
+  isPruneEnabled,
+  whyFluxOrphans,
 } from "./inventory";
 import type { Ref } from "./inventory";
 
-export const EARLY = "if Flux applies the commit before it changes or deletes this Kustomization";
+export const FLUX_RACE_NOTE =
+  "if Flux applies the commit before it changes or deletes this Kustomization";
 
 /** An object that leaves the inventory of a Kustomization. */
 interface Departure {
   /** NAMESPACE/NAME of that Kustomization. */
   label: string;
   ref: Ref;
-  cause: Cause;
+  cause: DeletionCause;
   /** Why the Kustomization deletes none of its objects. Empty: it deletes them. */
   orphaned: string;
   /** The race on which the deletion depends. Empty: none. */
@@ -67,9 +68,9 @@ interface Departure {
  * Records what happens to the objects that a Kustomization has in its inventory, but not in its new
  * build. A commit that turns pruning off can come too late for them.
  */
-export async function prune(draft: Draft, label: string, build: Build): Promise<void> {
-  if (prunes(build.kustomization.object)) await dropStale(draft, label, build, "", "");
-  else if (prunesEarly(draft, label)) await dropStale(draft, label, build, "", EARLY);
+export async function forecastPrune(draft: FluxDraft, label: string, build: Build): Promise<void> {
+  if (isPruneEnabled(build.kustomization.object)) await dropStale(draft, label, build, "", "");
+  else if (prunesEarly(draft, label)) await dropStale(draft, label, build, "", FLUX_RACE_NOTE);
   else await dropStale(draft, label, build, "prune is false", "");
 }
 
@@ -77,18 +78,18 @@ export async function prune(draft: Draft, label: string, build: Build): Promise<
  * Records what a Kustomization prunes if it builds the commit with its old spec or variables,
  * before its parent has updated them. This race can delete objects that the new tree has.
  */
-export async function pruneEarly(draft: Draft, label: string, build: Build): Promise<void> {
-  if (prunesEarly(draft, label)) await dropStale(draft, label, build, "", EARLY);
+export async function pruneEarly(draft: FluxDraft, label: string, build: Build): Promise<void> {
+  if (prunesEarly(draft, label)) await dropStale(draft, label, build, "", FLUX_RACE_NOTE);
 }
 
 /**
  * Whether the Kustomization can prune for the new commit before its parent changes it. All
  * Kustomizations start on a commit at once, unless `dependsOn` makes them wait.
  */
-function prunesEarly({ running }: Draft, label: string): boolean {
+function prunesEarly({ running }: FluxDraft, label: string): boolean {
   const now = running.get(label);
   const awaitsParent = awaitedBy(label, (name) => running.get(name)).includes(ownerOf(now));
-  return prunes(now) && !isSuspended(now) && !awaitsParent;
+  return isPruneEnabled(now) && !isSuspended(now) && !awaitsParent;
 }
 
 /**
@@ -96,13 +97,13 @@ function prunesEarly({ running }: Draft, label: string): boolean {
  * and `condition`.
  */
 async function dropStale(
-  draft: Draft,
+  draft: FluxDraft,
   label: string,
   build: Build,
   orphaned: string,
   condition: string,
 ): Promise<void> {
-  const cause: Cause = { by: label, within: [], how: "deletes" };
+  const cause: DeletionCause = { by: label, within: [], how: "deletes" };
   for (const ref of staleIn(draft, label, build)) {
     await drop(draft, { label, ref, cause, orphaned, condition });
   }
@@ -112,9 +113,9 @@ async function dropStale(
  * The objects that Flux may prune: those of the inventory that the new build lacks. If Flux runs a
  * newer commit than the checkout has, what that commit added does not count as removed.
  */
-function staleIn(draft: Draft, label: string, build: Build): Ref[] {
+function staleIn(draft: FluxDraft, label: string, build: Build): Ref[] {
   const objects = draft.objectsOf(build);
-  const stale = inventoryOf(draft.running.get(label)).filter((ref) => !objects.has(idOf(ref)));
+  const stale = fluxInventory(draft.running.get(label)).filter((ref) => !objects.has(idOf(ref)));
   if (draft.versions.ahead === undefined) return stale;
   const own = draft.appliedBy(label);
   return stale.filter((ref) => own?.has(idOf(ref)));
@@ -152,7 +153,7 @@ function outcomeOf(facts: Facts): Outcome {
 }
 
 /** Records the outcome for an object that leaves a Kustomization, and follows its deletion. */
-async function drop(draft: Draft, departure: Departure): Promise<void> {
+async function drop(draft: FluxDraft, departure: Departure): Promise<void> {
   const { label, ref, cause, orphaned } = departure;
   // Null: its kind cannot be read, so nothing is known that keeps it.
   const found = await draft.lookUp(ref, "applied");
@@ -162,7 +163,7 @@ async function drop(draft: Draft, departure: Departure): Promise<void> {
   const facts: Facts = {
     isOwn: found === null || ownerOf(found) === label,
     mayRelabel: effect === "relabel",
-    isKept: orphaned !== "" || isProtected(found ?? {}),
+    isKept: orphaned !== "" || isPruneDisabled(found ?? {}),
     isWanted: draft.wanted.has(idOf(ref)),
     isTakenFirst: rivals.some((rival) => appliesFirst(draft, rival, cause.by, ref)),
   };
@@ -170,8 +171,8 @@ async function drop(draft: Draft, departure: Departure): Promise<void> {
   if (outcome === "abandon") {
     draft.add(label, "abandon", ref, [orphaned || "a label or an annotation keeps it"]);
   } else if (outcome === "delete") {
-    const condition = facts.isOwn ? departure.condition : EARLY;
-    const race = effect === "keep" ? `it stays ${EARLY}` : condition;
+    const condition = facts.isOwn ? departure.condition : FLUX_RACE_NOTE;
+    const race = effect === "keep" ? `it stays ${FLUX_RACE_NOTE}` : condition;
     draft.add(label, "delete", ref, [race, ...recreationsOf(draft, ref, rivals)]);
     await cascade(draft, ref, { ...cause, isRace: race !== "" || rivals.length > 0 });
   }
@@ -181,9 +182,9 @@ async function drop(draft: Draft, departure: Departure): Promise<void> {
  * The other Kustomizations that put their label on the object when they apply the new tree. One
  * that does so in time prevents the deletion.
  */
-function rivalsOf({ wanted }: Draft, { label, ref }: Departure): string[] {
+function rivalsOf({ wanted }: FluxDraft, { label, ref }: Departure): string[] {
   return (wanted.get(idOf(ref)) ?? [])
-    .filter((one) => one.label !== label && !isOnlyCreated(one.content.object))
+    .filter((one) => one.label !== label && !isCreateOnly(one.content.object))
     .map((one) => one.label);
 }
 
@@ -191,7 +192,7 @@ function rivalsOf({ wanted }: Draft, { label, ref }: Departure): string[] {
  * Lines for the plan that tell which Kustomizations of the new tree create a deleted object again,
  * so that the reviewer sees that it returns.
  */
-function recreationsOf({ wanted }: Draft, ref: Ref, rivals: readonly string[]): string[] {
+function recreationsOf({ wanted }: FluxDraft, ref: Ref, rivals: readonly string[]): string[] {
   return (wanted.get(idOf(ref)) ?? []).map(({ label }) => {
     const unless = rivals.includes(label) ? ", unless it takes it over first" : "";
     return `${label} creates it again${unless}`;
@@ -203,7 +204,7 @@ function recreationsOf({ wanted }: Draft, ref: Ref, rivals: readonly string[]): 
  * `relabel`: it puts its label on it. `keep`: it protects it, or forgets it without pruning it.
  */
 function effectOfLastApply(
-  draft: Draft,
+  draft: FluxDraft,
   { label, ref, cause }: Departure,
 ): "relabel" | "keep" | "none" {
   const isDeleted = cause.within.length > 0;
@@ -211,9 +212,9 @@ function effectOfLastApply(
   if (!isDeleted || build === undefined) return "none";
   const id = idOf(ref);
   const found = build.objects.find(({ object }) => idOf(draft.refOf(object)) === id)?.object;
-  if (found === undefined) return prunes(build.kustomization.object) ? "none" : "keep";
-  if (isOnlyCreated(found)) return "none";
-  return isProtected(found) ? "keep" : "relabel";
+  if (found === undefined) return isPruneEnabled(build.kustomization.object) ? "none" : "keep";
+  if (isCreateOnly(found)) return "none";
+  return isPruneDisabled(found) ? "keep" : "relabel";
 }
 
 /**
@@ -221,7 +222,7 @@ function effectOfLastApply(
  * prunes. Only then does the object move between them without a deletion. Usually `deleter` must
  * depend on `taker`, in both its old and its new spec.
  */
-function appliesFirst(draft: Draft, taker: string, deleter: string, ref: Ref): boolean {
+function appliesFirst(draft: FluxDraft, taker: string, deleter: string, ref: Ref): boolean {
   const { running, versions } = draft;
   // A Kustomization applies its objects before it deletes any.
   if (taker === deleter) return true;
@@ -241,7 +242,7 @@ function appliesFirst(draft: Draft, taker: string, deleter: string, ref: Ref): b
  * owns. An object with data is a loss. It is also an accident if the new tree needs it, or needs an
  * object on the way to it.
  */
-export async function cascade(draft: Draft, ref: Ref, outer: Cause): Promise<void> {
+export async function cascade(draft: FluxDraft, ref: Ref, outer: DeletionCause): Promise<void> {
   const { live } = draft;
   const id = idOf(ref);
   const cause = { ...outer, neededBy: (await needOf(draft, ref)) ?? outer.neededBy };
@@ -257,58 +258,67 @@ export async function cascade(draft: Draft, ref: Ref, outer: Cause): Promise<voi
     if (cause.neededBy !== undefined) draft.accidents.push({ ...cause, ref });
   };
   const cascadeAll = async (objects: readonly JsonMap[]): Promise<void> => {
-    for (const one of objects) await cascade(draft, keyOf(one), inner);
+    for (const one of objects) await cascade(draft, kubeKey(one), inner);
   };
-  if (hasData(ref)) {
+  if (isDataKind(ref)) {
     if (await live.find(ref, "metadata")) recordLoss();
-  } else if (isKind(ref, NAMESPACE)) {
+  } else if (isKind(ref, NAMESPACE_KIND)) {
     await cascadeAll(await objectsInNamespace(draft, ref));
   } else if (ref.kind === CRD) {
-    const objects = await objectsOfDefinition(draft, ref);
-    const stated = objects.map(keyOf).find((one) => draft.wanted.has(idOf(one)));
+    const objects = await listCustomResources(draft, ref);
+    const stated = objects.map(kubeKey).find((one) => draft.wanted.has(idOf(one)));
     cause.neededBy ??= stated && shown(stated);
     if (objects.length > 0) recordLoss(`it has ${plural(objects.length, "object")}`);
     await cascadeAll(objects);
   } else if (isKind(ref, KUSTOMIZATION)) {
     await finalize(draft, `${ref.namespace}/${ref.name}`, inner);
   } else if (isKind(ref, RESOURCE_SET)) {
-    await cascadeAll(await objectsOfSet(draft, ref));
+    await cascadeAll(await resourceSetInventory(draft, ref));
   } else if (isKind(ref, HELM_RELEASE)) {
     const release = await live.find(ref, "whole");
     if (release === undefined || isSuspended(release)) return;
     const neededBy = cause.neededBy ?? (await successorOf(draft, release));
-    await uninstall(draft, release, { ...inner, neededBy });
+    await forecastUninstall(draft, release, { ...inner, neededBy });
   }
-  await cascadeAll(await orphansOf(draft, ref));
+  await cascadeAll(await findGarbageCollected(draft, ref));
 }
 
 /**
  * Records what happens to the inventory of a deleted Kustomization. Flux's finalizer deletes these
  * objects too, unless the spec orphans them.
  */
-async function finalize(draft: Draft, label: string, cause: Cause): Promise<void> {
+async function finalize(draft: FluxDraft, label: string, cause: DeletionCause): Promise<void> {
   const found = draft.running.get(label);
   if (found === undefined) return;
   // It is created again, and its objects are unknown: they are probably the same.
-  const isBack = draft.wanted.has(idOf(keyOf(found))) && !draft.versions.wanted.builds.has(label);
-  const inner = isBack ? { ...cause, neededBy: shown(keyOf(found)) } : cause;
+  const isBack = draft.wanted.has(idOf(kubeKey(found))) && !draft.versions.wanted.builds.has(label);
+  const inner = isBack ? { ...cause, neededBy: shown(kubeKey(found)) } : cause;
   const condition = cause.isRace === true ? "if its Kustomization is deleted" : "";
-  for (const ref of inventoryOf(found)) {
-    await drop(draft, { label, ref, cause: inner, orphaned: whyOrphaned(found), condition });
+  for (const ref of fluxInventory(found)) {
+    await drop(draft, { label, ref, cause: inner, orphaned: whyFluxOrphans(found), condition });
   }
 }
 
 /** Records what Helm deletes when it uninstalls a release, which can include claims. */
-export async function uninstall(draft: Draft, release: JsonMap, cause: Cause): Promise<void> {
-  const manifests = await installedBy(draft, release);
-  for (const ref of deletableOf(manifests)) await cascade(draft, ref, cause);
+export async function forecastUninstall(
+  draft: FluxDraft,
+  release: JsonMap,
+  cause: DeletionCause,
+): Promise<void> {
+  const manifests = await installedManifests(draft, release);
+  for (const ref of helmDeletableObjects(manifests)) await cascade(draft, ref, cause);
 }
 
 /** Records the claims that a StatefulSet with `whenScaled: Delete` deletes when it changes. */
-export async function scale(draft: Draft, by: string, now: JsonMap, next: JsonMap): Promise<void> {
-  if (!deletesWhenScaled(next)) return;
-  const cause: Cause = { by, within: [keyOf(now)], how: "scales down" };
-  for (const claim of (await claimsOf(draft, now)).map(keyOf)) {
-    if (!isOfReplica(next, claim.name)) await cascade(draft, claim, cause);
+export async function forecastScaleDown(
+  draft: FluxDraft,
+  by: string,
+  now: JsonMap,
+  next: JsonMap,
+): Promise<void> {
+  if (!deletesPvcsWhenScaled(next)) return;
+  const cause: DeletionCause = { by, within: [kubeKey(now)], how: "scales down" };
+  for (const claim of (await replicaPvcs(draft, now)).map(kubeKey)) {
+    if (!isPvcOfReplica(next, claim.name)) await cascade(draft, claim, cause);
   }
 }

@@ -6,12 +6,12 @@
  * `spec.containers[web].image: web:1 -> web:2`, and a new password only `data.password changes`.
  */
 import { isDeepStrictEqual } from "node:util";
-import { isReordered } from "../../base/lists";
+import { isListReordered } from "../../base/lists";
 import { pairedFields } from "../../base/pairedFields";
-import { at, isMap, mapAt, scalarText, sortedJson } from "../tree/json";
+import { dig, isJsonMap, mapAt, scalarText, sortedJson } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
-import type { Content } from "../tree/objects";
-import { aligned, redactedChange, shapeOf, valueChange } from "./values";
+import type { ObjectContent } from "../tree/objects";
+import { alignLists, describeRedactedChange, maskVersions, describeValueChange } from "./values";
 
 /** A shorter secret would also match parts of ordinary words. */
 const MIN_MASKED_LENGTH = 6;
@@ -39,22 +39,22 @@ interface Part {
  * Compares two values recursively, and returns `PATH: OLD -> NEW` for each field that differs. A
  * secret on one side hides both.
  */
-export function differences(before: Side, after: Side, path = ""): string[] {
+export function fieldDifferences(before: Side, after: Side, path = ""): string[] {
   const sides = [before, after];
   if (isDeepStrictEqual(before.object, after.object)) return [];
   const areLists = sides.every(({ object }) => Array.isArray(object));
-  const areMaps = sides.every(({ object }) => object === undefined || isMap(object));
+  const areMaps = sides.every(({ object }) => object === undefined || isJsonMap(object));
   if (!areLists && !areMaps) {
     return sides.every(hasNoSecret)
-      ? valueChange(path, before.object, after.object)
-      : redactedChange(path, before.redacted, after.redacted);
+      ? describeValueChange(path, before.object, after.object)
+      : describeRedactedChange(path, before.redacted, after.redacted);
   }
   const { parts, hasNewOrder } = (areLists ? itemsOf : fieldsOf)(before, after, path);
   const lines = parts.flatMap(({ old, next, path: inner }) => {
     if (isDeepStrictEqual(old.object, next.object)) return [];
     // The key may be made from a secret.
     const isHidden = path !== "" && old.redacted === undefined && next.redacted === undefined;
-    return isHidden ? [`${path} changes`] : differences(old, next, inner);
+    return isHidden ? [`${path} changes`] : fieldDifferences(old, next, inner);
   });
   if (hasNewOrder) lines.push(`${path} changes its order`);
   return lines.length === 0 ? [`${path} changes`] : [...new Set(lines)];
@@ -82,13 +82,13 @@ function fieldsOf(before: Side, after: Side, path: string): Parts {
  * none.
  */
 const nameOf = (item: Json | undefined): string | undefined =>
-  scalarText(at(item, "name")) || undefined;
+  scalarText(dig(item, "name")) || undefined;
 
 /** An item is known by its content, its name, or its content without versions. */
 const IDENTITIES: readonly ((item: Json) => string | undefined)[] = [
   sortedJson,
   nameOf,
-  (item) => (nameOf(item) === undefined ? shapeOf(sortedJson(item)) : undefined),
+  (item) => (nameOf(item) === undefined ? maskVersions(sortedJson(item)) : undefined),
 ];
 
 /**
@@ -99,7 +99,7 @@ const IDENTITIES: readonly ((item: Json) => string | undefined)[] = [
 function itemsOf(before: Side, after: Side, path: string): Parts {
   const listOf = ({ object }: Side): Json[] => (Array.isArray(object) ? object : []);
   const isAnonymous = (item: Json): boolean => nameOf(item) === undefined;
-  const pairs = aligned(listOf(before), listOf(after), IDENTITIES, isAnonymous);
+  const pairs = alignLists(listOf(before), listOf(after), IDENTITIES, isAnonymous);
   const oldAt = childrenOf(before);
   const nextAt = childrenOf(after);
   const parts = pairs.map(({ from, to }): Part => {
@@ -109,7 +109,7 @@ function itemsOf(before: Side, after: Side, path: string): Parts {
     const name = nameOf(object) === nameOf(redacted) ? nameOf(object) : undefined;
     return { path: `${path}[${name ?? to ?? from ?? ""}]`, old, next };
   });
-  return { parts, hasNewOrder: isReordered(pairs) };
+  return { parts, hasNewOrder: isListReordered(pairs) };
 }
 
 /** Returns a lookup of a child in both forms, so that each level knows what is secret. */
@@ -120,7 +120,7 @@ function childrenOf({ object, redacted }: Side): (key: string) => Side {
 }
 
 /** Whether a line shows a new version. Such lines come first, because long lists are cut. */
-export const isBump = (line: string): boolean =>
+export const isVersionBump = (line: string): boolean =>
   /^\S*(chart|image|tag|version)( changes)?: .* -> /i.test(line);
 
 /**
@@ -128,20 +128,24 @@ export const isBump = (line: string): boolean =>
  * and the metadata that the server manages. Any value in the cluster may be secret, so none of them
  * is shown.
  */
-export function liveDifferences(live: JsonMap, result: JsonMap, { redacted }: Content): string[] {
+export function describeDryRunChanges(
+  live: JsonMap,
+  result: JsonMap,
+  { redacted }: ObjectContent,
+): string[] {
   const own = (object: JsonMap): JsonMap => {
     const labels = mapAt(object, "metadata", "labels");
     const annotations = mapAt(object, "metadata", "annotations");
     return { ...object, metadata: { labels, annotations }, status: null };
   };
-  return differences({ object: own(live), redacted: {} }, { object: own(result), redacted });
+  return fieldDifferences({ object: own(live), redacted: {} }, { object: own(result), redacted });
 }
 
 /**
  * Returns a function that replaces secret values, and names made from them, with `[secret]`. It is
  * for text that no build has redacted: names in the cluster, and messages of programs.
  */
-export function masking(values: readonly string[], names: readonly string[]) {
+export function secretMasker(values: readonly string[], names: readonly string[]) {
   const escaped = (texts: readonly string[]): string[] =>
     [...new Set(texts)]
       .filter(Boolean)

@@ -5,20 +5,20 @@
  * `label` is NAMESPACE/NAME of a Kustomization. Its inventory is Flux's list of what it has
  * applied, and its build is what it makes from a version of the tree.
  */
-import { isOutage } from "../../clients/kube/failure";
+import { isApiOutage } from "../../clients/kube/failure";
 import { getOrCreate } from "../../contract/collections";
 import type { FluxAction, FluxChange } from "../../contract/fluxPlan";
 import type { Build } from "../tree/build";
 import type { JsonMap } from "../tree/json";
-import { keyOf, shown } from "../tree/objects";
-import type { Content } from "../tree/objects";
-import { awaitedBy, idOf, inventoryOf, ownerOf, staysSuspended } from "./inventory";
-import type { Kind, Ref } from "./inventory";
-import type { Live } from "./live";
-import type { Versions } from "./versions";
+import { kubeKey, shown } from "../tree/objects";
+import type { ObjectContent } from "../tree/objects";
+import { awaitedBy, idOf, fluxInventory, ownerOf, staysSuspended } from "./inventory";
+import type { KubeKind, Ref } from "./inventory";
+import type { LiveCluster } from "./live";
+import type { TreeVersions } from "./versions";
 
 /** Why an object is deleted. */
-export interface Cause {
+export interface DeletionCause {
   /** The Kustomization that begins the deletion. */
   by: string;
   /** The objects with which it goes, the outermost first. */
@@ -32,19 +32,19 @@ export interface Cause {
 }
 
 /** An object with data that is deleted. */
-export interface Loss extends Cause {
+export interface ForecastLoss extends DeletionCause {
   ref: Ref;
   remark?: string;
 }
 
-export class Draft {
+export class FluxDraft {
   /** By Kustomization, and by the id of the object. */
   readonly changes = new Map<string, Map<string, FluxChange>>();
-  readonly losses = new Map<string, Loss>();
+  readonly losses = new Map<string, ForecastLoss>();
   /** Ids of all objects that go. */
   readonly deleted = new Set<string>();
   /** Every way in which data goes that the new tree needs. Each has its own remedy. */
-  readonly accidents: Loss[] = [];
+  readonly accidents: ForecastLoss[] = [];
   /** The objects that go although the new tree needs them, once for each outermost cause. */
   readonly needed = new Set<string>();
   /** Kustomization -> an object of it that the API server refuses. */
@@ -57,7 +57,7 @@ export class Draft {
   /** What the forecast cannot tell, each with the reason. */
   readonly unread: string[] = [];
   /** Id -> the Kustomizations that have the object in the new tree. */
-  readonly wanted = new Map<string, { label: string; content: Content }[]>();
+  readonly wanted = new Map<string, { label: string; content: ObjectContent }[]>();
   /** Id -> a Kustomization that has it in its inventory. */
   readonly listed = new Map<string, string>();
   /** The objects that have an owner and lead to data, once they have been read. */
@@ -65,13 +65,13 @@ export class Draft {
 
   /** Indexes the inventories, so that the steps can look up which Kustomization has an object. */
   constructor(
-    readonly live: Live,
+    readonly live: LiveCluster,
     /** The Kustomizations in the cluster, by NAMESPACE/NAME. */
     readonly running: ReadonlyMap<string, JsonMap>,
-    readonly versions: Versions,
+    readonly versions: TreeVersions,
   ) {
     for (const [label, one] of running) {
-      for (const ref of inventoryOf(one)) this.listed.set(idOf(ref), label);
+      for (const ref of fluxInventory(one)) this.listed.set(idOf(ref), label);
     }
   }
 
@@ -92,12 +92,12 @@ export class Draft {
    * if an inventory has the object without one.
    */
   refOf(object: JsonMap): Ref {
-    const bare = { ...keyOf(object), namespace: "" };
-    return this.listed.has(idOf(bare)) ? bare : keyOf(object);
+    const bare = { ...kubeKey(object), namespace: "" };
+    return this.listed.has(idOf(bare)) ? bare : kubeKey(object);
   }
 
   /** The objects of a build by id, for comparisons with an inventory or another build. */
-  objectsOf({ objects }: Build): Map<string, Content> {
+  objectsOf({ objects }: Build): Map<string, ObjectContent> {
     return new Map(objects.map((one) => [idOf(this.refOf(one.object)), one]));
   }
 
@@ -106,7 +106,7 @@ export class Draft {
    * ahead of the checkout, they are those of the common commit. Undefined if that version cannot be
    * built.
    */
-  appliedBy(label: string): Map<string, Content> | undefined {
+  appliedBy(label: string): Map<string, ObjectContent> | undefined {
     const { applied, ahead, root } = this.versions;
     const build = applied.get(ahead === undefined ? label : root)?.builds.get(label);
     return build && this.objectsOf(build);
@@ -116,8 +116,8 @@ export class Draft {
    * Handles a failed read in a `catch`. If the API server fails for this kind, it notes the gap and
    * returns null: one broken kind must not block the commit that repairs it. Throws other errors.
    */
-  noteUnreadableKind({ kind }: Kind, error: unknown): null {
-    if (!isOutage(error)) throw error;
+  noteUnreadableKind({ kind }: KubeKind, error: unknown): null {
+    if (!isApiOutage(error)) throw error;
     this.unread.push(
       `the state of the kind ${kind}: the API server fails for it with status ${error.code}. ` +
         "Its webhook or its API service may be down",
@@ -158,11 +158,11 @@ export class Draft {
     const spec = specOf(label);
     if (spec === undefined) {
       const parent = ownerOf(this.running.get(label));
-      const isDeleted = this.deleted.has(idOf(keyOf(this.running.get(label) ?? {})));
+      const isDeleted = this.deleted.has(idOf(kubeKey(this.running.get(label) ?? {})));
       return isDeleted && obstacleOf(parent) ? `${parent} ${obstacleOf(parent)}` : "";
     }
     if (obstacleOf(label) !== "") return `it ${obstacleOf(label)}`;
-    const makers = this.running.has(label) ? [] : (this.wanted.get(idOf(keyOf(spec))) ?? []);
+    const makers = this.running.has(label) ? [] : (this.wanted.get(idOf(kubeKey(spec))) ?? []);
     const awaited = awaitedBy(label, (name) => specOf(name) ?? this.running.get(name));
     const first = [...makers.map((one) => one.label), ...awaited].find(obstacleOf);
     return first === undefined ? "" : `it waits for ${first}, which ${obstacleOf(first)}`;

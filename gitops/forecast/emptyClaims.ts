@@ -4,30 +4,30 @@
  * An example: a commit removes an app with its claim `shop/data`, and a later one brings the app
  * back. Kubernetes gives the new claim a new volume, so the app seems to have lost its data.
  */
-import { REATTACH } from "../../contract/fluxPlanText";
+import { REATTACH_COMMAND } from "../../contract/fluxPlanText";
 import { list } from "../../contract/plural";
 import { textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
-import { keyOf, shown } from "../tree/objects";
-import type { Candidate } from "./applications";
-import { STATEFUL_SET, isOfReplica } from "./claims";
-import type { Draft } from "./draft";
-import { CLAIM, HELM_RELEASE, VOLUME, idOf, isKind } from "./inventory";
+import { kubeKey, shown } from "../tree/objects";
+import type { ChangeCandidate } from "./applications";
+import { STATEFUL_SET, isPvcOfReplica } from "./claims";
+import type { FluxDraft } from "./draft";
+import { PVC_KIND, HELM_RELEASE, PV_KIND, idOf, isKind } from "./inventory";
 import type { Ref } from "./inventory";
-import { targetOf } from "./releases";
+import { releaseTarget } from "./releases";
 
-const MAKERS = [CLAIM, STATEFUL_SET, HELM_RELEASE];
+const MAKERS = [PVC_KIND, STATEFUL_SET, HELM_RELEASE];
 
 /** Adds a warning for each such claim that one of the changed objects makes. */
-export async function warnOfEmptyClaims(
-  draft: Draft,
-  changed: readonly Candidate[],
+export async function warnOfEmptyPvcs(
+  draft: FluxDraft,
+  changed: readonly ChangeCandidate[],
 ): Promise<void> {
   const makers = changed.filter(({ ref }) => MAKERS.some((kind) => isKind(ref, kind)));
   if (makers.length === 0) return;
   const listed = await draft.live
-    .list(VOLUME, "whole")
-    .catch((error: unknown) => draft.noteUnreadableKind(VOLUME, error));
+    .list(PV_KIND, "whole")
+    .catch((error: unknown) => draft.noteUnreadableKind(PV_KIND, error));
   for (const { claim, volumes } of formerClaims(listed ?? [])) {
     const maker = makers.find((one) => makesClaim(one, claim));
     if (maker === undefined || (await draft.live.find(claim, "whole")) !== undefined) continue;
@@ -36,7 +36,7 @@ export async function warnOfEmptyClaims(
 }
 
 const claimOf = (volume: JsonMap): Ref => ({
-  ...CLAIM,
+  ...PVC_KIND,
   namespace: textAt(volume, "spec", "claimRef", "namespace"),
   name: textAt(volume, "spec", "claimRef", "name"),
 });
@@ -53,30 +53,30 @@ function formerClaims(all: readonly JsonMap[]): { claim: Ref; volumes: string[] 
       textAt(volume, "spec", "persistentVolumeReclaimPolicy") === "Retain";
     if (!hasData || reserved.has(idOf(claim))) continue;
     const others = found.get(idOf(claim))?.volumes ?? [];
-    found.set(idOf(claim), { claim, volumes: [...others, keyOf(volume).name] });
+    found.set(idOf(claim), { claim, volumes: [...others, kubeKey(volume).name] });
   }
   return [...found.values()];
 }
 
 /** Charts are not rendered. By convention, their claims have the release's name in their own. */
-function makesClaim({ ref, content: { object }, from }: Candidate, claim: Ref): boolean {
-  if (isKind(ref, CLAIM)) {
+function makesClaim({ ref, content: { object }, from }: ChangeCandidate, claim: Ref): boolean {
+  if (isKind(ref, PVC_KIND)) {
     return idOf(ref) === idOf(claim) && textAt(object, "spec", "volumeName") === "";
   }
   if (isKind(ref, STATEFUL_SET)) {
-    return ref.namespace === claim.namespace && isOfReplica(object, claim.name);
+    return ref.namespace === claim.namespace && isPvcOfReplica(object, claim.name);
   }
   const isNamed = `-${claim.name}-`.includes(`-${ref.name}-`);
-  return from === undefined && isNamed && targetOf(object).targetNamespace === claim.namespace;
+  return from === undefined && isNamed && releaseTarget(object).targetNamespace === claim.namespace;
 }
 
-function warningText({ ref }: Candidate, claim: Ref, volumes: readonly string[]): string {
+function warningText({ ref }: ChangeCandidate, claim: Ref, volumes: readonly string[]): string {
   const starts = isKind(ref, HELM_RELEASE) ? `of ${shown(ref)} may start` : "starts";
   const isOnly = volumes.length === 1;
   const name = isOnly ? `${claim.namespace}/${claim.name}` : "VOLUME";
   return (
     `${shown(claim)} ${starts} empty. The data of an earlier claim of this name is in the ` +
     `released ${isOnly ? "volume" : "volumes"} ${list(volumes)}\n` +
-    `  To use it, run: ${REATTACH.replace("NAMESPACE/CLAIM", name)}`
+    `  To use it, run: ${REATTACH_COMMAND.replace("NAMESPACE/CLAIM", name)}`
   );
 }

@@ -13,29 +13,29 @@
  * 5. retention.ts tells whether the volume of `data` outlives the claim.
  * 6. verdict.ts writes the plan, and refuses the commit because of the accident.
  *
- * All steps write to one `Draft`. In this folder, `label` is NAMESPACE/NAME of a Kustomization.
+ * All steps write to one `FluxDraft`. In this folder, `label` is NAMESPACE/NAME of a Kustomization.
  */
 import { ApiFailure } from "../../clients/kube/failure";
-import type { KubeRequests } from "../../clients/kube/objectClient";
+import type { KubeRequestSender } from "../../clients/kube/objectClient";
 import type { FluxPlan } from "../../contract/fluxPlan";
-import { NO_CLUSTER_YET, isFluxDeletion } from "../../contract/fluxPlanText";
+import { NO_CLUSTER_YET_NOTE, isFluxDeletion } from "../../contract/fluxPlanText";
 import type { Build } from "../tree/build";
 import { textAt } from "../tree/json";
-import { isKustomization, keyOf, labelOf, shown } from "../tree/objects";
-import { recordChanges, recordEarlyChanges, candidatesOf } from "./applications";
-import type { Candidate } from "./applications";
-import { checkReferences, warningsWithoutFlux } from "./deadEnds";
-import { prune, pruneEarly } from "./deletions";
-import { Draft } from "./draft";
-import { warnOfEmptyClaims } from "./emptyClaims";
-import { KUSTOMIZATION, idOf, isRemote, isSuspended, ownerOf } from "./inventory";
-import { Live } from "./live";
+import { isKustomization, kubeKey, labelOf, shown } from "../tree/objects";
+import { forecastChanges, forecastRaceChanges, findChangeCandidates } from "./applications";
+import type { ChangeCandidate } from "./applications";
+import { warnOfBrokenRefs, refWarningsBeforeFlux } from "./deadEnds";
+import { forecastPrune, pruneEarly } from "./deletions";
+import { FluxDraft } from "./draft";
+import { warnOfEmptyPvcs } from "./emptyClaims";
+import { KUSTOMIZATION, idOf, isForOtherCluster, isSuspended, ownerOf } from "./inventory";
+import { LiveCluster } from "./live";
 import { judgeLosses } from "./retention";
-import { maskOf, planOf, refusalOf, refusalOfInvalid } from "./verdict";
-import { versionsOf } from "./versions";
-import type { Delivery, Reading } from "./versions";
+import { secretMask, buildFluxPlan, dataLossRefusal, invalidObjectRefusal } from "./verdict";
+import { buildTreeVersions } from "./versions";
+import type { GitDelivery, FluxTreeReading } from "./versions";
 
-export interface Forecast {
+export interface FluxForecast {
   plan: FluxPlan;
   /** What the API server may refuse, references that lead nowhere, and claims that start empty. */
   warnings: string[];
@@ -48,7 +48,7 @@ export interface Forecast {
   deletions?: { object: string; identity: string }[];
 }
 
-const NO_CLUSTER: KubeRequests = {
+const NO_CLUSTER: KubeRequestSender = {
   request: () => Promise.reject(new ApiFailure(404, "NotFound", "there is no cluster")),
 };
 
@@ -56,46 +56,46 @@ const NO_CLUSTER: KubeRequests = {
  * Runs the steps above, and returns the plan, the warnings and any refusal, without secret values.
  * Without `api`, the cluster does not exist yet. Rejects if the API does not answer.
  */
-export async function forecast(
-  reading: Reading,
-  api: KubeRequests | undefined,
-  delivery: Delivery,
-): Promise<Forecast> {
+export async function forecastFluxChanges(
+  reading: FluxTreeReading,
+  api: KubeRequestSender | undefined,
+  delivery: GitDelivery,
+): Promise<FluxForecast> {
   const { isPushed } = delivery;
-  const live = new Live(api ?? NO_CLUSTER);
-  const all = (await live.list(KUSTOMIZATION, "whole")).filter((one) => !isRemote(one));
+  const live = new LiveCluster(api ?? NO_CLUSTER);
+  const all = (await live.list(KUSTOMIZATION, "whole")).filter((one) => !isForOtherCluster(one));
   const running = new Map(all.map((one) => [labelOf(one), one]));
-  const versions = await versionsOf(reading, live, running, delivery);
+  const versions = await buildTreeVersions(reading, live, running, delivery);
   if (versions === undefined) {
-    const warnings = running.size === 0 ? await warningsWithoutFlux(reading) : [];
+    const warnings = running.size === 0 ? await refWarningsBeforeFlux(reading) : [];
     return { plan: { isPushed, losses: [], kustomizations: [], unread: [] }, warnings };
   }
-  const draft = new Draft(live, running, versions);
-  if (api === undefined) draft.unread.push(NO_CLUSTER_YET);
+  const draft = new FluxDraft(live, running, versions);
+  if (api === undefined) draft.unread.push(NO_CLUSTER_YET_NOTE);
   // First the Kustomizations of the tree, then those outside it that remain after its deletions.
-  const candidates: Candidate[] = [];
+  const candidates: ChangeCandidate[] = [];
   const rest = new Map(versions.interim?.builds);
   for (let next = versions.wanted.builds; next.size > 0; next = takeOutsideTree(draft, rest)) {
     draft.want(next);
     for (const [label, build] of next) {
-      await prune(draft, label, build);
-      candidates.push(...(await candidatesOf(draft, label, build)));
+      await forecastPrune(draft, label, build);
+      candidates.push(...(await findChangeCandidates(draft, label, build)));
     }
   }
   // The rest can apply the commit with their old spec, before their parent changes or deletes them.
-  const early: Candidate[] = [];
+  const early: ChangeCandidate[] = [];
   for (const [label, build] of rest) {
     await pruneEarly(draft, label, build);
-    early.push(...(await candidatesOf(draft, label, build)));
+    early.push(...(await findChangeCandidates(draft, label, build)));
   }
-  await recordChanges(draft, candidates, running.size > 0);
-  recordEarlyChanges(draft, early);
-  await checkReferences(draft, reading);
-  await warnOfEmptyClaims(draft, candidates);
+  await forecastChanges(draft, candidates, running.size > 0);
+  forecastRaceChanges(draft, early);
+  await warnOfBrokenRefs(draft, reading);
+  await warnOfEmptyPvcs(draft, candidates);
   const losses = await judgeLosses(draft, delivery);
-  const mask = maskOf(draft);
-  const refusal = refusalOf(draft, delivery) ?? refusalOfInvalid(draft, delivery);
-  const plan = planOf(draft, losses, delivery, mask);
+  const mask = secretMask(draft);
+  const refusal = dataLossRefusal(draft, delivery) ?? invalidObjectRefusal(draft, delivery);
+  const plan = buildFluxPlan(draft, losses, delivery, mask);
   const changes = plan.kustomizations.flatMap((one) => one.changes).filter(isFluxDeletion);
   const deletions = changes.map(({ object }) => ({ object, identity: "" }));
   for (const { ref, data } of losses) {
@@ -118,12 +118,12 @@ export async function forecast(
  * One call takes the topmost ones and the children that they still build. The caller records what
  * these delete before it asks for more.
  */
-function takeOutsideTree(draft: Draft, rest: Map<string, Build>): Map<string, Build> {
+function takeOutsideTree(draft: FluxDraft, rest: Map<string, Build>): Map<string, Build> {
   const { running, wanted, deleted, versions } = draft;
   const isOutsideTree = (label: string): boolean =>
     rest.has(label) && !versions.wanted.builds.has(label);
   const staysUnmanaged = (label: string): boolean => {
-    const id = idOf(keyOf(running.get(label) ?? {}));
+    const id = idOf(kubeKey(running.get(label) ?? {}));
     return isOutsideTree(label) && running.has(label) && !wanted.has(id) && !deleted.has(id);
   };
   const taken = new Map(
@@ -134,7 +134,7 @@ function takeOutsideTree(draft: Draft, rest: Map<string, Build>): Map<string, Bu
   // The loop also visits what it adds.
   for (const [label, { objects }] of taken) {
     rest.delete(label);
-    for (const kustomization of objects.filter(({ object }) => isKustomization(keyOf(object)))) {
+    for (const kustomization of objects.filter(({ object }) => isKustomization(kubeKey(object)))) {
       const child = labelOf(kustomization.object);
       const build = isOutsideTree(child) && !isSuspended(kustomization.object) && rest.get(child);
       if (build) taken.set(child, { ...build, kustomization });

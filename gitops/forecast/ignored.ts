@@ -5,15 +5,15 @@
  * The preview must not report changes of them. For example, with the pointer `/spec/replicas`, a
  * commit that edits only the replicas changes nothing.
  */
-import { ifPossible } from "../../contract/errors";
-import { at, isMap, listAt, atPath, textAt, textMapAt, textsAt } from "../tree/json";
+import { unlessThrown } from "../../contract/errors";
+import { dig, isJsonMap, listAt, digPath, textAt, textMapAt, textsAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
-import { keyOf } from "../tree/objects";
+import { kubeKey } from "../tree/objects";
 
 /** The fields of the object that the Kustomization does not update, as JSON pointers. */
-export function ignoredPaths(kustomization: JsonMap, object: JsonMap): string[] {
+export function fluxIgnoredPaths(kustomization: JsonMap, object: JsonMap): string[] {
   return listAt(kustomization, "spec", "ignore")
-    .filter((rule) => selects(at(rule, "target"), object))
+    .filter((rule) => selects(dig(rule, "target"), object))
     .flatMap((rule) => textsAt(rule, "paths"));
 }
 
@@ -22,11 +22,11 @@ export function ignoredPaths(kustomization: JsonMap, object: JsonMap): string[] 
  * and name are regular expressions. An absent field or selector matches all.
  */
 function selects(target: Json | undefined, object: JsonMap): boolean {
-  const { apiVersion, ...key } = keyOf(object);
+  const { apiVersion, ...key } = kubeKey(object);
   const [version = "", group = ""] = apiVersion.split("/").reverse();
   const fits = ([field, text]: [string, string]): boolean => {
     const pattern = textAt(target, field);
-    return pattern === "" || ifPossible(() => new RegExp(`^(?:${pattern})$`).test(text)) === true;
+    return pattern === "" || unlessThrown(() => new RegExp(`^(?:${pattern})$`).test(text)) === true;
   };
   return (
     Object.entries({ ...key, group, version }).every(fits) &&
@@ -52,7 +52,7 @@ function hasLabels(selector: string, labels: Readonly<Record<string, string>>): 
  * Returns `target` with the values of `source` at these pointers, so that a comparison of the two
  * finds no difference in ignored fields.
  */
-export function withValuesOf(
+export function copyAtJsonPointers(
   source: JsonMap,
   pointers: readonly string[],
   target: JsonMap,
@@ -60,12 +60,12 @@ export function withValuesOf(
   return pointers.reduce((all, pointer) => {
     const keys = pointer.split("/").map((key) => key.replaceAll("~1", "/").replaceAll("~0", "~"));
     const result = keys.length > 1 ? withValueAt(source, keys.slice(1), all) : all;
-    return isMap(result) ? result : all;
+    return isJsonMap(result) ? result : all;
   }, target);
 }
 
 /**
- * Does the work of `withValuesOf` for one path of keys, recursively. If `source` lacks the value,
+ * Does the work of `copyAtJsonPointers` for one path of keys, recursively. If `source` lacks the value,
  * the key is removed from the result. Lists keep their length.
  */
 function withValueAt(
@@ -74,13 +74,13 @@ function withValueAt(
   target: Json | undefined,
 ): Json | undefined {
   if (key === undefined) return source;
-  const value = withValueAt(atPath(source, [key]), rest, atPath(target, [key]));
+  const value = withValueAt(digPath(source, [key]), rest, digPath(target, [key]));
   if (Array.isArray(target)) {
     return target.map((item, index) => (String(index) === key ? (value ?? item) : item));
   }
-  if (target !== undefined && !isMap(target)) return target;
+  if (target !== undefined && !isJsonMap(target)) return target;
   const others = Object.entries(target ?? {}).filter(([name]) => name !== key);
   if (value !== undefined) return { ...target, [key]: value };
   // A map that had only the ignored key is no difference either.
-  return others.length === 0 && !isMap(source) ? undefined : Object.fromEntries(others);
+  return others.length === 0 && !isJsonMap(source) ? undefined : Object.fromEntries(others);
 }

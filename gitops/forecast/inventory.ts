@@ -4,61 +4,65 @@
  *
  * The forecast of Flux's changes uses these rules to predict which data a commit deletes.
  */
-import { at, isTrueAt, listAt, textAt } from "../tree/json";
+import { dig, isTrueAt, listAt, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
 import {
   FLUX_GROUPS,
-  groupOf,
-  isExcluded,
-  isMarked,
+  apiGroup,
+  isIgnoredByFlux,
+  hasMarker,
   isSame,
-  keyOf,
+  kubeKey,
   labelOf,
 } from "../tree/objects";
 import type { ObjectKey } from "../tree/objects";
-import { sourceKeyOf } from "../tree/sources";
+import { sourceRefKey } from "../tree/sources";
 
 /** Also the prefix of the controller's labels and annotations. */
 export const KUSTOMIZE = FLUX_GROUPS.kustomize;
-export const MANAGER = "kustomize-controller";
+export const KUSTOMIZE_CONTROLLER = "kustomize-controller";
 export const CRD = "CustomResourceDefinition";
 
-export interface Kind {
+export interface KubeKind {
   apiVersion: string;
   kind: string;
 }
-export type Ref = Kind & ObjectKey;
+export type Ref = KubeKind & ObjectKey;
 
-export const KUSTOMIZATION: Kind = { apiVersion: `${KUSTOMIZE}/v1`, kind: "Kustomization" };
-export const HELM_RELEASE: Kind = { apiVersion: `${FLUX_GROUPS.helm}/v2`, kind: "HelmRelease" };
-export const RESOURCE_SET: Kind = { apiVersion: "fluxcd.controlplane.io/v1", kind: "ResourceSet" };
-export const NAMESPACE: Kind = { apiVersion: "v1", kind: "Namespace" };
-export const CLAIM: Kind = { apiVersion: "v1", kind: "PersistentVolumeClaim" };
-export const VOLUME: Kind = { apiVersion: "v1", kind: "PersistentVolume" };
+export const KUSTOMIZATION: KubeKind = { apiVersion: `${KUSTOMIZE}/v1`, kind: "Kustomization" };
+export const HELM_RELEASE: KubeKind = { apiVersion: `${FLUX_GROUPS.helm}/v2`, kind: "HelmRelease" };
+export const RESOURCE_SET: KubeKind = {
+  apiVersion: "fluxcd.controlplane.io/v1",
+  kind: "ResourceSet",
+};
+export const NAMESPACE_KIND: KubeKind = { apiVersion: "v1", kind: "Namespace" };
+export const PVC_KIND: KubeKind = { apiVersion: "v1", kind: "PersistentVolumeClaim" };
+export const PV_KIND: KubeKind = { apiVersion: "v1", kind: "PersistentVolume" };
 
 const OF_CEPH = ["CephCluster", "CephBlockPool", "CephFilesystem", "CephObjectStore"];
-export const WITH_DATA: readonly Kind[] = [
-  CLAIM,
-  VOLUME,
+export const WITH_DATA: readonly KubeKind[] = [
+  PVC_KIND,
+  PV_KIND,
   { apiVersion: "objectbucket.io/v1alpha1", kind: "ObjectBucketClaim" },
   ...OF_CEPH.map((kind) => ({ apiVersion: "ceph.rook.io/v1", kind })),
 ];
 
 /** Whether both have the same kind and API group. The version does not change what an object is. */
-export const isKind = (a: Kind, b: Kind): boolean => a.kind === b.kind && groupOf(a) === groupOf(b);
+export const isKind = (a: KubeKind, b: KubeKind): boolean =>
+  a.kind === b.kind && apiGroup(a) === apiGroup(b);
 
 /** Whether objects of this kind hold data, so that their deletion is reported as a loss. */
-export const hasData = (ref: Kind): boolean => WITH_DATA.some((kind) => isKind(kind, ref));
+export const isDataKind = (ref: KubeKind): boolean => WITH_DATA.some((kind) => isKind(kind, ref));
 
 /** The key of an object in maps and sets. It omits the API version, which a commit can change. */
 export const idOf = (ref: Ref): string =>
-  [groupOf(ref), ref.kind, ref.namespace, ref.name].join("/");
+  [apiGroup(ref), ref.kind, ref.namespace, ref.name].join("/");
 
 /**
  * Parses Flux's list of the objects that a Kustomization has applied, and so may prune. Entries are
  * `NAMESPACE_NAME_GROUP_KIND`, with `__` for a colon in the name.
  */
-export function inventoryOf(kustomization: JsonMap | undefined): Ref[] {
+export function fluxInventory(kustomization: JsonMap | undefined): Ref[] {
   return listAt(kustomization, "status", "inventory", "entries").map((entry) => {
     const [, namespace = "", name = "", group = "", kind = ""] =
       /^([^_]*)_(.*)_([^_]*)_([^_]*)$/.exec(textAt(entry, "id")) ?? [];
@@ -78,20 +82,20 @@ export function ownerOf(object: JsonMap | undefined): string {
 }
 
 /** Whether a label or an annotation keeps Flux from pruning the object. */
-export const isProtected = (live: JsonMap): boolean =>
-  isMarked(live, `${KUSTOMIZE}/prune`, "disabled") || isExcluded(live);
+export const isPruneDisabled = (live: JsonMap): boolean =>
+  hasMarker(live, `${KUSTOMIZE}/prune`, "disabled") || isIgnoredByFlux(live);
 
 /** Whether Flux leaves the object alone if it exists. */
-export const isOnlyCreated = (object: JsonMap): boolean =>
-  isExcluded(object) || isMarked(object, `${KUSTOMIZE}/ssa`, "IfNotPresent");
+export const isCreateOnly = (object: JsonMap): boolean =>
+  isIgnoredByFlux(object) || hasMarker(object, `${KUSTOMIZE}/ssa`, "IfNotPresent");
 
 /** Whether a Kustomization or a HelmRelease is paused, so that it applies and deletes nothing. */
 export const isSuspended = (object?: JsonMap): boolean => isTrueAt(object, "spec", "suspend");
 /** Whether a Kustomization deletes the objects that leave its build. */
-export const prunes = (object?: JsonMap): boolean => isTrueAt(object, "spec", "prune");
+export const isPruneEnabled = (object?: JsonMap): boolean => isTrueAt(object, "spec", "prune");
 /** Whether a Kustomization or a HelmRelease acts on another cluster, which is not forecast. */
-export const isRemote = (object: JsonMap): boolean =>
-  at(object, "spec", "kubeConfig") !== undefined;
+export const isForOtherCluster = (object: JsonMap): boolean =>
+  dig(object, "spec", "kubeConfig") !== undefined;
 
 /**
  * Whether an object that is suspended in the cluster is still so after the commit, so that its
@@ -101,24 +105,24 @@ export const isRemote = (object: JsonMap): boolean =>
 export function staysSuspended(live: JsonMap | undefined, wanted: JsonMap): boolean {
   if (!isSuspended(live)) return false;
   if (ownerOf(live) === "" || ownerOf(live) === labelOf(wanted)) return true;
-  if (at(wanted, "spec", "suspend") !== undefined) return isSuspended(wanted);
+  if (dig(wanted, "spec", "suspend") !== undefined) return isSuspended(wanted);
   return listAt(live, "metadata", "managedFields")
-    .filter((entry) => at(entry, "fieldsV1", "f:spec", "f:suspend") !== undefined)
+    .filter((entry) => dig(entry, "fieldsV1", "f:spec", "f:suspend") !== undefined)
     .map((entry) => textAt(entry, "manager"))
-    .some((manager) => manager !== MANAGER && !manager.startsWith("kubectl"));
+    .some((manager) => manager !== KUSTOMIZE_CONTROLLER && !manager.startsWith("kubectl"));
 }
 
 /** Why the objects stay when their Kustomization is deleted. Empty: they are deleted. */
-export function whyOrphaned(live: JsonMap): string {
+export function whyFluxOrphans(live: JsonMap): string {
   if (isSuspended(live)) return "its Kustomization is suspended";
   const policy = textAt(live, "spec", "deletionPolicy") || "MirrorPrune";
   if (policy === "Orphan") return "deletionPolicy is Orphan";
-  return policy === "MirrorPrune" && !prunes(live) ? "prune is false" : "";
+  return policy === "MirrorPrune" && !isPruneEnabled(live) ? "prune is false" : "";
 }
 
 /** Whether two Kustomizations read the same source, and so get the same commits. */
-export const hasSameSource = (a: JsonMap, b: JsonMap): boolean =>
-  isSame(sourceKeyOf(a), sourceKeyOf(b));
+export const hasSameFluxSource = (a: JsonMap, b: JsonMap): boolean =>
+  isSame(sourceRefKey(a), sourceRefKey(b));
 
 /**
  * The Kustomizations that must have applied a commit before this one begins with it. It follows
@@ -131,10 +135,10 @@ export function awaitedBy(label: string, find: (label: string) => JsonMap | unde
   for (const name of all) {
     const one = find(name) ?? {};
     for (const entry of listAt(one, "spec", "dependsOn")) {
-      const namespace = textAt(entry, "namespace") || keyOf(one).namespace;
+      const namespace = textAt(entry, "namespace") || kubeKey(one).namespace;
       const other = `${namespace}/${textAt(entry, "name")}`;
       const found = find(other);
-      if (found && hasSameSource(one, found) && !textAt(entry, "readyExpr")) all.add(other);
+      if (found && hasSameFluxSource(one, found) && !textAt(entry, "readyExpr")) all.add(other);
     }
   }
   return [...all].slice(1);

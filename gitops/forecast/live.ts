@@ -4,46 +4,46 @@
  */
 import { within } from "../../base/wait";
 import { parseManifests } from "../../clients/helm/manifests";
-import { recordPath, releaseOf } from "../../clients/helm/release";
-import { servedKinds } from "../../clients/kube/apply";
-import type { ApiAnswer } from "../../clients/kube/connection";
-import { ApiFailure, isOutage } from "../../clients/kube/failure";
-import { ObjectClient } from "../../clients/kube/objectClient";
-import type { KubeRequests } from "../../clients/kube/objectClient";
+import { helmRecordPath, parseHelmRecord } from "../../clients/helm/release";
+import { listServedKinds } from "../../clients/kube/apply";
+import type { HttpAnswer } from "../../clients/kube/connection";
+import { ApiFailure, isApiOutage } from "../../clients/kube/failure";
+import { KubeRestClient } from "../../clients/kube/objectClient";
+import type { KubeRequestSender } from "../../clients/kube/objectClient";
 import { getOrCreate } from "../../contract/collections";
-import { isMap, listAt, merged, textAt } from "../tree/json";
+import { isJsonMap, listAt, helmMerge, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
-import { keyOf } from "../tree/objects";
-import { KUSTOMIZE, MANAGER } from "./inventory";
-import type { Kind, Ref } from "./inventory";
+import { kubeKey } from "../tree/objects";
+import { KUSTOMIZE, KUSTOMIZE_CONTROLLER } from "./inventory";
+import type { KubeKind, Ref } from "./inventory";
 
 const MAX_SECONDS = 600;
 const PAGE = { limit: "500" };
 
 /** Narrows an answer of the API to a JSON object. Anything else becomes an empty one. */
-const asMap = (value: unknown): JsonMap => (isMap(value) ? value : {});
+const asMap = (value: unknown): JsonMap => (isJsonMap(value) ? value : {});
 
 /** The cached reads of one forecast. Its methods reject if the API does not answer. */
-export class Live {
+export class LiveCluster {
   private readonly limits = within(
     { deadline: 0, signal: new AbortController().signal },
     MAX_SECONDS,
   );
-  private readonly answers = new Map<string, Promise<ApiAnswer>>();
+  private readonly answers = new Map<string, Promise<HttpAnswer>>();
   private readonly lists = new Map<string, Promise<JsonMap[]>>();
-  private readonly once: KubeRequests = {
+  private readonly once: KubeRequestSender = {
     request: (limits, request) =>
       getOrCreate(this.answers, JSON.stringify(request), () => this.api.request(limits, request)),
   };
-  private readonly objects = new ObjectClient(this.once, this.limits);
+  private readonly objects = new KubeRestClient(this.once, this.limits);
 
-  constructor(private readonly api: KubeRequests) {}
+  constructor(private readonly api: KubeRequestSender) {}
 
   /**
    * All objects of a kind, or none if the cluster lacks the kind. `part` keeps the answer small:
    * `applied` asks only for the metadata of the objects that Flux applies.
    */
-  list({ apiVersion, kind }: Kind, part: "whole" | "metadata" | "applied"): Promise<JsonMap[]> {
+  list({ apiVersion, kind }: KubeKind, part: "whole" | "metadata" | "applied"): Promise<JsonMap[]> {
     return getOrCreate(this.lists, `${apiVersion} ${kind} ${part}`, async () => {
       const path = await this.pathOf({ apiVersion, kind, namespace: "", name: "" });
       if (path === undefined) return [];
@@ -56,7 +56,7 @@ export class Live {
   /** One object of `list`, so that many objects of a kind cost one request. */
   async find(ref: Ref, part: "whole" | "metadata" | "applied"): Promise<JsonMap | undefined> {
     return (await this.list(ref, part)).find((one) => {
-      const { namespace, name } = keyOf(one);
+      const { namespace, name } = kubeKey(one);
       return name === ref.name && ["", ref.namespace].includes(namespace);
     });
   }
@@ -74,20 +74,20 @@ export class Live {
    * Undefined if the kind is not served.
    */
   async dryRun(object: JsonMap, kustomization: JsonMap): Promise<JsonMap | ApiFailure | undefined> {
-    const path = await this.pathOf(keyOf(object));
+    const path = await this.pathOf(kubeKey(object));
     if (path === undefined) return undefined;
-    const { namespace, name } = keyOf(kustomization);
+    const { namespace, name } = kubeKey(kustomization);
     const labels = { [`${KUSTOMIZE}/name`]: name, [`${KUSTOMIZE}/namespace`]: namespace };
     try {
       const { body } = await this.api.request(this.limits, {
         method: "PATCH",
-        path: `${path}?fieldManager=${MANAGER}&force=true&dryRun=All`,
+        path: `${path}?fieldManager=${KUSTOMIZE_CONTROLLER}&force=true&dryRun=All`,
         headers: { "Content-Type": "application/apply-patch+yaml" },
-        body: JSON.stringify(merged(object, { metadata: { labels } })),
+        body: JSON.stringify(helmMerge(object, { metadata: { labels } })),
       });
       return asMap(JSON.parse(body));
     } catch (error) {
-      if (isOutage(error)) throw error;
+      if (isApiOutage(error)) throw error;
       if (error instanceof ApiFailure) return error;
       throw error;
     }
@@ -99,14 +99,14 @@ export class Live {
    */
   async manifestsOf(release: JsonMap): Promise<JsonMap[] | undefined> {
     const [last] = listAt(release, "status", "history");
-    if (!isMap(last)) return [];
+    if (!isJsonMap(last)) return [];
     const storage = textAt(release, "status", "storageNamespace");
-    const path = recordPath(storage, textAt(last, "name"), Number(last["version"]));
+    const path = helmRecordPath(storage, textAt(last, "name"), Number(last["version"]));
     const secret = await this.objects.get(path);
-    const record = secret && releaseOf(secret);
+    const record = secret && parseHelmRecord(secret);
     const all = record && (await parseManifests(record.manifest, textAt(last, "namespace")));
     return all?.map(({ content, namespace }) =>
-      merged(asMap(content), { metadata: { namespace } }),
+      helmMerge(asMap(content), { metadata: { namespace } }),
     );
   }
 
@@ -116,7 +116,7 @@ export class Live {
    */
   private async pathOf({ apiVersion, kind, namespace, name }: Ref): Promise<string | undefined> {
     if (!/^([a-z0-9][a-z0-9.-]*\/)?\w+$/.test(apiVersion)) return undefined;
-    const kinds = await servedKinds(this.once, this.limits, apiVersion);
+    const kinds = await listServedKinds(this.once, this.limits, apiVersion);
     const served = kinds.find((one) => one.kind === kind);
     if (served === undefined) return undefined;
     const scope = served.namespaced && namespace !== "" ? ["namespaces", namespace] : [];

@@ -9,16 +9,16 @@
  * interim version.
  */
 import { isDeepStrictEqual } from "node:util";
-import { at, listAt, mapAt, merged, textAt } from "../tree/json";
+import { dig, listAt, mapAt, helmMerge, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
-import { BUILD_FIELDS } from "../tree/kustomize";
-import { dataOf, isSame, labelOf } from "../tree/objects";
-import type { Content, ObjectKey } from "../tree/objects";
-import { sourceKeyOf } from "../tree/sources";
-import { variableSources } from "../tree/variables";
-import type { Tree } from "../tree/walk";
+import { KUSTOMIZE_FIELDS } from "../tree/kustomize";
+import { dataTexts, isSame, labelOf } from "../tree/objects";
+import type { ObjectContent, ObjectKey } from "../tree/objects";
+import { sourceRefKey } from "../tree/sources";
+import { substituteSources } from "../tree/variables";
+import type { FluxTree } from "../tree/walk";
 import { awaitedBy, isSuspended, ownerOf } from "./inventory";
-import type { Live } from "./live";
+import type { LiveCluster } from "./live";
 
 type Running = ReadonlyMap<string, JsonMap>;
 
@@ -26,11 +26,11 @@ type Running = ReadonlyMap<string, JsonMap>;
 interface OldInputs {
   kustomizations: JsonMap[];
   /** Their ConfigMaps and Secrets, as the cluster has them. */
-  variables: Content[];
+  variables: ObjectContent[];
 }
 
 /** A Kustomization of the cluster as the new tree has it, if the tree builds it. */
-const nextOf = (one: JsonMap, { builds }: Tree): JsonMap | undefined =>
+const nextOf = (one: JsonMap, { builds }: FluxTree): JsonMap | undefined =>
   builds?.get(labelOf(one))?.kustomization.object;
 
 /**
@@ -40,7 +40,7 @@ const awaits = (one: JsonMap, other: string, running: Running): boolean =>
   awaitedBy(labelOf(one), (name) => running.get(name)).includes(other);
 
 /** Whether the Kustomization can build the commit with a spec that the tree changes or lacks. */
-export function hasOldSpec(one: JsonMap, tree: Tree, running: Running): boolean {
+export function mayBuildWithOldSpec(one: JsonMap, tree: FluxTree, running: Running): boolean {
   if (isSuspended(one)) return false;
   const next = nextOf(one, tree);
   if (next === undefined) return true;
@@ -54,9 +54,9 @@ export function hasOldSpec(one: JsonMap, tree: Tree, running: Running): boolean 
 function inputsOf(kustomization: JsonMap): unknown[] {
   const postBuild = mapAt(kustomization, "spec", "postBuild");
   return [
-    ...BUILD_FIELDS.map((key) => at(kustomization, "spec", key)),
-    sourceKeyOf(kustomization),
-    variableSources(kustomization),
+    ...KUSTOMIZE_FIELDS.map((key) => dig(kustomization, "spec", key)),
+    sourceRefKey(kustomization),
+    substituteSources(kustomization),
     mapAt(postBuild, "substitute"),
     textAt(postBuild, "substituteStrategy") === "Always",
   ];
@@ -67,17 +67,17 @@ function inputsOf(kustomization: JsonMap): unknown[] {
  * old spec or old variables, and snapshots of these variables. `followers`: the Kustomizations in
  * the cluster that get the commit.
  */
-export async function oldInputsOf(
+export async function findStaleFluxInputs(
   followers: readonly JsonMap[],
-  tree: Tree,
+  tree: FluxTree,
   running: Running,
-  live: Live,
+  live: LiveCluster,
 ): Promise<OldInputs> {
   const ofOne = async (one: JsonMap): Promise<OldInputs> => {
     const mayBeEarly = !isSuspended(one) && !awaits(one, ownerOf(one), running);
     const hasNext = nextOf(one, tree) !== undefined;
     const stale = mayBeEarly && hasNext ? await staleSources(one, tree, running, live) : [];
-    const isOutdated = stale.length > 0 || hasOldSpec(one, tree, running);
+    const isOutdated = stale.length > 0 || mayBuildWithOldSpec(one, tree, running);
     return {
       kustomizations: isOutdated ? [withSnapshots(one, stale)] : [],
       variables: stale.flatMap(({ found }) => (found === undefined ? [] : snapshotOf(found))),
@@ -102,18 +102,18 @@ interface StaleSource {
  */
 async function staleSources(
   one: JsonMap,
-  { objects }: Tree,
+  { objects }: FluxTree,
   running: Running,
-  live: Live,
+  live: LiveCluster,
 ): Promise<StaleSource[]> {
   const stale: StaleSource[] = [];
-  for (const key of variableSources(one)) {
+  for (const key of substituteSources(one)) {
     const stated = objects.find((object) => isSame(object, key));
     if (stated !== undefined && awaits(one, stated.origin.kustomization, running)) continue;
     const found = await live.get({ ...key, apiVersion: "v1" });
     // An encrypted source can be read only if the new tree has used it.
     const next = await stated?.read().catch(() => undefined);
-    const isSameData = isDeepStrictEqual(found && dataOf(found), next && dataOf(next.object));
+    const isSameData = isDeepStrictEqual(found && dataTexts(found), next && dataTexts(next.object));
     if (!isSameData) stale.push({ key, found });
   }
   return stale;
@@ -129,9 +129,9 @@ const snapshotName = (name: string): string => `${name} (in the cluster)`;
  * Renames a ConfigMap or Secret of the cluster, so that the interim version can read its old
  * variables. All of it counts as secret.
  */
-function snapshotOf(source: JsonMap): Content {
+function snapshotOf(source: JsonMap): ObjectContent {
   const name = snapshotName(textAt(source, "metadata", "name"));
-  return { object: merged(source, { metadata: { name } }), redacted: {} };
+  return { object: helmMerge(source, { metadata: { name } }), redacted: {} };
 }
 
 /**
@@ -140,10 +140,10 @@ function snapshotOf(source: JsonMap): Content {
  */
 function withSnapshots(one: JsonMap, stale: readonly StaleSource[]): JsonMap {
   if (listAt(one, "spec", "postBuild", "substituteFrom").length === 0) return one;
-  const substituteFrom = variableSources(one).map((source) => ({
+  const substituteFrom = substituteSources(one).map((source) => ({
     kind: source.kind,
     name: stale.some(({ key }) => isSame(key, source)) ? snapshotName(source.name) : source.name,
     optional: source.isOptional,
   }));
-  return merged(one, { spec: { postBuild: { substituteFrom } } });
+  return helmMerge(one, { spec: { postBuild: { substituteFrom } } });
 }

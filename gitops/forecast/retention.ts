@@ -7,11 +7,11 @@
  */
 import { textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
-import { isEphemeral } from "./claims";
-import type { Draft, Loss } from "./draft";
-import { CLAIM, VOLUME, idOf, isKind } from "./inventory";
+import { isEphemeralPvc } from "./claims";
+import type { FluxDraft, ForecastLoss } from "./draft";
+import { PVC_KIND, PV_KIND, idOf, isKind } from "./inventory";
 import type { Ref } from "./inventory";
-import type { Delivery } from "./versions";
+import type { GitDelivery } from "./versions";
 
 interface Retention {
   /** `avoidable`: it is lost, but `cluster.retainVolumes` and an `up` would keep it. */
@@ -20,10 +20,10 @@ interface Retention {
   storage?: Ref;
 }
 
-export interface JudgedLoss extends Loss, Retention {}
+export interface JudgedLoss extends ForecastLoss, Retention {}
 
 /** Adds to each deleted object whether its data survives. The plan lists the two apart. */
-export async function judgeLosses(draft: Draft, delivery: Delivery): Promise<JudgedLoss[]> {
+export async function judgeLosses(draft: FluxDraft, delivery: GitDelivery): Promise<JudgedLoss[]> {
   const judged: JudgedLoss[] = [];
   for (const loss of draft.losses.values()) {
     judged.push({ ...loss, ...(await retentionOf(draft, loss.ref, delivery)) });
@@ -35,10 +35,10 @@ export async function judgeLosses(draft: Draft, delivery: Delivery): Promise<Jud
  * Decides whether the data of one deleted object survives. Only that of a claim can. With
  * `cluster.retainVolumes`, `up` sets Retain before it pushes, so that counts too.
  */
-async function retentionOf(draft: Draft, ref: Ref, delivery: Delivery): Promise<Retention> {
-  const claim = isKind(ref, CLAIM) ? await draft.live.find(ref, "whole") : undefined;
+async function retentionOf(draft: FluxDraft, ref: Ref, delivery: GitDelivery): Promise<Retention> {
+  const claim = isKind(ref, PVC_KIND) ? await draft.live.find(ref, "whole") : undefined;
   if (claim === undefined) return { data: "lost" };
-  const key = { ...VOLUME, namespace: "", name: textAt(claim, "spec", "volumeName") };
+  const key = { ...PV_KIND, namespace: "", name: textAt(claim, "spec", "volumeName") };
   const isBound = key.name !== "";
   const found = isBound ? await draft.live.find(key, "whole") : undefined;
   const volume = found ?? {};
@@ -51,7 +51,7 @@ async function retentionOf(draft: Draft, ref: Ref, delivery: Delivery): Promise<
   const stated = draft.wanted.get(idOf(key)) ?? [];
   if (stated.some(({ content }) => policyOf(content.object) === "Delete")) return { data: "lost" };
   if (policyOf(volume) === "Retain") return { data: "released" };
-  if (isEphemeral(claim)) return { data: "lost" };
+  if (isEphemeralPvc(claim)) return { data: "lost" };
   if (delivery.retainsVolumes !== true) return { data: "avoidable" };
   if (!isBound) return { data: "lost" };
   // With another Git server, the merge deletes the claim, and no `up` comes before it.
@@ -66,7 +66,7 @@ const policyOf = (volume: JsonMap): string =>
  * Finds the deleted Ceph cluster, pool or file system that stores the volume, because Retain does
  * not help then. It goes by the attributes that ceph-csi gives the volume.
  */
-function deletedStorageOf({ losses }: Draft, volume: JsonMap): Ref | undefined {
+function deletedStorageOf({ losses }: FluxDraft, volume: JsonMap): Ref | undefined {
   if (!textAt(volume, "spec", "csi", "driver").endsWith(".csi.ceph.com")) return undefined;
   const attribute = (key: string): string => textAt(volume, "spec", "csi", "volumeAttributes", key);
   const names: Readonly<Record<string, readonly string[]>> = {
@@ -84,7 +84,7 @@ function deletedStorageOf({ losses }: Draft, volume: JsonMap): Ref | undefined {
 }
 
 /** How to keep the data of claims that would be lost. Undefined if nothing would keep any. */
-export function adviceOf(losses: readonly JudgedLoss[], delivery: Delivery): string | undefined {
+export function adviceOf(losses: readonly JudgedLoss[], delivery: GitDelivery): string | undefined {
   if (!losses.some(({ data }) => data === "avoidable")) return undefined;
   const start = "To keep the volumes of deleted claims,";
   if (delivery.retainsVolumes === true) {

@@ -5,7 +5,7 @@
  * only the parts that differ are shown:
  * `data.config changes: app:1.2.0 -> app:1.3.0`.
  */
-import type { Pair } from "../../base/lists";
+import type { IndexPair } from "../../base/lists";
 import type { Json } from "../tree/json";
 
 const MAX_VALUE_LENGTH = 80;
@@ -18,7 +18,7 @@ const REDACTED = /\uFFFD+/g;
  * Describes the change of a value that is not secret: `PATH: OLD -> NEW` if both are short,
  * excerpts for long texts, and otherwise only `PATH changes`.
  */
-export function valueChange(path: string, before?: Json, after?: Json): string[] {
+export function describeValueChange(path: string, before?: Json, after?: Json): string[] {
   const from = textOf(before);
   const to = textOf(after);
   if (from !== to && Math.max(from.length, to.length) <= MAX_VALUE_LENGTH) {
@@ -32,12 +32,12 @@ export function valueChange(path: string, before?: Json, after?: Json): string[]
  * Lines for two texts with secrets, from their redacted forms. Only new versions around the same
  * secrets are shown, because any other old part may have become a secret.
  */
-export function redactedChange(path: string, before?: Json, after?: Json): string[] {
+export function describeRedactedChange(path: string, before?: Json, after?: Json): string[] {
   if (typeof before !== "string" || typeof after !== "string") return [`${path} changes`];
   const from = before.replace(REDACTED, "[secret]");
   const to = after.replace(REDACTED, "[secret]");
-  if (from === to || shapeOf(from) !== shapeOf(to)) return [`${path} changes`];
-  return valueChange(path, from, to);
+  if (from === to || maskVersions(from) !== maskVersions(to)) return [`${path} changes`];
+  return describeValueChange(path, from, to);
 }
 
 /** Cuts each digest to 12 digits, so that an image reference fits on a line. */
@@ -57,7 +57,7 @@ function textOf(value: Json | undefined): string {
  * A text without its versions and digests. It is the same before and after a bump. So `app:1.2` and
  * `app:1.3` are recognized as one item, `app:#`.
  */
-export const shapeOf = (text: string): string =>
+export const maskVersions = (text: string): string =>
   text
     .replace(/@sha\d+:[0-9a-f]+…?/g, "")
     .replace(/[\w.+-]+/g, (word) => (/\d/.test(word) ? "#" : word));
@@ -82,7 +82,7 @@ function excerpts(
   const partsOf = (text: string): string[] => text.split(separator).map((part) => part.trim());
   const old = partsOf(before);
   const next = partsOf(after);
-  return aligned(old, next, [(part) => part, shapeOf]).flatMap(({ from, to }) => {
+  return alignLists(old, next, [(part) => part, maskVersions]).flatMap(({ from, to }) => {
     const a = old[from ?? -1];
     const b = next[to ?? -1];
     if (a === b) return [];
@@ -100,12 +100,12 @@ const asData = (part: string): string => (/pulumi\S* /.test(part) ? JSON.stringi
  * changed. It tries each of the `identities` in turn on the unpaired items. The rest that
  * `isAnonymous` is paired in order, if both sides have equally many. Removed items come last.
  */
-export function aligned<T>(
+export function alignLists<T>(
   old: readonly T[],
   next: readonly T[],
   identities: readonly ((item: T) => string | undefined)[],
   isAnonymous: (item: T) => boolean = () => true,
-): Pair[] {
+): IndexPair[] {
   const removed = new Map(old.entries());
   const added = new Map(next.entries());
   const origins = new Map<number, number>();

@@ -6,17 +6,17 @@ import { FLUX_ACTIONS } from "../../contract/fluxPlan";
 import type { FluxChange, FluxLoss, FluxPlan } from "../../contract/fluxPlan";
 import { isFluxDeletion } from "../../contract/fluxPlanText";
 import { DOCS } from "../../contract/manual";
-import { keyOf, shown } from "../tree/objects";
+import { kubeKey, shown } from "../tree/objects";
 import { FLUX_NAMESPACE } from "../tree/pulumiObjects";
 import type { Unread } from "../tree/walk";
-import { unreadTakerOf } from "./accidents";
-import { CORRECT_OBJECT } from "./applications";
-import { isBump, masking } from "./details";
-import type { Cause, Draft, Loss } from "./draft";
-import { HELM_RELEASE, KUSTOMIZATION, KUSTOMIZE, NAMESPACE, idOf, isKind } from "./inventory";
+import { findUnreadNewOwner } from "./accidents";
+import { OBJECT_REMEDY } from "./applications";
+import { isVersionBump, secretMasker } from "./details";
+import type { DeletionCause, FluxDraft, ForecastLoss } from "./draft";
+import { HELM_RELEASE, KUSTOMIZATION, KUSTOMIZE, NAMESPACE_KIND, idOf, isKind } from "./inventory";
 import { adviceOf } from "./retention";
 import type { JudgedLoss } from "./retention";
-import type { Delivery } from "./versions";
+import type { GitDelivery } from "./versions";
 
 type Mask = (text: string) => string;
 
@@ -24,13 +24,17 @@ type Mask = (text: string) => string;
  * Returns a function that hides the values of secret variables, and the names made from them, of
  * all versions of the tree. The plan can be posted in a pull request.
  */
-export function maskOf({ versions: { wanted, applied, interim }, listed, ...draft }: Draft): Mask {
+export function secretMask({
+  versions: { wanted, applied, interim },
+  listed,
+  ...draft
+}: FluxDraft): Mask {
   const all = [...new Set([wanted, ...applied.values()])];
   const builds = all.flatMap((one) => [...one.builds.values()]);
   // The interim takes all variables from the cluster for secret, so only its own names count.
   const known = new Set([...listed.keys(), ...draft.wanted.keys()].flatMap((id) => id.split("/")));
   const early = [...(interim?.builds.values() ?? [])].flatMap(({ secretNames }) => secretNames);
-  return masking(
+  return secretMasker(
     builds.flatMap(({ secrets }) => secrets),
     [
       ...builds.flatMap(({ secretNames }) => secretNames),
@@ -43,13 +47,13 @@ export function maskOf({ versions: { wanted, applied, interim }, listed, ...draf
  * Builds the plan for the reviewer: lost data, released volumes, the changes of each Kustomization,
  * and what could not be read. Deletions and new versions come first, and secrets are masked.
  */
-export function planOf(
-  draft: Draft,
+export function buildFluxPlan(
+  draft: FluxDraft,
   judged: readonly JudgedLoss[],
-  delivery: Delivery,
+  delivery: GitDelivery,
   mask: Mask,
 ): FluxPlan {
-  const bumps = ({ details }: FluxChange): number => Number(details.some(isBump));
+  const bumps = ({ details }: FluxChange): number => Number(details.some(isVersionBump));
   const rank = ({ action }: FluxChange): number => FLUX_ACTIONS.indexOf(action);
   const kustomizations = [...draft.changes].map(([name, found]) => {
     const changes = [...found].map(([id, { action, object, details }]): FluxChange => {
@@ -87,7 +91,7 @@ export function planOf(
  * Tells the user why an object is deleted, such as "with Namespace shop, which Kustomization
  * flux-system/apps deletes".
  */
-function causeOf({ by, within, how }: Cause): string {
+function causeOf({ by, within, how }: DeletionCause): string {
   if (within.length === 0) return `Kustomization ${by} ${how} it`;
   return `with ${within.map(shown).reverse().join(" of ")}, which Kustomization ${by} ${how}`;
 }
@@ -101,10 +105,10 @@ function unreadOf({
   unread,
   running,
   deleted,
-}: Draft): string[] {
+}: FluxDraft): string[] {
   const outside = (interim?.unread ?? []).filter(({ kustomization: label }) => {
     const found = running.get(label);
-    return found !== undefined && !wanted.builds.has(label) && !deleted.has(idOf(keyOf(found)));
+    return found !== undefined && !wanted.builds.has(label) && !deleted.has(idOf(kubeKey(found)));
   });
   const causes = new Map([...outside, ...wanted.unread].map((one) => [one.kustomization, one.why]));
   const newer = (commit: string): string =>
@@ -123,13 +127,13 @@ function unreadOf({
  * The error that stops a commit which deletes data that the new tree needs, or that an unread
  * Kustomization may need. It names each cause and remedy. Undefined if each loss is deliberate.
  */
-export function refusalOf(draft: Draft, delivery: Delivery): string | undefined {
+export function dataLossRefusal(draft: FluxDraft, delivery: GitDelivery): string | undefined {
   if (delivery.managesFlux && deletesFlux(draft)) return undefined;
   const accidents = [...draft.losses.values()].flatMap((loss) => {
     if (loss.neededBy !== undefined) {
       return { loss, why: `The new tree has ${loss.neededBy}`, remedy: remedyOf(loss) };
     }
-    const taker = unreadTakerOf(draft, loss);
+    const taker = findUnreadNewOwner(draft, loss);
     if (taker === undefined) return [];
     const why = `Kustomization ${taker.kustomization} was not read, and may still have it`;
     return { loss, why, remedy: taker.isFault ? repairOf(taker) : remedyOf(loss) };
@@ -146,24 +150,27 @@ export function refusalOf(draft: Draft, delivery: Delivery): string | undefined 
 }
 
 /** The error that stops a commit with an invalid object. Undefined if it has none. */
-export function refusalOfInvalid({ invalid }: Draft, delivery: Delivery): string | undefined {
+export function invalidObjectRefusal(
+  { invalid }: FluxDraft,
+  delivery: GitDelivery,
+): string | undefined {
   if (invalid.length === 0) return undefined;
   return [
     `Flux cannot apply this commit. ${consequenceOf(delivery)}.`,
     ...invalid.map((line) => `  ${line}`),
-    `${CORRECT_OBJECT}.`,
+    `${OBJECT_REMEDY}.`,
   ].join("\n");
 }
 
-const consequenceOf = ({ isPushed }: Delivery): string =>
+const consequenceOf = ({ isPushed }: GitDelivery): string =>
   isPushed ? "Nothing is pushed" : "Do not push this commit";
 
 /**
  * Whether the commit certainly deletes Flux's own namespace. provider/resources/flux/loss.ts
  * refuses that with its own remedy, which a refusal here would hide.
  */
-function deletesFlux({ changes, versions: { root, ahead } }: Draft): boolean {
-  const namespace = idOf({ ...NAMESPACE, namespace: "", name: FLUX_NAMESPACE });
+function deletesFlux({ changes, versions: { root, ahead } }: FluxDraft): boolean {
+  const namespace = idOf({ ...NAMESPACE_KIND, namespace: "", name: FLUX_NAMESPACE });
   const found = changes.get(root)?.get(namespace);
   return ahead === undefined && found?.action === "delete" && found.details.length === 0;
 }
@@ -176,7 +183,7 @@ const repairOf = ({ kustomization }: Unread): string =>
  * Tells the user how to avoid an accidental loss. It names the outermost object, with which the
  * deletion begins. A protection needs its own commit, because Flux reads it from the cluster.
  */
-function remedyOf({ how, within, ref }: Loss): string {
+function remedyOf({ how, within, ref }: ForecastLoss): string {
   const [first = ref] = within;
   const name = shown(first);
   if (how === "replaces") return `Undo the change of ${name}, or turn off force for it.`;

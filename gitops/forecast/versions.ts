@@ -12,46 +12,46 @@ import { isDeepStrictEqual } from "node:util";
 import { commitIn } from "../../clients/flux/fluxObjects";
 import { getOrCreate } from "../../contract/collections";
 import type { Reference } from "../references";
-import { runner } from "../repository";
-import { pathOf } from "../tree/build";
+import { gitRunner } from "../repository";
+import { specPath } from "../tree/build";
 import type { Build } from "../tree/build";
-import type { Checkout } from "../tree/checkout";
-import type { Programs } from "../tree/commands";
-import { listAt, mapAt, merged, textAt } from "../tree/json";
+import type { GitCheckout } from "../tree/checkout";
+import type { TreePrograms } from "../tree/commands";
+import { listAt, mapAt, helmMerge, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
 import {
   asTreeObject,
-  dataOf,
+  dataTexts,
   isKustomization,
   isSecretAt,
-  keyOf,
+  kubeKey,
   labelOf,
   shown,
 } from "../tree/objects";
-import type { Content, ObjectKey } from "../tree/objects";
-import { isApplied, plainObjects } from "../tree/settle";
-import { sourceKeyOf } from "../tree/sources";
-import { withTree } from "../tree/tree";
-import type { TreeSettings } from "../tree/tree";
-import { variableSources } from "../tree/variables";
-import type { Tree, Unread } from "../tree/walk";
-import { MANAGER, hasSameSource, isSuspended, ownerOf } from "./inventory";
-import type { Live } from "./live";
-import { hasOldSpec, oldInputsOf } from "./outdated";
+import type { ObjectContent, ObjectKey } from "../tree/objects";
+import { isFluxApplied, plainObjects } from "../tree/settle";
+import { sourceRefKey } from "../tree/sources";
+import { withFluxTree } from "../tree/tree";
+import type { FluxTreeOptions } from "../tree/tree";
+import { substituteSources } from "../tree/variables";
+import type { FluxTree, Unread } from "../tree/walk";
+import { KUSTOMIZE_CONTROLLER, hasSameFluxSource, isSuspended, ownerOf } from "./inventory";
+import type { LiveCluster } from "./live";
+import { mayBuildWithOldSpec, findStaleFluxInputs } from "./outdated";
 
-/** A tree that was read, with the arguments of `withTree`, so that it can be read again. */
-export interface Reading {
+/** A tree that was read, with the arguments of `withFluxTree`, so that it can be read again. */
+export interface FluxTreeReading {
   directory: string;
   path: string;
-  settings: TreeSettings;
-  programs: Programs;
-  tree: Tree;
+  settings: FluxTreeOptions;
+  programs: TreePrograms;
+  tree: FluxTree;
   /** The references that lead nowhere, and that the reader of the tree has reported already. */
   reported?: readonly Reference[];
 }
 
 /** How the commit gets to Flux. */
-export interface Delivery {
+export interface GitDelivery {
   /** False: Flux reads another Git server. */
   isPushed: boolean;
   /** The commit may replace an unrelated history. */
@@ -62,28 +62,28 @@ export interface Delivery {
   retainsVolumes?: boolean | undefined;
 }
 
-export interface Version {
+export interface TreeVersion {
   builds: ReadonlyMap<string, Build>;
   unread: readonly Unread[];
   /** The ConfigMaps and Secrets that Flux does not apply. */
-  given: readonly Content[];
+  given: readonly ObjectContent[];
   /** The files that differ from the checkout. */
   changed: readonly string[];
-  files?: Checkout | undefined;
+  files?: GitCheckout | undefined;
 }
 
-export interface Versions {
+export interface TreeVersions {
   root: string;
-  wanted: Version;
+  wanted: TreeVersion;
   /** The tree of `wanted`, which has the places of its objects. */
-  tree: Tree;
+  tree: FluxTree;
   /** By Kustomization in the cluster: the version that it has applied, if that can be built. */
-  applied: ReadonlyMap<string, Version>;
+  applied: ReadonlyMap<string, TreeVersion>;
   /**
    * What Kustomizations build from the new commit with the spec and the variables that they have
    * now. Each begins at once, and does not wait until its parent has changed or deleted it.
    */
-  interim: Version | undefined;
+  interim: TreeVersion | undefined;
   /** A commit of Flux that the checkout lacks. Only the checkout's own changes count then. */
   ahead: string | undefined;
 }
@@ -95,12 +95,12 @@ const MAX_COMMITS = 4;
  * Builds the wanted, the applied and the interim versions of the tree. Undefined if Flux gets
  * nothing new, so there is nothing to forecast. `running`: the Kustomizations in the cluster.
  */
-export async function versionsOf(
-  stated: Reading,
-  live: Live,
+export async function buildTreeVersions(
+  stated: FluxTreeReading,
+  live: LiveCluster,
   running: ReadonlyMap<string, JsonMap>,
-  delivery: Delivery,
-): Promise<Versions | undefined> {
+  delivery: GitDelivery,
+): Promise<TreeVersions | undefined> {
   const { managesFlux } = delivery;
   if (!managesFlux && (await runsCheckout(stated, running))) return undefined;
   const rooted = managesFlux ? stated : await withRunningRoot(stated, running);
@@ -109,7 +109,7 @@ export async function versionsOf(
   const root = labelOf(rootOf(reading));
   const wanted = { ...(await versionOf(tree)), files: reading.settings.kept?.checkout };
   const top = running.get(root);
-  const versions: Versions = {
+  const versions: TreeVersions = {
     root,
     wanted,
     tree,
@@ -121,17 +121,17 @@ export async function versionsOf(
 
   const given = managesFlux ? await inCluster(wanted.given, live) : wanted.given;
   const hasSameData = isDeepStrictEqual(dataIn(given), dataIn(wanted.given));
-  const followers = [...running.values()].filter((one) => hasSameSource(one, top));
+  const followers = [...running.values()].filter((one) => hasSameFluxSource(one, top));
   const local = followers.map((one) => (one === top ? inCheckout(top, stated) : one));
   // No parent updates these, so the earlier commits are built with their spec in the cluster.
   const outside = local.filter(
     (one) =>
-      hasOldSpec(one, tree, running) &&
+      mayBuildWithOldSpec(one, tree, running) &&
       (ownerOf(one) === "" || isSuspended(running.get(ownerOf(one)))),
   );
   const hasSameRoot = !outside.some((one) => labelOf(one) === root);
   const base = await baseOf(reading.directory, top, delivery);
-  const read = async (commit: string): Promise<Version> => {
+  const read = async (commit: string): Promise<TreeVersion> => {
     const checkout = await reading.settings.kept?.checkout?.at(commit);
     if (checkout === undefined) throw new Error("the files of the tree were not kept");
     if (checkout.changed.length === 0 && hasSameData && hasSameRoot) return wanted;
@@ -144,7 +144,7 @@ export async function versionsOf(
   const ahead = base === undefined ? undefined : commitOf(top);
   const isDone = (one: JsonMap): boolean => applied.get(labelOf(one)) === wanted;
   if (followers.every(isDone) && ahead === undefined) return undefined;
-  const { kustomizations, variables } = await oldInputsOf(local, tree, running, live);
+  const { kustomizations, variables } = await findStaleFluxInputs(local, tree, running, live);
   if (kustomizations.length === 0) return { ...versions, applied, ahead };
   const interim = await versionOf(await readWith(reading, kustomizations, variables));
   return { ...versions, applied, ahead, interim };
@@ -159,12 +159,12 @@ async function appliedVersions(
   top: JsonMap,
   running: ReadonlyMap<string, JsonMap>,
   base: string | undefined,
-  read: (commit: string) => Promise<Version>,
-): Promise<Map<string, Version>> {
-  const applied = new Map<string, Version>();
-  const known = new Map<string, Promise<Version | undefined>>();
+  read: (commit: string) => Promise<TreeVersion>,
+): Promise<Map<string, TreeVersion>> {
+  const applied = new Map<string, TreeVersion>();
+  const known = new Map<string, Promise<TreeVersion | undefined>>();
   for (const one of [top, ...running.values()]) {
-    const commit = base ?? ((hasSameSource(one, top) && commitOf(one)) || commitOf(top));
+    const commit = base ?? ((hasSameFluxSource(one, top) && commitOf(one)) || commitOf(top));
     if (commit === "" || (known.size === MAX_COMMITS && !known.has(commit))) continue;
     const version = await getOrCreate(known, commit, () => read(commit).catch(() => undefined));
     if (version !== undefined) applied.set(labelOf(one), version);
@@ -173,20 +173,20 @@ async function appliedVersions(
 }
 
 /** Only the data of ConfigMaps and Secrets, so that a comparison ignores their metadata. */
-export const dataIn = (all: readonly Content[]) => all.map(({ object }) => dataOf(object));
+export const dataIn = (all: readonly ObjectContent[]) => all.map(({ object }) => dataTexts(object));
 
 /** The root Kustomization with which the tree was read. It leads to all others. */
-const rootOf = ({ tree }: Reading): JsonMap => tree.root ?? {};
+const rootOf = ({ tree }: FluxTreeReading): JsonMap => tree.root ?? {};
 
 /**
  * Finds the Kustomization in the cluster that applies the directory of the tree. It goes by the
  * path, because somebody else may have installed Flux with other names.
  */
-function runningRootOf(reading: Reading, running: ReadonlyMap<string, JsonMap>) {
+function runningRootOf(reading: FluxTreeReading, running: ReadonlyMap<string, JsonMap>) {
   const assumed = rootOf(reading);
   const all = [running.get(labelOf(assumed)) ?? [], ...running.values()].flat();
   return (
-    all.find((one) => pathOf(one) === pathOf(assumed)) ??
+    all.find((one) => specPath(one) === specPath(assumed)) ??
     all.find((one) => readsSubdirectory(one, reading))
   );
 }
@@ -195,33 +195,33 @@ function runningRootOf(reading: Reading, running: ReadonlyMap<string, JsonMap>) 
  * Whether it is the root, and reads an OCI artifact of a directory of the repository. If that
  * directory is `k8s`, the path `k8s/prod` of the checkout is `prod` in the artifact.
  */
-function readsSubdirectory(one: JsonMap, reading: Reading): boolean {
+function readsSubdirectory(one: JsonMap, reading: FluxTreeReading): boolean {
   const isTop = ["", labelOf(one)].includes(ownerOf(one));
-  if (!isTop || sourceKeyOf(one).kind !== "OCIRepository" || reading.path === "") return false;
+  if (!isTop || sourceRefKey(one).kind !== "OCIRepository" || reading.path === "") return false;
   // Every artifact of another repository has this path too, so only the name can tell.
-  if (pathOf(one) === "") return labelOf(one) === labelOf(rootOf(reading));
-  return reading.path.endsWith(`/${pathOf(one)}`);
+  if (specPath(one) === "") return labelOf(one) === labelOf(rootOf(reading));
+  return reading.path.endsWith(`/${specPath(one)}`);
 }
 
 /**
  * Makes the cluster's root Kustomization buildable from the checkout. If it reads an OCI artifact
  * of a subdirectory, it gets the full path and a Git source. Any other is returned as it is.
  */
-function inCheckout(root: JsonMap, stated: Reading): JsonMap {
+function inCheckout(root: JsonMap, stated: FluxTreeReading): JsonMap {
   if (!readsSubdirectory(root, stated)) return root;
   const sourceRef = { kind: "GitRepository" };
-  return merged(root, { spec: { path: `./${stated.path}`, sourceRef } });
+  return helmMerge(root, { spec: { path: `./${stated.path}`, sourceRef } });
 }
 
 /**
  * Whether the forecast can be skipped: all Kustomizations of the root's source are at a commit with
  * the files of the checkout, or the cluster has no Kustomization.
  */
-async function runsCheckout(reading: Reading, running: ReadonlyMap<string, JsonMap>) {
+async function runsCheckout(reading: FluxTreeReading, running: ReadonlyMap<string, JsonMap>) {
   const top = runningRootOf(reading, running);
   if (top === undefined) return running.size === 0;
   const commit = commitOf(top);
-  const lags = (one: JsonMap): boolean => hasSameSource(one, top) && commitOf(one) !== commit;
+  const lags = (one: JsonMap): boolean => hasSameFluxSource(one, top) && commitOf(one) !== commit;
   if (commit === "" || [...running.values()].some(lags)) return false;
   const files = await reading.settings.kept?.checkout?.at(commit).catch(() => undefined);
   return files?.changed.length === 0;
@@ -232,18 +232,18 @@ async function runsCheckout(reading: Reading, running: ReadonlyMap<string, JsonM
  * more Kustomizations can be read, which can name more sources. So this repeats until none is new.
  */
 async function withOthersVariables(
-  reading: Reading,
-  live: Live,
+  reading: FluxTreeReading,
+  live: LiveCluster,
   running: ReadonlyMap<string, JsonMap>,
   managesFlux: boolean,
   added: readonly ObjectKey[] = [],
-): Promise<Reading> {
+): Promise<FluxTreeReading> {
   const { objects, unread } = reading.tree;
-  const own = objects.filter((one) => managesFlux || isApplied(one));
+  const own = objects.filter((one) => managesFlux || isFluxApplied(one));
   const known = new Set([...own, ...added].map(shown));
   const stated = (await plainObjects(objects.filter(isKustomization))).map(({ object }) => object);
   // The earlier versions need the sources of the Kustomizations in the cluster.
-  const named = [rootOf(reading), ...stated, ...running.values()].flatMap(variableSources);
+  const named = [rootOf(reading), ...stated, ...running.values()].flatMap(substituteSources);
   const missing = new Map(named.map((key) => [shown(key), key]));
   for (const name of known) missing.delete(name);
   const found = await Promise.all(
@@ -269,7 +269,9 @@ async function withOthersVariables(
  * the field managers, because operators pass Flux's labels on to what they create.
  */
 const isAppliedByFlux = (object: JsonMap): boolean =>
-  listAt(object, "metadata", "managedFields").some((one) => textAt(one, "manager") === MANAGER);
+  listAt(object, "metadata", "managedFields").some(
+    (one) => textAt(one, "manager") === KUSTOMIZE_CONTROLLER,
+  );
 
 /**
  * Reads the tree again with the root Kustomization that the cluster has. If somebody else has
@@ -277,9 +279,9 @@ const isAppliedByFlux = (object: JsonMap): boolean =>
  * if the assumed root applies it.
  */
 async function withRunningRoot(
-  reading: Reading,
+  reading: FluxTreeReading,
   running: ReadonlyMap<string, JsonMap>,
-): Promise<Reading> {
+): Promise<FluxTreeReading> {
   const assumed = rootOf(reading);
   const found = runningRootOf(reading, running);
   if (found === undefined || ownerOf(found) === labelOf(assumed)) return reading;
@@ -292,23 +294,23 @@ async function withRunningRoot(
  * of variables (`given`) replace those with their names.
  */
 function readWith(
-  reading: Reading,
+  reading: FluxTreeReading,
   kustomizations: readonly JsonMap[],
-  given: readonly Content[] = [],
-): Promise<Tree> {
+  given: readonly ObjectContent[] = [],
+): Promise<FluxTree> {
   const { directory, path, settings, programs } = reading;
   const root = kustomizations.find((one) => labelOf(one) === labelOf(rootOf(reading)));
   const contents = [...given, ...kustomizations.map(withUnknownSecrets)];
   const stated = [...contents.map(asTreeObject), ...(settings.stated ?? [])];
   const all = { ...settings, stated, ...(root && ownerOf(root) === "" && { root }) };
-  return withTree(directory, path, all, (tree) => Promise.resolve(tree), programs);
+  return withFluxTree(directory, path, all, (tree) => Promise.resolve(tree), programs);
 }
 
 /**
  * Marks the fields of a Kustomization from the cluster as secret into which its parent may have
  * substituted secrets, so that the preview does not show them. One without a parent has none.
  */
-function withUnknownSecrets(object: JsonMap): Content {
+function withUnknownSecrets(object: JsonMap): ObjectContent {
   const hidden = ["patches", "images", "commonMetadata", "postBuild"];
   const open = Object.entries(mapAt(object, "spec")).filter(([key]) => !hidden.includes(key));
   return { object, redacted: ownerOf(object) === "" ? object : { spec: Object.fromEntries(open) } };
@@ -318,9 +320,9 @@ function withUnknownSecrets(object: JsonMap): Content {
  * Reduces a tree to what is compared: its builds, its unread parts, and the ConfigMaps and Secrets
  * that it uses but Flux does not apply.
  */
-async function versionOf({ objects, builds = new Map(), unread }: Tree): Promise<Version> {
+async function versionOf({ objects, builds = new Map(), unread }: FluxTree): Promise<TreeVersion> {
   const given = objects.filter(
-    (one) => !isApplied(one) && ["ConfigMap", "Secret"].includes(one.kind),
+    (one) => !isFluxApplied(one) && ["ConfigMap", "Secret"].includes(one.kind),
   );
   return { builds, unread, given: await Promise.all(given.map(({ read }) => read())), changed: [] };
 }
@@ -329,10 +331,10 @@ async function versionOf({ objects, builds = new Map(), unread }: Tree): Promise
  * Reads these ConfigMaps and Secrets from the cluster, so that the old commit is built with its old
  * variables. A missing one keeps its new data. One that may have secrets is hidden entirely.
  */
-function inCluster(given: readonly Content[], live: Live): Promise<Content[]> {
+function inCluster(given: readonly ObjectContent[], live: LiveCluster): Promise<ObjectContent[]> {
   return Promise.all(
     given.map(async (content) => {
-      const object = (await live.get(keyOf(content.object))) ?? content.object;
+      const object = (await live.get(kubeKey(content.object))) ?? content.object;
       return { object, redacted: isSecretAt(content) || isAppliedByFlux(object) ? {} : object };
     }),
   );
@@ -359,9 +361,9 @@ function commitOf(kustomization: JsonMap): string {
 async function baseOf(
   directory: string,
   root: JsonMap,
-  { isPushed, isFirstPush }: Delivery,
+  { isPushed, isFirstPush }: GitDelivery,
 ): Promise<string | undefined> {
-  const git = (...args: string[]): Promise<string> => runner(directory)(...args).catch(() => "");
+  const git = (...args: string[]): Promise<string> => gitRunner(directory)(...args).catch(() => "");
   const commit = commitOf(root);
   if (commit === "") return undefined;
   const common = await git("merge-base", "HEAD", commit);

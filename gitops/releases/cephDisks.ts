@@ -4,10 +4,10 @@
  */
 import { volumeSerial } from "../../contract/names";
 import type { HypervisorModel, VmModel } from "../../site/model";
-import type { LabelledVm } from "../../site/vm/nodeLabels";
-import { at, isTrueAt, listAt, textAt } from "../tree/json";
+import type { NodeLabelInputs } from "../../site/vm/nodeLabels";
+import { dig, isTrueAt, listAt, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
-import type { Problem, ValueFault } from "./fault";
+import type { ValueIssue, ValueFault } from "./fault";
 
 interface NodeDisks {
   vm: DiskOwner;
@@ -22,14 +22,14 @@ export type Disks = ReadonlyMap<string, NodeDisks>;
 
 export interface DiskOwner
   extends
-    LabelledVm,
+    NodeLabelInputs,
     Pick<VmModel, "hostName" | "running" | "taints" | "vcpu" | "memoryMiB" | "pciDevices"> {
   volumes: readonly { name: string; fsType: string }[];
 }
 
 type DiskHost = Pick<HypervisorModel, "name" | "maintenance" | "forget">;
 
-export function disksOf(vms: readonly DiskOwner[], hypervisors: readonly DiskHost[]): Disks {
+export function mapDisksByNode(vms: readonly DiskOwner[], hypervisors: readonly DiskHost[]): Disks {
   const isClosed = ({ maintenance, forget }: DiskHost): boolean => maintenance || forget;
   const closed = new Set(hypervisors.filter(isClosed).map(({ name }) => name));
   return new Map(
@@ -45,15 +45,15 @@ export function disksOf(vms: readonly DiskOwner[], hypervisors: readonly DiskHos
 }
 
 const BY_SERIAL = "/dev/disk/by-id/virtio-";
-export const SPEC = "cephClusterSpec";
-const STORAGE = [SPEC, "storage"];
+export const CEPH_SPEC = "cephClusterSpec";
+const STORAGE = [CEPH_SPEC, "storage"];
 
 /**
  * Finds disks that Rook could not use. It would wait for a disk that does not exist, and ignore one
  * that has a file system.
  */
-export function diskFaults(values: JsonMap, disks: Disks): ValueFault[] {
-  return nodesOf(values).flatMap(({ path, name, devices }) => {
+export function cephDiskFaults(values: JsonMap, disks: Disks): ValueFault[] {
+  return cephStorageNodes(values).flatMap(({ path, name, devices }) => {
     const own = disks.get(name);
     if (own === undefined) {
       const what = `the site has no VM with the host name ${name}`;
@@ -72,7 +72,7 @@ function faultOf(
   node: string,
   fsTypes: ReadonlyMap<string, string>,
   device: string,
-): Problem | undefined {
+): ValueIssue | undefined {
   if (/^(\/dev\/)?vd[a-z]+$/.test(device)) {
     const what = `${device} may be another disk of ${node} after its next start`;
     return { what, remedy: `write ${BY_SERIAL}VOLUME` };
@@ -93,8 +93,8 @@ function faultOf(
  * enough. Undefined if the release creates no CephCluster with OSDs, or if all their VMs are
  * stopped.
  */
-export function osdsOf(chart: string, values: JsonMap, disks: Disks): number | undefined {
-  const isExternal = isTrueAt(values, SPEC, "external", "enable");
+export function expectedOsdCount(chart: string, values: JsonMap, disks: Disks): number | undefined {
+  const isExternal = isTrueAt(values, CEPH_SPEC, "external", "enable");
   const makesOsds = chart === "rook-ceph-cluster" && !isExternal;
   const diskCount = namedDisks(values, disks);
   if (diskCount === 0) return undefined;
@@ -103,15 +103,15 @@ export function osdsOf(chart: string, values: JsonMap, disks: Disks): number | u
 
 /** The number of disks of running VMs, if the values name each disk. Otherwise undefined. */
 function namedDisks(values: JsonMap, disks: Disks): number | undefined {
-  const storage = at(values, ...STORAGE);
+  const storage = dig(values, ...STORAGE);
   const isOpen =
     // The chart's default is true.
-    at(storage, "useAllNodes") !== false ||
+    dig(storage, "useAllNodes") !== false ||
     isTrueAt(storage, "useAllDevices") ||
     textAt(storage, "deviceFilter") !== "" ||
     textAt(storage, "devicePathFilter") !== "" ||
-    at(storage, "config", "osdsPerDevice") !== undefined;
-  const nodes = nodesOf(values);
+    dig(storage, "config", "osdsPerDevice") !== undefined;
+  const nodes = cephStorageNodes(values);
   if (isOpen || nodes.length === 0 || nodes.some(({ devices }) => devices.length === 0)) {
     return undefined;
   }
@@ -126,7 +126,7 @@ interface StorageNode {
   entry: Json;
 }
 
-export function nodesOf(values: JsonMap): StorageNode[] {
+export function cephStorageNodes(values: JsonMap): StorageNode[] {
   return listAt(values, ...STORAGE, "nodes").map((node, index) => {
     const path = [...STORAGE, "nodes", String(index)];
     const devices = listAt(node, "devices").map((device, at) => ({

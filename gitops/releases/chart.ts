@@ -1,22 +1,22 @@
 /** The chart of a HelmRelease, from its source in the tree, with the login and the CA for it. */
 import { existsSync } from "node:fs";
 import { join, normalize, relative } from "node:path";
-import { ifPossible, messageOf } from "../../contract/errors";
-import { isOneVersion } from "../../contract/gitops";
+import { unlessThrown, errorText } from "../../contract/errors";
+import { isExactSemver } from "../../contract/gitops";
 import { parseValues } from "../../contract/json";
 import type { ChartLogin } from "../../contract/resources/seed";
 import type { SeedChart } from "../../contract/gitops";
 import { FLUX_NAMESPACE, FLUX_SYNC } from "../tree/pulumiObjects";
 import { readYamlFile } from "../tree/artifact";
-import { at, isMap, isTrueAt, listAt, mapAt, merged, textAt, textsAt } from "../tree/json";
+import { dig, isJsonMap, isTrueAt, listAt, mapAt, helmMerge, textAt, textsAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
-import { FLUX_GROUPS, dataOf, groupOf, isSame, isSecretAt, shown } from "../tree/objects";
+import { FLUX_GROUPS, dataTexts, apiGroup, isSame, isSecretAt, shown } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
-import { NOT_IN_TREE } from "./fault";
-import type { Fault } from "./fault";
+import { NOT_IN_TREE_TEXT } from "./fault";
+import type { TreeFault } from "./fault";
 
 /** What a chart is looked up in. */
-export interface Sources {
+export interface ChartSources {
   objects: readonly TreeObject[];
   /** Directory of the repository that the tree is in. */
   root: string;
@@ -28,9 +28,9 @@ export interface Sources {
   others?: readonly string[] | undefined;
 }
 
-type ChartResult = FoundChart | { faults: Fault[] };
+type ChartResult = ResolvedChart | { faults: TreeFault[] };
 
-export interface FoundChart {
+export interface ResolvedChart {
   chart: SeedChart;
   /** Absent: its source is public. */
   login?: ChartLogin;
@@ -42,19 +42,19 @@ export interface FoundChart {
   paths?: string[];
 }
 
-type Refuse = (path: string[], what: string, remedy: string) => { faults: Fault[] };
+type Refuse = (path: string[], what: string, remedy: string) => { faults: TreeFault[] };
 
 /** Follows `chart` or `chartRef` of a HelmRelease to a chart for Helm, or says why it cannot. */
-export async function chartOf(
-  sources: Sources,
+export async function resolveHelmChart(
+  sources: ChartSources,
   release: TreeObject,
   object: JsonMap,
 ): Promise<ChartResult> {
   const refuse: Refuse = (path, what, remedy) => ({
     faults: [{ object: release, path: ["spec", ...path], what, remedy }],
   });
-  const template = at(object, "spec", "chart", "spec");
-  const reference = at(object, "spec", "chartRef");
+  const template = dig(object, "spec", "chart", "spec");
+  const reference = dig(object, "spec", "chartRef");
   if ((template === undefined) === (reference === undefined)) {
     return refuse([], "it needs either chart or chartRef", "set one of the two");
   }
@@ -76,7 +76,7 @@ const OTHER_SOURCE = "use a HelmRepository, an OCIRepository, or a path of this 
 
 /** A chart template has the same fields as the spec of a HelmChart. */
 async function fromTemplate(
-  sources: Sources,
+  sources: ChartSources,
   namespace: string,
   spec: JsonMap,
   path: string[],
@@ -120,7 +120,7 @@ const plainHttpOf = ({ object }: FoundSource): { plainHttp?: true } =>
  * digest to it.
  */
 async function fromOciRepository(
-  sources: Sources,
+  sources: ChartSources,
   found: FoundSource,
   refuse: Refuse,
 ): Promise<ChartResult> {
@@ -133,7 +133,7 @@ async function fromOciRepository(
   // Helm has neither of them.
   const other = textAt(reference, "digest") || textAt(reference, "semverFilter");
   const version = range || tag.replaceAll("_", "+");
-  if (other === "" && (range !== "" || isOneVersion(version))) {
+  if (other === "" && (range !== "" || isExactSemver(version))) {
     const url = textAt(found.object, "spec", "url");
     const chart = { kind: "oci", url, version, ca, ...plainHttpOf(found) } as const;
     return { ...login, chart, extendsVersion: true };
@@ -144,7 +144,7 @@ async function fromOciRepository(
 }
 
 function fromPath(
-  { root, objects, source: own = FLUX_SYNC, others = [], isSourceUnknown = false }: Sources,
+  { root, objects, source: own = FLUX_SYNC, others = [], isSourceUnknown = false }: ChartSources,
   namespace: string,
   spec: JsonMap,
   path: string[],
@@ -179,7 +179,7 @@ function fromPath(
   try {
     return { chart: found, extendsVersion, defaults: valuesInFiles(root, directory, spec), paths };
   } catch (error) {
-    const what = messageOf(error);
+    const what = errorText(error);
     return refuse([...path, "valuesFiles"], what, "correct valuesFiles");
   }
 }
@@ -190,27 +190,27 @@ interface FoundSource {
 }
 
 async function sourceOf(
-  { objects }: Sources,
+  { objects }: ChartSources,
   namespace: string,
   reference: JsonMap,
   path: string[],
   refuse: Refuse,
-): Promise<FoundSource | { faults: Fault[] }> {
+): Promise<FoundSource | { faults: TreeFault[] }> {
   const key = {
     kind: textAt(reference, "kind"),
     namespace: textAt(reference, "namespace") || namespace,
     name: textAt(reference, "name"),
   };
-  const source = objects.find((one) => groupOf(one) === FLUX_GROUPS.source && isSame(one, key));
+  const source = objects.find((one) => apiGroup(one) === FLUX_GROUPS.source && isSame(one, key));
   if (source === undefined) {
-    return refuse(path, `${shown(key)} ${NOT_IN_TREE}`, "add it, or correct the name");
+    return refuse(path, `${shown(key)} ${NOT_IN_TREE_TEXT}`, "add it, or correct the name");
   }
   const content = await source.read();
   return isSecretAt(content) ? { faults: [hasSecret(source)] } : { source, object: content.object };
 }
 
 /** The URL of a chart is plain in the state and in the arguments of Helm. */
-function hasSecret(object: TreeObject): Fault {
+function hasSecret(object: TreeObject): TreeFault {
   return {
     object,
     path: ["spec", "url"],
@@ -222,9 +222,9 @@ function hasSecret(object: TreeObject): Fault {
 /** Reads the login and the CA of a source, which Helm needs before Flux has them. */
 async function accessTo(
   found: FoundSource,
-  sources: Sources,
-): Promise<(Pick<FoundChart, "login"> & { ca: string | undefined }) | { faults: Fault[] }> {
-  const refused = (key: string, what: string, remedy: string): { faults: Fault[] } => ({
+  sources: ChartSources,
+): Promise<(Pick<ResolvedChart, "login"> & { ca: string | undefined }) | { faults: TreeFault[] }> {
+  const refused = (key: string, what: string, remedy: string): { faults: TreeFault[] } => ({
     faults: [{ object: found.source, path: ["spec", key], what, remedy }],
   });
   if (!["", "generic"].includes(textAt(found.object, "spec", "provider"))) {
@@ -235,13 +235,13 @@ async function accessTo(
   try {
     ca = await caOf(found, sources);
   } catch (error) {
-    return refused("certSecretRef", messageOf(error), "correct certSecretRef, or skip the seed");
+    return refused("certSecretRef", errorText(error), "correct certSecretRef, or skip the seed");
   }
   try {
     const login = await loginOf(found, sources);
     return { ca, ...(login && { login }) };
   } catch (error) {
-    return refused("secretRef", messageOf(error), "add it, or correct secretRef");
+    return refused("secretRef", errorText(error), "add it, or correct secretRef");
   }
 }
 
@@ -266,13 +266,13 @@ function valuesInFiles(root: string, chart: string, spec: JsonMap): JsonMap {
   return files
     .filter((file) => file !== own && !(canMiss && !existsSync(file)))
     .map(read)
-    .reduce(merged, {});
+    .reduce(helmMerge, {});
 }
 
 function read(file: string): JsonMap {
   const values = readYamlFile(file);
   if (values === null) return {};
-  if (!isMap(values)) throw new Error(`${file} is not a map of values`);
+  if (!isJsonMap(values)) throw new Error(`${file} is not a map of values`);
   return values;
 }
 
@@ -280,7 +280,7 @@ const DOCKER_CONFIG = ".dockerconfigjson";
 const DOCKER_HUB = ["docker.io", "index.docker.io", "registry-1.docker.io"];
 
 /** Reads the login of a source, if it needs one. Rejects with what is missing. */
-async function loginOf(found: FoundSource, sources: Sources): Promise<ChartLogin | undefined> {
+async function loginOf(found: FoundSource, sources: ChartSources): Promise<ChartLogin | undefined> {
   const secret = await secretOf("secretRef", found, sources);
   if (secret === undefined) return undefined;
   const { name, data } = secret;
@@ -292,7 +292,7 @@ async function loginOf(found: FoundSource, sources: Sources): Promise<ChartLogin
 }
 
 /** Reads the CA of a source in PEM, if it has its own. Rejects a client certificate. */
-async function caOf(found: FoundSource, sources: Sources): Promise<string | undefined> {
+async function caOf(found: FoundSource, sources: ChartSources): Promise<string | undefined> {
   const secret = await secretOf("certSecretRef", found, sources);
   if (secret === undefined) return undefined;
   const { name, data } = secret;
@@ -308,13 +308,13 @@ async function caOf(found: FoundSource, sources: Sources): Promise<string | unde
 async function secretOf(
   field: "secretRef" | "certSecretRef",
   { source: { namespace }, object }: FoundSource,
-  { objects }: Sources,
+  { objects }: ChartSources,
 ): Promise<{ name: string; data: Record<string, string> } | undefined> {
-  if (at(object, "spec", field) === undefined) return undefined;
+  if (dig(object, "spec", field) === undefined) return undefined;
   const key = { kind: "Secret", namespace, name: textAt(object, "spec", field, "name") };
   const secret = objects.find((one) => isSame(one, key));
-  if (secret === undefined) throw new Error(`${shown(key)} ${NOT_IN_TREE}`);
-  return { name: shown(key), data: dataOf((await secret.read()).object) };
+  if (secret === undefined) throw new Error(`${shown(key)} ${NOT_IN_TREE_TEXT}`);
+  return { name: shown(key), data: dataTexts((await secret.read()).object) };
 }
 
 function loginIn(data: Json): ChartLogin | undefined {
@@ -329,7 +329,7 @@ function loginIn(data: Json): ChartLogin | undefined {
  */
 function entryFor(url: string, config: string): JsonMap {
   // The error of JSON.parse would quote the secret.
-  const auths = Object.entries(mapAt(ifPossible(() => parseValues(config)) ?? {}, "auths"));
+  const auths = Object.entries(mapAt(unlessThrown(() => parseValues(config)) ?? {}, "auths"));
   const { host } = new URL(url);
   const found =
     auths.find(([key]) => key === host) ??

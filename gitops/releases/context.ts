@@ -1,9 +1,9 @@
 /** A tree that was read, with what the checks of its releases need. */
-import type { Tree } from "../tree/walk";
-import type { Sources } from "./chart";
+import type { FluxTree } from "../tree/walk";
+import type { ChartSources } from "./chart";
 import type { Locate } from "./fault";
 
-export interface TreeContext extends Sources {
-  tree: Tree;
+export interface FluxTreeContext extends ChartSources {
+  tree: FluxTree;
   locate: Locate;
 }

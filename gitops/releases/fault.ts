@@ -1,19 +1,19 @@
 /** Says why a release cannot be seeded, and where: FILE:LINE. */
-import { readIfPossible } from "../../base/files";
+import { tryReadFile } from "../../base/files";
 import type { FaultAndRemedy } from "../../contract/faults";
 import type { TreeObject } from "../tree/objects";
 import { shown } from "../tree/objects";
 import { join } from "node:path";
 import { LineCounter, isMap, isScalar, isSeq, parseAllDocuments } from "yaml";
-import { locateIn } from "../../site/load";
-import { formatIssue } from "../../site/parse/issues";
+import { locateSiteIssues } from "../../site/load";
+import { formatSiteIssue } from "../../site/parse/issues";
 import type { Issue, Path } from "../../site/parse/issues";
 import { shownPath } from "../../base/project";
 
 /** The end of a fault that a part of the tree may explain, if it was not read. */
-export const NOT_IN_TREE = "is not in the tree";
+export const NOT_IN_TREE_TEXT = "is not in the tree";
 
-export interface Fault extends FaultAndRemedy {
+export interface TreeFault extends FaultAndRemedy {
   object: TreeObject;
   /** The path of the faulty key in the object. */
   path: string[];
@@ -27,7 +27,7 @@ export interface ValueFault extends FaultAndRemedy {
   unquoted?: string;
 }
 
-export type Problem = Omit<ValueFault, "path">;
+export type ValueIssue = Omit<ValueFault, "path">;
 
 /** A value that does not fit the VMs of the site. */
 export interface Misfit extends ValueFault {
@@ -36,30 +36,30 @@ export interface Misfit extends ValueFault {
 }
 
 /** Writes a fault as `gitops/apps/x.yaml:12 HelmRelease a/b: what; remedy`. */
-export function formatFault(locate: Locate, { object, path, what, remedy }: Fault): string {
+export function formatFault(locate: Locate, { object, path, what, remedy }: TreeFault): string {
   return `${locate(object, ...path)} ${shown(object)}: ${what}; ${remedy}`;
 }
 
 /** Adds the place to a fault of a value. */
-export type Say = (fault: ValueFault) => string;
+export type FaultFormatter = (fault: ValueFault) => string;
 
 /** Returns a function that formats a fault of the values that the site states at `place`. */
-export const inSite =
-  (file: string | undefined, place: Path): Say =>
+export const siteFormatter =
+  (file: string | undefined, place: Path): FaultFormatter =>
   ({ path, what, remedy }) => {
     const keys = path.map((key) => (/^\d+$/.test(key) ? Number(key) : key));
     const issue: Issue = { path: [...place, ...keys], code: "inconsistent", what, remedy };
-    const [located] = file === undefined ? [] : locateIn(file, [issue]);
-    return formatIssue(located ?? { ...issue, file: "site" });
+    const [located] = file === undefined ? [] : locateSiteIssues(file, [issue]);
+    return formatSiteIssue(located ?? { ...issue, file: "site" });
   };
 
 /** Returns a function that finds FILE:LINE of a variable of `gitops.settings`. */
-export const ofSetting =
+export const settingLocator =
   (file: string | undefined) =>
   (name: string): string => {
     const path = ["gitops", "settings", name];
     const issue: Issue = { path, code: "inconsistent", what: "", remedy: "" };
-    const [found] = file === undefined ? [] : locateIn(file, [issue]);
+    const [found] = file === undefined ? [] : locateSiteIssues(file, [issue]);
     return found?.position === undefined ? path.join(".") : `${found.file}:${found.position.line}`;
   };
 
@@ -67,13 +67,13 @@ export const ofSetting =
 export type Locate = (object: TreeObject, ...path: string[]) => string;
 
 /** Returns a `Locate` that reads only the object's own file. `root`: that of the repository. */
-export function locator(root: string): Locate {
+export function manifestLocator(root: string): Locate {
   return (object, ...path) => {
     const { file, kustomization } = object.origin;
     if (file === "") return `Kustomization ${kustomization}`;
     const absolute = join(root, file);
     // A base may be outside of the repository.
-    const line = lineOf(readIfPossible(absolute) ?? "", object, path);
+    const line = lineOf(tryReadFile(absolute) ?? "", object, path);
     return `${shownPath(absolute)}:${line}`;
   };
 }

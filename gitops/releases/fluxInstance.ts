@@ -5,25 +5,25 @@
  */
 import { basename } from "node:path";
 import { DOCS } from "../../contract/manual";
-import { at, mapAt, textAt } from "../tree/json";
+import { dig, mapAt, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
-import { groupOf, isSame } from "../tree/objects";
+import { apiGroup, isSame } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
-import { OPERATOR_GROUP } from "../tree/resourceSet";
-import { referenceOf } from "../tree/sources";
-import type { Fault } from "./fault";
+import { FLUX_OPERATOR_GROUP } from "../tree/resourceSet";
+import { parseSourceRef } from "../tree/sources";
+import type { TreeFault } from "./fault";
 import { isHelmRelease } from "./release";
-import { valuesOf } from "./values";
+import { helmValues } from "./values";
 
 const CHART = "flux-instance";
 
 /** Finds each FluxInstance with `sync`, also in the values of a HelmRelease. */
-export async function syncFaults(
+export async function fluxInstanceSyncFaults(
   applied: readonly TreeObject[],
   objects: readonly TreeObject[],
-): Promise<Fault[]> {
+): Promise<TreeFault[]> {
   const instances = applied.filter(
-    (one) => one.kind === "FluxInstance" && groupOf(one) === OPERATOR_GROUP,
+    (one) => one.kind === "FluxInstance" && apiGroup(one) === FLUX_OPERATOR_GROUP,
   );
   const releases = applied.filter(isHelmRelease).filter(mayBeRead);
   const all = await Promise.all([
@@ -42,7 +42,7 @@ function otherSource(
   object: TreeObject,
   path: string[],
   sync: Json | undefined,
-): Fault | undefined {
+): TreeFault | undefined {
   const kind = textAt(sync, "kind");
   if (["", "GitRepository"].includes(kind)) return undefined;
   const what = `its sync has the kind ${kind}, so Flux would not read from Gitea`;
@@ -52,7 +52,7 @@ function otherSource(
   return { object, path, what, remedy };
 }
 
-function fault(object: TreeObject, path: string[], stated: string, metadata: string): Fault {
+function fault(object: TreeObject, path: string[], stated: string, metadata: string): TreeFault {
   const what = "Pulumi makes the GitRepository and the root Kustomization";
   const remedy =
     `remove ${stated}. If the flux-operator has applied it already, first push the annotation ` +
@@ -61,42 +61,45 @@ function fault(object: TreeObject, path: string[], stated: string, metadata: str
   return { object, path, what, remedy };
 }
 
-async function ofInstance(instance: TreeObject): Promise<Fault[]> {
+async function ofInstance(instance: TreeObject): Promise<TreeFault[]> {
   const path = ["spec", "sync"];
-  const sync = at((await instance.read()).object, ...path);
+  const sync = dig((await instance.read()).object, ...path);
   if (sync === undefined) return [];
   return [
     otherSource(instance, path, sync) ?? fault(instance, path, "spec.sync", "spec.commonMetadata"),
   ];
 }
 
-async function ofRelease(release: TreeObject, objects: readonly TreeObject[]): Promise<Fault[]> {
+async function ofRelease(
+  release: TreeObject,
+  objects: readonly TreeObject[],
+): Promise<TreeFault[]> {
   const { object } = await release.read();
-  if (at(object, "spec", "kubeConfig") !== undefined) return [];
-  const chart = await chartNameOf(release, object, objects);
+  if (dig(object, "spec", "kubeConfig") !== undefined) return [];
+  const chart = await lookUpChartName(release, object, objects);
   // A mirror may have another name, and the source may be in a part that was not read.
   if (![chart, release.name].some((name) => name.includes(CHART)) && chart !== "") return [];
   const known = chart === "" && !release.name.includes("flux") ? [] : objects;
-  const { values } = await valuesOf(object, release.namespace, known);
+  const { values } = await helmValues(object, release.namespace, known);
   // Without a URL, the chart leaves out `sync`.
   if (textAt(values, "instance", "sync", "url") === "") return [];
   const own = ["spec", "values", "instance", "sync"];
   const [path, stated] =
-    at(object, ...own) === undefined
+    dig(object, ...own) === undefined
       ? [["spec", "valuesFrom"], "instance.sync from the values that valuesFrom names"]
       : [own, "instance.sync from its values"];
-  const other = otherSource(release, path, at(values, "instance", "sync"));
+  const other = otherSource(release, path, dig(values, "instance", "sync"));
   return [other ?? fault(release, path, stated, "instance.commonMetadata")];
 }
 
 /** The name of a HelmRelease's chart, also through `chartRef`. Empty if its source is unknown. */
-export async function chartNameOf(
+export async function lookUpChartName(
   { namespace }: TreeObject,
   release: JsonMap,
   objects: readonly TreeObject[],
 ): Promise<string> {
-  const key = referenceOf(mapAt(release, "spec", "chartRef"), namespace);
+  const key = parseSourceRef(mapAt(release, "spec", "chartRef"), namespace);
   const source = objects.find((one) => isSame(one, key) && mayBeRead(one));
-  const spec = at((await source?.read())?.object, "spec") ?? at(release, "spec", "chart", "spec");
+  const spec = dig((await source?.read())?.object, "spec") ?? dig(release, "spec", "chart", "spec");
   return basename(textAt(spec, "chart") || textAt(spec, "url"));
 }

@@ -1,18 +1,18 @@
 /** Values that were written for Talos, k3s or another cluster, and cannot work here. Pure. */
-import { isIPv4Network, overlap, prefixOf } from "../../contract/ip";
+import { isIPv4Network, overlap, cidrBits } from "../../contract/ip";
 import { API_PORT } from "../../contract/names";
-import type { SeedModel } from "../../site/gitops/model";
-import { at, isTrueAt, listAt, mapAt, textAt } from "../tree/json";
+import type { AddOnModel } from "../../site/gitops/model";
+import { dig, isTrueAt, listAt, mapAt, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
 import type { ValueFault } from "./fault";
 
-export type Network = NonNullable<SeedModel["network"]>;
+export type SeedNetwork = NonNullable<AddOnModel["network"]>;
 
 /** k0s keeps the kubelet's directory below its own. */
 export const KUBELET_DIRECTORY = "/var/lib/k0s/kubelet";
 
 /** Where Ceph's CSI drivers learn it: `rook-ceph` up to 1.19, `ceph-csi-drivers` since 1.20. */
-export const OF_ROOK = ["csi", "kubeletDirPath"];
+export const ROOK_KEY = ["csi", "kubeletDirPath"];
 export const OF_DRIVERS = ["operatorConfig", "driverSpecDefaults", "nodePlugin", "kubeletDirPath"];
 
 /** The CSI engines of OpenEBS: their key below `engines`, and where they learn the directory. */
@@ -30,7 +30,7 @@ const BALANCER_PORT = "7443";
 const OTHER_PORTS: Readonly<Record<string, string>> = { 7445: "Talos", 6444: "k3s" };
 
 /** Finds paths, addresses and disks in the values of a well-known chart that k0s VMs lack. */
-export function foreignFaults(chart: string, values: JsonMap, network?: Network): ValueFault[] {
+export function foreignFaults(chart: string, values: JsonMap, network?: SeedNetwork): ValueFault[] {
   const ofKubelet = (path: string[]): ValueFault[] =>
     otherDirectory(values, path, KUBELET_DIRECTORY, NO_KUBELET);
   switch (chart) {
@@ -42,7 +42,7 @@ export function foreignFaults(chart: string, values: JsonMap, network?: Network)
         ...otherPodNetwork(values, network),
       ];
     case "rook-ceph":
-      return ofKubelet(OF_ROOK);
+      return ofKubelet(ROOK_KEY);
     case "rook-ceph-cluster":
       return physicalDisks(values);
     case "ceph-csi-drivers": {
@@ -52,7 +52,7 @@ export function foreignFaults(chart: string, values: JsonMap, network?: Network)
     }
     case "openebs":
       return ENGINES.flatMap(({ engine, path }) => {
-        if (at(values, "engines", ...engine, "enabled") === false) return [];
+        if (dig(values, "engines", ...engine, "enabled") === false) return [];
         const isEnabled = isTrueAt(values, "engines", ...engine, "enabled");
         const unstated = isEnabled ? "/var/lib/kubelet" : "";
         // These charts append to the directory.
@@ -107,15 +107,15 @@ function physicalDisks(values: JsonMap): ValueFault[] {
   ];
 }
 
-export function apiRemedy(network: Network | undefined): string {
+export function apiRemedy(network: SeedNetwork | undefined): string {
   return network?.nodeLocalLoadBalancing === false
     ? `set k8sServiceHost: ${network.endpoint} and k8sServicePort: ${API_PORT}`
     : `set k8sServiceHost: localhost and k8sServicePort: ${BALANCER_PORT}`;
 }
 
-function localApi(values: JsonMap, network: Network | undefined): ValueFault[] {
+function localApi(values: JsonMap, network: SeedNetwork | undefined): ValueFault[] {
   const host = textAt(values, "k8sServiceHost");
-  const stated = at(values, "k8sServicePort");
+  const stated = dig(values, "k8sServicePort");
   const port = typeof stated === "number" ? String(stated) : textAt(values, "k8sServicePort");
   const hasBalancer = network?.nodeLocalLoadBalancing !== false;
   const isLoopback = /^(localhost|127\.[0-9.]+|\[?::1\]?)$/.test(host);
@@ -132,13 +132,13 @@ function localApi(values: JsonMap, network: Network | undefined): ValueFault[] {
 }
 
 /** With its own pool, Cilium does not use the pod network of k0s. */
-function otherPodNetwork(values: JsonMap, network: Network | undefined): ValueFault[] {
+function otherPodNetwork(values: JsonMap, network: SeedNetwork | undefined): ValueFault[] {
   const path = ["ipv4NativeRoutingCIDR"];
   const stated = textAt(values, ...path);
   const pods = network?.podNetwork ?? "";
   const isOfK0s = ["", "kubernetes"].includes(textAt(values, "ipam", "mode"));
   if (!isIPv4Network(stated) || !isIPv4Network(pods) || !isOfK0s) return [];
-  if (overlap(stated, pods) && prefixOf(stated) <= prefixOf(pods)) return [];
+  if (overlap(stated, pods) && cidrBits(stated) <= cidrBits(pods)) return [];
   const what = "ipv4NativeRoutingCIDR lacks the pod network, so Cilium masquerades its traffic";
   return [{ path, what, remedy: `set ipv4NativeRoutingCIDR: ${pods}` }];
 }

@@ -2,22 +2,22 @@
  * Chart values that k0s requires and that differ from the defaults. With the defaults, the chart
  * installs but does not work. Pure.
  */
-import { chartName, isOneVersion } from "../../contract/gitops";
+import { chartName, isExactSemver } from "../../contract/gitops";
 import type { SeedChart } from "../../contract/gitops";
 import type { SeedRelease } from "../../contract/resources/seed";
-import { at, listAt, merged, textAt } from "../tree/json";
+import { dig, listAt, helmMerge, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import type { ValueFault } from "./fault";
-import { KUBELET_DIRECTORY, OF_DRIVERS, OF_ROOK, apiRemedy, foreignFaults } from "./foreignValues";
-import type { Network } from "./foreignValues";
+import { KUBELET_DIRECTORY, OF_DRIVERS, ROOK_KEY, apiRemedy, foreignFaults } from "./foreignValues";
+import type { SeedNetwork } from "./foreignValues";
 
 /** What the charts of Rook need, for releases that the site states. */
-export function rookValues({ chart, namespace }: SeedRelease): JsonMap {
+export function rookValuesForK0s({ chart, namespace }: SeedRelease): JsonMap {
   switch (chartName(chart)) {
     case "rook-ceph":
-      return nested(OF_ROOK, KUBELET_DIRECTORY);
+      return nested(ROOK_KEY, KUBELET_DIRECTORY);
     case "ceph-csi-drivers":
-      return merged(driversOfRook(namespace), nested(OF_DRIVERS, KUBELET_DIRECTORY));
+      return helmMerge(driversOfRook(namespace), nested(OF_DRIVERS, KUBELET_DIRECTORY));
     case "rook-ceph-cluster":
       // With the chart's 500m, the job that detects Ceph's version may not fit on a small node.
       return nested(["cephClusterSpec", "resources", "cmd-reporter", "requests", "cpu"], "50m");
@@ -57,14 +57,14 @@ function nested([key = "", ...rest]: string[], value: Json): JsonMap {
 }
 
 /** Finds the values that k0s requires, but a release lacks or has wrong: one fault for each. */
-export function k0sFaults(chart: SeedChart, values: JsonMap, network?: Network): ValueFault[] {
+export function k0sFaults(chart: SeedChart, values: JsonMap, network?: SeedNetwork): ValueFault[] {
   const missing = missingValues(chart, values, network);
   const isNew = ({ path }: ValueFault): boolean =>
     missing.every((one) => one.path.join() !== path.join());
   return [...missing, ...foreignFaults(chartName(chart), values, network).filter(isNew)];
 }
 
-function missingValues(chart: SeedChart, values: JsonMap, network?: Network): ValueFault[] {
+function missingValues(chart: SeedChart, values: JsonMap, network?: SeedNetwork): ValueFault[] {
   switch (chartName(chart)) {
     case "cilium":
       return [
@@ -75,10 +75,10 @@ function missingValues(chart: SeedChart, values: JsonMap, network?: Network): Va
       ];
     case "rook-ceph":
       // For a range, it is unknown which of the two versions will be installed.
-      if (!isOneVersion(chart.version)) return [];
+      if (!isExactSemver(chart.version)) return [];
       return hasDriversChart(chart.version)
         ? ignoredDirectory(values)
-        : kubeletDirectory(values, OF_ROOK);
+        : kubeletDirectory(values, ROOK_KEY);
     case "ceph-csi-drivers":
       return [
         ...kubeletDirectory(values, OF_DRIVERS),
@@ -91,10 +91,10 @@ function missingValues(chart: SeedChart, values: JsonMap, network?: Network): Va
 }
 
 /** Finds Cilium's unset `rollOut` values. Without them, its pods keep an old ConfigMap. */
-export function stalePods(chart: SeedChart, values: JsonMap): ValueFault[] {
+export function ciliumRolloutFaults(chart: SeedChart, values: JsonMap): ValueFault[] {
   const missing = [["rollOutCiliumPods"], ["operator", "rollOutPods"], ["envoy", "rollOutPods"]]
-    .filter((path) => at(values, ...path) === undefined)
-    .filter(([part = ""]) => at(values, part, "enabled") !== false);
+    .filter((path) => dig(values, ...path) === undefined)
+    .filter(([part = ""]) => dig(values, part, "enabled") !== false);
   const [path] = missing;
   if (chartName(chart) !== "cilium" || path === undefined) return [];
   const what = "changed values would have no effect until the pods of Cilium restart";
@@ -105,13 +105,13 @@ export function stalePods(chart: SeedChart, values: JsonMap): ValueFault[] {
 
 function withoutKubeProxy(values: JsonMap): ValueFault[] {
   const path = ["kubeProxyReplacement"];
-  const stated = at(values, ...path) ?? false;
+  const stated = dig(values, ...path) ?? false;
   if (![false, "false", "disabled"].some((one) => one === stated)) return [];
   const what = "k0s runs no kube-proxy here, so no Service would have an address";
   return [{ path, what, remedy: "set kubeProxyReplacement: true" }];
 }
 
-function withoutApi(values: JsonMap, network?: Network): ValueFault[] {
+function withoutApi(values: JsonMap, network?: SeedNetwork): ValueFault[] {
   const path = ["k8sServiceHost"];
   if (textAt(values, ...path) !== "") return [];
   const what =
@@ -119,9 +119,9 @@ function withoutApi(values: JsonMap, network?: Network): ValueFault[] {
   return [{ path, what, remedy: apiRemedy(network) }];
 }
 
-function withoutIPv6(values: JsonMap, network?: Network): ValueFault[] {
+function withoutIPv6(values: JsonMap, network?: SeedNetwork): ValueFault[] {
   const path = ["ipv6", "enabled"];
-  if (network?.dualStack === undefined || at(values, ...path) === true) return [];
+  if (network?.dualStack === undefined || dig(values, ...path) === true) return [];
   const what = "the cluster is dual-stack, but its pods would get no IPv6 address";
   return [{ path, what, remedy: "set ipv6.enabled: true" }];
 }
@@ -162,19 +162,19 @@ function pluginPriority(values: JsonMap): ValueFault[] {
 }
 
 function ignoredDirectory(values: JsonMap): ValueFault[] {
-  if (at(values, ...OF_ROOK) === undefined) return [];
+  if (dig(values, ...ROOK_KEY) === undefined) return [];
   const what = "Rook ignores it since 1.20";
   const remedy = `set ${OF_DRIVERS.join(".")} in the release of ceph-csi-drivers`;
-  return [{ path: OF_ROOK, what, remedy }];
+  return [{ path: ROOK_KEY, what, remedy }];
 }
 
 /**
  * Whether this release of Rook needs the chart `ceph-csi-drivers`. Without the operator of the
  * drivers, Rook is used without them, or something else installs both.
  */
-export function needsDriversChart(chart: SeedChart, values: JsonMap): boolean {
+export function needsCsiDriversChart(chart: SeedChart, values: JsonMap): boolean {
   const isRook = chartName(chart) === "rook-ceph" && hasDriversChart(chart.version);
-  return isRook && at(values, "csi", "installCsiOperator") !== false;
+  return isRook && dig(values, "csi", "installCsiOperator") !== false;
 }
 
 /** `v1.20.0` */

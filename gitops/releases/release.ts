@@ -2,17 +2,17 @@
 import { HELM_ACTIONS } from "../../contract/gitops";
 import type { SeedChart } from "../../contract/gitops";
 import type { SeedRelease } from "../../contract/resources/seed";
-import { at, isTrueAt, listAt, merged, sortedJson, textAt } from "../tree/json";
+import { dig, isTrueAt, listAt, helmMerge, sortedJson, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
-import { FLUX_GROUPS, groupOf, isSecretAt } from "../tree/objects";
+import { FLUX_GROUPS, apiGroup, isSecretAt } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
-import { chartOf } from "./chart";
-import type { FoundChart, Sources } from "./chart";
-import type { Fault, Locate, Say } from "./fault";
-import { inValues } from "./valueSource";
-import { valuesOf } from "./values";
+import { resolveHelmChart } from "./chart";
+import type { ResolvedChart, ChartSources } from "./chart";
+import type { TreeFault, Locate, FaultFormatter } from "./fault";
+import { helmFaultFormatter } from "./valueSource";
+import { helmValues } from "./values";
 
-export interface ReadRelease {
+export interface ParsedRelease {
   release: SeedRelease;
   /** A part of the values comes from a secret. */
   isSecret: boolean;
@@ -24,29 +24,29 @@ export interface ReadRelease {
 
 interface ReleaseReading {
   /** With faults, its chart and its values may be incomplete. Absent: its names are at fault. */
-  read?: ReadRelease;
-  faults: Fault[];
+  read?: ParsedRelease;
+  faults: TreeFault[];
   /** Adds the place to a fault of its values. */
-  said: Say;
+  said: FaultFormatter;
 }
 
 /** In place of a chart that cannot be read. Its release has faults, so it is never installed. */
 const UNREAD: SeedChart = { kind: "path", path: "unread", name: "unread", version: "unread" };
 
 export const isHelmRelease = (object: TreeObject): boolean =>
-  object.kind === "HelmRelease" && groupOf(object) === FLUX_GROUPS.helm;
+  object.kind === "HelmRelease" && apiGroup(object) === FLUX_GROUPS.helm;
 
 /** Reads the chart, the values and the names of a HelmRelease, and why it cannot be seeded. */
-export async function readRelease(
-  sources: Sources,
+export async function readHelmRelease(
+  sources: ChartSources,
   locate: Locate,
   release: TreeObject,
 ): Promise<ReleaseReading> {
   const content = await release.read();
   const { object } = content;
-  const result = await chartOf(sources, release, object);
-  const chart: FoundChart = "faults" in result ? { chart: UNREAD } : result;
-  const { values, ...read } = await valuesOf(object, release.namespace, sources.objects);
+  const result = await resolveHelmChart(sources, release, object);
+  const chart: ResolvedChart = "faults" in result ? { chart: UNREAD } : result;
+  const { values, ...read } = await helmValues(object, release.namespace, sources.objects);
   const faults = [
     ...pinFaults(release, object),
     ...("faults" in result ? result.faults : []),
@@ -57,17 +57,17 @@ export async function readRelease(
       remedy: "correct valuesFrom, or add what it names to the tree",
     })),
   ];
-  const names = namesOf(release, object);
-  const said = inValues(locate, release, content, { values, ...read });
+  const names = helmReleaseNames(release, object);
+  const said = helmFaultFormatter(locate, release, content, { values, ...read });
   if (!canBeAdopted(names)) return { faults, said };
   const { namespace, name } = release;
   const withoutHooks = HELM_ACTIONS.filter((one) => isTrueAt(object, "spec", one, "disableHooks"));
-  const found: ReadRelease = {
+  const found: ParsedRelease = {
     release: {
       ...names,
       chart: chart.chart,
       ...(chart.login && { login: chart.login }),
-      values: sortedJson(merged(chart.defaults ?? {}, values)),
+      values: sortedJson(helmMerge(chart.defaults ?? {}, values)),
       ...(withoutHooks.length > 0 && { withoutHooks }),
       adopter: {
         namespace,
@@ -100,7 +100,7 @@ interface Names {
 }
 
 /** The release name and the namespaces of a HelmRelease, with Flux's defaults (GetReleaseName). */
-export function namesOf({ namespace, name }: TreeObject, object: JsonMap): Names {
+export function helmReleaseNames({ namespace, name }: TreeObject, object: JsonMap): Names {
   const target = textAt(object, "spec", "targetNamespace");
   const composed = target === "" ? name : `${target}-${name}`;
   return {
@@ -117,12 +117,12 @@ const MAX_RELEASE_NAME = 53;
 const canBeAdopted = ({ releaseName, namespace, storageNamespace }: Names): boolean =>
   releaseName.length <= MAX_RELEASE_NAME && storageNamespace === namespace;
 
-function pinFaults(release: TreeObject, object: JsonMap): Fault[] {
-  const faults: Fault[] = [];
+function pinFaults(release: TreeObject, object: JsonMap): TreeFault[] {
+  const faults: TreeFault[] = [];
   const refuse = (key: string, what: string, remedy: string): void => {
     faults.push({ object: release, path: ["spec", ...key.split(".")], what, remedy });
   };
-  const { releaseName, namespace, storageNamespace } = namesOf(release, object);
+  const { releaseName, namespace, storageNamespace } = helmReleaseNames(release, object);
   if (release.apiVersion !== "helm.toolkit.fluxcd.io/v2") {
     const what = `${release.apiVersion} is not served by Flux 2.8 and newer`;
     const remedy = "write apiVersion: helm.toolkit.fluxcd.io/v2";
@@ -142,7 +142,7 @@ function pinFaults(release: TreeObject, object: JsonMap): Fault[] {
     const what = "postRenderers change the manifests after Helm has rendered them";
     refuse("postRenderers", what, "set the same by values of the chart, or skip the seed");
   }
-  if (at(object, "spec", "kubeConfig") !== undefined) {
+  if (dig(object, "spec", "kubeConfig") !== undefined) {
     refuse("kubeConfig", "it is for another cluster", "name a HelmRelease of this cluster");
   }
   const skipsCrds =

@@ -5,17 +5,17 @@
 import { join, relative } from "node:path";
 import { LineCounter, isAlias, isMap, isScalar, isSeq, parseAllDocuments } from "yaml";
 import type { Document } from "yaml";
-import { readIfPossible } from "../../base/files";
+import { tryReadFile } from "../../base/files";
 import { shownPath } from "../../base/project";
 import { getOrCreate } from "../../contract/collections";
-import { ifPossible } from "../../contract/errors";
-import { checkLimits, parseGoYaml } from "../tree/goYaml";
-import { atPath, scalarText, textAt } from "../tree/json";
+import { unlessThrown } from "../../contract/errors";
+import { checkYamlLimits, parseGoYaml } from "../tree/goYaml";
+import { digPath, scalarText, textAt } from "../tree/json";
 import type { Json } from "../tree/json";
-import { dataOf, isKustomization } from "../tree/objects";
+import { dataTexts, isKustomization } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
-import { namespaced } from "../tree/settle";
-import { locator } from "./fault";
+import { namespacedKey } from "../tree/settle";
+import { manifestLocator } from "./fault";
 import type { Locate } from "./fault";
 
 /** A scalar of a file. */
@@ -33,15 +33,15 @@ interface Leaf {
  * Returns a `Locate` that also searches patches and variables. A path may lead into the YAML of an
  * entry of a ConfigMap or a Secret. `ofSetting`: the place of a variable of `gitops.settings`.
  */
-export function valueLocator(
+export function valueLineLocator(
   root: string,
   objects: readonly TreeObject[],
   ofSetting: (name: string) => string,
 ): Locate {
-  const inOwnFile = locator(root);
+  const inOwnFile = manifestLocator(root);
   const parsed = new Map<string, Leaf[]>();
   const leavesIn = (file: string): Leaf[] =>
-    getOrCreate(parsed, file, () => leavesOf(readIfPossible(join(root, file)) ?? ""));
+    getOrCreate(parsed, file, () => leavesOf(tryReadFile(join(root, file)) ?? ""));
   const find = (object: TreeObject, path: string[], visited: TreeObject[]): string => {
     const { made, origin } = object;
     if (origin.file === "" && origin.kustomization === "") {
@@ -97,7 +97,7 @@ function ancestorsOf(object: TreeObject, objects: readonly TreeObject[]): TreeOb
   const all = objects.filter(isKustomization);
   const found = [object];
   for (const { origin } of found) {
-    const parent = all.find((one) => namespaced(one) === origin.kustomization);
+    const parent = all.find((one) => namespacedKey(one) === origin.kustomization);
     if (parent !== undefined && !found.includes(parent)) found.push(parent);
   }
   return found.slice(1);
@@ -108,16 +108,16 @@ function statedAt(printed: Json, path: string[]): { keys: string[]; text: string
   const keys = [...path];
   let value: Json | undefined = printed;
   if (textAt(printed, "kind") === "Secret" && keys[0] === "data") {
-    if (atPath(printed, ["stringData", keys[1] ?? ""]) !== undefined) keys[0] = "stringData";
-    else value = { data: dataOf({ kind: "Secret", data: atPath(printed, ["data"]) ?? {} }) };
+    if (digPath(printed, ["stringData", keys[1] ?? ""]) !== undefined) keys[0] = "stringData";
+    else value = { data: dataTexts({ kind: "Secret", data: digPath(printed, ["data"]) ?? {} }) };
   }
   for (const [index, key] of keys.entries()) {
     if (typeof value === "string") {
       const text: string = value;
-      value = ifPossible(() => parseGoYaml(text));
+      value = unlessThrown(() => parseGoYaml(text));
       if (typeof value !== "object") return { keys: keys.slice(0, index), text: text.trim() };
     }
-    value = atPath(value, [key]);
+    value = digPath(value, [key]);
   }
   return value === undefined || typeof value === "object"
     ? undefined
@@ -134,7 +134,7 @@ function leavesOf(text: string, depth = 0): Leaf[] {
     return key ? [{ keys: [key], text: value, line: index + 1, kind: "", name: "" }] : [];
   });
   // A file of a generator can have any content.
-  if (ifPossible(() => checkLimits(text)) === undefined) return leaves;
+  if (unlessThrown(() => checkYamlLimits(text)) === undefined) return leaves;
   const lines = new LineCounter();
   const visit = (document: Document, node: unknown, keys: string[]): void => {
     if (isAlias(node)) visit(document, node.resolve(document), keys);
@@ -159,7 +159,7 @@ function leavesOf(text: string, depth = 0): Leaf[] {
   };
   for (const document of parseAllDocuments(text, { lineCounter: lines, logLevel: "silent" })) {
     // An anchor can contain its own alias.
-    ifPossible(() => visit(document, document.contents, []));
+    unlessThrown(() => visit(document, document.contents, []));
   }
   return leaves;
 }

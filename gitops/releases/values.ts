@@ -5,15 +5,15 @@
  * A targetPath overrides the values of the release only where Go's maps are shared between the two:
  * in a map or a list that no reference has too. So maps are shared here in the same way.
  */
-import { messageOf } from "../../contract/errors";
+import { errorText } from "../../contract/errors";
 import { parseGoYaml } from "../tree/goYaml";
-import { at, isMap, isTrueAt, listAt, merged, textAt } from "../tree/json";
+import { dig, isJsonMap, isTrueAt, listAt, helmMerge, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
-import { dataOf, isSame, isSecretAt, shown } from "../tree/objects";
+import { dataTexts, isSame, isSecretAt, shown } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
-import { NOT_IN_TREE } from "./fault";
+import { NOT_IN_TREE_TEXT } from "./fault";
 
-export interface Values {
+export interface ResolvedHelmValues {
   values: JsonMap;
   isSecret: boolean;
   /** The references that were found, in their order. */
@@ -41,13 +41,13 @@ interface ValuesFault {
 }
 
 /** Merges `valuesFrom` and `values` of a HelmRelease, and lists the references that fail. */
-export async function valuesOf(
+export async function helmValues(
   release: JsonMap,
   namespace: string,
   objects: readonly TreeObject[],
-): Promise<Values & { faults: ValuesFault[] }> {
-  const own = at(release, "spec", "values");
-  const last = isMap(own) ? structuredClone(own) : {};
+): Promise<ResolvedHelmValues & { faults: ValuesFault[] }> {
+  const own = dig(release, "spec", "values");
+  const last = isJsonMap(own) ? structuredClone(own) : {};
   const faults: ValuesFault[] = [];
   let values: JsonMap = {};
   const layers: Layer[] = [];
@@ -59,11 +59,11 @@ export async function valuesOf(
       const isOneValue = textAt(reference, "targetPath") !== "";
       layers.push({ ...found, isOneValue, values: added({}, {}, reference, found.text) });
     } catch (error) {
-      faults.push({ index, what: messageOf(error) });
+      faults.push({ index, what: errorText(error) });
     }
   }
   const isSecret = layers.some((one) => one.isSecret);
-  return { values: merged(values, last), isSecret, layers, faults };
+  return { values: helmMerge(values, last), isSecret, layers, faults };
 }
 
 /** The text that a reference names. Undefined: it is optional, and there is none. */
@@ -78,10 +78,10 @@ async function textOf(
   const found = objects.find((one) => isSame(one, key));
   if (found === undefined) {
     if (isOptional) return undefined;
-    throw new Error(`valuesFrom names ${shown(key)}, which ${NOT_IN_TREE}`);
+    throw new Error(`valuesFrom names ${shown(key)}, which ${NOT_IN_TREE_TEXT}`);
   }
   const content = await found.read();
-  const data = dataOf(content.object);
+  const data = dataTexts(content.object);
   const text = Object.hasOwn(data, entry) ? data[entry] : undefined;
   if (text !== undefined) return { object: found, entry, text, isSecret: isSecretAt(content) };
   if (isOptional) return undefined;
@@ -91,14 +91,14 @@ async function textOf(
 function added(values: JsonMap, last: JsonMap, reference: Json, text: string): JsonMap {
   const path = textAt(reference, "targetPath");
   if (path !== "") {
-    const all = merged(values, last);
+    const all = helmMerge(values, last);
     setAt(all, stepsOf(path), isTrueAt(reference, "literal") ? text : valueOf(text), path);
     return all;
   }
   const parsed = parseGoYaml(text);
   if (parsed === null) return values;
-  if (!isMap(parsed)) throw new Error("the entry that valuesFrom names is not a map of values");
-  return merged(values, parsed);
+  if (!isJsonMap(parsed)) throw new Error("the entry that valuesFrom names is not a map of values");
+  return helmMerge(values, parsed);
 }
 
 // `targetPath` of valuesFrom: ReplacePathValue of fluxcd/pkg chartutil, which hands PATH=VALUE to
@@ -129,7 +129,7 @@ function setAt(inner: Json | undefined, steps: readonly Step[], value: Json, pat
   if (step === undefined) return value;
   if (typeof step === "string") {
     const map = inner === undefined ? {} : inner;
-    if (!isMap(map)) throw wrongType(path, step);
+    if (!isJsonMap(map)) throw wrongType(path, step);
     map[step] = setAt(Object.hasOwn(map, step) ? map[step] : undefined, rest, value, path);
     return map;
   }
@@ -140,7 +140,7 @@ function setAt(inner: Json | undefined, steps: readonly Step[], value: Json, pat
   const long = step < list.length ? list : [...list, ...nulls(step + 1 - list.length)];
   const [next] = rest;
   const before = long[step];
-  const isOther = typeof next === "string" ? !isMap(before) : !Array.isArray(before);
+  const isOther = typeof next === "string" ? !isJsonMap(before) : !Array.isArray(before);
   long[step] = setAt(isOther ? undefined : before, rest, value, path);
   return long;
 }

@@ -1,10 +1,10 @@
 /** The files that a source of Flux gives to its Kustomizations. Nothing is copied for that. */
 import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
-import { shownPath, upward } from "../../base/project";
+import { shownPath, ancestorDirectories } from "../../base/project";
 import { parseGoYaml } from "./goYaml";
 import type { Json } from "./json";
-import { inPlace, requireWithin } from "./limits";
+import { withLimitPlace, enforceTreeLimit } from "./limits";
 
 export interface ArtifactFile {
   /** Where it is in the repository, relative to the root. */
@@ -26,17 +26,17 @@ interface Entry {
 type Listing = (directory: string) => Entry[];
 
 /** The answer of `whyAbsent` that needs no explanation. */
-export const DOES_NOT_EXIST = "does not exist; add it, or correct the path";
+export const PATH_MISSING_TEXT = "does not exist; add it, or correct the path";
 
-export const UPDATE_SUBMODULES = "run git submodule update --init --recursive";
-export const IS_INCLUDED = "may be in a repository that the GitRepository includes";
+export const SUBMODULE_REMEDY = "run git submodule update --init --recursive";
+export const MAYBE_INCLUDED_TEXT = "may be in a repository that the GitRepository includes";
 
 /** Whether this answer of `whyAbsent` is about the checkout alone. */
 export const mayExistForFlux = (why: string): boolean =>
-  why === IS_INCLUDED || why.endsWith(UPDATE_SUBMODULES);
+  why === MAYBE_INCLUDED_TEXT || why.endsWith(SUBMODULE_REMEDY);
 
 /** The files of a source as a tree. Paths are relative and normalized. The root is `.`. */
-export class Artifact {
+export class SourceFiles {
   private readonly directories = new Map<string, Entry[]>([[".", []]]);
 
   /** `whyAbsent` completes a sentence about a path, and gives the remedy. */
@@ -77,10 +77,10 @@ export class Artifact {
 }
 
 /** Makes a path relative to the root of an artifact, which it cannot leave (securejoin). */
-export const inside = (path: string): string => relative("/", join("/", path)) || ".";
+export const clampPath = (path: string): string => relative("/", join("/", path)) || ".";
 
 /** Describes a file of the checkout. It is read on first use, and only once. */
-export function fileOnDisk(root: string, origin: string): ArtifactFile {
+export function lazyArtifactFile(root: string, origin: string): ArtifactFile {
   let content: Buffer | undefined;
   return {
     origin,
@@ -92,24 +92,24 @@ export function fileOnDisk(root: string, origin: string): ArtifactFile {
 }
 
 export function readLimited(file: string): Buffer {
-  requireWithin("fileBytes", statSync(file).size, shownPath(file));
+  enforceTreeLimit("fileBytes", statSync(file).size, shownPath(file));
   return readFileSync(file);
 }
 
 /** The only document of a file on the disk. A LimitError names the file. */
 export function readYamlFile(file: string): Json {
-  return inPlace(shownPath(file), () => parseGoYaml(textOf(readLimited(file))));
+  return withLimitPlace(shownPath(file), () => parseGoYaml(decodeUtfText(readLimited(file))));
 }
 
 /** Decodes UTF-8, or UTF-16 with a byte order mark, as Go's parser of YAML does. */
-export function textOf(content: Buffer): string {
+export function decodeUtfText(content: Buffer): string {
   const mark = content.subarray(0, 2).toString("hex");
   const encoding = { fffe: "utf-16le", feff: "utf-16be" }[mark];
   return new TextDecoder(encoding).decode(content);
 }
 
-export function repositoryRoot(directory: string): string | undefined {
-  return upward(directory).find((one) => existsSync(join(one, ".git")));
+export function findGitRoot(directory: string): string | undefined {
+  return ancestorDirectories(directory).find((one) => existsSync(join(one, ".git")));
 }
 
 const onDisk: Listing = (directory) =>
@@ -118,26 +118,26 @@ const onDisk: Listing = (directory) =>
   });
 
 /** What a build needs of an artifact. */
-export type Files = Pick<Artifact, "list" | "isDirectory" | "has" | "whyAbsent"> & {
-  files: Pick<Artifact["files"], "get" | "has">;
+export type BuildFileSystem = Pick<SourceFiles, "list" | "isDirectory" | "has" | "whyAbsent"> & {
+  files: Pick<SourceFiles["files"], "get" | "has">;
 };
 
 const statusOf = (path: string) => statSync(join("/", path), { throwIfNoEntry: false });
 const isFile = (path: string): boolean => statusOf(path)?.isFile() === true;
 
 /** All files of this machine, relative to `/`. For directories that Flux does not build. */
-export const DISK: Files = {
-  files: { has: isFile, get: (path) => (isFile(path) ? fileOnDisk("/", path) : undefined) },
+export const LOCAL_FILES: BuildFileSystem = {
+  files: { has: isFile, get: (path) => (isFile(path) ? lazyArtifactFile("/", path) : undefined) },
   list: (directory) => onDisk(join("/", directory)),
   isDirectory: (path) => statusOf(path)?.isDirectory() === true,
   has: (path) => statusOf(path) !== undefined,
-  whyAbsent: () => DOES_NOT_EXIST,
+  whyAbsent: () => PATH_MISSING_TEXT,
 };
 
 export const KUSTOMIZATION_FILES = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 
 /** The kustomization file of a directory, if it has one. */
-export function kustomizationFile(directory: string, list = onDisk): string | undefined {
+export function findKustomization(directory: string, list = onDisk): string | undefined {
   const files = list(directory).filter(({ isDirectory }) => !isDirectory);
   const found = KUSTOMIZATION_FILES.find((one) => files.some(({ name }) => name === one));
   return found === undefined ? undefined : join(directory, found);
@@ -147,13 +147,13 @@ export function kustomizationFile(directory: string, list = onDisk): string | un
  * What a generated kustomization.yaml lists: YAML files, and directories with a kustomization file
  * of their own (fluxcd/pkg kustomize_generator.go, scanManifests).
  */
-export function manifestsIn(directory: string, list = onDisk, below = "."): string[] {
+export function listManifestPaths(directory: string, list = onDisk, below = "."): string[] {
   return list(join(directory, below))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
     .flatMap(({ name, isDirectory }) => {
       const path = `${below}/${name}`;
       if (!isDirectory) return /\.ya?ml$/.test(name) ? [path] : [];
-      const own = kustomizationFile(join(directory, path), list);
-      return own === undefined ? manifestsIn(directory, list, path) : [path];
+      const own = findKustomization(join(directory, path), list);
+      return own === undefined ? listManifestPaths(directory, list, path) : [path];
     });
 }

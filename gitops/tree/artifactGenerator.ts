@@ -3,16 +3,16 @@
  * artifactgenerator_pathpattern.go. Pure.
  */
 import { basename, join, relative } from "node:path";
-import { Artifact, inside } from "./artifact";
+import { SourceFiles, clampPath } from "./artifact";
 import type { ArtifactFile } from "./artifact";
 import { CommandError } from "./commands";
-import { glob } from "./glob";
+import { globMatcher } from "./glob";
 import { printGoYaml } from "./goYaml";
-import { excluder } from "./ignore";
-import { documentsIn } from "./inputs";
-import { listAt, mapAt, merged, textAt, textsAt } from "./json";
+import { ignoreMatcher } from "./ignore";
+import { readYamlDocuments } from "./inputs";
+import { listAt, mapAt, helmMerge, textAt, textsAt } from "./json";
 import type { Json, JsonMap } from "./json";
-import { requireWithin } from "./limits";
+import { enforceTreeLimit } from "./limits";
 
 interface CopyOperation {
   alias: string;
@@ -26,7 +26,7 @@ const CAPTURE = /\{(\w+)\}/g;
 const isGlob = (path: string): boolean => /[*?[\]]/.test(path);
 
 /** Splits `@alias/path`. */
-export function splitAlias(text: string): { alias: string; path: string } {
+export function splitSourceAlias(text: string): { alias: string; path: string } {
   const [, alias = "", path = ""] = /^@([^/]*)\/(.*)$/s.exec(text) ?? [];
   return { alias, path };
 }
@@ -35,12 +35,12 @@ export function splitAlias(text: string): { alias: string; path: string } {
  * The copies of the artifact with this name. Undefined if the generator makes none. `patterned`:
  * the source of its pathPattern, if it has one.
  */
-export function copyOperationsOf(
+export function artifactCopyOperations(
   spec: JsonMap,
   name: string,
-  patterned?: Artifact,
+  patterned?: SourceFiles,
 ): CopyOperation[] | undefined {
-  const { path } = splitAlias(textAt(spec, "pathPattern"));
+  const { path } = splitSourceAlias(textAt(spec, "pathPattern"));
   for (const captures of patterned === undefined ? [{}] : capturesOf(patterned, path)) {
     const filled = (text: string, change = (value: string) => value): string =>
       text.replace(CAPTURE, (all, key: string) => change(textAt(captures, key)) || all);
@@ -49,7 +49,7 @@ export function copyOperationsOf(
     );
     if (found === undefined) continue;
     return listAt(found, "copy").map((copy: Json) => {
-      const { alias, path: from } = splitAlias(filled(textAt(copy, "from")));
+      const { alias, path: from } = splitSourceAlias(filled(textAt(copy, "from")));
       const to = filled(textAt(copy, "to")).replace(/^@artifact/, ".");
       const exclude = textsAt(copy, "exclude").map((one) => filled(one));
       return { alias, from, to, exclude, strategy: textAt(copy, "strategy") };
@@ -59,7 +59,7 @@ export function copyOperationsOf(
 }
 
 /** For each directory that matches `apps/{app}`, the values of the names in braces. */
-function capturesOf(source: Artifact, pattern: string): JsonMap[] {
+function capturesOf(source: SourceFiles, pattern: string): JsonMap[] {
   const names = Array.from(pattern.matchAll(CAPTURE), ([, name = ""]) => name);
   const quoted = pattern.replace(CAPTURE, "\0").replace(/[^\w\0]/g, "\\$&");
   const expression = new RegExp(`^${quoted.replaceAll("\0", "([^/]+)")}$`);
@@ -72,17 +72,17 @@ function capturesOf(source: Artifact, pattern: string): JsonMap[] {
 }
 
 /** Makes an artifact of the generator `title`. Throws a CommandError where source-watcher fails. */
-export function generated(
+export function generateArtifact(
   title: string,
-  copies: readonly (CopyOperation & { source: Artifact })[],
-): Artifact {
+  copies: readonly (CopyOperation & { source: SourceFiles })[],
+): SourceFiles {
   const files = new Map<string, ArtifactFile>();
   const isDirectory = (path: string): boolean =>
     [...files.keys()].some((one) => one.startsWith(`${path}/`));
   for (const copy of copies) {
     const { source, from, to, strategy } = copy;
     const fail = (why: string) => new CommandError(`${title} copies ${from}, which ${why}`);
-    const base = inside(from.replace(/[^/]*[*?[\]].*/s, ""));
+    const base = clampPath(from.replace(/[^/]*[*?[\]].*/s, ""));
     const isKept = (path: string, root = base): boolean => !isExcluded(path, root, copy.exclude);
     const selected = isGlob(from) ? globbed(source, from).filter((one) => isKept(one)) : [base];
     if (!source.has(base)) throw fail(source.whyAbsent(base));
@@ -90,8 +90,8 @@ export function generated(
     for (const path of selected) {
       const file = source.files.get(path);
       const isNamed = !isGlob(from) && file !== undefined && !to.endsWith("/");
-      const target = inside(
-        isNamed && !isDirectory(inside(to)) ? to : join(to, nameOf(from, path)),
+      const target = clampPath(
+        isNamed && !isDirectory(clampPath(to)) ? to : join(to, nameOf(from, path)),
       );
       if (file === undefined) {
         for (const [below, one] of source.below(path)) {
@@ -103,12 +103,12 @@ export function generated(
         const before = strategy === "Merge" ? files.get(target) : undefined;
         files.set(target, before === undefined ? file : mergedFile(before, file));
       }
-      requireWithin("files", files.size, title);
+      enforceTreeLimit("files", files.size, title);
     }
   }
-  const excluding = excluder([]);
+  const excluding = ignoreMatcher([]);
   const whyAbsent = (): string => `is not among the files that ${title} copies; add a copy of it`;
-  return new Artifact(new Map([...files].filter(([path]) => !excluding(path))), whyAbsent);
+  return new SourceFiles(new Map([...files].filter(([path]) => !excluding(path))), whyAbsent);
 }
 
 /** Where a match goes, below `to`. Only `directory/**` drops the directory. */
@@ -119,12 +119,12 @@ function nameOf(from: string, match: string): string {
 }
 
 /** Go's fs.Glob, in which `**` is the same as `*`. */
-function globbed(source: Artifact, pattern: string): string[] {
+function globbed(source: SourceFiles, pattern: string): string[] {
   return pattern.split("/").reduce(
     (parents, part) =>
       parents.flatMap((parent) => {
         const names = source.list(parent).map(({ name }) => name);
-        const found = names.filter(glob(part)).sort();
+        const found = names.filter(globMatcher(part)).sort();
         return found.map((name) => join(parent, name));
       }),
     ["."],
@@ -165,7 +165,7 @@ function matchesNames(parts: readonly string[], names: readonly string[]): boole
         ? Array.from({ length: names.length + 1 }, (_, count) => count).slice(least)
         : counts
             .filter((count) => count < names.length)
-            .filter((count) => glob(part.replaceAll("[!", "[^"))(names[count] ?? ""))
+            .filter((count) => globMatcher(part.replaceAll("[!", "[^"))(names[count] ?? ""))
             .map((count) => count + 1);
   }
   return counts.includes(names.length);
@@ -173,7 +173,7 @@ function matchesNames(parts: readonly string[], names: readonly string[]): boole
 
 /** The strategy Merge merges like the values of Helm. */
 function mergedFile(before: ArtifactFile, after: ArtifactFile): ArtifactFile {
-  const valuesOf = (file: ArtifactFile): JsonMap => mapAt(documentsIn(file)[0]);
-  const content = Buffer.from(printGoYaml(merged(valuesOf(before), valuesOf(after))));
+  const valuesOf = (file: ArtifactFile): JsonMap => mapAt(readYamlDocuments(file)[0]);
+  const content = Buffer.from(printGoYaml(helmMerge(valuesOf(before), valuesOf(after))));
   return { origin: after.origin, shown: after.shown, read: () => content };
 }

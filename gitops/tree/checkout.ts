@@ -5,18 +5,18 @@
 import { existsSync, lstatSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { gitCommand } from "../../base/git";
-import { upward } from "../../base/project";
+import { ancestorDirectories } from "../../base/project";
 import {
-  Artifact,
-  DOES_NOT_EXIST,
-  UPDATE_SUBMODULES,
-  fileOnDisk,
-  repositoryRoot,
+  SourceFiles,
+  PATH_MISSING_TEXT,
+  SUBMODULE_REMEDY,
+  lazyArtifactFile,
+  findGitRoot,
 } from "./artifact";
 import type { ArtifactFile } from "./artifact";
-import type { Command } from "./commands";
-import { IGNORE_FILE, excluder, patternsIn } from "./ignore";
-import { requireWithin } from "./limits";
+import type { CommandRunner } from "./commands";
+import { SOURCE_IGNORE_FILE, ignoreMatcher, parseIgnorePatterns } from "./ignore";
+import { enforceTreeLimit } from "./limits";
 
 /** The fields of a GitRepository that select files. */
 interface Selection {
@@ -33,27 +33,27 @@ const SUBMODULE = "160000";
 /** An entry of `git diff --raw -z`: the old and the new mode, the old object, and the path. */
 const DIFFERENCE = /:(\d+) (\d+) (\w+) [^\0]*\0([^\0]*)\0/g;
 
-export class Checkout {
+export class GitCheckout {
   /** Of a result of `at`: the paths at which it differs from the files on the disk. */
   readonly changed: string[] = [];
   private readonly files = new Map<string, ArtifactFile>();
   private readonly submodules: string[] = [];
 
   private constructor(
-    private readonly run: Command,
+    private readonly run: CommandRunner,
     readonly root: string,
   ) {}
 
-  static async of(run: Command, root: string): Promise<Checkout> {
-    const checkout = new Checkout(run, root);
-    if (repositoryRoot(root) === undefined) checkout.addDirectory("");
+  static async of(run: CommandRunner, root: string): Promise<GitCheckout> {
+    const checkout = new GitCheckout(run, root);
+    if (findGitRoot(root) === undefined) checkout.addDirectory("");
     else await checkout.addRepository("");
     return checkout;
   }
 
   /** The files of a commit. Only those that differ are read. Rejects if the clone lacks it. */
-  async at(commit: string): Promise<Checkout> {
-    const earlier = new Checkout(this.run, this.root);
+  async at(commit: string): Promise<GitCheckout> {
+    const earlier = new GitCheckout(this.run, this.root);
     for (const [path, file] of this.files) earlier.files.set(path, file);
     earlier.submodules.push(...this.submodules);
     await earlier.revert("", commit);
@@ -92,19 +92,19 @@ export class Checkout {
     }
   }
 
-  artifact({ ignore = "", recurseSubmodules = true, sparseCheckout = [] }: Selection): Artifact {
+  artifact({ ignore = "", recurseSubmodules = true, sparseCheckout = [] }: Selection): SourceFiles {
     const isFetched = (path: string): boolean =>
       (recurseSubmodules || this.submoduleOf(path) === undefined) &&
       (sparseCheckout.length === 0 || sparseCheckout.some((one) => path.startsWith(one)));
     const fetched = [...this.files].filter(([path]) => isFetched(path));
     const patterns = fetched
-      .filter(([path]) => basename(path) === IGNORE_FILE)
+      .filter(([path]) => basename(path) === SOURCE_IGNORE_FILE)
       // Those of a directory come after those of its parents.
       .sort(([a], [b]) => a.length - b.length)
       .flatMap(([path, { read, shown }]) =>
-        patternsIn(read().toString(), shown, path.slice(0, -IGNORE_FILE.length)),
+        parseIgnorePatterns(read().toString(), shown, path.slice(0, -SOURCE_IGNORE_FILE.length)),
       );
-    const excluding = excluder([...patterns, ...patternsIn(ignore, "spec.ignore")]);
+    const excluding = ignoreMatcher([...patterns, ...parseIgnorePatterns(ignore, "spec.ignore")]);
     const whyAbsent = (path: string): string => {
       const file = [...this.files.keys()].find((one) => `${one}/`.startsWith(`${path}/`));
       if (file === undefined) return this.whyNotListed(path);
@@ -116,7 +116,7 @@ export class Checkout {
         ? "is not in sparseCheckout of the GitRepository; add it there"
         : "is in a submodule; set recurseSubmodules: true in the GitRepository";
     };
-    return new Artifact(new Map(fetched.filter(([path]) => !excluding(path))), whyAbsent);
+    return new SourceFiles(new Map(fetched.filter(([path]) => !excluding(path))), whyAbsent);
   }
 
   /** The URLs of all remotes, and the branch that is checked out. */
@@ -133,10 +133,10 @@ export class Checkout {
   private whyNotListed(path: string): string {
     const submodule = this.submoduleOf(path);
     if (submodule !== undefined && !existsSync(join(this.root, submodule, ".git"))) {
-      return `is in the submodule ${submodule}, which is not checked out; ${UPDATE_SUBMODULES}`;
+      return `is in the submodule ${submodule}, which is not checked out; ${SUBMODULE_REMEDY}`;
     }
-    if (!existsSync(join(this.root, path))) return DOES_NOT_EXIST;
-    const parts = upward(path).filter((one) => one !== ".");
+    if (!existsSync(join(this.root, path))) return PATH_MISSING_TEXT;
+    const parts = ancestorDirectories(path).filter((one) => one !== ".");
     const link = parts.find((one) => lstatSync(join(this.root, one)).isSymbolicLink());
     if (link !== undefined) {
       return `is behind the symbolic link ${link}, which Flux leaves out; name its target`;
@@ -175,9 +175,9 @@ export class Checkout {
   }
 
   private add(path: string, submodule = ""): void {
-    const file = fileOnDisk(this.root, path);
+    const file = lazyArtifactFile(this.root, path);
     if (submodule !== "") file.submodule = submodule;
     this.files.set(path, file);
-    requireWithin("files", this.files.size, this.root);
+    enforceTreeLimit("files", this.files.size, this.root);
   }
 }

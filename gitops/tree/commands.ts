@@ -1,12 +1,12 @@
 /** The programs that read a tree: kustomize, git and sops. No shell parses their arguments. */
-import { messageOf } from "../../contract/errors";
+import { errorText } from "../../contract/errors";
 import { gitEnvironment } from "../../base/git";
-import { isNotInstalled, outputOf } from "../../base/process";
+import { isProgramMissing, outputOf } from "../../base/process";
 import { findProgram } from "../../base/programs";
-import { LimitError, TREE_LIMITS } from "./limits";
+import { TreeLimitError, TREE_LIMITS } from "./limits";
 
 /** Runs a program, and resolves to its stdout. Rejects with its stderr. */
-export type Command = (
+export type CommandRunner = (
   program: string,
   args: readonly string[],
   options?: { environment?: Record<string, string> },
@@ -16,32 +16,32 @@ export type Command = (
 export class CommandError extends Error {}
 
 /** The files of the tree are wrong, so Flux fails to build them too. */
-export class BuildError extends CommandError {}
+export class FluxBuildError extends CommandError {}
 
 /** The machine lacks the program. That says nothing about the tree. */
-export class NotInstalled extends CommandError {}
+export class MissingProgram extends CommandError {}
 
 /** Builds of kustomize may fetch bases; everything else takes less than a second. */
 const DEADLINE_MS = 120_000;
 
-export const runCommand: Command = async (program, args, { environment = {} } = {}) => {
+export const runCommand: CommandRunner = async (program, args, { environment = {} } = {}) => {
   const env = gitEnvironment(environment);
   try {
     return await outputOf(program, args, { env, timeoutMs: DEADLINE_MS });
   } catch (error) {
     const remedy = `${program} is not on the PATH of the machine that runs Pulumi; install it`;
-    throw isNotInstalled(error) ? new NotInstalled(remedy) : new CommandError(messageOf(error));
+    throw isProgramMissing(error) ? new MissingProgram(remedy) : new CommandError(errorText(error));
   }
 };
 
 /** What reads a tree. Tests replace them. */
-export interface Programs {
-  command: Command;
+export interface TreePrograms {
+  command: CommandRunner;
   /** The build of a directory: YAML documents. */
-  kustomize: Kustomize;
+  kustomize: KustomizeRunner;
 }
 
-export interface Kustomize {
+export interface KustomizeRunner {
   /** `remote`: FILE:LINE of a remote base. Rejects with a LimitError if that takes too much. */
   (directory: string, remote?: string): Promise<string>;
   /** Changes with the program. Absent: its builds are not cached. */
@@ -55,7 +55,7 @@ async function kustomize(directory: string, remote?: string): Promise<string> {
   const [program, verb] =
     findProgram("kustomize") === undefined ? ["kubectl", "kustomize"] : ["kustomize", "build"];
   if (findProgram(program) === undefined) {
-    throw new NotInstalled(`neither kubectl nor kustomize is on the PATH; ${INSTALL}`);
+    throw new MissingProgram(`neither kubectl nor kustomize is on the PATH; ${INSTALL}`);
   }
   const args = [verb, directory, "--load-restrictor", "LoadRestrictionsNone"];
   return remote === undefined ? runCommand(program, args) : confined(remote, [program, ...args]);
@@ -73,7 +73,7 @@ async function confined(remote: string, command: readonly string[]): Promise<str
   try {
     return await runCommand("/bin/sh", ["-c", WITH_MEMORY, kibibytes, ...command]);
   } catch (error) {
-    if (NO_MEMORY.test(messageOf(error))) throw new LimitError("remoteBytes", remote);
+    if (NO_MEMORY.test(errorText(error))) throw new TreeLimitError("remoteBytes", remote);
     if (Date.now() - startMs < DEADLINE_MS) throw error;
     const remedy = "check its server, or copy it into the tree";
     const seconds = DEADLINE_MS / 1000;
@@ -90,4 +90,4 @@ kustomize.version = async (): Promise<string> => {
   return JSON.stringify([own ?? findProgram("kubectl"), said]);
 };
 
-export const PROGRAMS: Programs = { command: runCommand, kustomize };
+export const TREE_PROGRAMS: TreePrograms = { command: runCommand, kustomize };

@@ -3,7 +3,7 @@
  * one, with the fields of the Flux Kustomization (fluxcd/pkg kustomize_generator.go,
  * GenerateManifest). Pure.
  */
-import { at, isMap, isTrueAt, listAt, mapAt, textAt, textsAt } from "./json";
+import { dig, isJsonMap, isTrueAt, listAt, mapAt, textAt, textsAt } from "./json";
 import type { Json, JsonMap } from "./json";
 
 const KUSTOMIZATION = { apiVersion: "kustomize.config.k8s.io/v1beta1", kind: "Kustomization" };
@@ -19,7 +19,7 @@ interface Generated {
  * Combines the `spec` of a Flux Kustomization with `own`, the directory's file, or else with a list
  * of its manifests. `exists` takes paths relative to the directory.
  */
-export function generate(
+export function generateKustomization(
   own: JsonMap | undefined,
   manifests: readonly string[],
   spec: JsonMap,
@@ -66,12 +66,12 @@ const SELECTOR = [
 ];
 
 function patchOf(patch: Json): JsonMap {
-  const target = at(patch, "target");
+  const target = dig(patch, "target");
   const selector = SELECTOR.map((key): [string, Json] => [key, textAt(target, key)]);
   const stated = selector.filter(([, value]) => value !== "");
   return {
     patch: textAt(patch, "patch"),
-    ...(isMap(target) && { target: Object.fromEntries(stated) }),
+    ...(isJsonMap(target) && { target: Object.fromEntries(stated) }),
   };
 }
 

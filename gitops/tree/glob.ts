@@ -8,7 +8,7 @@ const codeOf = (character: string): number => character.replace(/^\\/, "").codeP
 const literal = (character: string): string => `\\u{${codeOf(character).toString(16)}}`;
 
 /** Compiles a pattern to a test. Wildcards also match a slash. A malformed one matches nothing. */
-export function glob(pattern: string): (text: string) => boolean {
+export function globMatcher(pattern: string): (text: string) => boolean {
   const tokens = [...pattern.matchAll(TOKEN)];
   if (tokens.map(([token]) => token).join("") !== pattern) return () => false;
   const [first = "", ...others] = tokens.map(sourceOf).join("").split(/\*+/);

@@ -6,12 +6,12 @@
 import { Composer, Document, LineCounter, Scalar } from "yaml";
 import { isAlias, isCollection, isMap as isYamlMap, isPair, isScalar, isSeq, visit } from "yaml";
 import type { Alias, YAMLError } from "yaml";
-import { resolved, scalarOf } from "../../site/parse/goScalars";
+import { goScalar, readGoYamlScalar } from "../../site/parse/goScalars";
 import { YamlAliasTargets } from "../../site/parse/yamlAliases";
-import { MANIFEST_LIMITS, tokensWithin } from "../../site/parse/yamlLimits";
-import { isMap } from "./json";
+import { MANIFEST_LIMITS, limitedYamlTokens } from "../../site/parse/yamlLimits";
+import { isJsonMap } from "./json";
 import type { Json, JsonMap } from "./json";
-import { LimitError, TREE_LIMITS, requireWithin } from "./limits";
+import { TreeLimitError, TREE_LIMITS, enforceTreeLimit } from "./limits";
 
 /** Text that is not YAML. The message of the parser would quote the text, which can be secret. */
 export class YamlError extends Error {
@@ -39,7 +39,7 @@ export function parseGoYamlDocuments(text: string): Json[] {
  * Checks the limits of a text that another program will read, also if it is not valid YAML.
  * Returns what its aliases repeat.
  */
-export function checkLimits(text: string): Repeated {
+export function checkYamlLimits(text: string): YamlAliasExpansion {
   const lines = new LineCounter();
   const aliases = new Aliases(lines);
   for (const { contents } of documentsOf(text, lines)) aliases.add(contents);
@@ -47,14 +47,14 @@ export function checkLimits(text: string): Repeated {
 }
 
 function documentsOf(text: string, lines: LineCounter): Iterable<Document.Parsed> {
-  requireWithin("fileBytes", text.length);
+  enforceTreeLimit("fileBytes", text.length);
   const composer = new Composer({ schema: "failsafe", version: "1.1", uniqueKeys: false });
-  const limitError = (limit: "tokens" | "depth", offset: number): LimitError =>
-    new LimitError(limit, undefined, lines.linePos(offset).line);
-  return composer.compose(tokensWithin(MANIFEST_LIMITS, text, lines, limitError));
+  const limitError = (limit: "tokens" | "depth", offset: number): TreeLimitError =>
+    new TreeLimitError(limit, undefined, lines.linePos(offset).line);
+  return composer.compose(limitedYamlTokens(MANIFEST_LIMITS, text, lines, limitError));
 }
 
-export interface Repeated {
+export interface YamlAliasExpansion {
   aliasNodes: number;
   aliasCharacters: number;
 }
@@ -69,7 +69,7 @@ interface Size {
 /** Finds the target of each alias, and adds up what they repeat. Visits each node once. */
 class Aliases {
   readonly targets = new YamlAliasTargets();
-  readonly repeated: Repeated = { aliasNodes: 0, aliasCharacters: 0 };
+  readonly repeated: YamlAliasExpansion = { aliasNodes: 0, aliasCharacters: 0 };
   private readonly anchoredSizes = new Map<unknown, Size>();
 
   constructor(private readonly lines: LineCounter) {}
@@ -105,7 +105,7 @@ class Aliases {
     const counts = { ...this.repeated, depth: level + size.depth };
     for (const limit of ["aliasNodes", "aliasCharacters", "depth"] as const) {
       if (counts[limit] <= TREE_LIMITS[limit]) continue;
-      throw new LimitError(limit, undefined, this.lines.linePos(alias.range?.[0] ?? 0).line);
+      throw new TreeLimitError(limit, undefined, this.lines.linePos(alias.range?.[0] ?? 0).line);
     }
     return size;
   }
@@ -113,7 +113,7 @@ class Aliases {
 
 function valueOf(node: unknown, targets: YamlAliasTargets): Json {
   if (isAlias(node)) return valueOf(targets.get(node), targets);
-  if (isScalar(node)) return scalarOf(node);
+  if (isScalar(node)) return readGoYamlScalar(node);
   if (isSeq(node)) return node.items.map((item) => valueOf(item, targets));
   if (!isYamlMap(node)) return null;
   const own: JsonMap = {};
@@ -122,7 +122,7 @@ function valueOf(node: unknown, targets: YamlAliasTargets): Json {
     const name = keyOf(valueOf(key, targets));
     const content = valueOf(value, targets);
     if (name === "<<" && isScalar(key) && key.type === Scalar.PLAIN) {
-      merged.push(...[content].flat().filter(isMap));
+      merged.push(...[content].flat().filter(isJsonMap));
     } else own[name] = content;
   }
   return Object.fromEntries([...merged.reverse(), own].flatMap((one) => Object.entries(one)));
@@ -140,7 +140,7 @@ export function printGoYaml(value: JsonMap): string {
       const { value: text } = node;
       if (typeof text !== "string") return;
       // A block would lose spaces at the end of a line.
-      if (resolved(text) !== text || /[ \t]\n/.test(text)) node.type = Scalar.QUOTE_DOUBLE;
+      if (goScalar(text) !== text || /[ \t]\n/.test(text)) node.type = Scalar.QUOTE_DOUBLE;
     },
   });
   return document.toString({ lineWidth: 0, singleQuote: true, blockQuote: "literal" });

@@ -3,9 +3,9 @@
  * Git's, but each file is matched by itself. So `!` includes a file again below an excluded
  * directory, and a pattern that matches a directory matches all files below it. Pure.
  */
-import { glob } from "./glob";
+import { globMatcher } from "./glob";
 
-export const IGNORE_FILE = ".sourceignore";
+export const SOURCE_IGNORE_FILE = ".sourceignore";
 
 const ALWAYS = [".git/", ".gitignore", ".gitmodules", ".gitattributes"];
 const DEFAULTS = [
@@ -41,7 +41,7 @@ interface Pattern {
 }
 
 /** Parses the lines of a .sourceignore. `source`: the name of the text, for messages. */
-export function patternsIn(text: string, source: string, below = ""): Pattern[] {
+export function parseIgnorePatterns(text: string, source: string, below = ""): Pattern[] {
   return text.split(/\r?\n|\r$/).flatMap((line, index) => {
     const isPattern = !line.startsWith("#") && line.trim() !== "";
     return isPattern ? [patternOf(line, `${source}:${index + 1}`, below)] : [];
@@ -52,7 +52,7 @@ export function patternsIn(text: string, source: string, below = ""): Pattern[] 
  * Finds the pattern that excludes a file. Later patterns win, and any pattern disables the defaults
  * (fluxcd/pkg artifact, SourceIgnoreFilter).
  */
-export function excluder(own: readonly Pattern[]): (file: string) => Pattern | undefined {
+export function ignoreMatcher(own: readonly Pattern[]): (file: string) => Pattern | undefined {
   const given = [...ALWAYS, ...(own.length === 0 ? DEFAULTS : [])];
   const all = [...given.map((line) => patternOf(line, `Flux's default ${line}`, "")), ...own];
   return (file) => {
@@ -87,12 +87,12 @@ interface Step {
 
 /** None if the pattern matches nothing: in a path, `**` must be a whole name. */
 function stepsOf(pattern: string): Step[] {
-  if (!pattern.includes("/")) return [{ fits: glob(pattern), isAtAnyDepth: true }];
+  if (!pattern.includes("/")) return [{ fits: globMatcher(pattern), isAtAnyDepth: true }];
   if (/[^/]\*\*|\*\*[^/]/.test(pattern)) return [];
   return Array.from(
     pattern.matchAll(/(?<=^|\/)(\*\*\/)?(?!\*\*)([^/]+)/g),
     ([, stars, name = ""]) => ({
-      fits: glob(name),
+      fits: globMatcher(name),
       isAtAnyDepth: stars !== undefined,
     }),
   );

@@ -4,15 +4,15 @@
  */
 import { isAbsolute, join } from "node:path";
 import { getOrCreate } from "../../contract/collections";
-import { messageOf } from "../../contract/errors";
-import { KUSTOMIZATION_FILES, kustomizationFile, mayExistForFlux, textOf } from "./artifact";
-import type { ArtifactFile, Files } from "./artifact";
-import { BuildError, CommandError, NotInstalled } from "./commands";
-import { YamlError, checkLimits, parseGoYamlDocuments } from "./goYaml";
-import type { Repeated } from "./goYaml";
-import { isMap } from "./json";
+import { errorText } from "../../contract/errors";
+import { KUSTOMIZATION_FILES, findKustomization, mayExistForFlux, decodeUtfText } from "./artifact";
+import type { ArtifactFile, BuildFileSystem } from "./artifact";
+import { FluxBuildError, CommandError, MissingProgram } from "./commands";
+import { YamlError, checkYamlLimits, parseGoYamlDocuments } from "./goYaml";
+import type { YamlAliasExpansion } from "./goYaml";
+import { isJsonMap } from "./json";
 import type { Json } from "./json";
-import { inPlace, requireWithin } from "./limits";
+import { withLimitPlace, enforceTreeLimit } from "./limits";
 
 /** Keys with files or directories of objects, and with those that configure plugins. */
 const OBJECTS = ["resources", "bases", "components"];
@@ -51,27 +51,27 @@ interface Naming {
 }
 
 /** A remote base or a key is needed, and nothing may be contacted. */
-export class NotFetched extends Error {}
+export class OfflineError extends Error {}
 
 /** Whether `validate` lacks something that a preview may have, so that the tree may be right. */
-export const isUnavailable = (error: unknown): boolean =>
-  error instanceof NotFetched || error instanceof NotInstalled;
+export const isOfflineOrNoTool = (error: unknown): boolean =>
+  error instanceof OfflineError || error instanceof MissingProgram;
 
 const parsed = new WeakMap<ArtifactFile, Json[]>();
-const checked = new WeakMap<ArtifactFile, Repeated>();
+const checked = new WeakMap<ArtifactFile, YamlAliasExpansion>();
 
-/** Parses a file once. Throws a BuildError with its name if it is not YAML. */
-export function documentsIn(file: ArtifactFile): Json[] {
+/** Parses a file once. Throws a FluxBuildError with its name if it is not YAML. */
+export function readYamlDocuments(file: ArtifactFile): Json[] {
   try {
-    const parse = (): Json[] => parseGoYamlDocuments(textOf(file.read()));
-    return getOrCreate(parsed, file, () => inPlace(file.shown, parse));
+    const parse = (): Json[] => parseGoYamlDocuments(decodeUtfText(file.read()));
+    return getOrCreate(parsed, file, () => withLimitPlace(file.shown, parse));
   } catch (error) {
     if (!(error instanceof YamlError)) throw error;
-    throw new BuildError(`${file.shown}: ${messageOf(error)}`);
+    throw new FluxBuildError(`${file.shown}: ${errorText(error)}`);
   }
 }
 
-export class Inputs {
+export class KustomizeInputs {
   readonly files = new Map<string, ArtifactFile>();
   /** FILE:LINE of what kustomize would fetch. */
   readonly remotes: string[] = [];
@@ -82,38 +82,38 @@ export class Inputs {
 
   /** Throws a LimitError, or a CommandError if a file is not in the artifact. */
   constructor(
-    private readonly artifact: Files,
+    private readonly artifact: BuildFileSystem,
     private readonly top: Naming,
   ) {
     this.addKustomization(top, [top.directory]);
   }
 
-  /** Throws a LimitError or NotFetched. Parses all files, so call it only before kustomize runs. */
+  /** Throws a LimitError or OfflineError. Parses all files, so call it only before kustomize runs. */
   check(isOffline: boolean): void {
     const ofFiles = [...this.yaml].map((file) => {
-      const check = (): Repeated => checkLimits(textOf(file.read()));
-      return getOrCreate(checked, file, () => inPlace(file.shown, check));
+      const check = (): YamlAliasExpansion => checkYamlLimits(decodeUtfText(file.read()));
+      return getOrCreate(checked, file, () => withLimitPlace(file.shown, check));
     });
     const ofTexts = this.inline.map(({ text, shown }) =>
-      inPlace(`${shown}, a patch`, () => checkLimits(text), false),
+      withLimitPlace(`${shown}, a patch`, () => checkYamlLimits(text), false),
     );
     for (const limit of ["aliasNodes", "aliasCharacters"] as const) {
       const sum = [...ofFiles, ...ofTexts].reduce((all, one) => all + one[limit], 0);
-      requireWithin(limit, sum, `the build of ${this.top.shown}`);
+      enforceTreeLimit(limit, sum, `the build of ${this.top.shown}`);
     }
     const [remote] = this.remotes;
     if (remote === undefined || !isOffline) return;
-    throw new NotFetched(`${remote} names a remote file, which only a preview fetches`);
+    throw new OfflineError(`${remote} names a remote file, which only a preview fetches`);
   }
 
-  /** Throws a BuildError with the file and the line if a file is not YAML. */
+  /** Throws a FluxBuildError with the file and the line if a file is not YAML. */
   requireYaml(): void {
-    for (const file of this.yaml) documentsIn(file);
+    for (const file of this.yaml) readYamlDocuments(file);
   }
 
   /** `above`: the directories that include it, and its own. Returns the files of its objects. */
   private addKustomization(naming: Naming, above: readonly string[]): ArtifactFile[] {
-    requireWithin("levels", above.length, naming.shown);
+    enforceTreeLimit("levels", above.length, naming.shown);
     // kustomize refuses a directory with several of them.
     for (const path of KUSTOMIZATION_FILES.map((name) => join(naming.directory, name))) {
       const file = this.artifact.files.get(path);
@@ -129,19 +129,19 @@ export class Inputs {
     if (directory === undefined) return [];
     if (!this.artifact.isDirectory(directory)) return this.addYaml(naming, entry);
     if (above.includes(directory)) throw fault(naming, entry, "includes itself; remove the entry");
-    const file = this.artifact.files.get(kustomizationFile(directory, this.artifact.list) ?? "");
+    const file = this.artifact.files.get(findKustomization(directory, this.artifact.list) ?? "");
     if (file === undefined) {
       throw fault(naming, entry, "has no kustomization.yaml; add one, or name its files");
     }
-    const [content = null] = documentsIn(file);
+    const [content = null] = readYamlDocuments(file);
     const inner = { content, directory, shown: file.shown, text: file.read().toString() };
     return this.addKustomization(inner, [...above, directory]);
   }
 
   private addPlugins(naming: Naming, entry: string, above: readonly string[]): void {
     const configurations = isInline(entry)
-      ? inPlace(naming.shown, () => parseGoYamlDocuments(entry), false)
-      : this.addObjects(naming, entry, above).flatMap(documentsIn);
+      ? withLimitPlace(naming.shown, () => parseGoYamlDocuments(entry), false)
+      : this.addObjects(naming, entry, above).flatMap(readYamlDocuments);
     for (const content of configurations) this.addFiles({ ...naming, content });
   }
 
@@ -175,8 +175,8 @@ export class Inputs {
 
   private add(path: string, file: ArtifactFile): void {
     this.files.set(path, file);
-    requireWithin("buildFiles", ++this.count, this.top.shown);
-    requireWithin("buildBytes", (this.bytes += file.read().length), this.top.shown);
+    enforceTreeLimit("buildFiles", ++this.count, this.top.shown);
+    enforceTreeLimit("buildBytes", (this.bytes += file.read().length), this.top.shown);
   }
 
   private has({ directory }: Naming, entry: string): boolean {
@@ -207,7 +207,7 @@ function textsIn(content: Json, paths: readonly string[]): string[] {
     if (Array.isArray(value))
       return value.flatMap((item) => below(item, key ? [key, ...rest] : []));
     if (key === undefined) return typeof value === "string" && value !== "" ? [value] : [];
-    const entries = isMap(value) ? Object.entries(value) : [];
+    const entries = isJsonMap(value) ? Object.entries(value) : [];
     return entries.flatMap(([name, inner]) =>
       name.toLowerCase() === key ? below(inner, rest) : [],
     );
@@ -222,5 +222,5 @@ function placeOf({ shown, text }: Naming, entry: string): string {
 
 function fault(naming: Naming, entry: string, what: string): CommandError {
   const text = `${placeOf(naming, entry)}: ${entry} ${what}`;
-  return mayExistForFlux(what) ? new CommandError(text) : new BuildError(text);
+  return mayExistForFlux(what) ? new CommandError(text) : new FluxBuildError(text);
 }

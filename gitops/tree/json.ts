@@ -1,21 +1,21 @@
 /** Values of YAML and JSON, and how to reach into them. Pure. */
-import { isMap, sorted } from "../../contract/json";
+import { isJsonMap, sortJsonKeys } from "../../contract/json";
 import type { Json, JsonMap } from "../../contract/json";
 
-export { isMap, merged } from "../../contract/json";
+export { isJsonMap, helmMerge } from "../../contract/json";
 export type { Json, JsonMap } from "../../contract/json";
 
 /** The value at the keys. Undefined if there is none. */
-export function at(value: Json | undefined, ...keys: string[]): Json | undefined {
+export function dig(value: Json | undefined, ...keys: string[]): Json | undefined {
   return keys.reduce<Json | undefined>((inner, key) => {
-    return isMap(inner) && Object.hasOwn(inner, key) ? inner[key] : undefined;
+    return isJsonMap(inner) && Object.hasOwn(inner, key) ? inner[key] : undefined;
   }, value);
 }
 
 /** Like `at`, but a key can also be the index of a list. */
-export function atPath(value: Json | undefined, keys: readonly string[]): Json | undefined {
+export function digPath(value: Json | undefined, keys: readonly string[]): Json | undefined {
   return keys.reduce<Json | undefined>(
-    (inner, key) => (Array.isArray(inner) ? inner[Number(key)] : at(inner, key)),
+    (inner, key) => (Array.isArray(inner) ? inner[Number(key)] : dig(inner, key)),
     value,
   );
 }
@@ -26,19 +26,19 @@ export const scalarText = (value: Json | undefined): string =>
 
 /** The map at the keys, or an empty one. */
 export function mapAt(value: Json | undefined, ...keys: string[]): JsonMap {
-  const found = at(value, ...keys);
-  return isMap(found) ? found : {};
+  const found = dig(value, ...keys);
+  return isJsonMap(found) ? found : {};
 }
 
 /** The list at the keys, or an empty one. */
 export function listAt(value: Json | undefined, ...keys: string[]): Json[] {
-  const found = at(value, ...keys);
+  const found = dig(value, ...keys);
   return Array.isArray(found) ? found : [];
 }
 
 /** The text at the keys. Empty if there is none. */
 export function textAt(value: Json | undefined, ...keys: string[]): string {
-  const found = at(value, ...keys);
+  const found = dig(value, ...keys);
   return typeof found === "string" ? found : "";
 }
 
@@ -55,18 +55,18 @@ export function textMapAt(value: Json | undefined, ...keys: string[]): Record<st
 }
 
 export function isTrueAt(value: Json | undefined, ...keys: string[]): boolean {
-  return at(value, ...keys) === true;
+  return dig(value, ...keys) === true;
 }
 
 /** A copy in which `change` has replaced each text, at any depth. Keys stay. */
 export function mapJsonStrings(value: Json, change: (text: string) => string): Json {
   if (Array.isArray(value)) return value.map((item) => mapJsonStrings(item, change));
-  if (!isMap(value)) return typeof value === "string" ? change(value) : value;
+  if (!isJsonMap(value)) return typeof value === "string" ? change(value) : value;
   const entries = Object.entries(value);
   return Object.fromEntries(entries.map(([key, item]) => [key, mapJsonStrings(item, change)]));
 }
 
 /** JSON with sorted keys, so that equal values have equal texts. */
 export function sortedJson(value: Json): string {
-  return JSON.stringify(sorted(value));
+  return JSON.stringify(sortJsonKeys(value));
 }

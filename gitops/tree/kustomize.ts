@@ -8,35 +8,35 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import { z } from "zod";
-import { ifPossible, messageOf } from "../../contract/errors";
-import { cacheDirectory, readEntry, removeOldest, writeCache } from "../../base/cache";
+import { unlessThrown, errorText } from "../../contract/errors";
+import { cacheDirectory, readEntry, pruneCache, writeCacheEntry } from "../../base/cache";
 import {
-  DISK,
-  DOES_NOT_EXIST,
-  inside,
-  kustomizationFile,
+  LOCAL_FILES,
+  PATH_MISSING_TEXT,
+  clampPath,
+  findKustomization,
   mayExistForFlux,
-  manifestsIn,
+  listManifestPaths,
 } from "./artifact";
-import type { Artifact } from "./artifact";
-import { BuildError, CommandError, NotInstalled } from "./commands";
-import type { Kustomize } from "./commands";
-import { generate } from "./generate";
+import type { SourceFiles } from "./artifact";
+import { FluxBuildError, CommandError, MissingProgram } from "./commands";
+import type { KustomizeRunner } from "./commands";
+import { generateKustomization } from "./generate";
 import { parseGoYaml } from "./goYaml";
-import { Inputs, documentsIn } from "./inputs";
-import { isMap, mapAt, textAt } from "./json";
+import { KustomizeInputs, readYamlDocuments } from "./inputs";
+import { isJsonMap, mapAt, textAt } from "./json";
 import type { JsonMap } from "./json";
-import { LimitError, TREE_LIMITS, inPlace } from "./limits";
-import { isSecretAt, keyOf, shown } from "./objects";
-import type { Content } from "./objects";
+import { TreeLimitError, TREE_LIMITS, withLimitPlace } from "./limits";
+import { isSecretAt, kubeKey, shown } from "./objects";
+import type { ObjectContent } from "./objects";
 import { hasPlainSecret } from "./sops";
 
-/** Raise it if the same output of kustomize gives other `Printed` documents. */
+/** Raise it if the same output of kustomize gives other `KustomizeDocument` documents. */
 const CACHE_FORMAT = 2;
 const MAX_PARALLEL = 8;
 
 /** The fields of a Kustomization that kustomize sees. */
-export const BUILD_FIELDS = [
+export const KUSTOMIZE_FIELDS = [
   "path",
   "targetNamespace",
   "namePrefix",
@@ -47,13 +47,15 @@ export const BUILD_FIELDS = [
   "buildMetadata",
 ];
 
-const printedDocuments = z.array(z.object({ text: z.string(), object: z.custom<JsonMap>(isMap) }));
+const printedDocuments = z.array(
+  z.object({ text: z.string(), object: z.custom<JsonMap>(isJsonMap) }),
+);
 
 /** A document of kustomize. Of a CustomResourceDefinition, only its names and a hash are kept. */
-export type Printed = z.infer<typeof printedDocuments>[number];
+export type KustomizeDocument = z.infer<typeof printedDocuments>[number];
 
 export interface Output {
-  documents: Printed[];
+  documents: KustomizeDocument[];
   /** Flux too would annotate objects with their origin. */
   keepsOrigin: boolean;
   /** Where its inputs come from, beside its path: what a generator has copied, and submodules. */
@@ -63,21 +65,21 @@ export interface Output {
 }
 
 /** Wraps kustomize, so that it first checks the limits of a directory on the disk. */
-export function withinLimits(kustomize: Kustomize, isOffline = false): Kustomize {
+export function withinLimits(kustomize: KustomizeRunner, isOffline = false): KustomizeRunner {
   return async (absolute) => {
-    const directory = inside(absolute);
-    const file = DISK.files.get(kustomizationFile(directory, DISK.list) ?? "");
+    const directory = clampPath(absolute);
+    const file = LOCAL_FILES.files.get(findKustomization(directory, LOCAL_FILES.list) ?? "");
     if (file === undefined) return kustomize(absolute);
-    const [content = null] = documentsIn(file);
+    const [content = null] = readYamlDocuments(file);
     const top = { content, directory, shown: file.shown, text: file.read().toString() };
-    const inputs = new Inputs(DISK, top);
+    const inputs = new KustomizeInputs(LOCAL_FILES, top);
     inputs.check(isOffline);
     return kustomize(absolute, inputs.remotes[0]);
   };
 }
 
 interface Job {
-  inputs: Inputs;
+  inputs: KustomizeInputs;
   directory: string;
   /** The kustomization file that replaces the directory's own. */
   path: string;
@@ -85,7 +87,7 @@ interface Job {
   title: string;
 }
 
-export class Builder {
+export class KustomizeBuilder {
   private readonly cache = cacheDirectory("trees");
   private readonly queue: (() => void)[] = [];
   private free = Math.min(availableParallelism(), MAX_PARALLEL);
@@ -96,18 +98,18 @@ export class Builder {
 
   /** `scratch`: a private directory. `started`: the builds of an earlier read. */
   constructor(
-    private readonly kustomize: Kustomize,
+    private readonly kustomize: KustomizeRunner,
     private readonly scratch: string,
     private readonly isOffline = false,
-    private readonly started = new Map<string, Promise<Printed[]>>(),
+    private readonly started = new Map<string, Promise<KustomizeDocument[]>>(),
   ) {}
 
-  /** Rejects with a LimitError, a CommandError or NotFetched. */
-  async build(artifact: Artifact, kustomization: Content): Promise<Output> {
+  /** Rejects with a LimitError, a CommandError or OfflineError. */
+  async build(artifact: SourceFiles, kustomization: ObjectContent): Promise<Output> {
     try {
       if (this.stop !== undefined) throw this.stop;
       const { job, keepsOrigin } = jobOf(artifact, kustomization.object);
-      const isSecret = BUILD_FIELDS.some((field) => isSecretAt(kustomization, "spec", field));
+      const isSecret = KUSTOMIZE_FIELDS.some((field) => isSecretAt(kustomization, "spec", field));
       const key = `${keyOfJob(job)}${isSecret ? " secret" : ""}`;
       const documents = this.started.get(key) ?? this.documentsOf(job, isSecret ? undefined : key);
       this.started.set(key, documents);
@@ -117,7 +119,7 @@ export class Builder {
       const files = [...job.inputs.files.values()].map(({ origin }) => origin);
       return { documents: await documents, keepsOrigin, copied, files };
     } catch (error) {
-      if (error instanceof LimitError) this.stop ??= error;
+      if (error instanceof TreeLimitError) this.stop ??= error;
       throw error;
     }
   }
@@ -130,11 +132,11 @@ export class Builder {
     const forget = (key: string) => (error: unknown) =>
       error === closed && this.started.delete(key);
     await Promise.all([...this.started].map(([key, build]) => build.catch(forget(key))));
-    if (this.hasWritten) ifPossible(() => removeOldest(this.cache));
+    if (this.hasWritten) unlessThrown(() => pruneCache(this.cache));
   }
 
   /** Without `key`, the cache is not used. */
-  private async documentsOf(job: Job, key: string | undefined): Promise<Printed[]> {
+  private async documentsOf(job: Job, key: string | undefined): Promise<KustomizeDocument[]> {
     const [remote] = job.inputs.remotes;
     this.version ??= this.kustomize.version?.().catch(() => undefined);
     const version = await this.version;
@@ -144,10 +146,10 @@ export class Builder {
     if (known !== undefined) return known;
     job.inputs.check(this.isOffline);
     const text = await this.inTurn(() => this.run(job));
-    const documents = inPlace(`the build of ${job.title}`, () => documentsOf(text), false);
+    const documents = withLimitPlace(`the build of ${job.title}`, () => documentsOf(text), false);
     if (isCached && !documents.some(({ object }) => hasPlainSecret(object))) {
       // A cache that cannot be written only costs time.
-      ifPossible(() => writeCache(this.cache, name, documents));
+      unlessThrown(() => writeCacheEntry(this.cache, name, documents));
       this.hasWritten = true;
     }
     return documents;
@@ -177,38 +179,38 @@ export class Builder {
       write(path, text);
       return await this.kustomize(join(buildRoot, directory), inputs.remotes[0]);
     } catch (error) {
-      if (error instanceof LimitError || error instanceof NotInstalled) throw error;
-      const said = messageOf(error).replaceAll(`${buildRoot}/`, "");
+      if (error instanceof TreeLimitError || error instanceof MissingProgram) throw error;
+      const said = errorText(error).replaceAll(`${buildRoot}/`, "");
       // The server of a remote base may answer Flux, and a killed kustomize has judged nothing.
       if (inputs.remotes.length > 0 || said.startsWith("ended by ")) throw new CommandError(said);
       // kustomize hides the place of broken YAML in a long chain of causes.
       inputs.requireYaml();
-      throw new BuildError(said);
+      throw new FluxBuildError(said);
     } finally {
       rmSync(buildRoot, { recursive: true, force: true });
     }
   }
 }
 
-function jobOf(artifact: Artifact, kustomization: JsonMap): { job: Job; keepsOrigin: boolean } {
-  const directory = inside(textAt(kustomization, "spec", "path"));
+function jobOf(artifact: SourceFiles, kustomization: JsonMap): { job: Job; keepsOrigin: boolean } {
+  const directory = clampPath(textAt(kustomization, "spec", "path"));
   if (!artifact.isDirectory(directory)) {
     const why = artifact.has(directory) ? "is a file" : artifact.whyAbsent(directory);
     const what = `spec.path ${directory} is not a directory of the tree that Git would commit`;
-    const text = why === DOES_NOT_EXIST ? what : `${what}: it ${why}`;
-    throw mayExistForFlux(why) ? new CommandError(text) : new BuildError(text);
+    const text = why === PATH_MISSING_TEXT ? what : `${what}: it ${why}`;
+    throw mayExistForFlux(why) ? new CommandError(text) : new FluxBuildError(text);
   }
-  const path = kustomizationFile(directory, artifact.list) ?? join(directory, "kustomization.yaml");
+  const path = findKustomization(directory, artifact.list) ?? join(directory, "kustomization.yaml");
   const file = artifact.files.get(path);
-  const { kustomization: content, keepsOrigin } = generate(
-    file && mapAt(documentsIn(file)[0]),
-    file === undefined ? manifestsIn(directory, artifact.list) : [],
+  const { kustomization: content, keepsOrigin } = generateKustomization(
+    file && mapAt(readYamlDocuments(file)[0]),
+    file === undefined ? listManifestPaths(directory, artifact.list) : [],
     mapAt(kustomization, "spec"),
-    (component) => artifact.has(inside(join(directory, component))),
+    (component) => artifact.has(clampPath(join(directory, component))),
   );
-  const title = file?.shown ?? shown(keyOf(kustomization));
+  const title = file?.shown ?? shown(kubeKey(kustomization));
   const own = file?.read().toString() ?? "";
-  const inputs = new Inputs(artifact, { content, directory, shown: title, text: own });
+  const inputs = new KustomizeInputs(artifact, { content, directory, shown: title, text: own });
   return { job: { inputs, directory, path, text: JSON.stringify(content), title }, keepsOrigin };
 }
 
@@ -226,12 +228,12 @@ function hashOf(parts: readonly (string | Buffer)[]): string {
  * Splits the output of kustomize. The content of documents is indented, so only separators start
  * with three dashes.
  */
-function documentsOf(output: string): Printed[] {
+function documentsOf(output: string): KustomizeDocument[] {
   const texts = output.split(/^---\n/m).filter((text) => text.trim() !== "");
   return texts.map((text) => {
     // CustomResourceDefinitions are long, and nothing reads them.
     const kind = /^kind: (CustomResourceDefinition)$/m.exec(text)?.[1];
-    if (kind === undefined) return { text, object: objectOf(text) };
+    if (kind === undefined) return { text, object: parseYamlMap(text) };
     const name = /^ {2}name: (.*)$/m.exec(text)?.[1] ?? "";
     const spec = hashOf([text.slice(text.indexOf("\nspec:"))]);
     const apiVersion = "apiextensions.k8s.io/v1";
@@ -239,9 +241,9 @@ function documentsOf(output: string): Printed[] {
   });
 }
 
-export function objectOf(document: string): JsonMap {
+export function parseYamlMap(document: string): JsonMap {
   const object = parseGoYaml(document);
-  if (!isMap(object)) {
+  if (!isJsonMap(object)) {
     throw new CommandError("kustomize has printed a document that is not an object");
   }
   return object;

@@ -44,7 +44,7 @@ const TEXTS: Readonly<Record<Limit, readonly [string, string]>> = {
 };
 
 /** Refuses the whole tree, unlike other faults of a Kustomization. */
-export class LimitError extends Error {
+export class TreeLimitError extends Error {
   /** `place`: the file or the object. Absent: the caller knows it. */
   constructor(
     readonly limit: Limit,
@@ -57,16 +57,16 @@ export class LimitError extends Error {
   }
 }
 
-export function requireWithin(limit: Limit, count: number, place?: string): void {
-  if (count > TREE_LIMITS[limit]) throw new LimitError(limit, place);
+export function enforceTreeLimit(limit: Limit, count: number, place?: string): void {
+  if (count > TREE_LIMITS[limit]) throw new TreeLimitError(limit, place);
 }
 
 /** Names the place in a LimitError that has none. `hasLines`: the text is that of a whole file. */
-export function inPlace<T>(place: string, work: () => T, hasLines = true): T {
+export function withLimitPlace<T>(place: string, work: () => T, hasLines = true): T {
   try {
     return work();
   } catch (error) {
-    if (!(error instanceof LimitError) || error.place !== undefined) throw error;
-    throw new LimitError(error.limit, place, hasLines ? error.line : undefined);
+    if (!(error instanceof TreeLimitError) || error.place !== undefined) throw error;
+    throw new TreeLimitError(error.limit, place, hasLines ? error.line : undefined);
   }
 }

@@ -1,3 +1,3 @@
 /** Whether a YAML text has only comments, space and the markers of documents. */
-export const hasNoObjects = (text: string): boolean =>
+export const isEmptyYaml = (text: string): boolean =>
   text.split(/[\r\n]/).every((line) => /^(---|\.\.\.)?\s*(#.*)?$/.test(line.trim()));

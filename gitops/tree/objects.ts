@@ -1,7 +1,7 @@
 /** Objects of Kubernetes as the tree has them. Pure. */
-import { at, isMap, mapAt, textAt, textMapAt } from "./json";
+import { dig, isJsonMap, mapAt, textAt, textMapAt } from "./json";
 import type { JsonMap } from "./json";
-import type { Seal } from "./recipients";
+import type { SopsEncryption } from "./recipients";
 
 export interface ObjectKey {
   kind: string;
@@ -21,7 +21,7 @@ export interface TreeObject extends ObjectKey {
   apiVersion: string;
   origin: Origin;
   isEncrypted?: boolean;
-  seal?: Seal;
+  seal?: SopsEncryption;
   /** What it was made from: the files of its build, kustomize's output, and the variables. */
   made?: {
     files: readonly string[];
@@ -29,21 +29,21 @@ export interface TreeObject extends ObjectKey {
     variables: ReadonlyMap<string, { value: string; from?: TreeObject | undefined }>;
   };
   /** As it is applied. An encrypted object is decrypted when it is read. */
-  read: () => Promise<Content>;
+  read: () => Promise<ObjectContent>;
 }
 
-export interface Content {
+export interface ObjectContent {
   object: JsonMap;
   /** The object with other text in place of secrets. Empty if any part can come from a secret. */
   redacted: JsonMap;
 }
 
 /** Whether the value at the keys, or a part of it, comes from a secret. */
-export function isSecretAt({ object, redacted }: Content, ...keys: string[]): boolean {
-  return JSON.stringify(at(object, ...keys)) !== JSON.stringify(at(redacted, ...keys));
+export function isSecretAt({ object, redacted }: ObjectContent, ...keys: string[]): boolean {
+  return JSON.stringify(dig(object, ...keys)) !== JSON.stringify(dig(redacted, ...keys));
 }
 
-export function keyOf(object: JsonMap): ObjectKey & { apiVersion: string } {
+export function kubeKey(object: JsonMap): ObjectKey & { apiVersion: string } {
   return {
     apiVersion: textAt(object, "apiVersion"),
     kind: textAt(object, "kind"),
@@ -54,7 +54,7 @@ export function keyOf(object: JsonMap): ObjectKey & { apiVersion: string } {
 
 /** NAMESPACE/NAME of an object. */
 export function labelOf(object: JsonMap): string {
-  const { namespace, name } = keyOf(object);
+  const { namespace, name } = kubeKey(object);
   return `${namespace}/${name}`;
 }
 
@@ -64,7 +64,7 @@ export const isSame = (a: ObjectKey, b: ObjectKey): boolean =>
 export const shown = ({ kind, namespace, name }: ObjectKey): string =>
   `${kind} ${namespace === "" ? name : `${namespace}/${name}`}`;
 
-export const groupOf = ({ apiVersion }: { apiVersion: string }): string =>
+export const apiGroup = ({ apiVersion }: { apiVersion: string }): string =>
   apiVersion.split("/")[0] ?? "";
 
 export const FLUX_GROUPS = {
@@ -74,24 +74,25 @@ export const FLUX_GROUPS = {
 } as const;
 
 /** Whether a label or an annotation has this value, whatever its case. */
-export function isMarked(object: JsonMap, key: string, value: string): boolean {
+export function hasMarker(object: JsonMap, key: string, value: string): boolean {
   return ["labels", "annotations"].some(
     (map) => textAt(object, "metadata", map, key).toLowerCase() === value.toLowerCase(),
   );
 }
 
 /** Whether kustomize-controller neither applies nor changes the object (ExclusionSelector). */
-export function isExcluded(object: JsonMap): boolean {
+export function isIgnoredByFlux(object: JsonMap): boolean {
   const group = FLUX_GROUPS.kustomize;
   return (
-    isMarked(object, `${group}/reconcile`, "disabled") || isMarked(object, `${group}/ssa`, "ignore")
+    hasMarker(object, `${group}/reconcile`, "disabled") ||
+    hasMarker(object, `${group}/ssa`, "ignore")
   );
 }
 
 /** The labels and annotations that a Kustomization puts on each object (ssa SetCommonMetadata). */
 export function withCommonMetadata(object: JsonMap, spec: JsonMap): JsonMap {
-  const common = at(spec, "commonMetadata");
-  if (!isMap(common)) return object;
+  const common = dig(spec, "commonMetadata");
+  if (!isJsonMap(common)) return object;
   const merged = (key: string): JsonMap => {
     const added = textMapAt(common, key);
     if (Object.keys(added).length === 0) return {};
@@ -112,7 +113,7 @@ export function withoutAnnotation(object: JsonMap, key: string): JsonMap {
 }
 
 /** The texts of a ConfigMap or a Secret. The API server moves stringData into data. */
-export function dataOf(object: JsonMap): Record<string, string> {
+export function dataTexts(object: JsonMap): Record<string, string> {
   if (textAt(object, "kind") !== "Secret") return textMapAt(object, "data");
   const encoded = Object.entries(textMapAt(object, "data"));
   const decoded = encoded.map(([key, value]): [string, string] => [
@@ -123,11 +124,11 @@ export function dataOf(object: JsonMap): Record<string, string> {
 }
 
 export const isKustomization = (one: { kind: string; apiVersion: string }): boolean =>
-  one.kind === "Kustomization" && groupOf(one) === FLUX_GROUPS.kustomize;
+  one.kind === "Kustomization" && apiGroup(one) === FLUX_GROUPS.kustomize;
 
 /** Wraps an object that comes from no file, so that the reader of trees accepts it as an input. */
-export const asTreeObject = (content: Content): TreeObject => ({
-  ...keyOf(content.object),
+export const asTreeObject = (content: ObjectContent): TreeObject => ({
+  ...kubeKey(content.object),
   origin: { file: "", kustomization: "" },
   read: () => Promise.resolve(content),
 });

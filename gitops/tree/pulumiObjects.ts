@@ -6,18 +6,18 @@ import { FLUX_NAMESPACE, FLUX_SYNC } from "../../contract/gitops";
 
 export { FLUX_NAMESPACE, FLUX_SYNC };
 
-export const AGE_SECRET = "sops-age";
+export const AGE_SECRET_NAME = "sops-age";
 
 /** Gitea's administrator, in the namespace of Gitea. */
-export const GITEA_ADMIN = "gitea-admin";
+export const GITEA_ADMIN_SECRET = "gitea-admin";
 
 /** For postBuild.substituteFrom of Kustomizations in flux-system. */
-export const SETTINGS = {
+export const SETTINGS_MAP = {
   apiVersion: "v1",
   kind: "ConfigMap",
   metadata: { name: "cluster-settings", namespace: FLUX_NAMESPACE },
 };
-export const SECRETS = {
+export const CLUSTER_SECRETS = {
   apiVersion: "v1",
   kind: "Secret",
   metadata: { name: "cluster-secrets", namespace: FLUX_NAMESPACE },
@@ -30,7 +30,7 @@ export const SECRETS = {
  * names a ServiceAccount, because the default one may apply nothing in a Flux with multi-tenancy
  * lockdown.
  */
-export function rootKustomization(path: string, hasAgeKey: boolean, ageSecret = AGE_SECRET) {
+export function rootKustomization(path: string, hasAgeKey: boolean, ageSecret = AGE_SECRET_NAME) {
   return {
     apiVersion: "kustomize.toolkit.fluxcd.io/v1",
     kind: "Kustomization",

@@ -1,5 +1,5 @@
 /** For whom SOPS has encrypted a file, from its metadata (stores/stores.go of sops). Pure. */
-import { at, listAt, textAt } from "./json";
+import { dig, listAt, textAt } from "./json";
 import type { Json } from "./json";
 
 const OTHER_KINDS = ["pgp", "kms", "gcp_kms", "hckms", "azure_kv", "hc_vault"];
@@ -12,7 +12,7 @@ interface KeyGroup {
   others: string[];
 }
 
-export interface Lock {
+export interface SopsLock {
   /** The encrypted part of the object, for people. Empty: the object itself. */
   entry: string;
   groups: KeyGroup[];
@@ -20,29 +20,29 @@ export interface Lock {
   threshold: number;
 }
 
-export interface Seal {
-  locks: Lock[];
+export interface SopsEncryption {
+  locks: SopsLock[];
   /** NAMESPACE/NAME of the Secret with the keys. Undefined: Flux does not decrypt the object. */
   keys: string | undefined;
 }
 
-function lock(entry: string, all: readonly KeyGroup[], stated: number): Lock {
+function lock(entry: string, all: readonly KeyGroup[], stated: number): SopsLock {
   const groups = all.filter(({ age, others }) => age.length + others.length > 0);
   return { entry, groups, threshold: groups.length > 1 && stated > 0 ? stated : groups.length };
 }
 
-export function lockOf(entry: string, file: Json | undefined): Lock {
-  const groups = [at(file, "sops"), ...listAt(file, "sops", "key_groups")].map((group) => ({
+export function parseSopsRecipients(entry: string, file: Json | undefined): SopsLock {
+  const groups = [dig(file, "sops"), ...listAt(file, "sops", "key_groups")].map((group) => ({
     age: listAt(group, "age").map((key) => textAt(key, "recipient")),
     others: OTHER_KINDS.filter((kind) => listAt(group, kind).length > 0),
   }));
-  return lock(entry, groups, Number(at(file, "sops", "shamir_threshold")));
+  return lock(entry, groups, Number(dig(file, "sops", "shamir_threshold")));
 }
 
 const FLAT_KEY = /^sops_(?:key_groups__list_(\d+)__map_)?(\w+?)__list_\d+__map_(\w+)=(.*)/;
 
 /** Reads the recipients from a dotenv file, in which the name of each value has its path. */
-export function lockOfLines(entry: string, lines: readonly string[]): Lock {
+export function parseDotenvRecipients(entry: string, lines: readonly string[]): SopsLock {
   const groups = new Map<string, KeyGroup>();
   for (const line of lines) {
     const [, index = "", kind, field, value = ""] = FLAT_KEY.exec(line) ?? [];

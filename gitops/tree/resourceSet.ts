@@ -2,43 +2,43 @@
  * The objects that the flux-operator makes from `resources` of a ResourceSet. Of its templates,
  * only `<< inputs.NAME >>` is evaluated. Pure.
  */
-import { at, isMap, listAt, mapJsonStrings, textAt } from "./json";
+import { dig, isJsonMap, listAt, mapJsonStrings, textAt } from "./json";
 import type { Json, JsonMap } from "./json";
-import { requireWithin } from "./limits";
-import { groupOf, isSecretAt, keyOf, shown } from "./objects";
+import { enforceTreeLimit } from "./limits";
+import { apiGroup, isSecretAt, kubeKey, shown } from "./objects";
 import type { TreeObject } from "./objects";
 
-export const OPERATOR_GROUP = "fluxcd.controlplane.io";
+export const FLUX_OPERATOR_GROUP = "fluxcd.controlplane.io";
 
 const INPUT = /<<-?\s*inputs((?:\.\w+)+)\s*(?:\|\s*quote\s*)?-?>>/g;
 /** The kinds that lead to more objects, or that can conflict with those of Pulumi. */
 const RELEVANT = /\b(Kustomization|HelmRelease|GitRepository|ArtifactGenerator|FluxInstance)\b/;
 
 export const isResourceSet = (one: TreeObject): boolean =>
-  one.kind === "ResourceSet" && groupOf(one) === OPERATOR_GROUP;
+  one.kind === "ResourceSet" && apiGroup(one) === FLUX_OPERATOR_GROUP;
 
 /** Fills the resources of a set with its inputs. `isComplete`: none that matters is left out. */
-export async function objectsOfSet(
+export async function expandResourceSet(
   set: TreeObject,
 ): Promise<{ objects: TreeObject[]; isComplete: boolean }> {
   const content = await set.read();
-  const spec = at(content.object, "spec");
+  const spec = dig(content.object, "spec");
   const stated = listAt(spec, "inputs");
   const resources = listAt(spec, "resources");
   const isDynamic = listAt(spec, "inputsFrom").length > 0;
   const inputs = stated.length > 0 || isDynamic ? stated : [{}];
-  requireWithin("buildFiles", inputs.length * resources.length, shown(set));
+  enforceTreeLimit("buildFiles", inputs.length * resources.length, shown(set));
   const all = inputs
     .flatMap((one) => mapJsonStrings(resources, (text) => filled(text, one)))
-    .filter(isMap);
+    .filter(isJsonMap);
   const isKnown = (object: JsonMap): boolean => !/<<.*>>/.test(JSON.stringify(object));
   const unknown = [
-    ...(isDynamic ? resources : all.filter((one) => !isKnown(one))).map((one) => at(one, "kind")),
+    ...(isDynamic ? resources : all.filter((one) => !isKnown(one))).map((one) => dig(one, "kind")),
     textAt(spec, "resourcesTemplate"),
   ];
-  const known = new Map(all.filter(isKnown).map((object) => [shown(keyOf(object)), object]));
+  const known = new Map(all.filter(isKnown).map((object) => [shown(kubeKey(object)), object]));
   const objects = [...known.values()].map((object) => ({
-    ...keyOf(object),
+    ...kubeKey(object),
     origin: { file: set.origin.file, kustomization: shown(set) },
     read: () => {
       const isSecret = isSecretAt(content) || textAt(object, "kind") === "Secret";
@@ -50,7 +50,7 @@ export async function objectsOfSet(
 
 function filled(text: string, inputs: Json): string {
   return text.replace(INPUT, (all, path: string) => {
-    const input = at(inputs, ...path.slice(1).split("."));
+    const input = dig(inputs, ...path.slice(1).split("."));
     return input === undefined || typeof input === "object" ? all : String(input);
   });
 }

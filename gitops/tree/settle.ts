@@ -2,35 +2,35 @@
  * Flux reconciles until nothing changes, but a walk reads each Kustomization once. So the tree is
  * walked again if a walk began with something that the tree itself replaces.
  */
-import { pathOf } from "./build";
+import { specPath } from "./build";
 import type { JsonMap } from "./json";
-import { isKustomization, isSame, keyOf, shown } from "./objects";
+import { isKustomization, isSame, kubeKey, shown } from "./objects";
 import type { ObjectKey, TreeObject } from "./objects";
-import { sourceKeyOf } from "./sources";
-import { variableSources } from "./variables";
-import type { Tree } from "./walk";
+import { sourceRefKey } from "./sources";
+import { substituteSources } from "./variables";
+import type { FluxTree } from "./walk";
 
 /** Variables can depend on each other in a circle, which never settles. */
 const MAX_WALKS = 4;
 
-export interface Start {
+export interface TreeWalkStart {
   root: JsonMap;
   /** Objects that are in the cluster before Flux applies the tree. */
   given: readonly TreeObject[];
 }
 
-export const namespaced = ({ namespace, name }: Omit<ObjectKey, "kind">): string =>
+export const namespacedKey = ({ namespace, name }: Omit<ObjectKey, "kind">): string =>
   `${namespace}/${name}`;
 
 /** Whether a Kustomization applies the object. False for those of Pulumi and the bootstrap. */
-export const isApplied = ({ origin }: TreeObject): boolean => origin.kustomization !== "";
+export const isFluxApplied = ({ origin }: TreeObject): boolean => origin.kustomization !== "";
 
 /** Walks the tree until its variables are stable. `findRoot` may correct the first walk's root. */
-export async function settled(
-  first: Start,
-  walk: (start: Start) => Promise<Tree>,
-  findRoot: (tree: Tree) => Promise<JsonMap | undefined>,
-): Promise<Tree> {
+export async function walkUntilStable(
+  first: TreeWalkStart,
+  walk: (start: TreeWalkStart) => Promise<FluxTree>,
+  findRoot: (tree: FluxTree) => Promise<JsonMap | undefined>,
+): Promise<FluxTree> {
   let tree = await walk(first);
   const root = (await findRoot(tree)) ?? first.root;
   let carried: TreeObject[] = [];
@@ -45,8 +45,8 @@ export async function settled(
   const found = tree.objects.filter((one) => !carried.includes(one));
   const isReplaced = (one: TreeObject): boolean =>
     ["ConfigMap", "Secret"].includes(one.kind) &&
-    !isApplied(one) &&
-    found.some((other) => isSame(one, other) && isApplied(other) && !isSameFile(one, other));
+    !isFluxApplied(one) &&
+    found.some((other) => isSame(one, other) && isFluxApplied(other) && !isSameFile(one, other));
   return { ...tree, root, objects: found.filter((one) => !isReplaced(one)) };
 }
 
@@ -56,22 +56,22 @@ const isSameFile = (given: TreeObject, { isEncrypted, origin }: TreeObject): boo
 
 /** The objects of the tree whose variables a Kustomization wants, but did not get. */
 async function lateSources(
-  { objects, unread }: Tree,
+  { objects, unread }: FluxTree,
   carried: readonly TreeObject[],
   newRoot: JsonMap | undefined,
 ): Promise<TreeObject[]> {
-  const applied = objects.filter((one) => isApplied(one) && !carried.includes(one));
+  const applied = objects.filter((one) => isFluxApplied(one) && !carried.includes(one));
   const byName = (all: readonly TreeObject[]) =>
     new Map([...all].reverse().map((one) => [shown(one), one]));
   const ofTree = byName(applied);
   const seen = byName(objects);
   const late = new Set(
-    variableSources(newRoot ?? {}).flatMap((one) => ofTree.get(shown(one)) ?? []),
+    substituteSources(newRoot ?? {}).flatMap((one) => ofTree.get(shown(one)) ?? []),
   );
   for (const { one, object } of await plainObjects(objects.filter(isKustomization))) {
-    const label = namespaced(one);
+    const label = namespacedKey(one);
     const hasFailed = unread.some((it) => it.isFault && it.kustomization === label);
-    for (const name of variableSources(object).map(shown)) {
+    for (const name of substituteSources(object).map(shown)) {
       const own = ofTree.get(name);
       const used = seen.get(name);
       if (own === undefined || used === undefined) continue;
@@ -107,22 +107,22 @@ export function plainObjects(objects: readonly TreeObject[]) {
  * The Kustomization in the directory of `assumed` that applies this directory, if it has another
  * name. `isUrlKnown`: the checkout has a remote, so a walk can tell its GitRepository from others.
  */
-export async function ownRoot(
-  { objects, unread }: Tree,
+export async function findRootKustomization(
+  { objects, unread }: FluxTree,
   assumed: JsonMap,
   isUrlKnown: () => Promise<boolean>,
 ): Promise<JsonMap | undefined> {
-  const key = keyOf(assumed);
-  const top = objects.filter(({ origin }) => origin.kustomization === namespaced(key));
+  const key = kubeKey(assumed);
+  const top = objects.filter(({ origin }) => origin.kustomization === namespacedKey(key));
   if (top.some((one) => isSame(one, key))) return undefined;
   const all = await plainObjects(top.filter(isKustomization));
-  const isUnused = all.every(({ object }) => !isSame(sourceKeyOf(object), sourceKeyOf(assumed)));
+  const isUnused = all.every(({ object }) => !isSame(sourceRefKey(object), sourceRefKey(assumed)));
   for (const { one, object } of all) {
-    if (pathOf(object) !== pathOf(assumed) || sourceKeyOf(object).kind !== "GitRepository")
+    if (specPath(object) !== specPath(assumed) || sourceRefKey(object).kind !== "GitRepository")
       continue;
-    const skipped = unread.find(({ kustomization }) => kustomization === namespaced(one));
+    const skipped = unread.find(({ kustomization }) => kustomization === namespacedKey(one));
     if (skipped === undefined || skipped.isFault) return object;
-    const mayBeOwn = skipped.isIdle !== true && isUnused && pathOf(object) !== "";
+    const mayBeOwn = skipped.isIdle !== true && isUnused && specPath(object) !== "";
     if (mayBeOwn && !(await isUrlKnown())) return object;
   }
   return undefined;

@@ -2,14 +2,14 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { withPrivateDirectory } from "../../base/privateDirectory";
-import { CommandError, NotInstalled } from "./commands";
-import type { Command } from "./commands";
-import { checkLimits, parseGoYaml } from "./goYaml";
-import { at, isMap, mapAt, mapJsonStrings, textAt, textMapAt } from "./json";
+import { CommandError, MissingProgram } from "./commands";
+import type { CommandRunner } from "./commands";
+import { checkYamlLimits, parseGoYaml } from "./goYaml";
+import { dig, isJsonMap, mapAt, mapJsonStrings, textAt, textMapAt } from "./json";
 import type { Json, JsonMap } from "./json";
-import { isMarked } from "./objects";
-import type { Lock, Seal } from "./recipients";
-import { lockOf, lockOfLines } from "./recipients";
+import { hasMarker } from "./objects";
+import type { SopsLock, SopsEncryption } from "./recipients";
+import { parseSopsRecipients, parseDotenvRecipients } from "./recipients";
 
 type Format = "json" | "yaml" | "dotenv" | "binary";
 
@@ -17,41 +17,41 @@ type Format = "json" | "yaml" | "dotenv" | "binary";
 const METADATA = "sops_";
 
 export interface Sops {
-  run: Command;
+  run: CommandRunner;
   /** Absent: the keys of the user's own configuration. */
   ageKey?: string | undefined;
 }
 
 /** Whether the object, or an entry of a Secret, is encrypted (isSOPSEncryptedResource). */
-export function isEncrypted(object: JsonMap): boolean {
-  if (isMarked(object, "kustomize.toolkit.fluxcd.io/decrypt", "disabled")) return false;
+export function isSopsEncrypted(object: JsonMap): boolean {
+  if (hasMarker(object, "kustomize.toolkit.fluxcd.io/decrypt", "disabled")) return false;
   return (
     hasSops(object) || encryptedEntries(object).length > 0 || encryptedLines(object).length > 0
   );
 }
 
 /** For whom an object is encrypted, and where its Kustomization looks for keys. */
-export function sealOf(object: JsonMap, kustomization: JsonMap): Seal {
-  const decryption = at(kustomization, "spec", "decryption");
+export function readSopsEncryption(object: JsonMap, kustomization: JsonMap): SopsEncryption {
+  const decryption = dig(kustomization, "spec", "decryption");
   const namespace = textAt(kustomization, "metadata", "namespace");
   const keys = `${namespace}/${textAt(decryption, "secretRef", "name")}`;
   const locks = locksOf(object).filter(({ groups }) => groups.length > 0);
   return { locks, keys: decryption === undefined ? undefined : keys };
 }
 
-function locksOf(object: JsonMap): Lock[] {
-  if (hasSops(object)) return [lockOf("", object)];
+function locksOf(object: JsonMap): SopsLock[] {
+  if (hasSops(object)) return [parseSopsRecipients("", object)];
   const ofFiles = encryptedEntries(object).flatMap(({ key, text, format }) => {
     const entry = `its entry ${key}`;
-    if (format === "dotenv") return lockOfLines(entry, text.split("\n"));
+    if (format === "dotenv") return parseDotenvRecipients(entry, text.split("\n"));
     try {
-      return lockOf(entry, parseGoYaml(text));
+      return parseSopsRecipients(entry, parseGoYaml(text));
     } catch {
       // Its recipients are unknown. Flux reports a file that sops cannot read.
       return [];
     }
   });
-  return [...ofFiles, lockOfLines("its file in envs", encryptedLines(object))];
+  return [...ofFiles, parseDotenvRecipients("its file in envs", encryptedLines(object))];
 }
 
 function hasSops(object: JsonMap): boolean {
@@ -115,16 +115,16 @@ export function hasPlainSecret(object: JsonMap): boolean {
 }
 
 /** Stands for a secret that is not available. */
-export const PLACEHOLDER = "unknown";
+export const SECRET_STUB = "unknown";
 
 /** Whether a decryption may work on another machine. The stack's key works on all or on none. */
 export const mayWorkElsewhere = (error: unknown, ageKey: string | undefined): boolean =>
-  error instanceof (ageKey === undefined ? CommandError : NotInstalled);
+  error instanceof (ageKey === undefined ? CommandError : MissingProgram);
 
 /** An encrypted object with placeholders for its values. SOPS does not encrypt keys. */
-export function withPlaceholders(object: JsonMap): JsonMap {
-  const replaced = mapJsonStrings(object, (text) => (text.startsWith("ENC[") ? PLACEHOLDER : text));
-  const encoded = Buffer.from(PLACEHOLDER).toString("base64");
+export function withSecretPlaceholders(object: JsonMap): JsonMap {
+  const replaced = mapJsonStrings(object, (text) => (text.startsWith("ENC[") ? SECRET_STUB : text));
+  const encoded = Buffer.from(SECRET_STUB).toString("base64");
   const data = entriesOf(object).map(({ key }): [string, Json] => [key, encoded]);
   return { ...mapAt(replaced), ...(data.length > 0 && { data: Object.fromEntries(data) }) };
 }
@@ -133,12 +133,12 @@ export function withPlaceholders(object: JsonMap): JsonMap {
 export async function decrypt(sops: Sops, object: JsonMap): Promise<JsonMap> {
   if (hasSops(object)) {
     const plain = parseGoYaml(await runSops(sops, JSON.stringify(object), "json", "json"));
-    if (!isMap(plain)) throw new CommandError("sops has printed no object");
+    if (!isJsonMap(plain)) throw new CommandError("sops has printed no object");
     return plain;
   }
   const data: JsonMap = { ...(await withPlainLines(sops, object)) };
   for (const { key, text, format } of encryptedEntries(object)) {
-    if (format === "yaml") checkLimits(text);
+    if (format === "yaml") checkYamlLimits(text);
     const plain = await runSops(sops, text, format, plainFormatOf(key));
     data[key] = Buffer.from(plain).toString("base64");
   }

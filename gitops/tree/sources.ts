@@ -1,30 +1,30 @@
 /** Finds the files of the source that a Kustomization names, if they are files of this checkout. */
 import { join } from "node:path";
-import { upward } from "../../base/project";
-import { Artifact, IS_INCLUDED, inside } from "./artifact";
-import { copyOperationsOf, generated, splitAlias } from "./artifactGenerator";
-import type { Checkout } from "./checkout";
+import { ancestorDirectories } from "../../base/project";
+import { SourceFiles, MAYBE_INCLUDED_TEXT, clampPath } from "./artifact";
+import { artifactCopyOperations, generateArtifact, splitSourceAlias } from "./artifactGenerator";
+import type { GitCheckout } from "./checkout";
 import { isTrueAt, listAt, mapAt, textAt, textsAt } from "./json";
 import type { Json, JsonMap } from "./json";
-import { requireWithin } from "./limits";
-import { groupOf, isSame, keyOf, shown } from "./objects";
+import { enforceTreeLimit } from "./limits";
+import { apiGroup, isSame, kubeKey, shown } from "./objects";
 import type { ObjectKey, TreeObject } from "./objects";
 
 /** By what a GitRepository is known as this repository, beside the remotes of the checkout. */
-export interface RepositoryNames {
+export interface GiteaRepoAndBranch {
   /** OWNER/NAME in the Gitea of the cluster. */
   repository?: string | undefined;
   branch?: string | undefined;
 }
 
-export type Source =
-  | { artifact: Artifact }
+export type FluxSourceLookup =
+  | { artifact: SourceFiles }
   /** `missing`: no object defines it so far. `wanted`: a path that it must have. */
   | { why: string; missing?: { key: ObjectKey; wanted: string } };
 
 const GENERATORS = "source.extensions.fluxcd.io";
 
-export function referenceOf(reference: Json | undefined, namespace: string): ObjectKey {
+export function parseSourceRef(reference: Json | undefined, namespace: string): ObjectKey {
   return {
     kind: textAt(reference, "kind") || "GitRepository",
     namespace: textAt(reference, "namespace") || namespace,
@@ -32,31 +32,31 @@ export function referenceOf(reference: Json | undefined, namespace: string): Obj
   };
 }
 
-export const sourceKeyOf = (kustomization: JsonMap): ObjectKey =>
-  referenceOf(mapAt(kustomization, "spec", "sourceRef"), keyOf(kustomization).namespace);
+export const sourceRefKey = (kustomization: JsonMap): ObjectKey =>
+  parseSourceRef(mapAt(kustomization, "spec", "sourceRef"), kubeKey(kustomization).namespace);
 
-export class Sources {
+export class FluxSourceResolver {
   /** The sources that were found in the objects. */
-  private readonly known = new Map<string, Source>();
+  private readonly known = new Map<string, FluxSourceLookup>();
   /** Those that the bootstrap makes. An object with the same name replaces them. */
-  private readonly assumed = new Map<string, Artifact>();
-  private identity: ReturnType<Checkout["identity"]> | undefined;
+  private readonly assumed = new Map<string, SourceFiles>();
+  private identity: ReturnType<GitCheckout["identity"]> | undefined;
   private readonly rootSource: ObjectKey;
 
   /** `root`: the root Kustomization. Its source is this checkout, whatever its URL is. */
   constructor(
-    private readonly checkout: Checkout,
+    private readonly checkout: GitCheckout,
     private readonly root: JsonMap,
-    private readonly names: RepositoryNames = {},
+    private readonly names: GiteaRepoAndBranch = {},
   ) {
-    this.rootSource = sourceKeyOf(root);
+    this.rootSource = sourceRefKey(root);
     this.assumed.set(shown(this.rootSource), checkout.artifact({}));
   }
 
   /** Rejects if Flux could not make the artifact. */
-  of(kustomization: JsonMap, objects: readonly TreeObject[]): Promise<Source> {
+  of(kustomization: JsonMap, objects: readonly TreeObject[]): Promise<FluxSourceLookup> {
     const wanted = textAt(kustomization, "spec", "path");
-    return this.find(sourceKeyOf(kustomization), wanted, objects, 0);
+    return this.find(sourceRefKey(kustomization), wanted, objects, 0);
   }
 
   /**
@@ -65,12 +65,14 @@ export class Sources {
    */
   assume(key: ObjectKey, wanted: string): boolean {
     const all = this.checkout.artifact({});
-    const above = upward(inside(textAt(this.root, "spec", "path"))).reverse();
+    const above = ancestorDirectories(clampPath(textAt(this.root, "spec", "path"))).reverse();
     const roots = { GitRepository: ["."], OCIRepository: above }[key.kind] ?? [];
-    const root = roots.find((one) => inside(wanted) !== "." && all.has(inside(join(one, wanted))));
+    const root = roots.find(
+      (one) => clampPath(wanted) !== "." && all.has(clampPath(join(one, wanted))),
+    );
     if (root === undefined) return false;
     const whyAbsent = (path: string): string => all.whyAbsent(join(root, path));
-    this.assumed.set(shown(key), new Artifact(new Map(all.below(root)), whyAbsent));
+    this.assumed.set(shown(key), new SourceFiles(new Map(all.below(root)), whyAbsent));
     return true;
   }
 
@@ -92,9 +94,9 @@ export class Sources {
     wanted: string,
     objects: readonly TreeObject[],
     level: number,
-  ): Promise<Source> {
+  ): Promise<FluxSourceLookup> {
     const name = shown(key);
-    requireWithin("levels", level, name);
+    enforceTreeLimit("levels", level, name);
     const found = this.known.get(name) ?? (await this.defined(key, objects, level + 1));
     if (found !== undefined) {
       if (!("missing" in found)) this.known.set(name, found);
@@ -109,7 +111,7 @@ export class Sources {
     key: ObjectKey,
     objects: readonly TreeObject[],
     level: number,
-  ): Promise<Source | undefined> {
+  ): Promise<FluxSourceLookup | undefined> {
     const object = objects.find((one) => isSame(one, key));
     if (object === undefined) {
       return key.kind === "ExternalArtifact" ? this.ofGenerator(key, objects, level) : undefined;
@@ -121,27 +123,29 @@ export class Sources {
     const own = this.checkout.artifact({
       ignore: textAt(spec, "ignore"),
       recurseSubmodules: isTrueAt(spec, "recurseSubmodules"),
-      sparseCheckout: textsAt(spec, "sparseCheckout").map(inside),
+      sparseCheckout: textsAt(spec, "sparseCheckout").map(clampPath),
     });
     const files = new Map(own.files);
     const unread: string[] = [];
     for (const include of listAt(spec, "include")) {
-      const other = referenceOf(mapAt(include, "repository"), key.namespace);
+      const other = parseSourceRef(mapAt(include, "repository"), key.namespace);
       const included = await this.find(other, "", objects, level);
       const to = textAt(include, "toPath") || other.name;
       // The root must be read before the tree can define what it includes.
       if (!("artifact" in included)) {
         if (!isSame(key, this.rootSource)) return included;
-        unread.push(inside(to));
+        unread.push(clampPath(to));
         continue;
       }
-      for (const [path, file] of included.artifact.below(inside(textAt(include, "fromPath")))) {
-        files.set(inside(join(to, path)), file);
+      for (const [path, file] of included.artifact.below(clampPath(textAt(include, "fromPath")))) {
+        files.set(clampPath(join(to, path)), file);
       }
     }
     const whyAbsent = (path: string): string =>
-      upward(path).some((one) => unread.includes(one)) ? IS_INCLUDED : own.whyAbsent(path);
-    return { artifact: new Artifact(files, whyAbsent) };
+      ancestorDirectories(path).some((one) => unread.includes(one))
+        ? MAYBE_INCLUDED_TEXT
+        : own.whyAbsent(path);
+    return { artifact: new SourceFiles(files, whyAbsent) };
   }
 
   /** What a GitRepository is, if it is not the branch of this repository. */
@@ -169,26 +173,26 @@ export class Sources {
     { namespace, name }: ObjectKey,
     objects: readonly TreeObject[],
     level: number,
-  ): Promise<Source | undefined> {
+  ): Promise<FluxSourceLookup | undefined> {
     const generators = objects.filter(
-      (one) => groupOf(one) === GENERATORS && one.namespace === namespace,
+      (one) => apiGroup(one) === GENERATORS && one.namespace === namespace,
     );
-    let unknown: Source | undefined;
+    let unknown: FluxSourceLookup | undefined;
     for (const generator of generators) {
       const spec = mapAt((await generator.read()).object, "spec");
-      const sourceOf = (alias: string, path: string): Promise<Source> => {
+      const sourceOf = (alias: string, path: string): Promise<FluxSourceLookup> => {
         const reference = listAt(spec, "sources").find((one) => textAt(one, "alias") === alias);
         const wanted = path.replace(/[^/]*[*?[{].*/s, "");
-        return this.find(referenceOf(reference, namespace), wanted, objects, level);
+        return this.find(parseSourceRef(reference, namespace), wanted, objects, level);
       };
-      const pattern = splitAlias(textAt(spec, "pathPattern"));
+      const pattern = splitSourceAlias(textAt(spec, "pathPattern"));
       const patterned = pattern.alias ? await sourceOf(pattern.alias, pattern.path) : undefined;
       if (patterned !== undefined && !("artifact" in patterned)) {
         // Another generator may still have the name.
         unknown ??= { missing: { key: generator, wanted: "" }, ...patterned };
         continue;
       }
-      const copies = copyOperationsOf(spec, name, patterned?.artifact);
+      const copies = artifactCopyOperations(spec, name, patterned?.artifact);
       if (copies === undefined) continue;
       const withSources = [];
       for (const copy of copies) {
@@ -197,7 +201,7 @@ export class Sources {
         if (!("artifact" in source)) return source;
         withSources.push({ ...copy, source: source.artifact });
       }
-      return { artifact: generated(shown(generator), withSources) };
+      return { artifact: generateArtifact(shown(generator), withSources) };
     }
     return unknown;
   }
@@ -206,7 +210,7 @@ export class Sources {
 /** A name of a Service. That of Gitea's chart ends with `-http`. */
 const IN_CLUSTER = /\.svc(\.|$)|^[^.]+-(http|ssh)(\.[^.]+)?$/;
 
-export const isInCluster = (url: string): boolean => IN_CLUSTER.test(addressOf(url).host);
+export const isInClusterUrl = (url: string): boolean => IN_CLUSTER.test(addressOf(url).host);
 
 /** The same for the URLs of one repository with HTTP and SSH, and for `git@host:path`. Pure. */
 function addressOf(url: string): { host: string; path: string } {

@@ -2,7 +2,7 @@
  * The expressions `${...}` of a Kustomization's postBuild. They look like those of Bash, and the
  * comments name the differences. tests/kube/trees.test.ts compares them with Flux. Pure.
  */
-import { glob } from "./glob";
+import { globMatcher } from "./glob";
 
 const NAME = /[\p{L}\p{Nd}_]+/uy;
 /** Plain text in each place of an expression. It ends before a nested expression. */
@@ -15,7 +15,7 @@ const REPLACEMENT = /(?:\$\$|(?!\$\{)[^}])+/y;
  * Replaces each `${...}` in a text, and throws where Flux fails. An error quotes at most a name,
  * because the text can be secret.
  */
-export function substitute(text: string, lookUp: (name: string) => string | undefined): string {
+export function substituteVars(text: string, lookUp: (name: string) => string | undefined): string {
   let position = 0;
 
   /** Consumes what the pattern matches here. Empty if it does not match. */
@@ -90,7 +90,7 @@ function sliced(value: string, offset: string, length?: string): string {
 /** A match is never empty. `%` reads its pattern backwards, so `[0-9]` does not work there. */
 function stripped(value: string, operator: string, pattern: string): string {
   const ordered = (all: string[]): string[] => (operator.startsWith("%") ? all.reverse() : all);
-  const matches = glob(ordered(Array.from(pattern)).join(""));
+  const matches = globMatcher(ordered(Array.from(pattern)).join(""));
   const characters = ordered(Array.from(value));
   let start = "";
   const fits = characters.map((character) => matches((start += character)));

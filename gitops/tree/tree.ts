@@ -5,24 +5,24 @@ import {
   removePrivateDirectory,
   sweepPrivateDirectories,
 } from "../../base/privateDirectory";
-import { Checkout } from "./checkout";
-import { PROGRAMS } from "./commands";
-import type { Programs } from "./commands";
+import { GitCheckout } from "./checkout";
+import { TREE_PROGRAMS } from "./commands";
+import type { TreePrograms } from "./commands";
 import type { JsonMap } from "./json";
-import { Builder } from "./kustomize";
-import type { Printed } from "./kustomize";
-import type { Content, TreeObject } from "./objects";
+import { KustomizeBuilder } from "./kustomize";
+import type { KustomizeDocument } from "./kustomize";
+import type { ObjectContent, TreeObject } from "./objects";
 import { asTreeObject, isSame } from "./objects";
-import { SECRETS, SETTINGS, rootKustomization } from "./pulumiObjects";
-import { ownRoot, settled } from "./settle";
-import type { Start } from "./settle";
-import { Sources, sourceKeyOf } from "./sources";
-import type { RepositoryNames } from "./sources";
-import { walk } from "./walk";
-import type { Tree } from "./walk";
+import { CLUSTER_SECRETS, SETTINGS_MAP, rootKustomization } from "./pulumiObjects";
+import { findRootKustomization, walkUntilStable } from "./settle";
+import type { TreeWalkStart } from "./settle";
+import { FluxSourceResolver, sourceRefKey } from "./sources";
+import type { GiteaRepoAndBranch } from "./sources";
+import { walkFluxTree } from "./walk";
+import type { FluxTree } from "./walk";
 
 /** Objects in the cluster that are not in the tree. */
-export interface TreeSettings extends RepositoryNames {
+export interface FluxTreeOptions extends GiteaRepoAndBranch {
   /** The stack may have `secrets` and `ageKey`. Placeholders stand for what needs them. */
   areSecretsUnknown?: boolean | undefined;
   /** Remote bases of kustomize are not fetched. */
@@ -42,46 +42,46 @@ export interface TreeSettings extends RepositoryNames {
   /** The user starts Flux, so the root Kustomization can have any name. */
   isRootUnknown?: boolean;
   /** Reads that share this object list the files once, and build the same inputs once. */
-  kept?: { checkout?: Checkout; builds: Map<string, Promise<Printed[]>> };
+  kept?: { checkout?: GitCheckout; builds: Map<string, Promise<KustomizeDocument[]>> };
 }
 
 /**
  * Reads what Flux applies from `path` of the repository in `directory`. Passes the objects to
  * `use`. The directory of the builds is removed when `use` has ended.
  */
-export async function withTree<T>(
+export async function withFluxTree<T>(
   directory: string,
   path: string,
-  settings: TreeSettings,
-  use: (tree: Tree) => Promise<T>,
-  programs: Programs = PROGRAMS,
+  settings: FluxTreeOptions,
+  use: (tree: FluxTree) => Promise<T>,
+  programs: TreePrograms = TREE_PROGRAMS,
 ): Promise<T> {
   sweepPrivateDirectories();
   const scratch = makePrivateDirectory(tmpdir());
-  const builder = new Builder(
+  const builder = new KustomizeBuilder(
     programs.kustomize,
     scratch,
     settings.isOffline,
     settings.kept?.builds,
   );
   try {
-    const checkout = settings.kept?.checkout ?? (await Checkout.of(programs.command, directory));
+    const checkout = settings.kept?.checkout ?? (await GitCheckout.of(programs.command, directory));
     if (settings.kept) settings.kept.checkout = checkout;
     const sops = { run: programs.command, ageKey: settings.ageKey };
     const { guessed, areSecretsUnknown: areUnknown = false, isOffline = false } = settings;
     const root = settings.root ?? rootKustomization(path, areUnknown || sops.ageKey !== undefined);
-    const once = (start: Start): Promise<Tree> => {
-      const sources = new Sources(checkout, start.root, settings);
-      if (start.root !== root) sources.assume(sourceKeyOf(root), path);
+    const once = (start: TreeWalkStart): Promise<FluxTree> => {
+      const sources = new FluxSourceResolver(checkout, start.root, settings);
+      if (start.root !== root) sources.assume(sourceRefKey(root), path);
       const workspace = { sources, builder, secrets: { sops, guessed, areUnknown }, isOffline };
-      return walk(workspace, start.root, start.given);
+      return walkFluxTree(workspace, start.root, start.given);
     };
     const hasRemote = async () => (await checkout.identity()).urls.length > 0;
-    const findRoot = async (tree: Tree) =>
+    const findRoot = async (tree: FluxTree) =>
       settings.isRootUnknown === true && settings.root === undefined
-        ? ownRoot(tree, root, hasRemote)
+        ? findRootKustomization(tree, root, hasRemote)
         : undefined;
-    return await use(await settled({ root, given: given(settings) }, once, findRoot));
+    return await use(await walkUntilStable({ root, given: given(settings) }, once, findRoot));
   } finally {
     await builder.close();
     removePrivateDirectory(scratch);
@@ -92,11 +92,11 @@ export async function withTree<T>(
  * The objects for `postBuild.substituteFrom` that the program creates, or else the user. An object
  * of the tree with the same name replaces them.
  */
-function given({ settings = {}, secrets, stated = [] }: TreeSettings): TreeObject[] {
-  const map = { ...SETTINGS, data: { ...settings } };
-  const objects: Content[] = [{ object: map, redacted: map }];
+function given({ settings = {}, secrets, stated = [] }: FluxTreeOptions): TreeObject[] {
+  const map = { ...SETTINGS_MAP, data: { ...settings } };
+  const objects: ObjectContent[] = [{ object: map, redacted: map }];
   if (secrets !== undefined) {
-    objects.push({ object: { ...SECRETS, stringData: { ...secrets } }, redacted: {} });
+    objects.push({ object: { ...CLUSTER_SECRETS, stringData: { ...secrets } }, redacted: {} });
   }
   const own = objects.map(asTreeObject);
   return [...stated, ...own.filter((one) => !stated.some((other) => isSame(one, other)))];

@@ -2,12 +2,12 @@
 import { shortList } from "../../contract/plural";
 import { isSame, shown } from "./objects";
 import type { ObjectKey } from "./objects";
-import type { Tree, Unread } from "./walk";
+import type { FluxTree, Unread } from "./walk";
 
 const MAX_NAMES = 5;
 
 /** The end of a sentence that says that the tree lacks an object. */
-export function unlessUnread(unread: readonly Unread[]): string {
+export function unreadTreeCaveat(unread: readonly Unread[]): string {
   return unread.length === 0 ? "" : `, unless it is in ${unreadPart(unread)}`;
 }
 
@@ -22,7 +22,7 @@ function absence(source: ObjectKey, unread: readonly Unread[]): string | undefin
   return others.length === 0 ? undefined : `${shown(source)} may be in ${unreadPart(others)}`;
 }
 
-const explained = ({ unread }: Tree): Unread[] =>
+const explained = ({ unread }: FluxTree): Unread[] =>
   unread.map((one) => {
     // A generator is found, but waits for a source of another repository.
     if (one.missing === undefined || one.missing.kind === "ArtifactGenerator") return one;
@@ -42,13 +42,13 @@ const listed = (unread: readonly Unread[]): string =>
     .join("; ");
 
 /** The end of an error that an unread Kustomization may have caused. */
-export function unreadSuffix(tree: Tree): string {
+export function unreadTreeSuffix(tree: FluxTree): string {
   const unread = explained(tree);
   return unread.length === 0 ? "" : `. These Kustomizations were not read: ${listed(unread)}`;
 }
 
 /** The error for the Kustomizations that Flux certainly fails to build. Undefined: none. */
-export function brokenBuildsText({ unread, builds }: Tree): string | undefined {
+export function brokenBuildsText({ unread, builds }: FluxTree): string | undefined {
   const broken = grouped(unread.filter(({ isBroken }) => isBroken));
   if (broken.length === 0) return undefined;
   const isRootBuilt = (builds?.size ?? 0) > 0;
@@ -63,7 +63,7 @@ export function brokenBuildsText({ unread, builds }: Tree): string | undefined {
 export type PlaceOf = (source: ObjectKey) => string | undefined;
 
 /** Writes one warning for each reason of a failure, and one for all other unread parts. */
-export function unreadWarnings(tree: Tree, placeOf: PlaceOf): string[] {
+export function unreadTreeWarnings(tree: FluxTree, placeOf: PlaceOf): string[] {
   const unread = explained(tree).map((one) => {
     const place = one.missing && placeOf(one.missing);
     return place === undefined ? one : { ...one, why: `${one.why}; ${place} names it` };
@@ -78,7 +78,7 @@ export function unreadWarnings(tree: Tree, placeOf: PlaceOf): string[] {
 }
 
 /** Warns of an assumed source, and of placeholders. `startsFlux`: Pulumi bootstraps Flux. */
-export function assumptions(tree: Tree, startsFlux: boolean, placeOf: PlaceOf): string[] {
+export function assumptions(tree: FluxTree, startsFlux: boolean, placeOf: PlaceOf): string[] {
   const { assumed, unread, guessed = new Set<string>() } = tree;
   const remedy = startsFlux
     ? ". Flux waits until it exists: add it to the directory of gitops.path"

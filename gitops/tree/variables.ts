@@ -1,21 +1,21 @@
 /** The variables of a Flux Kustomization: LoadVariables of fluxcd/pkg kustomize_varsub.go. */
-import { BuildError } from "./commands";
+import { FluxBuildError } from "./commands";
 import { isTrueAt, listAt, textAt, textMapAt } from "./json";
 import type { JsonMap } from "./json";
-import { dataOf, isSame, keyOf, shown } from "./objects";
-import type { Content, ObjectKey, TreeObject } from "./objects";
+import { dataTexts, isSame, kubeKey, shown } from "./objects";
+import type { ObjectContent, ObjectKey, TreeObject } from "./objects";
 
-export interface Variable {
+export interface FluxVar {
   value: string;
   /** Other text, if the value comes from a secret. */
   redacted: string;
   /** Absent: the Kustomization states it. */
   from?: TreeObject | undefined;
 }
-export type Variables = ReadonlyMap<string, Variable>;
+export type PostBuildVariables = ReadonlyMap<string, FluxVar>;
 
-export interface Lookup {
-  variables: Variables;
+export interface PostBuildLookup {
+  variables: PostBuildVariables;
   missing: { what: string; isOptional: boolean }[];
 }
 
@@ -27,30 +27,30 @@ const REDACTED = "\uFFFD";
  * The variables of `substituteFrom` in their order, then the variables of `substitute`. Rejects if
  * a Secret cannot be decrypted, or if Flux would not accept a name.
  */
-export async function lookUpVariables(
-  { object: kustomization, redacted }: Content,
+export async function lookUpPostBuildVars(
+  { object: kustomization, redacted }: ObjectContent,
   objects: readonly TreeObject[],
-): Promise<Lookup> {
-  const variables = new Map<string, Variable>();
-  const missing: Lookup["missing"] = [];
-  for (const key of variableSources(kustomization)) {
+): Promise<PostBuildLookup> {
+  const variables = new Map<string, FluxVar>();
+  const missing: PostBuildLookup["missing"] = [];
+  for (const key of substituteSources(kustomization)) {
     const found = objects.find((one) => isSame(one, key));
     if (found === undefined) {
       missing.push({ what: shown(key), isOptional: key.isOptional });
       continue;
     }
     const content = await found.read();
-    add(variables, dataOf(content.object), dataOf(content.redacted), found);
+    add(variables, dataTexts(content.object), dataTexts(content.redacted), found);
   }
   const own = ["spec", "postBuild", "substitute"];
   add(variables, textMapAt(kustomization, ...own), textMapAt(redacted, ...own));
   return { variables, missing };
 }
 
-export function variableSources(kustomization: JsonMap): (ObjectKey & { isOptional: boolean })[] {
+export function substituteSources(kustomization: JsonMap): (ObjectKey & { isOptional: boolean })[] {
   return listAt(kustomization, "spec", "postBuild", "substituteFrom").map((reference) => ({
     kind: textAt(reference, "kind"),
-    namespace: keyOf(kustomization).namespace,
+    namespace: kubeKey(kustomization).namespace,
     name: textAt(reference, "name"),
     isOptional: isTrueAt(reference, "optional"),
   }));
@@ -59,10 +59,10 @@ export function variableSources(kustomization: JsonMap): (ObjectKey & { isOption
 type Texts = Readonly<Record<string, string>>;
 
 /** Line breaks are removed, as Flux does. */
-function add(into: Map<string, Variable>, data: Texts, redacted: Texts, from?: TreeObject): void {
+function add(into: Map<string, FluxVar>, data: Texts, redacted: Texts, from?: TreeObject): void {
   for (const [name, text] of Object.entries(data)) {
     if (!NAME.test(name)) {
-      throw new BuildError(`'${name}' is not a variable name for postBuild.substituteFrom`);
+      throw new FluxBuildError(`'${name}' is not a variable name for postBuild.substituteFrom`);
     }
     const value = text.replaceAll("\n", "");
     const isSecret = redacted[name] !== text;

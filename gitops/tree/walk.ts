@@ -3,26 +3,26 @@
  * Kustomization, and of the Kustomizations that it applies. kustomize starts for each of them as
  * soon as its source is known. The results are taken in a fixed order, once variables are known.
  */
-import { messageOf } from "../../contract/errors";
-import type { Artifact } from "./artifact";
-import { objectsOf } from "./build";
-import type { Build, Secrets } from "./build";
-import { BuildError } from "./commands";
-import { at, isTrueAt } from "./json";
+import { errorText } from "../../contract/errors";
+import type { SourceFiles } from "./artifact";
+import { applyFluxPostBuild } from "./build";
+import type { Build, DecryptionContext } from "./build";
+import { FluxBuildError } from "./commands";
+import { dig, isTrueAt } from "./json";
 import type { JsonMap } from "./json";
-import { isUnavailable } from "./inputs";
-import type { Builder, Output } from "./kustomize";
-import { LimitError, requireWithin } from "./limits";
-import { isKustomization, keyOf, labelOf, shown } from "./objects";
-import type { Content, ObjectKey, TreeObject } from "./objects";
-import { SECRETS } from "./pulumiObjects";
-import { isResourceSet, objectsOfSet } from "./resourceSet";
-import { PLACEHOLDER } from "./sops";
-import type { Source, Sources } from "./sources";
-import { lookUpVariables } from "./variables";
-import type { Lookup } from "./variables";
+import { isOfflineOrNoTool } from "./inputs";
+import type { KustomizeBuilder, Output } from "./kustomize";
+import { TreeLimitError, enforceTreeLimit } from "./limits";
+import { isKustomization, kubeKey, labelOf, shown } from "./objects";
+import type { ObjectContent, ObjectKey, TreeObject } from "./objects";
+import { CLUSTER_SECRETS } from "./pulumiObjects";
+import { isResourceSet, expandResourceSet } from "./resourceSet";
+import { SECRET_STUB } from "./sops";
+import type { FluxSourceLookup, FluxSourceResolver } from "./sources";
+import { lookUpPostBuildVars } from "./variables";
+import type { PostBuildLookup } from "./variables";
 
-export interface Tree {
+export interface FluxTree {
   /** The Kustomization at which the walk began. */
   root?: JsonMap;
   objects: TreeObject[];
@@ -60,29 +60,29 @@ export interface Unread {
 
 /** What a walk needs beside the root Kustomization. */
 interface Workspace {
-  sources: Sources;
-  builder: Builder;
-  secrets: Secrets;
+  sources: FluxSourceResolver;
+  builder: KustomizeBuilder;
+  secrets: DecryptionContext;
   /** For `validate`: a missing program is no fault of the tree. */
   isOffline: boolean;
 }
 
 /** A Kustomization that was found, and whose objects are not in the tree yet. */
 interface Waiting {
-  kustomization: Content;
+  kustomization: ObjectContent;
   /** How many Kustomizations are above it. */
   level: number;
   /** Absent until its source is known. */
-  build?: { artifact: Artifact; output: Promise<Output> };
+  build?: { artifact: SourceFiles; output: Promise<Output> };
   /** What it waits for. */
-  source?: Source;
-  lookup?: Lookup;
+  source?: FluxSourceLookup;
+  lookup?: PostBuildLookup;
 }
 
 interface Walk {
   workspace: Workspace;
   root: JsonMap;
-  tree: Tree;
+  tree: FluxTree;
   waiting: Waiting[];
   /** NAMESPACE/NAME of all that were found. */
   known: Set<string>;
@@ -93,13 +93,13 @@ interface Walk {
 }
 
 /** Reads the tree from `root` on. `given`: objects in the cluster. Rejects with a LimitError. */
-export async function walk(
+export async function walkFluxTree(
   workspace: Workspace,
   root: JsonMap,
   given: readonly TreeObject[],
-): Promise<Tree> {
+): Promise<FluxTree> {
   const { guessed } = workspace.secrets;
-  const tree: Tree = { objects: [...given], excluded: [], unread: [], copied: [], guessed };
+  const tree: FluxTree = { objects: [...given], excluded: [], unread: [], copied: [], guessed };
   tree.builds = new Map();
   const known = new Set([labelOf(root)]);
   const waiting = [{ kustomization: { object: root, redacted: root }, level: 0 }];
@@ -130,14 +130,14 @@ async function attempt(all: Walk, one: Waiting, step: () => Promise<void>): Prom
   try {
     await step();
   } catch (error) {
-    if (error instanceof LimitError) {
-      const place = shown(keyOf(one.kustomization.object));
-      throw error.place === undefined ? new LimitError(error.limit, place) : error;
+    if (error instanceof TreeLimitError) {
+      const place = shown(kubeKey(one.kustomization.object));
+      throw error.place === undefined ? new TreeLimitError(error.limit, place) : error;
     }
-    const kind = all.workspace.isOffline && isUnavailable(error) && UNAVAILABLE;
-    const isBroken = error instanceof BuildError && !restsOnGuess(all, one);
+    const kind = all.workspace.isOffline && isOfflineOrNoTool(error) && UNAVAILABLE;
+    const isBroken = error instanceof FluxBuildError && !restsOnGuess(all, one);
     remove(all, one, {
-      why: messageOf(error),
+      why: errorText(error),
       isFault: true,
       ...kind,
       ...(isBroken && { isBroken }),
@@ -149,7 +149,7 @@ async function attempt(all: Walk, one: Waiting, step: () => Promise<void>): Prom
 function restsOnGuess({ tree }: Walk, { kustomization }: Waiting): boolean {
   if (tree.assumed?.kind === "OCIRepository") return true;
   const hasGuesses = (tree.guessed?.size ?? 0) > 0;
-  return hasGuesses && JSON.stringify(kustomization.object).includes(PLACEHOLDER);
+  return hasGuesses && JSON.stringify(kustomization.object).includes(SECRET_STUB);
 }
 
 /** Starts kustomize, which needs no variables. */
@@ -175,7 +175,7 @@ async function nextOf(all: Walk): Promise<Waiting | undefined> {
   for (const one of all.waiting.filter(({ build }) => build !== undefined)) {
     delete one.lookup;
     await attempt(all, one, async () => {
-      one.lookup = await lookUpVariables(one.kustomization, all.tree.objects);
+      one.lookup = await lookUpPostBuildVars(one.kustomization, all.tree.objects);
     });
     if (lacks(one) === 0) return one;
   }
@@ -187,7 +187,7 @@ async function nextOf(all: Walk): Promise<Waiting | undefined> {
 
 const lacks = ({ lookup }: Waiting): number | undefined => lookup?.missing.length;
 
-const OF_STACK = shown(keyOf(SECRETS));
+const OF_STACK = shown(kubeKey(CLUSTER_SECRETS));
 
 /** Adds the objects of a Kustomization to the tree, and follows the Kustomizations among them. */
 async function take(all: Walk, one: Waiting): Promise<void> {
@@ -198,10 +198,10 @@ async function take(all: Walk, one: Waiting): Promise<void> {
   const output = await build.output;
   const lacking = lookup.missing.find(({ what }) => what === OF_STACK)?.what;
   const context = { ...lookup, ...workspace.secrets, lacking, artifact: build.artifact };
-  const { objects, excluded, build: built } = objectsOf(kustomization, output, context);
+  const { objects, excluded, build: built } = applyFluxPostBuild(kustomization, output, context);
   tree.builds?.set(labelOf(kustomization.object), built);
   for (const set of objects.filter(isResourceSet)) {
-    const made = await objectsOfSet(set);
+    const made = await expandResourceSet(set);
     objects.push(...made.objects);
     const why = "the templates of a ResourceSet are evaluated only in the cluster";
     if (!made.isComplete) tree.unread.push({ kustomization: shown(set), why, isFault: false });
@@ -271,17 +271,17 @@ async function isRedefined(
   return true;
 }
 
-async function kustomizationsIn(objects: readonly TreeObject[]): Promise<Content[]> {
+async function kustomizationsIn(objects: readonly TreeObject[]): Promise<ObjectContent[]> {
   return Promise.all(objects.filter(isKustomization).map(({ read }) => read()));
 }
 
-function follow(all: Walk, kustomization: Content, level: number): void {
+function follow(all: Walk, kustomization: ObjectContent, level: number): void {
   const { object } = kustomization;
   const label = labelOf(object);
   if (all.known.has(label)) return;
   all.known.add(label);
-  requireWithin("kustomizations", all.known.size, shown(keyOf(object)));
-  requireWithin("levels", level, shown(keyOf(object)));
+  enforceTreeLimit("kustomizations", all.known.size, shown(kubeKey(object)));
+  enforceTreeLimit("levels", level, shown(kubeKey(object)));
   const why = whyIdle(object);
   if (why === undefined) all.waiting.push({ kustomization, level });
   else all.tree.unread.push({ kustomization: label, why, isFault: false, isIdle: true });
@@ -289,6 +289,6 @@ function follow(all: Walk, kustomization: Content, level: number): void {
 
 function whyIdle(kustomization: JsonMap): string | undefined {
   if (isTrueAt(kustomization, "spec", "suspend")) return "it is suspended";
-  const isForeign = at(kustomization, "spec", "kubeConfig") !== undefined;
+  const isForeign = dig(kustomization, "spec", "kubeConfig") !== undefined;
   return isForeign ? "it is for another cluster" : undefined;
 }

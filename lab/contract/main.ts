@@ -3,7 +3,7 @@ import "../../base/compileCache";
 import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { messageOf } from "../../contract/errors";
+import { errorText } from "../../contract/errors";
 import { say } from "../../support/progress";
 import { giteaSuite, type GiteaOptions } from "./gitea/suite";
 import { k0sSuite, type SuiteOptions } from "./k0s/suite";
@@ -108,7 +108,7 @@ main().then(
     process.exitCode = code;
   },
   (error: unknown) => {
-    say(`contract: ${messageOf(error)}`);
+    say(`contract: ${errorText(error)}`);
     process.exitCode = 1;
   },
 );

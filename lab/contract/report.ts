@@ -1,6 +1,6 @@
 /** The report of a contract suite: one line per check, and a summary. */
 import { isDeepStrictEqual, inspect } from "node:util";
-import { messageOf } from "../../contract/errors";
+import { errorText } from "../../contract/errors";
 
 export class Report {
   private passed = 0;
@@ -21,7 +21,7 @@ export class Report {
       process.stdout.write(`ok      ${name} (${seconds()})\n`);
     } catch (error) {
       this.failed++;
-      const text = messageOf(error);
+      const text = errorText(error);
       process.stdout.write(`FAILED  ${name} (${seconds()})\n${text.replace(/^/gm, "        ")}\n`);
       throw error;
     }
@@ -54,7 +54,7 @@ export function holds(condition: boolean, what: string): void {
 
 /** The message of the error. */
 export async function failure(work: Promise<unknown>): Promise<string> {
-  return work.then(() => "it succeeded", messageOf);
+  return work.then(() => "it succeeded", errorText);
 }
 
 const shown = (value: unknown): string =>

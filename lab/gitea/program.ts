@@ -7,7 +7,7 @@ import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { Account } from "../../clients/git/gitServer";
+import type { GitAccount } from "../../clients/git/gitServer";
 import { attempt } from "../../support/command";
 import type { CommandResult } from "../../support/command";
 import { freePorts } from "../machines/freePorts";
@@ -46,7 +46,7 @@ export class GiteaProgram {
     return attempt(this.command(words));
   }
 
-  createAdministrator({ user, password }: Account): Promise<CommandResult> {
+  createAdministrator({ user, password }: GitAccount): Promise<CommandResult> {
     const account = ["--username", user, "--password", password, "--email", "gitea@local.domain"];
     const words = ["admin", "user", "create", "--admin", ...account];
     return this.attempt(...words, "--must-change-password=false");

@@ -11,7 +11,7 @@
  */
 import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { script } from "../../clients/ssh/script";
+import { assembleScript } from "../../clients/ssh/script";
 import { addOnDirectory, k0sDirectory } from "../kubernetes/ensure";
 import type { Edition } from "../kubernetes/programs";
 
@@ -31,6 +31,6 @@ export function ensureGuestPrograms(root: string, edition: Edition): void {
     renameSync(`${link}.new`, link);
   }
   for (const name of ["k0s-condition", "k0s-backup-timer"]) {
-    writeFileSync(join(programs, name), script(name));
+    writeFileSync(join(programs, name), assembleScript(name));
   }
 }

@@ -1,7 +1,7 @@
 /** Nix on the operator's machine: the machine's own if the product supports it, or Debian's. */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { OLDEST_NIX, tooOld, versionOf } from "../../cli/doctor/local";
+import { MIN_NIX_VERSION, checkMinVersion, toolVersion } from "../../cli/doctor/local";
 import { makeOnce } from "../../support/cache";
 import { SUITE, extractPackage, writeLaunchers } from "./debian";
 import { cacheDirectory } from "../paths";
@@ -12,7 +12,10 @@ const directory = join(cacheDirectory, "nix");
 export const NIX_PROGRAMS = ["nix", "nix-build", "nix-env", "nix-instantiate", "nix-store"];
 
 export async function ensureNix(): Promise<void> {
-  if (tooOld("Nix", await versionOf("nix", "--version"), OLDEST_NIX, "").length === 0) return;
+  if (
+    checkMinVersion("Nix", await toolVersion("nix", "--version"), MIN_NIX_VERSION, "").length === 0
+  )
+    return;
   await makeOnce(directory, (partial) =>
     step(`unpacking the Nix of Debian ${SUITE}`, async () => {
       mkdirSync(join(partial, "bin"), { recursive: true });

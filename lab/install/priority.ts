@@ -1,6 +1,6 @@
 /** The share of the processors that a session gets. */
 import { writeFileSync } from "node:fs";
-import { ifPossible } from "../../contract/errors";
+import { unlessThrown } from "../../contract/errors";
 
 const NICE = { normal: "0", lowest: "19" };
 
@@ -9,5 +9,5 @@ const NICE = { normal: "0", lowest: "19" };
  * whatever `nice` says. Does nothing if the process has ended, or if the kernel has no such groups.
  */
 export function setSessionPriority(pid: number, priority: keyof typeof NICE): void {
-  ifPossible(() => writeFileSync(`/proc/${pid}/autogroup`, NICE[priority]));
+  unlessThrown(() => writeFileSync(`/proc/${pid}/autogroup`, NICE[priority]));
 }

@@ -7,7 +7,7 @@
  * It must lead a session of its own, in which it uses only processor time that is idle.
  */
 import { constants, setPriority } from "node:os";
-import { messageOf } from "../../contract/errors";
+import { errorText } from "../../contract/errors";
 import { say } from "../../support/progress";
 import { ADD_ONS, ensureAddOn, ensureK0s } from "../kubernetes/ensure";
 import { ensureEngine } from "./engine";
@@ -24,6 +24,6 @@ async function makeAll(): Promise<void> {
 }
 
 makeAll().catch((error: unknown) => {
-  say(`lab: ${messageOf(error)}`);
+  say(`lab: ${errorText(error)}`);
   process.exitCode = 1;
 });

@@ -4,7 +4,7 @@ import type { ChildProcess } from "node:child_process";
 import { mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { makeKubeconfig } from "../../clients/k0s/kubeconfig";
-import type { Identity } from "../../clients/kube/connection";
+import type { KubeCert } from "../../clients/kube/connection";
 import { attempt } from "../../support/command";
 import { freePorts } from "../machines/freePorts";
 import { checkout } from "../paths";
@@ -131,7 +131,7 @@ const hasEnded = ({ exitCode, signalCode, pid }: ChildProcess): boolean =>
   exitCode !== null || signalCode !== null || pid === undefined;
 
 /** The client of CERTIFICATES. */
-export function testIdentity(): Identity {
+export function testIdentity(): KubeCert {
   const text = (file: string): string => readFileSync(join(CERTIFICATES, file), "utf8");
   const identity = { ca: text("ca.crt"), cert: text("client.crt"), key: text("client.key") };
   return { ...identity, expires: new Date(8.64e15) };

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { script } from "../../clients/ssh/script";
+import { assembleScript } from "../../clients/ssh/script";
 import { hashOf, hashOfFiles, makeOnce } from "../../support/cache";
 import { failure, run } from "../../support/command";
 import { debianRoot } from "../install/debian";
@@ -25,9 +25,9 @@ const INOTIFY_INSTANCES = 4096;
 
 /** The provider's scripts that units of the host run. */
 const UNIT_SCRIPTS = {
-  "boot-trial": script("boot-trial"),
-  "memory-at-start": script("memory-at-start"),
-  "await-stop": script("await-stop"),
+  "boot-trial": assembleScript("boot-trial"),
+  "memory-at-start": assembleScript("memory-at-start"),
+  "await-stop": assembleScript("await-stop"),
 };
 
 const processOf = (host: LabHost): string => `host ${host.name}`;

@@ -8,9 +8,9 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Applier, kubeObject } from "../../clients/kube/apply";
+import { Applier, applyObjectSchema } from "../../clients/kube/apply";
 import { ApiConnection } from "../../clients/kube/connection";
-import { Controllers } from "../../clients/kube/controllers";
+import { KubeApiFailover } from "../../clients/kube/controllers";
 import { freePorts } from "../machines/freePorts";
 import { GiteaStandIn } from "../gitea/server";
 import { ApiServer, CERTIFICATES, THRIFTY_GO } from "../kubernetes/apiServer";
@@ -19,7 +19,7 @@ import { ensureAddOn, ensureKubernetes } from "../kubernetes/ensure";
 export const LOGIN = { username: "flux", password: "of-a-test" };
 
 export class RealFlux {
-  readonly api: Controllers;
+  readonly api: KubeApiFailover;
   readonly git: GiteaStandIn;
   gitUrl = "";
   private readonly children: ChildProcess[] = [];
@@ -33,7 +33,7 @@ export class RealFlux {
     const open = () => Promise.resolve(connect(server.port, "127.0.0.1"));
     // The certificate has this address.
     const endpoint = { name: "api", address: "198.18.0.21", open };
-    this.api = new Controllers("test", [new ApiConnection(endpoint, identity)]);
+    this.api = new KubeApiFailover("test", [new ApiConnection(endpoint, identity)]);
     const users = { [LOGIN.username]: LOGIN.password };
     this.git = new GiteaStandIn({ directory: this.directory(), users });
   }
@@ -85,7 +85,7 @@ export class RealFlux {
 
   async apply(object: object, manager = "pulumi"): Promise<void> {
     const limits = { deadline: Date.now() + 60_000, signal: new AbortController().signal };
-    await new Applier(this.api, limits, manager).apply(kubeObject.parse(object));
+    await new Applier(this.api, limits, manager).apply(applyObjectSchema.parse(object));
   }
 
   async stop(): Promise<void> {

@@ -3,17 +3,17 @@ import { randomUUID } from "node:crypto";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { REQUESTED_AT, fluxObject } from "../../clients/flux/fluxObjects";
-import type { KubeRequests } from "../../clients/kube/objectClient";
-import { forecast } from "../../gitops/forecast/forecast";
+import { REQUESTED_AT, fluxObjectSchema } from "../../clients/flux/fluxObjects";
+import type { KubeRequestSender } from "../../clients/kube/objectClient";
+import { forecastFluxChanges } from "../../gitops/forecast/forecast";
 import { HELM_RELEASE, KUSTOMIZATION } from "../../gitops/forecast/inventory";
-import type { Kind } from "../../gitops/forecast/inventory";
-import { Live } from "../../gitops/forecast/live";
-import type { Delivery, Reading } from "../../gitops/forecast/versions";
-import { PROGRAMS } from "../../gitops/tree/commands";
+import type { KubeKind } from "../../gitops/forecast/inventory";
+import { LiveCluster } from "../../gitops/forecast/live";
+import type { GitDelivery, FluxTreeReading } from "../../gitops/forecast/versions";
+import { TREE_PROGRAMS } from "../../gitops/tree/commands";
 import type { JsonMap } from "../../gitops/tree/json";
-import { asTreeObject, keyOf } from "../../gitops/tree/objects";
-import { withTree } from "../../gitops/tree/tree";
+import { asTreeObject, kubeKey } from "../../gitops/tree/objects";
+import { withFluxTree } from "../../gitops/tree/tree";
 import { run } from "../../support/command";
 import { LOGIN } from "./controllers";
 import type { RealFlux } from "./controllers";
@@ -40,7 +40,7 @@ export class FluxTree {
     this.directory = flux.directory();
   }
 
-  object({ apiVersion, kind }: Kind, name: string, content: JsonMap = {}): JsonMap {
+  object({ apiVersion, kind }: KubeKind, name: string, content: JsonMap = {}): JsonMap {
     return { apiVersion, kind, metadata: { namespace: this.namespace, name }, ...content };
   }
 
@@ -80,7 +80,7 @@ export class FluxTree {
     return run(["git", ...author, ...args], { cwd: this.directory });
   }
 
-  async read(): Promise<Reading> {
+  async read(): Promise<FluxTreeReading> {
     const { directory, path } = this;
     const [map, secret, root] = this.ofPulumi();
     const stated = [
@@ -88,20 +88,23 @@ export class FluxTree {
       { object: secret, redacted: {} },
     ].map(asTreeObject);
     const settings = { root, stated, kept: { builds: new Map() } };
-    const tree = await withTree(directory, path, settings, (read) => Promise.resolve(read));
-    return { directory, path, settings, tree, programs: PROGRAMS };
+    const tree = await withFluxTree(directory, path, settings, (read) => Promise.resolve(read));
+    return { directory, path, settings, tree, programs: TREE_PROGRAMS };
   }
 
-  async forecast(more: Partial<Delivery> = {}, reading?: Reading) {
+  async forecast(more: Partial<GitDelivery> = {}, reading?: FluxTreeReading) {
     const requests: string[] = [];
-    const api: KubeRequests = {
+    const api: KubeRequestSender = {
       request: (limits, request) => {
         requests.push(`${request.method} ${request.path}`);
         return this.flux.api.request(limits, request);
       },
     };
     const delivery = { isPushed: true, isFirstPush: false, managesFlux: true, ...more };
-    return { ...(await forecast(reading ?? (await this.read()), api, delivery)), requests };
+    return {
+      ...(await forecastFluxChanges(reading ?? (await this.read()), api, delivery)),
+      requests,
+    };
   }
 
   /** Does what `up` does, and waits until Flux has applied the commit or has failed at it. */
@@ -135,11 +138,11 @@ export class FluxTree {
   }
 
   /** The objects of these kinds in its namespace. */
-  async list(...kinds: Kind[]): Promise<JsonMap[]> {
-    const live = new Live(this.flux.api);
+  async list(...kinds: KubeKind[]): Promise<JsonMap[]> {
+    const live = new LiveCluster(this.flux.api);
     const all: JsonMap[] = [];
     for (const kind of kinds) all.push(...(await live.list(kind, "whole")));
-    return all.filter((one) => keyOf(one).namespace === this.namespace);
+    return all.filter((one) => kubeKey(one).namespace === this.namespace);
   }
 
   private ofPulumi(): [JsonMap, JsonMap, JsonMap] {
@@ -149,7 +152,7 @@ export class FluxTree {
 }
 
 function isSettled(object: JsonMap, commit: string): boolean {
-  const { metadata, spec, status } = fluxObject.parse(object);
+  const { metadata, spec, status } = fluxObjectSchema.parse(object);
   if (metadata["deletionTimestamp"] !== undefined) return false;
   if (spec.suspend) return true;
   const ready = status.conditions.find(({ type }) => type === "Ready");

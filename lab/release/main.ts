@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { messageOf } from "../../contract/errors";
+import { errorText } from "../../contract/errors";
 import { handOver, run } from "../../support/command";
 import { checkout as own, stateDirectory } from "../paths";
 import { say } from "../../support/progress";
@@ -68,6 +68,6 @@ async function recordOffers(checkout: string, recording: Recording): Promise<voi
 }
 
 record(resolve(process.argv[2] ?? own)).catch((error: unknown) => {
-  say(`record-release: ${messageOf(error)}`);
+  say(`record-release: ${errorText(error)}`);
   process.exitCode = 1;
 });

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import { messageOf } from "../../contract/errors";
+import { errorText } from "../../contract/errors";
 import { CANCELLED, attempt, handOver } from "../../support/command";
 import { ADD_ONS, ensureAddOn, ensureK0s } from "../kubernetes/ensure";
 import { isUp } from "../machines/hosts";
@@ -138,7 +138,7 @@ async function withPrograms(checks: Result): Promise<Result> {
     for (const addOn of ADD_ONS) await ensureAddOn(addOn);
     return checks;
   } catch (error) {
-    return total([checks, { passed: 0, failed: 1, causes: [messageOf(error)], code: 1 }]);
+    return total([checks, { passed: 0, failed: 1, causes: [errorText(error)], code: 1 }]);
   }
 }
 

@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
 import { z } from "zod";
-import { EXAMPLE_KEY } from "../../components/gitops/exampleKey";
+import { EXAMPLE_AGE_KEY } from "../../components/gitops/exampleKey";
 import { WAIT, kubectl, up } from "./stage";
 import type { Stage } from "./stage";
 
@@ -33,7 +33,7 @@ export async function installAddOns(stage: Stage): Promise<void> {
   const manifests = await stage.run(["flux", "install", "--export"]);
   repository.write("gitops/clusters/prod/flux-system/gotk-components.yaml", manifests);
   // A run that resumes has set them already.
-  if (repository.read(SOPS_FILE).search(EXAMPLE_KEY) >= 0) await setSecrets(stage);
+  if (repository.read(SOPS_FILE).search(EXAMPLE_AGE_KEY) >= 0) await setSecrets(stage);
   await stage.run(["git", "init", "--quiet", "--initial-branch=main"]);
   await deploy(stage, "Let Flux run the cluster");
   await kubectl(stage, `wait helmreleases --all -A --for=condition=Ready ${WAIT}`);
@@ -53,7 +53,7 @@ async function setSecrets(stage: Stage): Promise<void> {
     await stage.run([...set, ...repository.pulumiFlags], value);
   }
   const recipient = await stage.run(["age-keygen", "-y"], ageKey);
-  repository.replace(SOPS_FILE, EXAMPLE_KEY, recipient.trim());
+  repository.replace(SOPS_FILE, EXAMPLE_AGE_KEY, recipient.trim());
 }
 
 const TEXT = "written-by-the-first-pod";

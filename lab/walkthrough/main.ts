@@ -5,7 +5,7 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Command } from "commander";
-import { useInstalledPulumi } from "../../cli/doctor/programs";
+import { addPulumiToPath } from "../../cli/doctor/programs";
 import { isOnPath } from "../../support/command";
 import { say, step } from "../../support/progress";
 import { Hypervisor } from "./hypervisor";
@@ -29,7 +29,7 @@ async function main(options: Options): Promise<void> {
   const { evaluate, directory, nixpkgs, microvm, k0sNix } = options;
   const isEmulated = !hasNestedKvm();
   const hasCluster = options.cluster ?? !isEmulated;
-  useInstalledPulumi();
+  addPulumiToPath();
   requirePrograms(evaluate === true, hasCluster);
   const inputs: Inputs = {
     ...(nixpkgs !== undefined && { nixpkgs }),

@@ -3,15 +3,15 @@
  * guest's reach, and a second hypervisor gets a copy: docs/design.md#backups.
  */
 import type { Writable } from "node:stream";
-import { ProviderError, messageOf } from "../../base/errors";
+import { ProviderError, errorText } from "../../base/errors";
 import type { Call } from "../../clients/host/operation";
-import { copyEarlier, copyNew } from "./copies";
-import { byName, collect, listOn } from "./hosts";
-import type { BackupHosts, Found } from "./hosts";
+import { copyOlderBackups, copyNew } from "./copies";
+import { compareByName, collectBackups, listOn } from "./hosts";
+import type { BackupHosts, BackupOnHost } from "./hosts";
 import type { BackupConfig } from "../../contract/resources/config";
 import type { ClusterConfig } from "../../base/clusterConfig";
 
-export interface Backup {
+export interface ClusterBackup {
   /** `20261218T235800Z.tar.gz.age`. Names sort by time. */
   name: string;
   bytes: number;
@@ -19,15 +19,15 @@ export interface Backup {
   hosts: string[];
 }
 
-export interface Backups {
-  backups: Backup[];
+export interface BackupListing {
+  backups: ClusterBackup[];
   /** Hypervisor -> why its backups could not be listed. */
   unread: Map<string, string>;
 }
 
 const ALL = 1_000_000;
 
-export interface NewBackup extends Backup {
+export interface NewBackup extends ClusterBackup {
   /** Hypervisor -> why no copy from it or to it was possible. */
   uncopied: Map<string, string>;
 }
@@ -36,7 +36,7 @@ export interface NewBackup extends Backup {
  * Makes a backup and copies it to a second hypervisor. Throws if no hypervisor has the new backup.
  * Also copies earlier backups that are on only one hypervisor.
  */
-export async function backUp(pool: BackupHosts, call: Call): Promise<NewBackup> {
+export async function backUpCluster(pool: BackupHosts, call: Call): Promise<NewBackup> {
   const { host, name, bytes } = await makeBackup(pool, call);
   const { keep } = requireBackup(pool.cluster().config);
   const uncopied = new Map<string, string>();
@@ -45,11 +45,11 @@ export async function backUp(pool: BackupHosts, call: Call): Promise<NewBackup> 
   // There can be many earlier backups. They get half of the time, because the caller has more to
   // do.
   const deadline = (Date.now() + call.deadline) / 2;
-  await copyEarlier({ ...copying, call: { ...call, deadline } }, hosts);
+  await copyOlderBackups({ ...copying, call: { ...call, deadline } }, hosts);
   return { name, bytes, hosts, uncopied };
 }
 
-async function makeBackup(pool: BackupHosts, call: Call): Promise<Found & { host: string }> {
+async function makeBackup(pool: BackupHosts, call: Call): Promise<BackupOnHost & { host: string }> {
   const cluster = pool.cluster();
   const { config } = cluster;
   const wanted = requireBackup(config);
@@ -58,7 +58,7 @@ async function makeBackup(pool: BackupHosts, call: Call): Promise<Found & { host
   const earlier = new Set((await listOn(pool, call, host)).map(({ name }) => name));
   call.status(`${guest.name} makes a backup`);
   await guest.backUp(call, wanted.recipients);
-  await collect(pool, call, host);
+  await collectBackups(pool, call, host);
   const made = (await listOn(pool, call, host)).findLast(
     ({ name, isKept }) => isKept && !earlier.has(name),
   );
@@ -84,8 +84,8 @@ function requireBackup({ name, backup }: ClusterConfig): BackupConfig {
  * Lists all backups, the oldest first. If a hypervisor does not answer or is in maintenance, only
  * its backups are missing.
  */
-export async function listBackups(pool: BackupHosts, call: Call): Promise<Backups> {
-  const found = new Map<string, Backup>();
+export async function listBackups(pool: BackupHosts, call: Call): Promise<BackupListing> {
+  const found = new Map<string, ClusterBackup>();
   const unread = new Map<string, string>();
   const hosts = pool.names().filter((host) => pool.closed(host) === undefined);
   for (const host of pool.names()) {
@@ -100,23 +100,23 @@ export async function listBackups(pool: BackupHosts, call: Call): Promise<Backup
         }
       } catch (error) {
         if (call.signal.aborted) throw error;
-        unread.set(host, messageOf(error));
+        unread.set(host, errorText(error));
       }
     }),
   );
-  return { backups: [...found.values()].sort(byName), unread };
+  return { backups: [...found.values()].sort(compareByName), unread };
 }
 
 /** Writes a backup to `target`. It stays encrypted. */
 export async function fetchBackup(
   pool: BackupHosts,
   call: Call,
-  { name, hosts: [host = ""] }: Backup,
+  { name, hosts: [host = ""] }: ClusterBackup,
   target: Writable,
 ): Promise<void> {
   const found = (await listOn(pool, call, host)).find((one) => one.name === name);
   // Collecting must remove no old backup here, because the requested one may be the oldest.
-  if (found?.isKept === false) await collect(pool, call, host, ALL);
+  if (found?.isKept === false) await collectBackups(pool, call, host, ALL);
   const parameters = { cluster: pool.cluster().config.name, name };
   await pool.get(host).transfer(call, "backup-read", parameters, { output: target });
 }

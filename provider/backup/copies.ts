@@ -2,9 +2,9 @@
  * Keeps each backup on two hypervisors, so that the loss of one hypervisor loses no backup:
  * docs/design.md#backups.
  */
-import { messageOf } from "../../base/errors";
+import { errorText } from "../../base/errors";
 import type { Call } from "../../clients/host/operation";
-import { collect, controllersOn, copy, listOn, otherHosts } from "./hosts";
+import { collectBackups, controllersOnHost, copyBackup, listOn, otherBackupHosts } from "./hosts";
 import type { BackupHosts } from "./hosts";
 
 export interface Copying {
@@ -21,7 +21,7 @@ export interface Copying {
  * Returns the hypervisors that have the new backup.
  */
 export async function copyNew(copying: Copying, name: string, from: string): Promise<string[]> {
-  for (const to of otherHosts(copying.pool, from)) {
+  for (const to of otherBackupHosts(copying.pool, from)) {
     if (await tryCopy(copying, name, { from, to })) return [from, to];
   }
   return [from];
@@ -32,10 +32,10 @@ export async function copyNew(copying: Copying, name: string, from: string): Pro
  * controllers also make backups on a schedule. `hosts`: hypervisors to use besides the hosts of the
  * controllers.
  */
-export async function copyEarlier(copying: Copying, hosts: readonly string[]): Promise<void> {
+export async function copyOlderBackups(copying: Copying, hosts: readonly string[]): Promise<void> {
   const { pool, keep, failed } = copying;
-  const makers = otherHosts(pool, "").filter(
-    (host) => controllersOn(pool.cluster().config, host).length > 0,
+  const makers = otherBackupHosts(pool, "").filter(
+    (host) => controllersOnHost(pool.cluster().config, host).length > 0,
   );
   const kept = await keptOn(copying, [...new Set([...makers, ...hosts])]);
   for (const name of [...new Set([...kept.values()].flat())].sort().reverse()) {
@@ -81,7 +81,8 @@ async function keptOn(
   const { pool, call } = copying;
   const kept = new Map<string, readonly string[]>();
   const read = async (host: string): Promise<void> => {
-    if (controllersOn(pool.cluster().config, host).length > 0) await collect(pool, call, host);
+    if (controllersOnHost(pool.cluster().config, host).length > 0)
+      await collectBackups(pool, call, host);
     const found = (await listOn(pool, call, host)).filter(({ isKept }) => isKept);
     kept.set(
       host,
@@ -100,7 +101,7 @@ function tryCopy(
 ): Promise<boolean> {
   const { pool, call, keep } = copying;
   call.status(`copying the backup ${name} from ${from} to ${to}`);
-  return attempt(copying, to, () => copy(pool, call, name, { from, to, keep }));
+  return attempt(copying, to, () => copyBackup(pool, call, name, { from, to, keep }));
 }
 
 async function attempt(
@@ -113,7 +114,7 @@ async function attempt(
     return true;
   } catch (error) {
     if (call.signal.aborted) throw error;
-    failed.set(host, messageOf(error));
+    failed.set(host, errorText(error));
     return false;
   }
 }

@@ -1,22 +1,22 @@
 /** Lists the encrypted backups on the hypervisors, and copies them between hypervisors. */
 import { PassThrough } from "node:stream";
-import { controllersOf } from "../../clients/k0s/members";
+import { controllerMembers } from "../../clients/k0s/members";
 import { isController } from "../../contract/names";
-import { messageOf } from "../../base/errors";
-import type { Hypervisor } from "../../clients/host/host";
-import type { Call, Operation } from "../../clients/host/operation";
-import type { ClusterAccess } from "../../clients/k0s/access";
+import { errorText } from "../../base/errors";
+import type { HostClient } from "../../clients/host/host";
+import type { Call, ScriptOperation } from "../../clients/host/operation";
+import type { ClusterClient } from "../../clients/k0s/access";
 import type { ClusterConfig } from "../../base/clusterConfig";
 
 /** The part of a hypervisor that backups use. Tests replace it. */
-export interface BackupHost extends Pick<Hypervisor, "ask" | "transfer"> {
+export interface BackupHost extends Pick<HostClient, "ask" | "transfer"> {
   read(call: Call): Promise<{ machineId: string }>;
-  operate(call: Call, operation: Operation): Promise<unknown>;
+  operate(call: Call, operation: ScriptOperation): Promise<unknown>;
 }
 
 /** The part of the pool of hosts that backups use. */
 export interface BackupHosts {
-  cluster(): Pick<ClusterAccess, "config" | "survivor">;
+  cluster(): Pick<ClusterClient, "config" | "survivor">;
   get(host: string): BackupHost;
   names(): string[];
   closed(host: string): string | undefined;
@@ -27,7 +27,7 @@ const TRANSFER_SECONDS = 3600;
 const DEFAULT_KEEP = 7;
 
 /** A backup on a hypervisor. */
-export interface Found {
+export interface BackupOnHost {
   name: string;
   bytes: number;
   /** The hypervisor has moved it to a directory that no guest can access. */
@@ -40,9 +40,9 @@ export interface Found {
 const NAME = /^\d{8}T\d{6}Z\.tar\.gz\.age$/;
 
 /** Lists the backups on a hypervisor, the oldest first. */
-export async function listOn(pool: BackupHosts, call: Call, host: string): Promise<Found[]> {
+export async function listOn(pool: BackupHosts, call: Call, host: string): Promise<BackupOnHost[]> {
   const { config } = pool.cluster();
-  const parameters = { cluster: config.name, vms: controllersOn(config, host).join(" ") };
+  const parameters = { cluster: config.name, vms: controllersOnHost(config, host).join(" ") };
   const lines = await pool.get(host).ask(call, "backup-list", parameters);
   return lines
     .map((line) => {
@@ -50,14 +50,14 @@ export async function listOn(pool: BackupHosts, call: Call, host: string): Promi
       return { name, bytes: Number(bytes), isKept: where === "kept" };
     })
     .filter(({ name }) => NAME.test(name))
-    .sort(byName);
+    .sort(compareByName);
 }
 
 /**
  * Moves the backups of a hypervisor's controllers from their shares to a directory of the
  * hypervisor. This includes scheduled backups. `keep`: how many backups stay.
  */
-export async function collect(
+export async function collectBackups(
   pool: BackupHosts,
   call: Call,
   host: string,
@@ -65,14 +65,14 @@ export async function collect(
 ): Promise<void> {
   const { config } = pool.cluster();
   const { machineId } = await pool.get(host).read(call);
-  const vms = controllersOn(config, host).join(" ");
+  const vms = controllersOnHost(config, host).join(" ");
   const parameters = { cluster: config.name, vms, keep: String(keep) };
   const seconds = TRANSFER_SECONDS;
   await pool.get(host).operate(call, { script: "backup-collect", machineId, parameters, seconds });
 }
 
 /** Copies a backup from one hypervisor to another. The data passes through this machine. */
-export async function copy(
+export async function copyBackup(
   pool: BackupHosts,
   call: Call,
   name: string,
@@ -90,23 +90,23 @@ export async function copy(
   try {
     await Promise.all(both);
   } catch (error) {
-    data.destroy(new Error(messageOf(error)));
+    data.destroy(new Error(errorText(error)));
     await Promise.allSettled(both);
     throw error;
   }
 }
 
-export const controllersOn = ({ members }: ClusterConfig, host: string): string[] =>
+export const controllersOnHost = ({ members }: ClusterConfig, host: string): string[] =>
   Object.entries(members)
     .filter(([, member]) => isController(member.role) && member.host === host)
     .map(([name]) => name);
 
 /** All other hypervisors that may be contacted. Those with controllers come first. */
-export function otherHosts(pool: BackupHosts, host: string): string[] {
-  const controllers = controllersOf(Object.values(pool.cluster().config.members));
+export function otherBackupHosts(pool: BackupHosts, host: string): string[] {
+  const controllers = controllerMembers(Object.values(pool.cluster().config.members));
   const hosts = new Set([...controllers.map((one) => one.host), ...pool.names()]);
   return [...hosts].filter((one) => one !== host && pool.closed(one) === undefined);
 }
 
-export const byName = (a: { name: string }, b: { name: string }): number =>
+export const compareByName = (a: { name: string }, b: { name: string }): number =>
   a.name < b.name ? -1 : 1;

@@ -4,19 +4,19 @@
  * can be deleted, and only from the state.
  */
 import { parseUrn } from "../../base/urn";
-import { LEFT_OUT_HOSTS } from "../../contract/leftOutHosts";
+import { LEFT_OUT_HOSTS_ENV } from "../../contract/leftOutHosts";
 import type { PlanNotice } from "../../contract/notices";
 import { ProviderError, hasReason } from "../../base/errors";
-import type { Cause } from "../../base/errors";
+import type { ErrorReason } from "../../base/errors";
 import { ReportedElsewhere } from "../../clients/host/failures";
-import type { Closed, ProviderConfig } from "../../base/configSchema";
+import type { ClosedHostReason, ProviderConfig } from "../../base/configSchema";
 import type { Context } from "./resource";
-import type { ValueMap } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 
-const leftOutHosts = (): string[] => (process.env[LEFT_OUT_HOSTS] ?? "").split(",");
+const leftOutHosts = (): string[] => (process.env[LEFT_OUT_HOSTS_ENV] ?? "").split(",");
 
 /** The configuration, with `maintenance` for the hosts that the CLI leaves out of this run. */
-export function withLeftOutHosts(config: ProviderConfig): ProviderConfig {
+export function markLeftOutHosts(config: ProviderConfig): ProviderConfig {
   const leftOut = leftOutHosts();
   const hosts = Object.entries(config.hosts).map(
     ([name, host]) =>
@@ -25,26 +25,26 @@ export function withLeftOutHosts(config: ProviderConfig): ProviderConfig {
   return { ...config, hosts: Object.fromEntries(hosts) };
 }
 
-function hostOf(inputs: ValueMap): string | undefined {
+function hostOf(inputs: WireMap): string | undefined {
   const { host } = inputs;
   return typeof host === "string" ? host : undefined;
 }
 
-function closed({ pool }: Context, inputs: ValueMap): Closed | undefined {
+function closed({ pool }: Context, inputs: WireMap): ClosedHostReason | undefined {
   const host = hostOf(inputs);
   return host === undefined ? undefined : pool.closed(host);
 }
 
-export function isForgotten(context: Context, inputs: ValueMap): boolean {
+export function isHostForgotten(context: Context, inputs: WireMap): boolean {
   return closed(context, inputs) === "forgotten";
 }
 
 /** Whether the host is in maintenance or forgotten. */
-export function isClosed(context: Context, inputs: ValueMap): boolean {
+export function isHostOffLimits(context: Context, inputs: WireMap): boolean {
   return closed(context, inputs) !== undefined;
 }
 
-export function refuseIfClosed(context: Context, inputs: ValueMap, verb: string): void {
+export function refuseIfClosed(context: Context, inputs: WireMap, verb: string): void {
   const how = closed(context, inputs);
   if (how === undefined) return;
   const host = hostOf(inputs) ?? "";
@@ -60,20 +60,20 @@ export function refuseIfClosed(context: Context, inputs: ValueMap, verb: string)
 }
 
 /** The notice which shows reviewers that a change is planned but not made. */
-export function planOfClosed(context: Context, inputs: ValueMap): PlanNotice {
+export function skippedChangeNotice(context: Context, inputs: WireMap): PlanNotice {
   const reason = `${hostOf(inputs) ?? ""} is ${closed(context, inputs) ?? "open"}`;
   return { kind: "plan", urn: context.urn, effect: "nothing", reason, packages: [] };
 }
 
 /** `hv2: MicroVm kw2 left the state; the host was not contacted (forget: true)`. */
-export function leftBehind(type: string, inputs: ValueMap, urn: string): string {
+export function forgottenResourceNote(type: string, inputs: WireMap, urn: string): string {
   const host = hostOf(inputs) ?? "";
   const { name } = parseUrn(urn);
   return `${host}: ${type} ${name} left the state; the host was not contacted (forget: true)`;
 }
 
 /** The causes of a failed removal that can mean that the machine is gone for good. */
-const LOST: readonly Cause[] = ["unreachable", "host-key", "authentication"];
+const LOST: readonly ErrorReason[] = ["unreachable", "host-key", "authentication"];
 
 /** The remedy for a machine that will never respond again. */
 const forgetRemedy = (host: string): string =>
@@ -83,7 +83,7 @@ const AFTER_EDIT =
   "A destroy uses the address and the keys of the last up. If you have changed them, run up first.";
 
 /** Runs a removal. Its error says how to continue without the machine. */
-export async function namingForget(inputs: ValueMap, work: () => Promise<void>): Promise<void> {
+export async function withForgetRemedy(inputs: WireMap, work: () => Promise<void>): Promise<void> {
   try {
     await work();
   } catch (error) {

@@ -1,14 +1,14 @@
 /** Checks a resource's inputs: their shape, and changes of immutable ones. Pure. */
 import { z } from "zod";
-import type { Checked, InputFault, Resource } from "./resource";
-import { containsUnknown, equal, markLike, reveal, toValue } from "../../base/wire";
-import type { ValueMap } from "../../base/wire";
+import type { CheckedInputs, InputFault, ResourceDefinition } from "./resource";
+import { containsUnknown, equal, copySecrecy, revealSecrets, toWireValue } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 
 /** Checks each property by itself, so that an unknown property hides no fault of another. */
-export function checkShape(schema: z.ZodObject, news: ValueMap): Checked {
+export function checkInputSchema(schema: z.ZodObject, news: WireMap): CheckedInputs {
   const faults: InputFault[] = [];
-  const inputs: ValueMap = {};
-  const plain = reveal(news);
+  const inputs: WireMap = {};
+  const plain = revealSecrets(news);
   const fields = new Map(Object.entries(schema.shape));
   for (const key of Object.keys(news)) {
     if (!fields.has(key) && key !== "__defaults") {
@@ -23,7 +23,7 @@ export function checkShape(schema: z.ZodObject, news: ValueMap): Checked {
     }
     const parsed = z.safeParse(field, plain[key]);
     if (parsed.success) {
-      if (parsed.data !== undefined) inputs[key] = markLike(toValue(parsed.data), value);
+      if (parsed.data !== undefined) inputs[key] = copySecrecy(toWireValue(parsed.data), value);
     } else {
       // Zod's messages name types and patterns, never the value.
       for (const issue of parsed.error.issues) {
@@ -36,22 +36,22 @@ export function checkShape(schema: z.ZodObject, news: ValueMap): Checked {
 }
 
 /** Finds the immutable inputs that have changed. A default equals the same explicit value. */
-export function immutableFaults<I extends object>(
-  { immutable, isRenamed }: Pick<Resource<I, object>, "immutable" | "isRenamed">,
-  inputs: ValueMap,
-  olds: ValueMap | undefined,
+export function checkImmutableInputs<I extends object>(
+  { immutable, isRenamed }: Pick<ResourceDefinition<I, object>, "immutable" | "isRenamed">,
+  inputs: WireMap,
+  olds: WireMap | undefined,
 ): InputFault[] {
   if (olds === undefined) return [];
   const remedies: Readonly<Record<string, string | undefined>> = immutable;
   return Object.entries(remedies).flatMap(([property, remedy]) => {
     if (!isMoved(olds, inputs, [property]) || containsUnknown(inputs[property])) return [];
-    if (isRenamed?.(property, reveal(inputs), reveal(olds)) === true) return [];
+    if (isRenamed?.(property, revealSecrets(inputs), revealSecrets(olds)) === true) return [];
     return [{ property, reason: `cannot be changed. ${remedy ?? ""}`.trim() }];
   });
 }
 
 /** Do both maps have one of these properties with different values? */
-export function isMoved(olds: ValueMap, news: ValueMap, properties: readonly string[]): boolean {
+export function isMoved(olds: WireMap, news: WireMap, properties: readonly string[]): boolean {
   return properties.some((property) => {
     const was = olds[property];
     const is = news[property];

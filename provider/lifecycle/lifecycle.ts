@@ -1,44 +1,46 @@
 /** Implements Pulumi's methods (check, diff, create, read, update, delete) for all resources. */
 import type { z } from "zod";
-import type { Changes } from "../../base/diff";
-import { InitFailed, NotRead, PartialFailure, ProviderError } from "../../base/errors";
-import { isSilence, messageOf } from "../../base/errors";
+import type { PathChanges } from "../../base/diff";
+import { InitFailed, ResourceReadFailed, PartialFailure, ProviderError } from "../../base/errors";
+import { isUnanswered, errorText } from "../../base/errors";
 import { asOwner } from "../../base/ownership";
-import { checkShape, immutableFaults, isMoved } from "./inputChecks";
+import { checkInputSchema, checkImmutableInputs, isMoved } from "./inputChecks";
 import {
-  isClosed,
-  isForgotten,
-  leftBehind,
-  namingForget,
-  planOfClosed,
+  isHostOffLimits,
+  isHostForgotten,
+  forgottenResourceNote,
+  withForgetRemedy,
+  skippedChangeNotice,
   refuseIfClosed,
 } from "./closedHosts";
-import { confirmedRemoval } from "./confirmed";
+import { requireConfirmation } from "./confirmed";
 import { ReportedElsewhere } from "../../clients/host/failures";
 import type {
-  BoundResource,
-  Change,
-  ChangeRequest,
-  Checked,
+  ResourceHandler,
+  CreateOrUpdate,
+  CreateOrUpdateRequest,
+  CheckedInputs,
   Context,
-  Found,
-  Made,
-  Resource,
+  ReadResult,
+  CreatedResource,
+  ResourceDefinition,
 } from "./resource";
 import { diffResource } from "./resourceDiff";
 import type { HostPool } from "./pool";
-import { waitsForApi, withoutStoppedApi } from "./stoppedApi";
-import { ResourceValues } from "./resourceValues";
-import { containsSecret, containsUnknown, toMap } from "../../base/wire";
-import type { ValueMap } from "../../base/wire";
+import { isBlockedOnApi, guardAgainstStoppedApi } from "./stoppedApi";
+import { ResourceValueCodec } from "./resourceValues";
+import { containsSecret, containsUnknown, toPropertyMap } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 
 const LOOK_AGAIN_MS = 20_000;
 
-export function bind<I extends object, S extends object>(resource: Resource<I, S>): BoundResource {
-  return new Lifecycle(withoutStoppedApi(resource));
+export function withPulumiLifecycle<I extends object, S extends object>(
+  resource: ResourceDefinition<I, S>,
+): ResourceHandler {
+  return new Lifecycle(guardAgainstStoppedApi(resource));
 }
 
-class Lifecycle<I extends object, S extends object> implements BoundResource {
+class Lifecycle<I extends object, S extends object> implements ResourceHandler {
   readonly type: string;
   readonly description: string;
   readonly inputs: z.ZodObject;
@@ -46,28 +48,28 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
   readonly secrets: readonly string[];
   readonly timeoutSeconds: number;
   readonly isInCluster: boolean;
-  private readonly values: ResourceValues<I, S>;
+  private readonly values: ResourceValueCodec<I, S>;
 
-  constructor(private readonly resource: Resource<I, S>) {
+  constructor(private readonly resource: ResourceDefinition<I, S>) {
     this.type = resource.type;
     this.description = resource.description;
     this.inputs = resource.inputs;
     this.outputs = resource.outputs;
     this.timeoutSeconds = resource.timeoutSeconds;
     this.isInCluster = resource.isInCluster === true;
-    this.values = new ResourceValues(resource);
+    this.values = new ResourceValueCodec(resource);
     this.secrets = this.values.secrets;
   }
 
-  objectOf(inputs: ValueMap): string | undefined {
+  objectOf(inputs: WireMap): string | undefined {
     const parsed = this.values.recordedInputs.parseIfValid(inputs);
     return parsed && this.nameObject(parsed);
   }
 
-  check(news: ValueMap, olds: ValueMap | undefined): Checked {
+  check(news: WireMap, olds: WireMap | undefined): CheckedInputs {
     const { resource, values } = this;
-    const checked = checkShape(resource.inputs, news);
-    const faults = [...checked.faults, ...immutableFaults(resource, checked.inputs, olds)];
+    const checked = checkInputSchema(resource.inputs, news);
+    const faults = [...checked.faults, ...checkImmutableInputs(resource, checked.inputs, olds)];
     const inputs = values.markSecrets(checked.inputs);
     if (faults.length > 0 || containsUnknown(inputs)) return { inputs, faults };
     const wanted = values.parse(inputs);
@@ -79,22 +81,22 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
   }
 
   diff(
-    state: ValueMap,
-    oldInputs: ValueMap,
-    news: ValueMap,
+    state: WireMap,
+    oldInputs: WireMap,
+    news: WireMap,
     ignored: string[],
     pool?: HostPool,
-  ): Changes {
+  ): PathChanges {
     const { resource, values } = this;
     const changes = diffResource(resource, values, { state, oldInputs, news, ignored });
     const isDrift = changes.size > 0 && [...changes.values()].every(({ inputDiff }) => !inputDiff);
     if (!isDrift || pool === undefined || containsUnknown(news)) return changes;
     // Drift waits until the API is back. Its update would be refused, and with it the stop.
-    if (waitsForApi({ pool }, resource, values.parse(news))) changes.clear();
+    if (isBlockedOnApi({ pool }, resource, values.parse(news))) changes.clear();
     return changes;
   }
 
-  async create(context: Context, news: ValueMap, preview: boolean): Promise<Made> {
+  async create(context: Context, news: WireMap, preview: boolean): Promise<CreatedResource> {
     refuseIfClosed(context, news, "created");
     const properties = await reporting(context, news, () =>
       this.apply(context, { news, preview, isNew: true }),
@@ -105,12 +107,12 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
   async read(
     context: Context,
     id: string,
-    inputs: ValueMap,
-    state: ValueMap,
-  ): Promise<Found | undefined> {
+    inputs: WireMap,
+    state: WireMap,
+  ): Promise<ReadResult | undefined> {
     if (Object.keys(inputs).length === 0) return this.importObject(context, id);
     const unchanged = this.values.markSecrets(state);
-    if (isClosed(context, inputs)) return { id, inputs, properties: unchanged };
+    if (isHostOffLimits(context, inputs)) return { id, inputs, properties: unchanged };
     try {
       const wanted = this.values.recordedInputs.parse(context.urn, inputs);
       const owner = this.asRecordedOwner(context, wanted);
@@ -119,24 +121,24 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
       return { id, inputs, properties: this.values.outputs(inputs, observed) };
     } catch (error) {
       // An unreadable object may still exist: the recorded state stays, and the engine warns.
-      const reason = messageOf(reported(context, inputs, error));
-      throw new NotRead({ id, properties: unchanged, inputs }, reason, error);
+      const reason = errorText(reported(context, inputs, error));
+      throw new ResourceReadFailed({ id, properties: unchanged, inputs }, reason, error);
     }
   }
 
   async update(
     context: Context,
-    before: { state: ValueMap; inputs: ValueMap },
-    news: ValueMap,
+    before: { state: WireMap; inputs: WireMap },
+    news: WireMap,
     preview: boolean,
-  ): Promise<ValueMap> {
+  ): Promise<WireMap> {
     const { resource, values } = this;
-    if (isClosed(context, news)) {
+    if (isHostOffLimits(context, news)) {
       if (isMoved(before.inputs, news, Object.keys(resource.immutable))) {
         refuseIfClosed(context, news, "renamed");
       }
-      if (preview) context.log.notice(planOfClosed(context, news));
-      return values.markSecrets({ ...before.state, ...toMap(resource.skipped ?? {}) });
+      if (preview) context.log.notice(skippedChangeNotice(context, news));
+      return values.markSecrets({ ...before.state, ...toPropertyMap(resource.skipped ?? {}) });
     }
     const request = {
       news,
@@ -147,27 +149,27 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
     };
     return reporting(context, news, () =>
       this.apply(context, request).catch((error: unknown) => {
-        const isShown = preview && resource.isInCluster === true && isSilence(error);
+        const isShown = preview && resource.isInCluster === true && isUnanswered(error);
         if (!isShown || context.signal.aborted) throw error;
         return this.previewUnseen(context, news, before.state, error);
       }),
     );
   }
 
-  async remove(context: Context, inputs: ValueMap, state: ValueMap): Promise<void> {
+  async remove(context: Context, inputs: WireMap, state: WireMap): Promise<void> {
     const { resource, values } = this;
-    await reporting(context, inputs, () => Promise.resolve(confirmedRemoval(context)));
-    if (isForgotten(context, inputs)) {
+    await reporting(context, inputs, () => Promise.resolve(requireConfirmation(context)));
+    if (isHostForgotten(context, inputs)) {
       await reporting(context, inputs, async () => {
         if (resource.forget === undefined) return;
         const wanted = values.recordedInputs.parse(context.urn, inputs);
         await resource.forget(this.asRecordedOwner(context, wanted), wanted);
       });
-      context.log.info(context.urn, leftBehind(resource.type, inputs, context.urn));
+      context.log.info(context.urn, forgottenResourceNote(resource.type, inputs, context.urn));
       return;
     }
     refuseIfClosed(context, inputs, "removed");
-    await namingForget(inputs, async () => {
+    await withForgetRemedy(inputs, async () => {
       try {
         const wanted = values.recordedInputs.parse(context.urn, inputs);
         const owner = this.asRecordedOwner(context, wanted);
@@ -192,8 +194,8 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
   /** The flow of a creation and an update: observe, refuse, then preview or converge. */
   private async apply(
     caller: Context,
-    { news, recorded, before, preview, isNew }: ChangeRequest<I, S>,
-  ): Promise<ValueMap> {
+    { news, recorded, before, preview, isNew }: CreateOrUpdateRequest<I, S>,
+  ): Promise<WireMap> {
     const { resource, values } = this;
     if (containsUnknown(news)) return values.predicted(news, undefined);
     const inputs = values.parse(news);
@@ -218,12 +220,12 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
       if (live === undefined) throw error;
       const properties = values.outputs(news, live);
       notify(context, news, error instanceof PartialFailure ? error.failure : error);
-      throw new InitFailed(resource.id(inputs), properties, news, [messageOf(error)]);
+      throw new InitFailed(resource.id(inputs), properties, news, [errorText(error)]);
     }
   }
 
   /** Reports a change in a preview: one line for people, and the plan for programs. */
-  private async report(context: Context, change: Change<I, S>): Promise<void> {
+  private async report(context: Context, change: CreateOrUpdate<I, S>): Promise<void> {
     const { urn, log } = context;
     const line = await this.resource.explain?.(context, change);
     if (line !== undefined) log.info(urn, line);
@@ -232,16 +234,11 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
   }
 
   /** Previews an update while the cluster does not answer. Logs one warning about it. */
-  private previewUnseen(
-    context: Context,
-    news: ValueMap,
-    state: ValueMap,
-    error: unknown,
-  ): ValueMap {
+  private previewUnseen(context: Context, news: WireMap, state: WireMap, error: unknown): WireMap {
     const failure = reported(context, news, error);
     if (!(failure instanceof ReportedElsewhere)) {
       const shown = "This preview shows the recorded state. An up fails unless the API comes back.";
-      context.log.warning(context.urn, `${messageOf(failure)}\n  ${shown}`);
+      context.log.warning(context.urn, `${errorText(failure)}\n  ${shown}`);
     }
     return this.values.predicted(news, this.values.parseState(state));
   }
@@ -266,14 +263,14 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
   }
 
   /** The live state of a recorded object. Undefined only if the object is certainly gone. */
-  private async locate(context: Context, inputs: I, state: ValueMap): Promise<S | undefined> {
+  private async locate(context: Context, inputs: I, state: WireMap): Promise<S | undefined> {
     const observed = await this.resource.observe(context, inputs, this.values.parseState(state));
     if (observed === undefined) await this.resource.requireRecords?.(context, inputs);
     return observed;
   }
 
   /** A read without inputs is an import. */
-  private async importObject(context: Context, id: string): Promise<Found | undefined> {
+  private async importObject(context: Context, id: string): Promise<ReadResult | undefined> {
     const { resource, values } = this;
     if (resource.find === undefined) {
       throw new ProviderError(
@@ -284,18 +281,14 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
     }
     const found = await resource.find(context, id);
     if (found === undefined) return undefined;
-    const inputs = values.markSecrets(toMap(found.inputs));
+    const inputs = values.markSecrets(toPropertyMap(found.inputs));
     const properties = values.outputs(inputs, found.state);
     return { id: resource.id(found.inputs), inputs, properties };
   }
 }
 
 /** The work of a call. Its failure is reported. */
-async function reporting<T>(
-  context: Context,
-  inputs: ValueMap,
-  work: () => Promise<T>,
-): Promise<T> {
+async function reporting<T>(context: Context, inputs: WireMap, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
@@ -304,13 +297,13 @@ async function reporting<T>(
 }
 
 /** The error as the engine shows it. */
-function reported(context: Context, inputs: ValueMap, error: unknown, isRemoval = false): unknown {
+function reported(context: Context, inputs: WireMap, error: unknown, isRemoval = false): unknown {
   notify(context, inputs, error);
   return context.pool.failures.shorten(context.urn, error, isRemoval);
 }
 
 /** The notice has the error in full, with its cause. */
-function notify(context: Context, { host }: ValueMap, error: unknown): void {
+function notify(context: Context, { host }: WireMap, error: unknown): void {
   if (error instanceof ProviderError) {
     const { reason: cause, what, remedy, place } = error;
     const name = place ?? (typeof host === "string" ? host : "");

@@ -1,27 +1,27 @@
 /** The machines of one provider process. Each has one connection and one probe. */
-import { ClusterAccess } from "../../clients/k0s/access";
-import type { MemberHosts } from "../../clients/k0s/access";
+import { ClusterClient } from "../../clients/k0s/access";
+import type { MemberConnector } from "../../clients/k0s/access";
 import { K0sGuest } from "../../clients/k0s/k0sGuest";
 import { ProviderError } from "../../base/errors";
-import { ClusterReleases } from "../../clients/helm/releases";
-import { Faults } from "../../clients/host/faults";
-import { Rollout, RolloutQueue } from "../rollout/rollout";
+import { ClusterHelmReleases } from "../../clients/helm/releases";
+import { HostPathChecker } from "../../clients/host/faults";
+import { MemberRollout, RolloutQueue } from "../rollout/rollout";
 import { GUEST_PROBE } from "../../clients/host/facts/guestFacts";
 import type { GuestFacts } from "../../clients/host/facts/guestFacts";
 import { HOST_PROBE } from "../../clients/host/facts/hostFacts";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { HostFailures } from "../../clients/host/failures";
+import { ReportedHostFailures } from "../../clients/host/failures";
 import type { GuestAddress } from "../../clients/host/guest";
 import { GuestLogin } from "../../clients/host/guestLogin";
-import { Host } from "../../clients/host/host";
-import type { Hypervisor } from "../../clients/host/host";
-import { hostConfig, nameOf } from "../../base/configSchema";
-import type { Closed, HostConfig, ProviderConfig } from "../../base/configSchema";
-import { connect } from "../../clients/ssh/connection";
-import { Transport } from "../../clients/ssh/transport";
-import { Limiter } from "../../base/limit";
+import { MachineClient } from "../../clients/host/host";
+import type { HostClient } from "../../clients/host/host";
+import { requireHostConfig, hostNameNow } from "../../base/configSchema";
+import type { ClosedHostReason, HostConfig, ProviderConfig } from "../../base/configSchema";
+import { connectSsh } from "../../clients/ssh/connection";
+import { SshTransport } from "../../clients/ssh/transport";
+import { TaskLimiter } from "../../base/limit";
 import { getOrCreate } from "../../contract/collections";
-import { Silences } from "../../base/silences";
+import { NoAnswerCache } from "../../base/silences";
 
 const BUILDS_AT_ONCE = 2;
 /** Each copy asks the host which paths it lacks. Parallel copies would send shared paths twice. */
@@ -34,33 +34,33 @@ const UNREACHABLE_SECONDS = 60;
 /** Limits of one provider process for one host. */
 export interface HostLimits {
   /** VMs that start, stop or restart. */
-  vms: Limiter;
+  vms: TaskLimiter;
   /** Operations on images. */
-  volumes: Limiter;
-  builds: Limiter;
-  copies: Limiter;
+  volumes: TaskLimiter;
+  builds: TaskLimiter;
+  copies: TaskLimiter;
 }
 
 interface KnownGuest {
-  host: Host<GuestFacts>;
+  host: MachineClient<GuestFacts>;
   login: GuestLogin;
 }
 
 export class HostPool {
-  private readonly hypervisors = new Map<string, Hypervisor>();
+  private readonly hypervisors = new Map<string, HostClient>();
   /** Machines by the name of their hypervisor, and guests by `NAME@ADDRESS`. */
   private readonly guests = new Map<string, Map<string, KnownGuest>>();
   private readonly limits = new Map<string, HostLimits>();
-  private readonly faultsOf = new Map<string, Faults>();
+  private readonly faultsOf = new Map<string, HostPathChecker>();
   /** Machine-id -> the name under which it was found first. */
   private readonly machines = new Map<string, string>();
   /** Builds on the operator's machine. */
-  readonly builds = new Limiter(BUILDS_AT_ONCE, "a build slot on this machine");
-  readonly failures = new HostFailures();
+  readonly builds = new TaskLimiter(BUILDS_AT_ONCE, "a build slot on this machine");
+  readonly failures = new ReportedHostFailures();
   /** Host -> the NixOS system that this run changes it to. */
   readonly newSystems = new Map<string, string>();
   /** Switches and reboots of the hosts' own systems. */
-  readonly systemChanges = new RolloutQueue(new Limiter(1, "the switch of another host"), {
+  readonly systemChanges = new RolloutQueue(new TaskLimiter(1, "the switch of another host"), {
     what: "the switch or the reboot",
     remedy: (failed) =>
       `Fix ${failed} first, or set maintenance: true for it. Maintenance allows no creation: ` +
@@ -70,13 +70,13 @@ export class HostPool {
   /** Set before the first change of this process. Previews and refreshes only read. */
   isChanging = false;
   /** Guests and APIs that have not answered. */
-  readonly silences = new Silences(() => !this.isChanging);
+  readonly silences = new NoAnswerCache(() => !this.isChanging);
   /** `status` logs in to each member of the cluster. A pass of the engine must be cheaper. */
   readsAllMembers = false;
 
-  private access: ClusterAccess | undefined;
-  private memberChanges: Rollout | undefined;
-  private addOns: ClusterReleases | undefined;
+  private access: ClusterClient | undefined;
+  private memberChanges: MemberRollout | undefined;
+  private addOns: ClusterHelmReleases | undefined;
 
   /** `onSilence` learns of a hypervisor that does not answer, before the attempts are over. */
   constructor(
@@ -85,11 +85,11 @@ export class HostPool {
   ) {}
 
   /** The cluster of the configuration. */
-  cluster(): ClusterAccess {
+  cluster(): ClusterClient {
     if (this.access !== undefined) return this.access;
     const { cluster } = this.config;
     if (cluster !== undefined) {
-      return (this.access = new ClusterAccess(this.members(), cluster, this.silences));
+      return (this.access = new ClusterClient(this.members(), cluster, this.silences));
     }
     throw new ProviderError(
       "input",
@@ -99,16 +99,16 @@ export class HostPool {
   }
 
   /** The changes of the cluster's members that are under way. */
-  rollout(): Rollout {
-    return (this.memberChanges ??= new Rollout(this.cluster().config));
+  rollout(): MemberRollout {
+    return (this.memberChanges ??= new MemberRollout(this.cluster().config));
   }
 
   /** The Helm releases of the cluster. */
-  releases(): ClusterReleases {
-    return (this.addOns ??= new ClusterReleases(this.cluster(), this.config.helm));
+  releases(): ClusterHelmReleases {
+    return (this.addOns ??= new ClusterHelmReleases(this.cluster(), this.config.helm));
   }
 
-  private members(): MemberHosts {
+  private members(): MemberConnector {
     return {
       guest: (name, { host, address }) => new K0sGuest(this.guest(host, { name, address })),
       stream: (limits, { host, address }, port) =>
@@ -118,17 +118,17 @@ export class HostPool {
   }
 
   /** A hypervisor of the configuration, by its current or its former name. */
-  get(oldOrNewName: string): Hypervisor {
-    const name = nameOf(this.config, oldOrNewName);
+  get(oldOrNewName: string): HostClient {
+    const name = hostNameNow(this.config, oldOrNewName);
     const known = this.hypervisors.get(name);
     if (known !== undefined) return known;
     const config = this.configOf(name);
-    const transport = new Transport(name, (wait) =>
-      connect(name, config, this.config, wait, (error) => this.onSilence?.(name, error)),
+    const transport = new SshTransport(name, (wait) =>
+      connectSsh(name, config, this.config, wait, (error) => this.onSilence?.(name, error)),
     );
     const waitSeconds = config.waitTimeoutSeconds;
     const onFacts = (facts: HostFacts): void => this.renewGuests(name, facts);
-    const host = new Host<HostFacts>(transport, {
+    const host = new MachineClient<HostFacts>(transport, {
       probe: HOST_PROBE,
       waitSeconds,
       onFacts,
@@ -139,15 +139,15 @@ export class HostPool {
   }
 
   configOf(name: string): HostConfig {
-    return hostConfig(this.config, name);
+    return requireHostConfig(this.config, name);
   }
 
   /**
    * A guest as a host: logged in to as root, through the connection of its hypervisor. When the
    * connection is opened, the key from the hypervisor's probe is pinned.
    */
-  guest(hypervisor: string, guest: GuestAddress): Host<GuestFacts> {
-    const via = nameOf(this.config, hypervisor);
+  guest(hypervisor: string, guest: GuestAddress): MachineClient<GuestFacts> {
+    const via = hostNameNow(this.config, hypervisor);
     const guests = getOrCreate(this.guests, via, () => new Map<string, KnownGuest>());
     const key = `${guest.name}@${guest.address}`;
     const known = guests.get(key);
@@ -155,9 +155,9 @@ export class HostPool {
     const isChanging = (): boolean => this.isChanging;
     const login = new GuestLogin(this.get(hypervisor), guest, this.config, isChanging);
     const parameters = { guest_address: guest.address };
-    const transport = new Transport(guest.name, (wait) => login.open(wait), parameters);
+    const transport = new SshTransport(guest.name, (wait) => login.open(wait), parameters);
     const { waitTimeoutSeconds: waitSeconds } = this.configOf(hypervisor);
-    const host = new Host<GuestFacts>(transport, { probe: GUEST_PROBE, waitSeconds });
+    const host = new MachineClient<GuestFacts>(transport, { probe: GUEST_PROBE, waitSeconds });
     guests.set(key, { host, login });
     return host;
   }
@@ -169,19 +169,19 @@ export class HostPool {
     }
   }
 
-  faults(oldOrNewName: string, script: "directories" | "obstacles"): Faults {
+  faults(oldOrNewName: string, script: "directories" | "obstacles"): HostPathChecker {
     const host = this.get(oldOrNewName);
     const key = `${host.name} ${script}`;
-    return getOrCreate(this.faultsOf, key, () => new Faults(host, script));
+    return getOrCreate(this.faultsOf, key, () => new HostPathChecker(host, script));
   }
 
   limitsOf(oldOrNewName: string): HostLimits {
-    const name = nameOf(this.config, oldOrNewName);
+    const name = hostNameNow(this.config, oldOrNewName);
     return getOrCreate(this.limits, name, () => ({
-      vms: new Limiter(this.configOf(name).parallelism, `a slot for VMs on ${name}`),
-      volumes: new Limiter(VOLUMES_PER_HOST, `a slot for volumes on ${name}`),
-      builds: new Limiter(BUILDS_AT_ONCE, `a build slot on ${name}`),
-      copies: new Limiter(COPIES_PER_HOST, `a slot for copies to ${name}`),
+      vms: new TaskLimiter(this.configOf(name).parallelism, `a slot for VMs on ${name}`),
+      volumes: new TaskLimiter(VOLUMES_PER_HOST, `a slot for volumes on ${name}`),
+      builds: new TaskLimiter(BUILDS_AT_ONCE, `a build slot on ${name}`),
+      copies: new TaskLimiter(COPIES_PER_HOST, `a slot for copies to ${name}`),
     }));
   }
 
@@ -190,7 +190,7 @@ export class HostPool {
    * is one.
    */
   registerMachine(oldOrNewName: string, machineId: string): string | undefined {
-    const name = nameOf(this.config, oldOrNewName);
+    const name = hostNameNow(this.config, oldOrNewName);
     const first = getOrCreate(this.machines, machineId, () => name);
     return first === name ? undefined : first;
   }
@@ -201,12 +201,12 @@ export class HostPool {
   }
 
   nameOf(oldOrNewName: string): string {
-    return nameOf(this.config, oldOrNewName);
+    return hostNameNow(this.config, oldOrNewName);
   }
 
   /** Why the provider may not contact the host. Undefined: it may. */
-  closed(name: string): Closed | undefined {
-    const host = this.config.hosts[nameOf(this.config, name)];
+  closed(name: string): ClosedHostReason | undefined {
+    const host = this.config.hosts[hostNameNow(this.config, name)];
     if (host?.forget === true) return "forgotten";
     return host?.maintenance === true ? "in maintenance" : undefined;
   }

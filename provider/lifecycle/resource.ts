@@ -3,13 +3,13 @@
  * observe -> compare (pure) -> converge -> observe.
  */
 import type { z } from "zod";
-import type { Confirmation } from "../../contract/confirmation";
-import type { Plan } from "../../contract/notices";
-import type { Changes } from "../../base/diff";
+import type { ConfirmedLosses } from "../../contract/confirmation";
+import type { ResourcePlan } from "../../contract/notices";
+import type { PathChanges } from "../../base/diff";
 import type { Call } from "../../clients/host/operation";
 import type { HostPool } from "./pool";
-import type { Log } from "../../base/log";
-import type { PlainMap, ValueMap } from "../../base/wire";
+import type { EngineLog } from "../../base/log";
+import type { RevealedMap, WireMap } from "../../base/wire";
 
 /** The context of a call to a resource. */
 export interface Context extends Call {
@@ -19,13 +19,13 @@ export interface Context extends Call {
    */
   workSeconds: number;
   pool: HostPool;
-  log: Log;
+  log: EngineLog;
   /** Inputs that are secret, also those with a secret part. Absent: none. */
   secretInputs?: readonly string[];
   /** Only in a deletion: the program has other resources, so this is not a destroy. */
   hasProgram?: boolean;
   /** The only losses that this call may cause. Absent: Pulumi runs without the CLI. */
-  confirmation?: Confirmation | undefined;
+  confirmation?: ConfirmedLosses | undefined;
   /** The user's project. Only `status` sets it: it reads without a plan, and records nothing. */
   project?: string;
   /** Only the command `restart` sets it: the member restarts with what its host has installed. */
@@ -38,20 +38,20 @@ export interface InputFault {
   reason: string;
 }
 
-export interface Checked {
-  inputs: ValueMap;
+export interface CheckedInputs {
+  inputs: WireMap;
   faults: InputFault[];
   /** As `objectOf` names it. */
   object?: string;
 }
 
 /** Path of an input, or of a property in an input object: `vm.bridge`. */
-export type PathIn<I> = {
+export type InputPath<I> = {
   [K in keyof I & string]: K | `${K}.${keyof NonNullable<I[K]> & string}`;
 }[keyof I & string];
 
 /** A creation or an update of a resource. */
-export interface Change<I, S> {
+export interface CreateOrUpdate<I, S> {
   isNew: boolean;
   inputs: I;
   observed: S | undefined;
@@ -60,11 +60,11 @@ export interface Change<I, S> {
 }
 
 /** A creation or an update as the engine requests it. */
-export interface ChangeRequest<I, S> {
-  news: ValueMap;
+export interface CreateOrUpdateRequest<I, S> {
+  news: WireMap;
   /** The state of the last run. */
   recorded?: S | undefined;
-  /** As in `Change`. */
+  /** As in `CreateOrUpdate`. */
   before?: I | undefined;
   preview: boolean;
   isNew: boolean;
@@ -76,7 +76,7 @@ export interface ChangeRequest<I, S> {
  * resource that spans several hosts has no such input, and must check itself which hosts it may
  * contact.
  */
-export interface Resource<I extends object, S extends object> {
+export interface ResourceDefinition<I extends object, S extends object> {
   /** The last part of the token: `microvm:index:TYPE`. */
   type: string;
   description: string;
@@ -108,7 +108,7 @@ export interface Resource<I extends object, S extends object> {
   /**
    * Whether this immutable input may differ because of a rename. Other values may be unknown. Pure.
    */
-  isRenamed?(property: string, news: PlainMap, olds: PlainMap): boolean;
+  isRenamed?(property: string, news: RevealedMap, olds: RevealedMap): boolean;
   /**
    * A failed update leaves the recorded inputs as they were, because the next one needs to know
    * what has changed since the last success. Absent: the new inputs are recorded.
@@ -120,7 +120,7 @@ export interface Resource<I extends object, S extends object> {
    * Inputs that affect only how a change is applied. Alone they cause no diff. With another change
    * they are part of the diff.
    */
-  incidental?: readonly PathIn<I>[];
+  incidental?: readonly InputPath<I>[];
   /**
    * Inputs without effect in this state, for example because another resource applies them. A
    * change of only these inputs causes no diff. `before`: see `refuse`. Pure.
@@ -138,20 +138,20 @@ export interface Resource<I extends object, S extends object> {
   /**
    * Predicts the outputs after an update. UNKNOWN marks outputs that a preview cannot know. Pure.
    */
-  predict(inputs: I, state: S | undefined): ValueMap;
+  predict(inputs: I, state: S | undefined): WireMap;
   /**
    * Explains a change in one line for the log of the preview. Undefined if the property diff is
    * sufficient. Changes nothing. The line must not contain inputs that can be secret.
    */
   explain?(
     context: Context,
-    change: Change<I, S>,
+    change: CreateOrUpdate<I, S>,
   ): Promise<string | undefined> | string | undefined;
   /**
    * The same information for programs: the effect of the creation or update on the machine. Absent
    * if there is never an effect. Must not contain inputs that can be secret. Pure.
    */
-  plan?(inputs: I, observed: S | undefined, before: I | undefined): Plan;
+  plan?(inputs: I, observed: S | undefined, before: I | undefined): ResourcePlan;
   /**
    * The resource is observed through the Kubernetes API. If the API does not answer, a preview
    * shows the recorded state, and an update fails.
@@ -184,7 +184,7 @@ export interface Resource<I extends object, S extends object> {
    * Only in a preview, after `refuse`: throws what a script on the host or a deletion would refuse
    * by itself. It may read more than the probe. Changes nothing.
    */
-  foresee?(context: Context, change: Change<I, S>): Promise<void>;
+  foresee?(context: Context, change: CreateOrUpdate<I, S>): Promise<void>;
   /**
    * Applies the inputs and returns the new state. Must be repeatable after an interruption at any
    * point. Throws PartialFailure if it fails after it has created something. `before`: see
@@ -215,16 +215,16 @@ export interface Resource<I extends object, S extends object> {
   find?(context: Context, id: string): Promise<{ inputs: I; state: S } | undefined>;
 }
 
-export interface Made {
+export interface CreatedResource {
   id: string;
-  properties: ValueMap;
+  properties: WireMap;
 }
-export interface Found extends Made {
-  inputs: ValueMap;
+export interface ReadResult extends CreatedResource {
+  inputs: WireMap;
 }
 
 /** A resource without its type parameters, for the gRPC server. */
-export interface BoundResource {
+export interface ResourceHandler {
   type: string;
   description: string;
   inputs: z.ZodObject;
@@ -234,22 +234,27 @@ export interface BoundResource {
   timeoutSeconds: number;
   isInCluster: boolean;
   /** The type and the id: `MicroVm hv1/kw1`. Undefined if the inputs are invalid or unknown. */
-  objectOf(inputs: ValueMap): string | undefined;
-  check(news: ValueMap, olds: ValueMap | undefined): Checked;
+  objectOf(inputs: WireMap): string | undefined;
+  check(news: WireMap, olds: WireMap | undefined): CheckedInputs;
   diff(
-    state: ValueMap,
-    oldInputs: ValueMap,
-    news: ValueMap,
+    state: WireMap,
+    oldInputs: WireMap,
+    news: WireMap,
     ignored: string[],
     pool?: HostPool,
-  ): Changes;
-  create(context: Context, news: ValueMap, preview: boolean): Promise<Made>;
-  read(context: Context, id: string, inputs: ValueMap, state: ValueMap): Promise<Found | undefined>;
+  ): PathChanges;
+  create(context: Context, news: WireMap, preview: boolean): Promise<CreatedResource>;
+  read(
+    context: Context,
+    id: string,
+    inputs: WireMap,
+    state: WireMap,
+  ): Promise<ReadResult | undefined>;
   update(
     context: Context,
-    before: { state: ValueMap; inputs: ValueMap },
-    news: ValueMap,
+    before: { state: WireMap; inputs: WireMap },
+    news: WireMap,
     preview: boolean,
-  ): Promise<ValueMap>;
-  remove(context: Context, inputs: ValueMap, state: ValueMap): Promise<void>;
+  ): Promise<WireMap>;
+  remove(context: Context, inputs: WireMap, state: WireMap): Promise<void>;
 }

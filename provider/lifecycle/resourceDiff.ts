@@ -1,30 +1,30 @@
 /** The difference between a resource and its new inputs, as the engine shows it. Pure. */
-import { changesBetween, drop, isIgnored } from "../../base/diff";
-import type { Changes } from "../../base/diff";
-import type { Resource } from "./resource";
-import type { ResourceValues } from "./resourceValues";
-import { containsUnknown, pick } from "../../base/wire";
-import type { ValueMap } from "../../base/wire";
+import { diffProperties, dropIgnoredChanges, isIgnoredPath } from "../../base/diff";
+import type { PathChanges } from "../../base/diff";
+import type { ResourceDefinition } from "./resource";
+import type { ResourceValueCodec } from "./resourceValues";
+import { containsUnknown, pickProperties } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 
 interface DiffRequest {
-  state: ValueMap;
-  oldInputs: ValueMap;
-  news: ValueMap;
+  state: WireMap;
+  oldInputs: WireMap;
+  news: WireMap;
   /** The paths of ignoreChanges. */
   ignored: readonly string[];
 }
 
 /** The changed inputs and the drift. Empty if only inputs without effect have changed. */
 export function diffResource<I extends object, S extends object>(
-  resource: Resource<I, S>,
-  values: ResourceValues<I, S>,
+  resource: ResourceDefinition<I, S>,
+  values: ResourceValueCodec<I, S>,
   { state, oldInputs, news, ignored }: DiffRequest,
-): Changes {
+): PathChanges {
   const changes = inputChanges(values, oldInputs, news);
-  const observed = pick(state, resource.mirrored);
+  const observed = pickProperties(state, resource.mirrored);
   // The state of an older release lacks the outputs that were added since.
-  const wanted = pick(news, Object.keys(observed));
-  for (const [path, change] of changesBetween(observed, wanted, false)) {
+  const wanted = pickProperties(news, Object.keys(observed));
+  for (const [path, change] of diffProperties(observed, wanted, false)) {
     if (!changes.has(path)) changes.set(path, change);
   }
   const typed = values.parseState(state);
@@ -37,21 +37,21 @@ export function diffResource<I extends object, S extends object>(
       if (!changes.has(path)) changes.set(path, { inputDiff: false, kind: "update" });
     }
   }
-  drop(changes, ignored);
-  if ([...changes.keys()].every((path) => isIgnored(path, silent))) changes.clear();
+  dropIgnoredChanges(changes, ignored);
+  if ([...changes.keys()].every((path) => isIgnoredPath(path, silent))) changes.clear();
   return changes;
 }
 
 /** Converts the old inputs to the current schema, so that a new version alone changes nothing. */
 function inputChanges<I extends object, S extends object>(
-  { recordedInputs }: ResourceValues<I, S>,
-  oldInputs: ValueMap,
-  news: ValueMap,
-): Changes {
-  const changes = changesBetween(oldInputs, news, true);
+  { recordedInputs }: ResourceValueCodec<I, S>,
+  oldInputs: WireMap,
+  news: WireMap,
+): PathChanges {
+  const changes = diffProperties(oldInputs, news, true);
   if (changes.size === 0) return changes;
   const names = [...Object.keys(oldInputs), ...Object.keys(news)];
-  return changesBetween(pick(recordedInputs.upgrade(oldInputs), names), news, true);
+  return diffProperties(pickProperties(recordedInputs.upgrade(oldInputs), names), news, true);
 }
 
 interface Compared<I, S> {
@@ -67,13 +67,13 @@ interface Compared<I, S> {
  * their new values in the inputs.
  */
 function driftOf<I extends object, S extends object>(
-  resource: Resource<I, S>,
+  resource: ResourceDefinition<I, S>,
   { inputs, before, state }: Compared<I, S>,
-  changes: Changes,
+  changes: PathChanges,
   silent: readonly string[],
 ): string[] {
   const isChanged = [...changes].some(
-    ([path, { inputDiff }]) => inputDiff && !isIgnored(path, silent),
+    ([path, { inputDiff }]) => inputDiff && !isIgnoredPath(path, silent),
   );
   const all = resource.drift(inputs, state);
   if (before === undefined || !isChanged) return all;
@@ -83,7 +83,7 @@ function driftOf<I extends object, S extends object>(
 
 /** Inputs that cause no diff in this state. */
 function silentIn<I extends object, S extends object>(
-  resource: Resource<I, S>,
+  resource: ResourceDefinition<I, S>,
   inputs: I | undefined,
   state: S | undefined,
   before: I | undefined,

@@ -4,9 +4,9 @@
  */
 import { isController } from "../../contract/names";
 import { list } from "../../contract/plural";
-import { stopsAll, stopsApi } from "../../contract/stoppedCluster";
+import { stopsAllMembers, stopsApi } from "../../contract/stoppedCluster";
 import { ProviderError } from "../../base/errors";
-import type { Context, Resource } from "./resource";
+import type { Context, ResourceDefinition } from "./resource";
 
 /** The members that decide whether the cluster is stopped: all but those on forgotten hosts. */
 function membersOf({ pool }: Pick<Context, "pool">) {
@@ -21,7 +21,7 @@ export const isApiStopped = (context: Pick<Context, "pool">): boolean =>
 
 /** Whether the site stops every member, so that no pod keeps running or can move. */
 export const areAllStopped = (context: Pick<Context, "pool">): boolean =>
-  stopsAll(membersOf(context));
+  stopsAllMembers(membersOf(context));
 
 /** Names the setting of the site that stops the API, so that an error can say what to remove. */
 function keyOfStop(context: Pick<Context, "pool">): string {
@@ -31,7 +31,7 @@ function keyOfStop(context: Pick<Context, "pool">): string {
 }
 
 /** The error for a change that needs the stopped API. Its remedy starts the cluster. */
-export const cannotChange = (context: Pick<Context, "pool">, what: string): ProviderError =>
+export const apiStoppedError = (context: Pick<Context, "pool">, what: string): ProviderError =>
   new ProviderError(
     "input",
     `${what} cannot change while the site stops the API of the cluster`,
@@ -39,9 +39,9 @@ export const cannotChange = (context: Pick<Context, "pool">, what: string): Prov
   );
 
 /** Whether the resource cannot be read or changed, because the site stops the API. */
-export function waitsForApi<I extends object, S extends object>(
+export function isBlockedOnApi<I extends object, S extends object>(
   context: Pick<Context, "pool">,
-  resource: Resource<I, S>,
+  resource: ResourceDefinition<I, S>,
   inputs: I,
 ): boolean {
   const needsApi = resource.isInCluster === true && resource.needsNoApi?.(inputs) !== true;
@@ -52,13 +52,13 @@ export function waitsForApi<I extends object, S extends object>(
  * Wraps a resource in the cluster, so that it never asks a stopped API. Meanwhile, a read returns
  * the recorded state, and a creation or a change is refused.
  */
-export function withoutStoppedApi<I extends object, S extends object>(
-  resource: Resource<I, S>,
-): Resource<I, S> {
+export function guardAgainstStoppedApi<I extends object, S extends object>(
+  resource: ResourceDefinition<I, S>,
+): ResourceDefinition<I, S> {
   if (resource.isInCluster !== true) return resource;
-  const waits = (context: Context, inputs: I): boolean => waitsForApi(context, resource, inputs);
+  const waits = (context: Context, inputs: I): boolean => isBlockedOnApi(context, resource, inputs);
   const refusal = (context: Context, inputs: I): ProviderError =>
-    cannotChange(context, resource.id(inputs));
+    apiStoppedError(context, resource.id(inputs));
   return {
     ...resource,
     async observe(context, inputs, recorded, before) {

@@ -1,18 +1,18 @@
 /** Gives the commands in the error of a call the stack of its resource: base/advice.ts. */
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
-import { withTarget } from "../../base/advice";
-import { InitFailed, ProviderError, messageOf } from "../../base/errors";
+import { addTargetToCommands } from "../../base/advice";
+import { InitFailed, ProviderError, errorText } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
 
 /** Returns a copy of the error, because the resources of several calls can share it. */
-export function advisedError(request: unknown, error: unknown): unknown {
+export function addStackToErrorAdvice(request: unknown, error: unknown): unknown {
   const { stack } = parseUrn(urnOf(request));
   if (stack === "") return error;
-  const named = (text: string): string => withTarget(text, { stack });
+  const named = (text: string): string => addTargetToCommands(text, { stack });
   if (error instanceof InitFailed) {
     return new InitFailed(error.id, error.properties, error.inputs, error.reasons.map(named));
   }
-  const text = named(messageOf(error));
+  const text = named(errorText(error));
   return error instanceof ProviderError ? new ProviderError(error.reason, text) : new Error(text);
 }
 

@@ -1,41 +1,41 @@
 /** The functions of contract/askCluster.ts. */
 import { z } from "zod";
-import { keptFields, question } from "../../contract/askCluster";
-import type { Answer } from "../../contract/askCluster";
-import { messageOf } from "../../base/errors";
-import { Secret, reveal } from "../../base/wire";
-import type { ValueMap } from "../../base/wire";
-import type { ApiRequest } from "../../clients/kube/connection";
+import { keepFieldsRequestSchema, kubeRequestSchema } from "../../contract/askCluster";
+import type { AskClusterResponse } from "../../contract/askCluster";
+import { errorText } from "../../base/errors";
+import { SecretValue, revealSecrets } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
+import type { KubeApiRequest } from "../../clients/kube/connection";
 import { ApiFailure } from "../../clients/kube/failure";
-import { KEEPER } from "../../clients/kube/managedFields";
-import type { KubeRequests } from "../../clients/kube/objectClient";
+import { KEPT_MANAGER } from "../../clients/kube/managedFields";
+import type { KubeRequestSender } from "../../clients/kube/objectClient";
 
 const ANSWER_MS = 45_000;
 
-const questionIn = (args: ValueMap): unknown =>
-  JSON.parse(z.string().parse(reveal(args)["question"]));
+const questionIn = (args: WireMap): unknown =>
+  JSON.parse(z.string().parse(revealSecrets(args)["question"]));
 
 /** Sends a request of the program to the API. Each method but GET becomes a dry run. */
-export async function askCluster(
-  api: KubeRequests,
+export async function proxyKubeDryRun(
+  api: KubeRequestSender,
   signal: AbortSignal,
-  args: ValueMap,
-): Promise<ValueMap> {
-  const request = question.parse(questionIn(args));
+  args: WireMap,
+): Promise<WireMap> {
+  const request = kubeRequestSchema.parse(questionIn(args));
   if (request.method !== "GET")
     request.path += `${request.path.includes("?") ? "&" : "?"}dryRun=All`;
   return send(api, signal, request);
 }
 
-/** Gives fields of an object to our manager `KEEPER`, so that an apply does not remove them. */
-export async function keepFields(
-  api: KubeRequests,
+/** Gives fields of an object to our manager `KEPT_MANAGER`, so that an apply does not remove them. */
+export async function protectManagedFields(
+  api: KubeRequestSender,
   signal: AbortSignal,
-  args: ValueMap,
-): Promise<ValueMap> {
-  const { path, apiVersion, fields } = keptFields.parse(questionIn(args));
+  args: WireMap,
+): Promise<WireMap> {
+  const { path, apiVersion, fields } = keepFieldsRequestSchema.parse(questionIn(args));
   const value = {
-    manager: KEEPER,
+    manager: KEPT_MANAGER,
     operation: "Update",
     apiVersion,
     fieldsType: "FieldsV1",
@@ -48,15 +48,15 @@ export async function keepFields(
 }
 
 async function send(
-  api: KubeRequests,
+  api: KubeRequestSender,
   signal: AbortSignal,
-  request: ApiRequest,
-): Promise<ValueMap> {
+  request: KubeApiRequest,
+): Promise<WireMap> {
   const answer = await api
     .request({ signal, deadline: Date.now() + ANSWER_MS }, request)
-    .catch((error: unknown): Answer => {
-      if (!(error instanceof ApiFailure)) return { silence: messageOf(error) };
+    .catch((error: unknown): AskClusterResponse => {
+      if (!(error instanceof ApiFailure)) return { silence: errorText(error) };
       return { code: error.code, reason: error.reason, message: error.message };
     });
-  return { answer: new Secret(JSON.stringify(answer)) };
+  return { answer: new SecretValue(JSON.stringify(answer)) };
 }

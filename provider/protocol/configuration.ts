@@ -2,24 +2,24 @@
 import { z } from "zod";
 import { parseJson } from "../../contract/json";
 import { ROLES_WITHOUT_CLUSTER } from "../../contract/names";
-import { SECRET_CONFIG } from "../../contract/resources/secrets";
-import { changesBetween } from "../../base/diff";
-import type { Changes } from "../../base/diff";
+import { SECRET_CONFIG_KEYS } from "../../contract/resources/secrets";
+import { diffProperties } from "../../base/diff";
+import type { PathChanges } from "../../base/diff";
 import { ProviderError } from "../../base/errors";
-import { configSchema } from "../../base/configSchema";
+import { localConfigSchema } from "../../base/configSchema";
 import type { ProviderConfig } from "../../base/configSchema";
-import type { Checked, InputFault } from "../lifecycle/resource";
-import { Secret, containsUnknown, reveal, withSecrets } from "../../base/wire";
-import type { Value, ValueMap } from "../../base/wire";
+import type { CheckedInputs, InputFault } from "../lifecycle/resource";
+import { SecretValue, containsUnknown, revealSecrets, markKeysSecret } from "../../base/wire";
+import type { WireValue, WireMap } from "../../base/wire";
 
 /** The engine passes structured configuration as JSON text. */
-function opened(value: Value): unknown {
-  if (value instanceof Secret) return opened(value.value);
+function opened(value: WireValue): unknown {
+  if (value instanceof SecretValue) return opened(value.value);
   if (typeof value !== "string" || !/^[[{]|^(true|false)$/.test(value)) return value;
   return parseJson(value) ?? value;
 }
 
-function openedMap(inputs: ValueMap): Record<string, unknown> {
+function openedMap(inputs: WireMap): Record<string, unknown> {
   return Object.fromEntries(
     Object.entries(inputs)
       .filter(([key]) => key !== "version" && key !== "__internal")
@@ -27,8 +27,8 @@ function openedMap(inputs: ValueMap): Record<string, unknown> {
   );
 }
 
-export function parseConfig(inputs: ValueMap): ProviderConfig {
-  const parsed = configSchema.safeParse(openedMap(reveal(inputs)));
+export function parseProviderConfig(inputs: WireMap): ProviderConfig {
+  const parsed = localConfigSchema.safeParse(openedMap(revealSecrets(inputs)));
   if (parsed.success) return parsed.data;
   const faults = parsed.error.issues.map((issue) => `${issue.path.join(".")}: ${issue.message}`);
   throw new ProviderError("input", `the provider's configuration: ${faults.join("; ")}`);
@@ -39,11 +39,11 @@ export function parseConfig(inputs: ValueMap): ProviderConfig {
  * `retired`, because the provider gets its new configuration before it removes their resources. A
  * renamed host replaces its old entry.
  */
-export function checkConfig(news: ValueMap, olds: ValueMap | undefined): Checked {
+export function checkProviderConfig(news: WireMap, olds: WireMap | undefined): CheckedInputs {
   if (news["cluster"] === ROLES_WITHOUT_CLUSTER) return checkWithoutCluster(news, olds);
-  const inputs = withSecrets(news, SECRET_CONFIG);
+  const inputs = markKeysSecret(news, SECRET_CONFIG_KEYS);
   if (containsUnknown(inputs)) return { inputs, faults: [] };
-  const parsed = configSchema.safeParse(openedMap(reveal(inputs)));
+  const parsed = localConfigSchema.safeParse(openedMap(revealSecrets(inputs)));
   if (!parsed.success) {
     const faults = parsed.error.issues.map((issue): InputFault => {
       return { property: issue.path.map(String).join("."), reason: issue.message };
@@ -64,9 +64,9 @@ export function checkConfig(news: ValueMap, olds: ValueMap | undefined): Checked
  * VMs may have roles without `cluster`, unless the stack has a cluster: the engine would remove it,
  * and that stops k0s on all members. The marker is not stored, so it causes no diff.
  */
-function checkWithoutCluster(news: ValueMap, olds: ValueMap | undefined): Checked {
+function checkWithoutCluster(news: WireMap, olds: WireMap | undefined): CheckedInputs {
   const rest = Object.fromEntries(Object.entries(news).filter(([key]) => key !== "cluster"));
-  const { inputs, faults } = checkConfig(rest, olds);
+  const { inputs, faults } = checkProviderConfig(rest, olds);
   const before = z.object({ name: z.string() }).safeParse(opened(olds?.["cluster"] ?? null)).data;
   if (before === undefined) return { inputs, faults };
   const reason =
@@ -78,7 +78,7 @@ function checkWithoutCluster(news: ValueMap, olds: ValueMap | undefined): Checke
 
 const hostsSchema = z.record(z.string(), z.record(z.string(), z.unknown()));
 
-function hostsOf({ hosts }: ValueMap): z.infer<typeof hostsSchema> | undefined {
+function hostsOf({ hosts }: WireMap): z.infer<typeof hostsSchema> | undefined {
   return hosts === undefined ? undefined : hostsSchema.safeParse(opened(hosts)).data;
 }
 
@@ -87,10 +87,10 @@ const compared = (key: string, value: unknown): unknown =>
   key === "isUserStated" || key === "isPortStated" ? undefined : value;
 
 /** Compares two configurations. Changes of the connection settings never replace the provider. */
-export function diffConfig(olds: ValueMap, news: ValueMap): Changes {
-  const structured = (map: ValueMap): ValueMap => {
+export function diffProviderConfig(olds: WireMap, news: WireMap): PathChanges {
+  const structured = (map: WireMap): WireMap => {
     const hosts = hostsOf(map);
     return hosts === undefined ? map : { ...map, hosts: JSON.stringify(hosts, compared) };
   };
-  return changesBetween(structured(olds), structured(news), true);
+  return diffProperties(structured(olds), structured(news), true);
 }

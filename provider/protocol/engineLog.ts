@@ -2,11 +2,11 @@
 import * as grpc from "@grpc/grpc-js";
 import { EngineClient } from "@pulumi/pulumi/proto/engine_grpc_pb";
 import { LogRequest, LogSeverity } from "@pulumi/pulumi/proto/engine_pb";
-import type { Log } from "../../base/log";
-import { engineText } from "../../base/printable";
+import type { EngineLog } from "../../base/log";
+import { toEngineText } from "../../base/printable";
 
 /** Logs to the engine at `address` (`127.0.0.1:PORT`). Ignores delivery errors. */
-export function engineLog(address: string): Log {
+export function pulumiEngineLogger(address: string): EngineLog {
   const client = new EngineClient(address, grpc.credentials.createInsecure(), {
     // grpc-js uses the proxy of the environment also for 127.0.0.1.
     "grpc.enable_http_proxy": 0,
@@ -15,7 +15,7 @@ export function engineLog(address: string): Log {
     const request = new LogRequest();
     request.setSeverity(severity);
     request.setUrn(urn);
-    request.setMessage(engineText(message));
+    request.setMessage(toEngineText(message));
     request.setEphemeral(ephemeral);
     client.log(request, () => undefined);
   };

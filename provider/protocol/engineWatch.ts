@@ -5,7 +5,7 @@ const INTERVAL_MS = 1_000;
 const MISSES = 2;
 
 /** Calls `stop` when nothing listens at the engine's address any more. */
-export function watchEngine(address: string, stop: () => void): void {
+export function watchEngineExit(address: string, stop: () => void): void {
   const [host = "127.0.0.1", port = ""] = address.split(":");
   let misses = 0;
   setInterval(() => {

@@ -5,17 +5,17 @@
  */
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
 import { ResourceProviderService } from "@pulumi/pulumi/proto/provider_grpc_pb";
-import { Reader, Writer, decodeStruct } from "./struct";
-import type { ValueMap } from "../../base/wire";
+import { ProtobufReader, ProtobufWriter, decodeProtobufStruct } from "./struct";
+import type { WireMap } from "../../base/wire";
 
 /** The Struct fields of a message: name -> field number. */
 type Fields = Readonly<Record<string, number>>;
 
-export interface Request<M, F extends Fields> {
+export interface DecodedGrpcRequest<M, F extends Fields> {
   /** All fields except the Structs. */
   message: M;
   /** Decodes a Struct; undefined if the request has none. */
-  properties: (name: keyof F & string) => ValueMap | undefined;
+  properties: (name: keyof F & string) => WireMap | undefined;
 }
 
 interface MessageType<M> {
@@ -28,10 +28,10 @@ interface Message {
 /** Makes a decoder of requests that separates the Structs in `fields` from the other fields. */
 function requestOf<M, F extends Fields>(type: MessageType<M>, fields: F) {
   const numbers = new Set(Object.values(fields));
-  return (bytes: Buffer): Request<M, F> => {
+  return (bytes: Buffer): DecodedGrpcRequest<M, F> => {
     const structs = new Map<number, Uint8Array>();
     const rest: Uint8Array[] = [];
-    const reader = new Reader(bytes);
+    const reader = new ProtobufReader(bytes);
     while (reader.at < bytes.length) {
       const start = reader.at;
       const tag = reader.varint();
@@ -49,15 +49,15 @@ function requestOf<M, F extends Fields>(type: MessageType<M>, fields: F) {
       message: type.deserializeBinary(Buffer.concat(rest)),
       properties: (name) => {
         const struct = structs.get(fields[name] ?? 0);
-        return struct && decodeStruct(struct);
+        return struct && decodeProtobufStruct(struct);
       },
     };
   };
 }
 
 /** Encodes a message: Structs by field number, and the other fields. */
-function responseOf(message: Message, structs: Readonly<Record<number, ValueMap>>): Buffer {
-  const writer = new Writer();
+function responseOf(message: Message, structs: Readonly<Record<number, WireMap>>): Buffer {
+  const writer = new ProtobufWriter();
   for (const [number, map] of Object.entries(structs)) {
     writer.message((Number(number) << 3) | 2, () => writer.struct(map));
   }
@@ -72,33 +72,33 @@ const readRequest = requestOf(pb.ReadRequest, { properties: 3, inputs: 4 });
 const updateRequest = requestOf(pb.UpdateRequest, { olds: 3, news: 4, oldInputs: 8 });
 const deleteRequest = requestOf(pb.DeleteRequest, { properties: 3, oldInputs: 5 });
 const invokeRequest = requestOf(pb.InvokeRequest, { args: 2 });
-export type InvokeRequest = ReturnType<typeof invokeRequest>;
-export type CheckRequest = ReturnType<typeof checkRequest>;
-export type DiffRequest = ReturnType<typeof diffRequest>;
-export type ConfigureRequest = ReturnType<typeof configureRequest>;
-export type CreateRequest = ReturnType<typeof createRequest>;
-export type ReadRequest = ReturnType<typeof readRequest>;
-export type UpdateRequest = ReturnType<typeof updateRequest>;
-export type DeleteRequest = ReturnType<typeof deleteRequest>;
+export type GrpcInvokeRequest = ReturnType<typeof invokeRequest>;
+export type GrpcCheckRequest = ReturnType<typeof checkRequest>;
+export type GrpcDiffRequest = ReturnType<typeof diffRequest>;
+export type GrpcConfigureRequest = ReturnType<typeof configureRequest>;
+export type GrpcCreateRequest = ReturnType<typeof createRequest>;
+export type GrpcReadRequest = ReturnType<typeof readRequest>;
+export type GrpcUpdateRequest = ReturnType<typeof updateRequest>;
+export type GrpcDeleteRequest = ReturnType<typeof deleteRequest>;
 
-export const checkResponse = (message: pb.CheckResponse, inputs: ValueMap): Buffer =>
+export const encodeCheckResponse = (message: pb.CheckResponse, inputs: WireMap): Buffer =>
   responseOf(message, { 1: inputs });
-export const createResponse = (message: pb.CreateResponse, properties: ValueMap): Buffer =>
+export const encodeCreateResponse = (message: pb.CreateResponse, properties: WireMap): Buffer =>
   responseOf(message, { 2: properties });
 /** Without `found`, the response says that the resource does not exist any more. */
-export const readResponse = (
+export const encodeReadResponse = (
   message: pb.ReadResponse,
-  found?: { properties: ValueMap; inputs: ValueMap },
+  found?: { properties: WireMap; inputs: WireMap },
 ): Buffer =>
   responseOf(message, found === undefined ? {} : { 2: found.properties, 3: found.inputs });
-export const updateResponse = (properties: ValueMap): Buffer =>
+export const encodeUpdateResponse = (properties: WireMap): Buffer =>
   responseOf(new pb.UpdateResponse(), { 1: properties });
-export const invokeResponse = (result: ValueMap): Buffer =>
+export const encodeInvokeResponse = (result: WireMap): Buffer =>
   responseOf(new pb.InvokeResponse(), { 1: result });
-export const initFailed = (
+export const encodeInitFailedError = (
   message: pb.ErrorResourceInitFailed,
-  properties: ValueMap,
-  inputs: ValueMap,
+  properties: WireMap,
+  inputs: WireMap,
 ): Buffer => responseOf(message, { 2: properties, 4: inputs });
 
 /** A method whose request has Structs. */
@@ -113,7 +113,7 @@ function answering<M extends object>(method: M) {
 
 const methods = ResourceProviderService;
 /** The service definition for @grpc/grpc-js. */
-export const SERVICE = {
+export const PROVIDER_GRPC_SERVICE = {
   ...methods,
   checkConfig: answering(receiving(methods.checkConfig, checkRequest)),
   diffConfig: receiving(methods.diffConfig, diffRequest),

@@ -9,9 +9,9 @@ import { lstatSync, readFileSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parentStartMs } from "../../base/processStatus";
-import { certificateOf } from "../../clients/host/facts/k0sFacts";
+import { parseCertificate } from "../../clients/host/facts/k0sFacts";
 import { clusterOfOwnKubeconfig } from "../../clients/k0s/kubeconfig";
-import { ifPossible } from "../../contract/errors";
+import { unlessThrown } from "../../contract/errors";
 
 /** Go adds a random number of 32 bits to the name. */
 const NAME = /^kubeconfig\d{4,10}$/;
@@ -28,10 +28,10 @@ export function removePluginKubeconfigs(
   sinceMs: number = parentStartMs(),
 ): void {
   if (clusters.length === 0) return;
-  const names = ifPossible(() => readdirSync(directory)) ?? [];
+  const names = unlessThrown(() => readdirSync(directory)) ?? [];
   for (const name of names.filter((one) => NAME.test(one))) {
     const path = join(directory, name);
-    ifPossible(() => {
+    unlessThrown(() => {
       if (isLeftByPlugin(path, clusters, sinceMs)) rmSync(path);
     });
   }
@@ -44,7 +44,7 @@ function isLeftByPlugin(path: string, clusters: readonly string[], sinceMs: numb
   if ((status.birthtimeMs || status.mtimeMs) < sinceMs) return false;
   const text = readFileSync(path, "utf8");
   const name = clusterOfOwnKubeconfig(text);
-  const ca = certificateOf(HEAD.exec(text)?.[1]);
+  const ca = parseCertificate(HEAD.exec(text)?.[1]);
   if (name === undefined || ca === undefined) return false;
   return clusters.includes(name) || clusters.includes(ca.fingerprint256);
 }

@@ -7,12 +7,12 @@
 import { appendFileSync, existsSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ProviderError, messageOf } from "../../base/errors";
-import { readIfPossible } from "../../base/files";
+import { ProviderError, errorText } from "../../base/errors";
+import { tryReadFile } from "../../base/files";
 import { sha256 } from "../../base/hash";
 import {
   makePrivateDirectory,
-  privateDirectories,
+  listPrivateDirectories,
   removePrivateDirectory,
 } from "../../base/privateDirectory";
 
@@ -20,7 +20,7 @@ const UNREAD = "unread objects";
 const CLUSTERS = "clusters of the plugin kubernetes";
 const ANY = "any resource";
 
-const linesOf = (file: string): string[] => readIfPossible(file)?.match(/.+/g) ?? [];
+const linesOf = (file: string): string[] => tryReadFile(file)?.match(/.+/g) ?? [];
 
 export class RegisteredResources {
   private directory: string | undefined;
@@ -41,7 +41,7 @@ export class RegisteredResources {
   /** Whether the program has registered the resource. Ignores files of earlier runs. */
   has(urn: string, object: string | undefined): boolean {
     const files = this.filesOf(urn, object);
-    return privateDirectories().some(
+    return listPrivateDirectories().some(
       ({ path, isLive }) => isLive && files.some((file) => existsSync(join(path, file))),
     );
   }
@@ -93,7 +93,7 @@ export class RegisteredResources {
 
   /** Where each running process would have the list with this name. */
   private sharedFiles(name: string): string[] {
-    const directories = privateDirectories().filter(({ isLive }) => isLive);
+    const directories = listPrivateDirectories().filter(({ isLive }) => isLive);
     return directories.map(({ path }) => join(path, this.fileOf(name)));
   }
 
@@ -107,7 +107,7 @@ export class RegisteredResources {
     } catch (error) {
       throw new ProviderError(
         "operation",
-        `cannot record the resources of this run: ${messageOf(error)}`,
+        `cannot record the resources of this run: ${errorText(error)}`,
         "Set TMPDIR to a directory that is writable.",
       );
     }

@@ -1,9 +1,9 @@
 /** The package schema that GetSchema answers, made from the resources' own zod schemas. Pure. */
 import { z } from "zod";
-import { config as configSchema } from "../../contract/resources/config";
-import { SECRET_CONFIG } from "../../contract/resources/secrets";
-import type { BoundResource } from "../lifecycle/resource";
-import { PACKAGE, RESOURCES } from "../resources";
+import { providerConfigSchema } from "../../contract/resources/config";
+import { SECRET_CONFIG_KEYS } from "../../contract/resources/secrets";
+import type { ResourceHandler } from "../lifecycle/resource";
+import { PULUMI_PACKAGE_NAME, RESOURCES_BY_TOKEN } from "../resources";
 
 /** The part of zod's JSON Schema that Pulumi's schema language supports. */
 const node = z.looseObject({
@@ -29,7 +29,7 @@ interface Described {
   types: Record<string, Loose>;
 }
 
-const tokenOf = (id: string): string => `${PACKAGE}:index:${id}`;
+const tokenOf = (id: string): string => `${PULUMI_PACKAGE_NAME}:index:${id}`;
 
 /** How zod names a type that has no name but must have one. */
 const UNNAMED = /^__/;
@@ -95,7 +95,7 @@ function describe(where: string, schema: z.ZodObject, io: "input" | "output"): D
 }
 
 /** The entry of one resource in the package schema, and the types that it refers to. */
-export function resourceSchema(resource: BoundResource): { spec: Loose; types: Loose } {
+export function pulumiResourceSchema(resource: ResourceHandler): { spec: Loose; types: Loose } {
   const { type, description, secrets } = resource;
   const inputs = describe(type, resource.inputs, "input");
   const merged = resource.inputs.extend(resource.outputs.shape);
@@ -125,14 +125,14 @@ function markSecrets(
 }
 
 /** The schema as JSON, for `pulumi package get-schema` and SDK generators. */
-export function packageSchema(version: string): string {
-  const config = describe("config", configSchema, "input");
-  const provider = markSecrets(config.properties, SECRET_CONFIG);
-  const resources = [...RESOURCES].map(
-    ([token, resource]) => [token, resourceSchema(resource)] as const,
+export function pulumiPackageSchema(version: string): string {
+  const config = describe("config", providerConfigSchema, "input");
+  const provider = markSecrets(config.properties, SECRET_CONFIG_KEYS);
+  const resources = [...RESOURCES_BY_TOKEN].map(
+    ([token, resource]) => [token, pulumiResourceSchema(resource)] as const,
   );
   return JSON.stringify({
-    name: PACKAGE,
+    name: PULUMI_PACKAGE_NAME,
     version,
     description: "Hypervisors, volumes and microVMs, observed and converged over SSH.",
     license: "Apache-2.0",

@@ -6,29 +6,29 @@ import { Empty } from "google-protobuf/google/protobuf/empty_pb";
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
 import { PluginInfo } from "@pulumi/pulumi/proto/plugin_pb";
 import { Status } from "@pulumi/pulumi/proto/status_pb";
-import { ASK_CLUSTER, KEEP_FIELDS } from "../../contract/askCluster";
+import { ASK_CLUSTER_TOKEN, KEEP_FIELDS } from "../../contract/askCluster";
 import { parseUrn } from "../../base/urn";
-import { advisedError } from "./advisedError";
-import { askCluster, keepFields } from "./askCluster";
-import { checkConfig, diffConfig, parseConfig } from "./configuration";
+import { addStackToErrorAdvice } from "./advisedError";
+import { proxyKubeDryRun, protectManagedFields } from "./askCluster";
+import { checkProviderConfig, diffProviderConfig, parseProviderConfig } from "./configuration";
 import { readConfirmation } from "../../base/confirmation";
 import { withItems } from "../../base/diff";
-import type { ChangeKind, Changes } from "../../base/diff";
-import { InitFailed, ProviderError, hasReason, messageOf } from "../../base/errors";
-import { withLeftOutHosts } from "../lifecycle/closedHosts";
+import type { PropertyChangeKind, PathChanges } from "../../base/diff";
+import { InitFailed, ProviderError, hasReason, errorText } from "../../base/errors";
+import { markLeftOutHosts } from "../lifecycle/closedHosts";
 import { HostPool } from "../lifecycle/pool";
 import { sweepPrivateDirectories } from "../../base/privateDirectory";
-import { engineText } from "../../base/printable";
-import type { BoundResource, Checked, Context } from "../lifecycle/resource";
-import type { Log } from "../../base/log";
+import { toEngineText } from "../../base/printable";
+import type { ResourceHandler, CheckedInputs, Context } from "../lifecycle/resource";
+import type { EngineLog } from "../../base/log";
 import * as messages from "./messages";
 import { removePluginKubeconfigs } from "./pluginKubeconfigs";
 import type { RegisteredResources } from "./registeredResources";
-import { RESOURCES } from "../resources";
-import { packageSchema } from "./schema";
-import { inSiteWords } from "./siteResources";
+import { RESOURCES_BY_TOKEN } from "../resources";
+import { pulumiPackageSchema } from "./schema";
+import { faultsWithSiteKeys } from "./siteResources";
 import { UnreadResources } from "./unreadResources";
-import type { ValueMap } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 
 type Handler<Request, Response> = (request: Request) => Response | Promise<Response>;
 
@@ -37,18 +37,18 @@ const READ_TIMEOUT_SECONDS = 120;
 const MAX_CALL_SECONDS = 7 * 24 * 3600;
 
 const FUNCTIONS = new Map([
-  [ASK_CLUSTER, askCluster],
-  [KEEP_FIELDS, keepFields],
+  [ASK_CLUSTER_TOKEN, proxyKubeDryRun],
+  [KEEP_FIELDS, protectManagedFields],
 ]);
 
 /** The state of one provider process. */
-export class Provider {
+export class ProviderServer {
   private pool: HostPool | undefined;
   private readonly unread: UnreadResources;
   private readonly cancelled = new AbortController();
 
   constructor(
-    private readonly log: Log,
+    private readonly log: EngineLog,
     private readonly version: string,
     private readonly registered: RegisteredResources,
   ) {
@@ -74,20 +74,20 @@ export class Provider {
       }),
       getSchema: unary<pb.GetSchemaRequest, pb.GetSchemaResponse>(() => {
         const response = new pb.GetSchemaResponse();
-        response.setSchema(packageSchema(this.version));
+        response.setSchema(pulumiPackageSchema(this.version));
         return response;
       }),
-      checkConfig: unary<messages.CheckRequest, Buffer>((request) => {
+      checkConfig: unary<messages.GrpcCheckRequest, Buffer>((request) => {
         this.unread.takeOver();
-        return checkResponse(checkConfig(newsOf(request), oldsOf(request)));
+        return checkResponse(checkProviderConfig(newsOf(request), oldsOf(request)));
       }),
-      diffConfig: unary<messages.DiffRequest, pb.DiffResponse>((request) =>
-        diffResponse(diffConfig(oldInputsOf(request), newsOf(request))),
+      diffConfig: unary<messages.GrpcDiffRequest, pb.DiffResponse>((request) =>
+        diffResponse(diffProviderConfig(oldInputsOf(request), newsOf(request))),
       ),
-      configure: unary<messages.ConfigureRequest, pb.ConfigureResponse>((request) => {
+      configure: unary<messages.GrpcConfigureRequest, pb.ConfigureResponse>((request) => {
         sweepPrivateDirectories();
-        const config = parseConfig(request.properties("args") ?? {});
-        this.pool = new HostPool(withLeftOutHosts(config), (host, { what }) => {
+        const config = parseProviderConfig(request.properties("args") ?? {});
+        this.pool = new HostPool(markLeftOutHosts(config), (host, { what }) => {
           this.log.notice({ kind: "silence", urn: "", host, what });
         });
         this.registered.clear();
@@ -101,19 +101,19 @@ export class Provider {
         response.setAcceptresources(false);
         return response;
       }),
-      check: unary<messages.CheckRequest, Buffer>((request) => {
+      check: unary<messages.GrpcCheckRequest, Buffer>((request) => {
         const urn = request.message.getUrn();
         const checked = resourceOf(urn).check(newsOf(request), oldsOf(request));
         this.noteCluster(urn, checked.inputs);
         this.registered.add(urn, checked.object);
-        return checkResponse({ ...checked, faults: inSiteWords(urn, checked) });
+        return checkResponse({ ...checked, faults: faultsWithSiteKeys(urn, checked) });
       }),
-      diff: unary<messages.DiffRequest, pb.DiffResponse>((request) => this.diff(request)),
-      create: unary<messages.CreateRequest, Buffer>((request) => this.create(request)),
-      read: unary<messages.ReadRequest, Buffer>((request) => this.read(request)),
-      update: unary<messages.UpdateRequest, Buffer>((request) => this.update(request)),
-      delete: unary<messages.DeleteRequest, Empty>((request) => this.remove(request)),
-      invoke: unary<messages.InvokeRequest, Buffer>((request) => this.invoke(request)),
+      diff: unary<messages.GrpcDiffRequest, pb.DiffResponse>((request) => this.diff(request)),
+      create: unary<messages.GrpcCreateRequest, Buffer>((request) => this.create(request)),
+      read: unary<messages.GrpcReadRequest, Buffer>((request) => this.read(request)),
+      update: unary<messages.GrpcUpdateRequest, Buffer>((request) => this.update(request)),
+      delete: unary<messages.GrpcDeleteRequest, Empty>((request) => this.remove(request)),
+      invoke: unary<messages.GrpcInvokeRequest, Buffer>((request) => this.invoke(request)),
       // The engine also calls it before it ends this process.
       cancel: unary<Empty, Empty>(() => {
         this.cancelled.abort();
@@ -132,12 +132,12 @@ export class Provider {
   }
 
   /** A site with a `ClusterApi` uses the plugin `kubernetes`, which leaves a kubeconfig behind. */
-  private noteCluster(urn: string, { caFingerprint }: ValueMap): void {
+  private noteCluster(urn: string, { caFingerprint }: WireMap): void {
     if (resourceOf(urn).type !== "ClusterApi" || typeof caFingerprint !== "string") return;
     this.registered.addCluster(caFingerprint);
   }
 
-  private diff(request: messages.DiffRequest): pb.DiffResponse {
+  private diff(request: messages.GrpcDiffRequest): pb.DiffResponse {
     const urn = request.message.getUrn();
     const resource = resourceOf(urn);
     const olds = oldInputsOf(request);
@@ -152,17 +152,17 @@ export class Provider {
     return response;
   }
 
-  private async create({ message, properties }: messages.CreateRequest): Promise<Buffer> {
+  private async create({ message, properties }: messages.GrpcCreateRequest): Promise<Buffer> {
     const resource = resourceOf(message.getUrn());
     const context = this.context(message, resource, message.getPreview());
     const news = properties("properties") ?? {};
     const made = await resource.create(context, news, message.getPreview());
     const response = new pb.CreateResponse();
     response.setId(made.id);
-    return messages.createResponse(response, made.properties);
+    return messages.encodeCreateResponse(response, made.properties);
   }
 
-  private async read({ message, properties }: messages.ReadRequest): Promise<Buffer> {
+  private async read({ message, properties }: messages.GrpcReadRequest): Promise<Buffer> {
     const resource = resourceOf(message.getUrn());
     const context = this.context(message, resource, true);
     const inputs = properties("inputs") ?? {};
@@ -172,18 +172,18 @@ export class Provider {
       .read(context, message.getId(), inputs, state)
       .catch((error: unknown) => this.unread.recordedAfter(context, resource, error));
     const response = new pb.ReadResponse();
-    if (found === undefined) return messages.readResponse(response);
+    if (found === undefined) return messages.encodeReadResponse(response);
     response.setId(found.id);
-    return messages.readResponse(response, found);
+    return messages.encodeReadResponse(response, found);
   }
 
-  private async update(request: messages.UpdateRequest): Promise<Buffer> {
+  private async update(request: messages.GrpcUpdateRequest): Promise<Buffer> {
     const { message } = request;
     const resource = resourceOf(message.getUrn());
     const context = this.context(message, resource, message.getPreview());
     const before = { state: request.properties("olds") ?? {}, inputs: oldInputsOf(request) };
     try {
-      return messages.updateResponse(
+      return messages.encodeUpdateResponse(
         await resource.update(context, before, newsOf(request), message.getPreview()),
       );
     } catch (error) {
@@ -198,7 +198,7 @@ export class Provider {
    * without `aliases`, or a rename that the site has reverted. If that run fails, the deletion
    * comes in a later run. Both copies stand for the same object, which must stay.
    */
-  private async remove({ message, properties }: messages.DeleteRequest): Promise<Empty> {
+  private async remove({ message, properties }: messages.GrpcDeleteRequest): Promise<Empty> {
     const urn = message.getUrn();
     const inputs = properties("oldInputs") ?? {};
     const resource = resourceOf(urn);
@@ -213,19 +213,19 @@ export class Provider {
     return new Empty();
   }
 
-  private async invoke({ message, properties }: messages.InvokeRequest): Promise<Buffer> {
+  private async invoke({ message, properties }: messages.GrpcInvokeRequest): Promise<Buffer> {
     const token = message.getTok();
     const call = FUNCTIONS.get(token);
     if (call === undefined) throw new ProviderError("input", `unknown function ${token}`);
     if (this.pool === undefined) throw new Error("Configure was not called");
     const args = properties("args") ?? {};
     const result = await call(this.pool.cluster(), this.cancelled.signal, args);
-    return messages.invokeResponse(result);
+    return messages.encodeInvokeResponse(result);
   }
 
   private context(
     request: { getUrn(): string; getTimeout?(): number },
-    resource: BoundResource,
+    resource: ResourceHandler,
     readsOnly: boolean,
   ): Context {
     if (this.pool === undefined) throw new Error("Configure was not called");
@@ -248,47 +248,47 @@ export class Provider {
   }
 }
 
-function resourceOf(urn: string): BoundResource {
+function resourceOf(urn: string): ResourceHandler {
   const token = parseUrn(urn).type;
-  const resource = RESOURCES.get(token);
+  const resource = RESOURCES_BY_TOKEN.get(token);
   if (resource === undefined) throw new ProviderError("input", `unknown resource type ${token}`);
   return resource;
 }
 
-type WithNews = messages.CheckRequest | messages.DiffRequest | messages.UpdateRequest;
+type WithNews = messages.GrpcCheckRequest | messages.GrpcDiffRequest | messages.GrpcUpdateRequest;
 
-function newsOf(request: WithNews): ValueMap {
+function newsOf(request: WithNews): WireMap {
   return request.properties("news") ?? {};
 }
 
 /** The inputs of the last update; undefined for a new resource. */
-function oldsOf(request: messages.CheckRequest): ValueMap | undefined {
+function oldsOf(request: messages.GrpcCheckRequest): WireMap | undefined {
   const olds = request.properties("olds");
   return olds === undefined || Object.keys(olds).length === 0 ? undefined : olds;
 }
 
-function oldInputsOf(request: messages.DiffRequest | messages.UpdateRequest): ValueMap {
+function oldInputsOf(request: messages.GrpcDiffRequest | messages.GrpcUpdateRequest): WireMap {
   return request.properties("oldInputs") ?? request.properties("olds") ?? {};
 }
 
-function checkResponse(checked: Checked): Buffer {
+function checkResponse(checked: CheckedInputs): Buffer {
   const response = new pb.CheckResponse();
   for (const { property, reason } of checked.faults) {
     const failure = new pb.CheckFailure();
-    failure.setProperty(engineText(property));
-    failure.setReason(engineText(reason));
+    failure.setProperty(toEngineText(property));
+    failure.setReason(toEngineText(reason));
     response.addFailures(failure);
   }
-  return messages.checkResponse(response, checked.inputs);
+  return messages.encodeCheckResponse(response, checked.inputs);
 }
 
-const KINDS: Record<ChangeKind, pb.PropertyDiff.Kind> = {
+const KINDS: Record<PropertyChangeKind, pb.PropertyDiff.Kind> = {
   add: pb.PropertyDiff.Kind.ADD,
   delete: pb.PropertyDiff.Kind.DELETE,
   update: pb.PropertyDiff.Kind.UPDATE,
 };
 
-function diffResponse(changes: Changes): pb.DiffResponse {
+function diffResponse(changes: PathChanges): pb.DiffResponse {
   const response = new pb.DiffResponse();
   const { DIFF_NONE, DIFF_SOME } = pb.DiffResponse.DiffChanges;
   response.setChanges(changes.size === 0 ? DIFF_NONE : DIFF_SOME);
@@ -312,14 +312,14 @@ function unary<Request, Response>(
       .then(() => handler(call.request))
       .then(
         (response) => callback(null, response),
-        (error: unknown) => callback(statusOf(advisedError(call.request, error))),
+        (error: unknown) => callback(statusOf(addStackToErrorAdvice(call.request, error))),
       );
   };
 }
 
 function statusOf(error: unknown): grpc.ServiceError {
   const code = hasReason(error, "cancelled") ? grpc.status.CANCELLED : grpc.status.UNKNOWN;
-  const details = engineText(messageOf(error));
+  const details = toEngineText(errorText(error));
   const metadata = new grpc.Metadata();
   if (error instanceof InitFailed) addInitFailed(metadata, code, error);
   return Object.assign(new Error(details), { code, details, metadata });
@@ -329,13 +329,13 @@ function statusOf(error: unknown): grpc.ServiceError {
 function addInitFailed(metadata: grpc.Metadata, code: number, error: InitFailed): void {
   const detail = new pb.ErrorResourceInitFailed();
   detail.setId(error.id);
-  detail.setReasonsList(error.reasons.map(engineText));
+  detail.setReasonsList(error.reasons.map(toEngineText));
   const any = new Any();
-  const bytes = messages.initFailed(detail, error.properties, error.inputs);
+  const bytes = messages.encodeInitFailedError(detail, error.properties, error.inputs);
   any.pack(bytes, "pulumirpc.ErrorResourceInitFailed");
   const status = new Status();
   status.setCode(code);
-  status.setMessage(engineText(error.message));
+  status.setMessage(toEngineText(error.message));
   status.addDetails(any);
   metadata.add("grpc-status-details-bin", Buffer.from(status.serializeBinary()));
 }

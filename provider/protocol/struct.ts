@@ -4,15 +4,15 @@
  * provider. Encoding: protobuf.dev/programming-guides/encoding and google/protobuf/struct.proto.
  */
 import {
-  Secret,
-  Unknown,
-  isMap,
-  marked,
-  secretMarks,
-  unknownOr,
-  UNKNOWN_STRING,
+  SecretValue,
+  UnknownValue,
+  isPropertyMap,
+  decodeSignedMap,
+  encodeSecret,
+  decodeWireString,
+  UNKNOWN_VALUE_MARKER,
 } from "../../base/wire";
-import type { Value, ValueMap } from "../../base/wire";
+import type { WireValue, WireMap } from "../../base/wire";
 
 /** The tag of a field: its number and the encoding of its value. */
 const tag = (field: number, encoding: number): number => (field << 3) | encoding;
@@ -34,20 +34,20 @@ const BOOLEAN = tag(4, VARINT);
 const STRUCT = tag(5, BYTES);
 const LIST = tag(6, BYTES);
 
-export function decodeStruct(bytes: Uint8Array): ValueMap {
-  const value = new Reader(bytes).struct(bytes.length);
-  return isMap(value) ? value : {};
+export function decodeProtobufStruct(bytes: Uint8Array): WireMap {
+  const value = new ProtobufReader(bytes).struct(bytes.length);
+  return isPropertyMap(value) ? value : {};
 }
 
 /** Encodes properties as a Struct. Secrets keep their mark. */
-export function encodeStruct(map: ValueMap): Uint8Array {
-  const writer = new Writer();
+export function encodeProtobufStruct(map: WireMap): Uint8Array {
+  const writer = new ProtobufWriter();
   writer.struct(map);
   return writer.written();
 }
 
 /** Reads protobuf from front to back. */
-export class Reader {
+export class ProtobufReader {
   private readonly bytes: Buffer;
   private latin1: string | undefined;
   at = 0;
@@ -84,19 +84,19 @@ export class Reader {
     else throw new Error(`protobuf: unknown encoding ${encoding}`);
   }
 
-  struct(end: number): Value {
-    const map: ValueMap = {};
+  struct(end: number): WireValue {
+    const map: WireMap = {};
     while (this.at < end) {
       const of = this.varint();
       if (of === ITEM) this.property(map, this.end());
       else this.skip(of);
     }
-    return marked(map);
+    return decodeSignedMap(map);
   }
 
-  private property(map: ValueMap, end: number): void {
+  private property(map: WireMap, end: number): void {
     let key = "";
-    let value: Value = null;
+    let value: WireValue = null;
     while (this.at < end) {
       const of = this.varint();
       if (of === KEY) key = this.text();
@@ -107,11 +107,11 @@ export class Reader {
     else Object.defineProperty(map, key, { value, enumerable: true, configurable: true });
   }
 
-  private value(end: number): Value {
-    let value: Value = null;
+  private value(end: number): WireValue {
+    let value: WireValue = null;
     while (this.at < end) {
       const of = this.varint();
-      if (of === STRING) value = unknownOr(this.text());
+      if (of === STRING) value = decodeWireString(this.text());
       else if (of === BOOLEAN) value = this.varint() !== 0;
       else if (of === NUMBER) value = this.number();
       else if (of === STRUCT) value = this.struct(this.end());
@@ -121,8 +121,8 @@ export class Reader {
     return value;
   }
 
-  private list(end: number): Value[] {
-    const list: Value[] = [];
+  private list(end: number): WireValue[] {
+    const list: WireValue[] = [];
     while (this.at < end) {
       const of = this.varint();
       if (of === ITEM) list.push(this.value(this.end()));
@@ -154,7 +154,7 @@ function truncated(): Error {
 }
 
 /** Writes protobuf from back to front: the length of a message is then known at its start. */
-export class Writer {
+export class ProtobufWriter {
   private bytes = Buffer.allocUnsafe(2048);
   private at = this.bytes.length;
 
@@ -170,31 +170,31 @@ export class Writer {
     this.varint(of);
   }
 
-  struct(map: ValueMap): void {
+  struct(map: WireMap): void {
     for (const [key, value] of Object.entries(map).reverse()) this.property(key, value);
   }
 
-  private property(key: string, value: Value): void {
+  private property(key: string, value: WireValue): void {
     this.message(ITEM, () => {
       this.message(VALUE, () => this.value(value));
       this.text(KEY, key);
     });
   }
 
-  private value(value: Value): void {
+  private value(value: WireValue): void {
     if (typeof value === "string") this.text(STRING, value);
     else if (typeof value === "number") this.number(value);
     else if (typeof value === "boolean") this.flag(BOOLEAN, value);
     else if (value === null) this.flag(NULL, false);
     else if (Array.isArray(value)) this.message(LIST, () => this.list(value));
-    else if (value instanceof Unknown) this.text(STRING, UNKNOWN_STRING);
+    else if (value instanceof UnknownValue) this.text(STRING, UNKNOWN_VALUE_MARKER);
     else {
-      const map = value instanceof Secret ? secretMarks(value) : value;
+      const map = value instanceof SecretValue ? encodeSecret(value) : value;
       this.message(STRUCT, () => this.struct(map));
     }
   }
 
-  private list(list: readonly Value[]): void {
+  private list(list: readonly WireValue[]): void {
     for (const item of [...list].reverse()) this.message(ITEM, () => this.value(item));
   }
 

@@ -8,12 +8,12 @@
  * state if the site has corrected an address or a key.
  */
 import { UNREAD_CAUSES } from "../../contract/notices";
-import { NotRead, ProviderError } from "../../base/errors";
-import type { ValueMap } from "../../base/wire";
-import { machineOf } from "../../clients/host/failures";
-import { clusterBeside, hypervisorBeside } from "../../contract/components";
+import { ResourceReadFailed, ProviderError } from "../../base/errors";
+import type { WireMap } from "../../base/wire";
+import { machineNameInError } from "../../clients/host/failures";
+import { clusterUrnInSite, hypervisorUrnInSite } from "../../contract/components";
 import type { HostPool } from "../lifecycle/pool";
-import type { BoundResource, Context, Found } from "../lifecycle/resource";
+import type { ResourceHandler, Context, ReadResult } from "../lifecycle/resource";
 import { isApiStopped } from "../lifecycle/stoppedApi";
 import type { RegisteredResources } from "./registeredResources";
 
@@ -35,8 +35,8 @@ export class UnreadResources {
   }
 
   /** The result of a read that has failed. Throws the error if it concerns only this resource. */
-  recordedAfter(context: Context, resource: BoundResource, error: unknown): Found {
-    if (!(error instanceof NotRead)) throw error;
+  recordedAfter(context: Context, resource: ResourceHandler, error: unknown): ReadResult {
+    if (!(error instanceof ResourceReadFailed)) throw error;
     const { id, inputs, properties, failure } = error;
     if (!(failure instanceof ProviderError) || !UNREAD_CAUSES.includes(failure.reason)) throw error;
     const subject = subjectOf(context, failure);
@@ -55,7 +55,7 @@ export class UnreadResources {
    * Whether a resource without changes must be updated. The engine also asks for a diff to display
    * a refresh, which is before the program has registered the resource.
    */
-  needsUpdate(urn: string, resource: BoundResource, olds: ValueMap, pool?: HostPool): boolean {
+  needsUpdate(urn: string, resource: ResourceHandler, olds: WireMap, pool?: HostPool): boolean {
     if (this.objects.size === 0) return false;
     const { host } = olds;
     if (typeof host === "string" && pool?.closed(host) !== undefined) return false;
@@ -67,8 +67,8 @@ export class UnreadResources {
 
 /** The URN of what has failed. Undefined for a guest, and outside a Site. */
 function subjectOf({ urn, pool }: Context, failure: ProviderError): string | undefined {
-  if (failure.place !== undefined) return clusterBeside(urn);
-  const machine = machineOf(failure);
+  if (failure.place !== undefined) return clusterUrnInSite(urn);
+  const machine = machineNameInError(failure);
   const isHost = machine !== undefined && Object.hasOwn(pool.config.hosts, machine);
-  return isHost ? hypervisorBeside(urn, machine) : undefined;
+  return isHost ? hypervisorUrnInSite(urn, machine) : undefined;
 }

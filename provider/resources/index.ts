@@ -1,45 +1,45 @@
 /** The resources by token. The provider dispatches all calls by this table. */
-import { bind } from "../lifecycle/lifecycle";
-import type { BoundResource } from "../lifecycle/resource";
-import { k0sCluster } from "./k0sCluster";
-import { k0sNode } from "./k0sNode";
-import { clusterApi } from "./clusterApi/clusterApi";
-import { fluxControllers } from "./flux/controllers";
-import { fluxHandOver } from "./flux/handOver";
-import { fluxWatch } from "./flux/watch";
-import { gitSeed } from "./gitSeed";
-import { seed } from "./seed";
-import { hypervisor } from "./hypervisor";
-import { hypervisorReboot } from "./hypervisorReboot";
-import { loadBalancer } from "./loadBalancer";
-import { microVm } from "./microVm";
-import { nixClosure } from "./nixClosure";
-import { nixosSystem } from "./nixosSystem";
-import { retainingVolumes, volumeRetention } from "./retention";
-import { volume } from "./volume";
+import { withPulumiLifecycle } from "../lifecycle/lifecycle";
+import type { ResourceHandler } from "../lifecycle/resource";
+import { k0sClusterResource } from "./k0sCluster";
+import { k0sNodeResource } from "./k0sNode";
+import { clusterApiResource } from "./clusterApi/clusterApi";
+import { fluxControllersResource } from "./flux/controllers";
+import { fluxHandOverResource } from "./flux/handOver";
+import { fluxWatchResource } from "./flux/watch";
+import { gitSeedResource } from "./gitSeed";
+import { helmSeedResource } from "./seed";
+import { hypervisorResource } from "./hypervisor";
+import { hypervisorRebootResource } from "./hypervisorReboot";
+import { loadBalancerResource } from "./loadBalancer";
+import { microVmResource } from "./microVm";
+import { nixClosureResource } from "./nixClosure";
+import { nixosSystemResource } from "./nixosSystem";
+import { withVolumeRetention, volumeRetentionResource } from "./retention";
+import { volumeResource } from "./volume";
 
-export const PACKAGE = "microvm";
+export const PULUMI_PACKAGE_NAME = "microvm";
 
 const ALL = [
-  bind(hypervisor),
-  bind(nixosSystem),
-  bind(hypervisorReboot),
-  bind(volume),
-  bind(nixClosure),
-  bind(microVm),
-  bind(k0sCluster),
-  bind(k0sNode),
-  bind(retainingVolumes(clusterApi)),
-  bind(retainingVolumes(gitSeed)),
-  bind(retainingVolumes(fluxControllers)),
-  bind(retainingVolumes(fluxHandOver)),
-  bind(fluxWatch),
-  bind(loadBalancer),
-  bind(volumeRetention),
-  bind(retainingVolumes(seed)),
+  withPulumiLifecycle(hypervisorResource),
+  withPulumiLifecycle(nixosSystemResource),
+  withPulumiLifecycle(hypervisorRebootResource),
+  withPulumiLifecycle(volumeResource),
+  withPulumiLifecycle(nixClosureResource),
+  withPulumiLifecycle(microVmResource),
+  withPulumiLifecycle(k0sClusterResource),
+  withPulumiLifecycle(k0sNodeResource),
+  withPulumiLifecycle(withVolumeRetention(clusterApiResource)),
+  withPulumiLifecycle(withVolumeRetention(gitSeedResource)),
+  withPulumiLifecycle(withVolumeRetention(fluxControllersResource)),
+  withPulumiLifecycle(withVolumeRetention(fluxHandOverResource)),
+  withPulumiLifecycle(fluxWatchResource),
+  withPulumiLifecycle(loadBalancerResource),
+  withPulumiLifecycle(volumeRetentionResource),
+  withPulumiLifecycle(withVolumeRetention(helmSeedResource)),
 ];
 
 /** `microvm:index:MicroVm` -> the resource. */
-export const RESOURCES: ReadonlyMap<string, BoundResource> = new Map(
-  ALL.map((resource) => [`${PACKAGE}:index:${resource.type}`, resource]),
+export const RESOURCES_BY_TOKEN: ReadonlyMap<string, ResourceHandler> = new Map(
+  ALL.map((resource) => [`${PULUMI_PACKAGE_NAME}:index:${resource.type}`, resource]),
 );

@@ -6,20 +6,20 @@ import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { ProviderError, ignoreUnreachable } from "../../base/errors";
 import { fluxWriterIn } from "../../clients/flux/writers";
-import { isOurs, ownerLabels, stackIn } from "../../clients/helm/ownership";
+import { isOurs, stackOwnerLabels, ownerStackInLabels } from "../../clients/helm/ownership";
 import { Applier } from "../../clients/kube/apply";
 import { ifNotFound, translating } from "../../clients/kube/failure";
 import type { KubeObject } from "../../clients/kube/objectClient";
-import { POLICIES, POOLS, servicePoolOf } from "../../clients/kube/servicePools";
-import type { ServicePool } from "../../clients/kube/servicePools";
+import { L2_POLICIES_PATH, POOLS, parseCiliumIpPool } from "../../clients/kube/servicePools";
+import type { LoadBalancerIpPool } from "../../clients/kube/servicePools";
 import { awaitGates } from "../../clients/readiness/gate";
-import { crdEstablished } from "../../clients/readiness/platform";
-import { hasAddress } from "../../contract/addressSpans";
-import { LOAD_BALANCER, POLICY, poolOf, rangeText } from "../../contract/loadBalancer";
+import { crdEstablishedGate } from "../../clients/readiness/platform";
+import { hasIpInSpans } from "../../contract/addressSpans";
+import { CILIUM_POOL_NAME, CILIUM_L2_POLICY, poolOf, rangeText } from "../../contract/loadBalancer";
 import { OWN_FIELD_MANAGER } from "../../contract/names";
 import { declaration } from "../../contract/resources/loadBalancer";
 import type { Inputs, State } from "../../contract/resources/loadBalancer";
-import type { Context, Resource } from "../lifecycle/resource";
+import type { Context, ResourceDefinition } from "../lifecycle/resource";
 
 const NAME = "cluster.loadBalancer";
 
@@ -32,27 +32,27 @@ const DEFINITIONS = [
 interface Found {
   /** Our two objects, by their kind and their path. `object` is undefined if it is missing. */
   own: { kind: string; path: string; object: KubeObject | undefined }[];
-  otherPools: ServicePool[];
+  otherPools: LoadBalancerIpPool[];
 }
 
 /** Sends two requests. */
 function look(context: Context, { cluster }: Inputs): Promise<Found> {
   return translating(NAME, cluster, async () => {
     const objects = context.pool.cluster().objects(context);
-    const policyPath = `${POLICIES}/${LOAD_BALANCER}`;
+    const policyPath = `${L2_POLICIES_PATH}/${CILIUM_POOL_NAME}`;
     const [pools, policy] = await Promise.all([objects.list(POOLS), objects.get(policyPath)]);
-    const pool = pools.find(({ metadata }) => metadata.name === LOAD_BALANCER);
+    const pool = pools.find(({ metadata }) => metadata.name === CILIUM_POOL_NAME);
     return {
       own: [
-        { kind: "CiliumLoadBalancerIPPool", path: `${POOLS}/${LOAD_BALANCER}`, object: pool },
-        { kind: POLICY.kind, path: policyPath, object: policy },
+        { kind: "CiliumLoadBalancerIPPool", path: `${POOLS}/${CILIUM_POOL_NAME}`, object: pool },
+        { kind: CILIUM_L2_POLICY.kind, path: policyPath, object: policy },
       ],
-      otherPools: pools.filter((one) => one !== pool).map(servicePoolOf),
+      otherPools: pools.filter((one) => one !== pool).map(parseCiliumIpPool),
     };
   });
 }
 
-const objectsOf = (wanted: Inputs) => [poolOf(wanted), POLICY];
+const objectsOf = (wanted: Inputs) => [poolOf(wanted), CILIUM_L2_POLICY];
 
 const fields = z.record(z.string(), z.unknown()).catch({});
 
@@ -69,7 +69,7 @@ function stateOf(wanted: Inputs, { own }: Found): State {
 function refuseForeign({ urn }: Context, { own }: Found): void {
   for (const { kind, object } of own) {
     if (object === undefined) continue;
-    const name = `${kind} ${LOAD_BALANCER}`;
+    const name = `${kind} ${CILIUM_POOL_NAME}`;
     const { labels } = object.metadata;
     const flux = fluxWriterIn(labels);
     if (flux !== undefined) {
@@ -77,8 +77,8 @@ function refuseForeign({ urn }: Context, { own }: Found): void {
       throw new ProviderError("owned", `${NAME}: ${name} is applied by ${flux}`, remedy);
     }
     if (isOurs(labels, urn)) continue;
-    const stack = stackIn(labels);
-    const ours = Object.entries(ownerLabels(urn)).map((label) => label.join("="));
+    const stack = ownerStackInLabels(labels);
+    const ours = Object.entries(stackOwnerLabels(urn)).map((label) => label.join("="));
     throw new ProviderError(
       stack === undefined ? "foreign" : "owned",
       `${NAME}: ${name} exists, and ${stack ? `the stack ${stack}` : "no stack"} has made it`,
@@ -90,7 +90,7 @@ function refuseForeign({ urn }: Context, { own }: Found): void {
 /** Refuses a range that another pool has too. Cilium would give no address of the newer pool. */
 function refuseOverlap({ range }: Inputs, { otherPools }: Found): void {
   for (const { name, spans } of otherPools) {
-    const shared = range.filter((address) => hasAddress(spans, address));
+    const shared = range.filter((address) => hasIpInSpans(spans, address));
     if (shared.length === 0) continue;
     const pool = `CiliumLoadBalancerIPPool ${name}`;
     throw new ProviderError(
@@ -106,13 +106,13 @@ function lookIfPossible(context: Context, wanted: Inputs): Promise<Found | undef
   return look(context, wanted).catch(ignoreUnreachable);
 }
 
-export const loadBalancer: Resource<Inputs, State> = {
+export const loadBalancerResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 600,
   immutable: {},
   mirrored: [],
   isInCluster: true,
-  id: ({ cluster }) => `${cluster}/${LOAD_BALANCER}`,
+  id: ({ cluster }) => `${cluster}/${CILIUM_POOL_NAME}`,
   drift: (_wanted, { status }) => (status === "applied" ? [] : ["status"]),
   predict: () => ({ status: "applied" }),
   explain: (_context, { inputs }) => `Services get the addresses ${rangeText(inputs.range)}`,
@@ -135,12 +135,12 @@ export const loadBalancer: Resource<Inputs, State> = {
     await translating(NAME, wanted.cluster, async () => {
       await awaitGates(context, cluster, {
         name: NAME,
-        gates: DEFINITIONS.map(crdEstablished),
+        gates: DEFINITIONS.map(crdEstablishedGate),
         seconds: context.workSeconds,
         remedy: "Install Cilium with gitops.seeds.cilium, or check the log of cilium-operator.",
       });
       for (const object of objectsOf(wanted)) {
-        const metadata = { ...object.metadata, labels: ownerLabels(context.urn) };
+        const metadata = { ...object.metadata, labels: stackOwnerLabels(context.urn) };
         await applier.apply({ ...object, metadata });
       }
     });

@@ -6,15 +6,15 @@
  * which the policy excludes. Its Cilium releases the lease, kw2 takes it and tells the LAN. Only
  * then kw1 stops. It loses the label when it becomes schedulable again, and can take over from kw2.
  */
-import { NotYet, poll } from "../../base/wait";
+import { PollAgain, poll } from "../../base/wait";
 import { hasReason, ProviderError } from "../../base/errors";
-import { warn } from "../../clients/host/operation";
+import { warnCall } from "../../clients/host/operation";
 import type { Call } from "../../clients/host/operation";
 import { DRAINED } from "../../clients/k0s/observed";
 import type { KubeApi } from "../../clients/kube/client";
 import { lacksPodNetwork } from "../../clients/kube/duties";
 import type { KubeNode } from "../../clients/kube/objects";
-import type { BalancedService } from "../../clients/kube/services";
+import type { LoadBalancerService } from "../../clients/kube/services";
 import { STOPPING } from "../../contract/loadBalancer";
 import { list, shortList } from "../../contract/plural";
 
@@ -24,14 +24,14 @@ const POLL_MS = 500;
 /** How many Services one message names. */
 const NAMED = 5;
 
-export const isStopping = ({ labels }: KubeNode): boolean => labels[STOPPING] !== undefined;
+export const hasStoppingLabel = ({ labels }: KubeNode): boolean => labels[STOPPING] !== undefined;
 
 /**
  * Labels the nodes, waits until other nodes announce their addresses, and returns the nodes as they
  * are then. Changes nothing if no policy of the cluster reads the label, or if no other node can
  * announce: the addresses then stay as long as possible.
  */
-export async function moveAddresses(
+export async function moveServiceAddresses(
   call: Call,
   api: KubeApi,
   nodes: readonly KubeNode[],
@@ -40,16 +40,16 @@ export async function moveAddresses(
   if (nodes.length === 0 || !(await api.excludesStoppingNodes())) return [...nodes];
   const names = nodes.map(({ name }) => name);
   const isOther = (node: KubeNode): boolean =>
-    !names.includes(node.name) && node.isReady && !isStopping(node) && !lacksPodNetwork(node);
+    !names.includes(node.name) && node.isReady && !hasStoppingLabel(node) && !lacksPodNetwork(node);
   if (!(await api.listNodes()).some(isOther)) return [...nodes];
 
-  const isHere = ({ node = "" }: BalancedService): boolean => names.includes(node);
+  const isHere = ({ node = "" }: LoadBalancerService): boolean => names.includes(node);
   const moving = (await api.listBalancedServices()).filter(isHere).map(({ name }) => name);
   const labels = { [STOPPING]: "true" };
   const labelled = await Promise.all(names.map((name) => api.patchNode(name, { labels })));
 
   // With `externalTrafficPolicy: Local`, no node may be able to announce it until its pod is back.
-  const hasMoved = (one: BalancedService): boolean =>
+  const hasMoved = (one: LoadBalancerService): boolean =>
     !isHere(one) && (one.node !== undefined || one.isLocal || !moving.includes(one.name));
   const deadline = Math.min(call.deadline, Date.now() + limitSeconds * 1000);
   await poll({ name: list(names), signal: call.signal, deadline, pauseMs: POLL_MS }, async () => {
@@ -62,11 +62,11 @@ export async function moveAddresses(
     call.status(`moving the addresses of ${services} to other nodes`);
     const what = `${list(names)}: no other node has taken the addresses of ${services}`;
     const remedy = "They may be unreachable during this change. Check Cilium on the other nodes.";
-    return new NotYet(() => new ProviderError("deadline", what, remedy));
+    return new PollAgain(() => new ProviderError("deadline", what, remedy));
   }).catch((error: unknown) => {
     // The change goes on, because it may be what repairs the announcements.
     if (!hasReason(error, "deadline")) throw error;
-    warn(call, error.message);
+    warnCall(call, error.message);
   });
   return labelled;
 }
@@ -76,6 +76,6 @@ export async function announceAgain(
   api: Pick<KubeApi, "patchNode">,
   node: KubeNode,
 ): Promise<KubeNode> {
-  if (!isStopping(node) || node.annotations[DRAINED] !== undefined) return node;
+  if (!hasStoppingLabel(node) || node.annotations[DRAINED] !== undefined) return node;
   return api.patchNode(node.name, { labels: { [STOPPING]: null } });
 }

@@ -3,33 +3,40 @@
  * nodes, move their addresses of Services, make the change, wait until the members are Ready, make
  * the nodes schedulable, wait until their pod network and their daemons of Ceph work.
  */
-import { checkK0sLog } from "../../base/remedies";
+import { k0sLogRemedy } from "../../base/remedies";
 import { isController, isWorker } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
 import { stopsApi } from "../../contract/stoppedCluster";
 import type { ClusterConfig } from "../../base/clusterConfig";
-import { ProviderError, isRefused } from "../../base/errors";
+import { ProviderError, isCheckError } from "../../base/errors";
 import type { Call } from "../../clients/host/operation";
-import { warn } from "../../clients/host/operation";
-import { DUTIES, isPodNetwork, nameOfDuty, recordedDuties } from "../../clients/kube/duties";
+import { warnCall } from "../../clients/host/operation";
+import { DUTIES_KEY, isPodNetwork, dutyTitle, recordedNodeDuties } from "../../clients/kube/duties";
 import { ApiFailure } from "../../clients/kube/failure";
-import { moveAddresses } from "./announcements";
-import { CORDONED, cordon, drain, isCordonedByOthers, uncordon, uncordonAfterwards } from "./drain";
+import { moveServiceAddresses } from "./announcements";
+import {
+  CORDON_ANNOTATION,
+  cordonNode,
+  cordonAndDrainNode,
+  isCordonedByOthers,
+  uncordonNode,
+  uncordonEvenIfCancelled,
+} from "./drain";
 import { gateAll } from "./gate";
-import type { GatedMember, GatedMembers, NodeCluster } from "./gate";
+import type { MemberToDisrupt, GroupGateOptions, MemberAccess } from "./gate";
 import type { KubeApi } from "../../clients/kube/client";
 import type { KubeNode } from "../../clients/kube/objects";
-import { openWorkers } from "../../clients/k0s/members";
-import { DRAINED, isHealthy } from "../../clients/k0s/observed";
-import type { Action } from "./planBlockers";
+import { otherSchedulableNodes } from "../../clients/k0s/members";
+import { DRAINED, isMemberHealthy } from "../../clients/k0s/observed";
+import type { RolloutAction } from "./planBlockers";
 import { NOT_BACK } from "./planText";
-import { awaitCluster } from "../../clients/k0s/waiting";
-import type { Rollout } from "./rollout";
+import { awaitClusterState } from "../../clients/k0s/waiting";
+import type { MemberRollout } from "./rollout";
 
 /** Five minutes. If the check gave up earlier, the next attempt would have to drain again. */
 const DRAINED_ATTEMPTS = 100;
 
-export interface DisruptedMember extends GatedMember {
+export interface DisruptedMember extends MemberToDisrupt {
   role: K0sRole;
   /** The site stops this member, so nothing waits for it to become Ready. */
   isStopped?: boolean;
@@ -42,15 +49,15 @@ export interface DisruptedMember extends GatedMember {
  */
 export type DisruptionEffect = "restart" | "stop" | "live" | "start";
 
-export interface Disruption {
+export interface MemberDisruption {
   /** `workSeconds` limits the wait until the members are Ready again. */
   call: Call & { workSeconds: number };
-  cluster: NodeCluster;
-  rollout: Rollout;
+  cluster: MemberAccess;
+  rollout: MemberRollout;
   /** The members that go down together. */
   members: readonly DisruptedMember[];
   /** What the gate checks. */
-  action: Action;
+  action: RolloutAction;
   /** Default: restart. */
   effect?: DisruptionEffect;
   /** The members come back without their nodes, so all pods must go. */
@@ -59,7 +66,7 @@ export interface Disruption {
 }
 
 /** Whether the site stops these members and the API. Then there is nothing to ask or to drain. */
-export function areOffWithApi(
+export function areStoppedWithApi(
   config: Pick<ClusterConfig, "members">,
   members: readonly DisruptedMember[],
 ): boolean {
@@ -75,12 +82,12 @@ export function areOffWithApi(
  *
  * `change` receives a function that repeats the check. It must call this function after each wait.
  */
-export async function disrupt<T>(
-  disruption: Disruption,
+export async function disruptMembers<T>(
+  disruption: MemberDisruption,
   change: (requireAllowed: () => Promise<void>) => Promise<T>,
 ): Promise<T> {
   const { call, cluster, rollout, members, action, effect = "restart" } = disruption;
-  if (areOffWithApi(cluster.config, members)) return change(() => Promise.resolve());
+  if (areStoppedWithApi(cluster.config, members)) return change(() => Promise.resolve());
   // Other changes that pass the gate meanwhile must count these members as down.
   const taken: string[] = [];
   const onOpen = (names: readonly string[]): void => {
@@ -92,7 +99,7 @@ export async function disrupt<T>(
   const nodes: KubeNode[] = [];
   const api = (own: Call): Promise<KubeApi> => cluster.api(own);
   const uncordonAll = (): Promise<unknown> =>
-    Promise.all(nodes.splice(0).map((node) => uncordonAfterwards(call, { api, node })));
+    Promise.all(nodes.splice(0).map((node) => uncordonEvenIfCancelled(call, { api, node })));
   let staysCordoned = false;
   try {
     if (disruption.isLeaving !== true) {
@@ -102,7 +109,7 @@ export async function disrupt<T>(
     if (effect === "restart" || effect === "stop") await drainAll(disruption, nodes);
     if (nodes.length > 0) {
       // After the drain, so that the nodes that have taken the pods can announce their Services.
-      const labelled = await moveAddresses(call, await api(call), nodes);
+      const labelled = await moveServiceAddresses(call, await api(call), nodes);
       nodes.splice(0, nodes.length, ...labelled);
     }
     // A drain takes minutes, in which other members can fail.
@@ -115,7 +122,7 @@ export async function disrupt<T>(
     // is uncordoned when the VM next starts.
     staysCordoned = effect === "stop";
     if (staysCordoned) return result;
-    await awaitReady(disruption);
+    await awaitMembersReady(disruption);
     // An evicted OSD returns only to a schedulable node.
     await uncordonAll();
     await awaitDuties(disruption);
@@ -132,31 +139,31 @@ export async function disrupt<T>(
  * may need the slot of this change. Throws `late` if the check fails, so that the caller starts
  * again.
  */
-async function requireOpen(gated: GatedMembers, action: Action): Promise<void> {
+async function requireOpen(gated: GroupGateOptions, action: RolloutAction): Promise<void> {
   try {
     await gateAll({ ...gated, attempts: 1 }, action);
   } catch (error) {
-    throw isRefused(error) ? new ProviderError("late", error.what, error.remedy) : error;
+    throw isCheckError(error) ? new ProviderError("late", error.what, error.remedy) : error;
   }
 }
 
 /** Adds the nodes to `nodes` before it cordons them, so that the caller can uncordon them. */
-async function drainAll(disruption: Disruption, nodes: KubeNode[]): Promise<void> {
+async function drainAll(disruption: MemberDisruption, nodes: KubeNode[]): Promise<void> {
   const { call, cluster } = disruption;
   // Pods on a node that is not Ready cannot be evicted gracefully.
   nodes.push(...(await nodesOf(disruption)).filter(({ isReady }) => isReady));
   const api = await cluster.api(call);
   // Cordons all nodes first. Otherwise, pods could move to a node that is drained next.
-  const cordoned = await Promise.all(nodes.map((node) => cordon(api, node)));
-  await drainCordoned(disruption, cordoned);
+  const cordoned = await Promise.all(nodes.map((node) => cordonNode(api, node)));
+  await drainCordonedNodes(disruption, cordoned);
 }
 
 /** Duties that an earlier change has broken stay recorded, because this one should repair them. */
 async function recordDuties(api: KubeApi, node: KubeNode, effect: DisruptionEffect): Promise<void> {
   const isDown = effect === "start" || !node.isReady;
-  if (isDown && node.annotations[DUTIES] !== undefined) return;
-  const missing = recordedDuties(node).filter((one) =>
-    node.missingDuties?.includes(nameOfDuty(one)),
+  if (isDown && node.annotations[DUTIES_KEY] !== undefined) return;
+  const missing = recordedNodeDuties(node).filter((one) =>
+    node.missingDuties?.includes(dutyTitle(one)),
   );
   // Evicted pods do not return to a node that stays cordoned. Stopped members start one at a time,
   // and the OSD of the first may need the monitors of the others.
@@ -168,23 +175,23 @@ async function recordDuties(api: KubeApi, node: KubeNode, effect: DisruptionEffe
   const duties = [...(await api.workingDuties(node)), ...missing].filter(
     (one) => podsReturn || isPodNetwork(one),
   );
-  if (duties.length === 0 && node.annotations[DUTIES] === undefined) return;
-  await api.patchNode(node.name, { annotations: { [DUTIES]: JSON.stringify(duties) } });
+  if (duties.length === 0 && node.annotations[DUTIES_KEY] === undefined) return;
+  await api.patchNode(node.name, { annotations: { [DUTIES_KEY]: JSON.stringify(duties) } });
 }
 
 /** Drains nodes that come back. Pods that no other node takes start again with their nodes. */
-export async function drainCordoned(
+export async function drainCordonedNodes(
   {
     call,
     cluster,
     members,
     pollMs,
     isLeaving = false,
-  }: Omit<Disruption, "call" | "action"> & { call: Call },
+  }: Omit<MemberDisruption, "call" | "action"> & { call: Call },
   nodes: readonly KubeNode[],
 ): Promise<void> {
   if (nodes.length === 0) return;
-  const targets = openWorkers(members, await cluster.members(call));
+  const targets = otherSchedulableNodes(members, await cluster.members(call));
   if (targets.length === 0 && !isLeaving) {
     call.status("pods are not evicted: there is no other node for them");
     return;
@@ -192,7 +199,7 @@ export async function drainCordoned(
   const { drain: rules } = cluster.config;
   for (const node of nodes) {
     call.status(`draining ${node.name}`);
-    await drain(call, {
+    await cordonAndDrainNode(call, {
       api: (own) => cluster.api(own),
       node,
       rules,
@@ -203,7 +210,7 @@ export async function drainCordoned(
   }
 }
 
-async function nodesOf({ call, cluster, members }: Disruption): Promise<KubeNode[]> {
+async function nodesOf({ call, cluster, members }: MemberDisruption): Promise<KubeNode[]> {
   const observed = await cluster.observe(call);
   return members.flatMap(({ hostName }) => observed.nodes.get(hostName) ?? []);
 }
@@ -213,7 +220,7 @@ async function nodesOf({ call, cluster, members }: Disruption): Promise<KubeNode
  * stopped, so this also waits until the kubelet renews its lease. That can precede its report of a
  * new boot. So a node with duties that still shows the previous boot must renew it twice.
  */
-export async function awaitReady(disruption: Disruption): Promise<void> {
+export async function awaitMembersReady(disruption: MemberDisruption): Promise<void> {
   const { call, cluster, members, effect, pollMs } = disruption;
   const leases = new Map<string, Set<string | undefined>>();
   const renewed = new Set<string>();
@@ -222,12 +229,12 @@ export async function awaitReady(disruption: Disruption): Promise<void> {
   const expected = members.filter(({ isStopped }) => isStopped !== true);
   await Promise.all(
     expected.map(({ name, hostName, role }) =>
-      awaitCluster(call, cluster, {
+      awaitClusterState(call, cluster, {
         name,
         what: isController(role) ? "its API answers again" : "its node is Ready again",
         seconds: call.workSeconds,
         ...(pollMs !== undefined && { pollMs }),
-        until: (observed) => isHealthy(hostName, role, observed) && isBack(name, role),
+        until: (observed) => isMemberHealthy(hostName, role, observed) && isBack(name, role),
         why: ({ nodes }) => nodes.get(hostName)?.notReady ?? "",
         act: async ({ nodes }) => {
           if (isBack(name, role)) return;
@@ -235,10 +242,11 @@ export async function awaitReady(disruption: Disruption): Promise<void> {
           const seen = leases.get(name) ?? new Set([now]);
           leases.set(name, now === undefined ? seen : seen.add(now));
           const node = nodes.get(hostName);
-          const isSameBoot = node && recordedDuties(node).some((one) => one.bootId === node.bootId);
+          const isSameBoot =
+            node && recordedNodeDuties(node).some((one) => one.bootId === node.bootId);
           if (seen.size > (isSameBoot === true ? 2 : 1)) renewed.add(name);
         },
-        remedy: `No other member was changed after it. ${checkK0sLog(name)}`,
+        remedy: `No other member was changed after it. ${k0sLogRemedy(name)}`,
       }),
     ),
   );
@@ -250,14 +258,14 @@ export async function awaitDuties({
   cluster,
   members,
   pollMs,
-}: Omit<Disruption, "action" | "rollout">): Promise<void> {
+}: Omit<MemberDisruption, "action" | "rollout">): Promise<void> {
   const working = members.filter(({ role, isStopped }) => isWorker(role) && isStopped !== true);
   for (const { name, hostName } of working) {
     const before = (await cluster.observe(call)).nodes.get(hostName);
-    const hadNetwork = before !== undefined && recordedDuties(before).some(isPodNetwork);
+    const hadNetwork = before !== undefined && recordedNodeDuties(before).some(isPodNetwork);
     const isProbed = hadNetwork && (await startProbe(call, await cluster.api(call), hostName));
     if (isProbed) cluster.forget();
-    const { nodes } = await awaitCluster(call, cluster, {
+    const { nodes } = await awaitClusterState(call, cluster, {
       name,
       what: "its pod network and its storage work again",
       seconds: call.workSeconds,
@@ -268,16 +276,16 @@ export async function awaitDuties({
       },
       act: async ({ nodes }) => {
         // An interrupted run has left the cordon.
-        const isOurs = nodes.get(hostName)?.annotations[CORDONED] !== undefined;
-        if (isOurs) await uncordon(await cluster.api(call), hostName);
+        const isOurs = nodes.get(hostName)?.annotations[CORDON_ANNOTATION] !== undefined;
+        if (isOurs) await uncordonNode(await cluster.api(call), hostName);
       },
       why: ({ nodes }) =>
         `not ready: ${nodes.get(hostName)?.missingDuties?.join(", ") ?? "its node"}`,
       remedy: `No other member was changed after it. Repair that, or undo the change: ${NOT_BACK}`,
     });
     if (isProbed) await (await cluster.api(call)).resetNetworkProbe(hostName, false);
-    if (nodes.get(hostName)?.annotations[DUTIES] === undefined) continue;
-    await (await cluster.api(call)).patchNode(hostName, { annotations: { [DUTIES]: null } });
+    if (nodes.get(hostName)?.annotations[DUTIES_KEY] === undefined) continue;
+    await (await cluster.api(call)).patchNode(hostName, { annotations: { [DUTIES_KEY]: null } });
   }
 }
 
@@ -293,7 +301,7 @@ async function startProbe(call: Call, api: KubeApi, node: string): Promise<boole
     const isPolicy =
       error instanceof ApiFailure && (DENIED.includes(error.code) || /webhook/.test(error.message));
     if (!isPolicy) throw error;
-    warn(call, `${node}: no pod tests its network, so only its agent counts: ${error.message}`);
+    warnCall(call, `${node}: no pod tests its network, so only its agent counts: ${error.message}`);
     return false;
   }
 }

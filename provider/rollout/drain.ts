@@ -1,37 +1,37 @@
 /** Drains a node: cordons it and evicts its pods. Evictions respect PodDisruptionBudgets. */
 import { plural } from "../../contract/plural";
-import { ProviderError, messageOf } from "../../base/errors";
-import { warn } from "../../clients/host/operation";
+import { ProviderError, errorText } from "../../base/errors";
+import { warnCall } from "../../clients/host/operation";
 import type { Call } from "../../clients/host/operation";
 import type { DrainConfig } from "../../contract/resources/config";
-import { NotYet, poll, withGrace, within } from "../../base/wait";
+import { PollAgain, poll, withCancelGrace, within } from "../../base/wait";
 import { DRAINED } from "../../clients/k0s/observed";
-import { untilReachable } from "../../clients/k0s/waiting";
+import { retryUntilReachable } from "../../clients/k0s/waiting";
 import type { KubeApi } from "../../clients/kube/client";
-import { hasSeveralBudgets, isTooManyRequests } from "../../clients/kube/failure";
+import { isMultiplePdbError, isTooManyRequests } from "../../clients/kube/failure";
 import type { KubeNode, Pod } from "../../clients/kube/objects";
-import { announceAgain, isStopping } from "./announcements";
-import { ADD_NODE } from "./drainForecast";
+import { announceAgain, hasStoppingLabel } from "./announcements";
+import { ADD_NODE_REMEDY } from "./drainForecast";
 import {
   canMove,
-  describeBlocked,
-  isHeld,
+  describeBlockedEviction,
+  isEvictionBlocked,
   isLeft,
-  nextToEnd,
+  podsToEvictNext,
   podName,
-  refusalOf,
-  verdictOf,
+  drainRefusal,
+  podVerdict,
 } from "./podRules";
-import type { Target } from "./podRules";
+import type { TargetNode } from "./podRules";
 
 /**
  * Annotation of nodes that the provider has cordoned. Nodes that people have cordoned stay
  * cordoned.
  */
-export const CORDONED = "pulumi-microvm/cordoned";
+export const CORDON_ANNOTATION = "pulumi-microvm/cordoned";
 
 export const isCordonedByOthers = ({ isUnschedulable, annotations }: KubeNode): boolean =>
-  isUnschedulable && annotations[CORDONED] === undefined;
+  isUnschedulable && annotations[CORDON_ANNOTATION] === undefined;
 
 const RETRY_MS = 2_000;
 /**
@@ -64,7 +64,7 @@ export interface Drain {
   node: KubeNode;
   rules: DrainConfig;
   /** The other nodes that take pods. */
-  targets: readonly Target[];
+  targets: readonly TargetNode[];
   /**
    * The node leaves the cluster, so all pods must go. Otherwise, pods that cannot move stay and
    * start again with the node: an eviction is useless, and a budget could block it forever.
@@ -77,7 +77,7 @@ export interface Drain {
  * Cordons a node and evicts its pods. Throws before any change if the rules forbid that. After a
  * failure, the node is schedulable again.
  */
-export async function drain(call: Call, wanted: Drain): Promise<void> {
+export async function cordonAndDrainNode(call: Call, wanted: Drain): Promise<void> {
   const { node, rules } = wanted;
   const limited = (seconds: number): Call => ({
     ...call,
@@ -86,11 +86,11 @@ export async function drain(call: Call, wanted: Drain): Promise<void> {
   const draining = limited(rules.timeoutSeconds);
   const api = await wanted.api(limited(rules.timeoutSeconds + LAST_REQUESTS_SECONDS));
   refuseIfNotAllowed(wanted, await podsToEnd(api, wanted));
-  await cordon(api, node);
+  await cordonNode(api, node);
   try {
     await evictUntilEmpty(draining, api, wanted);
   } catch (error) {
-    await uncordonAfterwards(call, wanted);
+    await uncordonEvenIfCancelled(call, wanted);
     throw error;
   }
 }
@@ -101,7 +101,7 @@ async function podsToEnd(api: Api, { node, rules, targets, isLeaving }: Drain): 
 }
 
 function refuseIfNotAllowed({ node, rules }: Drain, pods: readonly Pod[]): void {
-  const refusal = refusalOf(pods, rules);
+  const refusal = drainRefusal(pods, rules);
   if (refusal === undefined) return;
   throw new ProviderError(
     "checks",
@@ -111,9 +111,9 @@ function refuseIfNotAllowed({ node, rules }: Drain, pods: readonly Pod[]): void 
 }
 
 /** Marks the node as cordoned by the provider, unless it is cordoned already. */
-export async function cordon(api: Pick<Api, "patchNode">, node: KubeNode): Promise<KubeNode> {
+export async function cordonNode(api: Pick<Api, "patchNode">, node: KubeNode): Promise<KubeNode> {
   if (node.isUnschedulable) return node;
-  const annotations = { [CORDONED]: "draining" };
+  const annotations = { [CORDON_ANNOTATION]: "draining" };
   return api.patchNode(node.name, { unschedulable: true, annotations });
 }
 
@@ -121,10 +121,10 @@ export async function cordon(api: Pick<Api, "patchNode">, node: KubeNode): Promi
  * Uncordons a node that the provider has cordoned, and lets it announce addresses again. It stays
  * cordoned if an operator has drained its hypervisor in the meantime.
  */
-export async function uncordon(api: Pick<Api, "patchNode">, name: string): Promise<KubeNode> {
+export async function uncordonNode(api: Pick<Api, "patchNode">, name: string): Promise<KubeNode> {
   const node = await api.patchNode(name, {
     unschedulable: false,
-    annotations: { [CORDONED]: null },
+    annotations: { [CORDON_ANNOTATION]: null },
   });
   return node.annotations[DRAINED] === undefined
     ? announceAgain(api, node)
@@ -135,20 +135,20 @@ export async function uncordon(api: Pick<Api, "patchNode">, name: string): Promi
  * Uncordons a node that the provider has cordoned, even if the call was cancelled, because nothing
  * else would do it. If the API does not answer, the next update of the member uncordons the node.
  */
-export async function uncordonAfterwards(
+export async function uncordonEvenIfCancelled(
   call: Call,
   { api, node }: Pick<Drain, "api" | "node">,
 ): Promise<void> {
   const staysCordoned = isCordonedByOthers(node);
-  if (staysCordoned && !isStopping(node)) return;
-  const own = withGrace(within(call, RETURN_SECONDS), UNCORDON_SECONDS);
+  if (staysCordoned && !hasStoppingLabel(node)) return;
+  const own = withCancelGrace(within(call, RETURN_SECONDS), UNCORDON_SECONDS);
   const doing = `waiting for the API, to make ${node.name} schedulable again`;
   try {
-    await untilReachable(own, { name: node.name, doing }, async () =>
-      staysCordoned ? announceAgain(await api(own), node) : uncordon(await api(own), node.name),
+    await retryUntilReachable(own, { name: node.name, doing }, async () =>
+      staysCordoned ? announceAgain(await api(own), node) : uncordonNode(await api(own), node.name),
     );
   } catch (error) {
-    warn(call, `${node.name} stays cordoned: ${messageOf(error)}`);
+    warnCall(call, `${node.name} stays cordoned: ${errorText(error)}`);
   }
 }
 
@@ -166,15 +166,15 @@ async function evictUntilEmpty(call: Call, api: Api, wanted: Drain): Promise<voi
     const pods = found.filter(({ uid }) => awaited.has(uid));
     if (pods.length === 0) return;
     refuseIfNotAllowed(wanted, pods);
-    const next = nextToEnd(pods);
-    const toEvict = (pod: Pod): boolean => verdictOf(pod, rules) === "evict";
+    const next = podsToEvictNext(pods);
+    const toEvict = (pod: Pod): boolean => podVerdict(pod, rules) === "evict";
     const stuck = await stuckOf(api, wanted, pods.filter(toEvict));
     const blocked = stuck.length > 0 ? stuck : await evictAll(api, next.filter(toEvict));
     call.status(
       `draining ${node.name}: ${plural(pods.length, "pod")} left` +
         (blocked.length === 0 ? "" : `, ${blocked.length} held by PodDisruptionBudgets`),
     );
-    return new NotYet(() => timedOut(call, wanted, next, blocked));
+    return new PollAgain(() => timedOut(call, wanted, next, blocked));
   });
 }
 
@@ -186,7 +186,7 @@ async function evictUntilEmpty(call: Call, api: Api, wanted: Drain): Promise<voi
 async function stuckOf(api: Api, { targets }: Drain, pods: readonly Pod[]): Promise<Pod[]> {
   const bound = pods.filter((pod) => !canMove(pod, targets));
   const budgets = bound.length === 0 ? [] : await api.listBudgets();
-  return bound.filter((pod) => isHeld(pod, budgets));
+  return bound.filter((pod) => isEvictionBlocked(pod, budgets));
 }
 
 /**
@@ -201,7 +201,7 @@ async function evictAll(api: Api, pods: readonly Pod[]): Promise<Pod[]> {
         try {
           await api.evict(pod);
         } catch (error) {
-          if (!isTooManyRequests(error) && !hasSeveralBudgets(error)) throw error;
+          if (!isTooManyRequests(error) && !isMultiplePdbError(error)) throw error;
           blocked.push(pod);
         }
       }),
@@ -223,7 +223,7 @@ async function timedOut(
       ? `pods that do not end: ${pods.slice(0, NAMED).map(podName).join(", ")}`
       : blocked
           .slice(0, NAMED)
-          .map((pod) => describeBlocked(pod, budgets))
+          .map((pod) => describeBlockedEviction(pod, budgets))
           .join("; ");
   const more = (blocked.length === 0 ? pods : blocked).length - NAMED;
   // This counts as a refusal: the node is as before, and other members may still change.
@@ -231,6 +231,6 @@ async function timedOut(
     "checks",
     `${node.name}: the drain did not end in ${rules.timeoutSeconds} s: ${left}` +
       (more > 0 ? `, and ${more} more` : ""),
-    blocked.every((pod) => canMove(pod, targets)) ? CHANGE_BUDGET : ADD_NODE,
+    blocked.every((pod) => canMove(pod, targets)) ? CHANGE_BUDGET : ADD_NODE_REMEDY,
   );
 }

@@ -1,11 +1,11 @@
 /** Predicts what stops or delays a drain, from the pods and budgets as they are now. Pure. */
 import type { FaultAndRemedy } from "../../contract/faults";
 import { plural, shortList } from "../../contract/plural";
-import type { Budget, Pod } from "../../clients/kube/objects";
-import { budgetsOf, canMove, isLeft, podName, refusalOf, verdictOf } from "./podRules";
-import type { DrainRules, Target } from "./podRules";
+import type { DisruptionBudget, Pod } from "../../clients/kube/objects";
+import { budgetsOf, canMove, isLeft, podName, drainRefusal, podVerdict } from "./podRules";
+import type { DrainRules, TargetNode } from "./podRules";
 
-export const ADD_NODE =
+export const ADD_NODE_REMEDY =
   "No other node takes these pods. Add a worker without taints, uncordon or start one, or change " +
   "the budget. An earlier up can also remove the taints of another worker, or the workers with " +
   "taints.";
@@ -16,15 +16,15 @@ const JOB_TRACKING = "batch.kubernetes.io/job-tracking";
 export interface PlannedDrain {
   /** All pods of the nodes. */
   pods: readonly Pod[];
-  budgets: readonly Budget[];
+  budgets: readonly DisruptionBudget[];
   rules: DrainRules;
   /** The nodes that take pods. */
-  targets: readonly Target[];
+  targets: readonly TargetNode[];
   /** The names of the nodes, if they leave the cluster. Then all pods must go. */
   leaving?: readonly string[];
 }
 
-export interface Forecast {
+export interface DrainForecast {
   /** Waiting does not remove these. */
   refusals: FaultAndRemedy[];
   /** The drain waits for these, and fails if they last. */
@@ -34,15 +34,15 @@ export interface Forecast {
 /** An obstacle, and whether it stays until somebody acts. */
 type Finding = FaultAndRemedy & { isLasting: boolean };
 
-export function forecastOf(drain: PlannedDrain): Forecast {
+export function forecastDrain(drain: PlannedDrain): DrainForecast {
   const { rules, targets, leaving, budgets } = drain;
   const ending = drain.pods.filter(
     (pod) => !isLeft(pod, rules) && (leaving !== undefined || canMove(pod, targets)),
   );
   const guarded = ending.filter(
-    (pod) => verdictOf(pod, rules) !== "wait" && pod.isPending !== true,
+    (pod) => podVerdict(pod, rules) !== "wait" && pod.isPending !== true,
   );
-  const forbidden = refusalOf(ending, rules);
+  const forbidden = drainRefusal(ending, rules);
   const findings = [
     ...(forbidden === undefined ? [] : [{ ...forbidden, isLasting: true }]),
     ...overlapping(guarded, budgets),
@@ -59,7 +59,7 @@ export function forecastOf(drain: PlannedDrain): Forecast {
 
 /** `pods`: the pods of the drain that the budget selects. */
 function ofBudget(
-  budget: Budget,
+  budget: DisruptionBudget,
   pods: readonly Pod[],
   { targets, leaving = [] }: PlannedDrain,
 ): Finding | undefined {
@@ -76,7 +76,7 @@ function ofBudget(
     const isPinned = homeless.every((pod) => canMove(pod, targets));
     return {
       what: `${name}, which ${counts}, with ${namesOf(homeless)}`,
-      remedy: isPinned ? "Change the nodeSelector of these pods, or the budget." : ADD_NODE,
+      remedy: isPinned ? "Change the nodeSelector of these pods, or the budget." : ADD_NODE_REMEDY,
       // Other replicas of pinned pods may still become healthy on their nodes.
       isLasting: isSettled && (!isPinned || homeless.length > expected - needed),
     };
@@ -93,7 +93,7 @@ function ofBudget(
 }
 
 /** Kubernetes evicts no pod that several budgets select, whatever they allow. */
-function overlapping(pods: readonly Pod[], budgets: readonly Budget[]): Finding[] {
+function overlapping(pods: readonly Pod[], budgets: readonly DisruptionBudget[]): Finding[] {
   const findings = pods.flatMap((pod): [string, Finding][] => {
     const own = budgetsOf(pod, budgets);
     if (own.length < 2) return [];

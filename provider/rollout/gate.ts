@@ -3,37 +3,37 @@ import { isController } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
 import { ProviderError } from "../../base/errors";
 import type { Call } from "../../clients/host/operation";
-import { NotYet, poll } from "../../base/wait";
-import type { ClusterAccess } from "../../clients/k0s/access";
-import { memberNames } from "../../base/clusterConfig";
+import { PollAgain, poll } from "../../base/wait";
+import type { ClusterClient } from "../../clients/k0s/access";
+import { vmNameLookup } from "../../base/clusterConfig";
 import type { ClusterConfig } from "../../base/clusterConfig";
-import { drainedAsDown, namesOf } from "../../clients/k0s/members";
+import { markDrainedAsDown, nameList } from "../../clients/k0s/members";
 import type { ObservedMember } from "../../clients/k0s/members";
 import { DOCS } from "../../contract/manual";
 import { list } from "../../contract/plural";
-import { blockersOf, votesWithout } from "./planBlockers";
-import type { Action, Reason, Target } from "./planBlockers";
-import { sentence } from "./planText";
-import type { Rollout } from "./rollout";
+import { findStepBlockers, checkQuorumWithoutMembers } from "./planBlockers";
+import type { RolloutAction, Blocker, TargetMember } from "./planBlockers";
+import { describeBlocker } from "./planText";
+import type { MemberRollout } from "./rollout";
 
 /** The check is repeated, because a member that has just restarted is unhealthy for a moment. */
 const ATTEMPTS = 10;
 const POLL_MS = 3_000;
 
 /** The part of ClusterAccess that the steps of a member use. Tests replace it. */
-export type NodeCluster = Pick<
-  ClusterAccess,
+export type MemberAccess = Pick<
+  ClusterClient,
   "config" | "identity" | "api" | "observe" | "observeAgain" | "members" | "survivor" | "forget"
 >;
 
 /** `name`: the name of the VM. `hostName`: its name in Kubernetes and etcd. */
-export interface MemberName {
+export interface MemberNames {
   name: string;
   hostName: string;
 }
 
 /** What the gate checks of a member. */
-export interface GatedMember extends MemberName {
+export interface MemberToDisrupt extends MemberNames {
   role?: K0sRole;
   /** The version of k0s after the step. Absent if the step does not change it. */
   k0sVersion?: string | undefined;
@@ -41,20 +41,20 @@ export interface GatedMember extends MemberName {
 
 export interface Gated {
   call: Call;
-  cluster: NodeCluster;
-  rollout: Rollout;
-  wanted: GatedMember;
+  cluster: MemberAccess;
+  rollout: MemberRollout;
+  wanted: MemberToDisrupt;
   pollMs?: number;
 }
 
 /** Waits until the cluster allows the action. Throws if it stays blocked. */
-export function gate({ wanted, ...gated }: Gated, action: Action): Promise<void> {
+export function gate({ wanted, ...gated }: Gated, action: RolloutAction): Promise<void> {
   return gateAll({ ...gated, wanted: [wanted] }, action);
 }
 
 /** Members that the step takes down together. */
-export interface GatedMembers extends Omit<Gated, "wanted"> {
-  wanted: readonly GatedMember[];
+export interface GroupGateOptions extends Omit<Gated, "wanted"> {
+  wanted: readonly MemberToDisrupt[];
   /** The members are already down, even if the cluster has not noticed it yet. */
   areDown?: boolean;
   /** How often the check runs before it fails. Default: 10. */
@@ -64,10 +64,10 @@ export interface GatedMembers extends Omit<Gated, "wanted"> {
 }
 
 /** Like `gate`, for members that the step takes down together. */
-export async function gateAll(gated: GatedMembers, action: Action): Promise<void> {
+export async function gateAll(gated: GroupGateOptions, action: RolloutAction): Promise<void> {
   const { call, cluster, wanted, onOpen } = gated;
   const { pollMs = POLL_MS, attempts = ATTEMPTS } = gated;
-  const nameOf = memberNames(cluster.config);
+  const nameOf = vmNameLookup(cluster.config);
   const names = wanted.map(({ hostName }) => nameOf(hostName));
   let attempt = 0;
   await poll({ signal: call.signal, pauseMs: pollMs }, async () => {
@@ -77,7 +77,7 @@ export async function gateAll(gated: GatedMembers, action: Action): Promise<void
     );
     // There is no `await` from here until the gate opens. Otherwise, two steps could pass at once.
     const counted = observed.map((member) => asCounted(gated, names, member));
-    const members = drainedAsDown(counted, names);
+    const members = markDrainedAsDown(counted, names);
     const reason = blockerOf(gated, action, names, members);
     if (reason === undefined) {
       onOpen?.(names);
@@ -93,14 +93,14 @@ export async function gateAll(gated: GatedMembers, action: Action): Promise<void
     if (blockerOf(gated, action, names, soon) !== undefined) attempt += 1;
     const who = wanted.map(({ name }) => name).join(", ");
     const remedy = hint(cluster.config, names, members);
-    const blocked = new ProviderError("checks", `${who}: ${sentence(reason)}`, remedy);
+    const blocked = new ProviderError("checks", `${who}: ${describeBlocker(reason)}`, remedy);
     if (attempt === attempts) throw blocked;
-    return new NotYet(blocked, () => call.status(`waiting: ${sentence(reason)}`));
+    return new PollAgain(blocked, () => call.status(`waiting: ${describeBlocker(reason)}`));
   });
 }
 
 function asCounted(
-  { cluster, rollout, areDown = false }: GatedMembers,
+  { cluster, rollout, areDown = false }: GroupGateOptions,
   names: readonly string[],
   member: ObservedMember,
 ): ObservedMember {
@@ -113,11 +113,11 @@ function asCounted(
 }
 
 function blockerOf(
-  { cluster, wanted, areDown = false }: GatedMembers,
-  action: Action,
+  { cluster, wanted, areDown = false }: GroupGateOptions,
+  action: RolloutAction,
   names: readonly string[],
   members: readonly ObservedMember[],
-): Reason | undefined {
+): Blocker | undefined {
   const present = members.filter(({ name }) => names.includes(name)).map(({ name }) => name);
   const desired = {
     members: wanted.flatMap(targetOf),
@@ -127,8 +127,8 @@ function blockerOf(
   // This also applies to a removal, because a member that counts as dead may still vote.
   const goDown = action !== "join" && !areDown;
   const [reason] = [
-    ...blockersOf(desired, members, action, own),
-    ...(goDown ? votesWithout(members, own) : []),
+    ...findStepBlockers(desired, members, action, own),
+    ...(goDown ? checkQuorumWithoutMembers(members, own) : []),
   ];
   return reason;
 }
@@ -137,7 +137,7 @@ function blockerOf(
  * Whether this process brings the member up again. Members that have passed the gate do not wait
  * for each other, because they could block each other.
  */
-function isComing({ rollout, onOpen }: GatedMembers, { name }: ObservedMember): boolean {
+function isComing({ rollout, onOpen }: GroupGateOptions, { name }: ObservedMember): boolean {
   return rollout.joining.has(name) || (onOpen !== undefined && rollout.goingDown.has(name));
 }
 
@@ -149,11 +149,11 @@ function hint(
   const others = members.filter(({ name }) => !names.includes(name));
   const left = others.filter((member) => isLeaving(member, config));
   if (left.length === 0) return undefined;
-  const who = `${list(namesOf(left))} ${left.length === 1 ? "is" : "are"} not in the site`;
+  const who = `${list(nameList(left))} ${left.length === 1 ? "is" : "are"} not in the site`;
   return `${who}. To remove a dead member by hand: ${DOCS}/cluster.md#how-members-leave`;
 }
 
-function targetOf({ name, role, k0sVersion: version }: GatedMember): Target[] {
+function targetOf({ name, role, k0sVersion: version }: MemberToDisrupt): TargetMember[] {
   return role === undefined || version === undefined ? [] : [{ name, role, runs: { version } }];
 }
 

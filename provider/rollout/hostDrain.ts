@@ -3,24 +3,24 @@
  * separate annotation. Until the undrain, `up` does not uncordon them, and counts them as down.
  */
 import { randomUUID } from "node:crypto";
-import { ProviderError, messageOf } from "../../base/errors";
-import { warn } from "../../clients/host/operation";
+import { ProviderError, errorText } from "../../base/errors";
+import { warnCall } from "../../clients/host/operation";
 import type { Call } from "../../clients/host/operation";
-import { withGrace, within } from "../../base/wait";
-import { announceAgain, moveAddresses } from "./announcements";
-import { drainCordoned } from "./disruption";
+import { withCancelGrace, within } from "../../base/wait";
+import { announceAgain, moveServiceAddresses } from "./announcements";
+import { drainCordonedNodes } from "./disruption";
 import type { DisruptedMember } from "./disruption";
 import { gateAll } from "./gate";
-import type { MemberName, NodeCluster } from "./gate";
+import type { MemberNames, MemberAccess } from "./gate";
 import type { EtcdMember, KubeNode } from "../../clients/kube/objects";
-import { DRAINED, DRAINING, drainedHost } from "../../clients/k0s/observed";
-import { CORDONED, UNCORDON_SECONDS } from "./drain";
-import type { Rollout } from "./rollout";
+import { DRAINED, DRAINING_KEY, drainedHypervisor } from "../../clients/k0s/observed";
+import { CORDON_ANNOTATION, UNCORDON_SECONDS } from "./drain";
+import type { MemberRollout } from "./rollout";
 
 export interface HostDrain {
   call: Call;
-  cluster: NodeCluster;
-  rollout: Rollout;
+  cluster: MemberAccess;
+  rollout: MemberRollout;
   host: string;
   /** The members of the site on that hypervisor. */
   members: readonly DisruptedMember[];
@@ -41,11 +41,12 @@ export async function drainHost(wanted: HostDrain): Promise<string[]> {
   const undrained: Marked = {
     nodes: own.nodes.filter(
       ({ isUnschedulable, annotations }) =>
-        !isUnschedulable || [CORDONED, DRAINING].some((key) => annotations[key] !== undefined),
+        !isUnschedulable ||
+        [CORDON_ANNOTATION, DRAINING_KEY].some((key) => annotations[key] !== undefined),
     ),
     etcd: own.etcd.filter(
       ({ annotations }) =>
-        annotations[DRAINED] === undefined || annotations[DRAINING] !== undefined,
+        annotations[DRAINED] === undefined || annotations[DRAINING_KEY] !== undefined,
     ),
   };
   const run = randomUUID();
@@ -53,8 +54,8 @@ export async function drainHost(wanted: HostDrain): Promise<string[]> {
     const marked = await mark(wanted, undrained, run);
     const others = own.nodes.filter(({ name }) => !marked.some((node) => node.name === name));
     const ready = [...marked, ...others].filter(({ isReady }) => isReady);
-    await drainCordoned(wanted, ready);
-    await moveAddresses(call, await cluster.api(call), ready);
+    await drainCordonedNodes(wanted, ready);
+    await moveServiceAddresses(call, await cluster.api(call), ready);
     // Another member may have failed meanwhile. Or an `up` that did not see the annotations has
     // stopped one.
     await allowed();
@@ -68,10 +69,10 @@ export async function drainHost(wanted: HostDrain): Promise<string[]> {
     }
     await mark(wanted, undrained, null);
   } catch (error) {
-    const limits = withGrace(within(call, UNCORDON_SECONDS), UNCORDON_SECONDS);
+    const limits = withCancelGrace(within(call, UNCORDON_SECONDS), UNCORDON_SECONDS);
     await markedBy(run, undrained, { call: limits, cluster })
       .then((kept) => release(limits, cluster, kept))
-      .catch((reason: unknown) => warn(call, `the nodes stay cordoned: ${messageOf(reason)}`));
+      .catch((reason: unknown) => warnCall(call, `the nodes stay cordoned: ${errorText(reason)}`));
     throw error;
   }
   return namesOf(own);
@@ -89,7 +90,7 @@ interface Marked {
 const namesOf = ({ nodes, etcd }: Marked): string[] =>
   [...new Set([...nodes, ...etcd].map(({ name }) => name))].sort();
 
-const ownOf = <T>(members: readonly MemberName[], objects: ReadonlyMap<string, T>): T[] =>
+const ownOf = <T>(members: readonly MemberNames[], objects: ReadonlyMap<string, T>): T[] =>
   members.flatMap(({ hostName }) => objects.get(hostName) ?? []);
 
 /**
@@ -104,8 +105,8 @@ async function markedBy(
   cluster.forget();
   const now = await cluster.observe(call);
   return {
-    nodes: nodes.filter(({ name }) => now.nodes.get(name)?.annotations[DRAINING] === run),
-    etcd: etcd.filter(({ name }) => now.etcd.get(name)?.annotations[DRAINING] === run),
+    nodes: nodes.filter(({ name }) => now.nodes.get(name)?.annotations[DRAINING_KEY] === run),
+    etcd: etcd.filter(({ name }) => now.etcd.get(name)?.annotations[DRAINING_KEY] === run),
   };
 }
 
@@ -119,9 +120,9 @@ async function mark(
   run: string | null,
 ): Promise<KubeNode[]> {
   const api = await cluster.api(call);
-  const marks = { [DRAINED]: host, [DRAINING]: run };
+  const marks = { [DRAINED]: host, [DRAINING_KEY]: run };
   await Promise.all(etcd.map(({ name }) => api.annotateEtcdMember(name, marks)));
-  const annotations = { ...marks, [CORDONED]: null };
+  const annotations = { ...marks, [CORDON_ANNOTATION]: null };
   return Promise.all(
     nodes.map(({ name }) => api.patchNode(name, { unschedulable: true, annotations })),
   );
@@ -135,26 +136,26 @@ export async function undrainHost({
 }: Pick<HostDrain, "call" | "cluster" | "host">): Promise<string[]> {
   const { nodes, etcd } = await cluster.observeAgain(call);
   const drainedOf = <T extends KubeNode | EtcdMember>(objects: ReadonlyMap<string, T>): T[] =>
-    [...objects.values()].filter((one) => drainedHost(cluster.config, one) === host);
+    [...objects.values()].filter((one) => drainedHypervisor(cluster.config, one) === host);
   const drained = { nodes: drainedOf(nodes), etcd: drainedOf(etcd) };
   await release(call, cluster, drained);
   return namesOf(drained);
 }
 
-const UNMARKED = { [DRAINED]: null, [DRAINING]: null };
+const UNMARKED = { [DRAINED]: null, [DRAINING_KEY]: null };
 
 /**
  * Removes the annotations and uncordons the nodes. A node that an `up` had cordoned before the
  * drain stays cordoned, because that `up` may still drain it.
  */
-async function release(call: Call, cluster: NodeCluster, { nodes, etcd }: Marked): Promise<void> {
+async function release(call: Call, cluster: MemberAccess, { nodes, etcd }: Marked): Promise<void> {
   const api = await cluster.api(call);
   await Promise.all([
     ...nodes.map(async ({ name, annotations }) => {
-      const cordoned = annotations[CORDONED] ?? null;
+      const cordoned = annotations[CORDON_ANNOTATION] ?? null;
       const node = await api.patchNode(name, {
         unschedulable: cordoned !== null,
-        annotations: { ...UNMARKED, [CORDONED]: cordoned },
+        annotations: { ...UNMARKED, [CORDON_ANNOTATION]: cordoned },
       });
       if (cordoned === null) await announceAgain(api, node);
     }),

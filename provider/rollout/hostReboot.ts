@@ -1,25 +1,25 @@
 /** What a reboot of a hypervisor does to the members of the cluster there. Pure. */
 import { isController, isWorker } from "../../contract/names";
 import type { ClusterConfig } from "../../base/clusterConfig";
-import { areOffWithApi } from "./disruption";
+import { areStoppedWithApi } from "./disruption";
 import type { DisruptedMember } from "./disruption";
 import {
-  drainedAsDown,
+  markDrainedAsDown,
   hasQuorum,
-  namesOf,
-  openWorkers,
-  quorumOf,
+  nameList,
+  otherSchedulableNodes,
+  countEtcdVoters,
 } from "../../clients/k0s/members";
 import type { ObservedMember } from "../../clients/k0s/members";
 import { list } from "../../contract/plural";
-import { blockersOf, quorumOnHost } from "./planBlockers";
-import type { Reason } from "./planBlockers";
-import { sentence } from "./planText";
+import { findStepBlockers, hostQuorumBlockers } from "./planBlockers";
+import type { Blocker } from "./planBlockers";
+import { describeBlocker } from "./planText";
 
 type Members = Pick<ClusterConfig, "members">;
 
 /** The members of the site on this hypervisor, by name. */
-export function membersOn({ members }: Members, host: string): DisruptedMember[] {
+export function membersOnHost({ members }: Members, host: string): DisruptedMember[] {
   return Object.entries(members)
     .filter(([, member]) => member.host === host)
     .map(([name, { role, running, hostName = name }]) => ({
@@ -32,12 +32,12 @@ export function membersOn({ members }: Members, host: string): DisruptedMember[]
 }
 
 /** Why the hypervisor cannot be rebooted as long as its members stay there. */
-export function refusalsOfLayout(config: Members, host: string): Reason[] {
-  if (areOffWithApi(config, membersOn(config, host))) return [];
+export function rebootQuorumRefusals(config: Members, host: string): Blocker[] {
+  if (areStoppedWithApi(config, membersOnHost(config, host))) return [];
   const controllers = Object.entries(config.members).filter(([, { role }]) => isController(role));
-  return quorumOnHost(
+  return hostQuorumBlockers(
     controllers.map(([name]) => name),
-    namesOf(membersOn(config, host)),
+    nameList(membersOnHost(config, host)),
   );
 }
 
@@ -45,33 +45,33 @@ export function refusalsOfLayout(config: Members, host: string): Reason[] {
  * `c2, w1 and w2 are drained first, healthy controllers 3 -> 2 of 3`, and what blocks it now.
  * `observed` is undefined if the API does not answer.
  */
-export function describeReboot(
+export function describeHostReboot(
   config: Members,
   host: string,
   observed: readonly ObservedMember[] | undefined,
 ): string {
-  const own = membersOn(config, host);
-  if (areOffWithApi(config, own)) return "its members are stopped";
-  const names = namesOf(own);
+  const own = membersOnHost(config, host);
+  if (areStoppedWithApi(config, own)) return "its members are stopped";
+  const names = nameList(own);
   const running = own.filter(({ isStopped }) => isStopped !== true);
-  const members = drainedAsDown(observed ?? assumedOf(config), names);
+  const members = markDrainedAsDown(observed ?? assumedOf(config), names);
   const meanwhile = members.map((member) =>
     names.includes(member.name) ? { ...member, isHealthy: false } : member,
   );
-  const before = quorumOf(members);
-  const after = quorumOf(meanwhile);
-  const blockers = blockersOf({ members: [], maxUnavailable: 1 }, members, "reboot", names);
+  const before = countEtcdVoters(members);
+  const after = countEtcdVoters(meanwhile);
+  const blockers = findStepBlockers({ members: [], maxUnavailable: 1 }, members, "reboot", names);
   return [
     running.length === 0
       ? "its members are stopped"
-      : `${list(namesOf(running))} ${running.length === 1 ? "is" : "are"} ` +
+      : `${list(nameList(running))} ${running.length === 1 ? "is" : "are"} ` +
         describeDrain(running, members),
     ...(before.healthy === after.healthy
       ? []
       : [`, healthy controllers ${before.healthy} -> ${after.healthy} of ${after.voters}`]),
     ...(hasQuorum(before) && !hasQuorum(after) ? ["; the API is unavailable meanwhile"] : []),
     ...(observed === undefined ? ["; the API does not answer now"] : []),
-    ...blockers.map((reason) => `; blocked now: ${sentence(reason)}`),
+    ...blockers.map((reason) => `; blocked now: ${describeBlocker(reason)}`),
   ].join("");
 }
 
@@ -79,17 +79,17 @@ function describeDrain(
   running: readonly DisruptedMember[],
   members: readonly ObservedMember[],
 ): string {
-  const targets = openWorkers(running, members);
+  const targets = otherSchedulableNodes(running, members);
   const hasPods = running.some(({ role }) => isWorker(role));
   if (!hasPods || targets.some(({ barriers }) => barriers === undefined)) return "drained first";
   if (targets.length === 0) return "only cordoned (no other node takes their pods)";
-  return `drained first (only pods that tolerate the taints of ${list(namesOf(targets))} move)`;
+  return `drained first (only pods that tolerate the taints of ${list(nameList(targets))} move)`;
 }
 
 /** Whether the API stays available while the hypervisor is off. */
-export function describeQuorum(config: Members, host: string): string {
-  const own = membersOn(config, host).filter(({ role }) => isController(role)).length;
-  const { voters } = quorumOf(assumedOf(config));
+export function describeApiWithoutHost(config: Members, host: string): string {
+  const own = membersOnHost(config, host).filter(({ role }) => isController(role)).length;
+  const { voters } = countEtcdVoters(assumedOf(config));
   if (own === 0) return "The API stays available without it.";
   const stays = hasQuorum({ voters, healthy: voters - own }) ? "stays available" : "is unavailable";
   return `The API ${stays} without it: ${own} of ${voters} controllers run there.`;

@@ -5,62 +5,62 @@
 import { isWorker } from "../../contract/names";
 import type { ClusterAction as Action } from "../../contract/notices";
 import {
-  controllersOf,
-  drainedAsDown,
+  controllerMembers,
+  markDrainedAsDown,
   findMember,
-  isAvailable,
+  isMemberUsable,
   hasQuorum,
   minorOf,
-  namesOf,
-  quorumOf,
-  workersOf,
+  nameList,
+  countEtcdVoters,
+  workerOnlyMembers,
 } from "../../clients/k0s/members";
-import type { ObservedMember, Quorum, Runs, WantedMember } from "../../clients/k0s/members";
-import { blockersOf, refusalsOf, unavailable } from "./planBlockers";
-import type { DesiredCluster, Reason } from "./planBlockers";
+import type { ObservedMember, EtcdQuorum, Runs, WantedMember } from "../../clients/k0s/members";
+import { findStepBlockers, findRolloutRefusals, unavailableMembers } from "./planBlockers";
+import type { DesiredCluster, Blocker } from "./planBlockers";
 
-export interface Step {
+export interface RolloutStep {
   action: Action;
   /** Members that change in parallel. A controller always changes alone. */
   names: string[];
   /** What changes in the members. Empty for actions other than `change`. */
   reasons: string[];
-  before: Quorum;
+  before: EtcdQuorum;
   /** The quorum while the members are down. */
-  during: Quorum;
-  after: Quorum;
+  during: EtcdQuorum;
+  after: EtcdQuorum;
   /** etcd has no quorum during the step, because the cluster has only one or two controllers. */
   interruptsApi: boolean;
   /** The members with a node that keep running. Absent if the step takes no healthy member down. */
   workersMeanwhile?: string[];
 }
 
-export interface Plan {
+export interface RolloutPlan {
   /** The steps in their order, up to the first blocked one. */
-  steps: Step[];
+  steps: RolloutStep[];
   /** The first step that is blocked, and why. Later steps are not planned. */
-  blocked?: { step: Step; reasons: Reason[] };
+  blocked?: { step: RolloutStep; reasons: Blocker[] };
   /** Why the whole change is refused. There are no steps then. */
-  refusals: Reason[];
+  refusals: Blocker[];
 }
 
-type Move = Pick<Step, "action" | "names">;
+type Move = Pick<RolloutStep, "action" | "names">;
 type Members = readonly ObservedMember[];
 
 /** Plans the steps up to the first blocked one. `members` is undefined if there is no cluster. */
-export function planOf(desired: DesiredCluster, members: Members | undefined): Plan {
-  const refusals = refusalsOf(desired, members);
+export function planRollout(desired: DesiredCluster, members: Members | undefined): RolloutPlan {
+  const refusals = findRolloutRefusals(desired, members);
   if (refusals.length > 0) return { steps: [], refusals };
-  const steps: Step[] = [];
+  const steps: RolloutStep[] = [];
   let state = members ?? [];
   for (;;) {
     const isNew = members === undefined && steps.length === 0;
     const move = isNew ? found(desired) : nextMove(desired, state);
     if (move === undefined) return { steps, refusals };
-    const counted = drainedAsDown(state, move.names);
+    const counted = markDrainedAsDown(state, move.names);
     const after = moved(desired, state, move);
-    const step = stepOf(desired, counted, drainedAsDown(after, move.names), move);
-    const reasons = blockersOf(desired, counted, move.action, move.names);
+    const step = stepOf(desired, counted, markDrainedAsDown(after, move.names), move);
+    const reasons = findStepBlockers(desired, counted, move.action, move.names);
     if (reasons.length > 0) return { steps, blocked: { step, reasons }, refusals };
     steps.push(step);
     state = after;
@@ -71,13 +71,13 @@ export function planOf(desired: DesiredCluster, members: Members | undefined): P
  * For a site that stops the API: the members of the first step that needs it. A stopped member gets
  * a new system without the API, but no other role, and no upgrade, which begins with a backup.
  */
-export function needingApi(desired: DesiredCluster, members: Members): string[] {
+export function membersNeedingApi(desired: DesiredCluster, members: Members): string[] {
   const installed = desired.members.filter(({ name, role, runs }) => {
     const from = findMember(members, name);
     const isUpgrade = minorOf(from?.runs?.version ?? "") < minorOf(runs.version);
     return runs.running === false && from?.role === role && !isUpgrade;
   });
-  const after = moved(desired, members, { action: "change", names: namesOf(installed) });
+  const after = moved(desired, members, { action: "change", names: nameList(installed) });
   return nextMove(desired, after)?.names ?? [];
 }
 
@@ -102,14 +102,14 @@ function nextMove(desired: DesiredCluster, members: Members): Move | undefined {
 }
 
 function found({ members, founder }: DesiredCluster): Move {
-  const [first] = namesOf(controllersOf(members)).sort();
+  const [first] = nameList(controllerMembers(members)).sort();
   return { action: "found", names: [founder ?? first ?? ""] };
 }
 
 function removeController(desired: DesiredCluster, members: Members): Move | undefined {
   return one(
     "remove",
-    controllersOf(members).filter(
+    controllerMembers(members).filter(
       (member) =>
         member.etcd !== undefined &&
         !member.isHealthy &&
@@ -121,7 +121,7 @@ function removeController(desired: DesiredCluster, members: Members): Move | und
 function removeWorkers(desired: DesiredCluster, members: Members): Move | undefined {
   return all(
     "remove",
-    workersOf(members).filter((member) => !member.isHealthy && isUnwanted(desired, member)),
+    workerOnlyMembers(members).filter((member) => !member.isHealthy && isUnwanted(desired, member)),
   );
 }
 
@@ -129,13 +129,13 @@ function removeWorkers(desired: DesiredCluster, members: Members): Move | undefi
 function joinController(desired: DesiredCluster, members: Members): Move | undefined {
   const isAbsent = ({ name, runs }: WantedMember): boolean =>
     runs.running !== false && findMember(members, name)?.etcd !== "voter";
-  return one("join", controllersOf(desired.members).filter(isAbsent));
+  return one("join", controllerMembers(desired.members).filter(isAbsent));
 }
 
 function joinWorkers(desired: DesiredCluster, members: Members): Move | undefined {
   const isAbsent = ({ name, runs }: WantedMember): boolean =>
     runs.running !== false && findMember(members, name) === undefined;
-  return all("join", workersOf(desired.members).filter(isAbsent));
+  return all("join", workerOnlyMembers(desired.members).filter(isAbsent));
 }
 
 /** This makes no other member unavailable, and may bring the controller up again. */
@@ -144,10 +144,10 @@ function changeDownController(desired: DesiredCluster, members: Members): Move |
 }
 
 function changeDownWorkers(desired: DesiredCluster, members: Members): Move | undefined {
-  const changed = workersOf(down(members)).filter((member) => isChanged(desired, member));
+  const changed = workerOnlyMembers(down(members)).filter((member) => isChanged(desired, member));
   const isNoNewer = ({ name }: ObservedMember): boolean => {
     const to = minorOf(findMember(desired.members, name)?.runs.version ?? "");
-    return controllersOf(members).every(({ runs }) => minorOf(runs?.version ?? "") >= to);
+    return controllerMembers(members).every(({ runs }) => minorOf(runs?.version ?? "") >= to);
   };
   return all("change", changed.filter(isNoNewer));
 }
@@ -155,24 +155,24 @@ function changeDownWorkers(desired: DesiredCluster, members: Members): Move | un
 function changeController(desired: DesiredCluster, members: Members): Move | undefined {
   return one(
     "change",
-    controllersOf(members).filter((member) => isChanged(desired, member)),
+    controllerMembers(members).filter((member) => isChanged(desired, member)),
   );
 }
 
 function changeWorkers(desired: DesiredCluster, members: Members): Move | undefined {
-  const changed = workersOf(members).filter((member) => isChanged(desired, member));
+  const changed = workerOnlyMembers(members).filter((member) => isChanged(desired, member));
   return some("change", changed, room(desired, members));
 }
 
 function leaveWorkers(desired: DesiredCluster, members: Members): Move | undefined {
-  const leaving = workersOf(members).filter((member) => isUnwanted(desired, member));
+  const leaving = workerOnlyMembers(members).filter((member) => isUnwanted(desired, member));
   return some("leave", leaving, room(desired, members));
 }
 
 function leaveController(desired: DesiredCluster, members: Members): Move | undefined {
   return one(
     "leave",
-    controllersOf(members).filter((member) => isUnwanted(desired, member)),
+    controllerMembers(members).filter((member) => isUnwanted(desired, member)),
   );
 }
 
@@ -195,18 +195,18 @@ function changeOf(desired: DesiredCluster, { name, role, runs }: ObservedMember)
   return { reasons: [`role ${wanted.role}`, ...change.reasons], isDisruptive: true };
 }
 
-const down = (members: Members): Members => members.filter((member) => !isAvailable(member));
+const down = (members: Members): Members => members.filter((member) => !isMemberUsable(member));
 
 /** How many more members may go down. At least one, so that the plan can name the blocked step. */
 const room = ({ maxUnavailable }: DesiredCluster, members: Members): number =>
-  Math.max(1, maxUnavailable - unavailable(drainedAsDown(members, [])).length);
+  Math.max(1, maxUnavailable - unavailableMembers(markDrainedAsDown(members, [])).length);
 
 function some(
   action: Action,
   members: readonly { name: string }[],
   limit: number,
 ): Move | undefined {
-  const names = namesOf(members).sort().slice(0, limit);
+  const names = nameList(members).sort().slice(0, limit);
   return names.length === 0 ? undefined : { action, names };
 }
 
@@ -239,7 +239,7 @@ function stepOf(
   before: Members,
   after: Members,
   { action, names }: Move,
-): Step {
+): RolloutStep {
   const changes = before
     .filter(({ name }) => action === "change" && names.includes(name))
     .map((member) => changeOf(desired, member));
@@ -247,19 +247,19 @@ function stepOf(
   const meanwhile = before.map((member) =>
     goDown && names.includes(member.name) ? { ...member, isHealthy: false } : member,
   );
-  const during = quorumOf(meanwhile);
+  const during = countEtcdVoters(meanwhile);
   const healthy = before.filter(({ isHealthy }) => isHealthy);
   const staying = healthy.filter(({ name }) => !names.includes(name));
-  const workers = namesOf(staying.filter(({ role }) => isWorker(role)));
+  const workers = nameList(staying.filter(({ role }) => isWorker(role)));
   const takesDown = (goDown || action === "leave") && staying.length < healthy.length;
   return {
     action,
     names,
     reasons: [...new Set(changes.flatMap(({ reasons }) => reasons))].sort(),
-    before: quorumOf(before),
+    before: countEtcdVoters(before),
     during,
-    after: quorumOf(after),
-    interruptsApi: hasQuorum(quorumOf(before)) && !hasQuorum(during),
+    after: countEtcdVoters(after),
+    interruptsApi: hasQuorum(countEtcdVoters(before)) && !hasQuorum(during),
     ...(takesDown && { workersMeanwhile: workers.sort() }),
   };
 }

@@ -1,25 +1,25 @@
 /** Why a whole plan is refused, and what blocks one of its steps. Pure. */
 import { isController } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
-import { stopsAll, stopsApi } from "../../contract/stoppedCluster";
+import { stopsAllMembers, stopsApi } from "../../contract/stoppedCluster";
 import type { ClusterAction } from "../../contract/notices";
 import {
-  controllersOf,
+  controllerMembers,
   findMember,
   hasQuorum,
-  isAvailable,
+  isMemberUsable,
   minorOf,
-  namesOf,
-  quorumOf,
+  nameList,
+  countEtcdVoters,
   quorumSize,
-  votersOf,
+  etcdVoters,
 } from "../../clients/k0s/members";
 import type { ObservedMember, Runs, WantedMember } from "../../clients/k0s/members";
 
 /** `reboot`: the reboot of a hypervisor with all its members. It is not a step of a plan. */
-export type Action = ClusterAction | "reboot";
+export type RolloutAction = ClusterAction | "reboot";
 
-export type Reason =
+export type Blocker =
   | { code: "no-controller" }
   | { code: "founder-gone"; founder: string }
   | { code: "too-many-leave"; leaving: string[]; controllers: number; allowed: number }
@@ -28,17 +28,17 @@ export type Reason =
   | { code: "role-changes"; name: string; from: K0sRole; to: K0sRole; isOnlyController?: true }
   | { code: "downgrade"; name: string; from: string; to: string }
   | { code: "minor-skipped"; name: string; from: string; to: string }
-  | ({ code: "no-quorum"; voters: number; healthy: number; needed: number } & Down)
-  | ({ code: "too-few-to-join"; voters: number; needed: number } & Down)
-  | ({ code: "unhealthy" } & Down)
-  | ({ code: "too-many-down"; maxUnavailable: number } & Down)
-  | ({ code: "others-down" } & Down)
+  | ({ code: "no-quorum"; voters: number; healthy: number; needed: number } & DownMembers)
+  | ({ code: "too-few-to-join"; voters: number; needed: number } & DownMembers)
+  | ({ code: "unhealthy" } & DownMembers)
+  | ({ code: "too-many-down"; maxUnavailable: number } & DownMembers)
+  | ({ code: "others-down" } & DownMembers)
   | { code: "quorum-on-host"; controllers: string[]; voters: number }
-  | { code: "skew"; to: string; older: Versioned[] }
-  | { code: "controllers-older"; to: string; older: Versioned[] };
+  | { code: "skew"; to: string; older: MemberVersion[] }
+  | { code: "controllers-older"; to: string; older: MemberVersion[] };
 
 /** Members that are down, or count as down because somebody works on their hypervisor. */
-export interface Down {
+export interface DownMembers {
   down: string[];
   /** Those whose hypervisor is in maintenance. */
   inMaintenance?: string[];
@@ -57,12 +57,12 @@ export interface DesiredCluster {
 }
 
 /** Why the plan is refused as a whole. `members` is undefined if there is no cluster. */
-export function refusalsOf(
+export function findRolloutRefusals(
   desired: DesiredCluster,
   members: readonly ObservedMember[] | undefined,
-): Reason[] {
+): Blocker[] {
   const { founder } = desired;
-  const wanted = controllersOf(desired.members);
+  const wanted = controllerMembers(desired.members);
   if (wanted.length === 0) return [{ code: "no-controller" }];
   if (members === undefined) {
     const isGone = founder !== undefined && findMember(wanted, founder) === undefined;
@@ -84,12 +84,12 @@ export function refusalsOf(
 function tooManyLeave(
   wanted: readonly WantedMember[],
   members: readonly ObservedMember[],
-): Reason[] {
-  const present = controllersOf(members).filter(({ etcd }) => etcd !== undefined);
+): Blocker[] {
+  const present = controllerMembers(members).filter(({ etcd }) => etcd !== undefined);
   const works = present.some(({ isHealthy }) => isHealthy);
   const counted = present.filter(({ isForgotten }) => works || isForgotten !== true);
-  const leaving = namesOf(counted).filter((name) => findMember(wanted, name) === undefined);
-  const joining = namesOf(wanted).filter((name) => findMember(present, name) === undefined);
+  const leaving = nameList(counted).filter((name) => findMember(wanted, name) === undefined);
+  const joining = nameList(wanted).filter((name) => findMember(present, name) === undefined);
   const controllers = present.length + joining.length;
   const allowed = Math.max(1, controllers - quorumSize(controllers));
   if (leaving.length <= allowed) return [];
@@ -100,8 +100,8 @@ function tooManyLeave(
  * Refuses to replace all healthy controllers in one change. A new controller needs a healthy one to
  * join, and the provider contacts only controllers of the site.
  */
-function noneStays(wanted: readonly WantedMember[], members: readonly ObservedMember[]): Reason[] {
-  const controllers = namesOf(controllersOf(members).filter(({ isHealthy }) => isHealthy));
+function noneStays(wanted: readonly WantedMember[], members: readonly ObservedMember[]): Blocker[] {
+  const controllers = nameList(controllerMembers(members).filter(({ isHealthy }) => isHealthy));
   const stays = controllers.some((name) => findMember(wanted, name) !== undefined);
   return stays || controllers.length === 0 ? [] : [{ code: "none-stays", controllers }];
 }
@@ -110,26 +110,26 @@ function noneStays(wanted: readonly WantedMember[], members: readonly ObservedMe
  * Refuses to stop the quorum of etcd, unless the site means to stop the API. Stopped controllers
  * keep their votes. One that has not joined has none, so the API would go on without it.
  */
-function tooManyStop(desired: DesiredCluster, members: readonly ObservedMember[]): Reason[] {
+function tooManyStop(desired: DesiredCluster, members: readonly ObservedMember[]): Blocker[] {
   const vms = desired.members.map(({ name, role, runs: { running } }) => ({ name, role, running }));
-  const stopped = namesOf(controllersOf(vms).filter(({ running }) => running === false));
-  const controllers = controllersOf(vms).length;
+  const stopped = nameList(controllerMembers(vms).filter(({ running }) => running === false));
+  const controllers = controllerMembers(vms).length;
   if (stopped.length === 0 || controllers - stopped.length >= quorumSize(controllers)) return [];
   const haveJoined = stopped.every((name) => findMember(members, name)?.etcd === "voter");
-  if (stopsAll(vms) || (haveJoined && stopsApi(vms))) return [];
+  if (stopsAllMembers(vms) || (haveJoined && stopsApi(vms))) return [];
   return [{ code: "too-many-stop", stopped, controllers }];
 }
 
 function refusalsOfMember(
   { name, role: to, runs }: WantedMember,
   members: readonly ObservedMember[],
-): Reason[] {
+): Blocker[] {
   const member = findMember(members, name);
   if (member === undefined) return [];
   const { role: from } = member;
   // A controller can get or lose its node. Its vote changes only with a join or a leave.
   if (isController(from) !== isController(to)) {
-    const isOnly = isController(from) && controllersOf(members).length === 1;
+    const isOnly = isController(from) && controllerMembers(members).length === 1;
     return [{ code: "role-changes", name, from, to, ...(isOnly && { isOnlyController: true }) }];
   }
   const version = member.runs?.version;
@@ -141,17 +141,17 @@ function refusalsOfMember(
 }
 
 /** A member as it will be after a step. */
-export interface Target extends Pick<WantedMember, "name" | "role"> {
+export interface TargetMember extends Pick<WantedMember, "name" | "role"> {
   runs: Pick<Runs, "version">;
 }
 
 /** What currently blocks a step on these members. */
-export function blockersOf(
-  { members: wanted, maxUnavailable }: { members: readonly Target[]; maxUnavailable: number },
+export function findStepBlockers(
+  { members: wanted, maxUnavailable }: { members: readonly TargetMember[]; maxUnavailable: number },
   members: readonly ObservedMember[],
-  action: Action,
+  action: RolloutAction,
   names: readonly string[],
-): Reason[] {
+): Blocker[] {
   if (action === "found") return [];
   if (action === "reboot") return blockersOfReboot(members, names);
   const isDown = names.every((name) => findMember(members, name)?.isHealthy === false);
@@ -163,26 +163,26 @@ export function blockersOf(
     // Only voters count, because an outdated node must not prevent the repair of a controller.
     return [
       ...tooFewToJoin(wanted, members, names),
-      ...skewAfter(wanted, votersOf(members), names),
+      ...skewAfter(wanted, etcdVoters(members), names),
     ];
   }
   const unhealthy = unhealthyControllers(members, names);
   return [
     ...(unhealthy.length === 0 ? [] : [{ code: "unhealthy" as const, ...asDown(unhealthy) }]),
-    ...tooManyDown(members, names, maxUnavailable, namesOf(unhealthy)),
+    ...tooManyDown(members, names, maxUnavailable, nameList(unhealthy)),
     ...(action === "change" ? skewAfter(wanted, members, names) : []),
   ];
 }
 
 /** `names` go down together, regardless of `maxUnavailable`. So no other member may be down. */
-function blockersOfReboot(members: readonly ObservedMember[], names: readonly string[]): Reason[] {
+function blockersOfReboot(members: readonly ObservedMember[], names: readonly string[]): Blocker[] {
   const isOwn = ({ name }: ObservedMember): boolean => names.includes(name);
   if (members.filter(isOwn).every(({ isHealthy }) => !isHealthy)) return [];
   const quorum = withoutQuorum(members);
   if (quorum.length > 0) return quorum;
-  const down = unavailable(members).filter((member) => !isOwn(member));
+  const down = unavailableMembers(members).filter((member) => !isOwn(member));
   return [
-    ...quorumOnHost(namesOf(votersOf(members)), names),
+    ...hostQuorumBlockers(nameList(etcdVoters(members)), names),
     ...(down.length === 0 ? [] : [{ code: "others-down" as const, ...asDown(down) }]),
   ];
 }
@@ -191,31 +191,31 @@ function blockersOfReboot(members: readonly ObservedMember[], names: readonly st
  * Refuses if the cluster would lose its quorum without these members. Clusters of one or two
  * controllers lose it at every restart of a controller, so they are not refused.
  */
-export function quorumOnHost(voters: readonly string[], names: readonly string[]): Reason[] {
+export function hostQuorumBlockers(voters: readonly string[], names: readonly string[]): Blocker[] {
   const controllers = voters.filter((name) => names.includes(name));
   const isKept = voters.length - controllers.length >= quorumSize(voters.length);
   if (isKept || voters.length <= 2) return [];
   return [{ code: "quorum-on-host", controllers, voters: voters.length }];
 }
 
-function asDown(members: readonly ObservedMember[]): Down {
-  const inMaintenance = namesOf(members.filter((one) => one.isInMaintenance === true));
+function asDown(members: readonly ObservedMember[]): DownMembers {
+  const inMaintenance = nameList(members.filter((one) => one.isInMaintenance === true));
   const drained = members.flatMap(({ name, drainedHost: host }) => (host ? [{ name, host }] : []));
   const missingDuties = members.flatMap((one) =>
     (one.missingDuties ?? []).map((duty) => `${duty} on ${one.name}`),
   );
   return {
-    down: namesOf(members),
+    down: nameList(members),
     ...(missingDuties.length > 0 && { missingDuties }),
     ...(inMaintenance.length > 0 && { inMaintenance }),
     ...(drained.length > 0 && { drained }),
   };
 }
 
-function withoutQuorum(members: readonly ObservedMember[]): Reason[] {
-  const quorum = quorumOf(members);
+function withoutQuorum(members: readonly ObservedMember[]): Blocker[] {
+  const quorum = countEtcdVoters(members);
   if (hasQuorum(quorum)) return [];
-  const down = votersOf(members).filter(({ isHealthy }) => !isHealthy);
+  const down = etcdVoters(members).filter(({ isHealthy }) => !isHealthy);
   return [{ code: "no-quorum", ...quorum, needed: quorumSize(quorum.voters), ...asDown(down) }];
 }
 
@@ -224,17 +224,17 @@ function withoutQuorum(members: readonly ObservedMember[]): Reason[] {
  * cluster: mayAddMember in its server.go. A single member always accepts another one.
  */
 function tooFewToJoin(
-  wanted: readonly Target[],
+  wanted: readonly TargetMember[],
   members: readonly ObservedMember[],
   names: readonly string[],
-): Reason[] {
-  const isAdded = controllersOf(wanted).some(({ name }) => names.includes(name));
+): Blocker[] {
+  const isAdded = controllerMembers(wanted).some(({ name }) => names.includes(name));
   // A member that joins again has just left, so it does not count.
   const others = members.filter(({ name }) => !names.includes(name));
-  const { voters, healthy } = quorumOf(others);
+  const { voters, healthy } = countEtcdVoters(others);
   const needed = quorumSize(voters + 1);
   if (!isAdded || voters <= 1 || healthy >= needed) return [];
-  const down = votersOf(others).filter(({ isHealthy }) => !isHealthy);
+  const down = etcdVoters(others).filter(({ isHealthy }) => !isHealthy);
   return [{ code: "too-few-to-join", voters, needed, ...asDown(down) }];
 }
 
@@ -245,9 +245,9 @@ function unhealthyControllers(
   members: readonly ObservedMember[],
   names: readonly string[],
 ): ObservedMember[] {
-  const own = controllersOf(members).filter(({ name }) => names.includes(name));
+  const own = controllerMembers(members).filter(({ name }) => names.includes(name));
   if (own.length === 0) return [];
-  return votersOf(members).filter(({ name, isHealthy }) => !isHealthy && !names.includes(name));
+  return etcdVoters(members).filter(({ name, isHealthy }) => !isHealthy && !names.includes(name));
 }
 
 /**
@@ -255,11 +255,11 @@ function unhealthyControllers(
  * controller may still have a working etcd, so the cluster may depend on both votes. Requires that
  * the API answers, which means that etcd has a quorum.
  */
-export function votesWithout(
+export function checkQuorumWithoutMembers(
   members: readonly ObservedMember[],
   names: readonly string[],
-): Reason[] {
-  const voters = votersOf(members);
+): Blocker[] {
+  const voters = etcdVoters(members);
   const others = voters.filter(({ name }) => !names.includes(name));
   const healthy = others.filter(({ isHealthy }) => isHealthy).length;
   // Clusters of one or two controllers have no quorum while any controller restarts.
@@ -269,9 +269,9 @@ export function votesWithout(
 }
 
 /** Members that are down. Workers that the site stops do not count. */
-export function unavailable(members: readonly ObservedMember[]): ObservedMember[] {
+export function unavailableMembers(members: readonly ObservedMember[]): ObservedMember[] {
   return members.filter(
-    (member) => !isAvailable(member) && (member.isStopped !== true || isController(member.role)),
+    (member) => !isMemberUsable(member) && (member.isStopped !== true || isController(member.role)),
   );
 }
 
@@ -284,16 +284,16 @@ function tooManyDown(
   names: readonly string[],
   maxUnavailable: number,
   told: readonly string[],
-): Reason[] {
-  const missing = unavailable(members);
-  const down = namesOf(missing);
+): Blocker[] {
+  const missing = unavailableMembers(members);
+  const down = nameList(missing);
   const more = names.filter((name) => !down.includes(name));
   if (more.length === 0 || down.length + more.length <= maxUnavailable) return [];
   if (down.every((name) => told.includes(name))) return [];
   return [{ code: "too-many-down", ...asDown(missing), maxUnavailable }];
 }
 
-export interface Versioned {
+export interface MemberVersion {
   name: string;
   version: string;
 }
@@ -303,15 +303,15 @@ export interface Versioned {
  * version older than a controller, and no worker may be newer than a controller.
  */
 function skewAfter(
-  wanted: readonly Target[],
+  wanted: readonly TargetMember[],
   members: readonly ObservedMember[],
   names: readonly string[],
-): Reason[] {
+): Blocker[] {
   return wanted
     .filter(({ name }) => names.includes(name))
-    .flatMap(({ role, runs: { version: to } }): Reason[] => {
+    .flatMap(({ role, runs: { version: to } }): Blocker[] => {
       const isWorker = !isController(role);
-      const older = (isWorker ? controllersOf(members) : members)
+      const older = (isWorker ? controllerMembers(members) : members)
         .map((member) => ({ name: member.name, version: versionOf(member) }))
         .filter(({ version }) => minorOf(to) - minorOf(version) > (isWorker ? 0 : 1));
       if (older.length === 0) return [];

@@ -3,22 +3,22 @@
  * while it can renew a lease in the API. So a Service needs the API, and one node that its policy
  * selects. Pure.
  */
-import { hostNameOf } from "../../base/clusterConfig";
+import { vmHostName } from "../../base/clusterConfig";
 import type { ClusterConfig } from "../../base/clusterConfig";
-import { hasQuorum, namesOf, quorumOf } from "../../clients/k0s/members";
+import { hasQuorum, nameList, countEtcdVoters } from "../../clients/k0s/members";
 import type { ObservedMember } from "../../clients/k0s/members";
 import { selects } from "../../clients/kube/objects";
-import type { Labels } from "../../clients/kube/objects";
-import { policiesOf } from "../../clients/kube/servicePools";
-import type { AnnouncementPolicy } from "../../clients/kube/servicePools";
-import type { BalancedService } from "../../clients/kube/services";
+import type { KubeLabels } from "../../clients/kube/objects";
+import { l2PoliciesForService } from "../../clients/kube/servicePools";
+import type { L2AnnouncementPolicy } from "../../clients/kube/servicePools";
+import type { LoadBalancerService } from "../../clients/kube/services";
 import { isWorker } from "../../contract/names";
 import type { ServiceOutage } from "../../contract/notices";
 import { list } from "../../contract/plural";
-import type { Plan, Step } from "./plan";
+import type { RolloutPlan, RolloutStep } from "./plan";
 
 /** A time in which some members are down. */
-export interface Downtime {
+export interface MemberDowntime {
   /** `while kc1 restarts` */
   when: string;
   down: readonly string[];
@@ -27,22 +27,22 @@ export interface Downtime {
   interruptsApi: boolean;
 }
 
-export interface Announcements {
+export interface ServiceAnnouncements {
   /** Only those that a node announces now. */
-  services: readonly BalancedService[];
-  policies: readonly AnnouncementPolicy[];
+  services: readonly LoadBalancerService[];
+  policies: readonly L2AnnouncementPolicy[];
   /** By the name of the node. */
-  nodes: ReadonlyMap<string, { labels: Labels }>;
+  nodes: ReadonlyMap<string, { labels: KubeLabels }>;
 }
 
-export function downtimesOf({ steps }: Plan): Downtime[] {
+export function rolloutDowntimes({ steps }: RolloutPlan): MemberDowntime[] {
   return steps.flatMap((step) => {
     const { names: down, workersMeanwhile: workers, interruptsApi } = step;
     return workers === undefined ? [] : [{ when: whenOf(step), down, workers, interruptsApi }];
   });
 }
 
-function whenOf({ action, names, reasons }: Step): string {
+function whenOf({ action, names, reasons }: RolloutStep): string {
   const verb = (word: string): string => `${list(names)} ${word}${names.length === 1 ? "s" : ""}`;
   if (action === "leave") return `after ${verb("leave")}`;
   return reasons.includes("stops") ? `after ${verb("stop")}` : `while ${verb("restart")}`;
@@ -53,28 +53,28 @@ export function downtimeOf(
   when: string,
   down: readonly string[],
   members: readonly ObservedMember[],
-): Downtime {
+): MemberDowntime {
   const meanwhile = members.map((one) =>
     down.includes(one.name) ? { ...one, isHealthy: false } : one,
   );
   return {
     when,
     down,
-    workers: namesOf(meanwhile.filter(({ role, isHealthy }) => isWorker(role) && isHealthy)),
-    interruptsApi: !hasQuorum(quorumOf(meanwhile)),
+    workers: nameList(meanwhile.filter(({ role, isHealthy }) => isWorker(role) && isHealthy)),
+    interruptsApi: !hasQuorum(countEtcdVoters(meanwhile)),
   };
 }
 
 /** Lists when each Service is unreachable. A Service that stays reachable has no occasions. */
-export function outagesOf(
+export function predictServiceOutages(
   config: Pick<ClusterConfig, "members">,
-  { services, policies, nodes }: Announcements,
-  downtimes: readonly Downtime[],
+  { services, policies, nodes }: ServiceAnnouncements,
+  downtimes: readonly MemberDowntime[],
 ): ServiceOutage[] {
-  const canAnnounce = (service: BalancedService, member: string): boolean => {
-    const node = hostNameOf(config, member);
+  const canAnnounce = (service: LoadBalancerService, member: string): boolean => {
+    const node = vmHostName(config, member);
     const labels = nodes.get(node)?.labels ?? { "kubernetes.io/hostname": node };
-    const selecting = policiesOf(service, policies);
+    const selecting = l2PoliciesForService(service, policies);
     return node === service.node || selecting.some((one) => selects(one.nodeSelector, labels));
   };
   return services.map((service) => ({

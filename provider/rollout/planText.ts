@@ -1,42 +1,42 @@
 /** Describes a plan in words, for the preview. Pure. */
-import { END_CLUSTER } from "../../base/remedies";
+import { REMOVE_CLUSTER_REMEDY } from "../../base/remedies";
 import type { FaultAndRemedy } from "../../contract/faults";
 import type { ClusterAction, ClusterStep } from "../../contract/notices";
 import { quorumSize } from "../../clients/k0s/members";
 import { DOCS } from "../../contract/manual";
 import { list } from "../../contract/plural";
-import type { Plan, Step } from "./plan";
-import type { Down, Reason } from "./planBlockers";
+import type { RolloutPlan, RolloutStep } from "./plan";
+import type { DownMembers, Blocker } from "./planBlockers";
 
 /** One line for each step, then the blockers or refusals. Empty if there is nothing to do. */
-export function describePlan(plan: Plan): string[] {
+export function describeRolloutPlan(plan: RolloutPlan): string[] {
   return [
-    ...stepsOf(plan).flatMap(linesOfStep),
-    ...plan.refusals.map((reason) => `refused: ${sentence(reason)}`),
+    ...describeSteps(plan).flatMap(formatRolloutStep),
+    ...plan.refusals.map((reason) => `refused: ${describeBlocker(reason)}`),
   ];
 }
 
 /** The steps in words. The last one may be blocked. */
-export function stepsOf({ steps, blocked }: Plan): ClusterStep[] {
-  const blockers = blocked?.reasons.map(sentence) ?? [];
+export function describeSteps({ steps, blocked }: RolloutPlan): ClusterStep[] {
+  const blockers = blocked?.reasons.map(describeBlocker) ?? [];
   return [
     ...steps.map((step) => inWords(step, [])),
     ...(blocked === undefined ? [] : [inWords(blocked.step, blockers)]),
   ];
 }
 
-function inWords(step: Step, blockers: string[]): ClusterStep {
+function inWords(step: RolloutStep, blockers: string[]): ClusterStep {
   const { action, names } = step;
   return { action, names, text: describeStep(step), blockers };
 }
 
-export function linesOfStep({ text, blockers }: ClusterStep, index: number): string[] {
+export function formatRolloutStep({ text, blockers }: ClusterStep, index: number): string[] {
   const blocked = blockers.length === 0 ? "" : "blocked: ";
   return [`${index + 1}. ${blocked}${text}`, ...blockers.map((blocker) => `   ${blocker}`)];
 }
 
 /** `kc2 joins: healthy controllers 1 -> 2 of 2, quorum 1 -> 2` */
-function describeStep(step: Step): string {
+function describeStep(step: RolloutStep): string {
   const { action, names, reasons, before, interruptsApi } = step;
   const verb = names.length === 1 ? VERBS[action].one : VERBS[action].many;
   const why = reasons.length === 0 ? "" : ` (${reasons.join(", ")})`;
@@ -62,11 +62,11 @@ const VERBS: Readonly<Record<ClusterAction, { one: string; many: string }>> = {
   remove: { one: "is dead and is removed", many: "are dead and are removed" },
 };
 
-const affectsQuorum = ({ before, during, after }: Step): boolean =>
+const affectsQuorum = ({ before, during, after }: RolloutStep): boolean =>
   [during, after].some((one) => one.healthy !== before.healthy || one.voters !== before.voters);
 
 /** The healthy controllers before, during and after a step, and the quorum before and after it. */
-function quorumChange({ before, during, after }: Step): string {
+function quorumChange({ before, during, after }: RolloutStep): string {
   const from = before.voters === 0 ? 0 : quorumSize(before.voters);
   const lowest = during.healthy < before.healthy ? [during.healthy] : [];
   const healthy = [before.healthy, ...lowest, after.healthy].join(" -> ");
@@ -74,8 +74,8 @@ function quorumChange({ before, during, after }: Step): string {
   return `healthy controllers ${healthy} of ${after.voters}, ${quorum}`;
 }
 
-export function sentence(reason: Reason): string {
-  const { what, remedy } = wordsOf(reason);
+export function describeBlocker(reason: Blocker): string {
+  const { what, remedy } = blockerAndRemedy(reason);
   return `${what}; ${remedy}`;
 }
 
@@ -90,7 +90,7 @@ export const asSentence = (remedy: string): string =>
  * Members in maintenance or on a drained hypervisor only count as down. They must not be repaired
  * or removed, so their remedy is to end that state.
  */
-function remedyFor({ inMaintenance, drained, missingDuties }: Down, remedy: string): string {
+function remedyFor({ inMaintenance, drained, missingDuties }: DownMembers, remedy: string): string {
   if (inMaintenance !== undefined) {
     return `end the maintenance of the hypervisor of ${list(inMaintenance)} first`;
   }
@@ -108,7 +108,7 @@ const UPDATE_FIRST =
   "update or remove them in a separate change first; one with import: true is not updated";
 
 /** The only controller cannot leave, so each change that requires a leave takes this way. */
-export const REPLACE_ONLY = `${DOCS}/cluster.md#replace-the-only-controller`;
+export const ONLY_CONTROLLER_GUIDE = `${DOCS}/cluster.md#replace-the-only-controller`;
 
 export const NOT_BACK = `${DOCS}/cluster.md#when-a-member-is-back`;
 
@@ -116,12 +116,12 @@ export const NOT_BACK = `${DOCS}/cluster.md#when-a-member-is-back`;
 export const GO_BACK = `to go back, follow ${DOCS}/recovery.md#back-to-the-previous-minor-version`;
 
 /** Puts a blocker into words. `remedy` is an instruction, as a part of a sentence. */
-export function wordsOf(reason: Reason): FaultAndRemedy {
+export function blockerAndRemedy(reason: Blocker): FaultAndRemedy {
   switch (reason.code) {
     case "no-controller":
       return {
         what: "no controller would remain",
-        remedy: `keep one controller in the site; to end the cluster, ${END_CLUSTER}`,
+        remedy: `keep one controller in the site; to end the cluster, ${REMOVE_CLUSTER_REMEDY}`,
       };
     case "founder-gone":
       return {
@@ -158,7 +158,7 @@ export function wordsOf(reason: Reason): FaultAndRemedy {
         what: `${reason.name} would change its role from ${reason.from} to ${reason.to}`,
         remedy:
           reason.isOnlyController === true
-            ? `keep its role until another controller has joined: ${REPLACE_ONLY}`
+            ? `keep its role until another controller has joined: ${ONLY_CONTROLLER_GUIDE}`
             : "remove its role, labels and taints, run up, then set the new role",
       };
     case "downgrade":

@@ -1,44 +1,44 @@
 /** Which pods of a node a drain evicts, leaves or refuses: the rules of kubectl. Pure. */
 import type { FaultAndRemedy } from "../../contract/faults";
-import { tolerates } from "../../contract/names";
+import { toleratesTaint } from "../../contract/names";
 import { plural } from "../../contract/plural";
 import type { DrainConfig } from "../../contract/resources/config";
 import { selects } from "../../clients/kube/objects";
-import type { Budget, Pod } from "../../clients/kube/objects";
+import type { DisruptionBudget, Pod } from "../../clients/kube/objects";
 import type { ObservedMember } from "../../clients/k0s/members";
-import { isNetworkProbe } from "../../clients/kube/networkProbe";
+import { isNetworkProbePod } from "../../clients/kube/networkProbe";
 
 export type DrainRules = Pick<DrainConfig, "localStorage" | "unmanagedPods">;
 
 /** `wait`: the pod is already ending. `leave`: the drain ignores the pod. */
-export type Verdict = "evict" | "wait" | "leave" | "local-storage" | "unmanaged";
+export type PodDrainVerdict = "evict" | "wait" | "leave" | "local-storage" | "unmanaged";
 
-export function verdictOf(pod: Pod, { localStorage, unmanagedPods }: DrainRules): Verdict {
+export function podVerdict(pod: Pod, { localStorage, unmanagedPods }: DrainRules): PodDrainVerdict {
   if (pod.isFinished || pod.isMirror || pod.controller === "DaemonSet") return "leave";
-  if (isNetworkProbe(pod)) return "leave";
+  if (isNetworkProbePod(pod)) return "leave";
   if (pod.isTerminating) return "wait";
   if (pod.controller === undefined && unmanagedPods === "refuse") return "unmanaged";
   if (pod.emptyDirs.length > 0 && localStorage === "refuse") return "local-storage";
   return "evict";
 }
 
-export const isLeft = (pod: Pod, rules: DrainRules): boolean => verdictOf(pod, rules) === "leave";
+export const isLeft = (pod: Pod, rules: DrainRules): boolean => podVerdict(pod, rules) === "leave";
 
 /** A node that takes evicted pods. */
-export type Target = Pick<ObservedMember, "barriers">;
+export type TargetNode = Pick<ObservedMember, "barriers">;
 
 /**
  * Whether the pod tolerates the taints of one of these nodes. Selectors and affinities do not
  * count: they tie replicas such as Ceph's OSDs to their nodes, and the budgets of those must hold.
  */
-export function canMove({ tolerations }: Pod, targets: readonly Target[]): boolean {
+export function canMove({ tolerations }: Pod, targets: readonly TargetNode[]): boolean {
   return targets.some(({ barriers = [] }) =>
-    barriers.every((taint) => tolerations.some((one) => tolerates(one, taint))),
+    barriers.every((taint) => tolerations.some((one) => toleratesTaint(one, taint))),
   );
 }
 
 /** Whether a budget forbids the eviction now. Budgets count only pods that are ready. */
-export function isHeld(pod: Pod, budgets: readonly Budget[]): boolean {
+export function isEvictionBlocked(pod: Pod, budgets: readonly DisruptionBudget[]): boolean {
   return pod.isReady && budgetsOf(pod, budgets).some(({ allowed }) => allowed === 0);
 }
 
@@ -46,7 +46,7 @@ export function isHeld(pod: Pod, budgets: readonly Budget[]): boolean {
  * The pods that must end next. Pods with a system-critical priority end last. Ceph's OSDs have this
  * priority, and other pods write to Ceph volumes until those pods end.
  */
-export function nextToEnd(pods: readonly Pod[]): readonly Pod[] {
+export function podsToEvictNext(pods: readonly Pod[]): readonly Pod[] {
   const others = pods.filter(({ isSystemCritical }) => !isSystemCritical);
   return others.length === 0 ? pods : others;
 }
@@ -55,9 +55,9 @@ export const podName = ({ namespace, name }: Pick<Pod, "namespace" | "name">): s
   `${namespace}/${name}`;
 
 /** The pods whose eviction the site forbids, and the remedy. Undefined if there are none. */
-export function refusalOf(pods: readonly Pod[], rules: DrainRules): FaultAndRemedy | undefined {
-  const those = (verdict: Verdict): string[] =>
-    pods.filter((pod) => verdictOf(pod, rules) === verdict).map(podName);
+export function drainRefusal(pods: readonly Pod[], rules: DrainRules): FaultAndRemedy | undefined {
+  const those = (verdict: PodDrainVerdict): string[] =>
+    pods.filter((pod) => podVerdict(pod, rules) === verdict).map(podName);
   const local = those("local-storage");
   const unmanaged = those("unmanaged");
   if (local.length + unmanaged.length === 0) return undefined;
@@ -76,7 +76,7 @@ export function refusalOf(pods: readonly Pod[], rules: DrainRules): FaultAndReme
   };
 }
 
-export function budgetsOf(pod: Pod, budgets: readonly Budget[]): Budget[] {
+export function budgetsOf(pod: Pod, budgets: readonly DisruptionBudget[]): DisruptionBudget[] {
   return budgets.filter(
     ({ namespace, selector }) =>
       namespace === pod.namespace && selector !== undefined && selects(selector, pod.labels),
@@ -84,12 +84,12 @@ export function budgetsOf(pod: Pod, budgets: readonly Budget[]): Budget[] {
 }
 
 /** `default/web-1: PodDisruptionBudget default/web needs 2 healthy pods and has 2` */
-export function describeBlocked(pod: Pod, budgets: readonly Budget[]): string {
+export function describeBlockedEviction(pod: Pod, budgets: readonly DisruptionBudget[]): string {
   return `${podName(pod)}: ${whyBlocked(budgetsOf(pod, budgets))}`;
 }
 
 /** `budgets`: the budgets that select the pod. */
-function whyBlocked(budgets: readonly Budget[]): string {
+function whyBlocked(budgets: readonly DisruptionBudget[]): string {
   const [budget, ...more] = budgets;
   if (more.length > 0) {
     const names = budgets.map(podName).join(", ");

@@ -5,9 +5,9 @@
 import { isController } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
 import type { ClusterConfig } from "../../base/clusterConfig";
-import { ProviderError, isRefused } from "../../base/errors";
-import { Limiter } from "../../base/limit";
-import type { QueueOptions } from "../../base/limit";
+import { ProviderError, isCheckError } from "../../base/errors";
+import { TaskLimiter } from "../../base/limit";
+import type { SlotOptions } from "../../base/limit";
 import type { Wait } from "../../base/wait";
 import type { Call } from "../../clients/host/operation";
 
@@ -23,7 +23,7 @@ const MEMBER_CHANGE: RolloutWords = {
 };
 
 /** The changes of a cluster's members that are under way. Each provider process has one. */
-export class Rollout {
+export class MemberRollout {
   /** Members that this process takes down. */
   readonly goingDown = new Set<string>();
   /** Members that this process waits for: they join, or come back by themselves. */
@@ -39,7 +39,7 @@ export class Rollout {
   ) {
     const queue = (size: number, who: string): RolloutQueue =>
       new RolloutQueue(
-        new Limiter(size, `a change of the ${who} of ${name}`, gatherMs),
+        new TaskLimiter(size, `a change of the ${who} of ${name}`, gatherMs),
         MEMBER_CHANGE,
       );
     this.controllers = queue(1, "controllers");
@@ -68,11 +68,11 @@ export class RolloutQueue {
 
   constructor(
     /** Work that runs on it directly shares the slots, and ignores failures. */
-    readonly limiter: Limiter,
+    readonly limiter: TaskLimiter,
     private readonly words: RolloutWords,
   ) {}
 
-  run<T>(wait: Wait, work: () => Promise<T>, options: QueueOptions & { name: string }): Promise<T> {
+  run<T>(wait: Wait, work: () => Promise<T>, options: SlotOptions & { name: string }): Promise<T> {
     const { name } = options;
     const attempt = async (): Promise<T> => {
       this.refuseAfterFailure(name);
@@ -80,7 +80,7 @@ export class RolloutQueue {
         return await work();
       } catch (error) {
         // A change that a check refuses has changed nothing, so the others may continue.
-        if (!isRefused(error)) this.failed ??= name;
+        if (!isCheckError(error)) this.failed ??= name;
         throw error;
       }
     };

@@ -1,13 +1,13 @@
 /** What the virtual IP and the addresses of Services share: no machine owns them. Pure. */
-import { addressOf, isHostOf, isIPv4Network, ofFamily } from "../../contract/ip";
+import { ipOfCidr, isUsableIp, isIPv4Network, familyIp } from "../../contract/ip";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
 
 /** Each address of a machine that the site names -> that machine, for messages. */
-export function ownersOf({ vms, hypervisors, network, origin }: SiteDraft): Map<string, string> {
+export function ipOwners({ vms, hypervisors, network, origin }: SiteDraft): Map<string, string> {
   const owners = new Map<string, string>();
   const add = (owner: string, all: readonly (string | undefined)[] = []): void => {
-    for (const address of all.map((one = "") => addressOf(one))) {
+    for (const address of all.map((one = "") => ipOfCidr(one))) {
       if (!owners.has(address)) owners.set(address, owner);
     }
   };
@@ -28,14 +28,14 @@ export function ownersOf({ vms, hypervisors, network, origin }: SiteDraft): Map<
 }
 
 /** The IPv4 network of a VM. Undefined if it has none, which has its own issue. */
-export function networkOfVm({ origin: { card } }: VmDraft): string | undefined {
-  const cidr = ofFamily(card.cidrs, 4) ?? "";
+export function vmIPv4Network({ origin: { card } }: VmDraft): string | undefined {
+  const cidr = familyIp(card.cidrs, 4) ?? "";
   return isIPv4Network(cidr) ? cidr : undefined;
 }
 
 /** Why the VM cannot answer for the address. Undefined if it can. */
-export function outsideOf(vm: VmDraft, address: string): string | undefined {
-  const cidr = networkOfVm(vm);
-  if (cidr === undefined || isHostOf(cidr, address)) return undefined;
+export function whyOffSubnet(vm: VmDraft, address: string): string | undefined {
+  const cidr = vmIPv4Network(vm);
+  if (cidr === undefined || isUsableIp(cidr, address)) return undefined;
   return `${address} is not a host address of ${cidr}, the network of ${vm.name}`;
 }

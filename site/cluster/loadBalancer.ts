@@ -1,19 +1,19 @@
 /** The rules and warnings of `cluster.loadBalancer`. Pure. */
 import { overlap } from "../../contract/ip";
-import { BLOCKS_SETTING, rangeText } from "../../contract/loadBalancer";
+import { IP_POOL_SETTING, rangeText } from "../../contract/loadBalancer";
 import { isWorker } from "../../contract/names";
 import { wrong } from "../network/rules";
 import type { Issue, Path } from "../parse/issues";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
-import { networkOfVm, outsideOf, ownersOf } from "./freeAddress";
-import { looksLikeEnds } from "./range";
+import { vmIPv4Network, whyOffSubnet, ipOwners } from "./freeAddress";
+import { looksLikeRangeEnds } from "./range";
 import type { ClusterDraft } from "./resolve";
 
 type LoadBalancerDraft = NonNullable<ClusterDraft["loadBalancer"]>;
 
 /** The settings that the tree can get without `gitops.settings`. */
-const BUILT_IN = ["CLUSTER_NAME", "API_HOST", "API_PORT", "COPY", "SERVICE_TYPE", BLOCKS_SETTING];
+const BUILT_IN = ["CLUSTER_NAME", "API_HOST", "API_PORT", "COPY", "SERVICE_TYPE", IP_POOL_SETTING];
 
 const REMOVE = "remove loadBalancer";
 
@@ -49,8 +49,8 @@ function checkWorkers(site: SiteDraft, workers: readonly VmDraft[], path: Path):
   }
   const [unbridged] = workers.flatMap((vm) => checkKind(site, vm, path));
   if (unbridged !== undefined) return [unbridged];
-  const network = networkOfVm(first);
-  const apart = network && workers.find((vm) => !overlap(network, networkOfVm(vm) ?? network));
+  const network = vmIPv4Network(first);
+  const apart = network && workers.find((vm) => !overlap(network, vmIPv4Network(vm) ?? network));
   if (!apart) return [];
   const what = `the workers ${first.name} and ${apart.name} are in different networks`;
   return [wrong(path, what, `put all workers into one network, or ${REMOVE}`)];
@@ -90,7 +90,7 @@ function checkOwners(
   const owners = new Map([
     [endpoint.value, "the API's endpoint"],
     [virtualIp.value?.address, "the virtual IP"],
-    ...ownersOf(site),
+    ...ipOwners(site),
   ]);
   const taken = value.find((address) => owners.has(address));
   if (taken !== undefined) {
@@ -113,13 +113,13 @@ function checkNetwork(workers: readonly VmDraft[], { range }: LoadBalancerDraft)
   const { path, value = [] } = range;
   // If both ends are in a network, so are the addresses between them.
   const ends = [...value.slice(0, 1), ...value.slice(-1)];
-  const usable = value.filter((one) => workers.every((vm) => outsideOf(vm, one) === undefined));
+  const usable = value.filter((one) => workers.every((vm) => whyOffSubnet(vm, one) === undefined));
   const remedy =
     usable.length > 0
       ? `write ${rangeText(usable)}`
       : "use free addresses of a network that all workers are in";
   return workers
-    .flatMap((vm) => ends.flatMap((address) => outsideOf(vm, address) ?? []))
+    .flatMap((vm) => ends.flatMap((address) => whyOffSubnet(vm, address) ?? []))
     .map((what) => wrong(path, what, remedy));
 }
 
@@ -150,7 +150,7 @@ function checkNames({ origin: { file } }: SiteDraft, { addresses }: LoadBalancer
       const what = "is the name of a built-in setting";
       return { path: [...addresses.path, name], code: "reserved", what, remedy: "use another one" };
     });
-  const own = [BLOCKS_SETTING, ...names.filter((name) => !BUILT_IN.includes(name))];
+  const own = [IP_POOL_SETTING, ...names.filter((name) => !BUILT_IN.includes(name))];
   const repeated = [file.at("gitops").at("settings"), file.at("copies").at("addresses")]
     .flatMap((map) => own.map((name) => map.at(name)))
     .filter(({ value }) => value !== undefined)
@@ -161,14 +161,14 @@ function checkNames({ origin: { file } }: SiteDraft, { addresses }: LoadBalancer
   return [...reserved, ...repeated];
 }
 
-export function warningsOfLoadBalancer(site: SiteDraft, cluster: ClusterDraft): Issue[] {
+export function loadBalancerWarnings(site: SiteDraft, cluster: ClusterDraft): Issue[] {
   if (cluster.loadBalancer === undefined) return [];
   return [...onlyEnds(site, cluster.loadBalancer), ...ownCilium(site, cluster)];
 }
 
 function onlyEnds({ origin: { file } }: SiteDraft, { range }: LoadBalancerDraft): Issue[] {
   const { value: stated } = file.at("cluster").at("loadBalancer").at("range");
-  if (typeof stated !== "string" || !looksLikeEnds(stated)) return [];
+  if (typeof stated !== "string" || !looksLikeRangeEnds(stated)) return [];
   const [first = "", last = ""] = range.value ?? [];
   const remedy =
     `for all addresses between them, write ${first}-${last}. ` +

@@ -5,13 +5,13 @@
  */
 import { z } from "zod";
 import type { FaultAndRemedy } from "../../contract/faults";
-import { addressOf, ipOfNumber, isCidr, isIPv4, isIp } from "../../contract/ip";
-import { networkOf, numberOf, prefixOf } from "../../contract/ip";
-import { faultOfIp } from "../parse/addresses";
-import { spelled, withoutComments } from "../parse/spelling";
+import { ipOfCidr, intToIpv4, isCidr, isIPv4, isIp } from "../../contract/ip";
+import { ipNetwork, ipv4ToInt, cidrBits } from "../../contract/ip";
+import { validateIPv4 } from "../parse/addresses";
+import { spelled, dropCommentLines } from "../parse/spelling";
 
 /** The size limit of a range. Each address is a block, a part of each claim, and a LAN probe. */
-export const MAX_RANGE = 256;
+export const MAX_SERVICE_IPS = 256;
 
 const EXAMPLE = "write the first and the last address: 192.0.2.200-192.0.2.209";
 const EMPTY: FaultAndRemedy = { what: "is empty", remedy: `${EXAMPLE}, or remove loadBalancer` };
@@ -23,7 +23,7 @@ interface Span {
 }
 
 const sizeOf = ({ first, last }: Span): number => last - first + 1;
-const textOf = ({ first, last }: Span): string => `${ipOfNumber(first)}-${ipOfNumber(last)}`;
+const textOf = ({ first, last }: Span): string => `${intToIpv4(first)}-${intToIpv4(last)}`;
 
 /** The parts of one line, each with a plain dash and without blanks. */
 function partsOf(line: string): string[] {
@@ -34,7 +34,7 @@ function partsOf(line: string): string[] {
 /** `index`: the line of the text, which is the item of a list. */
 function itemsOf(text: string): { part: string; index: number }[] {
   return text.split("\n").flatMap((line, index) =>
-    withoutComments([line])
+    dropCommentLines([line])
       .flatMap(partsOf)
       .map((part) => ({ part, index })),
   );
@@ -52,11 +52,11 @@ function spanOf(part: string): Span | FaultAndRemedy {
   // The short form has only the last number of its end.
   const end = to.includes(".") ? to : from.slice(0, from.lastIndexOf(".") + 1) + to;
   for (const address of [from, end]) {
-    const fault = faultOfIp(address);
+    const fault = validateIPv4(address);
     if (fault !== undefined) return { ...fault, what: `has ${address}, which ${fault.what}` };
   }
   if (prefix !== undefined) return spanOfNetwork(part);
-  const span = { first: numberOf(from), last: numberOf(end) };
+  const span = { first: ipv4ToInt(from), last: ipv4ToInt(end) };
   if (span.first <= span.last) return span;
   return { what: "ends before it starts", remedy: `write the lower address first: ${end}-${from}` };
 }
@@ -64,17 +64,18 @@ function spanOf(part: string): Span | FaultAndRemedy {
 /** Cilium reads `192.0.2.200/28` as .192 to .207, but many people mean a range from .200. */
 function spanOfNetwork(cidr: string): Span | FaultAndRemedy {
   if (!isCidr(cidr)) return { what: "has no valid prefix length", remedy: EXAMPLE };
-  const size = 2 ** (32 - prefixOf(cidr));
+  const size = 2 ** (32 - cidrBits(cidr));
   const from = (address: string): Span => {
-    const first = numberOf(address);
+    const first = ipv4ToInt(address);
     return { first, last: first + size - 1 };
   };
-  const address = addressOf(cidr);
-  const base = addressOf(networkOf(cidr));
+  const address = ipOfCidr(cidr);
+  const base = ipOfCidr(ipNetwork(cidr));
   if (base === address) return from(base);
   const what = "does not start at the first address of its network";
   // Such a prefix is rather that of the LAN.
-  if (size >= MAX_RANGE) return { what, remedy: `write ${address} for one address, or ${EXAMPLE}` };
+  if (size >= MAX_SERVICE_IPS)
+    return { what, remedy: `write ${address} for one address, or ${EXAMPLE}` };
   const remedy =
     `write ${textOf(from(base))} for that network, ` +
     `or ${textOf(from(address))} for ${size} addresses from ${address}`;
@@ -93,31 +94,31 @@ function parseRange(text: string): string[] | (FaultAndRemedy & { index?: number
     const span = spanOf(part);
     if ("what" in span) return faulty(span);
     const size = numbers.size + sizeOf(span);
-    if (size > MAX_RANGE) {
+    if (size > MAX_SERVICE_IPS) {
       const what = `makes a range of ${size} addresses`;
-      return faulty({ what, remedy: `use at most ${MAX_RANGE}: a Service takes one` });
+      return faulty({ what, remedy: `use at most ${MAX_SERVICE_IPS}: a Service takes one` });
     }
     for (let number = span.first; number <= span.last; number++) {
       if (numbers.has(number)) {
-        return faulty({ what: `repeats ${ipOfNumber(number)}`, remedy: "write each address once" });
+        return faulty({ what: `repeats ${intToIpv4(number)}`, remedy: "write each address once" });
       }
       numbers.add(number);
     }
   }
-  return numbers.size === 0 ? EMPTY : [...numbers].sort((a, b) => a - b).map(ipOfNumber);
+  return numbers.size === 0 ? EMPTY : [...numbers].sort((a, b) => a - b).map(intToIpv4);
 }
 
 /** Each address of a range, in ascending order. The text must have passed the schema. */
-export function addressesOfRange(text: string): string[] {
+export function expandIpRange(text: string): string[] {
   const parsed = parseRange(text);
   return Array.isArray(parsed) ? parsed : [];
 }
 
 /** Whether the text is two single addresses with others between them. It may mean all of them. */
-export function looksLikeEnds(text: string): boolean {
+export function looksLikeRangeEnds(text: string): boolean {
   const parts = itemsOf(text).map(({ part }) => part);
   if (parts.length !== 2 || !parts.every(isIPv4)) return false;
-  const [first = 0, last = 0] = parts.map(numberOf);
+  const [first = 0, last = 0] = parts.map(ipv4ToInt);
   return Math.abs(last - first) > 1;
 }
 
@@ -134,7 +135,7 @@ const list = z
   .array(z.union([z.string(), block]))
   .transform((items) => items.map((item) => item.replaceAll("\n", " ")).join("\n"));
 
-export const range = spelled(
+export const ipRangeSchema = spelled(
   z.string().superRefine((text, context) => {
     const parsed = parseRange(text);
     if (Array.isArray(parsed)) return;

@@ -1,12 +1,12 @@
 /** Whether the members of the cluster reach each other, and how clients reach its API. Pure. */
-import { contains, familyOf, isCidr } from "../../contract/ip";
+import { cidrHas, ipFamily, isCidr } from "../../contract/ip";
 import { API_PORT } from "../../contract/names";
-import { isThisMachine } from "../hypervisor/thisMachine";
+import { isLocalEndpoint } from "../hypervisor/thisMachine";
 import { wrong } from "../network/rules";
 import type { Issue } from "../parse/issues";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
-import { forwards } from "./front";
+import { hostForwardsPort } from "./front";
 import type { ClusterDraft } from "./resolve";
 
 /** Without node-local load balancing, members also reach konnectivity and the join API there. */
@@ -15,7 +15,7 @@ const MEMBER_PORTS = [8132, 9443];
 const isBehindNat = ({ origin }: VmDraft): boolean => origin.card.named?.kind.value === "nat";
 
 /** Checks that the members reach each other, and that clients reach an API behind NAT. */
-export function checkReachability(site: SiteDraft, cluster: ClusterDraft): Issue[] {
+export function checkMemberReachability(site: SiteDraft, cluster: ClusterDraft): Issue[] {
   const members = site.vms.filter(({ role }) => role.value !== undefined);
   // One member stands for all with the same network and host.
   const places = new Map(
@@ -40,9 +40,9 @@ export function checkReachability(site: SiteDraft, cluster: ClusterDraft): Issue
 }
 
 function checkFamily({ ip: { path, value }, origin: { card } }: VmDraft): Issue[] {
-  if (value === undefined || familyOf(value) === 4) return [];
+  if (value === undefined || ipFamily(value) === 4) return [];
   // An address outside of its network has its own issue.
-  if (card.cidrs.length > 0 && !card.cidrs.some((cidr) => contains(cidr, value))) return [];
+  if (card.cidrs.length > 0 && !card.cidrs.some((cidr) => cidrHas(cidr, value))) return [];
   const what = "a member of the cluster requires an IPv4 address";
   return [{ path, code: "unsupported", what, remedy: "write a list with both families" }];
 }
@@ -73,7 +73,7 @@ function checkPair(a: VmDraft, b: VmDraft): Issue[] {
   }
   const [idOfA, idOfB] = [ofA, ofB].map(({ named }) => named?.id.value);
   const areVlans = idOfA !== undefined && idOfB !== undefined && idOfA !== idOfB;
-  if (areVlans && ofA.cidrs.some((cidr) => contains(cidr, b.ip.value ?? ""))) {
+  if (areVlans && ofA.cidrs.some((cidr) => cidrHas(cidr, b.ip.value ?? ""))) {
     return apart("their VLANs have the same addresses", "put both into one network");
   }
   const lost = [
@@ -96,7 +96,7 @@ function checkBesideRouted({ hypervisors }: SiteDraft, members: readonly VmDraft
     return networks.own.flatMap((one) => {
       const vm = memberOf(["bridge", "vlan"], one);
       const { path, isFaulty, value = [] } = one.hostIp;
-      if (!routed || !vm || isFaulty || value.some((ip) => familyOf(ip) === 4)) return [];
+      if (!routed || !vm || isFaulty || value.some((ip) => ipFamily(ip) === 4)) return [];
       const what = `the members ${routed.name} and ${vm.name} cannot reach each other`;
       return [wrong(path, what, `set an IPv4 address of ${name} in the network ${one.named.name}`)];
     });
@@ -105,11 +105,11 @@ function checkBesideRouted({ hypervisors }: SiteDraft, members: readonly VmDraft
 
 const admits = ({ origin }: VmDraft, from: VmDraft): boolean =>
   (origin.card.named?.allowFrom.value ?? []).some((one) =>
-    isCidr(one) ? contains(one, from.ip.value ?? "") : one === from.origin.card.named?.name,
+    isCidr(one) ? cidrHas(one, from.ip.value ?? "") : one === from.origin.card.named?.name,
   );
 
 function hasRoute({ gateway, origin: { card } }: VmDraft, { ip }: VmDraft): boolean {
-  const isOnLink = card.cidrs.some((cidr) => contains(cidr, ip.value ?? ""));
+  const isOnLink = card.cidrs.some((cidr) => cidrHas(cidr, ip.value ?? ""));
   return gateway.value !== undefined || gateway.isFaulty || ip.value === undefined || isOnLink;
 }
 
@@ -132,7 +132,7 @@ function checkFront({
       { path: endpoint.path, code: "missing", what, remedy: "set the one that clients reach" },
     ];
   }
-  const closed = MEMBER_PORTS.filter((port) => !forwards(front.host, front.targets, port));
+  const closed = MEMBER_PORTS.filter((port) => !hostForwardsPort(front.host, front.targets, port));
   const isUsed = nodeLocalLoadBalancing.value === false && endpoint.value === front.address;
   if (!isUsed || closed.length === 0) return [];
   const what = `the members would use the port ${closed.join(" and ")} of ${front.host.name}`;
@@ -145,11 +145,11 @@ export function isHiddenByNat(
   { cidrs, gateways, allowFrom }: Record<"cidrs" | "gateways" | "allowFrom", readonly string[]>,
 ): boolean {
   const isOpen = allowFrom.some(isCidr) || gateways.includes(address);
-  return !isOpen && cidrs.some((cidr) => contains(cidr, address));
+  return !isOpen && cidrs.some((cidr) => cidrHas(cidr, address));
 }
 
 /** Warns if the endpoint is in a nat network, where only the hypervisor reaches it. */
-export function endpointBehindNat(
+export function natEndpointWarnings(
   { hypervisors, copies }: SiteDraft,
   { endpoint, origin: { controllers } }: ClusterDraft,
 ): Issue[] {
@@ -158,7 +158,7 @@ export function endpointBehindNat(
   const named = first?.origin.card.named;
   if (first === undefined || named === undefined) return [];
   const ssh = hypervisors.find(({ name }) => name === first.hypervisor.value)?.endpoint;
-  if (isThisMachine({ address: ssh?.address.value ?? "", jump: ssh?.jump })) return [];
+  if (isLocalEndpoint({ address: ssh?.address.value ?? "", jump: ssh?.jump })) return [];
   const { cidrs } = first.origin.card;
   const allowFrom = named.allowFrom.value ?? [];
   if (!isHiddenByNat(value, { cidrs, gateways: named.gateways, allowFrom })) return [];

@@ -1,19 +1,19 @@
 /** The cluster of the site file. Pure. */
-import { ofFamily } from "../../contract/ip";
+import { familyIp } from "../../contract/ip";
 import { isController } from "../../contract/names";
 import type { HypervisorDraft } from "../hypervisor/resolve";
 import { read } from "../parse/keys";
-import type { Place } from "../parse/place";
+import type { Cursor } from "../parse/place";
 import { mapValue, withDefault } from "../parse/value";
 import type { VmDraft } from "../vm/resolve";
-import { frontOf } from "./front";
-import { API, BACKUP, CLUSTER, DRAIN, LOAD_BALANCER, NETWORKS } from "./schema";
+import { findApiForwardingHost } from "./front";
+import { API, BACKUP, CLUSTER_KEYS, DRAIN_SITE_KEYS, LOAD_BALANCER_KEYS, NETWORKS } from "./schema";
 
 export type ClusterDraft = ReturnType<typeof resolveCluster>;
 
 /** Reads `cluster`, and derives the default endpoint from the controllers and their hosts. */
 export function resolveCluster(
-  place: Place,
+  place: Cursor,
   vms: readonly VmDraft[],
   hypervisors: readonly HypervisorDraft[],
 ) {
@@ -22,23 +22,23 @@ export function resolveCluster(
   const controllers = vms.filter(({ role }) => isController(role.value));
   const only = controllers.length === 1 ? controllers[0] : undefined;
   const virtual = virtualIp.value?.address;
-  const front = frontOf(hypervisors, controllers, virtual);
+  const front = findApiForwardingHost(hypervisors, controllers, virtual);
   const stated = endpoint.value ?? front?.address ?? virtual;
-  const [pods6, services6] = [pods, services].map(({ value = [] }) => ofFamily(value, 6));
+  const [pods6, services6] = [pods, services].map(({ value = [] }) => familyIp(value, 6));
   return {
-    ...read(CLUSTER, place),
+    ...read(CLUSTER_KEYS, place),
     endpoint: withDefault(endpoint, stated ?? only?.ip.value),
     sans: mapValue(sans, (all) =>
       [...new Set(all.concat(virtual ?? []))].filter((one) => one !== stated).sort(),
     ),
     virtualIp,
     virtualRouterId,
-    podNetwork: mapValue(pods, (all) => ofFamily(all, 4)),
-    serviceNetwork: mapValue(services, (all) => ofFamily(all, 4)),
+    podNetwork: mapValue(pods, (all) => familyIp(all, 4)),
+    serviceNetwork: mapValue(services, (all) => familyIp(all, 4)),
     /** The networks of IPv6. */
     dualStack: pods6 && services6 ? { podNetwork: pods6, serviceNetwork: services6 } : undefined,
-    loadBalancer: place.at("loadBalancer").ifPresent((stated) => read(LOAD_BALANCER, stated)),
-    drain: read(DRAIN, place.at("drain")),
+    loadBalancer: place.at("loadBalancer").ifPresent((stated) => read(LOAD_BALANCER_KEYS, stated)),
+    drain: read(DRAIN_SITE_KEYS, place.at("drain")),
     backup: place.at("backup").ifPresent((backup) => read(BACKUP, backup)),
     origin: { path: place.path, controllers, front, pods, services },
   };

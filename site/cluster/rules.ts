@@ -1,15 +1,15 @@
 /** Rules about the k0s cluster: its version, its endpoint, its networks and its nodes. Pure. */
-import { contains, isIPv4Network, networkOf, ofFamily, overlap, prefixOf } from "../../contract/ip";
+import { cidrHas, isIPv4Network, ipNetwork, familyIp, overlap, cidrBits } from "../../contract/ip";
 import { isController, isWorker } from "../../contract/names";
 import { list, plural } from "../../contract/plural";
-import { duplicates } from "../parse/issues";
+import { duplicateIssues } from "../parse/issues";
 import type { Issue } from "../parse/issues";
-import type { Value } from "../parse/value";
+import type { DraftValue } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
 import { wrong } from "../network/rules";
 import { checkLoadBalancer } from "./loadBalancer";
-import { checkReachability } from "./reachability";
+import { checkMemberReachability } from "./reachability";
 import type { ClusterDraft } from "./resolve";
 import { checkVirtualIp } from "./virtualIp";
 
@@ -17,7 +17,7 @@ import { checkVirtualIp } from "./virtualIp";
 const LOWEST_MINOR = 36;
 
 /** Checks the names, labels and taints of nodes, and the cluster if the site has one. */
-export function checkCluster(site: SiteDraft): Issue[] {
+export function checkClusterRules(site: SiteDraft): Issue[] {
   const { cluster, vms } = site;
   const ofNodes = vms.flatMap((vm) => [
     ...checkRole(vm),
@@ -37,7 +37,7 @@ export function checkCluster(site: SiteDraft): Issue[] {
     ...checkBackup(cluster),
     ...checkNetworks(site, cluster),
     ...checkDualStack(site, cluster),
-    ...checkReachability(site, cluster),
+    ...checkMemberReachability(site, cluster),
   ];
 }
 
@@ -134,7 +134,7 @@ function checkNetworks(site: SiteDraft, cluster: ClusterDraft): Issue[] {
 }
 
 function namedNetwork(name: string, value = ""): Network[] {
-  return isIPv4Network(value) ? [{ name: `${name} ${value}`, cidr: networkOf(value) }] : [];
+  return isIPv4Network(value) ? [{ name: `${name} ${value}`, cidr: ipNetwork(value) }] : [];
 }
 
 /** The networks of VMs and hypervisors. Each appears once, with the name of its first owner. */
@@ -144,33 +144,33 @@ function networksOutside({ vms, hypervisors }: SiteDraft): Network[] {
       namedNetwork(`the network of ${name}`, hostIp.value),
     ),
     ...vms.flatMap(({ name, origin }) =>
-      namedNetwork(`the network of ${name}`, ofFamily(origin.card.cidrs, 4)),
+      namedNetwork(`the network of ${name}`, familyIp(origin.card.cidrs, 4)),
     ),
   ];
   return all.filter(({ cidr }, index) => all.findIndex((other) => other.cidr === cidr) === index);
 }
 
-function checkBase({ path, value = "" }: Value<string>): Issue[] {
+function checkBase({ path, value = "" }: DraftValue<string>): Issue[] {
   if (!isIPv4Network(value)) return [];
-  const base = networkOf(value);
+  const base = ipNetwork(value);
   if (base === value) return [];
   const what = `${value} is not the first address of its network`;
   return [{ path, code: "network", what, remedy: `write ${base}` }];
 }
 
-function checkPodSize({ vms }: SiteDraft, { path, value = "" }: Value<string>): Issue[] {
+function checkPodSize({ vms }: SiteDraft, { path, value = "" }: DraftValue<string>): Issue[] {
   if (!isIPv4Network(value)) return [];
   const nodes = vms.filter(({ role }) => isWorker(role.value)).length;
-  const room = Math.floor(2 ** (NODE_PREFIX - prefixOf(value)));
+  const room = Math.floor(2 ** (NODE_PREFIX - cidrBits(value)));
   if (nodes <= room) return [];
   const what = `${value} has room for ${plural(room, "node")}, but the site has ${nodes}`;
   const remedy = `use a shorter prefix; each node takes a /${NODE_PREFIX}`;
   return [{ path, code: "capacity", what, remedy }];
 }
 
-function checkServiceSize({ path, value = "" }: Value<string>): Issue[] {
+function checkServiceSize({ path, value = "" }: DraftValue<string>): Issue[] {
   const { shortest, longest } = SERVICE_PREFIXES;
-  const prefix = isIPv4Network(value) ? prefixOf(value) : longest;
+  const prefix = isIPv4Network(value) ? cidrBits(value) : longest;
   if (prefix >= shortest && prefix <= longest) return [];
   const what = `Kubernetes accepts no network of services with a prefix of ${prefix}`;
   return [{ path, code: "network", what, remedy: `use /${shortest} to /${longest}` }];
@@ -178,7 +178,7 @@ function checkServiceSize({ path, value = "" }: Value<string>): Issue[] {
 
 const UNUSED_NETWORK = "use a network that nothing else has";
 
-function overlaps({ path, value = "" }: Value<string>, others: readonly Network[]): Issue[] {
+function overlaps({ path, value = "" }: DraftValue<string>, others: readonly Network[]): Issue[] {
   if (!isIPv4Network(value)) return [];
   return others
     .filter(({ cidr }) => overlap(value, cidr))
@@ -186,11 +186,11 @@ function overlaps({ path, value = "" }: Value<string>, others: readonly Network[
 }
 
 function inside(
-  { path, value }: Pick<Value<string>, "path" | "value">,
+  { path, value }: Pick<DraftValue<string>, "path" | "value">,
   { name, cidr }: Network,
   whose: string,
 ): Issue[] {
-  if (!contains(cidr, value ?? "")) return [];
+  if (!cidrHas(cidr, value ?? "")) return [];
   const what = `${whose} ${String(value)} is in ${name}, which exists only inside the cluster`;
   return [{ path, code: "network", what, remedy: "use an address outside it" }];
 }
@@ -222,7 +222,7 @@ function checkRole({ role, labels, taints }: VmDraft): Issue[] {
   if (role.isFaulty || isWorker(role.value)) return [];
   const hasLabels = Object.keys(labels.value ?? {}).length > 0;
   const hasTaints = (taints.value ?? []).length > 0;
-  const refused = (key: string, { path }: Value<unknown>): Issue => {
+  const refused = (key: string, { path }: DraftValue<unknown>): Issue => {
     const [what, remedy] =
       role.value === undefined
         ? [`${key} need a role`, `set role, or remove ${key}`]
@@ -259,7 +259,7 @@ function checkTaints({ taints: { path, value } }: VmDraft): Issue[] {
       what: `Kubernetes sets the taint ${key} itself`,
       remedy: "remove it",
     })),
-    ...duplicates(
+    ...duplicateIssues(
       all.map(({ key, effect }) => ({
         path,
         value: `${key}:${effect}`,
@@ -285,7 +285,7 @@ const PODS = { shortest: 48, longest: 112, example: "fd00:10:244::/56" };
 const SERVICES = { shortest: 64, longest: 108, example: "fd00:10:96::/108" };
 
 function checkDualStack(site: SiteDraft, { origin: { pods, services } }: ClusterDraft): Issue[] {
-  const [ofPods, ofServices] = [pods, services].map(({ value = [] }) => ofFamily(value, 6));
+  const [ofPods, ofServices] = [pods, services].map(({ value = [] }) => familyIp(value, 6));
   if (ofPods === undefined && ofServices === undefined) return [];
   const outside = [
     ...site.vms.flatMap(({ origin }) => origin.card.cidrs),
@@ -293,7 +293,7 @@ function checkDualStack(site: SiteDraft, { origin: { pods, services } }: Cluster
   ];
   const lacking = site.vms.filter(
     ({ role, origin: { card } }) =>
-      role.value !== undefined && card.ips.length === 1 && !ofFamily(card.ips, 6),
+      role.value !== undefined && card.ips.length === 1 && !familyIp(card.ips, 6),
   );
   return [
     ...checkNetwork(pods, PODS, outside),
@@ -309,13 +309,13 @@ function checkDualStack(site: SiteDraft, { origin: { pods, services } }: Cluster
 }
 
 function checkNetwork(
-  { path, value }: Value<string[]>,
+  { path, value }: DraftValue<string[]>,
   limits: typeof PODS,
   others: readonly string[],
 ): Issue[] {
   if (value === undefined) return [];
   const { shortest, longest, example } = limits;
-  const cidr = ofFamily(value, 6);
+  const cidr = familyIp(value, 6);
   if (cidr === undefined) {
     const what = "a dual-stack cluster requires IPv6 for pods and for services";
     return [wrong(path, what, `write a list: [${value.join("")}, "${example}"]`)];
@@ -324,17 +324,17 @@ function checkNetwork(
     const what = "a cluster with only IPv6 is not supported";
     return [{ path, code: "unsupported", what, remedy: "write a list with both families" }];
   }
-  if (networkOf(cidr) !== cidr) {
+  if (ipNetwork(cidr) !== cidr) {
     return [
-      wrong(path, `${cidr} is not the first address of its network`, `write ${networkOf(cidr)}`),
+      wrong(path, `${cidr} is not the first address of its network`, `write ${ipNetwork(cidr)}`),
     ];
   }
-  if (prefixOf(cidr) < shortest || prefixOf(cidr) > longest) {
+  if (cidrBits(cidr) < shortest || cidrBits(cidr) > longest) {
     return [
       wrong(path, `${cidr} has a size that k0s cannot use`, `use /${shortest} to /${longest}`),
     ];
   }
   const other = others.find((one) => overlap(one, cidr));
   if (other === undefined) return [];
-  return [wrong(path, `${cidr} overlaps ${networkOf(other)}`, UNUSED_NETWORK)];
+  return [wrong(path, `${cidr} overlaps ${ipNetwork(other)}`, UNUSED_NETWORK)];
 }

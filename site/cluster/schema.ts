@@ -1,18 +1,18 @@
 /** The keys of `cluster`. */
 import { z } from "zod";
-import { isAgeKey } from "../../contract/age";
+import { isAgePublicKey } from "../../contract/age";
 import { isIPv4 } from "../../contract/ip";
-import { variable } from "../gitops/schema";
-import { listOf, networks, oneAddress } from "../network/scalars";
-import { choice, defaulted, duration, flag, key, section } from "../parse/keys";
-import { isDnsName, matching, name, text } from "../parse/scalars";
+import { fluxVariableSchema } from "../gitops/schema";
+import { splitDualStack, cidrsSchema, singleIpSchema } from "../network/scalars";
+import { enumKey, defaulted, durationKey, flag, key, section } from "../parse/keys";
+import { isDnsName, patternString, nameSchema, validatedString } from "../parse/scalars";
 import { spelled } from "../parse/spelling";
-import { cleanKey, faultOfKey } from "../parse/sshKeys";
-import { MAX_RANGE, addressesOfRange, range } from "./range";
+import { cleanKey, validateSshKey } from "../parse/sshKeys";
+import { MAX_SERVICE_IPS, expandIpRange, ipRangeSchema } from "./range";
 
 /** k0s takes a name of digits and dots for an address. */
 const apiName = spelled(
-  text({
+  validatedString({
     test: (value) => isIPv4(value) || (isDnsName(value) && !/^[0-9.]+$/.test(value)),
     what: "is neither an IPv4 address nor a DNS name",
     remedy: "write it without port: 192.0.2.20, k8s.example.org",
@@ -31,7 +31,7 @@ function parseVirtualIp(value: string): { address: string; prefixLength?: number
   return prefix === undefined ? { address } : { address, prefixLength: Number(prefix) };
 }
 
-const virtualIp = text({
+const virtualIp = validatedString({
   test: (value) => parseVirtualIp(value) !== undefined,
   what: "is not an IPv4 address",
   remedy: "write four numbers, without port: 192.0.2.20",
@@ -41,7 +41,7 @@ const MINOR = /^1\.(0|[1-9][0-9]{0,2})$/;
 
 /** `k0s version` prints v1.36.3+k0s.0. A plain 1.36.3 is refused: it would not pin the patch. */
 const k0sMinor = spelled(
-  text((value) => {
+  validatedString((value) => {
     if (MINOR.test(value)) return undefined;
     const [, minor = "1.36"] = /^v?(1\.[1-9]\d{0,2})\./.exec(value) ?? [];
     const remedy = `write the minor version in quotes: "${minor}"; the flake pins the patch`;
@@ -55,7 +55,7 @@ const k0sMinor = spelled(
 
 /** As openssl prints it, or without colons. kubeadm's `sha256:...` is the hash of another thing. */
 const fingerprint = spelled(
-  matching(
+  patternString(
     /^([0-9a-fA-F]{2}:?){31}[0-9a-fA-F]{2}$/,
     "is not a SHA-256 fingerprint",
     "write 32 bytes, as printed by `openssl x509 -noout -fingerprint -sha256 -in ca.crt`",
@@ -70,8 +70,8 @@ const fingerprint = spelled(
 const AGE_SSH_TYPES = ["ssh-ed25519", "ssh-rsa"];
 
 function faultOfRecipient(value: string) {
-  if (isAgeKey(value)) return undefined;
-  if (/^ssh-(ed25519|rsa) AAAA\w/.test(value)) return faultOfKey(value, AGE_SSH_TYPES);
+  if (isAgePublicKey(value)) return undefined;
+  if (/^ssh-(ed25519|rsa) AAAA\w/.test(value)) return validateSshKey(value, AGE_SSH_TYPES);
   if (/AGE-SECRET-KEY-|PRIVATE KEY/.test(value)) {
     const remedy = "remove it from the file, and write its public key: age-keygen -y KEYFILE";
     return { what: "is a private key", remedy };
@@ -85,7 +85,7 @@ function faultOfRecipient(value: string) {
 }
 
 /** A list of recipients may be written as in a recipients file of age. */
-const recipient = spelled(text(faultOfRecipient), {
+const recipient = spelled(validatedString(faultOfRecipient), {
   clean: (value) => cleanKey(value.replace(/^(# )?public key: /i, "")),
   // Without quotes, YAML reads the line of age-keygen as a map.
   structure: z.strictObject({ "Public key": z.string() }).transform((line) => line["Public key"]),
@@ -122,28 +122,28 @@ export const API = {
 /** The defaults are those of k0s. */
 export const NETWORKS = {
   pods: defaulted(
-    networks,
+    cidrsSchema,
     "10.244.0.0/16",
     "Network of the pods; each node takes a /24 of it. For a dual-stack cluster, a list with an " +
       "IPv6 network too, /48 to /112, for up to 256 nodes. Default: 10.244.0.0/16.",
-  ).map(listOf),
+  ).map(splitDualStack),
   services: defaulted(
-    networks,
+    cidrsSchema,
     "10.96.0.0/12",
     "Network of the services. For a dual-stack cluster, a list with an IPv6 network too, /64 " +
       "to /108. Default: 10.96.0.0/12.",
-  ).map(listOf),
+  ).map(splitDualStack),
 };
 
-export const DRAIN = {
-  timeout: duration("10m", "Time limit for draining one node."),
+export const DRAIN_SITE_KEYS = {
+  timeout: durationKey("10m", "Time limit for draining one node."),
   localStorage: defaulted(
     z.enum(["refuse", "delete"]),
     "delete",
     "Pods with an emptyDir volume. Its content is lost with the pod. delete (default): the " +
       "drain evicts them, including pods of k0s itself; refuse: the drain fails and names them.",
   ),
-  unmanagedPods: choice(
+  unmanagedPods: enumKey(
     ["refuse", "delete"],
     "Pods that no controller creates again. refuse (default): the drain fails and names them; " +
       "delete: they are evicted.",
@@ -162,30 +162,30 @@ export const BACKUP = {
       "of their owners can restore it.",
   ).requiredByRule(),
   keep: defaulted(count, 7, "How many backups each hypervisor keeps. Default: 7."),
-  schedule: choice(
+  schedule: enumKey(
     BACKUP_SCHEDULES,
     "How often a controller makes a scheduled backup. Default: none.",
   ),
 };
 
-export const LOAD_BALANCER = {
+export const LOAD_BALANCER_KEYS = {
   range: key(
-    range,
+    ipRangeSchema,
     "Free IPv4 addresses in the LAN, VLAN or bridged network of all workers, outside of the " +
-      `range of its DHCP server: 192.0.2.200-192.0.2.209. At most ${MAX_RANGE}.`,
+      `range of its DHCP server: 192.0.2.200-192.0.2.209. At most ${MAX_SERVICE_IPS}.`,
   )
-    .map(addressesOfRange)
+    .map(expandIpRange)
     .required(),
   addresses: defaulted(
-    z.record(variable, oneAddress),
+    z.record(fluxVariableSchema, singleIpSchema),
     {},
     "Fixed addresses of the range by name, such as INGRESS_IP. The tree gets them as settings. " +
       "Default: none.",
   ),
 };
 
-export const CLUSTER = {
-  name: key(name, "Name of the cluster, also in the kubeconfig. Cannot change.").required(),
+export const CLUSTER_KEYS = {
+  name: key(nameSchema, "Name of the cluster, also in the kubeconfig. Cannot change.").required(),
   k0sVersion: key(
     k0sMinor,
     'Minor version of k0s: "1.36". The flake pins the patch version.',
@@ -198,7 +198,7 @@ export const CLUSTER = {
   network: section(NETWORKS)
     .describe("Networks inside the cluster. They cannot change once the cluster exists.")
     .optional(),
-  loadBalancer: section(LOAD_BALANCER)
+  loadBalancer: section(LOAD_BALANCER_KEYS)
     .describe("Addresses for Services of the type LoadBalancer. Default: they stay pending.")
     .optional(),
   nodeLocalLoadBalancing: flag(
@@ -212,7 +212,7 @@ export const CLUSTER = {
       "over a running cluster that Pulumi did not create. Default: none.",
   ).map((value) => value.replaceAll(":", "").toLowerCase()),
   maxUnavailable: defaulted(count, 1, "How many members may be down at the same time. Default: 1."),
-  drain: section(DRAIN)
+  drain: section(DRAIN_SITE_KEYS)
     .describe(
       "How a node is drained. PodDisruptionBudgets are always respected; pods of DaemonSets stay.",
     )
@@ -227,6 +227,6 @@ export const CLUSTER = {
     .optional(),
 };
 
-export const clusterSchema = section(CLUSTER).describe(
+export const siteClusterSchema = section(CLUSTER_KEYS).describe(
   "The k0s cluster of the VMs that have a role. Default: Pulumi does not manage k0s.",
 );

@@ -1,13 +1,13 @@
 /** The virtual IP of the API: its derived VRRP settings, and its rules. Pure. */
 import { sha256 } from "../../base/hash";
-import { prefixOf } from "../../contract/ip";
+import { cidrBits } from "../../contract/ip";
 import type { Issue } from "../parse/issues";
 import type { SiteDraft } from "../resolve";
-import { networkOfVm, outsideOf, ownersOf } from "./freeAddress";
+import { vmIPv4Network, whyOffSubnet, ipOwners } from "./freeAddress";
 import type { ClusterDraft } from "./resolve";
 
 /** The last byte of the virtual IP, so that two clusters in one /24 differ. VRRP has no id 0. */
-export function routerIdOf(address: string): number {
+export function vrrpRouterId(address: string): number {
   return Number(address.split(".")[3]) || 255;
 }
 
@@ -25,7 +25,7 @@ export function checkVirtualIp(site: SiteDraft, cluster: ClusterDraft): Issue[] 
   }
   if (virtualIp.value === undefined) return [];
   const { path, value } = virtualIp;
-  const owner = ownersOf(site).get(value.address);
+  const owner = ipOwners(site).get(value.address);
   if (owner !== undefined) {
     const what = `${value.address} is the address of ${owner}`;
     return [{ path, code: "not-unique", what, remedy: "use an address that no machine has" }];
@@ -39,14 +39,14 @@ function checkNetwork(
   { address, prefixLength }: NonNullable<ClusterDraft["virtualIp"]["value"]>,
 ): Issue[] {
   return origin.controllers.flatMap((vm): Issue[] => {
-    const cidr = networkOfVm(vm);
+    const cidr = vmIPv4Network(vm);
     if (cidr === undefined) return [];
-    const outside = outsideOf(vm, address);
+    const outside = whyOffSubnet(vm, address);
     if (outside !== undefined) {
       const remedy = "use a free address of a network that all controllers are in";
       return [{ path, code: "network", what: outside, remedy }];
     }
-    if ([undefined, 32, prefixOf(cidr)].includes(prefixLength)) return [];
+    if ([undefined, 32, cidrBits(cidr)].includes(prefixLength)) return [];
     const what = `has another prefix than ${cidr}, the network of ${vm.name}`;
     return [{ path, code: "network", what, remedy: `write ${address}` }];
   });

@@ -3,22 +3,22 @@ import { isWorker } from "../../contract/names";
 import type { Issue } from "../parse/issues";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
-import { warningsOfLoadBalancer } from "./loadBalancer";
-import { endpointBehindNat } from "./reachability";
+import { loadBalancerWarnings } from "./loadBalancer";
+import { natEndpointWarnings } from "./reachability";
 import type { ClusterDraft } from "./resolve";
 
 /** The issues of a draft without faults that are only warnings. */
-export function warningsOf(site: SiteDraft): Issue[] {
+export function siteClusterWarnings(site: SiteDraft): Issue[] {
   const { cluster } = site;
   if (cluster === undefined) return rolesWithoutCluster(site);
   return [
     ...evenNumber(cluster),
     ...hostsWithQuorum(cluster),
     ...endpointOnOne(cluster),
-    ...endpointBehindNat(site, cluster),
+    ...natEndpointWarnings(site, cluster),
     ...unbalancedVirtualIp(cluster),
     ...noPodNetwork(site, cluster),
-    ...warningsOfLoadBalancer(site, cluster),
+    ...loadBalancerWarnings(site, cluster),
     ...noWorker(site),
     ...onlyTainted(site),
     ...noGateway(site),

@@ -2,29 +2,30 @@
 import type { Paths } from "../flakePath";
 import type { SiteModel } from "../model";
 import type { Issue } from "../parse/issues";
-import { missing, modelOf } from "../parse/value";
-import { resolveSite } from "../resolve";
+import { missingIssue, draftToModel } from "../parse/value";
+import { resolveSiteDraft } from "../resolve";
 import type { SiteDraft } from "../resolve";
-import { checkRules } from "../rules";
+import { checkSiteRules } from "../rules";
 import { numbersUpTo } from "../vm/count";
-import { fileOfCopy, withNamesOf } from "./resolve";
-import { beyondCount, checkNumbers } from "./rules";
+import { siteFileForCopy, applyCopyNames } from "./resolve";
+import { beyondCount, checkAllCopiesFit } from "./rules";
 import { MAX_COPIES } from "./schema";
 
 /**
  * Builds the model of each copy from a draft without issues. `model` is copy `number`, or else the
  * site as written. A number beyond `count` lets commands reach a copy after it was lowered.
  */
-export function modelsOfCopies(
+export function buildCopyModels(
   site: SiteDraft,
   paths: Paths,
   { of, number }: { of: string; number?: number },
 ): { model: SiteModel; copies: SiteModel[] } | { issues: Issue[] } {
   const count = site.copies?.count.value;
-  if (count === undefined) return { issues: [missing(["copies"], "set count and addressStep")] };
+  if (count === undefined)
+    return { issues: [missingIssue(["copies"], "set count and addressStep")] };
   const copies = modelsUpTo(site, paths, of, count);
   if ("issues" in copies) return copies;
-  if (number === undefined) return { model: modelOf(site), copies };
+  if (number === undefined) return { model: draftToModel(site), copies };
   const all = number > count && number <= MAX_COPIES ? modelsUpTo(site, paths, of, number) : copies;
   const model = "issues" in all ? undefined : all[number - 1];
   return model === undefined ? { issues: [beyondCount({ of, number }, count)] } : { model, copies };
@@ -37,18 +38,18 @@ function modelsUpTo(
   of: string,
   count: number,
 ): SiteModel[] | { issues: Issue[] } {
-  const faults = checkNumbers(site, { of, number: count });
+  const faults = checkAllCopiesFit(site, { of, number: count });
   if (faults.length > 0) return { issues: faults };
   const models: SiteModel[] = [];
   for (const number of numbersUpTo(count)) {
     const copy = { of, number };
-    const draft = resolveSite(fileOfCopy(site, number), paths, copy);
-    const issues = checkRules(draft).map((one) => ({
+    const draft = resolveSiteDraft(siteFileForCopy(site, number), paths, copy);
+    const issues = checkSiteRules(draft).map((one) => ({
       ...one,
       what: `in copy ${number}, ${one.what}`,
     }));
     if (issues.length > 0) return { issues };
-    models.push(withNamesOf(copy, modelOf(draft)));
+    models.push(applyCopyNames(copy, draftToModel(draft)));
   }
   return models;
 }

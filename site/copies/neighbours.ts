@@ -1,18 +1,18 @@
 /** What the copies of a site would take from another site of the repository. Pure. */
 import {
-  addressOf,
-  bitsOf,
-  canonical,
+  ipOfCidr,
+  ipBits,
+  canonicalIp,
   isCidr,
   isIPv4,
   isIp,
-  networkOf,
-  numberOf,
-  prefixOf,
-  shifted,
+  ipNetwork,
+  ipv4ToInt,
+  cidrBits,
+  addToIp,
 } from "../../contract/ip";
 import { isController } from "../../contract/names";
-import { routerIdOf } from "../cluster/virtualIp";
+import { vrrpRouterId } from "../cluster/virtualIp";
 import type { SiteModel, VmModel } from "../model";
 
 /** An address, a name or an id that only one site can have, in the words of a message. */
@@ -22,7 +22,7 @@ interface Use {
   host?: string | undefined;
 }
 
-const address = (text: string): string => `the address ${canonical(addressOf(text))}`;
+const address = (text: string): string => `the address ${canonicalIp(ipOfCidr(text))}`;
 
 /** A setting with more addresses, or with as many as the VMs' network, is a network, no pool. */
 const LARGEST_POOL = 128;
@@ -32,11 +32,11 @@ function addressesIn(setting: string, prefixLength = 0): string[] {
   const parts = setting.split(/[\s,]+/);
   return parts.flatMap((text) => {
     if (isIp(text)) return text;
-    const [first = "", last = ""] = addressOf(text).split("-");
-    const ofRange = isIPv4(first) && isIPv4(last) ? numberOf(last) - numberOf(first) + 1 : 0;
-    const length = isCidr(text) ? 2 ** (bitsOf(text) - prefixOf(text)) : ofRange;
-    const isPool = length <= LARGEST_POOL && !(isCidr(text) && prefixOf(text) <= prefixLength);
-    return isPool ? Array.from({ length }, (_, index) => shifted(first, index)) : [];
+    const [first = "", last = ""] = ipOfCidr(text).split("-");
+    const ofRange = isIPv4(first) && isIPv4(last) ? ipv4ToInt(last) - ipv4ToInt(first) + 1 : 0;
+    const length = isCidr(text) ? 2 ** (ipBits(text) - cidrBits(text)) : ofRange;
+    const isPool = length <= LARGEST_POOL && !(isCidr(text) && cidrBits(text) <= prefixLength);
+    return isPool ? Array.from({ length }, (_, index) => addToIp(first, index)) : [];
   });
 }
 
@@ -57,8 +57,8 @@ function usesOf({ vms, hypervisors, cluster, copies }: SiteModel): Use[] {
     ...Object.values(copies?.addresses ?? {}).map((one) => inNetworkOf(vms[0], address(one))),
     ...(cluster?.loadBalancer?.range ?? []).map((one) => ({ what: address(one) })),
     ...[cluster?.virtualIp?.address ?? []].flat().flatMap((one) => {
-      const id = cluster?.virtualRouterId ?? routerIdOf(one);
-      const network = networkOf(`${one}/${controller?.prefixLength ?? 32}`);
+      const id = cluster?.virtualRouterId ?? vrrpRouterId(one);
+      const network = ipNetwork(`${one}/${controller?.prefixLength ?? 32}`);
       const uses = [address(one), `the VRRP router id ${id} in ${network}`];
       return uses.map((what) => inNetworkOf(controller, what));
     }),
@@ -69,12 +69,12 @@ function usesOf({ vms, hypervisors, cluster, copies }: SiteModel): Use[] {
 }
 
 /** Describes the first address, name or id that both a copy and one of `others` use. */
-export function firstClash(copies: readonly SiteModel[], others: readonly SiteModel[]) {
+export function findCopyConflict(copies: readonly SiteModel[], others: readonly SiteModel[]) {
   const idOf = ({ what, host = "" }: Use): string => `${what} ${host}`;
   // A setting may be the address of a load balancer.
   const mentioned = others.flatMap(({ hypervisors, vms, cluster, gitOps }) => [
     ...vms.flatMap(({ gateway, nameservers }) => [gateway ?? "", ...nameservers]),
-    ...hypervisors.map(({ hostIp }) => addressOf(hostIp)),
+    ...hypervisors.map(({ hostIp }) => ipOfCidr(hostIp)),
     ...Object.values(gitOps?.settings ?? {}).flatMap((one) =>
       addressesIn(one, vms[0]?.prefixLength),
     ),

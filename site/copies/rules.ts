@@ -1,19 +1,19 @@
 /** Rules about a site with `copies`. Pure. */
-import { stackOfCopy } from "../../contract/copies";
-import type { Copy } from "../../contract/copies";
-import { addressOf, canonical, contains, isHostOf, networkOf, shifted } from "../../contract/ip";
-import { routerIdOf } from "../cluster/virtualIp";
-import { oneAddress } from "../network/scalars";
-import { refusal } from "../parse/issues";
+import { copyStackName } from "../../contract/copies";
+import type { NumberedCopy } from "../../contract/copies";
+import { ipOfCidr, canonicalIp, cidrHas, isUsableIp, ipNetwork, addToIp } from "../../contract/ip";
+import { vrrpRouterId } from "../cluster/virtualIp";
+import { singleIpSchema } from "../network/scalars";
+import { issueIfKeySet } from "../parse/issues";
 import type { Issue, Path } from "../parse/issues";
-import { MAX_NAME, name as validName } from "../parse/scalars";
-import { missing } from "../parse/value";
-import type { Value } from "../parse/value";
+import { MAX_NAME_LENGTH, nameSchema } from "../parse/scalars";
+import { missingIssue } from "../parse/value";
+import type { DraftValue } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import { numbersUpTo } from "../vm/count";
-import { offsetOf, ownAddresses, vmOfCopy } from "./resolve";
+import { ipOffset, firstCopyIps, copyVmName } from "./resolve";
 
-export const conflict = (path: Path, what: string, remedy: string): Issue => ({
+export const copyConflict = (path: Path, what: string, remedy: string): Issue => ({
   path,
   code: "inconsistent",
   what,
@@ -23,18 +23,20 @@ export const conflict = (path: Path, what: string, remedy: string): Issue => ({
 const YEAR_SECONDS = 365 * 86_400;
 
 /** Refuses the keys that a site with `copies` cannot have, and demands those that it needs. */
-export function checkCopies(site: SiteDraft): Issue[] {
+export function checkCopyRules(site: SiteDraft): Issue[] {
   const { copies, cluster, vms, hypervisors, onDestroy, origin } = site;
   if (copies === undefined) return [];
   const volumes = vms.flatMap((vm) => vm.volumes);
-  const refuse = (why: string, keys: (Value<unknown> | undefined)[]): Issue[] =>
-    keys.flatMap((one) => (one ? refusal(one, `cannot go with copies: ${why}`, "remove it") : []));
+  const refuse = (why: string, keys: (DraftValue<unknown> | undefined)[]): Issue[] =>
+    keys.flatMap((one) =>
+      one ? issueIfKeySet(one, `cannot go with copies: ${why}`, "remove it") : [],
+    );
   return [
     ...[copies.count, copies.addressStep]
       .filter(({ isStated }) => !isStated)
-      .map(({ path }) => missing(path, "set it (a number)")),
+      .map(({ path }) => missingIssue(path, "set it (a number)")),
     ...((copies.lifetimeSeconds.value ?? 0) > YEAR_SECONDS
-      ? refusal(copies.lifetimeSeconds, "is more than a year", "write at most 365d")
+      ? issueIfKeySet(copies.lifetimeSeconds, "is more than a year", "write at most 365d")
       : []),
     ...refuse("all of them would have the same", [
       ...vms.flatMap((vm) => [vm.mac, vm.vsockCid, vm.pciDevices]),
@@ -54,7 +56,7 @@ export function checkCopies(site: SiteDraft): Issue[] {
     ...vms
       .flatMap(({ shares }) => shares.filter(({ readOnly }) => readOnly.value === false))
       .map(({ origin: { path } }) =>
-        conflict(path, "all copies would write to it", "set readOnly: true, or use a volume"),
+        copyConflict(path, "all copies would write to it", "set readOnly: true, or use a volume"),
       ),
     ...hypervisors.flatMap(checkHost),
     ...checkSettings(site),
@@ -65,11 +67,11 @@ function checkHost({ shared, system, origin }: SiteDraft["hypervisors"][number])
   const issues: Issue[] = [];
   if (shared.value === false) {
     const remedy = "set shared: true, here and in each other site with this host";
-    issues.push(conflict(shared.path, "each copy is a further stack on this host", remedy));
+    issues.push(copyConflict(shared.path, "each copy is a further stack on this host", remedy));
   }
   if (system !== undefined) {
     const what = "cannot go with copies: a copy must not change its host";
-    issues.push(conflict([...origin.path, "system"], what, "move it to a site without copies"));
+    issues.push(copyConflict([...origin.path, "system"], what, "move it to a site without copies"));
   }
   return issues;
 }
@@ -82,40 +84,42 @@ function checkSettings({ copies, origin: { file } }: SiteDraft): Issue[] {
     ...given.map((name) => file.at("copies").at("addresses").at(name)),
   ]
     .filter(({ value }) => value !== undefined)
-    .map(({ path }) => conflict(path, "each copy gets its own value of this setting", "remove it"));
+    .map(({ path }) =>
+      copyConflict(path, "each copy gets its own value of this setting", "remove it"),
+    );
 }
 
 /** Whether all copies up to `last` have names and addresses. Only for a site without issues. */
-export const checkNumbers = (site: SiteDraft, last: Copy): Issue[] => [
+export const checkAllCopiesFit = (site: SiteDraft, last: NumberedCopy): Issue[] => [
   ...checkNames(site, last),
   ...checkEndpoint(site),
   ...checkAddresses(site, last.number),
 ];
 
-function checkNames({ vms, cluster }: SiteDraft, last: Copy): Issue[] {
-  const stack = stackOfCopy(last);
-  if (!validName.safeParse(vmOfCopy(last, "a")).success) {
+function checkNames({ vms, cluster }: SiteDraft, last: NumberedCopy): Issue[] {
+  const stack = copyStackName(last);
+  if (!nameSchema.safeParse(copyVmName(last, "a")).success) {
     const what = `the names of VMs cannot start with ${stack}`;
     const remedy = "give the stack and this file a short name of a-z, 0-9 and '-', such as dev";
-    return [conflict(["copies"], what, remedy)];
+    return [copyConflict(["copies"], what, remedy)];
   }
   const names = new Map<Path, string>();
   for (const { name, origin } of vms.toSorted((a, b) => a.name.length - b.name.length)) {
-    names.set(origin.place.path, vmOfCopy(last, name));
+    names.set(origin.place.path, copyVmName(last, name));
   }
   if (cluster) names.set(cluster.name.path, `${cluster.name.value ?? ""}-${last.number}`);
   return [...names]
-    .filter(([, name]) => name.length > MAX_NAME)
+    .filter(([, name]) => name.length > MAX_NAME_LENGTH)
     .map(([path, name]) => {
-      const what = `becomes ${name}, which has more than ${MAX_NAME} characters`;
-      return conflict(path, what, `shorten it by ${name.length - MAX_NAME}`);
+      const what = `becomes ${name}, which has more than ${MAX_NAME_LENGTH} characters`;
+      return copyConflict(path, what, `shorten it by ${name.length - MAX_NAME_LENGTH}`);
     });
 }
 
 function checkEndpoint(site: SiteDraft): Issue[] {
   const endpoint = site.cluster?.endpoint;
-  if (!endpoint || ownAddresses(site).some(({ address }) => address === endpoint.value)) return [];
-  return refusal(
+  if (!endpoint || firstCopyIps(site).some(({ address }) => address === endpoint.value)) return [];
+  return issueIfKeySet(
     endpoint,
     "would lead to the same cluster in all copies",
     "replace it with virtualIp, or write the ip of a controller or one of copies.addresses",
@@ -125,7 +129,7 @@ function checkEndpoint(site: SiteDraft): Issue[] {
 /** The addresses that stay the same in all copies, with their owners. */
 function fixedAddresses({ hypervisors, vms, origin }: SiteDraft): Map<string, string> {
   const of = (owner: string, all: (string | undefined)[] = []): [string, string][] =>
-    all.map((one = "") => [canonical(addressOf(one)), owner]);
+    all.map((one = "") => [canonicalIp(ipOfCidr(one)), owner]);
   const ofVms = new Set(vms.flatMap((vm) => vm.origin.card.ips));
   const all = [
     ...origin.jumpHosts.flatMap(({ address }) => of("a jump host", [address.value])),
@@ -144,25 +148,25 @@ const LARGEST_PROPOSAL = 256;
 /** At most one issue, because one edit moves the addresses of all copies. */
 function checkAddresses(site: SiteDraft, count: number): Issue[] {
   const faultOf = addressCheck(site);
-  const fault = faultOf(count, offsetOf(site, 2));
+  const fault = faultOf(count, ipOffset(site, 2));
   if (fault === undefined) return [];
   const { number, what } = fault;
-  if (number === 1) return [conflict(["copies"], what, "give it an address that is free")];
+  if (number === 1) return [copyConflict(["copies"], what, "give it an address that is free")];
   const step = numbersUpTo(LARGEST_PROPOSAL).find((one) => faultOf(count, one) === undefined);
   const other = step === undefined ? "use other addresses" : `set addressStep: ${step}`;
   return [
-    conflict(["copies", "addressStep"], what, `${other}, or set copies.count: ${number - 1}`),
+    copyConflict(["copies", "addressStep"], what, `${other}, or set copies.count: ${number - 1}`),
   ];
 }
 
 /** The function finds the first copy that cannot have its addresses. */
 function addressCheck(site: SiteDraft) {
   const cards = site.vms.map(({ origin }) => origin.card);
-  const own = ownAddresses(site)
+  const own = firstCopyIps(site)
     .filter((one, at, all) => all.findIndex(({ address }) => address === one.address) === at)
     .map((one) => {
       const card = cards.find(({ ips }) => ips.includes(one.address));
-      const fits = card?.named?.kind.value === "routed" ? contains : isHostOf;
+      const fits = card?.named?.kind.value === "routed" ? cidrHas : isUsableIp;
       const cidrs = card?.cidrs ?? cards.flatMap((each) => each.cidrs);
       return { ...one, fits, cidr: cidrs.find((cidr) => fits(cidr, one.address)) };
     });
@@ -172,14 +176,14 @@ function addressCheck(site: SiteDraft) {
     const owners = new Map(fixed);
     for (const number of numbersUpTo(count)) {
       for (const { address: first, owner, fits, cidr } of own) {
-        const address = shifted(first, (number - 1) * step);
+        const address = addToIp(first, (number - 1) * step);
         const who = `${owner} of copy ${number}`;
         const fault = (what: string) => ({ number, what: `${who} gets ${what}` });
         if (cidr !== undefined && !fits(cidr, address)) {
-          return fault(`${address}, which is not a host address of ${networkOf(cidr)}`);
+          return fault(`${address}, which is not a host address of ${ipNetwork(cidr)}`);
         }
-        if (!oneAddress.safeParse(address).success) return fault(`the reserved ${address}`);
-        const ids = first === virtualIp ? [`the VRRP router id ${routerIdOf(address)}`] : [];
+        if (!singleIpSchema.safeParse(address).success) return fault(`the reserved ${address}`);
+        const ids = first === virtualIp ? [`the VRRP router id ${vrrpRouterId(address)}`] : [];
         for (const value of [address, ...ids]) {
           const other = owners.get(value);
           if (other !== undefined) return fault(`${value}, which ${other} has`);
@@ -191,8 +195,8 @@ function addressCheck(site: SiteDraft) {
   };
 }
 
-export function beyondCount(copy: Copy, count: number): Issue {
-  const stack = stackOfCopy(copy);
+export function beyondCount(copy: NumberedCopy, count: number): Issue {
+  const stack = copyStackName(copy);
   const remedy = `raise count, or remove that stack: pulumi destroy --remove --stack ${stack}`;
-  return conflict(["copies", "count"], `is ${count}, so there is no copy ${stack}`, remedy);
+  return copyConflict(["copies", "count"], `is ${count}, so there is no copy ${stack}`, remedy);
 }

@@ -1,12 +1,12 @@
 /** The keys of `copies`. */
 import { z } from "zod";
-import { variable } from "../gitops/schema";
-import { oneAddress } from "../network/scalars";
-import { defaulted, duration, key, section } from "../parse/keys";
+import { fluxVariableSchema } from "../gitops/schema";
+import { singleIpSchema } from "../network/scalars";
+import { defaulted, durationKey, key, section } from "../parse/keys";
 
 export const MAX_COPIES = 64;
 
-export const COPIES = {
+export const COPIES_SITE_KEYS = {
   count: key(
     z.int().min(1).max(MAX_COPIES),
     `How many copies can exist at the same time, 1 to ${MAX_COPIES}.`,
@@ -17,15 +17,15 @@ export const COPIES = {
       "the addresses of cluster.loadBalancer.",
   ).requiredByRule(),
   addresses: defaulted(
-    z.record(variable, oneAddress),
+    z.record(fluxVariableSchema, singleIpSchema),
     {},
     "Further addresses of copy 1 by name, such as INGRESS_IP. Each copy has its own in " +
       "gitops.settings, and its number as COPY. Default: none.",
   ),
-  lifetime: duration("8h", "How long a holder keeps a copy before `copy sweep` removes it."),
+  lifetime: durationKey("8h", "How long a holder keeps a copy before `copy sweep` removes it."),
 };
 
-export const copiesSchema = section(COPIES, "count", "addressStep").describe(
+export const copiesSchema = section(COPIES_SITE_KEYS, "count", "addressStep").describe(
   "Makes stacks/dev.yaml the site of the throw-away stacks dev-1, dev-2 and so on: " +
     "[temporary-clusters.md](temporary-clusters.md). Default: the site has one lasting stack.",
 );

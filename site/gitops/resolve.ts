@@ -1,30 +1,30 @@
 /** `gitops` of the site file. Pure. */
 import { join } from "node:path";
-import { SEED_NAMES } from "../../contract/gitops";
-import type { SeedName } from "../../contract/gitops";
-import { settingsOf } from "../../contract/loadBalancer";
+import { ADD_ON_NAMES } from "../../contract/gitops";
+import type { AddOnName } from "../../contract/gitops";
+import { loadBalancerSettings } from "../../contract/loadBalancer";
 import type { ClusterDraft } from "../cluster/resolve";
 import type { FileKind, Paths } from "../flakePath";
 import type { Path } from "../parse/issues";
 import { read } from "../parse/keys";
-import type { Place } from "../parse/place";
+import type { Cursor } from "../parse/place";
 import { mapValue, withDefault } from "../parse/value";
-import type { Value } from "../parse/value";
-import { CHART, FLUX, GITEA, GITOPS, RELEASE, ROOK_CEPH, SEED, SOURCES } from "./schema";
+import type { DraftValue } from "../parse/value";
+import { CHART, FLUX_SITE_KEYS, GITEA, GITOPS, RELEASE, ROOK_CEPH, SEED, SOURCES } from "./schema";
 
-export type GitOpsDraft = ReturnType<typeof resolveGitOps>;
-export type SeedDraft = ReturnType<typeof resolveSeed>;
-export type ReleaseDraft = ReturnType<typeof resolveRelease>;
+export type GitOpsDraft = ReturnType<typeof resolveGitOpsDraft>;
+export type AddOnDraft = ReturnType<typeof resolveSeed>;
+export type HelmReleaseDraft = ReturnType<typeof resolveRelease>;
 
 /** A path of the site file, and what is there. */
-export interface Found extends Value<string> {
+export interface GitOpsTreePath extends DraftValue<string> {
   /** Empty if it is not known. */
   absolute: string;
   kind: FileKind;
 }
 
 /** Where the charts' own documentation installs them. */
-const DEFAULT_NAMESPACES: Readonly<Record<SeedName, string>> = {
+const DEFAULT_NAMESPACES: Readonly<Record<AddOnName, string>> = {
   cilium: "kube-system",
   openebs: "openebs",
   rookCeph: "rook-ceph",
@@ -32,18 +32,18 @@ const DEFAULT_NAMESPACES: Readonly<Record<SeedName, string>> = {
 };
 
 /** Reads `gitops`, and looks up what each of its paths is in the tree. */
-export function resolveGitOps(place: Place, cluster: ClusterDraft | undefined, paths: Paths) {
+export function resolveGitOpsDraft(place: Cursor, cluster: ClusterDraft | undefined, paths: Paths) {
   const { tree, path, ...keys } = read(GITOPS, place);
-  const { manifests, bootstrap } = read(FLUX, place.at("flux"));
+  const { manifests, bootstrap } = read(FLUX_SITE_KEYS, place.at("flux"));
   const directory = mapValue(tree, paths.file).value;
-  const found = (stated: Value<string>, inTree = stated.value): Found => {
+  const found = (stated: DraftValue<string>, inTree = stated.value): GitOpsTreePath => {
     if (directory === undefined || inTree === undefined) {
       return { ...stated, absolute: "", kind: "none" };
     }
     const absolute = join(directory, inTree);
     return { ...stated, absolute, kind: paths.kindOf(absolute) };
   };
-  const seeds = SEED_NAMES.flatMap(
+  const seeds = ADD_ON_NAMES.flatMap(
     (name) =>
       place
         .at("seeds")
@@ -91,11 +91,11 @@ function defaultSettings(cluster: ClusterDraft | undefined): Record<string, stri
   return {
     CLUSTER_NAME: cluster?.name.value ?? "",
     ...(cluster?.nodeLocalLoadBalancing.value === false && api),
-    ...(range && settingsOf({ range, addresses })),
+    ...(range && loadBalancerSettings({ range, addresses })),
   };
 }
 
-function resolveSeed(place: Place, name: SeedName, cluster: ClusterDraft | undefined) {
+function resolveSeed(place: Cursor, name: AddOnName, cluster: ClusterDraft | undefined) {
   const { skip, helmRelease: one, helmReleases: list, firstValues } = read(SOURCES, place);
   const releases = [place.at("chart").ifPresent(() => place) ?? [], place.at("releases").items];
   return {
@@ -125,7 +125,7 @@ function helmReleaseOf(text: string, path: Path) {
   return { namespace, name, origin: { path, text } };
 }
 
-function resolveRelease(place: Place, seed: SeedName) {
+function resolveRelease(place: Cursor, seed: AddOnName) {
   const chart = read(CHART, place.at("chart"));
   const keys = read(RELEASE, place);
   const index = place.path.at(-1);

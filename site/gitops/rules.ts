@@ -1,13 +1,13 @@
 /** Rules about `gitops`: its tree, its repository and its seeds. Pure. */
 import { isWorker } from "../../contract/names";
-import { isMap } from "../../contract/json";
+import { isJsonMap } from "../../contract/json";
 import type { FileKind } from "../flakePath";
-import { suggestion } from "../parse/issues";
+import { didYouMean } from "../parse/issues";
 import type { Issue } from "../parse/issues";
-import { missing } from "../parse/value";
+import { missingIssue } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
-import type { Found, GitOpsDraft, ReleaseDraft, SeedDraft } from "./resolve";
+import type { GitOpsTreePath, GitOpsDraft, HelmReleaseDraft, AddOnDraft } from "./resolve";
 
 /** The keys of a seed that say what is installed. A valid seed states one of them. */
 const WAYS = ["skip", "helmRelease", "helmReleases", "chart", "releases"];
@@ -15,7 +15,7 @@ const WAYS = ["skip", "helmRelease", "helmReleases", "chart", "releases"];
 /** The keys of a seed that require `chart`. */
 const OF_CHART = ["namespace", "releaseName", "values"];
 
-export function checkGitOps(site: SiteDraft): Issue[] {
+export function checkGitOpsRules(site: SiteDraft): Issue[] {
   const { gitOps } = site.origin;
   if (gitOps === undefined) return [];
   return [
@@ -43,15 +43,15 @@ function checkTree({ flux, origin }: GitOpsDraft): Issue[] {
   const isKnown = tree.kind === "directory";
   return [
     ...checkFound(tree, "directory"),
-    ...(root.isStated ? [] : [missing(root.path, "set the directory that Flux applies")]),
-    ...(flux && !manifests.isStated ? [missing(manifests.path, "set Flux's manifests")] : []),
+    ...(root.isStated ? [] : [missingIssue(root.path, "set the directory that Flux applies")]),
+    ...(flux && !manifests.isStated ? [missingIssue(manifests.path, "set Flux's manifests")] : []),
     ...(isKnown ? checkFound(root, "directory") : []),
     ...(isKnown ? [manifests, ...bootstrap].flatMap((one) => checkFound(one)) : []),
   ];
 }
 
 /** Without `wanted`, both a file and a directory are accepted. */
-function checkFound({ path, value, absolute, kind }: Found, wanted?: FileKind): Issue[] {
+function checkFound({ path, value, absolute, kind }: GitOpsTreePath, wanted?: FileKind): Issue[] {
   if (value === undefined || (kind !== "none" && kind === (wanted ?? kind))) return [];
   const what = kind === "none" ? `${absolute} does not exist` : `${absolute} is not a ${wanted}`;
   return [{ path, code: "unknown-reference", what, remedy: "correct the path" }];
@@ -65,7 +65,7 @@ function checkHandOver({ repository, flux, seeds, origin: { tree } }: GitOpsDraf
   const issues: Issue[] = [];
   if (flux !== undefined && !repository.isStated) {
     const remedy = "set OWNER/NAME of the repository that Flux follows, or remove flux";
-    issues.push(missing(repository.path, remedy));
+    issues.push(missingIssue(repository.path, remedy));
   }
   if (repository.value === undefined) return issues;
   if (!tree.isStated) {
@@ -81,7 +81,7 @@ function checkHandOver({ repository, flux, seeds, origin: { tree } }: GitOpsDraf
   return issues;
 }
 
-function checkSeed(site: SiteDraft, gitOps: GitOpsDraft, seed: SeedDraft): Issue[] {
+function checkSeed(site: SiteDraft, gitOps: GitOpsDraft, seed: AddOnDraft): Issue[] {
   return [
     ...checkWays(seed),
     ...checkHelmReleases(gitOps, seed),
@@ -92,7 +92,7 @@ function checkSeed(site: SiteDraft, gitOps: GitOpsDraft, seed: SeedDraft): Issue
   ];
 }
 
-function checkWays({ name, origin: { place } }: SeedDraft): Issue[] {
+function checkWays({ name, origin: { place } }: AddOnDraft): Issue[] {
   const { path } = place;
   const ways = WAYS.filter((key) => place.at(key).isStated && place.at(key).value !== false);
   const known = WAYS.filter((key) => name !== "gitea" || !key.startsWith("helmRelease"));
@@ -113,7 +113,7 @@ function checkWays({ name, origin: { place } }: SeedDraft): Issue[] {
 
 function checkHelmReleases(
   { origin: { tree } }: GitOpsDraft,
-  { helmReleases }: SeedDraft,
+  { helmReleases }: AddOnDraft,
 ): Issue[] {
   return helmReleases.flatMap(({ origin: { path, text } }, index): Issue[] => {
     if (!tree.isStated) {
@@ -130,7 +130,7 @@ function checkFirstValues({
   firstValues: { path, value },
   helmReleases,
   origin,
-}: SeedDraft): Issue[] {
+}: AddOnDraft): Issue[] {
   if (value === undefined || origin.isSkipped) return [];
   const names = helmReleases.map((one) => one.origin.text);
   if (names.length === 0) {
@@ -138,7 +138,7 @@ function checkFirstValues({
     return [{ path, code: "inconsistent", what, remedy: "move them to values" }];
   }
   return Object.entries(value).flatMap(([name, values]): Issue[] => {
-    if (names.includes(name) && isMap(values)) return [];
+    if (names.includes(name) && isJsonMap(values)) return [];
     const what = "is not one of helmReleases with a map of values";
     const remedy = `write the values below one of ${names.join(", ")}`;
     return [{ path: [...path, name], code: "unknown-reference", what, remedy }];
@@ -146,7 +146,7 @@ function checkFirstValues({
 }
 
 /** The provider finds Gitea's service by the name of the release. */
-function checkNamesOfGitea({ values }: ReleaseDraft): Issue[] {
+function checkNamesOfGitea({ values }: HelmReleaseDraft): Issue[] {
   return ["nameOverride", "fullnameOverride"].flatMap((key): Issue[] => {
     if (values.value?.[key] === undefined) return [];
     const what = "names Gitea's objects, which have the name of the release";
@@ -159,20 +159,20 @@ function checkNamesOfGitea({ values }: ReleaseDraft): Issue[] {
  * Requires a node for Gitea. Its volume is local to a node, so the user must choose the node
  * instead of the scheduler.
  */
-function checkGitea(site: SiteDraft, seed: SeedDraft): Issue[] {
+function checkGitea(site: SiteDraft, seed: AddOnDraft): Issue[] {
   const { path, value, isFaulty } = seed.node;
   const workers = site.vms.filter(({ role }) => isWorker(role.value)).map(({ name }) => name);
   if (value === undefined) {
     if (isFaulty) return [];
     const remedy = `set the worker that has Gitea's volume: ${workers.join(", ")}`;
-    return [missing(path, remedy)];
+    return [missingIssue(path, remedy)];
   }
   const vm = site.vms.find(({ name }) => name === value);
   if (vm?.role.isFaulty === true) return [];
   if (vm !== undefined && workers.includes(value)) return checkTaints(vm, seed);
   if (vm === undefined) {
     if (!site.origin.knowsMembers) return [];
-    const remedy = suggestion(value, workers);
+    const remedy = didYouMean(value, workers);
     return [{ path, code: "unknown-reference", what: `there is no VM ${value}`, remedy }];
   }
   const what = `${value} is not a worker`;
@@ -181,7 +181,7 @@ function checkGitea(site: SiteDraft, seed: SeedDraft): Issue[] {
 }
 
 /** The chart of Gitea tolerates no taint by default. */
-function checkTaints({ name, taints }: VmDraft, { node, releases }: SeedDraft): Issue[] {
+function checkTaints({ name, taints }: VmDraft, { node, releases }: AddOnDraft): Issue[] {
   const taint = taints.value?.find(({ effect }) => effect !== "PreferNoSchedule");
   const isTolerated = releases.some(({ values }) => values.value?.["tolerations"] !== undefined);
   if (taint === undefined || isTolerated) return [];

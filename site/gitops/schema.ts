@@ -1,46 +1,46 @@
 /** The keys of `gitops`, with the syntax of Kubernetes, Git and Helm. */
 import { z } from "zod";
-import { BRANCH, REPOSITORY, isOneVersion } from "../../contract/gitops";
-import type { SeedName } from "../../contract/gitops";
-import { defaulted, duration, flag, key, section } from "../parse/keys";
-import { line, matching, name, text } from "../parse/scalars";
+import { GIT_BRANCH_PATTERN, REPO_PATTERN, isExactSemver } from "../../contract/gitops";
+import type { AddOnName } from "../../contract/gitops";
+import { defaulted, durationKey, flag, key, section } from "../parse/keys";
+import { line, patternString, nameSchema, validatedString } from "../parse/scalars";
 
 const DNS_LABEL = "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?";
 
-const namespace = matching(
+const namespace = patternString(
   new RegExp(`^${DNS_LABEL}$`),
   "is not the name of a namespace",
   "use a-z, 0-9 and '-', at most 63 characters",
 );
 
 /** A Kubernetes object: NAMESPACE/NAME. */
-const namespacedName = matching(
+const namespacedName = patternString(
   new RegExp(`^${DNS_LABEL}/[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$`),
   "is not the namespace and the name of an object",
   "write NAMESPACE/NAME: kube-system/cilium",
 );
 
 /** Helm's own limit for the name of a release. */
-const releaseName = matching(
+const releaseName = patternString(
   /^[a-z0-9]([a-z0-9.-]{0,51}[a-z0-9])?$/,
   "is not the name of a Helm release",
   "use a-z, 0-9, '-' and '.', at most 53 characters",
 );
 
-const repository = matching(
-  REPOSITORY,
+const repository = patternString(
+  REPO_PATTERN,
   "is not a repository",
   "write OWNER/NAME: platform/cluster",
 );
 
-export const branch = matching(
-  BRANCH,
+export const gitBranchSchema = patternString(
+  GIT_BRANCH_PATTERN,
   "is not the name of a branch",
   "use letters, digits, '.', '_', '-' and '/': main",
 );
 
 /** Relative to the directory that the key names; `/` separates its parts. */
-const inside = text(
+const inside = validatedString(
   {
     test: (value) => /^[A-Za-z0-9._/@+-]+$/.test(value) && !value.startsWith("/"),
     what: "is not a plain relative path",
@@ -54,13 +54,13 @@ const inside = text(
 );
 
 /** As kustomize-controller checks the names of variables. */
-export const variable = matching(
+export const fluxVariableSchema = patternString(
   /^[_A-Za-z][_A-Za-z0-9]*$/,
   "is not the name of a variable",
   "use letters, digits and '_', starting with a letter: REGION",
 );
 
-const chartRepository = matching(
+const chartRepository = patternString(
   /^(https?|oci):\/\/[^\s/@?#]+(\/[^\s@?#]*)?$/,
   "is not the address of a chart repository",
   "write https://HOST/PATH or oci://HOST/PATH, without user and password",
@@ -69,15 +69,15 @@ const chartRepository = matching(
 const CHART_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,249}$/;
 
 /** `helm search` prints the local name of the repository before it. In OCI, that is a path. */
-const chartName = text((value) => {
+const chartName = validatedString((value) => {
   if (CHART_NAME.test(value)) return undefined;
   const last = value.slice(value.lastIndexOf("/") + 1);
   const remedy = `write the name as in its Chart.yaml: ${CHART_NAME.test(last) ? last : "cilium"}`;
   return { what: "is not the name of a chart", remedy };
 }).meta({ pattern: CHART_NAME.source });
 
-const chartVersion = text({
-  test: isOneVersion,
+const chartVersion = validatedString({
+  test: isExactSemver,
   what: "is not one version of a chart",
   remedy: 'pin one, with all three numbers: "1.19.3"',
 });
@@ -135,7 +135,7 @@ export const SEED = {
       "Several releases, each with chart and, if necessary, namespace, releaseName and values. " +
         "They are installed in this order.",
     ),
-  timeout: duration("15m", "Time limit for the installation, until the add-on is ready."),
+  timeout: durationKey("15m", "Time limit for the installation, until the add-on is ready."),
 };
 
 export const ROOK_CEPH = {
@@ -148,7 +148,7 @@ export const ROOK_CEPH = {
 
 export const GITEA = {
   node: key(
-    name,
+    nameSchema,
     "The worker VM that has Gitea's volume. Required: the volume is local to a node.",
   ),
 };
@@ -165,12 +165,12 @@ const seeds = section({
   gitea: section({ skip: SOURCES.skip, ...RELEASE, ...SEED, ...GITEA })
     .optional()
     .describe("The Git server in the cluster. Pulumi always manages it."),
-} satisfies Record<SeedName, z.ZodType>).describe(
+} satisfies Record<AddOnName, z.ZodType>).describe(
   "The add-ons that are installed before Flux takes over. Each has exactly one of skip: true, " +
     "helmRelease, helmReleases, chart and releases.",
 );
 
-export const FLUX = {
+export const FLUX_SITE_KEYS = {
   manifests: key(
     inside,
     "File in the tree with Flux's own manifests, as `flux install --export` writes it, " +
@@ -191,7 +191,7 @@ export const GITOPS = {
     inside,
     "Directory in the tree that Flux applies for this cluster. Required with tree.",
   ).requiredByRule(),
-  branch: defaulted(branch, "main", "Branch that Flux follows. Default: main."),
+  branch: defaulted(gitBranchSchema, "main", "Branch that Flux follows. Default: main."),
   repository: key(
     repository,
     "OWNER/NAME of the repository in the Gitea of the cluster. Default: none.",
@@ -200,7 +200,7 @@ export const GITOPS = {
     return { owner, name };
   }),
   settings: defaulted(
-    z.record(variable, z.string()),
+    z.record(fluxVariableSchema, z.string()),
     {},
     "Data of the ConfigMap flux-system/cluster-settings, for postBuild.substituteFrom. " +
       "CLUSTER_NAME is added, and without nodeLocalLoadBalancing API_HOST and API_PORT. " +
@@ -208,7 +208,7 @@ export const GITOPS = {
       "LoadBalancer, and its range as LOAD_BALANCER_BLOCKS: " +
       "the value for spec.blocks of a CiliumLoadBalancerIPPool. Default: none.",
   ),
-  flux: section(FLUX, "manifests")
+  flux: section(FLUX_SITE_KEYS, "manifests")
     .optional()
     .describe("Installs Flux, which takes over the cluster. Default: Flux is not installed."),
   seeds: seeds.optional(),

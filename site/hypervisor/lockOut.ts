@@ -1,15 +1,15 @@
 /** What in a valid site may lock the operator out of a hypervisor. Pure. */
 import {
-  addressOf,
-  canonical,
-  contains,
-  familyOf,
-  isHostOf,
+  ipOfCidr,
+  canonicalIp,
+  cidrHas,
+  ipFamily,
+  isUsableIp,
   isIp,
-  ofFamily,
+  familyIp,
 } from "../../contract/ip";
 import type { Issue } from "../parse/issues";
-import type { Value } from "../parse/value";
+import type { DraftValue } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import type { HopDraft, HypervisorDraft } from "./resolve";
 
@@ -27,12 +27,12 @@ const isExample = (line = ""): boolean =>
   line.split(/\s+/).some((word) => EXAMPLE_KEYS.includes(word));
 
 /** The keys that are still those of our examples. A run refuses them, `validate` only warns. */
-export function exampleKeys({ operatorKeys, hypervisors, origin }: SiteDraft): Issue[] {
+export function findExampleSshKeys({ operatorKeys, hypervisors, origin }: SiteDraft): Issue[] {
   const hops = [...origin.jumpHosts, ...hypervisors.map(({ endpoint }) => endpoint)];
   return [...exampleOperatorKeys(operatorKeys), ...hops.flatMap(exampleHostKey)];
 }
 
-function exampleOperatorKeys({ path, value = [] }: Value<string[]>): Issue[] {
+function exampleOperatorKeys({ path, value = [] }: DraftValue<string[]>): Issue[] {
   const what = "is an example key, and would give its holder access as root";
   const remedy = "replace it with your public key, such as the line in ~/.ssh/id_ed25519.pub";
   return value.flatMap((line, index): Issue[] =>
@@ -51,7 +51,7 @@ function exampleHostKey({ hostKey: { path, value } }: HopDraft): Issue[] {
  * The hypervisors whose `address` is probably on the card that the bridge takes over. Only the host
  * knows it for sure, so a run does not repeat these warnings: the provider asks the host.
  */
-export function endangeredAddresses({ hypervisors }: SiteDraft): Issue[] {
+export function hostLockOutWarnings({ hypervisors }: SiteDraft): Issue[] {
   return hypervisors
     .filter(({ system }) => system?.allowLockOut.value !== true)
     .flatMap((host) => {
@@ -65,11 +65,11 @@ function inClosedNetwork({ name, endpoint, uplink, origin }: HypervisorDraft): I
   const { path, value: address = "" } = endpoint.address;
   const { addresses, own } = origin.networks;
   const stated = [...addresses, ...own.flatMap(({ hostIp }) => hostIp.value ?? [])];
-  if (uplink?.dhcp === true || stated.map(addressOf).includes(canonical(address))) return [];
+  if (uplink?.dhcp === true || stated.map(ipOfCidr).includes(canonicalIp(address))) return [];
   const network = own.find(
     ({ named: { kind, cidr } }) =>
       (kind.value === "bridge" || kind.value === "vlan") &&
-      cidr.value?.some((one) => isHostOf(one, address)),
+      cidr.value?.some((one) => isUsableIp(one, address)),
   );
   if (network === undefined) return [];
   const what = `is in the network ${network.named.name}, where ${name} does not get this address`;
@@ -94,12 +94,12 @@ function withoutGateway({ name, hostIp, origin: { networks } }: HypervisorDraft)
 function endangeredAddress(host: HypervisorDraft): Issue[] {
   const { path, value: address = "" } = host.endpoint.address;
   const { addresses } = host.origin.networks;
-  const hostIp = ofFamily(addresses, familyOf(address)) ?? addresses[0];
+  const hostIp = familyIp(addresses, ipFamily(address)) ?? addresses[0];
   const { value: nic = "" } = host.nic;
   if (hostIp === undefined || host.uplink?.dhcp === true) return [];
   const named = host.origin.networks.own.flatMap((one) => one.hostIp.value ?? []);
-  if ([hostIp, ...named].map(addressOf).includes(canonical(address))) return [];
-  if (!isPublic(address) && !isHostOf(hostIp, address)) return [];
+  if ([hostIp, ...named].map(ipOfCidr).includes(canonicalIp(address))) return [];
+  if (!isPublic(address) && !isUsableIp(hostIp, address)) return [];
   const what =
     `is not the address of hostIp. If ${address} is on ${nic}, ` +
     `${host.lacksLan === true ? "its system" : "the bridge"} replaces it with ${hostIp}, ` +
@@ -122,6 +122,6 @@ const PRIVATE_NETWORKS = [
 /** An address in another private network is usually that of a management card or a VPN. */
 function isPublic(address: string): boolean {
   // The global addresses of IPv6 are 2000::/3.
-  if (!isIp(address) || familyOf(address) === 6) return contains("2000::/3", address);
-  return !PRIVATE_NETWORKS.some((network) => contains(network, address));
+  if (!isIp(address) || ipFamily(address) === 6) return cidrHas("2000::/3", address);
+  return !PRIVATE_NETWORKS.some((network) => cidrHas(network, address));
 }

@@ -4,20 +4,20 @@ import { formatSize } from "../../contract/sizes";
 import { checkHostNetworks } from "../network/hostRules";
 import type { Issue } from "../parse/issues";
 import { LIMITS } from "../parse/limits";
-import { checkReference, missing } from "../parse/value";
-import type { Value } from "../parse/value";
+import { checkNameExists, missingIssue } from "../parse/value";
+import type { DraftValue } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import type { HopDraft, HypervisorDraft } from "./resolve";
 
 /** Checks the jump hosts, and the networks and the capacity of each hypervisor. */
-export function checkHypervisors(site: SiteDraft): Issue[] {
+export function checkHypervisorRules(site: SiteDraft): Issue[] {
   const { file, jumpHosts } = site.origin;
   const map = file.at("hypervisors");
   const hops = [...jumpHosts, ...site.hypervisors.map(({ endpoint }) => endpoint)];
   return [
-    ...(map.isStated ? [] : [missing(map.path, "set it (a map)")]),
+    ...(map.isStated ? [] : [missingIssue(map.path, "set it (a map)")]),
     ...hops.flatMap(({ origin }) =>
-      checkReference(origin.jumpHost, "jump host", file.at("ssh").at("jumpHosts")),
+      checkNameExists(origin.jumpHost, "jump host", file.at("ssh").at("jumpHosts")),
     ),
     ...jumpHosts.flatMap(checkLoop),
     ...site.hypervisors.flatMap((one) => [
@@ -57,7 +57,7 @@ function checkCapacity(site: SiteDraft, { name, memoryMiB, diskMiB }: Hypervisor
 }
 
 function exceeded(
-  { path, value: limit }: Value<number>,
+  { path, value: limit }: DraftValue<number>,
   key: string,
   needs: Need[],
   copies: number,

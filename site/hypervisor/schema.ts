@@ -1,12 +1,12 @@
 /** The keys of hypervisors, and of the SSH settings with which they are reached. */
 import { z } from "zod";
-import { CHECK_MODES, forEachCheck } from "../../contract/names";
-import type { CheckName } from "../../contract/names";
-import { UPLINK } from "../network/schema";
-import { choice, defaulted, duration, flag, key, section, size } from "../parse/keys";
+import { HOST_CHECK_MODES, perHostCheck } from "../../contract/names";
+import type { HostCheck } from "../../contract/names";
+import { UPLINK_KEYS } from "../network/schema";
+import { enumKey, defaulted, durationKey, flag, key, section, sizeKey } from "../parse/keys";
 import * as scalar from "../parse/scalars";
 
-const CHECK_TEXTS: Readonly<Record<CheckName, string>> = {
+const CHECK_TEXTS: Readonly<Record<HostCheck, string>> = {
   kvm: "The CPU supports virtualization, and /dev/kvm exists.",
   libvirtd: "libvirtd runs. If it runs but does not respond, that is only a warning.",
   bridge: "The bridge is up, and nic is one of its ports. The host has its named networks.",
@@ -16,43 +16,43 @@ const CHECK_TEXTS: Readonly<Record<CheckName, string>> = {
   memory: "The host has enough memory for its VMs.",
   disk: "The file systems have enough space for new and growing volumes.",
 };
-export const CHECKS = {
-  ...forEachCheck((check) => choice(CHECK_MODES, CHECK_TEXTS[check])),
+export const HOST_CHECK_KEYS = {
+  ...perHostCheck((check) => enumKey(HOST_CHECK_MODES, CHECK_TEXTS[check])),
   address: key(
-    z.enum(CHECK_MODES),
+    z.enum(HOST_CHECK_MODES),
     "Before a VM starts, no other device of the LAN has its ip or mac. Set warn or off where a " +
       "router answers for free addresses (proxy ARP).",
   ),
 };
 
 /** What a host inherits from `ssh` of the site. */
-export const LOGIN = {
-  port: defaulted(scalar.port, 22, "Default: as ssh.port of the site."),
-  user: defaulted(scalar.user, "root", "Default: as ssh.user of the site."),
+export const SSH_LOGIN_KEYS = {
+  port: defaulted(scalar.portSchema, 22, "Default: as ssh.port of the site."),
+  user: defaulted(scalar.userNameSchema, "root", "Default: as ssh.user of the site."),
 };
 
 export const HOP = {
-  hostKey: key(scalar.publicKey, "The pinned host key.")
+  hostKey: key(scalar.hostKeySchema, "The pinned host key.")
     .map((text) => text.split(" ").slice(0, 2).join(" "))
     .required(),
-  jumpHost: key(scalar.name, "A name of ssh.jumpHosts. Default: none."),
+  jumpHost: key(scalar.nameSchema, "A name of ssh.jumpHosts. Default: none."),
 };
 
 export const ADDRESS = {
   address: key(
-    scalar.address,
+    scalar.sshAddressSchema,
     "Where SSH reaches it: an address, a name, or an alias of your SSH configuration.",
   ).required(),
 };
 
 const jumpHost = section({
   ...ADDRESS,
-  ...LOGIN,
+  ...SSH_LOGIN_KEYS,
   ...HOP,
-  jumpHost: key(scalar.name, "The jump host before this one. Default: none."),
+  jumpHost: key(scalar.nameSchema, "The jump host before this one. Default: none."),
 }).describe("A host through which SSH connects to hypervisors.");
 
-export const SSH = {
+export const SSH_SITE_KEYS = {
   agent: flag(true, "Use the SSH agent."),
   identityFiles: defaulted(
     z.array(scalar.line),
@@ -67,28 +67,28 @@ export const SSH = {
   ),
 };
 
-export const sshSchema = section({
-  user: key(scalar.user, "Default: root, or User of your SSH configuration."),
-  port: key(scalar.port, "Default: Port of your SSH configuration, else 22."),
-  ...SSH,
+export const siteSshSchema = section({
+  user: key(scalar.userNameSchema, "Default: root, or User of your SSH configuration."),
+  port: key(scalar.portSchema, "Default: Port of your SSH configuration, else 22."),
+  ...SSH_SITE_KEYS,
   jumpHosts: z
-    .record(scalar.name, jumpHost)
+    .record(scalar.nameSchema, jumpHost)
     .optional()
     .describe("Jump hosts by name. Default: none."),
 }).describe("SSH settings for all hosts.");
 
 export const SYSTEM = {
-  rebootPolicy: choice(
+  rebootPolicy: enumKey(
     ["never", "ifRequired"],
     "When the new system has another kernel, initrd or kernel modules. never (default) only " +
       "reports that a reboot is required, ifRequired reboots the host.",
   ),
-  confirmTimeout: duration(
+  confirmTimeout: durationKey(
     "90s",
     "How long the host waits for a new login after a switch before it rolls back.",
   ),
-  switchTimeout: duration("5m", "Time limit for a switch."),
-  bootTimeout: duration("10m", "Time limit for a reboot."),
+  switchTimeout: durationKey("5m", "Time limit for a switch."),
+  bootTimeout: durationKey("10m", "Time limit for a reboot."),
   allowLockOut: key(
     z.boolean(),
     "true: try a system although it seems to take away the address, the route, the SSH port, the " +
@@ -97,20 +97,20 @@ export const SYSTEM = {
   ),
 };
 
-const ssh = section({ ...LOGIN, ...HOP })
+const ssh = section({ ...SSH_LOGIN_KEYS, ...HOP })
   .optional()
   .describe("SSH settings for this host.");
 
 export const HYPERVISOR = {
-  memory: size("Memory for VMs. The site is rejected if its VMs need more. Default: no limit."),
-  reserve: size(
+  memory: sizeKey("Memory for VMs. The site is rejected if its VMs need more. Default: no limit."),
+  reserve: sizeKey(
     "Memory that the VMs of all stacks [leave to the host](operations.md#the-reserve-of-a-host). " +
       "Default with shared: what memory leaves, but at most a quarter.",
   ),
-  disk: size(
+  disk: sizeKey(
     "Disk space for volumes. The site is rejected if its volumes need more. Default: no limit.",
   ),
-  build: choice(
+  build: enumKey(
     ["operator", "host"],
     "Where closures are built. operator (default): on the machine that runs Pulumi; host: on " +
       "the hypervisor.",
@@ -122,13 +122,13 @@ export const HYPERVISOR = {
       "same time, because each needs an SSH session. Default: 4.",
   ),
   shared: flag(false, "true: other stacks may use this hypervisor too. Each of them must set it."),
-  buildTimeout: duration(
+  buildTimeout: durationKey(
     "4h",
     "Time limit for each build and each copy. Before a host switches, its VMs are built " +
       "together, as one build.",
   ),
-  waitTimeout: duration("6h", "Time limit for waiting for a lock or a slot."),
-  checks: section(CHECKS)
+  waitTimeout: durationKey("6h", "Time limit for waiting for a lock or a slot."),
+  checks: section(HOST_CHECK_KEYS)
     .describe(
       "Preflight checks. require (default): a failure stops the run; warn: only a warning; " +
         "off: not checked.",
@@ -141,7 +141,7 @@ export const HYPERVISOR = {
       "contacting it. Its VMs may stay in the site meanwhile.",
   ),
   renamedFrom: key(
-    scalar.name,
+    scalar.nameSchema,
     "The previous name of this hypervisor. Its resources and its VMs are kept, and no VM is " +
       "disturbed. Remove the key after the next up. The old name must not be in the site.",
   ),
@@ -154,6 +154,6 @@ export const HYPERVISOR = {
 };
 
 export const hypervisorSchema = section(
-  { ...ADDRESS, ssh, ...UPLINK, ...HYPERVISOR },
+  { ...ADDRESS, ssh, ...UPLINK_KEYS, ...HYPERVISOR },
   "ssh",
 ).describe("A NixOS host that runs VMs.");

@@ -1,7 +1,7 @@
 /** A workstation can be its own hypervisor. Pure. */
-import { isIp, rangeOf } from "../../contract/ip";
+import { isIp, specialIpRange } from "../../contract/ip";
 
 /** Whether this SSH endpoint is on the machine that runs Pulumi. */
-export const isThisMachine = ({ address, jump }: { address: string; jump?: unknown }): boolean =>
+export const isLocalEndpoint = ({ address, jump }: { address: string; jump?: unknown }): boolean =>
   jump === undefined &&
-  (address === "localhost" || (isIp(address) && rangeOf(address) === "loopback"));
+  (address === "localhost" || (isIp(address) && specialIpRange(address) === "loopback"));

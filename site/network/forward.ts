@@ -1,18 +1,18 @@
 /** A forwarded port, and the forms in which Docker, iptables and NixOS write one. Pure. */
 import { z } from "zod";
 import type { FaultAndRemedy } from "../../contract/faults";
-import { isMap } from "../../contract/json";
-import { PROTOCOLS } from "../../contract/networks";
-import { withPort } from "../parse/addresses";
-import { port } from "../parse/scalars";
+import { isJsonMap } from "../../contract/json";
+import { FORWARD_PROTOCOLS } from "../../contract/networks";
+import { splitHostPort } from "../parse/addresses";
+import { portSchema } from "../parse/scalars";
 import { spelled } from "../parse/spelling";
-import { nameOrAddress } from "./scalars";
+import { nameOrIpSchema } from "./scalars";
 
 const keys = {
-  port,
-  to: nameOrAddress,
-  toPort: port.optional(),
-  protocol: z.enum(PROTOCOLS).optional(),
+  port: portSchema,
+  to: nameOrIpSchema,
+  toPort: portSchema.optional(),
+  protocol: z.enum(FORWARD_PROTOCOLS).optional(),
 };
 
 const SHAPE: FaultAndRemedy = {
@@ -63,7 +63,7 @@ function faultOfTarget(to: unknown): FaultAndRemedy | undefined {
   if (/^\d+$/.test(target)) {
     return { what: "has a port in to", remedy: `write toPort: ${target}, and the VM in to` };
   }
-  const { host, port: inner = "" } = withPort(target.replace(/^\w+:\/\/|\/$/g, "")) ?? {};
+  const { host, port: inner = "" } = splitHostPort(target.replace(/^\w+:\/\/|\/$/g, "")) ?? {};
   if (host === undefined) return undefined;
   const more = protocol === undefined ? "" : `, protocol: ${protocol}`;
   const name = host.includes(":") ? `"${host}"` : host;
@@ -71,7 +71,7 @@ function faultOfTarget(to: unknown): FaultAndRemedy | undefined {
 }
 
 function explain(value: unknown): FaultAndRemedy | undefined {
-  if (!isMap(value)) {
+  if (!isJsonMap(value)) {
     if (isSeveral(value)) return SEVERAL;
     const text = typeof value === "string" ? value : "";
     if (isBound(text)) return BOUND;
@@ -96,4 +96,4 @@ function explain(value: unknown): FaultAndRemedy | undefined {
   return (isMore ? faultOfPorts(outer) : undefined) ?? faultOfTarget(to);
 }
 
-export const forward = spelled(z.strictObject(keys), { explain });
+export const portForwardSchema = spelled(z.strictObject(keys), { explain });

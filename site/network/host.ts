@@ -1,20 +1,20 @@
 /** The networks of a hypervisor: its uplink, its bonds, and its part in named networks. Pure. */
 import { createHash } from "node:crypto";
-import { addressOf, canonical, contains, familyOf, isCidr, isIp } from "../../contract/ip";
-import { ofFamily, prefixOf } from "../../contract/ip";
-import type { Forward, HostNetwork } from "../../contract/resources/network";
+import { ipOfCidr, canonicalIp, cidrHas, ipFamily, isCidr, isIp } from "../../contract/ip";
+import { familyIp, cidrBits } from "../../contract/ip";
+import type { PortForward, HostNetwork } from "../../contract/resources/network";
 import { read } from "../parse/keys";
-import type { Place } from "../parse/place";
+import type { Cursor } from "../parse/place";
 import { withDefault } from "../parse/value";
 import type { VmDraft } from "../vm/resolve";
-import { staticAddresses } from "./card";
-import { bridgeOf, reachesGateway } from "./named";
-import type { NamedDraft } from "./named";
+import { staticHostAddresses } from "./card";
+import { networkBridgeName, reachesGateway } from "./named";
+import type { NetDraft } from "./named";
 import { DHCP } from "./scalars";
-import { BOND, NETWORK, ON_HOST, UPLINK } from "./schema";
+import { NIC_BOND_KEYS, NETWORK, ON_HOST, UPLINK_KEYS } from "./schema";
 
 /** The option `microvm-networks.uplink`. On a bridge, it has what `microvm-bridge` lacks. */
-export interface Uplink {
+export interface HostUplinkOption {
   nic: string;
   addresses: string[];
   dhcp: boolean;
@@ -29,17 +29,17 @@ export type HostNetworksDraft = ReturnType<typeof resolveHostNetworks>;
  * and `nic` are empty if it has none. With only a LAN of IPv4, the optional keys are absent.
  */
 export function resolveHostNetworks(
-  site: Place,
+  site: Cursor,
   name: string,
-  networks: readonly NamedDraft[],
+  networks: readonly NetDraft[],
   allVms: readonly VmDraft[],
 ) {
   const place = site.at("hypervisors").at(name);
-  const stated = read(UPLINK, place);
+  const stated = read(UPLINK_KEYS, place);
   const vms = allVms.filter(({ hypervisor }) => hypervisor.value === name);
-  const addresses = staticAddresses(place);
+  const addresses = staticHostAddresses(place);
   const needsLan = stated.bridge.isStated || vms.some(({ origin }) => origin.card.isInLan);
-  const isAlone = addresses.some((one) => familyOf(one) === 4 && prefixOf(one) > 30);
+  const isAlone = addresses.some((one) => ipFamily(one) === 4 && cidrBits(one) > 30);
   const hasLan = needsLan || (stated.nic.isStated && networks.length === 0 && !isAlone);
   const own = networks.flatMap((named) => {
     const users = vms.filter(({ origin }) => origin.card.named === named);
@@ -52,14 +52,14 @@ export function resolveHostNetworks(
   const lanLink = hasLan ? stated.bridge.value : host.nic;
   const bonds = place.at("bonds").names.map((bond) => {
     const at = place.at("bonds").at(bond);
-    return { name: bond, ...read(BOND, at), origin: { path: at.path } };
+    return { name: bond, ...read(NIC_BOND_KEYS, at), origin: { path: at.path } };
   });
   const resolved = own.flatMap((one) => hostNetworkOf(host, one, lanLink) ?? []);
   const gateways = gatewaysOf(site, stated.gateway.value, addresses);
   return {
     nic: withDefault(stated.nic, ""),
     bridge: stated.bridge,
-    hostIp: { ...withDefault<unknown>(stated.hostIp, ""), value: ofFamily(addresses, 4) ?? "" },
+    hostIp: { ...withDefault<unknown>(stated.hostIp, ""), value: familyIp(addresses, 4) ?? "" },
     lacksLan: hasLan ? undefined : true,
     hasOwnGateway: stated.gateway.isStated ? true : undefined,
     uplink: uplinkOf(site, place, hasLan, gateways),
@@ -70,18 +70,23 @@ export function resolveHostNetworks(
 }
 
 /** The stated gateways, else those of the site that the host reaches and is not itself. */
-function gatewaysOf(site: Place, stated: string[] | undefined, addresses: string[]): string[] {
+function gatewaysOf(site: Cursor, stated: string[] | undefined, addresses: string[]): string[] {
   const isUsable = (gateway: string): boolean =>
-    reachesGateway(addresses, gateway) && !addresses.map(addressOf).includes(gateway);
+    reachesGateway(addresses, gateway) && !addresses.map(ipOfCidr).includes(gateway);
   return stated ?? (read(NETWORK, site.at("network")).gateway.value ?? []).filter(isUsable);
 }
 
-function uplinkOf(site: Place, host: Place, hasLan: boolean, all: string[]): Uplink | undefined {
-  const { nic, hostIp, gateway } = read(UPLINK, host);
+function uplinkOf(
+  site: Cursor,
+  host: Cursor,
+  hasLan: boolean,
+  all: string[],
+): HostUplinkOption | undefined {
+  const { nic, hostIp, gateway } = read(UPLINK_KEYS, host);
   if (nic.value === undefined || hostIp.value === undefined) return undefined;
   const dhcp = hostIp.value.includes(DHCP);
-  const isOurs = (one: string): boolean => !hasLan || familyOf(one) === 6;
-  const addresses = staticAddresses(host).filter(isOurs);
+  const isOurs = (one: string): boolean => !hasLan || ipFamily(one) === 6;
+  const addresses = staticHostAddresses(host).filter(isOurs);
   // The user's modules pass the IPv4 gateway and the name servers of the site to microvm-bridge.
   const gateways = gateway.isStated ? all : all.filter(isOurs);
   const { nameservers } = read(NETWORK, site.at("network"));
@@ -90,11 +95,11 @@ function uplinkOf(site: Place, host: Place, hasLan: boolean, all: string[]): Upl
   return { nic: nic.value, addresses, dhcp, gateways, nameservers: ownServers };
 }
 
-type OnHost = ReturnType<typeof read<typeof ON_HOST>> & { named: NamedDraft; users: VmDraft[] };
+type OnHost = ReturnType<typeof read<typeof ON_HOST>> & { named: NetDraft; users: VmDraft[] };
 
 interface Host {
   name: string;
-  place: Place;
+  place: Cursor;
   addresses: string[];
   nic: string | undefined;
   own: readonly OnHost[];
@@ -105,12 +110,12 @@ function hostNetworkOf(host: Host, own: OnHost, lanLink?: string): HostNetwork |
   const { named, users } = own;
   const kind = named.kind.value;
   if (kind === undefined) return undefined;
-  const bridge = bridgeOf(named, host.place);
+  const bridge = networkBridgeName(named, host.place);
   const nic = kind === "vlan" ? (own.nic.value ?? host.nic) : own.nic.value;
   const id = named.id.value;
   const isHere = (from: string): boolean => host.own.some((one) => one.named.name === from);
   const isOnLink = (ip: string): boolean =>
-    familyOf(ip) === 4 && host.addresses.some((cidr) => contains(cidr, ip));
+    ipFamily(ip) === 4 && host.addresses.some((cidr) => cidrHas(cidr, ip));
   const needsProxy =
     kind === "routed" && users.some(({ origin }) => origin.card.ips.some(isOnLink));
   return {
@@ -130,12 +135,12 @@ function hostNetworkOf(host: Host, own: OnHost, lanLink?: string): HostNetwork |
 
 function addressesOn(host: string, { named, hostIp }: OnHost): string[] {
   const cidrs = named.cidr.value ?? [];
-  const stated = named.kind.value === "nat" ? named.gateways : (hostIp.value ?? []).map(addressOf);
+  const stated = named.kind.value === "nat" ? named.gateways : (hostIp.value ?? []).map(ipOfCidr);
   const addresses = cidrs.flatMap((cidr) => {
-    const own = ofFamily(stated, familyOf(cidr));
-    return own === undefined ? [] : [`${own}/${prefixOf(cidr)}`];
+    const own = familyIp(stated, ipFamily(cidr));
+    return own === undefined ? [] : [`${own}/${cidrBits(cidr)}`];
   });
-  const lacksIPv4 = ofFamily(cidrs, 4) !== undefined && ofFamily(addresses, 4) === undefined;
+  const lacksIPv4 = familyIp(cidrs, 4) !== undefined && familyIp(addresses, 4) === undefined;
   return lacksIPv4 ? [linkLocalOf(host), ...addresses] : addresses;
 }
 
@@ -148,13 +153,13 @@ function linkLocalOf(host: string): string {
   return `169.254.${1 + (high % 127)}.${1 + (low % 254)}/32`;
 }
 
-type StatedForward = NonNullable<NamedDraft["forward"]["value"]>[number];
+type StatedForward = NonNullable<NetDraft["forward"]["value"]>[number];
 
 /** Resolves an entry of `forward` on one host. A VM's name gives its addresses, if it is there. */
-export function forwardsOf(stated: StatedForward, users: readonly VmDraft[]): Forward[] {
+export function forwardsOf(stated: StatedForward, users: readonly VmDraft[]): PortForward[] {
   const { port, to, toPort = port, protocol = "tcp" } = stated;
   const targets = isIp(to)
-    ? [canonical(to)]
+    ? [canonicalIp(to)]
     : users.find(({ name }) => name === to)?.origin.card.ips;
   return (targets ?? []).map((address) => ({ protocol, port, to: address, toPort }));
 }

@@ -1,14 +1,14 @@
 /** Rules about the networks of one hypervisor. Pure. */
-import { addressOf, familyOf, isHostOf, isLinkLocal, ofFamily } from "../../contract/ip";
-import { overlap, prefixOf } from "../../contract/ip";
+import { ipOfCidr, ipFamily, isUsableIp, isLinkLocal, familyIp } from "../../contract/ip";
+import { overlap, cidrBits } from "../../contract/ip";
 import type { HypervisorDraft } from "../hypervisor/resolve";
-import { claim, duplicates } from "../parse/issues";
-import type { Claim, Issue } from "../parse/issues";
-import { checkReference, missing } from "../parse/value";
+import { mustBeUnique, duplicateIssues } from "../parse/issues";
+import type { UniqueValue, Issue } from "../parse/issues";
+import { checkNameExists, missingIssue } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import { forwardsOf } from "./host";
 import { reachesGateway } from "./named";
-import { onlyFor, otherNetwork, wrong } from "./rules";
+import { onlyForNetworkKinds, networkRemedy, wrong } from "./rules";
 
 type OnHost = HypervisorDraft["origin"]["networks"]["own"][number];
 
@@ -21,7 +21,7 @@ export function checkHostNetworks(site: SiteDraft, host: HypervisorDraft): Issue
     ...checkLanFamily(host),
     ...stated.names.flatMap((name) => {
       const reference = { ...host.nic, path: stated.at(name).path, value: name };
-      return checkReference(reference, "network", site.origin.file.at("networks"));
+      return checkNameExists(reference, "network", site.origin.file.at("networks"));
     }),
     ...own.flatMap((one) => [...checkKeys(host, one), ...checkAddresses(host, one)]),
     ...checkBonds(host),
@@ -39,31 +39,31 @@ function checkUplink(site: SiteDraft, { name, lacksLan, origin }: HypervisorDraf
   const inLan = ofLan.map((vm) => vm.name);
   const lacking = needed.filter(({ isStated }) => !isStated);
   const others =
-    lacking.length === 0 ? [] : ofLan.flatMap((vm) => otherNetwork(site, vm) ?? []).slice(0, 1);
+    lacking.length === 0 ? [] : ofLan.flatMap((vm) => networkRemedy(site, vm) ?? []).slice(0, 1);
   const unset = ["set it (text)", ...others].join(", or ");
   const faultsOf = (cidr: string): Issue[] => {
-    if (!isHostOf(cidr, addressOf(cidr))) {
-      const example = familyOf(cidr) === 4 ? "192.0.2.11/24" : "2001:db8::11/64";
+    if (!isUsableIp(cidr, ipOfCidr(cidr))) {
+      const example = ipFamily(cidr) === 4 ? "192.0.2.11/24" : "2001:db8::11/64";
       const remedy = `write the host's own address: ${example}`;
       return [wrong(hostIp.path, "is the network or broadcast address", remedy)];
     }
-    if (lacksLan === true || familyOf(cidr) === 6 || prefixOf(cidr) <= 30) return [];
+    if (lacksLan === true || ipFamily(cidr) === 6 || cidrBits(cidr) <= 30) return [];
     const remedy =
       inLan.length > 0
-        ? `write the prefix length of the LAN, such as ${addressOf(cidr)}/24, or set a nat or ` +
+        ? `write the prefix length of the LAN, such as ${ipOfCidr(cidr)}/24, or set a nat or ` +
           `routed network for ${inLan.join(", ")}`
         : `remove ${bridge.path.join(".")}`;
     return [wrong(hostIp.path, `${cidr} leaves no address for VMs in the LAN of ${name}`, remedy)];
   };
   const unreached = (hostIp.isFaulty ? [] : (gateway.value ?? [])).filter(
     (one) =>
-      ofFamily(addresses, familyOf(one)) === undefined || addresses.map(addressOf).includes(one),
+      familyIp(addresses, ipFamily(one)) === undefined || addresses.map(ipOfCidr).includes(one),
   );
   return [
-    ...lacking.map(({ path }) => missing(path, unset)),
+    ...lacking.map(({ path }) => missingIssue(path, unset)),
     ...addresses.flatMap(faultsOf),
     ...unreached.map((one) => {
-      const what = `${one} requires another static IPv${familyOf(one)} address in hostIp`;
+      const what = `${one} requires another static IPv${ipFamily(one)} address in hostIp`;
       return wrong(gateway.path, what, "correct hostIp, or remove this gateway");
     }),
   ];
@@ -72,10 +72,10 @@ function checkUplink(site: SiteDraft, { name, lacksLan, origin }: HypervisorDraf
 /** The provider logs in to a VM from its hypervisor. */
 function checkLanFamily({ name, origin }: HypervisorDraft): Issue[] {
   const { stated, addresses, vms } = origin.networks;
-  if (stated.hostIp.value === undefined || ofFamily(addresses, 6) !== undefined) return [];
+  if (stated.hostIp.value === undefined || familyIp(addresses, 6) !== undefined) return [];
   const vm = vms.find(
     ({ ip, origin: { card } }) =>
-      card.isInLan && familyOf(ip.value ?? "") === 6 && ofFamily(card.cidrs, 6) !== undefined,
+      card.isInLan && ipFamily(ip.value ?? "") === 6 && familyIp(card.cidrs, 6) !== undefined,
   );
   if (vm === undefined) return [];
   const what = `has no IPv6 address, from which ${name} reaches ${vm.name}`;
@@ -92,9 +92,9 @@ function checkKeys(
     `set the card of ${host.name} for the network ${named.name}` +
     (kind === "bridge" ? ". A bridge without a card is the kind nat" : "");
   return [
-    ...(lacksCard && !nic.isStated ? [missing(nic.path, remedy)] : []),
-    ...[nic, hostIp, gateway].flatMap((key) => onlyFor(["bridge", "vlan"], named, key)),
-    ...onlyFor(["bridge", "vlan", "nat"], named, bridge),
+    ...(lacksCard && !nic.isStated ? [missingIssue(nic.path, remedy)] : []),
+    ...[nic, hostIp, gateway].flatMap((key) => onlyForNetworkKinds(["bridge", "vlan"], named, key)),
+    ...onlyForNetworkKinds(["bridge", "vlan", "nat"], named, bridge),
   ];
 }
 
@@ -107,11 +107,11 @@ function checkAddresses({ name }: HypervisorDraft, own: OnHost): Issue[] {
   const fits = (one: string): boolean =>
     cidrs.some(
       (cidr) =>
-        isHostOf(cidr, addressOf(one)) && (!one.includes("/") || prefixOf(one) === prefixOf(cidr)),
+        isUsableIp(cidr, ipOfCidr(one)) && (!one.includes("/") || cidrBits(one) === cidrBits(cidr)),
     );
   const isReached = (one: string): boolean =>
-    ofFamily(addresses, familyOf(one)) !== undefined && reachesGateway(cidrs, one);
-  const [withoutIPv4] = users.filter(({ ip }) => familyOf(ip.value ?? "") === 6);
+    familyIp(addresses, ipFamily(one)) !== undefined && reachesGateway(cidrs, one);
+  const [withoutIPv4] = users.filter(({ ip }) => ipFamily(ip.value ?? "") === 6);
   return [
     ...addresses
       .filter((one) => !fits(one))
@@ -125,9 +125,9 @@ function checkAddresses({ name }: HypervisorDraft, own: OnHost): Issue[] {
         const what = `${name} does not reach ${one} in the network ${named.name}`;
         return wrong(gateway.path, what, "use a gateway of that network, and set hostIp there");
       }),
-    ...(withoutIPv4 !== undefined && ofFamily(addresses, 6) === undefined
+    ...(withoutIPv4 !== undefined && familyIp(addresses, 6) === undefined
       ? [
-          missing(
+          missingIssue(
             hostIp.path,
             `set an IPv6 address, from which ${name} reaches ${withoutIPv4.name}`,
           ),
@@ -139,7 +139,7 @@ function checkAddresses({ name }: HypervisorDraft, own: OnHost): Issue[] {
 function checkBonds({ bonds = [] }: HypervisorDraft): Issue[] {
   const remedy = "set the cards of the bond: [eno1, eno2]";
   return bonds.flatMap(({ nics: { path, isFaulty, value = [] } }) => {
-    if (!isFaulty && value.length === 0) return [missing(path, remedy)];
+    if (!isFaulty && value.length === 0) return [missingIssue(path, remedy)];
     const bond = bonds.find(({ name }) => value.includes(name));
     return bond === undefined ? [] : [wrong(path, `${bond.name} is a bond`, remedy)];
   });
@@ -160,24 +160,26 @@ function checkInterfaces({
     return network === undefined ? [] : [{ keys, network }];
   });
   const members = bonds.flatMap(({ nics }) =>
-    (nics.value ?? []).flatMap((value) => claim({ path: nics.path, value }, "the card")),
+    (nics.value ?? []).flatMap((value) => mustBeUnique({ path: nics.path, value }, "the card")),
   );
   const created = [
-    ...(lacksLan === undefined ? claim(bridge, "the interface") : []),
-    ...bonds.flatMap(({ name, origin }) => claim({ ...origin, value: name }, "the interface")),
+    ...(lacksLan === undefined ? mustBeUnique(bridge, "the interface") : []),
+    ...bonds.flatMap(({ name, origin }) =>
+      mustBeUnique({ ...origin, value: name }, "the interface"),
+    ),
     ...each.flatMap(({ keys, network }) =>
-      claim({ ...keys.bridge, value: network.bridge }, "the interface"),
+      mustBeUnique({ ...keys.bridge, value: network.bridge }, "the interface"),
     ),
   ];
   const ports = [
-    ...(stated.hostIp.isStated ? claim(stated.nic, "the card") : []),
+    ...(stated.hostIp.isStated ? mustBeUnique(stated.nic, "the card") : []),
     ...members,
-    ...each.flatMap(({ keys, network }): Claim[] => {
+    ...each.flatMap(({ keys, network }): UniqueValue[] => {
       const path = network.kind === "vlan" ? keys.named.id.path : keys.nic.path;
       const isComplete =
         network.nic !== undefined && (network.kind !== "vlan" || network.id !== undefined);
       const value = network.kind === "vlan" ? `${network.nic}.${network.id}` : network.nic;
-      return isComplete ? claim({ path, value }, "the card") : [];
+      return isComplete ? mustBeUnique({ path, value }, "the card") : [];
     }),
   ];
   const bonded = each.filter(
@@ -185,12 +187,12 @@ function checkInterfaces({
   );
   // A site with only a LAN has always had a free choice of names.
   if (each.length + bonds.length === 0) return [];
-  const cards = [...ports, ...claim(nic, "the card")].map(({ value }) => value);
-  const isTaken = ({ value }: Claim): boolean =>
+  const cards = [...ports, ...mustBeUnique(nic, "the card")].map(({ value }) => value);
+  const isTaken = ({ value }: UniqueValue): boolean =>
     /^v[mn]-/.test(value) || (cards.includes(value) && !bonds.some(({ name }) => name === value));
   return [
-    ...duplicates(created, "give each bridge and bond its own name"),
-    ...duplicates(ports, "give each bridge and bond its own card, and each VLAN its own id"),
+    ...duplicateIssues(created, "give each bridge and bond its own name"),
+    ...duplicateIssues(ports, "give each bridge and bond its own card, and each VLAN its own id"),
     ...bonded.map(({ keys, network }) =>
       wrong(keys.nic.path, `${network.nic} is a card of a bond`, "set the bond as nic"),
     ),
@@ -230,11 +232,11 @@ function checkPorts({ name, endpoint, origin }: HypervisorDraft): Issue[] {
   );
   const claims = all.map(({ path, protocol, port, to }) => ({
     path,
-    value: `${protocol} ${port} ${familyOf(to)}`,
+    value: `${protocol} ${port} ${ipFamily(to)}`,
     what: `the ${protocol} port ${port} of ${name}`,
   }));
   return [
-    ...duplicates(claims, "forward another port, and set toPort"),
+    ...duplicateIssues(claims, "forward another port, and set toPort"),
     ...all
       .filter(({ protocol, port }) => protocol === "tcp" && port === endpoint.port.value)
       .map(({ path, port }) => {

@@ -1,21 +1,21 @@
 /** The named networks of the site file. Pure. */
 import { sha256 } from "../../base/hash";
-import { familyOf, firstHostOf, isHostOf, isLinkLocal, ofFamily } from "../../contract/ip";
-import { ROUTED_GATEWAYS } from "../../contract/networks";
+import { ipFamily, firstHostInCidr, isUsableIp, isLinkLocal, familyIp } from "../../contract/ip";
+import { ROUTED_VM_GATEWAYS } from "../../contract/networks";
 import { read } from "../parse/keys";
-import type { Place } from "../parse/place";
-import { NAMED } from "./schema";
+import type { Cursor } from "../parse/place";
+import { NAMED_NETWORK_KEYS } from "./schema";
 
-export type NamedDraft = ReturnType<typeof resolveNamed>;
+export type NetDraft = ReturnType<typeof resolveNamedNetwork>;
 
 /** Reads an entry of `networks`, and fills in the gateways of a nat or a routed network. */
-export function resolveNamed(place: Place, name: string) {
-  const keys = read(NAMED, place);
+export function resolveNamedNetwork(place: Cursor, name: string) {
+  const keys = read(NAMED_NETWORK_KEYS, place);
   const { kind, cidr, gateway } = keys;
   const stated = gateway.value ?? [];
   const defaults = {
-    nat: (cidr.value ?? []).map((one) => ofFamily(stated, familyOf(one)) ?? firstHostOf(one)),
-    routed: ROUTED_GATEWAYS,
+    nat: (cidr.value ?? []).map((one) => familyIp(stated, ipFamily(one)) ?? firstHostInCidr(one)),
+    routed: ROUTED_VM_GATEWAYS,
   };
   const gateways = kind.value === "nat" || kind.value === "routed" ? defaults[kind.value] : stated;
   return { name, place, ...keys, gateways };
@@ -24,7 +24,7 @@ export function resolveNamed(place: Place, name: string) {
 const MAX_INTERFACE_NAME = 15;
 
 /** The bridge of the network on a hypervisor. Undefined for a routed network. */
-export function bridgeOf({ name, kind }: NamedDraft, host: Place): string | undefined {
+export function networkBridgeName({ name, kind }: NetDraft, host: Cursor): string | undefined {
   if (kind.value === "routed") return undefined;
   const { value } = host.at("networks").at(name).at("bridge");
   if (typeof value === "string") return value;
@@ -35,7 +35,7 @@ export function bridgeOf({ name, kind }: NamedDraft, host: Place): string | unde
 
 /** Whether machines in these networks reach the gateway. */
 export function reachesGateway(cidrs: readonly string[], gateway: string): boolean {
-  const cidr = ofFamily(cidrs, familyOf(gateway));
+  const cidr = familyIp(cidrs, ipFamily(gateway));
   if (cidr === undefined) return false;
-  return isHostOf(cidr, gateway) || (familyOf(gateway) === 6 && isLinkLocal(gateway));
+  return isUsableIp(cidr, gateway) || (ipFamily(gateway) === 6 && isLinkLocal(gateway));
 }

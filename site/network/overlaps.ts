@@ -1,6 +1,6 @@
 /** Finds overlaps among many networks, without comparing each pair. Pure. */
 import { getOrCreate } from "../../contract/collections";
-import { prefixBitsOf } from "../../contract/ip";
+import { cidrPrefixBits } from "../../contract/ip";
 
 /** A prefix. The numbers are positions in the list of owners. */
 interface Branch {
@@ -12,7 +12,7 @@ interface Branch {
 }
 
 /** Returns a search for the first owner with a network that overlaps a network or an address. */
-export function overlapSearch<Owner>(
+export function createCidrOverlapSearch<Owner>(
   owners: readonly Owner[],
   cidrsOf: (owner: Owner) => readonly string[],
 ): (cidr: string) => Owner | undefined {
@@ -21,7 +21,7 @@ export function overlapSearch<Owner>(
   for (const [index, owner] of owners.entries()) {
     for (const cidr of cidrsOf(owner)) {
       let branch = root;
-      for (const bit of prefixBitsOf(cidr)) {
+      for (const bit of cidrPrefixBits(cidr)) {
         branch = getOrCreate(branch.next, bit, () => branchOf(index));
       }
       branch.exact = Math.min(branch.exact, index);
@@ -30,7 +30,7 @@ export function overlapSearch<Owner>(
   return (cidr) => {
     let branch = root;
     let found = Infinity;
-    for (const bit of prefixBitsOf(cidr)) {
+    for (const bit of cidrPrefixBits(cidr)) {
       const next = branch.next.get(bit);
       if (next === undefined) return owners[found];
       found = Math.min(found, next.exact);

@@ -1,16 +1,16 @@
 /** Rules about the named networks, and about the cards of VMs. Pure. */
-import { addressOf, bitsOf, contains, familyOf, isCidr, isHostOf, isIp } from "../../contract/ip";
-import { isLinkLocal, networkOf, ofFamily, prefixOf, rangeOf } from "../../contract/ip";
+import { ipOfCidr, ipBits, cidrHas, ipFamily, isCidr, isUsableIp, isIp } from "../../contract/ip";
+import { isLinkLocal, ipNetwork, familyIp, cidrBits, specialIpRange } from "../../contract/ip";
 import type { NetworkKind } from "../../contract/networks";
-import { suggestion } from "../parse/issues";
+import { didYouMean } from "../parse/issues";
 import type { Issue, Path } from "../parse/issues";
-import { checkReference, missing } from "../parse/value";
-import type { Value } from "../parse/value";
+import { checkNameExists, missingIssue } from "../parse/value";
+import type { DraftValue } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
-import type { NamedDraft } from "./named";
+import type { NetDraft } from "./named";
 import { reachesGateway } from "./named";
-import { overlapSearch } from "./overlaps";
+import { createCidrOverlapSearch } from "./overlaps";
 
 export const wrong = (path: Path, what: string, remedy: string): Issue => ({
   path,
@@ -19,21 +19,21 @@ export const wrong = (path: Path, what: string, remedy: string): Issue => ({
   remedy,
 });
 
-type Search = (cidr: string) => NamedDraft | undefined;
+type Search = (cidr: string) => NetDraft | undefined;
 
-const isNat = ({ kind }: NamedDraft): boolean => kind.value === "nat";
+const isNat = ({ kind }: NetDraft): boolean => kind.value === "nat";
 
 /** Checks each named network, and that each VM has addresses of its network. */
-export function checkNetworks(site: SiteDraft): Issue[] {
+export function checkNetworkRules(site: SiteDraft): Issue[] {
   const { networks } = site.origin;
-  const cidrsOf = ({ cidr }: NamedDraft): string[] => cidr.value ?? [];
-  const findAny = overlapSearch(networks, cidrsOf);
-  const findNat = overlapSearch(networks.filter(isNat), cidrsOf);
+  const cidrsOf = ({ cidr }: NetDraft): string[] => cidr.value ?? [];
+  const findAny = createCidrOverlapSearch(networks, cidrsOf);
+  const findNat = createCidrOverlapSearch(networks.filter(isNat), cidrsOf);
   const byName = new Map(networks.map((named) => [named.name, named]));
   const places = new Map(networks.map((named, index) => [named, index]));
   /** Of two networks that overlap, only the later one gets the issue. */
   const before =
-    (named: NamedDraft, index: number): Search =>
+    (named: NetDraft, index: number): Search =>
     (cidr) => {
       const first = (isNat(named) ? findAny : findNat)(cidr);
       return first !== undefined && (places.get(first) ?? index) < index ? first : undefined;
@@ -55,41 +55,45 @@ export function checkNetworks(site: SiteDraft): Issue[] {
 }
 
 /** An issue if a network of this kind cannot have the key. */
-export function onlyFor(kinds: NetworkKind[], { kind }: NamedDraft, key: Value<unknown>): Issue[] {
+export function onlyForNetworkKinds(
+  kinds: NetworkKind[],
+  { kind }: NetDraft,
+  key: DraftValue<unknown>,
+): Issue[] {
   if (kind.value === undefined || kinds.includes(kind.value) || !key.isStated) return [];
   const what = `a network of the kind ${kind.value} cannot have this key`;
   return [{ path: key.path, code: "inconsistent", what, remedy: "remove it" }];
 }
 
-function checkKeys(named: NamedDraft): Issue[] {
+function checkKeys(named: NetDraft): Issue[] {
   const { kind, id, cidr, gateway, forward, allowFrom, advertise } = named;
   const needsCidr = kind.value !== undefined && kind.value !== "routed" && !cidr.isStated;
   const cannotAdvertise =
-    cidr.value !== undefined && prefixOf(ofFamily(cidr.value, 6) ?? "") !== 64;
+    cidr.value !== undefined && cidrBits(familyIp(cidr.value, 6) ?? "") !== 64;
   return [
-    ...(kind.value === "vlan" && !id.isStated ? [missing(id.path, "set it: 1 to 4094")] : []),
-    ...(needsCidr ? [missing(cidr.path, "set the network: 10.0.0.0/24")] : []),
-    ...onlyFor(["vlan"], named, id),
-    ...onlyFor(["bridge", "vlan", "nat"], named, gateway),
-    ...[forward, allowFrom, advertise].flatMap((key) => onlyFor(["nat"], named, key)),
+    ...(kind.value === "vlan" && !id.isStated ? [missingIssue(id.path, "set it: 1 to 4094")] : []),
+    ...(needsCidr ? [missingIssue(cidr.path, "set the network: 10.0.0.0/24")] : []),
+    ...onlyForNetworkKinds(["vlan"], named, id),
+    ...onlyForNetworkKinds(["bridge", "vlan", "nat"], named, gateway),
+    ...[forward, allowFrom, advertise].flatMap((key) => onlyForNetworkKinds(["nat"], named, key)),
     ...(kind.value === "nat" && advertise.value === true && cannotAdvertise
       ? [wrong(advertise.path, "requires an IPv6 network of the size /64", "add one to cidr")]
       : []),
   ];
 }
 
-function checkCidr(named: NamedDraft, find: Search): Issue[] {
+function checkCidr(named: NetDraft, find: Search): Issue[] {
   const { path, value = [] } = named.cidr;
   return value.flatMap((cidr): Issue[] => {
-    if (networkOf(cidr) !== cidr) {
+    if (ipNetwork(cidr) !== cidr) {
       const what = `${cidr} is not the first address of its network`;
-      return [wrong(path, what, `write ${networkOf(cidr)}`)];
+      return [wrong(path, what, `write ${ipNetwork(cidr)}`)];
     }
     // Hosts take addresses from there: linkLocalOf in host.ts.
     if (isLinkLocal(cidr)) {
       return [wrong(path, `${cidr} is link-local`, "use a private network: 10.0.0.0/24")];
     }
-    if (named.kind.value !== "routed" && prefixOf(cidr) > bitsOf(cidr) - 2) {
+    if (named.kind.value !== "routed" && cidrBits(cidr) > ipBits(cidr) - 2) {
       return [wrong(path, `${cidr} has no room for VMs`, "use a shorter prefix, or kind: routed")];
     }
     const other = find(cidr);
@@ -99,7 +103,7 @@ function checkCidr(named: NamedDraft, find: Search): Issue[] {
   });
 }
 
-function checkGateways({ kind, cidr: { value: cidrs }, gateway }: NamedDraft): Issue[] {
+function checkGateways({ kind, cidr: { value: cidrs }, gateway }: NetDraft): Issue[] {
   if (cidrs === undefined || kind.value === "routed") return [];
   return (gateway.value ?? [])
     .filter((one) => !reachesGateway(cidrs, one) || (kind.value === "nat" && isLinkLocal(one)))
@@ -109,18 +113,18 @@ function checkGateways({ kind, cidr: { value: cidrs }, gateway }: NamedDraft): I
     });
 }
 
-function checkForwards({ vms, origin }: SiteDraft, named: NamedDraft): Issue[] {
+function checkForwards({ vms, origin }: SiteDraft, named: NetDraft): Issue[] {
   const { name, cidr, forward } = named;
   return (forward.value ?? []).flatMap(({ to }, index): Issue[] => {
     const path = [...forward.path, index, "to"];
     if (isIp(to)) {
-      if (cidr.value === undefined || cidr.value.some((one) => isHostOf(one, to))) return [];
+      if (cidr.value === undefined || cidr.value.some((one) => isUsableIp(one, to))) return [];
       return [wrong(path, `${to} is not in the network ${name}`, "write an address of cidr")];
     }
     const vm = vms.find((one) => one.name === to);
     if (vm === undefined) {
       if (!origin.knowsMembers) return [];
-      const remedy = suggestion(
+      const remedy = didYouMean(
         to,
         vms.map((one) => one.name),
       );
@@ -133,8 +137,8 @@ function checkForwards({ vms, origin }: SiteDraft, named: NamedDraft): Issue[] {
 }
 
 /** One issue for the list: each word of a pasted firewall rule looks like a name. */
-function checkAllowed(all: ReadonlyMap<string, NamedDraft>, { allowFrom }: NamedDraft): Issue[] {
-  const mayBeNat = (one?: NamedDraft): boolean =>
+function checkAllowed(all: ReadonlyMap<string, NetDraft>, { allowFrom }: NetDraft): Issue[] {
+  const mayBeNat = (one?: NetDraft): boolean =>
     one !== undefined && (isNat(one) || one.kind.isFaulty);
   const sources = allowFrom.value ?? [];
   const unknown = sources.filter((from) => !isCidr(from) && !mayBeNat(all.get(from)));
@@ -145,18 +149,18 @@ function checkAllowed(all: ReadonlyMap<string, NamedDraft>, { allowFrom }: Named
     ? "write its addresses instead"
     : /^(any|all|anywhere)$/.test(first)
       ? 'for everyone, write 0.0.0.0/0 and "::/0"'
-      : suggestion(first, known);
+      : didYouMean(first, known);
   const what = `there is no nat network ${unknown.join(", ")}`;
   const path = [...allowFrom.path, sources.indexOf(first)];
   return [{ path, code: "unknown-reference", what, remedy }];
 }
 
 /** Warns of loopback name servers: /etc/resolv.conf often names only systemd-resolved's stub. */
-export function loopbackNameservers({ network, vms, origin }: SiteDraft): Issue[] {
+export function loopbackDnsWarnings({ network, vms, origin }: SiteDraft): Issue[] {
   const all = [network ?? [], origin.networks, vms].flat().map(({ nameservers }) => nameservers);
   const stated = new Map(all.map((one) => [JSON.stringify(one.statedAt), one]));
   return [...stated.values()].flatMap(({ statedAt, value = [] }) => {
-    const own = value.find((one) => rangeOf(one) === "loopback");
+    const own = value.find((one) => specialIpRange(one) === "loopback");
     if (own === undefined) return [];
     const what = `${own} is a loopback address, so a VM asks itself and not the host`;
     const remedy = "write the servers that `resolvectl dns` shows on the host";
@@ -169,7 +173,7 @@ function checkChoice({ origin: { file } }: SiteDraft, { origin }: VmDraft): Issu
   const { name, named, gateways } = origin.card;
   const { statedAt } = name;
   if (named === undefined) {
-    return checkReference({ ...name, path: statedAt }, "network", file.at("networks"));
+    return checkNameExists({ ...name, path: statedAt }, "network", file.at("networks"));
   }
   const maps = [origin.place, ...(statedAt[0] === "profiles" ? [origin.profile] : [])];
   const cidrs = maps.map((map) => map.at("network").at("cidr")).filter(({ isStated }) => isStated);
@@ -185,10 +189,10 @@ function checkChoice({ origin: { file } }: SiteDraft, { origin }: VmDraft): Issu
 }
 
 /** The remedy for a VM whose address is in a named network that it has not chosen. */
-export function otherNetwork({ origin }: SiteDraft, vm: VmDraft): string | undefined {
+export function networkRemedy({ origin }: SiteDraft, vm: VmDraft): string | undefined {
   const { named, ips } = vm.origin.card;
   const fitting = origin.networks.find(
-    (one) => one !== named && one.cidr.value?.some((cidr) => isHostOf(cidr, ips[0] ?? "")),
+    (one) => one !== named && one.cidr.value?.some((cidr) => isUsableIp(cidr, ips[0] ?? "")),
   );
   return fitting && `set network: ${fitting.name} for ${vm.name}`;
 }
@@ -198,27 +202,27 @@ function checkAddresses(site: SiteDraft, vm: VmDraft): Issue[] {
   const { path, value: ips = [] } = stated;
   const isRouted = named?.kind.value === "routed";
   return ips.flatMap((written): Issue[] => {
-    const ip = addressOf(written);
-    const cidr = ofFamily(cidrs, familyOf(ip));
+    const ip = ipOfCidr(written);
+    const cidr = familyIp(cidrs, ipFamily(ip));
     if (cidr === undefined) return checkUnknown(site, vm, ip);
     // A host with such an address has its own issue.
-    if (!isRouted && prefixOf(cidr) > bitsOf(cidr) - 2) return [];
+    if (!isRouted && cidrBits(cidr) > ipBits(cidr) - 2) return [];
     const issues: Issue[] = [];
-    if (isRouted ? !contains(cidr, ip) : !isHostOf(cidr, ip)) {
+    if (isRouted ? !cidrHas(cidr, ip) : !isUsableIp(cidr, ip)) {
       const what = `${ip} is not a host address of the network ${cidr}`;
       const remedy =
-        otherNetwork(site, vm) ?? "use an address of that network, neither its first nor its last";
+        networkRemedy(site, vm) ?? "use an address of that network, neither its first nor its last";
       issues.push(wrong(path, what, remedy));
     }
-    const gateway = ofFamily(gateways.value ?? [], familyOf(ip));
+    const gateway = familyIp(gateways.value ?? [], ipFamily(ip));
     const isOwn = named === undefined || gateways.isStated;
     if (gateway !== undefined && isOwn && !isRouted && !reachesGateway(cidrs, gateway)) {
       const what = `the gateway ${gateway} is not in the VM's network ${cidr}`;
       issues.push(wrong(path, what, "correct gateway or cidr"));
     }
     // `ip` may repeat the prefix length of the VM's network. It cannot set it.
-    if (written !== ip && !isRouted && prefixOf(written) !== prefixOf(cidr)) {
-      const what = `has the prefix length ${prefixOf(written)}, but the VM's network is ${cidr}`;
+    if (written !== ip && !isRouted && cidrBits(written) !== cidrBits(cidr)) {
+      const what = `has the prefix length ${cidrBits(written)}, but the VM's network is ${cidr}`;
       const other = named === undefined ? ", or set network.cidr" : "";
       issues.push(wrong(path, what, `write ${ip}${other}`));
     }
@@ -247,8 +251,8 @@ function checkUnknown(site: SiteDraft, vm: VmDraft, ip: string): Issue[] {
       !maps.some((map) => map.at("network").at("cidr").isFaulty)
     : named?.cidr.value !== undefined;
   if (!isKnown) return [];
-  const what = `the VM's network has no IPv${familyOf(ip)} addresses, such as ${ip}`;
+  const what = `the VM's network has no IPv${ipFamily(ip)} addresses, such as ${ip}`;
   const key = named === undefined ? "network.cidr" : `networks.${named.name}.cidr`;
-  const other = ip === vm.ip.value ? otherNetwork(site, vm) : undefined;
+  const other = ip === vm.ip.value ? networkRemedy(site, vm) : undefined;
   return [wrong(stated.path, what, other ?? `add their network to ${key}`)];
 }

@@ -1,8 +1,8 @@
 /** Addresses as tools print them, and why a text is none. Pure. */
 import { z } from "zod";
 import type { FaultAndRemedy } from "../../contract/faults";
-import { addressOf, bitsOf, canonical, isCidr, isIPv4, isIPv4Network } from "../../contract/ip";
-import { isIp, networkOf, prefixOf, prefixOfMask } from "../../contract/ip";
+import { ipOfCidr, ipBits, canonicalIp, isCidr, isIPv4, isIPv4Network } from "../../contract/ip";
+import { isIp, ipNetwork, cidrBits, netmaskToPrefix } from "../../contract/ip";
 
 const IPV6 = z.ipv6();
 const isIPv6 = (text: string): boolean =>
@@ -28,34 +28,34 @@ function faultOfQuad(text: string, what: string): FaultAndRemedy | undefined {
 }
 
 /** Why the text is no IPv4 address that a machine can have. Undefined if it is one. */
-export function faultOfIp(text: string): FaultAndRemedy | undefined {
+export function validateIPv4(text: string): FaultAndRemedy | undefined {
   const what = "is not an IPv4 address";
   const fault = faultOfQuad(text, what);
   if (fault !== undefined || isIPv4(text)) return fault;
   const [quad] = QUAD.exec(text) ?? [];
   if (quad === undefined) return { what, remedy: "write four numbers: 192.0.2.21" };
-  return { what, remedy: onlyAddress(quad, text) };
+  return { what, remedy: bareAddressRemedy(quad, text) };
 }
 
 /** The remedy for an address with more text. A network does not stand for its first address. */
-export function onlyAddress(address: string, text: string): string {
+export function bareAddressRemedy(address: string, text: string): string {
   const isNetwork =
-    isCidr(text) && prefixOf(text) < bitsOf(text) - 1 && networkOf(text) === canonical(text);
+    isCidr(text) && cidrBits(text) < ipBits(text) - 1 && ipNetwork(text) === canonicalIp(text);
   return isNetwork ? `write one address of ${text}` : `write only the address: ${address}`;
 }
 
-const isAddress = (word: string): boolean => isIp(addressOf(word)) && !/^(0|255)\./.test(word);
+const isAddress = (word: string): boolean => isIp(ipOfCidr(word)) && !/^(0|255)\./.test(word);
 
 /** Splits `192.0.2.1:53`, dnsmasq's `192.0.2.1#53`, or `[2001:db8::1]:53`. */
-export function withPort(text: string): { host: string; port: string } | undefined {
+export function splitHostPort(text: string): { host: string; port: string } | undefined {
   const [, plain, bracketed, port] = /^(?:([\w.-]+)|\[([\w:.]+)\])[:#](\d+)$/.exec(text) ?? [];
   const host = plain ?? bracketed;
   return host === undefined || port === undefined ? undefined : { host, port };
 }
 
 /** The fault of a text that says more than one address or network. No remedy may drop the rest. */
-export function faultOfMore(text: string): FaultAndRemedy | undefined {
-  const { host = "", port = "" } = withPort(text.replace(/\/\d+(?=:)/, "")) ?? {};
+export function validateSingleAddress(text: string): FaultAndRemedy | undefined {
+  const { host = "", port = "" } = splitHostPort(text.replace(/\/\d+(?=:)/, "")) ?? {};
   if (isIp(host)) {
     const remedy = "this key has no port: write an address that works without one";
     return { what: `has the port ${port}`, remedy };
@@ -68,7 +68,7 @@ export function faultOfMore(text: string): FaultAndRemedy | undefined {
   const words = text.split(/[\s,;]+/).filter((word) => word !== "");
   const [address = "", wildcard = "", ...rest] = words.flatMap((word) => word.split("/"));
   if (isIPv4(address) && isIPv4(wildcard) && wildcard.startsWith("0.") && rest.length === 0) {
-    const prefix = prefixOfMask(wildcard.replace(/\d+/g, (byte) => String(255 - Number(byte))));
+    const prefix = netmaskToPrefix(wildcard.replace(/\d+/g, (byte) => String(255 - Number(byte))));
     // 0.0.0.0 is one address as a wildcard mask, and all addresses as a netmask.
     if (prefix !== undefined && prefix < 32) {
       return { what: "has a wildcard mask", remedy: `write ${address}/${prefix}` };
@@ -116,12 +116,12 @@ export function cleanCidr(text: string): string {
       Buffer.from(hex, "hex").join("."),
     );
   const [, address, mask] = /^([\d.]+)(?:\/|\s+(?:netmask )?)([\d.]{7,15})\s*$/.exec(bare) ?? [];
-  const prefix = prefixOfMask(mask ?? "");
+  const prefix = netmaskToPrefix(mask ?? "");
   return address === undefined || prefix === undefined ? bare.trim() : `${address}/${prefix}`;
 }
 
 /** Reads a MAC of `ip link`, Windows (02-00-...), Cisco (0200.c000.0221), BSD (2:0:...) or bare. */
-export function cleanMac(text: string): string {
+export function normalizeMac(text: string): string {
   const bare = text.replace(/^(?:link\/)?ether\s+(\S+).*/s, "$1");
   if (/^[0-9a-f]{1,2}([:-])[0-9a-f]{1,2}(\1[0-9a-f]{1,2}){4}$/i.test(bare)) {
     // A short last byte alone is rather a cut address than the form of arp.
@@ -134,7 +134,7 @@ export function cleanMac(text: string): string {
 }
 
 /** Removes the brackets of a URL, the prefix length of `ip address`, and the last dot of dig. */
-export function cleanAddress(text: string): string {
+export function normalizeSshAddress(text: string): string {
   const bare = text.replace(/^\[([^\]]*)\]$/, "$1").replace(/(?<=[a-z])\.$/i, "");
   const [, ip = ""] = /^([^/]*)\/\d{1,3}$/.exec(bare) ?? [];
   return isIPv4(ip) || isIPv6(ip) ? ip : bare;
@@ -143,18 +143,18 @@ export function cleanAddress(text: string): string {
 const HOST_NAME = /^[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?$/;
 
 /** Why the text is no IP address or name at which SSH can reach a host. Undefined if it is one. */
-export function faultOfAddress(text: string): FaultAndRemedy | undefined {
+export function validateSshAddress(text: string): FaultAndRemedy | undefined {
   if (isIPv6(text)) return undefined;
   const what = "is neither an IP address nor a DNS name";
   if (/^[\d.]+$/.test(text)) {
-    const fault = faultOfIp(text);
+    const fault = validateIPv4(text);
     return fault && { ...fault, what: fault.what.replace("is not an IPv4 address", what) };
   }
   if (HOST_NAME.test(text) && !text.includes("..")) return undefined;
   const [, user, host, port] =
     /^(?:ssh:\/\/)?(?:([\w.-]+)@)?([\w.-]+|\[[\w.:]+\])(?::(\d+))?\/?$/.exec(text) ?? [];
-  const bare = cleanAddress(host ?? "");
-  if (host === undefined || host === text || faultOfAddress(bare) !== undefined) {
+  const bare = normalizeSshAddress(host ?? "");
+  if (host === undefined || host === text || validateSshAddress(bare) !== undefined) {
     return { what, remedy: "write the address at which SSH reaches the host" };
   }
   const keys = Object.entries({ user, port }).flatMap(([key, value]) =>

@@ -4,23 +4,23 @@
  */
 import { z } from "zod";
 import type { FaultAndRemedy } from "../../contract/faults";
-import { isMap } from "../../contract/json";
-import { suggestion } from "./issues";
+import { isJsonMap } from "../../contract/json";
+import { didYouMean } from "./issues";
 import type { Issue, Path } from "./issues";
-import { Place } from "./place";
-import type { Faults } from "./place";
-import { scalarIssue } from "./scalars";
-import { schemaBelow, spellingOf } from "./spelling";
+import { Cursor } from "./place";
+import type { FaultyYamlPaths } from "./place";
+import { valueFaultSchema } from "./scalars";
+import { childSchema, schemaSpellings } from "./spelling";
 
 /**
  * Removes faulty values until the rest passes the schema. `known`: issues of the YAML syntax; the
  * values at their paths are ignored. `file` is undefined if the value is not a map.
  */
-export function checkSchema(
+export function checkSiteSchema(
   schema: z.ZodType,
   value: unknown,
   known: readonly Issue[],
-): { file: Place | undefined; issues: Issue[] } {
+): { file: Cursor | undefined; issues: Issue[] } {
   let issues: Issue[] = [];
   let faulty = known.map(({ path }) => path);
   const reported = new Set(faulty.map(idOf));
@@ -39,7 +39,7 @@ export function checkSchema(
   const at = faultyPaths(faulty);
   const parents = new Set(faulty.flatMap((path) => path.map((_, end) => idOf(path.slice(0, end)))));
   const below = (path: Path): boolean => at(path) || parents.has(idOf(path));
-  return { file: new Place([], parsed.data, { at, below }), issues };
+  return { file: new Cursor([], parsed.data, { at, below }), issues };
 }
 
 /**
@@ -57,7 +57,7 @@ const idOf = (path: Path): string => JSON.stringify(path);
  * A path is faulty if it or one of its parents is faulty, or if its value may come from a faulty
  * merge key.
  */
-function faultyPaths(paths: readonly Path[]): Faults["at"] {
+function faultyPaths(paths: readonly Path[]): FaultyYamlPaths["at"] {
   const keys = new Set(paths.filter(({ length }) => length > 0).map(idOf));
   if (keys.size === 0) return () => false;
   return (path) =>
@@ -77,14 +77,14 @@ function issuesOf(root: z.ZodType, issue: z.core.$ZodIssue): Issue[] {
         path: [...path, key],
         code: "unknown-key",
         what: "unknown key",
-        remedy: known.length === 0 ? "remove it" : suggestion(key, known),
+        remedy: known.length === 0 ? "remove it" : didYouMean(key, known),
       }));
     }
     case "invalid_key":
       return issue.issues.flatMap((inner) => issuesOf(root, { ...inner, path }));
     case "invalid_type": {
       const fault = wrongType(issue.expected, issue.input);
-      const { remedy } = spellingOf(schemaAt(root, path));
+      const { remedy } = schemaSpellings(schemaAt(root, path));
       return [
         {
           path,
@@ -103,7 +103,7 @@ function issuesOf(root: z.ZodType, issue: z.core.$ZodIssue): Issue[] {
     case "too_big":
       return [outOfRange(path, `write a number of at most ${String(issue.maximum)}`)];
     case "custom":
-      return [{ path, code: "malformed", ...scalarIssue.parse(issue.params) }];
+      return [{ path, code: "malformed", ...valueFaultSchema.parse(issue.params) }];
     default:
       return [{ path, code: "malformed", what: issue.message, remedy: "correct the value" }];
   }
@@ -138,7 +138,7 @@ function wrongType(expected: string, value: unknown): FaultAndRemedy {
     const remedy = value.length > 1 ? "choose one of them" : "write it without [ ] or -";
     return { what: "must be one value, not a list", remedy };
   }
-  const why = isMap(value) ? ', but YAML reads ": " and { } as a map' : "";
+  const why = isJsonMap(value) ? ', but YAML reads ": " and { } as a map' : "";
   return { what: `${what}${why}`, remedy: "put the whole value in quotes" };
 }
 
@@ -156,7 +156,7 @@ function wordFor(type: string): string {
   return words[type] ?? `a ${type}`;
 }
 
-const schemaAt = (root: z.ZodType, path: Path) => path.reduce<z.core.$ZodType>(schemaBelow, root);
+const schemaAt = (root: z.ZodType, path: Path) => path.reduce<z.core.$ZodType>(childSchema, root);
 
 /** Removes the value at the path. Returns whether it existed. */
 function remove(value: unknown, path: Path): boolean {

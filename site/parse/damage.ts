@@ -2,8 +2,8 @@
  * What editors, Git and web pages leave in a file. YAML reports only its consequences, often many
  * and in other lines. Pure.
  */
-import { NOT_UTF8, REPLACEMENT } from "./encoding";
-import type { Decoded } from "./encoding";
+import { NOT_UTF8, REPLACEMENT_CHAR } from "./encoding";
+import type { DecodedText } from "./encoding";
 import type { Issue } from "./issues";
 
 /** A kind of damage. Its pattern is applied to each line, without the comment. */
@@ -67,7 +67,7 @@ const DAMAGES: readonly Damage[] = [
   lines(/^ *\t[ \t]*(?=\S)/g, "the line is indented with a tab", "indent with spaces", "    "),
 ];
 
-const ENCODING = lines(new RegExp(REPLACEMENT, "g"), NOT_UTF8.what, NOT_UTF8.remedy, " ");
+const ENCODING = lines(new RegExp(REPLACEMENT_CHAR, "g"), NOT_UTF8.what, NOT_UTF8.remedy, " ");
 
 /** A `#` in quotes also ends the line here. Damage after it gets the message of its key. */
 const withoutComment = (line: string): string => line.split(/(?:^|[ \t])#/, 1)[0] ?? "";
@@ -104,8 +104,8 @@ const NOT_TEXT: readonly [RegExp, string][] = [
  * The damage that causes issues of the text, if there is one. A character is a cause only if the
  * issues change without it: it can also be a part of a valid value.
  */
-export function causeOf(
-  { text, isLossy }: Decoded,
+export function findTextDamage(
+  { text, isLossy }: DecodedText,
   issues: readonly Issue[],
   issuesOf: (text: string) => readonly Issue[],
 ): Issue | undefined {
@@ -141,7 +141,7 @@ const AT_EDGE = new RegExp(
 );
 
 /** Warns of an invisible or typographic character at the edge of a key or a valid value. */
-export function suspectsOf(text: string): Issue[] {
+export function findSuspectCharacters(text: string): Issue[] {
   const all = text.split("\n").map((line) => {
     const found = AT_EDGE.exec(withoutComment(line));
     return found === null ? "" : found[0].slice(-1).padStart(found.index + found[0].length);

@@ -1,22 +1,22 @@
 /** Parses the YAML text, and finds the position of each path in it. Pure. */
 import { Composer, LineCounter, isScalar } from "yaml";
 import type { Document, ErrorCode, YAMLError } from "yaml";
-import type { Decoded } from "./encoding";
-import type { Issue, Path, Position } from "./issues";
-import { BeyondLimit, LIMITS, TOO_DEEP, TOO_MANY_TOKENS } from "./limits";
-import { TreeBuilder, offsetOf } from "./tree";
-import type { Tree } from "./tree";
-import { tokensWithin } from "./yamlLimits";
+import type { DecodedText } from "./encoding";
+import type { Issue, Path, LineAndColumn } from "./issues";
+import { SiteTooLarge, LIMITS, YAML_DEPTH_ISSUE, YAML_TOKEN_LIMIT_ISSUE } from "./limits";
+import { YamlTreeBuilder, findYamlOffset } from "./tree";
+import type { YamlTree } from "./tree";
+import { limitedYamlTokens } from "./yamlLimits";
 
 export interface SiteDocument {
   /** Without keys and aliases that have issues. Undefined if nothing could be read. */
-  tree: Tree | undefined;
+  tree: YamlTree | undefined;
   issues: Issue[];
   /**
    * The position of a value or its key. If the path does not exist, the position of its nearest
    * parent.
    */
-  positionOf: (path: Path, ofKey: boolean) => Position;
+  positionOf: (path: Path, ofKey: boolean) => LineAndColumn;
 }
 
 const EMPTY: Issue = {
@@ -41,9 +41,9 @@ const SECOND_DOCUMENT: Issue = {
 };
 
 /** Parses the text into a tree. A syntax error or an exceeded limit gives one issue and no tree. */
-export function parseSiteDocument(file: Decoded): SiteDocument {
+export function parseSiteDocument(file: DecodedText): SiteDocument {
   const lines = new LineCounter();
-  const at = (offset: number): Position => {
+  const at = (offset: number): LineAndColumn => {
     const { line, col } = lines.linePos(offset);
     return { line: Math.max(1, line), column: Math.max(1, col) };
   };
@@ -61,15 +61,15 @@ export function parseSiteDocument(file: Decoded): SiteDocument {
       const line = file.text.split("\n")[at(error.pos[0]).line - 1] ?? "";
       return refused(syntaxIssue(error, line), error.pos[0]);
     }
-    const builder = new TreeBuilder(file, at);
+    const builder = new YamlTreeBuilder(file, at);
     const tree = builder.build(first.contents, [], 0);
     if (tree.kind !== "map") return refused(NOT_A_SITE, tree.offset);
     const more =
       second === undefined ? [] : [{ ...SECOND_DOCUMENT, position: at(second.range[0]) }];
     const issues = [...builder.issues, ...more];
-    return { tree, issues, positionOf: (path, ofKey) => at(offsetOf(tree, path, ofKey)) };
+    return { tree, issues, positionOf: (path, ofKey) => at(findYamlOffset(tree, path, ofKey)) };
   } catch (error) {
-    if (error instanceof BeyondLimit) return refused(error.issue, error.offset);
+    if (error instanceof SiteTooLarge) return refused(error.issue, error.offset);
     throw error;
   }
 }
@@ -77,15 +77,15 @@ export function parseSiteDocument(file: Decoded): SiteDocument {
 /** Without empty documents, as kubectl reads a file. */
 function* documentsOf(text: string, lines: LineCounter): Generator<Document.Parsed, void> {
   const composer = new Composer({ uniqueKeys: false, version: "1.2" });
-  for (const document of composer.compose(tokensWithin(LIMITS, text, lines, limitError))) {
+  for (const document of composer.compose(limitedYamlTokens(LIMITS, text, lines, limitError))) {
     const { contents, errors } = document;
     const isEmpty = contents === null || (isScalar(contents) && contents.value === null);
     if (!isEmpty || errors.length > 0) yield document;
   }
 }
 
-const limitError = (limit: "tokens" | "depth", offset: number): BeyondLimit =>
-  new BeyondLimit(limit === "tokens" ? TOO_MANY_TOKENS : TOO_DEEP, offset);
+const limitError = (limit: "tokens" | "depth", offset: number): SiteTooLarge =>
+  new SiteTooLarge(limit === "tokens" ? YAML_TOKEN_LIMIT_ISSUE : YAML_DEPTH_ISSUE, offset);
 
 const INDENT = "indent the keys of a map equally, and write each as `key: value`";
 

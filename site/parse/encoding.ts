@@ -1,7 +1,7 @@
 /** The text of a file in one of YAML's encodings: UTF-8, UTF-16 or UTF-32. Pure. */
 import { isUtf8 } from "node:buffer";
 
-export const REPLACEMENT = "\uFFFD";
+export const REPLACEMENT_CHAR = "\uFFFD";
 
 export const NOT_UTF8 = {
   code: "encoding",
@@ -9,7 +9,7 @@ export const NOT_UTF8 = {
   remedy: "save it as UTF-8",
 } as const;
 
-export interface Decoded {
+export interface DecodedText {
   text: string;
   /** Some bytes are not valid in the encoding. The text has U+FFFD in their place. */
   isLossy: boolean;
@@ -25,7 +25,7 @@ function encodingOf(bytes: Buffer) {
 }
 
 /** Detects the encoding of a file, and decodes it. The text keeps its byte order mark. */
-export function decode(bytes: Buffer): Decoded {
+export function decode(bytes: Buffer): DecodedText {
   const encoding = encodingOf(bytes);
   if (encoding === "utf-32be") return fromUtf32(bytes, "readUInt32BE");
   if (encoding === "utf-32le") return fromUtf32(bytes, "readUInt32LE");
@@ -34,7 +34,7 @@ export function decode(bytes: Buffer): Decoded {
 }
 
 /** The text in the encoding that `original` has. */
-export function encodeLike(original: Buffer, text: string): Buffer {
+export function encodeLikeOriginal(original: Buffer, text: string): Buffer {
   const encoding = encodingOf(original);
   if (encoding === "utf-8") return Buffer.from(text);
   if (encoding === "utf-16le") return Buffer.from(text, "utf16le");
@@ -45,20 +45,20 @@ export function encodeLike(original: Buffer, text: string): Buffer {
   return encoding === "utf-32be" ? bytes.swap32() : bytes;
 }
 
-function fromUtf16(bytes: Buffer, encoding: string): Decoded {
+function fromUtf16(bytes: Buffer, encoding: string): DecodedText {
   const text = new TextDecoder(encoding, { ignoreBOM: true }).decode(bytes);
-  return { text, isLossy: text.includes(REPLACEMENT) };
+  return { text, isLossy: text.includes(REPLACEMENT_CHAR) };
 }
 
-function fromUtf32(bytes: Buffer, read: "readUInt32BE" | "readUInt32LE"): Decoded {
+function fromUtf32(bytes: Buffer, read: "readUInt32BE" | "readUInt32LE"): DecodedText {
   const text = Array.from({ length: Math.ceil(bytes.length / 4) }, (_, index) => {
     const point = 4 * index + 4 <= bytes.length ? bytes[read](4 * index) : Infinity;
-    return point <= 0x10ffff ? String.fromCodePoint(point) : REPLACEMENT;
+    return point <= 0x10ffff ? String.fromCodePoint(point) : REPLACEMENT_CHAR;
   }).join("");
-  return { text, isLossy: text.includes(REPLACEMENT) };
+  return { text, isLossy: text.includes(REPLACEMENT_CHAR) };
 }
 
 /** Removes the byte order mark, and turns each line break of YAML (CR LF, CR) into LF. */
-export function withPlainLines(text: string): string {
+export function normalizeLineBreaks(text: string): string {
   return text.replace(/^\uFEFF+/, "").replace(/\r{1,2}\n|\r/g, "\n");
 }

@@ -6,11 +6,11 @@ import { Scalar } from "yaml";
 
 type Value = null | boolean | number | string;
 
-export function scalarOf({ value, type, tag, source }: Scalar): Value {
+export function readGoYamlScalar({ value, type, tag, source }: Scalar): Value {
   const text = typeof value === "string" ? value : (source ?? "");
   if (tag === "tag:yaml.org,2002:str" || tag === "!") return text;
   if (tag === "tag:yaml.org,2002:binary") return Buffer.from(text, "base64").toString();
-  return type === undefined || type === Scalar.PLAIN || tag !== undefined ? resolved(text) : text;
+  return type === undefined || type === Scalar.PLAIN || tag !== undefined ? goScalar(text) : text;
 }
 
 const WORDS = new Map<string, Value>([
@@ -27,7 +27,7 @@ const FLOAT = /^[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?$/;
 const INTEGER = /^([-+]?)(0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9][0-9]*)$/;
 
 /** The value of a plain scalar. Timestamps stay text. */
-export function resolved(text: string): Value {
+export function goScalar(text: string): Value {
   const word = WORDS.get(text);
   if (word !== undefined) return word;
   if (!/^[-+.0-9]/.test(text)) return text;

@@ -1,4 +1,4 @@
-/** What is wrong in a site file, as data. Only `formatIssue` makes text of it. */
+/** What is wrong in a site file, as data. Only `formatSiteIssue` makes text of it. */
 import type { FaultAndRemedy } from "../../contract/faults";
 
 /** Path in the YAML, as keys and indexes. */
@@ -47,10 +47,10 @@ export interface Issue extends FaultAndRemedy {
   path: Path;
   code: IssueCode;
   /** 1-based. Default: the position of the value at `path`. */
-  position?: Position;
+  position?: LineAndColumn;
 }
 
-export interface Position {
+export interface LineAndColumn {
   line: number;
   column: number;
 }
@@ -58,16 +58,16 @@ export interface Position {
 export interface LocatedIssue extends Issue {
   file: string;
   /** Absent when the file could not be read. */
-  position?: Position;
+  position?: LineAndColumn;
 }
 
 /** Every issue of a site file. The message has one line for each of the first ones. */
 export class SiteError extends Error {
   constructor(readonly issues: readonly LocatedIssue[]) {
-    const distinct = new Map(issues.map((issue) => [formatIssue(issue), issue]));
+    const distinct = new Map(issues.map((issue) => [formatSiteIssue(issue), issue]));
     super(
-      fewOf([...distinct.values()])
-        .map(formatIssue)
+      truncateIssues([...distinct.values()])
+        .map(formatSiteIssue)
         .join("\n"),
     );
     this.name = "SiteError";
@@ -75,13 +75,13 @@ export class SiteError extends Error {
 }
 
 /** The issues that are shown: of the items of one list or map, and of the whole file. */
-export const SHOWN_ISSUES = { ofOneValue: 10, ofFile: 50 } as const;
+export const MAX_SHOWN_ISSUES = { ofOneValue: 10, ofFile: 50 } as const;
 
 /**
  * The issues that fit on a screen. A list that is wrong as a whole has an issue for each item, and
  * those must not hide the others. One more issue counts those that are left out.
  */
-export function fewOf(issues: readonly LocatedIssue[]): LocatedIssue[] {
+export function truncateIssues(issues: readonly LocatedIssue[]): LocatedIssue[] {
   const shown: LocatedIssue[] = [];
   const hidden: LocatedIssue[] = [];
   const counts = new Map<string, number>();
@@ -91,7 +91,7 @@ export function fewOf(issues: readonly LocatedIssue[]): LocatedIssue[] {
     const group = JSON.stringify([path.slice(0, item < 0 ? -1 : item), code]);
     const count = (counts.get(group) ?? 0) + 1;
     counts.set(group, count);
-    const fits = count <= SHOWN_ISSUES.ofOneValue && shown.length < SHOWN_ISSUES.ofFile;
+    const fits = count <= MAX_SHOWN_ISSUES.ofOneValue && shown.length < MAX_SHOWN_ISSUES.ofFile;
     (fits ? shown : hidden).push(issue);
   }
   const [first] = hidden;
@@ -110,7 +110,7 @@ function shortened(text: string, length: number): string {
 }
 
 /** `stacks/x.yaml:14:7 vms.kc1.mac: what; what to do` */
-export function formatIssue({ file, position, path, what, remedy }: LocatedIssue): string {
+export function formatSiteIssue({ file, position, path, what, remedy }: LocatedIssue): string {
   const at = position === undefined ? "" : `:${position.line}:${position.column}`;
   const where = path.length === 0 ? "" : ` ${shortened(formatPath(path), SHOWN_CHARACTERS.path)}`;
   const fault = shortened(what, SHOWN_CHARACTERS.what);
@@ -130,7 +130,7 @@ function formatPath(path: Path): string {
 const SHOWN_WORDS = 40;
 
 /** The remedy for an unknown word: `did you mean x? known: a, b`. */
-export function suggestion(word: string, known: readonly string[]): string {
+export function didYouMean(word: string, known: readonly string[]): string {
   const near = nearest(word, known);
   const shown = known.length > SHOWN_WORDS ? [...known.slice(0, SHOWN_WORDS), "..."] : known;
   const list = known.length === 0 ? "there are none" : `known: ${shown.join(", ")}`;
@@ -167,7 +167,7 @@ function editDistance(a: string, b: string): number {
 }
 
 /** An issue if the file states the key, with another value than false. */
-export function refusal(
+export function issueIfKeySet(
   { statedAt, isStated, value }: { statedAt: Path; isStated: boolean; value: unknown },
   what: string,
   remedy: string,
@@ -176,7 +176,7 @@ export function refusal(
   return isSet ? [{ path: statedAt, code: "inconsistent", what, remedy }] : [];
 }
 
-export interface Claim {
+export interface UniqueValue {
   path: Path;
   /** Equal values are a conflict. */
   value: string;
@@ -184,8 +184,8 @@ export interface Claim {
 }
 
 /** Reports each value that is claimed more than once. The issue names the first claim. */
-export function duplicates(claims: readonly Claim[], remedy: string): Issue[] {
-  const owners = new Map<string, Claim>();
+export function duplicateIssues(claims: readonly UniqueValue[], remedy: string): Issue[] {
+  const owners = new Map<string, UniqueValue>();
   return claims.flatMap(({ path, value, what }): Issue[] => {
     const owner = owners.get(value);
     if (owner === undefined) {
@@ -207,11 +207,11 @@ function ownerName(owner: Path, claim: Path): string {
 }
 
 /** Prepares a value for `duplicates`. Values conflict only within one `scope`. */
-export function claim(
+export function mustBeUnique(
   { path, value }: { path: Path; value: string | number | undefined },
   what: string,
   scope = "",
-): Claim[] {
+): UniqueValue[] {
   if (value === undefined) return [];
   return [{ path, value: `${scope}${value}`, what: `${what} ${value}` }];
 }

@@ -3,12 +3,12 @@
  * editors and for docs/site-file.md, its default, and its name and type in the model. Pure.
  */
 import { z } from "zod";
-import type { Place } from "./place";
+import type { Cursor } from "./place";
 import * as scalar from "./scalars";
 import { parseDuration, parseSize } from "./units";
-import type { Value } from "./value";
+import type { DraftValue } from "./value";
 
-interface Traits<Always, Unit> extends Pick<Value<unknown>, "isRequired" | "choices"> {
+interface Traits<Always, Unit> extends Pick<DraftValue<unknown>, "isRequired" | "choices"> {
   isAlways: Always;
   /** The end of the key's name in the model: `memory` is `memoryMiB`. */
   unit: Unit;
@@ -47,7 +47,7 @@ export class Key<T, Always extends boolean = false, Unit extends string = ""> {
   }
 }
 
-function choicesOf(type: z.core.$ZodType): Pick<Value<unknown>, "choices"> {
+function choicesOf(type: z.core.$ZodType): Pick<DraftValue<unknown>, "choices"> {
   return type instanceof z.ZodEnum ? { choices: type.options.map(String) } : {};
 }
 
@@ -68,15 +68,15 @@ export function defaulted<T>(type: z.ZodType<T>, otherwise: NoInfer<T>, text: st
 export const flag = (otherwise: boolean, text = "") =>
   defaulted(z.boolean(), otherwise, `${text} Default: ${String(otherwise)}.`.trim());
 
-export const duration = (otherwise: string, text: string) =>
-  defaulted(scalar.duration, otherwise, `${text} Default: ${otherwise}.`)
+export const durationKey = (otherwise: string, text: string) =>
+  defaulted(scalar.durationSchema, otherwise, `${text} Default: ${otherwise}.`)
     .map(parseDuration)
     .in("Seconds");
 
-export const size = (text: string) => key(scalar.size, text).map(parseSize).in("MiB");
+export const sizeKey = (text: string) => key(scalar.sizeSchema, text).map(parseSize).in("MiB");
 
 /** A key that takes one of the words. The first is the default, and `text` must say so. */
-export const choice = <const Word extends string>(
+export const enumKey = <const Word extends string>(
   words: readonly [Word, ...Word[]],
   text: string,
 ) => defaulted<Word>(z.enum(words), words[0], text);
@@ -102,18 +102,18 @@ export function section<Of extends Keys>(keys: Of, ...demanded: (keyof Of)[]): z
   return required.length === 0 ? schema : schema.meta({ required });
 }
 
-export type Draft<Of> = {
+export type KeysDraft<Of> = {
   [
     K in keyof Of & string as Of[K] extends Key<unknown, boolean, infer Unit>
       ? `${K}${Unit}`
       : never
-  ]: Of[K] extends Key<infer T, infer Always, string> ? Value<T, Always> : never;
+  ]: Of[K] extends Key<infer T, infer Always, string> ? DraftValue<T, Always> : never;
 };
 
 /** Reads each key from the first map that states it, even if the value is faulty there. */
-export function read<Of extends Keys>(keys: Of, own: Place, ...inherited: Place[]): Draft<Of>;
-export function read(keys: Keys, own: Place, ...inherited: Place[]): object {
-  const values = Object.entries(keys).flatMap(([name, one]): [string, Value<unknown>][] => {
+export function read<Of extends Keys>(keys: Of, own: Cursor, ...inherited: Cursor[]): KeysDraft<Of>;
+export function read(keys: Keys, own: Cursor, ...inherited: Cursor[]): object {
+  const values = Object.entries(keys).flatMap(([name, one]): [string, DraftValue<unknown>][] => {
     if (!(one instanceof Key)) return [];
     const { unit, ...traits } = one.traits;
     const map = [own, ...inherited].find((place) => place.at(name).isStated);

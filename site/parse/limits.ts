@@ -20,22 +20,22 @@ export const formatLimit = (limit: number): string =>
 
 const beyond = (what: string, remedy: string): Issue => ({ path: [], code: "limit", what, remedy });
 
-export const TOO_LARGE = beyond(
+export const FILE_SIZE_ISSUE = beyond(
   `the file is too large: the limit is ${formatLimit(LIMITS.bytes)}`,
   "check that this is the site file, and move large values of charts to the GitOps tree",
 );
 
-export const TOO_MANY_TOKENS = beyond(
+export const YAML_TOKEN_LIMIT_ISSUE = beyond(
   `the file has too many tokens of YAML: the limit is ${formatLimit(LIMITS.tokens)}`,
-  TOO_LARGE.remedy,
+  FILE_SIZE_ISSUE.remedy,
 );
 
-export const TOO_DEEP = beyond(
+export const YAML_DEPTH_ISSUE = beyond(
   `maps and lists are nested too deeply: the limit is ${LIMITS.depth} levels`,
   "close the brackets, or use fewer levels",
 );
 
-export const TOO_MANY_NODES = beyond(
+export const ALIAS_NODES_ISSUE = beyond(
   `aliases expand to too many nodes: the limit is ${formatLimit(LIMITS.aliasNodes)} in all`,
   "use fewer aliases inside anchors, and profiles for what VMs share",
 );
@@ -46,7 +46,7 @@ export const TOO_MUCH_TEXT = beyond(
 );
 
 /** Ends the reading of a file at once. */
-export class BeyondLimit extends Error {
+export class SiteTooLarge extends Error {
   constructor(
     readonly issue: Issue,
     readonly offset: number,

@@ -1,15 +1,15 @@
 /** The scalars of a site file, in zod. Each rule carries its issue as data. */
 import { z } from "zod";
 import type { FaultAndRemedy } from "../../contract/faults";
-import { cleanAddress, cleanMac, faultOfAddress } from "./addresses";
+import { normalizeSshAddress, normalizeMac, validateSshAddress } from "./addresses";
 import { spelled } from "./spelling";
 import { HOST_KEY_TYPES, OPERATOR_KEY_TYPES } from "./sshKeys";
-import { cleanHostKey, cleanKey, faultOfKey, severalKeys } from "./sshKeys";
+import { normalizeHostKey, cleanKey, validateSshKey, validateSingleSshKey } from "./sshKeys";
 import { DURATION_PATTERN, SIZE_PATTERN } from "./units";
-import { cleanDuration, cleanSize, faultOfDuration, faultOfSize } from "./units";
+import { normalizeDuration, normalizeSize, validateDuration, validateSize } from "./units";
 
 /** What a rule of this file says, in the `params` of zod's custom issue. */
-export const scalarIssue = z.object({ what: z.string(), remedy: z.string() });
+export const valueFaultSchema = z.object({ what: z.string(), remedy: z.string() });
 
 /** A test with one message, or a function that returns the fault of a text. */
 type Rule =
@@ -17,7 +17,7 @@ type Rule =
   | ((text: string) => FaultAndRemedy | undefined);
 
 /** Text that must pass all rules. The first rule that fails becomes the issue. */
-export function text(...rules: Rule[]) {
+export function validatedString(...rules: Rule[]) {
   return z.string().superRefine((value, context) => {
     for (const rule of rules) {
       const fault = typeof rule === "function" ? rule(value) : rule.test(value) ? undefined : rule;
@@ -29,31 +29,31 @@ export function text(...rules: Rule[]) {
 }
 
 /** Text that must match a pattern. The pattern is also part of the JSON schema for editors. */
-export function matching(pattern: RegExp, what: string, remedy: string, ...more: Rule[]) {
+export function patternString(pattern: RegExp, what: string, remedy: string, ...more: Rule[]) {
   const rule = { test: (value: string) => pattern.test(value), what, remedy };
-  return text(rule, ...more).meta({ pattern: pattern.source });
+  return validatedString(rule, ...more).meta({ pattern: pattern.source });
 }
 
-export const MAX_NAME = 63;
+export const MAX_NAME_LENGTH = 63;
 
-export const name = matching(
+export const nameSchema = patternString(
   /^[a-z]([a-z0-9-]{0,61}[a-z0-9])?$/,
   "is not a valid name",
   "use a-z, 0-9 and '-', at most 63 characters, starting with a letter",
 );
 
-export const size = spelled(text(faultOfSize), {
-  clean: cleanSize,
+export const sizeSchema = spelled(validatedString(validateSize), {
+  clean: normalizeSize,
   pattern: /^\s*[0-9.]+ ?([KMGTPkmgtp][iI][bB]?|[bB])\s*$/,
 }).meta({ pattern: SIZE_PATTERN.source, description: "A size: 512MiB, 20GiB, 1TiB." });
 
-export const duration = spelled(text(faultOfDuration), {
-  clean: cleanDuration,
+export const durationSchema = spelled(validatedString(validateDuration), {
+  clean: normalizeDuration,
   pattern: /^\s*([0-9.]+ ?[A-Za-z]+\s*)+$/,
 }).meta({ pattern: DURATION_PATTERN.source, description: "A duration: 90s, 5m, 2h." });
 
-export const mac = spelled(
-  matching(
+export const macSchema = spelled(
+  patternString(
     /^[0-9a-fA-F]{2}(:[0-9a-fA-F]{2}){5}$/,
     "is not a MAC address",
     "write six bytes: 02:00:00:00:00:21",
@@ -68,11 +68,11 @@ export const mac = spelled(
       remedy: "write another one: 02:00:00:00:00:21",
     },
   ),
-  { clean: cleanMac, pattern: /^\s*((link\/)?ether\s|[0-9a-fA-F:.-]{11,17}\s*$)/ },
+  { clean: normalizeMac, pattern: /^\s*((link\/)?ether\s|[0-9a-fA-F:.-]{11,17}\s*$)/ },
 );
 
 /** Kubernetes also counts processors in thousandths: 2000m. */
-export const processors = spelled(z.int().min(1).max(512), {
+export const vcpuCountSchema = spelled(z.int().min(1).max(512), {
   clean: (value) => value.replace(/^(\d+)000m$/, "$1"),
   pattern: /^\s*[0-9]+(000m)?\s*$/,
   explain: (value) => {
@@ -84,7 +84,7 @@ export const processors = spelled(z.int().min(1).max(512), {
 
 const PATH_PATTERN = /^\/[A-Za-z0-9._/@+-]*$/;
 function pathText(...more: Rule[]) {
-  return matching(
+  return patternString(
     PATH_PATTERN,
     "is not a plain absolute path",
     "start with '/', and use A-Z a-z 0-9 . _ / @ + -",
@@ -101,20 +101,20 @@ function pathText(...more: Rule[]) {
     ...more,
   );
 }
-export const path = spelled(pathText(), {
+export const pathSchema = spelled(pathText(), {
   // A shell completes a directory with a slash.
   clean: (value) => value.replace(/(?<=[^/])\/$/, ""),
   pattern: /^\s*\/[A-Za-z0-9._/@+-]*\s*$/,
 });
 
 /** The JSON schema can have only one pattern, so this one covers both rules. */
-export const imagePath = pathText({
+export const imagePathSchema = pathText({
   test: (value) => /\.(img|raw)$/.test(value),
   what: "does not end in .img or .raw",
   remedy: "name the image file",
 }).meta({ pattern: "^\\/[A-Za-z0-9._/@+-]*\\.(img|raw)$" });
 
-export const label = matching(
+export const fsLabelSchema = patternString(
   /^[A-Za-z0-9._-]{1,16}$/,
   "is not a label",
   "use 1 to 16 letters, digits, '.', '_' or '-'",
@@ -125,9 +125,9 @@ const printable: Rule = {
   what: "contains control characters",
   remedy: "write it on one line, without them",
 };
-export const line = text(printable);
+export const line = validatedString(printable);
 
-export const flakeReference = text(
+export const flakeRefSchema = validatedString(
   printable,
   {
     test: (value) => value !== "",
@@ -142,14 +142,14 @@ export const flakeReference = text(
 );
 
 const keyOf = (types: readonly string[]) =>
-  text(severalKeys, (value) => faultOfKey(value, types), printable);
+  validatedString(validateSingleSshKey, (value) => validateSshKey(value, types), printable);
 
-export const publicKey = spelled(keyOf(HOST_KEY_TYPES), { clean: cleanHostKey });
+export const hostKeySchema = spelled(keyOf(HOST_KEY_TYPES), { clean: normalizeHostKey });
 /** A list of keys may be written as in authorized_keys. */
 export const operatorKey = spelled(keyOf(OPERATOR_KEY_TYPES), { clean: cleanKey, separator: /\n/ });
 
-export const interfaceName = spelled(
-  matching(
+export const nicNameSchema = spelled(
+  patternString(
     /^[A-Za-z0-9_][A-Za-z0-9_.-]{0,14}$/,
     "is not the name of a network interface",
     "use at most 15 of A-Z a-z 0-9 _ . -",
@@ -168,17 +168,17 @@ export const interfaceName = spelled(
     },
   },
 );
-export const user = matching(
+export const userNameSchema = patternString(
   /^[A-Za-z_][A-Za-z0-9_.-]{0,31}$/,
   "is not a user name",
   "use letters, digits, '_', '.' and '-'",
 );
-export const address = spelled(text(faultOfAddress), {
-  clean: cleanAddress,
+export const sshAddressSchema = spelled(validatedString(validateSshAddress), {
+  clean: normalizeSshAddress,
   // Without quotes, YAML reads [2001:db8::11] as a list.
   structure: z.tuple([z.ipv6()]).transform(([one]) => one),
 });
-export const port = z.int().min(1).max(65535);
+export const portSchema = z.int().min(1).max(65535);
 
 const DNS_LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const MAX_DNS_NAME = 253;

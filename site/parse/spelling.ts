@@ -5,12 +5,12 @@
 import { z } from "zod";
 import type { FaultAndRemedy } from "../../contract/faults";
 import { isIp } from "../../contract/ip";
-import { resolved } from "./goScalars";
+import { goScalar } from "./goScalars";
 import type { Issue, Path } from "./issues";
-import { isExtension, isInChart, nameOf } from "./tree";
-import type { Leaf, Tree } from "./tree";
+import { isUnderExtensionKey, isInChart, mapKeyText } from "./tree";
+import type { Leaf, YamlTree } from "./tree";
 
-export interface Spelling {
+export interface ValueSpelling {
   /** The clean form of a text without space around it. Returns other texts as they are. */
   clean?: (text: string) => string;
   /** For editors: matches all that `clean` accepts. Required if the schema has a pattern. */
@@ -29,25 +29,25 @@ export interface Spelling {
   shortFor?: string;
 }
 
-const spellings = new WeakMap<z.core.$ZodType, Spelling>();
+const spellings = new WeakMap<z.core.$ZodType, ValueSpelling>();
 
 /** Registers the other spellings that a value of this schema may have. */
-export function spelled<Schema extends z.ZodType>(schema: Schema, spelling: Spelling): Schema {
+export function spelled<Schema extends z.ZodType>(schema: Schema, spelling: ValueSpelling): Schema {
   spellings.set(schema, spelling);
   return schema;
 }
 
 /** The spellings of a schema. A copy, as `describe` makes one, has those of the original. */
-export function spellingOf(schema: z.core.$ZodType): Spelling {
+export function schemaSpellings(schema: z.core.$ZodType): ValueSpelling {
   const { parent } = schema._zod;
-  return spellings.get(schema) ?? (parent === undefined ? {} : spellingOf(parent));
+  return spellings.get(schema) ?? (parent === undefined ? {} : schemaSpellings(parent));
 }
 
 const ANY = z.unknown();
 const TEXT = z.string();
 
 /** The schema of a key or an item. */
-export function schemaBelow(schema: z.core.$ZodType, part: string | number): z.core.$ZodType {
+export function childSchema(schema: z.core.$ZodType, part: string | number): z.core.$ZodType {
   if (schema instanceof z.ZodRecord) return unwrap(schema.valueType);
   if (schema instanceof z.ZodArray) return unwrap(schema.element);
   if (!(schema instanceof z.ZodObject)) return ANY;
@@ -65,21 +65,21 @@ const accepts = (schema: z.core.$ZodType, value: unknown): boolean =>
   z.safeParse(schema, value).success;
 
 /** The plain value of a file, with each value in its clean form. */
-export function cleanValue(root: z.ZodType, file: Tree): { value: unknown; issues: Issue[] } {
+export function cleanValue(root: z.ZodType, file: YamlTree): { value: unknown; issues: Issue[] } {
   const issues: Issue[] = [];
-  const plain = (tree: Tree, schema: z.core.$ZodType, path: Path, isData = false): unknown => {
-    const { isOneLine } = spellingOf(schema);
+  const plain = (tree: YamlTree, schema: z.core.$ZodType, path: Path, isData = false): unknown => {
+    const { isOneLine } = schemaSpellings(schema);
     if (tree.kind === "list" && isOneLine !== undefined) {
       const items = tree.items.map((item, index) => cleaned(item, TEXT, [...path, index], false));
       if (isOneLine(items)) return explained({ items }, schema, path);
     }
     const value = cleaned(tree, schema, path, isData);
     if (tree.kind !== "scalar" || !Array.isArray(value)) return explained(value, schema, path);
-    const item = schemaBelow(schema, 0);
+    const item = childSchema(schema, 0);
     return value.map((one: unknown, index) => explained(one, item, [...path, index]));
   };
   const explained = (value: unknown, schema: z.core.$ZodType, path: Path): unknown => {
-    const { explain } = spellingOf(schema);
+    const { explain } = schemaSpellings(schema);
     if (explain === undefined || value === null || accepts(schema, value)) return value;
     const fault = explain(value);
     if (fault === undefined) return value;
@@ -87,7 +87,12 @@ export function cleanValue(root: z.ZodType, file: Tree): { value: unknown; issue
     // The schema rejects null, and does not report a path that already has an issue.
     return null;
   };
-  const cleaned = (tree: Tree, schema: z.core.$ZodType, path: Path, isData: boolean): unknown => {
+  const cleaned = (
+    tree: YamlTree,
+    schema: z.core.$ZodType,
+    path: Path,
+    isData: boolean,
+  ): unknown => {
     if (tree.kind === "scalar") {
       return schema instanceof z.ZodUnknown ? tree.chartValue : cleanScalar(tree, schema, isData);
     }
@@ -97,22 +102,22 @@ export function cleanValue(root: z.ZodType, file: Tree): { value: unknown; issue
       issues.push({ path, code: "wrong-type", what, remedy: `put it in quotes: "${address}"` });
       return address;
     }
-    const { structure } = spellingOf(schema);
+    const { structure } = schemaSpellings(schema);
     // A map in place of a list has one issue, and so has a list in place of a map.
     const isMisplaced = schema instanceof (tree.kind === "map" ? z.ZodArray : z.ZodRecord);
     const holdsData = structure !== undefined || schema instanceof z.ZodRecord;
-    const below = (inner: Tree, part: string | number): unknown =>
+    const below = (inner: YamlTree, part: string | number): unknown =>
       plain(
         inner,
-        structure || isMisplaced ? TEXT : schemaBelow(schema, part),
+        structure || isMisplaced ? TEXT : childSchema(schema, part),
         [...path, part],
         holdsData,
       );
     if (tree.kind === "list") return fromStructure(tree.items.map(below), schema);
     const entries = [...tree.entries].flatMap(([name, { key, value }]) => {
-      if (path.length === 0 && isExtension([name])) return [];
+      if (path.length === 0 && isUnderExtensionKey([name])) return [];
       if (!holdsDisks(path) || !isEmpty(value)) {
-        return [[isInChart(path) ? nameOf(key.chartValue) : name, below(value, name)] as const];
+        return [[isInChart(path) ? mapKeyText(key.chartValue) : name, below(value, name)] as const];
       }
       issues.push({ path: [...path, name], ...NO_VALUE });
       return [];
@@ -135,11 +140,11 @@ function holdsDisks([kind, , key, ...rest]: Path): boolean {
   return isMachine && (key === "volumes" || key === "shares") && rest.length === 0;
 }
 
-const isEmpty = (tree: Tree): boolean =>
+const isEmpty = (tree: YamlTree): boolean =>
   tree.kind === "scalar" && tree.value === null && tree.source === "";
 
 /** The IPv6 address that YAML has read as a key without a value, as in `[fe80::]`. */
-function unquotedAddress(tree: Tree): string | undefined {
+function unquotedAddress(tree: YamlTree): string | undefined {
   if (tree.kind !== "map" || tree.entries.size !== 1) return undefined;
   const [entry] = tree.entries.values();
   if (entry === undefined || !isEmpty(entry.value)) return undefined;
@@ -148,7 +153,7 @@ function unquotedAddress(tree: Tree): string | undefined {
 }
 
 function fromStructure(value: object, schema: z.core.$ZodType): unknown {
-  return spellingOf(schema).structure?.safeParse(value).data ?? value;
+  return schemaSpellings(schema).structure?.safeParse(value).data ?? value;
 }
 
 /**
@@ -162,18 +167,18 @@ function cleanScalar({ value, source }: Leaf, schema: z.core.$ZodType, isData: b
 }
 
 function cleanText(text: string, schema: z.core.$ZodType): unknown {
-  const clean = spellingOf(schema).clean?.(text) ?? text;
+  const clean = schemaSpellings(schema).clean?.(text) ?? text;
   if (schema instanceof z.ZodString) return clean;
   if (schema instanceof z.ZodNumber) return DIGITS.test(clean) ? Number(clean) : undefined;
   if (schema instanceof z.ZodBoolean) return flagOf(clean);
   if (schema instanceof z.ZodEnum) {
-    return schema.options.find((word) => wordPattern(String(word)).test(clean));
+    return schema.options.find((word) => looseEnumPattern(String(word)).test(clean));
   }
-  const { shortFor } = spellingOf(schema);
+  const { shortFor } = schemaSpellings(schema);
   if (shortFor !== undefined) return { [shortFor]: text };
   if (!(schema instanceof z.ZodArray)) return undefined;
-  const item = schemaBelow(schema, 0);
-  const { separator } = spellingOf(item);
+  const item = childSchema(schema, 0);
+  const { separator } = schemaSpellings(item);
   if (separator === undefined || text === "") return undefined;
   return itemsOf(text, item, separator);
 }
@@ -184,10 +189,10 @@ function cleanText(text: string, schema: z.core.$ZodType): unknown {
  */
 function itemsOf(text: string, item: z.core.$ZodType, separator: RegExp): unknown[] {
   const clean = (parts: string[]): unknown[] =>
-    withoutComments(parts).map((one) => cleanText(one, item));
+    dropCommentLines(parts).map((one) => cleanText(one, item));
   const words = clean(text.split(separator));
   if (!separator.test(" ") || words.every((one) => accepts(item, one))) return words;
-  const lines = clean(withoutComments(text.split("\n")).flatMap((line) => line.split(",")));
+  const lines = clean(dropCommentLines(text.split("\n")).flatMap((line) => line.split(",")));
   return lines.every((one) => accepts(item, one)) ? lines : [text];
 }
 
@@ -195,12 +200,12 @@ const DIGITS = /^(0|[1-9][0-9]*)$/;
 
 /** As YAML 1.1 and systemd write it: yes, on, 1. */
 function flagOf(text: string): boolean | undefined {
-  const value = text === "1" || text === "0" ? text === "1" : resolved(text.toLowerCase());
+  const value = text === "1" || text === "0" ? text === "1" : goScalar(text.toLowerCase());
   return typeof value === "boolean" ? value : undefined;
 }
 
 /** Matches `ifRequired` in any case, and as `if-required` or `if_required`. */
-export function wordPattern(word: string): RegExp {
+export function looseEnumPattern(word: string): RegExp {
   const parts = Array.from(word, (character) => {
     const lower = character.toLowerCase();
     const upper = character.toUpperCase();
@@ -211,6 +216,6 @@ export function wordPattern(word: string): RegExp {
 }
 
 /** The lines that say something, without space around them. */
-export function withoutComments(lines: readonly string[]): string[] {
+export function dropCommentLines(lines: readonly string[]): string[] {
   return lines.map((line) => line.trim()).filter((line) => line !== "" && !line.startsWith("#"));
 }

@@ -1,6 +1,6 @@
 /** SSH public keys, as .pub files, ssh-keyscan, known_hosts and authorized_keys have them. Pure. */
 import type { FaultAndRemedy } from "../../contract/faults";
-import { withoutComments } from "./spelling";
+import { dropCommentLines } from "./spelling";
 
 /** The fields of a key after its type: RFC 4253, 5656 and 8709, and OpenSSH's PROTOCOL.u2f. */
 const ANY = undefined;
@@ -57,7 +57,7 @@ const NOT_KEYS: readonly [RegExp, string, string][] = [
 ];
 
 /** Why the text is not `TYPE KEY [COMMENT]` with a whole key of one of the types, if it is not. */
-export function faultOfKey(text: string, types: readonly string[]): FaultAndRemedy | undefined {
+export function validateSshKey(text: string, types: readonly string[]): FaultAndRemedy | undefined {
   const [first = "", second = ""] = text.split(" ");
   if (types.includes(first) && isWhole(first, second)) return undefined;
   const [, what, remedy] = NOT_KEYS.find(([pattern]) => pattern.test(text)) ?? [];
@@ -79,7 +79,7 @@ export function faultOfKey(text: string, types: readonly string[]): FaultAndReme
 }
 
 /** The fault of a text with several keys, such as the whole output of ssh-keyscan. */
-export function severalKeys(text: string): FaultAndRemedy | undefined {
+export function validateSingleSshKey(text: string): FaultAndRemedy | undefined {
   const count = text.split("\n").filter((line) => TYPE_AND_KEY.test(line)).length;
   if (count < 2) return undefined;
   return { what: `has ${count} keys`, remedy: "keep one line, preferably that of ssh-ed25519" };
@@ -87,12 +87,12 @@ export function severalKeys(text: string): FaultAndRemedy | undefined {
 
 /** Removes comment lines, and leaves one space between the fields. */
 export function cleanKey(text: string): string {
-  return withoutComments(text.split("\n"))
+  return dropCommentLines(text.split("\n"))
     .join("\n")
     .replace(/[ \t]+/g, " ");
 }
 
 /** Like `cleanKey`, and also removes the host names of ssh-keyscan and known_hosts. */
-export function cleanHostKey(text: string): string {
+export function normalizeHostKey(text: string): string {
   return cleanKey(text).replace(/^[\w[|*][^ \n"]* (?=(?:ssh|ecdsa)-\S+ AAAA)/, "");
 }

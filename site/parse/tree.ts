@@ -5,11 +5,11 @@
 import { inspect } from "node:util";
 import { Scalar, isAlias, isMap, isNode, isPair, isScalar, isSeq } from "yaml";
 import type { Alias, Pair } from "yaml";
-import { NOT_UTF8, REPLACEMENT } from "./encoding";
-import type { Decoded } from "./encoding";
-import { scalarOf } from "./goScalars";
-import type { Issue, Path, Position } from "./issues";
-import { BeyondLimit, LIMITS, TOO_DEEP, TOO_MANY_NODES, TOO_MUCH_TEXT } from "./limits";
+import { NOT_UTF8, REPLACEMENT_CHAR } from "./encoding";
+import type { DecodedText } from "./encoding";
+import { readGoYamlScalar } from "./goScalars";
+import type { Issue, Path, LineAndColumn } from "./issues";
+import { SiteTooLarge, LIMITS, YAML_DEPTH_ISSUE, ALIAS_NODES_ISSUE, TOO_MUCH_TEXT } from "./limits";
 
 interface Part {
   offset: number;
@@ -30,52 +30,53 @@ export interface Leaf extends Part {
 
 interface Entry {
   key: Leaf;
-  value: Tree;
+  value: YamlTree;
 }
 
-export type Tree =
+export type YamlTree =
   | Leaf
-  | (Part & { kind: "list"; items: Tree[] })
+  | (Part & { kind: "list"; items: YamlTree[] })
   | (Part & { kind: "map"; entries: Map<string, Entry> });
 
 /** Top-level keys with this prefix only hold anchors, as in Docker Compose. */
-export const EXTENSION = /^x-/;
+export const EXTENSION_KEY_PATTERN = /^x-/;
 
-export const isExtension = ([top]: Path): boolean => EXTENSION.test(String(top));
+export const isUnderExtensionKey = ([top]: Path): boolean =>
+  EXTENSION_KEY_PATTERN.test(String(top));
 
 export const isInChart = ([top, section, ...rest]: Path): boolean =>
   top === "gitops" && section === "seeds" && rest.includes("values");
 
-export const nameOf = (key: unknown): string =>
+export const mapKeyText = (key: unknown): string =>
   typeof key === "string" ? key : key === null ? "" : inspect(key);
 
 type Fault = Pick<Issue, "code" | "what" | "remedy">;
 
-export class TreeBuilder {
+export class YamlTreeBuilder {
   readonly issues: Issue[] = [];
   /** Undefined while the anchor's own value is being read. */
-  private readonly anchors = new Map<string, Tree | undefined>();
+  private readonly anchors = new Map<string, YamlTree | undefined>();
   private readonly repeated = { nodes: 0, characters: 0 };
 
   constructor(
-    private readonly file: Decoded,
-    private readonly at: (offset: number) => Position,
+    private readonly file: DecodedText,
+    private readonly at: (offset: number) => LineAndColumn,
   ) {}
 
-  /** Leaves out keys that have issues. Throws `BeyondLimit`. `near`: the default offset. */
-  build(node: unknown, path: Path, near: number): Tree {
+  /** Leaves out keys that have issues. Throws `SiteTooLarge`. `near`: the default offset. */
+  build(node: unknown, path: Path, near: number): YamlTree {
     const offset = (isNode(node) ? node.range?.[0] : undefined) ?? near;
     if (isAlias(node)) return this.alias(node, path, offset);
     const anchor = isNode(node) ? node.anchor : undefined;
     if (anchor !== undefined) this.anchors.set(anchor, undefined);
     const tree = this.content(node, path, offset);
-    if (path.length + tree.depth > LIMITS.depth) throw new BeyondLimit(TOO_DEEP, offset);
+    if (path.length + tree.depth > LIMITS.depth) throw new SiteTooLarge(YAML_DEPTH_ISSUE, offset);
     // An anchor of the same name inside the value is the later one.
     if (anchor !== undefined) this.anchors.set(anchor, this.anchors.get(anchor) ?? tree);
     return tree;
   }
 
-  private content(node: unknown, path: Path, offset: number): Tree {
+  private content(node: unknown, path: Path, offset: number): YamlTree {
     if (isMap(node)) return this.map(node.items, path, offset);
     if (isPair(node)) return this.map([node], path, offset);
     if (isScalar(node)) return this.scalar(node, path, offset);
@@ -87,14 +88,14 @@ export class TreeBuilder {
   /** Values of charts are read as Helm reads them: `0400` is octal, and `no` is false. */
   private scalar(node: Scalar, path: Path, offset: number): Leaf {
     const source = node.source ?? "";
-    if (this.file.isLossy && source.includes(REPLACEMENT)) this.report(path, offset, NOT_UTF8);
-    const value = isInChart(path) ? scalarOf(node) : node.value;
-    const chartValue = isExtension(path) ? scalarOf(node) : value;
+    if (this.file.isLossy && source.includes(REPLACEMENT_CHAR)) this.report(path, offset, NOT_UTF8);
+    const value = isInChart(path) ? readGoYamlScalar(node) : node.value;
+    const chartValue = isUnderExtensionKey(path) ? readGoYamlScalar(node) : value;
     return { ...leaf(value, source, offset), chartValue };
   }
 
   /** An alias without a value is null, so that the rest of the file can be checked. */
-  private alias({ source }: Alias, path: Path, offset: number): Tree {
+  private alias({ source }: Alias, path: Path, offset: number): YamlTree {
     const target = this.anchors.get(source);
     if (target === undefined) {
       const [what, remedy] = this.anchors.has(source)
@@ -106,18 +107,18 @@ export class TreeBuilder {
     const { repeated } = this;
     repeated.nodes += target.nodes;
     repeated.characters += target.characters;
-    if (repeated.nodes > LIMITS.aliasNodes) throw new BeyondLimit(TOO_MANY_NODES, offset);
-    if (repeated.characters > LIMITS.aliasCharacters) throw new BeyondLimit(TOO_MUCH_TEXT, offset);
+    if (repeated.nodes > LIMITS.aliasNodes) throw new SiteTooLarge(ALIAS_NODES_ISSUE, offset);
+    if (repeated.characters > LIMITS.aliasCharacters) throw new SiteTooLarge(TOO_MUCH_TEXT, offset);
     return { ...target, offset };
   }
 
-  private map(pairs: readonly Pair[], path: Path, offset: number): Tree {
+  private map(pairs: readonly Pair[], path: Path, offset: number): YamlTree {
     const entries = new Map<string, Entry>();
     let merge: Entry | undefined;
     for (const pair of pairs) {
       const key = this.key(pair.key, path, offset);
       const isMerge = isScalar(pair.key) && pair.key.type === Scalar.PLAIN && key.source === "<<";
-      const name = isMerge ? "<<" : nameOf(key.value);
+      const name = isMerge ? "<<" : mapKeyText(key.value);
       const entry = { key, value: this.build(pair.value, [...path, name], key.offset) };
       const fault = this.faultOfKey(name, isMerge ? merge : entries.get(name));
       if (fault !== undefined) this.report([...path, name], key.offset, fault);
@@ -161,7 +162,7 @@ export class TreeBuilder {
   }
 
   /** YAML lets a key before `<<` win, and Helm lets it lose. */
-  private checkOrder(entries: Map<string, Entry>, merge: Leaf, value: Tree, path: Path): void {
+  private checkOrder(entries: Map<string, Entry>, merge: Leaf, value: YamlTree, path: Path): void {
     const merged = (value.kind === "list" ? value.items : [value]).flatMap((source) =>
       source.kind === "map" ? [...source.entries] : [],
     );
@@ -207,10 +208,10 @@ function sizeOf(parts: readonly Part[]): Omit<Part, "offset"> {
 }
 
 /** Offset of the value at the path, or of its key; follows the path as far as it exists. */
-export function offsetOf(tree: Tree, [part, ...rest]: Path, ofKey: boolean): number {
+export function findYamlOffset(tree: YamlTree, [part, ...rest]: Path, ofKey: boolean): number {
   if (part === undefined || tree.kind === "scalar") return tree.offset;
   const entry = tree.kind === "map" ? tree.entries.get(String(part)) : undefined;
   if (entry !== undefined && ofKey && rest.length === 0) return entry.key.offset;
   const below = tree.kind === "list" ? tree.items[Number(part)] : entry?.value;
-  return below === undefined ? tree.offset : offsetOf(below, rest, ofKey);
+  return below === undefined ? tree.offset : findYamlOffset(below, rest, ofKey);
 }

@@ -27,12 +27,12 @@ const isAmbiguous = (text: string): boolean => SIZE.exec(text)?.[3] === "";
 const isCount = (number: number): boolean => Number.isSafeInteger(number) && number > 0;
 
 /** Converts a size in the units of Kubernetes (`4Gi`), or in binary units of any case. */
-export function cleanSize(text: string): string {
+export function normalizeSize(text: string): string {
   const sizeMiB = mebibytesOf(text);
   return isCount(sizeMiB) && !isAmbiguous(text) ? formatSize(sizeMiB) : text;
 }
 
-export function faultOfSize(text: string): FaultAndRemedy | undefined {
+export function validateSize(text: string): FaultAndRemedy | undefined {
   if (parseSize(text) !== undefined) return undefined;
   const remedy = "write a number and MiB, GiB or TiB: 20GiB";
   if (/^[\d.]+$/.test(text)) return { what: "has no unit", remedy };
@@ -77,12 +77,12 @@ function secondsOf(text: string): number {
 }
 
 /** Converts Go's `1h30m` and `1.5h`, and systemd's `1h 30min`, to seconds. */
-export function cleanDuration(text: string): string {
+export function normalizeDuration(text: string): string {
   const seconds = secondsOf(text);
   return isCount(seconds) ? `${seconds}s` : text;
 }
 
-export function faultOfDuration(text: string): FaultAndRemedy | undefined {
+export function validateDuration(text: string): FaultAndRemedy | undefined {
   if (parseDuration(text) !== undefined) return undefined;
   const remedy = "write a number and s, m or h: 90s";
   if (/^[\d.]+$/.test(text)) return { what: "has no unit", remedy };

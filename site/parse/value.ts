@@ -2,11 +2,11 @@
  * A draft is the model during the checks: each value has its path, and can be missing or faulty.
  * The key `origin` of a draft holds what only rules need. Pure.
  */
-import { suggestion } from "./issues";
+import { didYouMean } from "./issues";
 import type { Issue, Path } from "./issues";
-import { Place } from "./place";
+import { Cursor } from "./place";
 
-export interface Value<T, Always extends boolean = boolean> {
+export interface DraftValue<T, Always extends boolean = boolean> {
   path: Path;
   /** The path at which the value is stated. It is in the profile if the VM inherits the value. */
   statedAt: Path;
@@ -25,52 +25,59 @@ export interface Value<T, Always extends boolean = boolean> {
 }
 
 export function mapValue<T, U, Always extends boolean>(
-  from: Value<T, Always>,
+  from: DraftValue<T, Always>,
   convert: (value: T) => U | undefined,
-): Value<U, Always> {
+): DraftValue<U, Always> {
   return { ...from, value: from.value === undefined ? undefined : convert(from.value) };
 }
 
 /** Makes a new key optional in the model's type: a model that an older program builds lacks it. */
-export const asOptional = <T>(from: Value<T>): Value<T, false> => ({ ...from, isAlways: false });
+export const optionalInModel = <T>(from: DraftValue<T>): DraftValue<T, false> => ({
+  ...from,
+  isAlways: false,
+});
 
 /** Fills in a default that depends on other values. */
-export function withDefault<T>(from: Value<T>, otherwise: T | undefined): Value<T, true> {
+export function withDefault<T>(from: DraftValue<T>, otherwise: T | undefined): DraftValue<T, true> {
   return { ...from, isAlways: true, value: from.isStated ? from.value : otherwise };
 }
 
 /** An issue if the value is not a name of the map. A faulty entry has its own issue. */
-export function checkReference({ path, value }: Value<string>, kind: string, map: Place): Issue[] {
+export function checkNameExists(
+  { path, value }: DraftValue<string>,
+  kind: string,
+  map: Cursor,
+): Issue[] {
   if (value === undefined || map.at(value).isStated) return [];
-  const remedy = suggestion(value, map.names);
+  const remedy = didYouMean(value, map.names);
   return [{ path, code: "unknown-reference", what: `there is no ${kind} ${value}`, remedy }];
 }
 
 /** An issue for each required key of the draft that the file does not state. */
-export function checkRequired(draft: unknown): Issue[] {
-  if (typeof draft !== "object" || draft === null || draft instanceof Place) return [];
-  if (!isValue(draft)) return Object.values(draft).flatMap(checkRequired);
+export function checkRequiredKeys(draft: unknown): Issue[] {
+  if (typeof draft !== "object" || draft === null || draft instanceof Cursor) return [];
+  if (!isValue(draft)) return Object.values(draft).flatMap(checkRequiredKeys);
   if (!draft.isRequired || draft.isStated) return [];
   const { statedAt, choices } = draft;
-  return [missing(statedAt, choices ? `set one of ${choices.join(", ")}` : "set it (text)")];
+  return [missingIssue(statedAt, choices ? `set one of ${choices.join(", ")}` : "set it (text)")];
 }
 
-export function missing(path: Path, remedy: string): Issue {
+export function missingIssue(path: Path, remedy: string): Issue {
   return { path, code: "missing", what: "is missing", remedy };
 }
 
-const isValue = (draft: object): draft is Value<unknown> => "statedAt" in draft;
+const isValue = (draft: object): draft is DraftValue<unknown> => "statedAt" in draft;
 
 /** The model of a draft: plain values, without `origin`. What can be undefined is optional. */
-export type Model<Draft> =
-  Draft extends Value<infer T>
+export type DraftModel<Draft> =
+  Draft extends DraftValue<infer T>
     ? T
     : Draft extends readonly (infer Item)[]
-      ? Model<Item>[]
+      ? DraftModel<Item>[]
       : Draft extends object
         ? Flat<
-            { [K in Exclude<keyof Draft, OptionalKey<Draft> | "origin">]: Model<Draft[K]> } & {
-              [K in OptionalKey<Draft>]?: Model<Exclude<Draft[K], undefined>>;
+            { [K in Exclude<keyof Draft, OptionalKey<Draft> | "origin">]: DraftModel<Draft[K]> } & {
+              [K in OptionalKey<Draft>]?: DraftModel<Exclude<Draft[K], undefined>>;
             }
           >
         : Draft;
@@ -85,17 +92,17 @@ type OptionalKey<Draft> = {
 
 type Flat<T> = { [K in keyof T]: T[K] } & {};
 
-/** Strips a draft without issues to plain values. A map with the user's keys must be a `Value`. */
-export function modelOf<Draft>(draft: Draft): Model<Draft>;
-export function modelOf(draft: unknown): unknown {
+/** Strips a draft without issues to plain values. A map with the user's keys must be a `DraftValue`. */
+export function draftToModel<Draft>(draft: Draft): DraftModel<Draft>;
+export function draftToModel(draft: unknown): unknown {
   if (typeof draft !== "object" || draft === null) return draft;
-  if (Array.isArray(draft)) return draft.map((item: unknown) => modelOf(item));
+  if (Array.isArray(draft)) return draft.map((item: unknown) => draftToModel(item));
   if (isValue(draft)) {
     if (draft.value !== undefined || !draft.isAlways) return draft.value;
     throw new Error(`${draft.path.join(".")} has no value, and no rule noticed`);
   }
   const entries = Object.entries(draft).flatMap(([key, part]: [string, unknown]) => {
-    const value = key === "origin" ? undefined : modelOf(part);
+    const value = key === "origin" ? undefined : draftToModel(part);
     return value === undefined ? [] : [[key, value] as const];
   });
   return Object.fromEntries(entries);

@@ -29,7 +29,7 @@ export const MANIFEST_LIMITS = {
 };
 
 /** Parses a text, but throws `errorOf` a limit before the library runs out of stack or memory. */
-export function* tokensWithin(
+export function* limitedYamlTokens(
   limits: typeof YAML_LIMITS,
   text: string,
   lines: LineCounter,

@@ -1,29 +1,31 @@
 /** Entries of `vms` that stand for several VMs. A VM's number alone decides about it. Pure. */
-import { refusal } from "../parse/issues";
+import { issueIfKeySet } from "../parse/issues";
 import type { Issue } from "../parse/issues";
 import { read } from "../parse/keys";
 import { LIMITS, formatLimit } from "../parse/limits";
-import type { Place } from "../parse/place";
-import { COUNT } from "./schema";
+import type { Cursor } from "../parse/place";
+import { VM_COUNT_KEYS } from "./schema";
 
-export interface Member {
+export interface VmEntry {
   name: string;
   /** Its entry. */
-  place: Place;
+  place: Cursor;
   /** Only in an entry with `count`. */
   number?: number;
 }
 
 /** The VMs of all entries, sorted by name. Those that have an issue here are left out. */
-export function membersOf(vms: Place): { members: Member[]; issues: Issue[] } {
+export function expandVmCounts(vms: Cursor): { members: VmEntry[]; issues: Issue[] } {
   const entries = vms.names.map((name) => {
-    return { name, place: vms.at(name), ...read(COUNT, vms.at(name)) };
+    return { name, place: vms.at(name), ...read(VM_COUNT_KEYS, vms.at(name)) };
   });
   // With a faulty merge key, each key that the entry lacks counts as faulty.
   const single = entries.filter(({ count, place }) => !count.isStated || place.at("<<").isFaulty);
-  const members = new Map<string, Member>(single.map(({ name, place }) => [name, { name, place }]));
+  const members = new Map<string, VmEntry>(
+    single.map(({ name, place }) => [name, { name, place }]),
+  );
   const issues = single.flatMap(({ without }) =>
-    refusal(without, "requires count", "set count, or remove without"),
+    issueIfKeySet(without, "requires count", "set count, or remove without"),
   );
   for (const { name, place, count, without } of entries) {
     const left = without.value;
@@ -31,14 +33,14 @@ export function membersOf(vms: Place): { members: Member[]; issues: Issue[] } {
     const numbers = numbersUpTo(count.value).filter((number) => !left.includes(number));
     if (members.size - single.length + numbers.length > LIMITS.countedVms) {
       const what = `gives too many VMs: the limit is ${formatLimit(LIMITS.countedVms)} in all`;
-      issues.push(...refusal(count, what, "lower it"));
+      issues.push(...issueIfKeySet(count, what, "lower it"));
       break;
     }
     const taken = numbers.filter((number) => members.has(`${name}${number}`));
     if (taken.length > 0) {
       const what = `another entry also has ${taken.map((one) => `${name}${one}`).join(", ")}`;
       const list = [...left, ...taken].sort((a, b) => a - b).join(", ");
-      issues.push(...refusal(count, what, `set without: [${list}], or rename an entry`));
+      issues.push(...issueIfKeySet(count, what, `set without: [${list}], or rename an entry`));
     }
     for (const number of numbers.filter((one) => !taken.includes(one))) {
       members.set(`${name}${number}`, { name: `${name}${number}`, place, number });

@@ -1,17 +1,17 @@
 /** Rules about the entries of `vms` that have `count`. Pure. */
-import { oneAddress } from "../network/scalars";
-import { refusal } from "../parse/issues";
+import { singleIpSchema } from "../network/scalars";
+import { issueIfKeySet } from "../parse/issues";
 import type { Issue } from "../parse/issues";
 import { read } from "../parse/keys";
-import { MAX_NAME } from "../parse/scalars";
+import { MAX_NAME_LENGTH } from "../parse/scalars";
 import type { VmDraft } from "./resolve";
-import { COUNT } from "./schema";
+import { VM_COUNT_KEYS } from "./schema";
 
 /**
  * `issues` with those of the entries with `count`. Such an entry has each fault once, for its first
  * VM. If it has a key that it cannot have, its other issues are mostly consequences.
  */
-export function withCountIssues(vms: readonly VmDraft[], issues: readonly Issue[]): Issue[] {
+export function addVmCountIssues(vms: readonly VmDraft[], issues: readonly Issue[]): Issue[] {
   const counted = vms.filter(({ origin }) => origin.number !== undefined);
   const own = counted.flatMap(checkMember);
   const refused = new Set(own.map(({ path }) => path[1]));
@@ -28,7 +28,7 @@ export function withCountIssues(vms: readonly VmDraft[], issues: readonly Issue[
 
 function checkMember(vm: VmDraft): Issue[] {
   const { name, volumes, origin } = vm;
-  const { count } = read(COUNT, origin.place);
+  const { count } = read(VM_COUNT_KEYS, origin.place);
   const keys = [
     vm.mac,
     vm.hostName,
@@ -39,18 +39,18 @@ function checkMember(vm: VmDraft): Issue[] {
     ...volumes.flatMap(({ image, wipe }) => [image, wipe]),
   ];
   const issues = keys.flatMap((one) =>
-    refusal(
+    issueIfKeySet(
       { ...one, statedAt: one.path },
       "is for one VM, but this entry has count",
       `remove it${one.statedAt[0] === "profiles" ? " from the profile" : ""}. To set it for one ` +
         "VM, list its number in without, and give it an entry of its own",
     ),
   );
-  if (name.length > MAX_NAME) {
-    const what = `the name ${name} has more than ${MAX_NAME} characters`;
-    issues.push(...refusal(count, what, "shorten the name of the entry"));
+  if (name.length > MAX_NAME_LENGTH) {
+    const what = `the name ${name} has more than ${MAX_NAME_LENGTH} characters`;
+    issues.push(...issueIfKeySet(count, what, "shorten the name of the entry"));
   }
-  const reserved = origin.card.ips.find((ip) => !oneAddress.safeParse(ip).success);
+  const reserved = origin.card.ips.find((ip) => !singleIpSchema.safeParse(ip).success);
   if (reserved === undefined) return issues;
-  return [...issues, ...refusal(count, `${name} gets the reserved ${reserved}`, "lower it")];
+  return [...issues, ...issueIfKeySet(count, `${name} gets the reserved ${reserved}`, "lower it")];
 }

@@ -1,13 +1,13 @@
 /** The keys for the store, the devices and the tap of a VM. Pure. */
 import { z } from "zod";
 import type { FaultAndRemedy } from "../../contract/faults";
-import { PCI_ADDRESS } from "../../contract/names";
+import { PCI_ADDRESS_REGEX } from "../../contract/names";
 import { key, section } from "../parse/keys";
-import { matching } from "../parse/scalars";
+import { patternString } from "../parse/scalars";
 import { spelled } from "../parse/spelling";
 
 /** The writable layer of the store: nixos/modules/microvm/machine.nix. */
-export const WRITABLE_LAYER = "/nix/.rw-store";
+export const WRITABLE_STORE = "/nix/.rw-store";
 
 /** The model has it only if it is on, so site.json does not change for a VM without it. */
 const feature = (text: string) =>
@@ -47,7 +47,7 @@ function explain(value: unknown): FaultAndRemedy {
 }
 
 const pciAddress = spelled(
-  matching(PCI_ADDRESS, "is not a PCI address", `write it ${AS_LSPCI}: 0000:01:00.0`),
+  patternString(PCI_ADDRESS_REGEX, "is not a PCI address", `write it ${AS_LSPCI}: 0000:01:00.0`),
   {
     clean: cleanAddress,
     explain,
@@ -66,23 +66,23 @@ const pciAddresses = spelled(z.array(pciAddress), {
   },
 });
 
-export const TAP = {
+export const TAP_DEVICE_KEYS = {
   vhost: feature(
     "true: the kernel of the hypervisor moves the packets (vhost-net), which is faster. Only for " +
       "QEMU. A running VM gets a change at its next start.",
   ),
 };
 
-export const MACHINE_OF_PROFILE = {
+export const PROFILE_HARDWARE_KEYS = {
   writableStore: feature(
-    `true: the guest can write to /nix/store. What it writes is in ${WRITABLE_LAYER}: on a ` +
+    `true: the guest can write to /nix/store. What it writes is in ${WRITABLE_STORE}: on a ` +
       "volume with that mount point or with /, otherwise in memory.",
   ),
-  tap: section(TAP).describe("The VM's network card on the hypervisor.").optional(),
+  tap: section(TAP_DEVICE_KEYS).describe("The VM's network card on the hypervisor.").optional(),
 };
 
 /** A profile has no devices, because a device has one user. Their order changes nothing. */
-export const MACHINE_OF_VM = {
+export const PCI_DEVICE_KEYS = {
   pciDevices: key(
     pciAddresses,
     "PCI devices of the hypervisor that the VM gets: 0000:01:00.0. Not together with " +

@@ -1,6 +1,6 @@
 /** Labels and taints of a Kubernetes node, with Kubernetes' own syntax. Pure. */
 import { z } from "zod";
-import { isDnsName, text } from "../parse/scalars";
+import { isDnsName, validatedString } from "../parse/scalars";
 import { spelled } from "../parse/spelling";
 
 export const TAINT_EFFECTS = ["NoSchedule", "PreferNoSchedule", "NoExecute"] as const;
@@ -24,20 +24,20 @@ function isLabelKey(value: string): boolean {
 /** apimachinery's IsValidLabelValue. */
 const isLabelValue = (value: string): boolean => value === "" || QUALIFIED_NAME.test(value);
 
-export const labelKey = text({
+export const labelKeySchema = validatedString({
   test: isLabelKey,
   what: "is not a label key",
   remedy: "write NAME or PREFIX/NAME, NAME with at most 63 of A-Z a-z 0-9 - _ .: example.org/disk",
 });
 
-export const labelValue = text({
+export const labelValueSchema = validatedString({
   test: isLabelValue,
   what: "is not a label value",
   remedy: "use at most 63 of A-Z a-z 0-9 - _ ., with a letter or digit at both ends",
 });
 
 /** `KEY=VALUE:EFFECT` or `KEY:EFFECT`, as kubectl writes it. Undefined if it is none. */
-export function parseTaint(value: string): Taint | undefined {
+export function parseSiteTaint(value: string): Taint | undefined {
   const colon = value.lastIndexOf(":");
   const effect = TAINT_EFFECTS.find((one) => one === value.slice(colon + 1));
   const [key = "", content = "", ...rest] = value.slice(0, Math.max(0, colon)).split("=");
@@ -51,9 +51,9 @@ const taintMap = z
   .transform(({ key, value, effect }) => `${key}=${value ?? ""}:${effect}`);
 
 /** A list of taints may be written as in the kubelet's --register-with-taints. */
-export const taint = spelled(
-  text({
-    test: (value) => parseTaint(value) !== undefined,
+export const siteTaintSchema = spelled(
+  validatedString({
+    test: (value) => parseSiteTaint(value) !== undefined,
     what: "is not a taint",
     remedy: `write KEY=VALUE:EFFECT with ${TAINT_EFFECTS.join(", ")}: dedicated=gpu:NoSchedule`,
   }),

@@ -1,18 +1,18 @@
 /** A VM of the site file: its own keys, then those of its profile, the site and its host. Pure. */
-import { shifted } from "../../contract/ip";
-import { defaultImage } from "../../contract/names";
-import { resolveCard } from "../network/card";
-import type { NamedDraft } from "../network/named";
-import { runningOf } from "../cluster/running";
+import { addToIp } from "../../contract/ip";
+import { defaultImagePath } from "../../contract/names";
+import { resolveVmNic } from "../network/card";
+import type { NetDraft } from "../network/named";
+import { resolveVmRunning } from "../cluster/running";
 import { read } from "../parse/keys";
-import { NOWHERE, UNKNOWN } from "../parse/place";
-import type { Place } from "../parse/place";
+import { NULL_CURSOR, FAULTY_CURSOR } from "../parse/place";
+import type { Cursor } from "../parse/place";
 import { mapValue, withDefault } from "../parse/value";
-import type { Value } from "../parse/value";
-import type { Member } from "./count";
-import { TAP } from "./machine";
+import type { DraftValue } from "../parse/value";
+import type { VmEntry } from "./count";
+import { TAP_DEVICE_KEYS } from "./machine";
 import { deriveMacs } from "./macs";
-import { PROFILE, SHARE, VM, VOLUME } from "./schema";
+import { VM_PROFILE_KEYS, VM_SHARE_KEYS, VM_SITE_KEYS, VOLUME_SITE_KEYS } from "./schema";
 
 export type VmDraft = ReturnType<typeof resolveVms>[number];
 export type VolumeDraft = ReturnType<typeof resolveVolume>;
@@ -24,9 +24,9 @@ const NO_COPY: { nameInSite: string | undefined } = { nameInSite: undefined };
 
 /** Reads each VM. Derived MACs are provisional: they depend on the stack (components/macs.ts). */
 export function resolveVms(
-  site: Place,
-  members: readonly Member[],
-  networks: readonly NamedDraft[],
+  site: Cursor,
+  members: readonly VmEntry[],
+  networks: readonly NetDraft[],
 ) {
   const vms = members.map((member) => resolveVm(site, member, networks));
   const macs = deriveMacs(
@@ -41,20 +41,20 @@ export function resolveVms(
   }));
 }
 
-function resolveVm(site: Place, { name, place, number }: Member, networks: readonly NamedDraft[]) {
-  const own = read(VM, place);
+function resolveVm(site: Cursor, { name, place, number }: VmEntry, networks: readonly NetDraft[]) {
+  const own = read(VM_SITE_KEYS, place);
   const profile = profileOf(site, own.profile);
   const host = site.at("hypervisors").at(own.hypervisor.value ?? "");
-  const ip = mapValue(own.ip, (all) => (number ? all.map((one) => shifted(one, number - 1)) : all));
-  const card = resolveCard(ip, { site, vm: place, profile, host, networks });
+  const ip = mapValue(own.ip, (all) => (number ? all.map((one) => addToIp(one, number - 1)) : all));
+  const card = resolveVmNic(ip, { site, vm: place, profile, host, networks });
   return {
     name,
     ...NO_COPY,
     ...own,
-    ...read(PROFILE, place, profile),
-    ...read(TAP, place.at("tap"), profile.at("tap")),
+    ...read(VM_PROFILE_KEYS, place, profile),
+    ...read(TAP_DEVICE_KEYS, place.at("tap"), profile.at("tap")),
     ...card,
-    ...runningOf(site, own),
+    ...resolveVmRunning(site, own),
     hostName: withDefault(own.hostName, name),
     volumes: merged(place.at("volumes"), profile.at("volumes")).map((volume) =>
       resolveVolume(volume, name, own.renamedFrom.value),
@@ -64,21 +64,21 @@ function resolveVm(site: Place, { name, place, number }: Member, networks: reado
   };
 }
 
-function profileOf(site: Place, { value, isStated }: Value<string>): Place {
-  if (!isStated) return NOWHERE;
-  const profile = value === undefined ? UNKNOWN : site.at("profiles").at(value);
-  return profile.value === undefined ? UNKNOWN : profile;
+function profileOf(site: Cursor, { value, isStated }: DraftValue<string>): Cursor {
+  if (!isStated) return NULL_CURSOR;
+  const profile = value === undefined ? FAULTY_CURSOR : site.at("profiles").at(value);
+  return profile.value === undefined ? FAULTY_CURSOR : profile;
 }
 
 /** A volume or a share, in the VM and in its profile. */
 interface Entry {
   name: string;
-  own: Place;
-  base: Place;
+  own: Cursor;
+  base: Cursor;
 }
 
 /** The entries of the profile and the VM's own. null removes one. */
-function merged(own: Place, base: Place): Entry[] {
+function merged(own: Cursor, base: Cursor): Entry[] {
   return [...new Set([...own.names, ...base.names])]
     .sort()
     .map((name) => ({ name, own: own.at(name), base: base.at(name) }))
@@ -87,13 +87,13 @@ function merged(own: Place, base: Place): Entry[] {
 
 /** The VM's volume overrides its profile's key by key. */
 function resolveVolume({ name, own, base }: Entry, vm: string, renamedFrom: string | undefined) {
-  const keys = read(VOLUME, own, base);
+  const keys = read(VOLUME_SITE_KEYS, own, base);
   // A deployed volume gets the label that it has instead: components/volumeLabels.ts.
   const label = `${renamedFrom ?? vm}-${name}`;
   return {
     name,
     ...keys,
-    image: withDefault(keys.image, defaultImage(vm, name)),
+    image: withDefault(keys.image, defaultImagePath(vm, name)),
     label: withDefault(keys.label, label.length <= MAX_LABEL ? label : name.slice(0, MAX_LABEL)),
     isLabelDerived: keys.label.isStated ? undefined : true,
     origin: { path: own.path },
@@ -103,5 +103,5 @@ function resolveVolume({ name, own, base }: Entry, vm: string, renamedFrom: stri
 /** The VM's share replaces its profile's as a whole. */
 function resolveShare({ name, own, base }: Entry) {
   const stated = own.value === undefined ? base : own;
-  return { tag: name, ...read(SHARE, own, stated), origin: { path: stated.path } };
+  return { tag: name, ...read(VM_SHARE_KEYS, own, stated), origin: { path: stated.path } };
 }

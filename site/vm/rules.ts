@@ -1,20 +1,20 @@
 /** Rules about VMs: their references, hardware, network, disks and mounts. Pure. */
-import { MAX_SERIAL, volumeSerial } from "../../contract/names";
+import { MAX_DISK_SERIAL_LENGTH, volumeSerial } from "../../contract/names";
 import { formatSize } from "../../contract/sizes";
-import { claim, duplicates, suggestion } from "../parse/issues";
+import { mustBeUnique, duplicateIssues, didYouMean } from "../parse/issues";
 import type { Issue, Path } from "../parse/issues";
-import type { Place } from "../parse/place";
-import { checkReference } from "../parse/value";
-import type { Value } from "../parse/value";
+import type { Cursor } from "../parse/place";
+import { checkNameExists } from "../parse/value";
+import type { DraftValue } from "../parse/value";
 import type { VmDraft, VolumeDraft } from "./resolve";
-import { WRITABLE_LAYER } from "./machine";
+import { WRITABLE_STORE } from "./machine";
 
 /** Checks one VM's references, memory, MAC, volumes and mount points. */
-export function checkVm(file: Place, vm: VmDraft): Issue[] {
+export function checkVmRules(file: Cursor, vm: VmDraft): Issue[] {
   const hypervisors = file.at("hypervisors");
   return [
-    ...(hypervisors.ifPresent((map) => checkReference(vm.hypervisor, "hypervisor", map)) ?? []),
-    ...checkReference(vm.profile, "profile", file.at("profiles")),
+    ...(hypervisors.ifPresent((map) => checkNameExists(vm.hypervisor, "hypervisor", map)) ?? []),
+    ...checkNameExists(vm.profile, "profile", file.at("profiles")),
     ...["volumes", "shares"].flatMap((kind) => checkRemovals(vm, kind)),
     ...statedSomewhere(vm.vcpu, "vcpu"),
     ...statedSomewhere(vm.memoryMiB, "memory"),
@@ -35,11 +35,11 @@ function checkRemovals({ origin: { place, profile } }: VmDraft, kind: string): I
     const { path, value, hasFaultBelow } = place.at(kind).at(name);
     if (value !== null || hasFaultBelow || base.at(name).isStated) return [];
     const what = `is null, but the profile has no ${name} to remove`;
-    return [{ path, code: "unknown-reference", what, remedy: suggestion(name, base.names) }];
+    return [{ path, code: "unknown-reference", what, remedy: didYouMean(name, base.names) }];
   });
 }
 
-function statedSomewhere({ path, isStated }: Value<number>, key: string): Issue[] {
+function statedSomewhere({ path, isStated }: DraftValue<number>, key: string): Issue[] {
   if (isStated) return [];
   const what = `neither the VM nor its profile sets ${key}`;
   return [{ path, code: "missing", what, remedy: `set ${key}` }];
@@ -55,7 +55,7 @@ function checkMemory({ memoryMiB, memoryTargetMiB }: VmDraft): Issue[] {
 }
 
 /** The path that a conflict of two values names: in the VM if they come from different places. */
-function placeOf({ path, statedAt }: Value<unknown>, other: Value<unknown>): Path {
+function placeOf({ path, statedAt }: DraftValue<unknown>, other: DraftValue<unknown>): Path {
   const isTogether = [0, 1].every((index) => statedAt[index] === other.statedAt[index]);
   return isTogether ? statedAt : path;
 }
@@ -132,7 +132,7 @@ const RESERVED_TAGS: Readonly<Record<string, string>> = {
   "ro-store": "the share of the Nix store",
 };
 
-function checkMountPoint({ statedAt: path, value }: Value<string>): Issue[] {
+function checkMountPoint({ statedAt: path, value }: DraftValue<string>): Issue[] {
   if (value === undefined) return [];
   const reserved = RESERVED.find(
     (one) => value === one.path || (one.below && value.startsWith(`${one.path}/`)),
@@ -150,30 +150,30 @@ function checkTag(path: Path, tag: string): Issue[] {
 }
 
 /** Checks that the labels, serial numbers and mount points within one guest are unique. */
-export function checkGuest({ volumes, shares }: VmDraft): Issue[] {
+export function checkUniqueDisksAndMounts({ volumes, shares }: VmDraft): Issue[] {
   const formatted = volumes.filter(({ fsType }) => fsType.value !== "none");
   const serials = volumes.map(({ origin: { path }, name }) => {
     const serial = volumeSerial(name);
     return { path, value: serial, what: `serial number ${serial}` };
   });
   return [
-    ...duplicates(
-      formatted.flatMap(({ label }) => claim(label, "label")),
+    ...duplicateIssues(
+      formatted.flatMap(({ label }) => mustBeUnique(label, "label")),
       "set another label, of at most 16 characters",
     ),
-    ...duplicates(
+    ...duplicateIssues(
       serials,
-      `give the volume a name that differs in its first ${MAX_SERIAL} letters`,
+      `give the volume a name that differs in its first ${MAX_DISK_SERIAL_LENGTH} letters`,
     ),
-    ...duplicates(
-      [...volumes, ...shares].flatMap(({ mountPoint }) => claim(mountPoint, "mount point")),
+    ...duplicateIssues(
+      [...volumes, ...shares].flatMap(({ mountPoint }) => mustBeUnique(mountPoint, "mount point")),
       "mount each at its own path",
     ),
   ];
 }
 
 /** Checks the PCI devices and the writable store of each VM. */
-export function checkMachines(vms: readonly VmDraft[]): Issue[] {
+export function checkVmHardware(vms: readonly VmDraft[]): Issue[] {
   return [...vms.flatMap(checkBalloon), ...vms.flatMap(checkWritableLayer), ...checkUsers(vms)];
 }
 
@@ -192,14 +192,14 @@ function checkBalloon({ name, pciDevices, memoryTargetMiB: target }: VmDraft): I
 function checkWritableLayer({ writableStore, volumes, shares }: VmDraft): Issue[] {
   if (writableStore.value === undefined) return [];
   const below = [...volumes, ...shares].flatMap(({ mountPoint: { statedAt, value } }): Issue[] => {
-    if (value?.startsWith(`${WRITABLE_LAYER}/`) !== true) return [];
-    const what = `with writableStore, nothing can be mounted below ${WRITABLE_LAYER}`;
-    return [{ path: statedAt, code: "reserved", what, remedy: `mount it at ${WRITABLE_LAYER}` }];
+    if (value?.startsWith(`${WRITABLE_STORE}/`) !== true) return [];
+    const what = `with writableStore, nothing can be mounted below ${WRITABLE_STORE}`;
+    return [{ path: statedAt, code: "reserved", what, remedy: `mount it at ${WRITABLE_STORE}` }];
   });
   const readOnly = shares
-    .filter(({ mountPoint, readOnly }) => mountPoint.value === WRITABLE_LAYER && readOnly.value)
+    .filter(({ mountPoint, readOnly }) => mountPoint.value === WRITABLE_STORE && readOnly.value)
     .map(({ readOnly: { statedAt } }): Issue => {
-      const what = `with writableStore, the guest writes to ${WRITABLE_LAYER}`;
+      const what = `with writableStore, the guest writes to ${WRITABLE_STORE}`;
       return { path: statedAt, code: "inconsistent", what, remedy: "remove readOnly" };
     });
   return [...below, ...readOnly];
@@ -218,5 +218,5 @@ function checkUsers(vms: readonly VmDraft[]): Issue[] {
       return { path, value: `${hypervisor.value ?? ""} ${address}`, what: `PCI device ${address}` };
     }),
   );
-  return [...repeated, ...duplicates(claims, "give each device to one VM")];
+  return [...repeated, ...duplicateIssues(claims, "give each device to one VM")];
 }

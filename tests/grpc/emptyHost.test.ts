@@ -2,8 +2,8 @@
  * A host without records of the stack, although the state has some. It is more likely that its disk
  * is not mounted than that everything must be created again.
  */
-import { makeRecord } from "../../base/ownership";
-import type { ValueMap } from "../../base/wire";
+import { makeOwnershipRecord } from "../../base/ownership";
+import type { WireMap } from "../../base/wire";
 import { configOf, hypervisor, vm, volume } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { MACHINE_ID, keyPair, startScriptedHost } from "./scriptedHost";
@@ -13,7 +13,7 @@ import { CLAIM } from "./vmFacts";
 const operator = keyPair();
 const volumes = [{ image: "/var/lib/microvms/kc1/var.img", sizeMiB: 64 }];
 const wanted = { ...hypervisor, wants: [{ name: "kc1", memoryMiB: 64, volumes }] };
-const state = (ownership: string): ValueMap => ({
+const state = (ownership: string): WireMap => ({
   ...wanted,
   machineId: MACHINE_ID,
   hostname: "hv1",
@@ -42,7 +42,7 @@ test.each(["owned", "missing"])("is refused if its ownership was %s", async (own
 
 /** A record of this kind by a resource of the stack. */
 const record = (kind: string, name: string, urn: string): string =>
-  `record\t${kind}\t${name}\t${makeRecord(urn, {})}`;
+  `record\t${kind}\t${name}\t${makeOwnershipRecord(urn, {})}`;
 
 test.each([
   ["the system of the host, which comes first", "systems", "lab"],
@@ -63,7 +63,7 @@ test("is accepted if one record remains, or if there never was one", async () =>
   expect(host.operations).toHaveLength(2);
 });
 
-test.each<[string, ValueMap]>([
+test.each<[string, WireMap]>([
   ["MicroVm", vm],
   ["Volume", volume],
 ])("a %s stays in the state, and leaves it if the host has a claim", async (type, inputs) => {

@@ -5,16 +5,16 @@
 import { closeSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { makeRecord } from "../../base/ownership";
-import { Secret } from "../../base/wire";
-import type { ValueMap } from "../../base/wire";
+import { makeOwnershipRecord } from "../../base/ownership";
+import { SecretValue } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import { ProviderProcess } from "./providerProcess";
 import { keyPair, startScriptedHost } from "./scriptedHost";
 import type { ScriptedHost } from "./scriptedHost";
 
-const json: z.ZodType<ValueMap[string]> = z.lazy(() =>
+const json: z.ZodType<WireMap[string]> = z.lazy(() =>
   z.union([z.string(), z.number(), z.boolean(), z.array(json), z.record(z.string(), json)]),
 );
 const map = z.record(z.string(), json);
@@ -31,13 +31,13 @@ const recorded = fixture.parse(
 
 /** Inputs that only the first version has. `wants` of a hypervisor replaced them. */
 const REPLACED = new Set(["memoryMiB", "diskMiB", "images"]);
-const stillStated = (type: string, map: ValueMap): ValueMap =>
+const stillStated = (type: string, map: WireMap): WireMap =>
   type !== "Hypervisor"
     ? map
     : Object.fromEntries(Object.entries(map).filter(([key]) => !REPLACED.has(key)));
 
 /** Inputs that only today's program has. */
-const MORE: Record<string, ValueMap> = {
+const MORE: Record<string, WireMap> = {
   Volume: { address: "198.18.0.21" },
   NixClosure: { packages: { linux: "6.6.1" } },
   MicroVm: {
@@ -89,7 +89,7 @@ describe.each(Object.entries(recorded.resources))(
   (type, { id, program, inputs, outputs }) => {
     beforeAll(async () => {
       const host = type === "Hypervisor" ? healthy : sandboxed;
-      const privateKey = new Secret(operator.privateKey);
+      const privateKey = new SecretValue(operator.privateKey);
       await provider.configure({ hosts: hosts(host), agent: "false", privateKey });
     });
 
@@ -122,8 +122,8 @@ test("the wants of a hypervisor are recorded once and change nothing on the host
   const recordedHost = recorded.resources["Hypervisor"];
   if (recordedHost === undefined) throw new Error("the fixture contains no Hypervisor");
   const { id, program, inputs, outputs } = recordedHost;
-  const privateKey = new Secret(operator.privateKey);
-  const claimed = makeRecord(provider.urn("Hypervisor"), {});
+  const privateKey = new SecretValue(operator.privateKey);
+  const claimed = makeOwnershipRecord(provider.urn("Hypervisor"), {});
   healthy.facts.splice(-1, 0, `record\thosts\thost\t${claimed}`);
   await provider.configure({ hosts: hosts(healthy), agent: "false", privateKey });
   const vm = { name: "kc1", memoryMiB: 256, ip: "198.18.0.21", mac: "02:00:00:00:00:01" };

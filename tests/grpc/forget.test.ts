@@ -1,6 +1,6 @@
 /** A host that is gone: how a removal names the way out, and that it changes only the state. */
-import { Secret } from "../../base/wire";
-import type { ValueMap } from "../../base/wire";
+import { SecretValue } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import type { SandboxHost } from "../scripts/sandboxHost";
@@ -11,7 +11,7 @@ import { keyPair } from "./scriptedHost";
 const CHECKS = ["kvm", "libvirtd", "bridge", "units", "nix", "clock", "memory", "disk"];
 const checks = Object.fromEntries(CHECKS.map((check) => [check, "off"]));
 const vm = { ...vmInputs, address: "" };
-const TYPES: [string, ValueMap][] = [
+const TYPES: [string, WireMap][] = [
   ["MicroVm", vm],
   ["Volume", volume],
   ["NixClosure", closure],
@@ -38,12 +38,12 @@ async function providerOf(more: object): Promise<ProviderProcess> {
   providers.push(provider);
   const { port, hostKey } = host.ssh;
   const hv1 = { address: "127.0.0.1", port, user: "root", hostKey, ...more };
-  const privateKey = new Secret(operator.privateKey);
+  const privateKey = new SecretValue(operator.privateKey);
   await provider.configure({ hosts: JSON.stringify({ hv1 }), agent: "false", privateKey });
   return provider;
 }
 
-async function make(provider: ProviderProcess, type: string, inputs: ValueMap) {
+async function make(provider: ProviderProcess, type: string, inputs: WireMap) {
   const checked = (await provider.check(type, inputs)).inputs;
   return { inputs: checked, ...(await provider.create(type, checked)) };
 }
@@ -114,7 +114,7 @@ describe("a forgotten host", () => {
 
   test("that comes back is taken in again as it is", async () => {
     const first = await providerOf({});
-    const made: [string, ValueMap][] = [];
+    const made: [string, WireMap][] = [];
     for (const [type, inputs] of TYPES.filter(([name]) => name !== "NixClosure").reverse()) {
       made.push([type, (await make(first, type, inputs)).inputs]);
     }

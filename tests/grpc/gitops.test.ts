@@ -1,12 +1,12 @@
 /** The resources of the hand-over to Flux, by Pulumi's protocol: secrets, diffs, no cluster yet. */
-import { Secret, UNKNOWN } from "../../base/wire";
-import type { ValueMap } from "../../base/wire";
+import { SecretValue, UNKNOWN_VALUE } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { configOf } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { keyPair, startScriptedHost } from "./scriptedHost";
 
 const CANARY = "hunter2-canary";
-const seed: ValueMap = {
+const seed: WireMap = {
   directory: "/site/gitops",
   commit: "a".repeat(40),
   content: "b".repeat(40),
@@ -16,23 +16,23 @@ const seed: ValueMap = {
   service: "gitea-http",
   port: 3000,
   user: "gitops",
-  password: new Secret(CANARY),
+  password: new SecretValue(CANARY),
 };
-const seedState: ValueMap = { ...seed, status: "seeded", seeded: "a".repeat(40) };
-const handOver: ValueMap = {
+const seedState: WireMap = { ...seed, status: "seeded", seeded: "a".repeat(40) };
+const handOver: WireMap = {
   namespace: "flux-system",
   gitRepository: "flux-system",
   kustomization: "flux-system",
   revision: "a".repeat(40),
 };
-const gate: ValueMap = {
+const gate: WireMap = {
   cluster: "production",
   endpoint: "192.0.2.20",
   caFingerprint: Array<string>(32).fill("AB").join(":"),
 };
 
 /** Its controller cannot be contacted. */
-const config: ValueMap = {
+const config: WireMap = {
   hosts: JSON.stringify({
     hv1: {
       address: "192.0.2.11",
@@ -61,7 +61,7 @@ afterAll(() => provider.stop());
 test("the password stays secret, and faults do not show it", async () => {
   const { inputs, failures } = await provider.check("GitSeed", seed);
   expect(failures).toEqual([]);
-  expect(inputs["password"]).toEqual(new Secret(CANARY));
+  expect(inputs["password"]).toEqual(new SecretValue(CANARY));
   const wrong = await provider.check("GitSeed", { ...seed, repository: "cluster", port: 0 });
   expect(wrong.failures).toContain("repository: must be OWNER/NAME");
   expect(wrong.failures.map((text) => text.split(":")[0])).toEqual(["repository", "port"]);
@@ -95,9 +95,9 @@ test("a branch that lacks its seed, and an API without a route, are drift", asyn
 test("without a cluster, creations can be previewed", async () => {
   const api = await provider.create("ClusterApi", gate, true);
   expect(api.properties).toMatchObject({ status: "ready" });
-  const later = { ...handOver, revision: UNKNOWN };
+  const later = { ...handOver, revision: UNKNOWN_VALUE };
   const { properties } = await provider.create("FluxHandOver", later, true);
-  expect(properties["revision"]).toBe(UNKNOWN);
+  expect(properties["revision"]).toBe(UNKNOWN_VALUE);
 });
 
 test("without a cluster, the preview refuses what Helm cannot install as Flux would", async () => {
@@ -105,7 +105,7 @@ test("without a cluster, the preview refuses what Helm cannot install as Flux wo
     "a.yaml:7 HelmRelease apps/demo: postRenderers",
     "b.yaml:1 HelmRelease apps/b: x",
   ];
-  const release: ValueMap = {
+  const release: WireMap = {
     cluster: "production",
     releaseName: "demo",
     namespace: "apps",
@@ -125,7 +125,7 @@ test("a cluster that is away is an error with the recorded state, never a deleti
     provider.read("GitSeed", "gitea/gitea-http/platform/cluster", seed, seedState),
   );
   expect(message).toMatch(/production: no controller of the cluster answers: .* in maintenance/);
-  expect(initFailed?.properties["password"]).toEqual(new Secret(CANARY));
+  expect(initFailed?.properties["password"]).toEqual(new SecretValue(CANARY));
   expect(message).not.toContain(CANARY);
 });
 

@@ -4,7 +4,7 @@
  */
 import { createServer } from "node:net";
 import type { Server } from "node:net";
-import type { ValueMap } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { configOf, storePath, vm } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { keyPair } from "./scriptedHost";
@@ -19,7 +19,7 @@ let guest: ScriptedHost;
 /** One provider serves all tests, except those that cancel it or measure its memory. */
 let shared: ProviderProcess;
 let provider: ProviderProcess;
-let inputs: ValueMap;
+let inputs: WireMap;
 let outcomes: readonly string[];
 
 beforeAll(async () => {

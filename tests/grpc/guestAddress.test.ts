@@ -1,6 +1,6 @@
 /** The host knows where a guest is: logins before a change of its address go to the old one. */
-import type { ValueMap } from "../../base/wire";
-import { openRecord } from "../../base/ownership";
+import type { WireMap } from "../../base/wire";
+import { ownershipRecordPrefix } from "../../base/ownership";
 import { configOf, storePath, vm, volume } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import { answerWell, keyPair, startScriptedHost } from "./scriptedHost";
@@ -46,7 +46,7 @@ function facts(...more: string[]): string[] {
 describe("a volume in use", () => {
   const growing = (sizeMiB: number, phase: string, ...more: string[]): string[] => {
     const { image, fsType, label, onDelete } = volume;
-    const record = openRecord(urn("Volume"), { image, fsType, label, onDelete });
+    const record = ownershipRecordPrefix(urn("Volume"), { image, fsType, label, onDelete });
     return facts(
       `image\t${image}\t${sizeMiB * MIB}\t2048`,
       `record\tvolumes\tkc1.var\t${record}${phase}"}`,
@@ -54,7 +54,7 @@ describe("a volume in use", () => {
     );
   };
   const before = { ...volume, status: "ready", ownership: "owned", content: "as stated" };
-  const grown = async (preview = false): Promise<ValueMap> => {
+  const grown = async (preview = false): Promise<WireMap> => {
     const wanted = { ...volume, sizeMiB: 96, address: NEW };
     const { inputs } = await provider.check("Volume", wanted);
     return provider.update("Volume", "hv1/kc1.var", before, inputs, 30, { preview });
@@ -94,7 +94,7 @@ describe("a volume in use", () => {
 });
 
 describe("a VM", () => {
-  const before: ValueMap = { ...vm, status: "ready", ownership: "owned" };
+  const before: WireMap = { ...vm, status: "ready", ownership: "owned" };
 
   test("that gets another address restarts, and is not logged in to", async () => {
     host.facts = facts();

@@ -1,6 +1,6 @@
 /** If a step fails after others succeeded, the state has the live values for the next `up`. */
-import { makeRecord, openRecord } from "../../base/ownership";
-import type { ValueMap } from "../../base/wire";
+import { makeOwnershipRecord, ownershipRecordPrefix } from "../../base/ownership";
+import type { WireMap } from "../../base/wire";
 import { closure, configOf, storePath, vm, volume } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import { answerWell, healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";
@@ -13,17 +13,17 @@ const has = (...lines: string[]): string[] => [...healthyFacts().slice(0, -1), .
 
 interface Case {
   id: string;
-  inputs: ValueMap;
+  inputs: WireMap;
   /** The files that the failed operation left, with an owner. */
   left: (owner: string) => string[];
-  live: ValueMap;
+  live: WireMap;
 }
 
 const CASES: Record<string, Case> = {
   Volume: {
     id: "hv1/kc1.var",
     inputs: volume,
-    left: (owner) => has(`record\tvolumes\tkc1.var\t${openRecord(owner, {})}creating"}`),
+    left: (owner) => has(`record\tvolumes\tkc1.var\t${ownershipRecordPrefix(owner, {})}creating"}`),
     live: { ...volume, sizeMiB: 0, status: "creating", ownership: "owned" },
   },
   MicroVm: {
@@ -41,7 +41,7 @@ const CASES: Record<string, Case> = {
     inputs: { ...closure, roots: {} },
     left: (owner) =>
       has(
-        `record\tclosures\tkc1\t${makeRecord(owner, {})}`,
+        `record\tclosures\tkc1\t${makeOwnershipRecord(owner, {})}`,
         `closure\tkc1/runner\t${storePath("runner")}`,
       ),
     live: { paths: { runner: storePath("runner") }, ownership: "owned" },

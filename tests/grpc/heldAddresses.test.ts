@@ -1,7 +1,7 @@
 /** A VM is to get an address that another VM still has: seen before anything is made. */
 import { readFileSync, writeFileSync } from "node:fs";
-import { Secret } from "../../base/wire";
-import type { ValueMap } from "../../base/wire";
+import { SecretValue } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { MACHINE, Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import type { SandboxHost } from "../scripts/sandboxHost";
@@ -48,7 +48,7 @@ async function stopHosts(): Promise<void> {
   for (const host of hosts) await host.ssh.stop();
 }
 
-function configWith(...names: string[]): ValueMap & { hosts: string } {
+function configWith(...names: string[]): WireMap & { hosts: string } {
   const configs = hosts.map(({ ssh: { port, hostKey } }, index): [string, object] => [
     `hv${index + 1}`,
     { address: "127.0.0.1", port, user: "root", hostKey },
@@ -56,7 +56,7 @@ function configWith(...names: string[]): ValueMap & { hosts: string } {
   return {
     hosts: JSON.stringify(Object.fromEntries(configs.filter(([name]) => names.includes(name)))),
     agent: "false",
-    privateKey: new Secret(operator.privateKey),
+    privateKey: new SecretValue(operator.privateKey),
   };
 }
 
@@ -66,14 +66,14 @@ async function connect(): Promise<void> {
 }
 
 /** The next run, in which the site has these hosts. */
-async function nextRun(news: ValueMap, olds: ValueMap): Promise<ValueMap> {
+async function nextRun(news: WireMap, olds: WireMap): Promise<WireMap> {
   const config = await provider.checkConfig(news, olds);
   await provider.configure(config);
   return config;
 }
 
 /** kc1 on hv1. */
-async function makeVm(more: ValueMap = {}): Promise<void> {
+async function makeVm(more: WireMap = {}): Promise<void> {
   const stated = { ...vmInputs, address: "", mac: MAC, vsockCid: 5, ...more };
   const { inputs } = await provider.check("MicroVm", stated);
   await provider.create("MicroVm", inputs);
@@ -88,7 +88,7 @@ async function editRecord(edit: (text: string) => string): Promise<void> {
   await connect();
 }
 
-const want = (name: string, more: object = {}): ValueMap => ({
+const want = (name: string, more: object = {}): WireMap => ({
   name,
   memoryMiB: 1,
   ip: "",
@@ -98,11 +98,11 @@ const want = (name: string, more: object = {}): ValueMap => ({
 
 /** The preview of an update of a hypervisor's VMs. */
 async function previewed(
-  wants: ValueMap[],
-  more: ValueMap = {},
-  before: ValueMap[] = [want("kc1")],
-): Promise<ValueMap> {
-  const inputsOf = async (vms: ValueMap[]): Promise<ValueMap> =>
+  wants: WireMap[],
+  more: WireMap = {},
+  before: WireMap[] = [want("kc1")],
+): Promise<WireMap> {
+  const inputsOf = async (vms: WireMap[]): Promise<WireMap> =>
     (await provider.check("Hypervisor", { ...hypervisor, checks, wants: vms, ...more })).inputs;
   const oldInputs = await inputsOf(before);
   const news = await inputsOf(wants);

@@ -1,9 +1,9 @@
 /** A host belongs to one stack. Its owner is recorded on the host and named in previews. */
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { makeRecord } from "../../base/ownership";
-import type { ValueMap } from "../../base/wire";
-import { CONFIRMATION_FILE, NOTHING_CONFIRMED } from "../../contract/confirmation";
-import { NOTICES_FILE } from "../../contract/notices";
+import { makeOwnershipRecord } from "../../base/ownership";
+import type { WireMap } from "../../base/wire";
+import { CONFIRMATION_FILE_ENV, NOTHING_CONFIRMED } from "../../contract/confirmation";
+import { NOTICES_FILE_ENV } from "../../contract/notices";
 import type { Sandbox } from "../scripts/sandbox";
 import { documented } from "../troubleshooting";
 import { hypervisor } from "./inputs";
@@ -25,7 +25,7 @@ beforeEach(async () => {
 });
 afterEach(() => stacks.stop());
 
-const inputsOf = async (provider: ProviderProcess, more: ValueMap = {}): Promise<ValueMap> =>
+const inputsOf = async (provider: ProviderProcess, more: WireMap = {}): Promise<WireMap> =>
   (await provider.check("Hypervisor", { ...hypervisor, checks, ...more })).inputs;
 
 const claims = (): string[] => box.journal().filter((line) => line !== "");
@@ -64,7 +64,7 @@ test("a stack without a state warns before it takes over VMs of its name", async
   const inputs = await inputsOf(lab);
   mkdirSync(box.path("state/vms"));
   for (const [name, stack] of Object.entries({ kc1: "lab", kw1: "lab", other: "prod" })) {
-    const record = makeRecord(urnOf(stack, "MicroVm"), {});
+    const record = makeOwnershipRecord(urnOf(stack, "MicroVm"), {});
     writeFileSync(box.path(`state/vms/${name}.json`), `${record}\n`);
   }
   await lab.create("Hypervisor", inputs, true);
@@ -76,8 +76,8 @@ test("a stack without a state warns before it takes over VMs of its name", async
   // Through the CLI, the run needs the user's agreement.
   const [confirmation, notices] = [box.path("confirmation"), box.path("notices")];
   const bound = await ProviderProcess.start({
-    [CONFIRMATION_FILE]: confirmation,
-    [NOTICES_FILE]: notices,
+    [CONFIRMATION_FILE_ENV]: confirmation,
+    [NOTICES_FILE_ENV]: notices,
   });
   const create = (refusesTakeover: boolean) => {
     writeFileSync(confirmation, JSON.stringify({ ...NOTHING_CONFIRMED, refusesTakeover }));

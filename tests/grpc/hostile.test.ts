@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Writable } from "node:stream";
-import { Secret } from "../../base/wire";
-import type { ValueMap } from "../../base/wire";
+import { SecretValue } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { SELECTION, spread } from "../selection";
 import { configOf, volume } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
@@ -22,7 +22,7 @@ let provider: ProviderProcess;
 
 const state = { ...volume, status: "ready", ownership: "owned" };
 
-const config = (more: ValueMap = {}): ValueMap => ({ ...configOf(host, operator), ...more });
+const config = (more: WireMap = {}): WireMap => ({ ...configOf(host, operator), ...more });
 
 beforeAll(async () => {
   shared = await ProviderProcess.start();
@@ -279,7 +279,7 @@ describe("refused authentication", () => {
     try {
       await provider.configure(
         config({
-          privateKey: new Secret(other.privateKey),
+          privateKey: new SecretValue(other.privateKey),
           identityFiles: JSON.stringify([file, file]),
         }),
       );
@@ -296,7 +296,7 @@ describe("refused authentication", () => {
   });
 
   test("many calls at once cause one attempt", async () => {
-    await provider.configure(config({ privateKey: new Secret(keyPair().privateKey) }));
+    await provider.configure(config({ privateKey: new SecretValue(keyPair().privateKey) }));
     const calls = Array.from({ length: 10 }, () => fails("observe"));
     for (const { message } of await Promise.all(calls)) expect(message).toContain("refused");
     expect(host.offered).toHaveLength(1);

@@ -1,5 +1,5 @@
 /** The reboot of a hypervisor with members of a cluster, where the provider needs no cluster. */
-import type { ValueMap } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { configOf, storePath } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { MACHINE_ID, healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";
@@ -40,7 +40,7 @@ function boots(kernel: string): string[] {
   ];
 }
 
-const wanted = async (more: ValueMap = {}): Promise<ValueMap> => {
+const wanted = async (more: WireMap = {}): Promise<WireMap> => {
   const given = { host: "hv1", toplevel: SYSTEM, bootHash: "h", ...more };
   return (await provider.check(TYPE, given)).inputs;
 };
@@ -67,7 +67,7 @@ test("without another kernel nothing happens, whatever the layout is", async () 
 test("another system with the same kernel is not a change; another kernel is one", async () => {
   host.facts = boots("kernel");
   const state = (await provider.create(TYPE, await wanted())).properties;
-  const changes = async (more: ValueMap, before: ValueMap = {}): Promise<boolean> => {
+  const changes = async (more: WireMap, before: WireMap = {}): Promise<boolean> => {
     const old = await wanted(before);
     return (await provider.diff(TYPE, { ...state, ...old }, old, await wanted(more))).some;
   };
@@ -82,7 +82,7 @@ test("a host that does not run the recorded system yet may need a reboot in this
   const old = await wanted();
   const state = (await provider.create(TYPE, old)).properties;
   const news = await wanted({ toplevel: storePath("new"), bootHash: "i" });
-  const changes = async (properties: ValueMap): Promise<string[]> =>
+  const changes = async (properties: WireMap): Promise<string[]> =>
     Object.keys((await provider.diff(TYPE, properties, news, news)).changes).sort();
 
   await provider.configure({

@@ -6,8 +6,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { utils } from "ssh2";
-import { Secret } from "../../base/wire";
-import type { ValueMap } from "../../base/wire";
+import { SecretValue } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { volume } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { keyPair, startScriptedHost } from "./scriptedHost";
@@ -43,7 +43,7 @@ function identity(name: string, text: string): string {
   return file;
 }
 
-async function configure(identityFiles: string[], more: ValueMap = {}): Promise<void> {
+async function configure(identityFiles: string[], more: WireMap = {}): Promise<void> {
   const hv1 = { address: "127.0.0.1", port: host.port, user: "root", hostKey: host.hostKey };
   await provider.configure({
     hosts: JSON.stringify({ hv1 }),
@@ -67,7 +67,7 @@ test("missing files and files with a passphrase are skipped if another key works
   await configure([...files, identity("id", operator.privateKey)]);
   await login();
   expect(host.counts.authentications).toBe(1);
-  await configure(files, { privateKey: new Secret(operator.privateKey) });
+  await configure(files, { privateKey: new SecretValue(operator.privateKey) });
   await login();
   expect(host.counts.authentications).toBe(2);
 });
@@ -80,7 +80,7 @@ test("unusable files are reported with a remedy if no key works", async () => {
   expect(none).toContain("there is no key to log in with");
   for (const words of told) expect(none).toMatch(words);
 
-  await configure(files, { privateKey: new Secret(keyPair().privateKey) });
+  await configure(files, { privateKey: new SecretValue(keyPair().privateKey) });
   const refused = (await failure(login())).message;
   expect(refused).toContain("refused every key");
   for (const words of told) expect(refused).toMatch(words);

@@ -1,6 +1,6 @@
 /** An import records the objects as they are. The next `up` only adds ownership records. */
-import { makeRecord } from "../../base/ownership";
-import type { ValueMap } from "../../base/wire";
+import { makeOwnershipRecord } from "../../base/ownership";
+import type { WireMap } from "../../base/wire";
 import { Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import { configOf, storePath } from "./inputs";
@@ -33,7 +33,7 @@ describe("Hypervisor", () => {
     await configure(host);
   });
   afterEach(() => host.stop());
-  const find = (): Promise<{ properties: ValueMap; inputs: ValueMap }> =>
+  const find = (): Promise<{ properties: WireMap; inputs: WireMap }> =>
     provider.read("Hypervisor", "hv1", {}, {});
 
   test("one up claims the host, and the next one has nothing to do", async () => {
@@ -44,7 +44,11 @@ describe("Hypervisor", () => {
     });
     host.onExec = (exec) => {
       if (exec.operation !== undefined) {
-        host.facts.splice(-1, 0, `record\thosts\thost\t${makeRecord(urn("Hypervisor"), {})}`);
+        host.facts.splice(
+          -1,
+          0,
+          `record\thosts\thost\t${makeOwnershipRecord(urn("Hypervisor"), {})}`,
+        );
       }
       exec.answer([...host.facts, `${exec.nonce} done`], 0);
     };
@@ -137,7 +141,7 @@ test("a VM that its host declares is imported, but gets no other runner", async 
   host.facts = vmFacts({ phase: "ready", hostKey: "ssh-ed25519 AAAA" });
   host.facts.splice(-1, 0, "unit\tinstall-microvm-kc1.service\tenabled");
   const { properties, inputs } = await provider.read("MicroVm", "hv1/kc1", {}, {});
-  const preview = (news: ValueMap): Promise<ValueMap> =>
+  const preview = (news: WireMap): Promise<WireMap> =>
     provider.update("MicroVm", "hv1/kc1", properties, news, 0, { preview: true });
   await preview(inputs);
   const { message } = await failure(preview({ ...inputs, runner: storePath("other") }));

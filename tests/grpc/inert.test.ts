@@ -1,12 +1,12 @@
 /** Each input of a program is either refused or reaches the script on the host unchanged. */
 import * as fc from "fast-check";
-import { Secret } from "../../base/wire";
-import type { ValueMap } from "../../base/wire";
+import { SecretValue } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { closure, hypervisor, storePath, vm, volume } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { keyPair, startScriptedHost } from "./scriptedHost";
 
-const RESOURCES: Record<string, ValueMap> = {
+const RESOURCES: Record<string, WireMap> = {
   Volume: volume,
   MicroVm: { ...vm, running: false },
   NixClosure: { ...closure, build: "host" },
@@ -53,7 +53,7 @@ test("each input is refused by name or arrives unchanged", async () => {
   const provider = await ProviderProcess.start();
   const hv1 = { address: "127.0.0.1", port: host.port, user: "root", hostKey: host.hostKey };
   const hosts = JSON.stringify({ hv1 });
-  const privateKey = new Secret(operator.privateKey);
+  const privateKey = new SecretValue(operator.privateKey);
   await provider.configure({ hosts, agent: "false", privateKey });
   let arrived = "";
   const sent: string[] = [];
@@ -99,7 +99,7 @@ test("each input is refused by name or arrives unchanged", async () => {
   }
 });
 
-const hosts = (more: ValueMap): string => {
+const hosts = (more: WireMap): string => {
   const hv1 = { address: "192.0.2.1", user: "root", hostKey: "ssh-ed25519 AAAA" };
   return JSON.stringify({ hv1: { ...hv1, ...more } });
 };

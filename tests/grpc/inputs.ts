@@ -1,6 +1,6 @@
 /** Inputs of one resource of each kind, as a program sets them, for the host of scriptedHost.ts. */
-import { Secret } from "../../base/wire";
-import type { ValueMap } from "../../base/wire";
+import { SecretValue } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { MACHINE_ID } from "./scriptedHost";
 
 export const storePath = (name: string): string => `/nix/store/${"0".repeat(32)}-${name}`;
@@ -46,8 +46,8 @@ export function configOf(
   { port, hostKey }: { port: number; hostKey: string },
   operator: { privateKey: string },
   more: object = {},
-): ValueMap {
+): WireMap {
   const hv1 = { address: "127.0.0.1", port, user: "root", hostKey, ...more };
-  const privateKey = new Secret(operator.privateKey);
+  const privateKey = new SecretValue(operator.privateKey);
   return { hosts: JSON.stringify({ hv1 }), agent: "false", privateKey };
 }

@@ -1,7 +1,7 @@
 /**
  * A host behind a jump host. Each hop must prove its own pinned key before anything is sent to it.
  */
-import { Secret } from "../../base/wire";
+import { SecretValue } from "../../base/wire";
 import { volume } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { keyPair, startScriptedHost } from "./scriptedHost";
@@ -41,7 +41,7 @@ async function configure(pins: { jump?: string; host?: string } = {}): Promise<v
   await provider.configure({
     hosts: JSON.stringify({ hv1 }),
     agent: "false",
-    privateKey: new Secret(operator.privateKey),
+    privateKey: new SecretValue(operator.privateKey),
   });
 }
 

@@ -2,8 +2,8 @@
  * The beginning and the end of a cluster on two hypervisors, as the engine asks for them. The only
  * controller of the site is on hv1. hv2 may have the record of an earlier founder.
  */
-import { makeRecord } from "../../base/ownership";
-import type { ValueMap } from "../../base/wire";
+import { makeOwnershipRecord } from "../../base/ownership";
+import type { WireMap } from "../../base/wire";
 import { identity } from "../unit/clients/kube/apiServer";
 import { base64 } from "../k0s/machines";
 import { configOf, storePath } from "./inputs";
@@ -18,7 +18,7 @@ const K0S = { role: "controller", cluster: "production" };
 const operator = keyPair();
 
 /** kc1 is the only member in the site. */
-const cluster: ValueMap = { ...ofAll, members: { kc1: memberOf("kc1") } };
+const cluster: WireMap = { ...ofAll, members: { kc1: memberOf("kc1") } };
 
 /** The time limit where a machine does not answer. */
 const SHORT = 3;
@@ -26,7 +26,7 @@ const OTHERS = "urn:pulumi:other::pulumi-microvm::microvm:index:K0sCluster::x";
 /** The facts of a hypervisor that has recorded who founds the cluster. */
 const recorded = (founder: string, owner = urn("K0sCluster")): string[] => [
   ...healthyFacts().slice(0, -1),
-  `record\tclusters\tproduction\t${makeRecord(owner, { founder })}`,
+  `record\tclusters\tproduction\t${makeOwnershipRecord(owner, { founder })}`,
   "probed",
 ];
 
@@ -58,7 +58,7 @@ afterEach(async () => {
 });
 
 /** `ofHv2`: how the site closes hv2. */
-async function configure(ofHv2: ValueMap = {}, more: ValueMap = {}): Promise<void> {
+async function configure(ofHv2: WireMap = {}, more: WireMap = {}): Promise<void> {
   const hostOf = ({ port, hostKey }: ScriptedHost) => {
     return { address: "127.0.0.1", port, user: "root", hostKey };
   };
@@ -115,7 +115,11 @@ describe("founding", () => {
 
 /** A guest with data of a cluster whose API does not answer. `peers`: the members of its etcd. */
 function keepData(...peers: string[]): void {
-  const kept = { data: "yes", record: makeRecord(urn("K0sCluster"), {}), ca: base64(identity.ca) };
+  const kept = {
+    data: "yes",
+    record: makeOwnershipRecord(urn("K0sCluster"), {}),
+    ca: base64(identity.ca),
+  };
   guest.facts = guestFacts({ k0s: { ...K0S, unit: "inactive", ...kept } });
   const members = peers.map((one) => ({ peerURLs: [`https://${one}:2380`] }));
   guest.onExec = (exec) => {

@@ -2,7 +2,7 @@
  * Members of a cluster as the engine asks for them: through the hypervisor, by the API of whichever
  * controller answers, and with one login to a guest. What cannot be read stays as it was recorded.
  */
-import type { ValueMap } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import type { ApiServer } from "../unit/clients/kube/apiServer";
 import { configOf, storePath } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
@@ -25,7 +25,7 @@ import { keyPair } from "./scriptedHost";
 import type { ScriptedHost } from "./scriptedHost";
 
 /** What `MicroVm` does until the member has joined. */
-const vm: ValueMap = {
+const vm: WireMap = {
   runner: storePath("runner"),
   mac: "",
   shareSources: [],
@@ -96,7 +96,7 @@ test("a preview refuses to take over the cluster of another stack", async () => 
   expect(operations()).toEqual([]);
 });
 
-test.each<[string, ValueMap]>([
+test.each<[string, WireMap]>([
   ["of others", { caFingerprint: fingerprint }],
   ["whose state was lost", {}],
 ])("a preview takes over a cluster %s only with its own network", async (_, more) => {
@@ -134,7 +134,7 @@ test("a controller that leaves the site is a step of the plan, and no stranger",
 
 test("changed taints and zones are recorded in the guest, and nothing restarts", async () => {
   const [state, oldInputs] = [stateOf("kw1"), inputsOf("kw1")];
-  const update = (more: ValueMap) =>
+  const update = (more: WireMap) =>
     provider.update("K0sNode", "production/kw1", state, inputsOf("kw1", more), 60, { oldInputs });
   await update({ labels: { a: "b" } });
   expect(logins()[2]).toBe(0);
@@ -157,7 +157,7 @@ test("the taints of controllers alone do not change the cluster", async () => {
 });
 
 describe("the preview of an upgrade", () => {
-  const previewTo = (to: string, from: string): Promise<ValueMap> => {
+  const previewTo = (to: string, from: string): Promise<WireMap> => {
     const options = { preview: true, oldInputs: clusterAt(from) };
     const state = { ...recorded, ...clusterAt(from) };
     return provider.update("K0sCluster", "production", state, clusterAt(to), 60, options);
@@ -347,7 +347,7 @@ describe("the VM of a member", () => {
   test("gets no new minor version of k0s outside of its turn", async () => {
     const next = { closure: storePath("next"), k0sVersion: "1.37.3+k0s.2" };
     const late = { ...vm, runner: storePath("next-runner"), updatePolicy: "onNextBoot" };
-    const preview = (more: ValueMap): Promise<ValueMap> => {
+    const preview = (more: WireMap): Promise<WireMap> => {
       const news = inputsOf("kc1", { ...next, vm: { ...late, ...more } });
       const options = { preview: true, oldInputs: inputsOf("kc1", { vm }) };
       return provider.update(

@@ -1,7 +1,7 @@
 /**
  * Many VMs of one host start in one run: a few at a time, in order, each with its full time limit.
  */
-import type { ValueMap } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { configOf, vm } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { answerWell, keyPair, startScriptedHost } from "./scriptedHost";
@@ -81,7 +81,7 @@ function done(exec: Exec, name: string, phase: VmOnHost["phase"]): void {
 }
 
 /** Starts all VMs in one run, in this order. */
-async function createAll(): Promise<Promise<{ properties: ValueMap }>[]> {
+async function createAll(): Promise<Promise<{ properties: WireMap }>[]> {
   const checked = await Promise.all(
     NAMES.map((name, index) =>
       provider.check("MicroVm", { ...vm, name, address: addressOf(index) }),

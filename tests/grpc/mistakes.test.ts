@@ -2,8 +2,8 @@
  * The most likely mistakes of a new user that a host shows: the preview says which host, what, and
  * how to mend it, as in docs/troubleshooting.md. Nothing is changed.
  */
-import { Secret } from "../../base/wire";
-import type { ValueMap } from "../../base/wire";
+import { SecretValue } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { documented } from "../troubleshooting";
 import { configOf, hypervisor, vm } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
@@ -27,7 +27,7 @@ afterEach(async () => {
 });
 
 /** The error of a preview that creates the hypervisor, or another resource. */
-async function said(config: ValueMap, type = "Hypervisor", inputs: ValueMap = {}): Promise<string> {
+async function said(config: WireMap, type = "Hypervisor", inputs: WireMap = {}): Promise<string> {
   await provider.configure(config);
   const wanted = type === "Hypervisor" ? { ...hypervisor, ...inputs } : inputs;
   const checked = (await provider.check(type, wanted)).inputs;
@@ -48,7 +48,7 @@ describe("SSH", () => {
   });
 
   test("the host does not accept the key", async () => {
-    const privateKey = new Secret(keyPair().privateKey);
+    const privateKey = new SecretValue(keyPair().privateKey);
     const message = await said({ ...configOf(host, operator), privateKey });
     expect(message).toMatch(documented("key not accepted"));
     expect(message).toMatch(/^hv1 \(.* user root\n {2}.*authorized keys/);
@@ -59,11 +59,11 @@ describe("SSH", () => {
 const without = (pattern: RegExp): string[] => healthyFacts().filter((line) => !pattern.test(line));
 const large = { wants: [{ name: "kc1", memoryMiB: 64, volumes: [volume(1_000_000)] }] };
 
-function volume(sizeMiB: number): ValueMap {
+function volume(sizeMiB: number): WireMap {
   return { image: "/var/lib/microvms/kc1/var.img", sizeMiB };
 }
 
-test.each<[string, string[], ValueMap, RegExp, RegExp]>([
+test.each<[string, string[], WireMap, RegExp, RegExp]>([
   [
     "virtualization is off",
     without(/^kvm\tflags/),

@@ -1,7 +1,7 @@
 /**
  * Closures through the provider's protocol. A recorded closure stays known if its paths are gone.
  */
-import { makeRecord } from "../../base/ownership";
+import { makeOwnershipRecord } from "../../base/ownership";
 import { DOCS } from "../../contract/manual";
 import { closure as wanted, configOf, storePath } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
@@ -9,7 +9,7 @@ import { healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";
 import type { ScriptedHost } from "./scriptedHost";
 
 const ID = "hv1/kc1";
-const RECORD = `record\tclosures\tkc1\t${makeRecord(urn("NixClosure"), {})}`;
+const RECORD = `record\tclosures\tkc1\t${makeOwnershipRecord(urn("NixClosure"), {})}`;
 const PATHS = { runner: storePath("runner"), toplevel: storePath("system") };
 const ROOTS = Object.entries(PATHS).map(([key, path]) => `closure\tkc1/${key}\t${path}`);
 const state = { ...wanted, paths: PATHS, ownership: "owned" };
@@ -69,7 +69,7 @@ test("a closure from before records existed is not drift; a lost record is", asy
 
 test("another stack's closure is refused, even if only its record is left", async () => {
   const other = urn("NixClosure").replace("test::", "prod::");
-  has(`record\tclosures\tkc1\t${makeRecord(other, {})}`);
+  has(`record\tclosures\tkc1\t${makeOwnershipRecord(other, {})}`);
   const { message } = await failure(provider.create("NixClosure", wanted, true));
   expect(message).toContain(`hv1: closure kc1 belongs to ${other}`);
   expect(message).toContain(`If the stack was renamed, see ${DOCS}/import.md#a-renamed-stack.`);

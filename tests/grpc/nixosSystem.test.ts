@@ -1,6 +1,6 @@
 /** A host's own system through the provider's protocol: operations, connections and messages. */
-import { makeRecord } from "../../base/ownership";
-import type { ValueMap } from "../../base/wire";
+import { makeOwnershipRecord } from "../../base/ownership";
+import type { WireMap } from "../../base/wire";
 import { configOf } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import { answerWell, healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";
@@ -28,7 +28,7 @@ function hostWith(current: string, profile: string, ...more: string[]): string[]
 }
 
 /** The record of this stack. */
-const OURS = `record\tsystems\tnixos\t${makeRecord(urn("NixosSystem"), {})}`;
+const OURS = `record\tsystems\tnixos\t${makeOwnershipRecord(urn("NixosSystem"), {})}`;
 
 beforeAll(async () => {
   provider = await ProviderProcess.start();
@@ -40,7 +40,7 @@ beforeEach(async () => {
 });
 afterEach(() => host.stop());
 
-const wanted = async (more: ValueMap = {}): Promise<ValueMap> => {
+const wanted = async (more: WireMap = {}): Promise<WireMap> => {
   const given = { host: "hv1", drvPath: path("b.drv"), toplevel: B, ...more };
   return (await provider.check("NixosSystem", given)).inputs;
 };
@@ -120,7 +120,7 @@ test("a host that does not run NixOS is refused in the preview", async () => {
 });
 
 test("a host that another stack has claimed is refused in the preview", async () => {
-  const claim = makeRecord("urn:pulumi:prod::site::microvm:index:Hypervisor::hv1", {});
+  const claim = makeOwnershipRecord("urn:pulumi:prod::site::microvm:index:Hypervisor::hv1", {});
   host.facts = hostWith(A, A, `record\thosts\thost\t${claim}`);
   const { message } = await failure(provider.create("NixosSystem", await wanted(), true));
   expect(message).toContain("hv1: this host belongs to urn:pulumi:prod::site::");
@@ -129,7 +129,7 @@ test("a host that another stack has claimed is refused in the preview", async ()
 
 test("a host that other stacks share is refused unless the site shares it too", async () => {
   const others = { shared: true, wants: [], leaving: [] };
-  const claim = makeRecord("urn:pulumi:prod::site::microvm:index:Hypervisor::hv1", others);
+  const claim = makeOwnershipRecord("urn:pulumi:prod::site::microvm:index:Hypervisor::hv1", others);
   host.facts = hostWith(A, A, `record\thosts\tshared-0\t${claim}`);
   for (const preview of [true, false]) {
     const { message } = await failure(provider.create("NixosSystem", await wanted(), preview));
@@ -143,7 +143,7 @@ describe("under a new name of its hypervisor", () => {
   const urnsFor = (name: string) => (type: string) =>
     `urn:pulumi:test::site::microvm:index:${type}::${name}`;
   const recordOf = (name: string): string =>
-    `record\tsystems\tnixos\t${makeRecord(urnsFor(name)("NixosSystem"), {})}`;
+    `record\tsystems\tnixos\t${makeOwnershipRecord(urnsFor(name)("NixosSystem"), {})}`;
 
   beforeEach(async () => {
     const hv1 = configOf(host, operator);
@@ -208,19 +208,19 @@ describe("a reboot while VMs of another stack run", () => {
   const others = (active: string): string[] => [
     "link\tkw1/current\t/nix/store/r",
     `active\tmicrovm@kw1.service\t${active}`,
-    `record\tvms\tkw1\t${makeRecord("urn:pulumi:prod::site::microvm:index:MicroVm::kw1", {})}`,
+    `record\tvms\tkw1\t${makeOwnershipRecord("urn:pulumi:prod::site::microvm:index:MicroVm::kw1", {})}`,
   ];
   const ours = (active: string): string[] => [
     "link\tkc1/current\t/nix/store/r",
     `active\tmicrovm@kc1.service\t${active}`,
-    `record\tvms\tkc1\t${makeRecord(urn("MicroVm"), {})}`,
+    `record\tvms\tkc1\t${makeOwnershipRecord(urn("MicroVm"), {})}`,
   ];
   const NEW_KERNEL = [`system\tcurrent-kernel\t${path("k2")}`, `system\tbooted-kernel\t${A}/k`];
   const NAMED = "VMs of other stacks run there: VM kw1 of stack prod of project site";
   const policy = { rebootPolicy: "ifRequired" };
 
   /** Previews an update from system A to B. The kernels of both are known. */
-  async function previewed(facts: string[], more: ValueMap = policy, newHash = "h2") {
+  async function previewed(facts: string[], more: WireMap = policy, newHash = "h2") {
     host.facts = hostWith(A, A, OURS, ...facts);
     const before = await wanted({ ...more, toplevel: A, bootHash: "h1" });
     const { properties } = await provider.read("NixosSystem", "hv1", before, {});
@@ -236,7 +236,7 @@ describe("a reboot while VMs of another stack run", () => {
     expect(host.operations).toEqual([]);
   });
 
-  test.each<[string, () => Promise<ValueMap>]>([
+  test.each<[string, () => Promise<WireMap>]>([
     ["if no VM of another stack runs", () => previewed([...ours("active"), ...others("inactive")])],
     ["if the kernel stays", () => previewed(others("active"), policy, "h1")],
     ["with rebootPolicy never", () => previewed(others("active"), { rebootPolicy: "never" })],
@@ -279,7 +279,7 @@ describe("a hypervisor's checks", () => {
 
   test("refuse a card that the host does not have before the system is switched", async () => {
     host.facts = ["interfaces\t lo eno2", ...hostWith(A, A)];
-    const preview = async (checks: ValueMap): Promise<unknown> => {
+    const preview = async (checks: WireMap): Promise<unknown> => {
       const { inputs } = await provider.check("Hypervisor", { ...hypervisor, checks });
       return provider.create("Hypervisor", inputs, true);
     };
@@ -298,8 +298,7 @@ describe("a hypervisor's checks", () => {
 
 test("the preview refuses another D-Bus without a reboot, and its remedy passes", async () => {
   host.facts = hostWith(A, A, `system\tcurrent-bus\t${path("dbus")}/dbus.service`);
-  const preview = async (more: ValueMap) =>
-    provider.create("NixosSystem", await wanted(more), true);
+  const preview = async (more: WireMap) => provider.create("NixosSystem", await wanted(more), true);
   const { message } = await failure(preview({ bus: "broker" }));
   expect(message).toMatch(/hv1: .* D-Bus[^]*services\.dbus\.implementation = "dbus"/);
   await preview({ bus: "dbus" });

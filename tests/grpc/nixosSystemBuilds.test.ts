@@ -5,8 +5,8 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { makeRecord } from "../../base/ownership";
-import type { ValueMap } from "../../base/wire";
+import { makeOwnershipRecord } from "../../base/ownership";
+import type { WireMap } from "../../base/wire";
 import { configOf } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import { answerWell, healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";
@@ -49,12 +49,12 @@ function runs(current: string, kernel: string): void {
     `system\tbooted\t${A}`,
     `system\tbooted-kernel\t${path("kernel1")}`,
     `system\tprofile\t${current}`,
-    `record\tsystems\tnixos\t${makeRecord(urn("NixosSystem"), {})}`,
+    `record\tsystems\tnixos\t${makeOwnershipRecord(urn("NixosSystem"), {})}`,
     "probed",
   ];
 }
 
-const wanted = async (more: ValueMap = {}): Promise<ValueMap> => {
+const wanted = async (more: WireMap = {}): Promise<WireMap> => {
   const given = {
     host: "hv1",
     drvPath: path("b.drv"),

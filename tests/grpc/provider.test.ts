@@ -1,6 +1,6 @@
-import { makeRecord } from "../../base/ownership";
-import { Secret, UNKNOWN } from "../../base/wire";
-import type { ValueMap } from "../../base/wire";
+import { makeOwnershipRecord } from "../../base/ownership";
+import { SecretValue, UNKNOWN_VALUE } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { configOf, hypervisor, storePath, vm, volume } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import { MACHINE_ID, healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";
@@ -11,9 +11,9 @@ const operator = keyPair();
 let host: ScriptedHost;
 let provider: ProviderProcess;
 
-const config = (more: ValueMap = {}): ValueMap => configOf(host, operator, more);
+const config = (more: WireMap = {}): WireMap => configOf(host, operator, more);
 
-function without(map: ValueMap, key: string): ValueMap {
+function without(map: WireMap, key: string): WireMap {
   return Object.fromEntries(Object.entries(map).filter(([one]) => one !== key));
 }
 
@@ -41,19 +41,19 @@ describe("check", () => {
     await provider.configure(config());
     const good = await provider.check("MicroVm", {
       ...without(vm, "running"),
-      machineId: UNKNOWN,
-      restart: new Secret("hidden"),
+      machineId: UNKNOWN_VALUE,
+      restart: new SecretValue("hidden"),
     });
     expect(good.failures).toEqual([]);
     expect(good.inputs).toMatchObject({
-      machineId: UNKNOWN,
-      restart: new Secret("hidden"),
+      machineId: UNKNOWN_VALUE,
+      restart: new SecretValue("hidden"),
       running: true,
     });
 
     const bad = await provider.check("MicroVm", {
       ...vm,
-      machineId: UNKNOWN,
+      machineId: UNKNOWN_VALUE,
       name: "../etc",
       runner: "/tmp/x",
       address: "198.18.0.999",
@@ -142,11 +142,11 @@ describe("diff", () => {
 describe("preview", () => {
   test("contacts no host and predicts nothing if inputs are unknown", async () => {
     await provider.configure(config());
-    const made = await provider.create("MicroVm", { ...vm, machineId: UNKNOWN }, true);
+    const made = await provider.create("MicroVm", { ...vm, machineId: UNKNOWN_VALUE }, true);
     expect(made.id).toBe("");
     expect(made.properties).toMatchObject({
-      machineId: UNKNOWN,
-      guestHostKey: UNKNOWN,
+      machineId: UNKNOWN_VALUE,
+      guestHostKey: UNKNOWN_VALUE,
       name: "kc1",
     });
     expect(host.counts.connections).toBe(0);
@@ -155,7 +155,7 @@ describe("preview", () => {
   test("leaves the host key of a new VM unknown", async () => {
     await provider.configure(config());
     const made = await provider.create("MicroVm", vm, true);
-    expect(made.properties["guestHostKey"]).toEqual(UNKNOWN);
+    expect(made.properties["guestHostKey"]).toEqual(UNKNOWN_VALUE);
     // The probe, and the question to the LAN.
     expect(host.counts).toMatchObject({ connections: 1, probes: 2, obstacles: 1 });
   });
@@ -171,7 +171,7 @@ describe("preview", () => {
 
 test("the /etc share that a VM of another stack has left is refused in a preview", async () => {
   const owner = urn("MicroVm").replace("test::", "prod::");
-  host.facts.push(`record\tshares\tkc1\t${makeRecord(owner, {})}`);
+  host.facts.push(`record\tshares\tkc1\t${makeOwnershipRecord(owner, {})}`);
   await provider.configure(config());
   expect((await failure(provider.create("MicroVm", vm, true))).message).toContain(
     `hv1: /var/lib/microvms/kc1/etc of a removed VM belongs to ${owner}`,
@@ -189,7 +189,7 @@ test("all reads of a host share one connection and one probe", async () => {
 });
 
 describe("hypervisor checks", () => {
-  const checked = async (): Promise<ValueMap> =>
+  const checked = async (): Promise<WireMap> =>
     (await provider.check("Hypervisor", hypervisor)).inputs;
 
   test("a healthy host passes", async () => {
@@ -247,7 +247,7 @@ describe("a host with a problem", () => {
   });
 
   test("that refuses the keys is tried once", async () => {
-    await provider.configure({ ...config(), privateKey: new Secret(keyPair().privateKey) });
+    await provider.configure({ ...config(), privateKey: new SecretValue(keyPair().privateKey) });
     const failed = await failure(provider.create("Volume", volume, true));
     expect(failed.message).toContain("refused every key");
     expect(host.counts.connections).toBe(1);
@@ -313,13 +313,13 @@ test("a host that left the site stays reachable for its remaining resources", as
   const after = await provider.checkConfig(news, before);
   const retired = hostsIn(before).replace(/\}\}$/, ',"retired":true}}');
   expect(hostsIn(after)).toBe(retired);
-  expect(after["privateKey"]).toBeInstanceOf(Secret);
+  expect(after["privateKey"]).toBeInstanceOf(SecretValue);
   expect(hostsIn(await provider.checkConfig(news, after))).toBe(retired);
   // It is in the site again.
   expect(hostsIn(await provider.checkConfig(config(), after))).toBe(hostsIn(before));
 });
 
-const hostsIn = ({ hosts }: ValueMap): string => (typeof hosts === "string" ? hosts : "");
+const hostsIn = ({ hosts }: WireMap): string => (typeof hosts === "string" ? hosts : "");
 
 test.each([
   ["Volume", "hv1/kc1", "HYPERVISOR/VM.VOLUME"],

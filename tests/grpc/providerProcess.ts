@@ -10,16 +10,16 @@ import { Struct } from "google-protobuf/google/protobuf/struct_pb";
 import { ResourceProviderClient } from "@pulumi/pulumi/proto/provider_grpc_pb";
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
 import { Status } from "@pulumi/pulumi/proto/status_pb";
-import { decodeStruct, encodeStruct } from "../../provider/protocol/struct";
-import type { ValueMap } from "../../base/wire";
+import { decodeProtobufStruct, encodeProtobufStruct } from "../../provider/protocol/struct";
+import type { WireMap } from "../../base/wire";
 import { waitFor } from "../../support/progress";
 import { startEngine } from "./engine";
 import type { Engine } from "./engine";
 
 /** Uses the SDK's message class, which must accept what the provider encodes and decodes. */
-const encode = (map: ValueMap): Struct => Struct.deserializeBinary(encodeStruct(map));
-const decode = (struct: Struct | undefined): ValueMap =>
-  decodeStruct(struct?.serializeBinary() ?? new Uint8Array());
+const encode = (map: WireMap): Struct => Struct.deserializeBinary(encodeProtobufStruct(map));
+const decode = (struct: Struct | undefined): WireMap =>
+  decodeProtobufStruct(struct?.serializeBinary() ?? new Uint8Array());
 
 const EXECUTABLE = join(__dirname, "..", "..", "provider", "pulumi-resource-microvm");
 
@@ -30,13 +30,13 @@ export interface Failure {
   message: string;
   code: number;
   /** The details of an ErrorResourceInitFailed. */
-  initFailed?: { id: string; properties: ValueMap; inputs: ValueMap; reasons: string[] };
+  initFailed?: { id: string; properties: WireMap; inputs: WireMap; reasons: string[] };
 }
 
 export class ProviderProcess {
   /** The stack of these calls. */
   urn: (type: string) => string = urn;
-  private configuration: ValueMap = {};
+  private configuration: WireMap = {};
   /** The URNs of what was checked since the last `configure`. */
   private readonly registered = new Set<string>();
 
@@ -95,7 +95,7 @@ export class ProviderProcess {
     this.engine.server.forceShutdown();
   }
 
-  configure(inputs: ValueMap): Promise<pb.ConfigureResponse> {
+  configure(inputs: WireMap): Promise<pb.ConfigureResponse> {
     this.configuration = inputs;
     this.registered.clear();
     const request = new pb.ConfigureRequest();
@@ -104,7 +104,7 @@ export class ProviderProcess {
     return call((done) => this.client.configure(request, done));
   }
 
-  async checkConfig(news: ValueMap, olds?: ValueMap): Promise<ValueMap> {
+  async checkConfig(news: WireMap, olds?: WireMap): Promise<WireMap> {
     const request = new pb.CheckRequest();
     request.setNews(encode(news));
     if (olds) request.setOlds(encode(olds));
@@ -112,7 +112,7 @@ export class ProviderProcess {
     return decode(response.getInputs());
   }
 
-  async check(type: string, news: ValueMap, olds?: ValueMap) {
+  async check(type: string, news: WireMap, olds?: WireMap) {
     this.registered.add(this.urn(type));
     const request = new pb.CheckRequest();
     request.setUrn(this.urn(type));
@@ -123,7 +123,7 @@ export class ProviderProcess {
     return { inputs: decode(response.getInputs()), failures };
   }
 
-  async diff(type: string, state: ValueMap, oldInputs: ValueMap, news: ValueMap) {
+  async diff(type: string, state: WireMap, oldInputs: WireMap, news: WireMap) {
     const request = new pb.DiffRequest();
     request.setUrn(this.urn(type));
     request.setOlds(encode(state));
@@ -146,7 +146,7 @@ export class ProviderProcess {
     };
   }
 
-  async create(type: string, inputs: ValueMap, preview = false, timeoutSeconds = 0) {
+  async create(type: string, inputs: WireMap, preview = false, timeoutSeconds = 0) {
     const request = new pb.CreateRequest();
     request.setUrn(this.urn(type));
     request.setProperties(encode(inputs));
@@ -156,7 +156,7 @@ export class ProviderProcess {
     return { id: response.getId(), properties: decode(response.getProperties()) };
   }
 
-  async read(type: string, id: string, inputs: ValueMap, state: ValueMap) {
+  async read(type: string, id: string, inputs: WireMap, state: WireMap) {
     const request = new pb.ReadRequest();
     request.setUrn(this.urn(type));
     request.setId(id);
@@ -173,11 +173,11 @@ export class ProviderProcess {
   async update(
     type: string,
     id: string,
-    state: ValueMap,
-    news: ValueMap,
+    state: WireMap,
+    news: WireMap,
     timeoutSeconds = 0,
-    { preview = false, oldInputs }: { preview?: boolean; oldInputs?: ValueMap } = {},
-  ): Promise<ValueMap> {
+    { preview = false, oldInputs }: { preview?: boolean; oldInputs?: WireMap } = {},
+  ): Promise<WireMap> {
     const request = new pb.UpdateRequest();
     request.setUrn(this.urn(type));
     request.setId(id);
@@ -191,13 +191,13 @@ export class ProviderProcess {
   }
 
   /** In a later run, whose program does not have the resource. */
-  async remove(type: string, id: string, inputs: ValueMap, timeoutSeconds = 0): Promise<Empty> {
+  async remove(type: string, id: string, inputs: WireMap, timeoutSeconds = 0): Promise<Empty> {
     if (this.registered.has(this.urn(type))) await this.configure(this.configuration);
     return this.removeNow(type, id, inputs, timeoutSeconds);
   }
 
   /** In a run whose program has the resource, this removes an old copy from the state. */
-  removeNow(type: string, id: string, inputs: ValueMap, timeoutSeconds = 0): Promise<Empty> {
+  removeNow(type: string, id: string, inputs: WireMap, timeoutSeconds = 0): Promise<Empty> {
     const request = new pb.DeleteRequest();
     request.setUrn(this.urn(type));
     request.setId(id);

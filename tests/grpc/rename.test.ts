@@ -1,6 +1,6 @@
 /** A hypervisor and a VM under a new name, through the provider's protocol. */
 import { z } from "zod";
-import { Secret } from "../../base/wire";
+import { SecretValue } from "../../base/wire";
 import { Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import type { SandboxHost } from "../scripts/sandboxHost";
@@ -21,7 +21,7 @@ async function configure(hosts: Record<string, object>, to = provider): Promise<
   await to.configure({
     hosts: JSON.stringify(Object.fromEntries(all)),
     agent: "false",
-    privateKey: new Secret(operator.privateKey),
+    privateKey: new SecretValue(operator.privateKey),
   });
 }
 

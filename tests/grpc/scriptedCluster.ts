@@ -5,10 +5,10 @@
 import { X509Certificate } from "node:crypto";
 import { z } from "zod";
 import { makeKubeconfig } from "../../clients/k0s/kubeconfig";
-import { script } from "../../clients/ssh/script";
-import { makeRecord, openRecord } from "../../base/ownership";
-import { Secret } from "../../base/wire";
-import type { ValueMap } from "../../base/wire";
+import { assembleScript } from "../../clients/ssh/script";
+import { makeOwnershipRecord, ownershipRecordPrefix } from "../../base/ownership";
+import { SecretValue } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import type { K0sRole } from "../../contract/names";
 import { identity, startApiServer } from "../unit/clients/kube/apiServer";
 import type { Answer, ApiServer, Request } from "../unit/clients/kube/apiServer";
@@ -33,7 +33,7 @@ const placeOf = (name: Name) => ({
 });
 export const memberOf = (name: Name) => ({ ...placeOf(name), ...runs });
 
-export const inputsOf = (name: Name, more: ValueMap = {}): ValueMap => ({
+export const inputsOf = (name: Name, more: WireMap = {}): WireMap => ({
   ...memberOf(name),
   machineId: MACHINE_ID,
   name,
@@ -43,7 +43,7 @@ export const inputsOf = (name: Name, more: ValueMap = {}): ValueMap => ({
   taints: [],
   ...more,
 });
-export const stateOf = (name: Name, more: ValueMap = {}): ValueMap => ({
+export const stateOf = (name: Name, more: WireMap = {}): WireMap => ({
   ...inputsOf(name, more),
   status: "ready",
   memberId: name === "kw1" ? "" : `id-${NAMES.indexOf(name)}`,
@@ -54,7 +54,7 @@ export const stateOf = (name: Name, more: ValueMap = {}): ValueMap => ({
 });
 
 /** All members have this version. */
-export const clusterAt = (k0sVersion: string, closure = runs.closure): ValueMap => ({
+export const clusterAt = (k0sVersion: string, closure = runs.closure): WireMap => ({
   name: "production",
   endpoint: ADDRESSES.kc1,
   sans: [],
@@ -68,11 +68,11 @@ export const clusterAt = (k0sVersion: string, closure = runs.closure): ValueMap 
 });
 export const cluster = clusterAt(runs.k0sVersion);
 export const fingerprint = new X509Certificate(identity.ca).fingerprint256;
-export const recorded: ValueMap = {
+export const recorded: WireMap = {
   ...cluster,
   caFingerprint: fingerprint,
   founder: "kc1",
-  kubeconfig: new Secret(makeKubeconfig("production", "https://198.18.0.21:6443", identity)),
+  kubeconfig: new SecretValue(makeKubeconfig("production", "https://198.18.0.21:6443", identity)),
   kubeconfigStatus: "valid",
   unavailable: {},
   outdated: {},
@@ -138,10 +138,14 @@ export class ScriptedCluster {
   private addMember(name: Name): void {
     const { machines } = this;
     const [runner, { hostKey }] = [storePath("runner"), this.guests[name]];
-    const record = openRecord(urn("MicroVm"), { running: true, restart: "", member: "production" });
+    const record = ownershipRecordPrefix(urn("MicroVm"), {
+      running: true,
+      restart: "",
+      member: "production",
+    });
     const vm = { host: "hv1", runner, booted: runner, autostart: true, record, hostKey };
     machines.vms.set(name, vm);
-    const joined = { record: makeRecord(urn("K0sNode"), { cluster: "production" }) };
+    const joined = { record: makeOwnershipRecord(urn("K0sNode"), { cluster: "production" }) };
     for (const step of ["k0s-join", "k0s-join-end"]) machines.answer(name, step, joined, false);
   }
 
@@ -159,7 +163,7 @@ export class ScriptedCluster {
 
   private serve(name: string, exec: Exec): void {
     const parameters = parametersIn(exec.stdin);
-    const question = QUESTIONS.find((one) => exec.stdin.includes(script(one)));
+    const question = QUESTIONS.find((one) => exec.stdin.includes(assembleScript(one)));
     const { doing = question ?? "probe", update = "", server = "" } = parameters;
     const event = {
       "microvm-apply": update,

@@ -7,7 +7,7 @@ import { connect, createServer } from "node:net";
 import type { Socket } from "node:net";
 import { Server, utils } from "ssh2";
 import type { Connection, ServerChannel, Session } from "ssh2";
-import { script } from "../../clients/ssh/script";
+import { assembleScript } from "../../clients/ssh/script";
 
 /** What the host does at a step: it continues, never answers, or drops the connection. */
 export type Step = "go" | "hold" | "drop";
@@ -199,7 +199,7 @@ function serveExec(host: ScriptedHost, connection: Connection, session: Session)
     channel.on("end", () => {
       const exec = execOf(connection, channel, Buffer.concat(chunks).toString());
       if (exec.operation !== undefined) host.operations.push(exec.operation);
-      else if (exec.stdin.includes(script("obstacles"))) host.counts.obstacles += 1;
+      else if (exec.stdin.includes(assembleScript("obstacles"))) host.counts.obstacles += 1;
       else host.counts.probes += 1;
       host.onExec(exec);
     });

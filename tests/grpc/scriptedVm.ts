@@ -1,6 +1,6 @@
 /** A VM on a host: the guest is a host of its own, and each operation ends as the test wants. */
-import { script } from "../../clients/ssh/script";
-import type { ValueMap } from "../../base/wire";
+import { assembleScript } from "../../clients/ssh/script";
+import type { WireMap } from "../../base/wire";
 import { storePath, vm } from "./inputs";
 import type { Failure } from "./providerProcess";
 import { answerWell, startScriptedHost } from "./scriptedHost";
@@ -14,7 +14,7 @@ export const OLD = storePath("old");
 export const SLOT_RELEASED = ["unanswered"];
 
 /** The state keeps the live values, so that the next `up` can continue. */
-export function expectKept(failed: Failure, properties: ValueMap): void {
+export function expectKept(failed: Failure, properties: WireMap): void {
   expect(failed.initFailed).toMatchObject({ id: "hv1/kc1", properties });
   expect(failed.initFailed?.reasons).toEqual([failed.message]);
 }
@@ -46,7 +46,7 @@ export class ScriptedVm {
 
   /** Answers as the host does. */
   serve(exec: Exec): void {
-    if (exec.stdin.includes(script("journal-tail"))) {
+    if (exec.stdin.includes(assembleScript("journal-tail"))) {
       exec.answer([...this.journal, `${exec.nonce} done`], 0);
       return;
     }

@@ -1,10 +1,10 @@
 /** A host that several stacks share: their claims, and what preview and `up` refuse. */
 import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { totalmem } from "node:os";
-import { messageOf } from "../../base/errors";
-import { makeRecord } from "../../base/ownership";
-import { sharedName } from "../../provider/resources/hypervisor/hostRecords";
-import type { Value, ValueMap } from "../../base/wire";
+import { errorText } from "../../base/errors";
+import { makeOwnershipRecord } from "../../base/ownership";
+import { sharedClaimName } from "../../provider/resources/hypervisor/hostRecords";
+import type { WireValue, WireMap } from "../../base/wire";
 import { DOCS } from "../../contract/manual";
 import type { Sandbox } from "../scripts/sandbox";
 import { hypervisor } from "./inputs";
@@ -25,19 +25,19 @@ beforeEach(async () => {
 });
 afterEach(() => stacks.stop());
 
-const vm = (name: string, more: ValueMap = {}): Value => ({ name, memoryMiB: 64, ...more });
+const vm = (name: string, more: WireMap = {}): WireValue => ({ name, memoryMiB: 64, ...more });
 
 interface Given {
-  wants?: Value[];
+  wants?: WireValue[];
   cluster?: string;
   shared?: boolean;
   /** `serviceAddresses` and `virtualIp`. */
-  addresses?: ValueMap;
+  addresses?: WireMap;
   /** The required checks. The others are off. */
   required?: string[];
 }
 
-async function inputsOf(provider: ProviderProcess, given: Given = {}): Promise<ValueMap> {
+async function inputsOf(provider: ProviderProcess, given: Given = {}): Promise<WireMap> {
   const { wants = [], cluster, shared = true, required = [] } = given;
   const mode = (check: string): string => (required.includes(check) ? "require" : "off");
   const checks = Object.fromEntries(CHECKS.map((check) => [check, mode(check)]));
@@ -54,22 +54,22 @@ async function inputsOf(provider: ProviderProcess, given: Given = {}): Promise<V
 }
 
 /** The first `up`. */
-async function create(provider: ProviderProcess, given: Given = {}): Promise<ValueMap> {
+async function create(provider: ProviderProcess, given: Given = {}): Promise<WireMap> {
   await stacks.newRun(provider);
   return (await provider.create("Hypervisor", await inputsOf(provider, given))).properties;
 }
 
 async function update(
   provider: ProviderProcess,
-  state: ValueMap,
+  state: WireMap,
   given: Given = {},
-): Promise<ValueMap> {
+): Promise<WireMap> {
   await stacks.newRun(provider);
   return provider.update("Hypervisor", "hv1", state, await inputsOf(provider, given));
 }
 
 /** Expects that preview and `up` both refuse and change nothing. */
-async function refused(provider: ProviderProcess, given: Given, state?: ValueMap): Promise<string> {
+async function refused(provider: ProviderProcess, given: Given, state?: WireMap): Promise<string> {
   const before = { claims: claims(), journal: box.journal() };
   const messages: string[] = [];
   const inputs = await inputsOf(provider, given);
@@ -114,7 +114,7 @@ test("two stacks have a claim each; a removal leaves the other's alone", async (
   expect(claims()).toEqual([expect.stringContaining("urn:pulumi:prod::")]);
 });
 
-test.each<[string, ValueMap, ValueMap, string]>([
+test.each<[string, WireMap, WireMap, string]>([
   ["name", { name: "kc2" }, {}, "VM kc2: its name is used by VM kc2"],
   ["address", { ip: "198.18.0.21" }, { ip: "198.18.0.21" }, "VM kc1: its address 198.18.0.21"],
   ["MAC", { mac: "02:00:00:00:00:0A" }, { mac: "02:00:00:00:00:0a" }, "VM kc1: its MAC 02:"],
@@ -191,8 +191,8 @@ test("the same name of a cluster in two stacks is refused", async () => {
 test("the same name of a cluster from an older version only causes a warning", async () => {
   const state = await create(prod);
   const urn = urnOf("prod", "Hypervisor");
-  const older = makeRecord(urn, { shared: true, wants: [], leaving: [] });
-  box.write(`state/hosts/${sharedName(urn)}.json`, `${older}\n`);
+  const older = makeOwnershipRecord(urn, { shared: true, wants: [], leaving: [] });
+  box.write(`state/hosts/${sharedClaimName(urn)}.json`, `${older}\n`);
   await create(lab, { cluster: "production" });
   const claimed = await update(prod, state, { cluster: "production" });
   expect(claims().filter((text) => text.includes('"cluster":"production"'))).toHaveLength(2);
@@ -200,7 +200,7 @@ test("the same name of a cluster from an older version only causes a warning", a
   await prod.logged("cluster production: its name is used by stack lab of project site");
 
   // After `pulumi stack rename`, docs/import.md removes the claim.
-  rmSync(box.path(`state/hosts/${sharedName(urn)}.json`));
+  rmSync(box.path(`state/hosts/${sharedClaimName(urn)}.json`));
   await stacks.newRun(prod);
   const oldInputs = await inputsOf(prod, { cluster: "production" });
   expect(await prod.update("Hypervisor", "hv1", claimed, oldInputs, 0, { oldInputs })).toEqual(
@@ -244,7 +244,7 @@ test("a stopped cluster frees its memory when it is off, and needs it at its sta
 });
 
 test("disk space that other stacks claim is not available, image by image", async () => {
-  const volumes = (image: string, sizeMiB: number): ValueMap => ({ volumes: [{ image, sizeMiB }] });
+  const volumes = (image: string, sizeMiB: number): WireMap => ({ volumes: [{ image, sizeMiB }] });
   await create(prod, { wants: [vm("kc2", volumes("/var/lib/microvms/kc2/a.img", 1e9))] });
   const wants = [vm("kc1", volumes("/var/lib/microvms/kc1/a.img", 1))];
   const message = await refused(lab, { wants, required: ["disk"] });
@@ -270,7 +270,7 @@ describe("two stacks that decided on the same facts", () => {
   });
 
   test("if both want the same address, the second is refused under the lock", async () => {
-    const wants = (index: number): Value[] => [vm(`kc${index}`, { ip: "198.18.0.21" })];
+    const wants = (index: number): WireValue[] => [vm(`kc${index}`, { ip: "198.18.0.21" })];
     const runs = await Promise.all(
       [lab, prod].map(async (one, index) => {
         const inputs = await inputsOf(one, { wants: wants(index) });
@@ -281,7 +281,7 @@ describe("two stacks that decided on the same facts", () => {
     const results = await Promise.allSettled(runs.map((run) => run()));
     expect(results.map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected"]);
     const failed = results.flatMap((result) =>
-      result.status === "rejected" ? [messageOf(result.reason)] : [],
+      result.status === "rejected" ? [errorText(result.reason)] : [],
     );
     expect(failed.join()).toContain("its address 198.18.0.21 is used by VM kc");
     expect(claims()).toHaveLength(1);
@@ -320,7 +320,7 @@ test("a VM that left the site counts until it is removed from the host", async (
   const wants = [vm("kc1", { ip: "198.18.0.21" })];
   const state = await create(lab, { wants });
   mkdirSync(box.path("state/vms"), { recursive: true });
-  box.write("state/vms/kc1.json", `${makeRecord(urnOf("lab", "MicroVm"), {})}\n`);
+  box.write("state/vms/kc1.json", `${makeOwnershipRecord(urnOf("lab", "MicroVm"), {})}\n`);
   await update(lab, state, { wants: [] });
   const others = [vm("kc2", { ip: "198.18.0.21" })];
   expect(await refused(prod, { wants: others })).toContain(
@@ -342,7 +342,11 @@ test("wants that are missing from the record are drift", async () => {
   const wants = [vm("kc1")];
   const state = await create(lab, { wants });
   const claimed = readdirSync(box.path("state/hosts"))[0] ?? "";
-  const nothing = makeRecord(urnOf("lab", "Hypervisor"), { shared: true, wants: [], leaving: [] });
+  const nothing = makeOwnershipRecord(urnOf("lab", "Hypervisor"), {
+    shared: true,
+    wants: [],
+    leaving: [],
+  });
   box.write(`state/hosts/${claimed}`, `${nothing}\n`);
   await stacks.newRun(lab);
   const inputs = await inputsOf(lab, { wants });

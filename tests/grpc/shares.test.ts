@@ -1,6 +1,6 @@
 /** A VM with a share whose directory is missing on its host: told before the VM stops. */
 import { mkdirSync, writeFileSync } from "node:fs";
-import type { ValueMap } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import type { SandboxHost } from "../scripts/sandboxHost";
@@ -31,11 +31,11 @@ afterEach(async () => {
 const vm = { ...vmInputs, address: "" };
 const WORDS = /the host has no such directory; nothing was changed.*mkdir -p/s;
 
-async function checked(more: ValueMap): Promise<ValueMap> {
+async function checked(more: WireMap): Promise<WireMap> {
   return (await provider.check("MicroVm", { ...vm, ...more })).inputs;
 }
 
-const shareSources = (...names: string[]): ValueMap => ({
+const shareSources = (...names: string[]): WireMap => ({
   shareSources: names.map((name) => box.path(name)),
 });
 

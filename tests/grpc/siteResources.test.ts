@@ -2,8 +2,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { LEFT_OUT_HOSTS } from "../../contract/leftOutHosts";
-import { NOTICES_FILE } from "../../contract/notices";
+import { LEFT_OUT_HOSTS_ENV } from "../../contract/leftOutHosts";
+import { NOTICES_FILE_ENV } from "../../contract/notices";
 import { configOf, hypervisor, volume } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { keyPair, startScriptedHost } from "./scriptedHost";
@@ -70,7 +70,10 @@ test("a silent host is noticed at its first attempt, and can be left out of a ru
   const runWithout = async (hosts: string): Promise<string[]> => {
     writeFileSync(notices, "");
     await provider.stop();
-    provider = await ProviderProcess.start({ [NOTICES_FILE]: notices, [LEFT_OUT_HOSTS]: hosts });
+    provider = await ProviderProcess.start({
+      [NOTICES_FILE_ENV]: notices,
+      [LEFT_OUT_HOSTS_ENV]: hosts,
+    });
     provider.urn = inSite;
     await provider.configure(configOf(host, operator, { port: 1 }));
     const read = await provider.read("Volume", "hv1/kc1.var", volume, state);

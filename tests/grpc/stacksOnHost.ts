@@ -1,5 +1,5 @@
 /** Several stacks, each with its own provider process, on one host in a sandbox. */
-import { Secret } from "../../base/wire";
+import { SecretValue } from "../../base/wire";
 import { Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import type { SandboxHost } from "../scripts/sandboxHost";
@@ -49,7 +49,7 @@ export class StacksOnHost {
     await provider.configure({
       hosts: JSON.stringify(Object.fromEntries(names.map((name) => [name, endpoint]))),
       agent: "false",
-      privateKey: new Secret(this.privateKey),
+      privateKey: new SecretValue(this.privateKey),
     });
   }
 

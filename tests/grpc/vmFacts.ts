@@ -1,11 +1,11 @@
 /** Facts of a host with VMs in a given state, and of a guest. */
-import { makeRecord, openRecord } from "../../base/ownership";
+import { makeOwnershipRecord, ownershipRecordPrefix } from "../../base/ownership";
 import { storePath } from "./inputs";
 import { urn as urnOf } from "./providerProcess";
 import { healthyFacts } from "./scriptedHost";
 
 /** The claim of the stack, which `Hypervisor` writes before the host has anything else of it. */
-export const CLAIM = `record\thosts\thost\t${makeRecord(urnOf("Hypervisor"), {})}`;
+export const CLAIM = `record\thosts\thost\t${makeOwnershipRecord(urnOf("Hypervisor"), {})}`;
 
 export interface VmOnHost {
   /** Default: the VM of inputs.ts. */
@@ -40,7 +40,7 @@ function linesOf(vm: VmOnHost): string[] {
   const { runner = storePath("runner"), urn = urnOf("MicroVm") } = vm;
   const unit = `microvm@${name}.service`;
   const { restart = "", member } = vm;
-  const record = openRecord(urn, { running: true, restart, ...(member && { member }) });
+  const record = ownershipRecordPrefix(urn, { running: true, restart, ...(member && { member }) });
   return [
     `link\t${name}/current\t${runner}`,
     `link\t${name}/toplevel\t${toplevel}`,

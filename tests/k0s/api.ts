@@ -3,7 +3,7 @@ import { z } from "zod";
 import { isController, isWorker } from "../../contract/names";
 import { ProviderError } from "../../base/errors";
 import { quorumSize } from "../../clients/k0s/members";
-import type { ApiRequest } from "../../clients/kube/connection";
+import type { KubeApiRequest } from "../../clients/kube/connection";
 import type { System } from "./machines";
 
 interface Guests {
@@ -11,7 +11,7 @@ interface Guests {
   running(): Required<System>[];
 }
 
-type Request = Pick<ApiRequest, "path" | "body"> & { method: string };
+type Request = Pick<KubeApiRequest, "path" | "body"> & { method: string };
 
 const object = z.record(z.string(), z.unknown());
 

@@ -8,7 +8,7 @@ import { basename, dirname, join } from "node:path";
 import { isController } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
 import { ProviderError } from "../../base/errors";
-import { dummyToken } from "../../clients/k0s/joinToken";
+import { dummyJoinToken } from "../../clients/k0s/joinToken";
 import { checkout } from "../../lab/paths";
 import { healthyFacts } from "../grpc/scriptedHost";
 import { CLAIM, guestFacts } from "../grpc/vmFacts";
@@ -168,7 +168,7 @@ export class Machines {
       case "k0s-status":
         return [`status\t${base64(JSON.stringify({ ClusterConfig: { spec: { network } } }))}`];
       case "k0s-token":
-        return [`token\t${dummyToken(role === "worker" ? role : "controller")}`];
+        return [`token\t${dummyJoinToken(role === "worker" ? role : "controller")}`];
       case "k0s-peers":
         return [`peers\t${JSON.stringify(peers)}`];
       case "backup-list":

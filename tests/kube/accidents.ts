@@ -1,12 +1,12 @@
 /** Ways to delete a claim that no forecast of a commit can see. */
-import type { ClaimName } from "../../clients/kube/volumes";
-import { claimPath } from "../../clients/kube/volumes";
-import { merged } from "../../gitops/tree/json";
+import type { PvcName } from "../../clients/kube/volumes";
+import { pvcApiPath } from "../../clients/kube/volumes";
+import { helmMerge } from "../../gitops/tree/json";
 import { claimOf, soon, statefulSetOf } from "./storage";
 import type { Storage } from "./storage";
 
 export interface Accident {
-  claim: ClaimName;
+  claim: PvcName;
   /** Makes the claim, as its owner does at first and after the accident. */
   make: () => Promise<unknown>;
   happen: () => Promise<unknown>;
@@ -30,7 +30,7 @@ export function accidentsIn(storage: Storage, namespace: string): Record<string,
     "kubectl delete pvc": {
       claim: deleted,
       make: () => storage.apply(claimOf(deleted)),
-      happen: () => storage.delete(claimPath(deleted)),
+      happen: () => storage.delete(pvcApiPath(deleted)),
     },
     "kubectl delete namespace": {
       claim: inside,
@@ -45,7 +45,7 @@ export function accidentsIn(storage: Storage, namespace: string): Record<string,
       claim: owned,
       async make() {
         const metadata = await owner("parent", await owner("grandparent"));
-        await storage.apply(merged(claimOf(owned), { metadata }));
+        await storage.apply(helmMerge(claimOf(owned), { metadata }));
       },
       happen: () => storage.delete(`${maps}/grandparent`),
     },

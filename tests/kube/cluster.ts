@@ -8,26 +8,26 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ApiServer } from "../../lab/kubernetes/apiServer";
 import { ensureKubernetes } from "../../lab/kubernetes/ensure";
-import { ClusterAccess } from "../../clients/k0s/access";
-import { clusterSchema } from "../../contract/resources/config";
+import { ClusterClient } from "../../clients/k0s/access";
+import { clusterConfigSchema } from "../../contract/resources/config";
 import { newestDirectory } from "../../lab/paths";
-import { ObjectClient } from "../../clients/kube/objectClient";
+import { KubeRestClient } from "../../clients/kube/objectClient";
 import type { KubeObject } from "../../clients/kube/objectClient";
-import type { ApiAnswer } from "../../clients/kube/connection";
+import type { HttpAnswer } from "../../clients/kube/connection";
 import { EMPTY, GuestStandIn } from "../unit/provider/clusterStandIns";
 import { identity } from "../unit/clients/kube/apiServer";
 
 const ADDRESS = "198.18.0.21";
 
 export interface Cluster {
-  access: ClusterAccess;
+  access: ClusterClient;
   /** The program. */
   helm: string;
   kubeconfig: string;
   /** `METHOD PATH` of each request that was sent through `access`. */
   requests: string[];
-  objects: ObjectClient;
-  request: (method: string, path: string, body?: object) => Promise<ApiAnswer>;
+  objects: KubeRestClient;
+  request: (method: string, path: string, body?: object) => Promise<HttpAnswer>;
   /** Connections are refused. */
   cut: (isCut: boolean) => void;
   stop: () => Promise<void>;
@@ -51,7 +51,7 @@ export async function startCluster(): Promise<Cluster> {
     version: "v1.36.3+k0s.2",
     identity: { expires: identity.expires },
   });
-  const access = new ClusterAccess(
+  const access = new ClusterClient(
     {
       guest: () => guest,
       stream: () =>
@@ -60,7 +60,7 @@ export async function startCluster(): Promise<Cluster> {
           : Promise.resolve(connect(api.port, "127.0.0.1")),
       closed: () => undefined,
     },
-    clusterSchema.parse({
+    clusterConfigSchema.parse({
       name: "production",
       members: { kc1: { host: "hv1", address: ADDRESS, role: "controller" } },
       drain: {},
@@ -72,7 +72,7 @@ export async function startCluster(): Promise<Cluster> {
     requests.push(`${request.method} ${request.path.replace(/\?.*/, "")}`);
     return send(call, request);
   };
-  const request = (method: string, path: string, body?: object): Promise<ApiAnswer> => {
+  const request = (method: string, path: string, body?: object): Promise<HttpAnswer> => {
     const type = method === "PATCH" ? "application/merge-patch+json" : "application/json";
     const headers = { "content-type": type };
     return send(limits(), { method, path, headers, body: body && JSON.stringify(body) });
@@ -82,7 +82,7 @@ export async function startCluster(): Promise<Cluster> {
     await api.stop();
     rmSync(scratch, { recursive: true });
   };
-  const objects = new ObjectClient({ request: (_, one) => send(limits(), one) }, limits());
+  const objects = new KubeRestClient({ request: (_, one) => send(limits(), one) }, limits());
   const cut = (now: boolean): void => void (isCut = now);
   const helm = join(newestDirectory ? join(newestDirectory, "bin") : programs, "helm");
   const { kubeconfig } = api;

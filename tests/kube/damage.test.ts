@@ -2,7 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import { renameSync } from "node:fs";
 import { join } from "node:path";
-import { messageOf } from "../../base/errors";
+import { errorText } from "../../base/errors";
 import { sha256 } from "../../base/hash";
 import { kustomizationPath } from "../../clients/flux/fluxObjects";
 import { freePorts } from "../../lab/machines/freePorts";
@@ -94,7 +94,7 @@ async function preview(program: Program): Promise<string> {
 }
 
 const refusal = (program: Program): Promise<string> =>
-  preview(program).then(() => "accepted", messageOf);
+  preview(program).then(() => "accepted", errorText);
 
 /** After one `up`, the preview is empty and silent. */
 async function converge(program: Program): Promise<void> {

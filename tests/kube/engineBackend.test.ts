@@ -3,9 +3,9 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Backend } from "../../cli/copy/backend";
-import { Leases } from "../../cli/copy/leases";
-import { cancelLeftUpdate } from "../../cli/copy/recovery";
+import { CopyStackBackend } from "../../cli/copy/backend";
+import { CopyLeases } from "../../cli/copy/leases";
+import { cancelKilledUpdate } from "../../cli/copy/recovery";
 import { ensureEngine, pathWithEngine } from "../../lab/install/engine";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-engine-"));
@@ -13,7 +13,7 @@ const STATE = join(directory, ".pulumi/stacks/site/dev-1.json");
 const TAGS = STATE.replace(/json$/, "pulumi-tags");
 const LOCKS = join(directory, ".pulumi/locks/organization/site/dev-1");
 const before = process.env;
-let backend: Backend;
+let backend: CopyStackBackend;
 
 beforeAll(async () => {
   await ensureEngine();
@@ -31,7 +31,7 @@ beforeAll(async () => {
     env: process.env,
     stdio: "pipe",
   });
-  backend = await Backend.open({ directory, stack: "dev" }, join(directory, "scratch"));
+  backend = await CopyStackBackend.open({ directory, stack: "dev" }, join(directory, "scratch"));
   expect(await backend.create("dev-1")).toBe(true);
 }, 1_800_000);
 afterAll(() => {
@@ -60,7 +60,7 @@ test("a stack that cannot be read is an error, and is not created again", async 
 });
 
 test("a lease that cannot be read is not taken for none", async () => {
-  const leases = new Leases(backend);
+  const leases = new CopyLeases(backend);
   expect(await leases.read("dev-1")).toMatchObject({ lease: undefined });
   writeFileSync(TAGS, "damaged");
   await expect(leases.read("dev-1")).rejects.toThrow("cannot read the tags of dev-1");
@@ -81,8 +81,8 @@ test("only the lock of the recorded process is cancelled", async () => {
   expect(await backend.deploy("dev-1", ["up"], new AbortController().signal)).toBe(false);
   const left = readFileSync(join(LOCKS, "left.json"), "utf8");
   writeFileSync(join(LOCKS, "left.json"), left.replace(/\d+/, "4194305"));
-  await expect(cancelLeftUpdate(backend, "dev-1", lock)).rejects.toThrow("dev-1 is locked");
+  await expect(cancelKilledUpdate(backend, "dev-1", lock)).rejects.toThrow("dev-1 is locked");
   writeFileSync(join(LOCKS, "left.json"), left);
-  await cancelLeftUpdate(backend, "dev-1", lock);
+  await cancelKilledUpdate(backend, "dev-1", lock);
   expect(readdirSync(LOCKS)).toEqual([]);
 });

@@ -9,11 +9,11 @@ import { checkout } from "../../lab/paths";
 const TEMPLATE = "<{% url 'stop' %}>";
 const PROGRAM = `
 const { log } = require("${checkout}/bin/components/sdk/pulumi");
-const { plainError } = require("${checkout}/bin/components/sdk/registration");
+const { errorWithoutStack } = require("${checkout}/bin/components/sdk/registration");
 module.exports = async () => {
   await log.info("info ${TEMPLATE}");
   await log.warn("warning <{% without an end");
-  throw plainError("error ${TEMPLATE}");
+  throw errorWithoutStack("error ${TEMPLATE}");
 };`;
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-engine-"));
 

@@ -9,7 +9,7 @@ import type { Server } from "node:net";
 import { basename, join } from "node:path";
 import { InitFailed } from "../../base/errors";
 import { isTooManyRequests } from "../../clients/kube/failure";
-import type { ValueMap } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { byName, soakTest } from "../selection";
 import { limits, settle } from "./cluster";
 import { makeKind } from "./kinds";
@@ -36,7 +36,7 @@ async function portOf(server: Server): Promise<number> {
 }
 
 /** The next `up`: an update if the failed one has left something. */
-function again(name: string, error: Error, news: ValueMap): Promise<ValueMap> {
+function again(name: string, error: Error, news: WireMap): Promise<WireMap> {
   return error instanceof InitFailed
     ? seeds.update(name, error.properties, news)
     : seeds.create(name, news);
@@ -81,9 +81,9 @@ test("a pod is evicted only when its budget is gone", async () => {
 
 describe("Helm's part", () => {
   interface Broken {
-    news: ValueMap;
+    news: WireMap;
     /** The inputs of the next `up`. */
-    mend: () => Promise<ValueMap>;
+    mend: () => Promise<WireMap>;
   }
 
   /** A Helm repository that has the chart in version 1.0.0. */
@@ -103,12 +103,12 @@ describe("Helm's part", () => {
 
   async function missingVersion(name: string): Promise<Broken> {
     const url = await repository();
-    const at = (version: string): ValueMap =>
+    const at = (version: string): WireMap =>
       seeds.wanted(name, { chart: { kind: "repository", url, name: "demo", version } });
     return { news: at("9.9.9"), mend: () => Promise.resolve(at("1.0.0")) };
   }
 
-  function wrong(more: ValueMap, values: object): (name: string) => Promise<Broken> {
+  function wrong(more: WireMap, values: object): (name: string) => Promise<Broken> {
     return (name) =>
       Promise.resolve({
         news: seeds.wanted(name, more, values),

@@ -6,7 +6,7 @@ import { X509Certificate, createHash } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fluxControllers } from "../../provider/resources/flux/controllers";
+import { fluxControllersResource } from "../../provider/resources/flux/controllers";
 import type { Context } from "../../provider/lifecycle/resource";
 import { identity } from "../unit/clients/kube/apiServer";
 import { contextOf } from "../unit/provider/context";
@@ -46,7 +46,7 @@ const deployment = (name: string, labels: object): object => ({
   },
 });
 
-function wantedWith(spec: object): Parameters<typeof fluxControllers.converge>[1] {
+function wantedWith(spec: object): Parameters<typeof fluxControllersResource.converge>[1] {
   const metadata = { name: "flux", namespace: NAMESPACE };
   const objects = [
     { apiVersion: `${GROUP}/v1`, kind: "FluxInstance", metadata, spec },
@@ -86,7 +86,9 @@ async function operate(): Promise<void> {
 
 test("an instance with sync is refused: the site makes the same objects", async () => {
   const wanted = wantedWith({ sync: { kind: "GitRepository" } });
-  const error = await failed(fluxControllers.converge(contextWith(), wanted, undefined, undefined));
+  const error = await failed(
+    fluxControllersResource.converge(contextWith(), wanted, undefined, undefined),
+  );
   expect(error.message).toMatch(/the FluxInstance has spec\.sync/);
   expect(await cluster.objects.get(INSTANCE)).toBeUndefined();
 });
@@ -94,7 +96,7 @@ test("an instance with sync is refused: the site makes the same objects", async 
 test("the instance is applied until Flux applies it itself", async () => {
   const wanted = wantedWith({ distribution: { version: "2.x" } });
   const operator = operate();
-  const state = await fluxControllers.converge(contextWith(), wanted, undefined, undefined);
+  const state = await fluxControllersResource.converge(contextWith(), wanted, undefined, undefined);
   await operator;
   expect(state).toEqual({
     status: "ready",
@@ -107,7 +109,7 @@ test("the instance is applied until Flux applies it itself", async () => {
   // kustomize-controller applies it from the tree.
   const labels = { "kustomize.toolkit.fluxcd.io/name": "flux-system" };
   await cluster.request("PATCH", INSTANCE, { metadata: { labels } });
-  const seen = await fluxControllers.observe(contextWith(), wanted, state);
+  const seen = await fluxControllersResource.observe(contextWith(), wanted, state);
   expect(seen).toMatchObject({
     owner: "flux",
     writers: {

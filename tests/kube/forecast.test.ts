@@ -2,22 +2,22 @@
 import { isDeepStrictEqual } from "node:util";
 import { ApiFailure } from "../../clients/kube/failure";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
-import { MOST_DRY_RUNS } from "../../gitops/forecast/applications";
-import { forecast } from "../../gitops/forecast/forecast";
-import type { Forecast } from "../../gitops/forecast/forecast";
+import { MAX_DRY_RUNS } from "../../gitops/forecast/applications";
+import { forecastFluxChanges } from "../../gitops/forecast/forecast";
+import type { FluxForecast } from "../../gitops/forecast/forecast";
 import {
   HELM_RELEASE,
   KUSTOMIZATION,
-  NAMESPACE,
+  NAMESPACE_KIND,
   RESOURCE_SET,
-  inventoryOf,
+  fluxInventory,
   ownerOf,
 } from "../../gitops/forecast/inventory";
-import { Live } from "../../gitops/forecast/live";
-import { at, mapAt, merged, textAt } from "../../gitops/tree/json";
+import { LiveCluster } from "../../gitops/forecast/live";
+import { dig, mapAt, helmMerge, textAt } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
-import { groupOf, keyOf, shown } from "../../gitops/tree/objects";
-import { withTree } from "../../gitops/tree/tree";
+import { apiGroup, kubeKey, shown } from "../../gitops/tree/objects";
+import { withFluxTree } from "../../gitops/tree/tree";
 import { RealFlux } from "../../lab/realFlux/controllers";
 import { FluxTree } from "../../lab/realFlux/tree";
 import { stepsUpTo } from "../sample";
@@ -47,16 +47,17 @@ afterAll(() => flux.stop());
 
 function claim(tree: FluxTree, name: string, more: JsonMap = {}): JsonMap {
   const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Mi" } } };
-  return merged(tree.object(CLAIM, name, { spec }), more);
+  return helmMerge(tree.object(CLAIM, name, { spec }), more);
 }
 
 async function exists(object: JsonMap): Promise<boolean> {
-  const found = await new Live(flux.api).get(keyOf(object));
-  return found !== undefined && at(found, "metadata", "deletionTimestamp") === undefined;
+  const found = await new LiveCluster(flux.api).get(kubeKey(object));
+  return found !== undefined && dig(found, "metadata", "deletionTimestamp") === undefined;
 }
 
-const linesOf = ({ plan }: Forecast): string[] => fluxPlanLines(plan).map((line) => line.trim());
-const lossesOf = ({ plan }: Forecast): string[] => plan.losses.map(({ object }) => object);
+const linesOf = ({ plan }: FluxForecast): string[] =>
+  fluxPlanLines(plan).map((line) => line.trim());
+const lossesOf = ({ plan }: FluxForecast): string[] => plan.losses.map(({ object }) => object);
 
 async function pushWithoutLoss(tree: FluxTree): Promise<void> {
   expect(await tree.forecast()).toMatchObject({ refusal: undefined, plan: { losses: [] } });
@@ -66,10 +67,10 @@ async function pushWithoutLoss(tree: FluxTree): Promise<void> {
 
 test("a rename that loses data is refused, its remedy works, a removal is listed", async () => {
   const tree = new FluxTree(flux, "a");
-  const shop = { ...NAMESPACE, metadata: { name: "shop" } };
+  const shop = { ...NAMESPACE_KIND, metadata: { name: "shop" } };
   tree.edit({ root: [tree.kustomization("apps")], apps: [shop] });
   const first = { isPushed: true, isFirstPush: true, managesFlux: true };
-  expect(linesOf(await forecast(await tree.read(), undefined, first))).toContain(
+  expect(linesOf(await forecastFluxChanges(await tree.read(), undefined, first))).toContain(
     "create Namespace shop",
   );
   await tree.push();
@@ -92,7 +93,7 @@ test("a rename that loses data is refused, its remedy works, a removal is listed
   await pushWithoutLoss(tree.edit(renamed));
   expect(await exists(shop)).toBe(true);
 
-  const app = merged(tree.map("app"), { metadata: { namespace: "shop" } });
+  const app = helmMerge(tree.map("app"), { metadata: { namespace: "shop" } });
   expect((await tree.edit({ apps: [app] }).forecast()).refusal).toContain("has ConfigMap shop/app");
   const broken = await tree.edit({ "apps/objects.yaml": null }).forecast();
   expect(linesOf(broken)).toEqual([expect.stringMatching(/a\/workloads: .* does not exist/)]);
@@ -112,7 +113,7 @@ test("a claim moves only in order, or with the annotation in the cluster", async
 
   tree.edit({ root: [one, tree.kustomization("two", { path: "new" })], new: [data], two: [] });
   expect((await tree.forecast()).refusal).toContain("b/two deletes it");
-  const back = { root, one: [merged(data, KEEP)], two: [] };
+  const back = { root, one: [helmMerge(data, KEEP)], two: [] };
   expect((await tree.edit(back).forecast()).refusal).toContain(
     "prune: disabled to PersistentVolumeClaim b/data",
   );
@@ -144,7 +145,7 @@ test("a release shows its chart and values, and loses claims only on purpose", a
     valuesFrom: [{ kind: "ConfigMap", name: "values" }],
   };
   const withRelease = (name: string, more: JsonMap = {}, text = "size: 1") => {
-    const release = tree.object(HELM_RELEASE, name, { spec: merged(spec, more) });
+    const release = tree.object(HELM_RELEASE, name, { spec: helmMerge(spec, more) });
     return tree.edit({ root: [release, tree.map("values", { "values.yaml": text })] });
   };
   const data = claim(tree, "data");
@@ -199,11 +200,11 @@ test("the API server is asked within a bound, and force must not replace a claim
   const failing = await tree.edit({ apps: [changed, { ...tree.map("typo"), dta: {} }] }).forecast();
   expect(failing.refusal).toMatch(/ConfigMap d\/typo: .*dta: field not declared/);
   expect(failing.refusal).toMatch(/PersistentVolumeClaim d\/data: .*immutable/);
-  const many = stepsUpTo(MOST_DRY_RUNS + 20).map((index) => tree.map(`m${index}`));
+  const many = stepsUpTo(MAX_DRY_RUNS + 20).map((index) => tree.map(`m${index}`));
   tree.edit({ root: [tree.kustomization("apps", { force: true })], apps: [...many, changed] });
   const { refusal, requests, plan } = await tree.forecast();
   expect(refusal).toContain("d/data: Kustomization d/apps replaces it");
-  expect(requests.filter((one) => one.startsWith("PATCH"))).toHaveLength(MOST_DRY_RUNS);
+  expect(requests.filter((one) => one.startsWith("PATCH"))).toHaveLength(MAX_DRY_RUNS);
   expect(plan.unread).toEqual([expect.stringContaining("22 objects of d/apps: no dry run")]);
   expect(await exists(tree.map("m1"))).toBe(false);
 });
@@ -214,7 +215,7 @@ test("variables change objects without a commit, and no secret is shown", async 
     tree.map("app", { region: "${REGION}", token, "${TOKEN}": "x" }),
     tree.map("${TOKEN/./-}-tls"),
     tree.secret("app", { password }),
-    merged(tree.map("labelled"), { metadata: { labels: { a: "${LABEL}" } } }),
+    helmMerge(tree.map("labelled"), { metadata: { labels: { a: "${LABEL}" } } }),
   ];
   Object.assign(tree, { settings: { REGION: "east" }, secrets: { TOKEN: "zq.old", LABEL: "zq" } });
   await tree
@@ -232,7 +233,7 @@ test("variables change objects without a commit, and no secret is shown", async 
   expect(ofVariables.refusal).toContain("refuses ConfigMap e/labelled");
   const { settings, ...reading } = await tree.edit({ apps: apps("${REGION}-1", "zq1") }).read();
   const alone = { ...settings, stated: [] };
-  const unresolved = await withTree(tree.directory, tree.path, alone, (one) =>
+  const unresolved = await withFluxTree(tree.directory, tree.path, alone, (one) =>
     Promise.resolve(one),
   );
   const ofCluster = await tree.forecast({}, { ...reading, settings: alone, tree: unresolved });
@@ -278,7 +279,7 @@ test("a definition takes its objects along, and an object its claims", async () 
   const removed = await tree.edit({ root: [definition] }).forecast();
   expect([lossesOf(removed), removed.refusal]).toEqual([lost, undefined]);
   const accident = await tree.edit({ root: [ceph] }).forecast();
-  expect(lossesOf(accident)).toEqual([shown(keyOf(definition)), ...lost]);
+  expect(lossesOf(accident)).toEqual([shown(kubeKey(definition)), ...lost]);
   expect(accident.refusal).toContain("The new tree has CephCluster g/ceph");
 });
 
@@ -330,7 +331,7 @@ test("ignored fields stay, and a StatefulSet or a renamed variable can lose a cl
 
   expect(linesOf(await edited("new", "A", { replicas: 2 }).forecast())).toEqual([]);
   await tree.push();
-  expect(await new Live(flux.api).get(keyOf(tree.map("app")))).toMatchObject({
+  expect(await new LiveCluster(flux.api).get(kubeKey(tree.map("app")))).toMatchObject({
     data: { a: "old" },
   });
   // Without the field, the API server sets one replica.
@@ -359,12 +360,12 @@ describe("data that moves to another Kustomization", () => {
   beforeAll(async () => {
     tree = new FluxTree(flux, "i");
     const data = claim(tree, "data", { metadata: { namespace: "wiki" } });
-    app = [{ ...NAMESPACE, metadata: { name: "wiki" } }, data];
+    app = [{ ...NAMESPACE_KIND, metadata: { name: "wiki" } }, data];
     set = tree.object(RESOURCE_SET, "set");
     const root = ["one", "two", "idle"].map((name) =>
       tree.kustomization(name, { suspend: name === "idle" }),
     );
-    await edited({ root: [definitionOf(groupOf(RESOURCE_SET), "ResourceSet"), ...root] }).push();
+    await edited({ root: [definitionOf(apiGroup(RESOURCE_SET), "ResourceSet"), ...root] }).push();
     await flux.apply(claim(tree, "made"));
     const entries = [{ id: "i_made__PersistentVolumeClaim", v: "v1" }];
     await flux.apply({ ...set, status: { inventory: { entries } } }, "flux-operator");
@@ -372,7 +373,8 @@ describe("data that moves to another Kustomization", () => {
 
   test("has a remedy for each way in which it would go", async () => {
     const { refusal } = await edited({ one: [], two: [...app, set] }).forecast();
-    for (const one of [...app, set]) expect(refusal).toContain(`disabled to ${shown(keyOf(one))}`);
+    for (const one of [...app, set])
+      expect(refusal).toContain(`disabled to ${shown(kubeKey(one))}`);
   });
 
   test("is guarded if that one is suspended", async () => {
@@ -388,7 +390,7 @@ describe("data that moves to another Kustomization", () => {
         : flux.api.request(limits, one);
     const reading = await edited({ one: [set, tree.map("new")], two: app }).read();
     const delivery = { isPushed: true, isFirstPush: false, managesFlux: true };
-    const { refusal, plan } = await forecast(reading, { request }, delivery);
+    const { refusal, plan } = await forecastFluxChanges(reading, { request }, delivery);
     expect(refusal).toContain("wiki/data");
     expect(plan.unread).toContainEqual(expect.stringContaining("the kind ConfigMap"));
   });
@@ -409,7 +411,7 @@ function outcomeOf(before: JsonMap | undefined, after: JsonMap | undefined): str
   if (textAt(before, "metadata", "uid") !== textAt(after, "metadata", "uid")) return "delete";
   if (ownerOf(before) !== ownerOf(after)) return "move";
   const paths = [["data"], ["spec"], ["metadata", "labels"], ["metadata", "annotations"]];
-  return paths.every((path) => isDeepStrictEqual(at(before, ...path), at(after, ...path)))
+  return paths.every((path) => isDeepStrictEqual(dig(before, ...path), dig(after, ...path)))
     ? "nothing"
     : "change";
 }
@@ -418,7 +420,7 @@ async function compareRandomEdits(run: number): Promise<void> {
   const tree = new FluxTree(flux, `random${run}`);
   const model = new RandomTree(tree, run);
   const look = async () =>
-    new Map((await tree.list(MAP, KUSTOMIZATION)).map((one) => [shown(keyOf(one)), one]));
+    new Map((await tree.list(MAP, KUSTOMIZATION)).map((one) => [shown(kubeKey(one)), one]));
   await tree.edit(model.files()).push();
   let compared = 0;
   for (const round of stepsUpTo(SOAK ? 8 : 2)) {
@@ -439,7 +441,7 @@ async function compareRandomEdits(run: number): Promise<void> {
       }
       // Two Kustomizations with the same object take it from each other in any order.
       const isShared = (all: Map<string, JsonMap>): boolean =>
-        [...all.values()].flatMap(inventoryOf).filter((ref) => shown(ref) === name).length > 1;
+        [...all.values()].flatMap(fluxInventory).filter((ref) => shown(ref) === name).length > 1;
       if (outcome !== "delete" && [before, after].some(isShared)) return [];
       // The forecast names a race, which the object has survived.
       const isRace = changes.some(

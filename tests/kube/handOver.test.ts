@@ -1,7 +1,7 @@
 /** A seed and Flux: from when its HelmRelease exists, nothing of it is changed here. */
 import { InitFailed } from "../../base/errors";
 import { Applier } from "../../clients/kube/apply";
-import type { ValueMap } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { soakTest } from "../selection";
 import { limits, settle } from "./cluster";
 import { makeKind } from "./kinds";
@@ -36,7 +36,7 @@ async function recordHistory(name: string, versions: number[]): Promise<void> {
   await seeds.cluster.request("PATCH", path, { status: { history } });
 }
 
-const adopter = (name: string): ValueMap => ({
+const adopter = (name: string): WireMap => ({
   adopter: { namespace: name, name, source: `infrastructure/${name}.yaml:12` },
 });
 

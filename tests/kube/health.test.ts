@@ -1,7 +1,7 @@
 /** Troubles of the real Flux: what a preview, `up` and `status` say, and their remedies. */
-import { statusOf } from "../../cli/report/status";
+import { buildStackStatus } from "../../cli/report/status";
 import { ensureAddOn, ensureK0s } from "../../lab/kubernetes/ensure";
-import { StackHosts, parseConfig } from "../../provider/operations";
+import { StackHosts, parseProviderConfig } from "../../provider/operations";
 import { soakTest } from "../selection";
 import { MANIFESTS, PASSWORD, startPlatform } from "./gitops/platform";
 import type { Platform, Site } from "./gitops/platform";
@@ -51,9 +51,9 @@ async function status(): Promise<string> {
       const urn = `urn:pulumi:prod::model::microvm:index:${key.replace(" ", "::")}`;
       return { ...recorded, urn, type: `microvm:index:${key.replace(/ .*/, "")}` };
     });
-  const stack = { config: parseConfig({ hosts: "{}" }), resources, prefix: "" };
+  const stack = { config: parseProviderConfig({ hosts: "{}" }), resources, prefix: "" };
   const hosts = new StackHosts(stack, new AbortController().signal);
-  const { warnings, others } = statusOf(await hosts.observe().finally(() => hosts.close()));
+  const { warnings, others } = buildStackStatus(await hosts.observe().finally(() => hosts.close()));
   return [...warnings, ...others.map((one) => JSON.stringify(one))].join("\n");
 }
 

@@ -1,5 +1,5 @@
 /** Kinds of other projects in the API server, without their schemas. */
-import { crdEstablished } from "../../clients/readiness/platform";
+import { crdEstablishedGate } from "../../clients/readiness/platform";
 import type { Cluster } from "./cluster";
 import { until } from "./seeds";
 
@@ -44,7 +44,7 @@ export async function makeKind(cluster: Cluster, kind: Kind): Promise<void> {
   const { plural } = definition.spec.names;
   const path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
   await cluster.request("POST", path, definition);
-  const established = crdEstablished(definition.metadata.name);
+  const established = crdEstablishedGate(definition.metadata.name);
   await until(async () => (await established.look(cluster.objects)) === undefined);
   // The API serves it a moment later.
   const served = `/apis/${kind.group}/${kind.version}/${plural}`;

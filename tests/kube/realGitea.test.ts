@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { GiteaProgram } from "../../lab/gitea/program";
 import { addOnDirectory, ensureAddOn } from "../../lab/kubernetes/ensure";
-import { gitSeed } from "../../provider/resources/gitSeed";
+import { gitSeedResource } from "../../provider/resources/gitSeed";
 import type { Inputs, State } from "../../contract/resources/gitSeed";
 import {
   ClusterStandIn,
@@ -46,11 +46,11 @@ describe("the real Gitea", () => {
 
   const context = () => contextWith(cluster, said);
   const observe = (wanted: Inputs, recorded?: State) =>
-    gitSeed.observe(context(), wanted, recorded);
+    gitSeedResource.observe(context(), wanted, recorded);
   const converge = async (wanted: Inputs, recorded?: State): Promise<State> => {
     const observed = await observe(wanted, recorded);
-    await gitSeed.refuse?.(context(), wanted, observed, recorded, undefined);
-    return gitSeed.converge(context(), wanted, observed, recorded);
+    await gitSeedResource.refuse?.(context(), wanted, observed, recorded, undefined);
+    return gitSeedResource.converge(context(), wanted, observed, recorded);
   };
   const api = async (method: string, path: string, body: object): Promise<unknown> => {
     const credentials = Buffer.from(`${USER}:${PASSWORD}`).toString("base64");
@@ -124,9 +124,9 @@ describe("the real Gitea", () => {
     const before = user.inputs({ repository: `${USER}/own` });
     const wanted = { ...before, password: `${PASSWORD}-2` };
     const state = await converge(before);
-    await gitSeed.converge(context(), wanted, state, state, before);
+    await gitSeedResource.converge(context(), wanted, state, state, before);
     expect(await observe(wanted, state)).toMatchObject({ status: "seeded" });
-    await gitSeed.converge(context(), before, state, state, wanted);
+    await gitSeedResource.converge(context(), before, state, state, wanted);
     expect(await observe(before, state)).toMatchObject({ status: "seeded" });
   });
 

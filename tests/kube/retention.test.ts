@@ -1,20 +1,20 @@
 /** `cluster.retainVolumes`, `reattach` and `purge`, with Kubernetes' real controllers. */
 import { X509Certificate } from "node:crypto";
-import { messageOf } from "../../base/errors";
+import { errorText } from "../../base/errors";
 import { silentLog } from "../../base/log";
-import { purgeReleased } from "../../cli/commands/purge";
-import { exitCodeOf } from "../../cli/errors";
+import { purgeReleasedVolume } from "../../cli/commands/purge";
+import { exitCodeForError } from "../../cli/errors";
 import type { Terminal } from "../../cli/terminal";
-import type { KubeRequests } from "../../clients/kube/objectClient";
-import { FORMER_POLICY, VOLUMES, claimPath, claimText } from "../../clients/kube/volumes";
-import { getClaim, getVolume } from "../../clients/kube/volumes";
-import type { ClaimName } from "../../clients/kube/volumes";
-import { merged } from "../../gitops/tree/json";
+import type { KubeRequestSender } from "../../clients/kube/objectClient";
+import { FORMER_RECLAIM_LABEL, PV_API, pvcApiPath, pvcTitle } from "../../clients/kube/volumes";
+import { getPvc, getPersistentVolume } from "../../clients/kube/volumes";
+import type { PvcName } from "../../clients/kube/volumes";
+import { helmMerge } from "../../gitops/tree/json";
 import { HostPool } from "../../provider/lifecycle/pool";
 import type { Context } from "../../provider/lifecycle/resource";
-import { parseConfig } from "../../provider/protocol/configuration";
-import { retainingVolumes, volumeRetention } from "../../provider/resources/retention";
-import { eraseVolume, findErasable } from "../../provider/resources/retention/erase";
+import { parseProviderConfig } from "../../provider/protocol/configuration";
+import { withVolumeRetention, volumeRetentionResource } from "../../provider/resources/retention";
+import { eraseReleasedVolume, findErasableVolume } from "../../provider/resources/retention/erase";
 import { reattachVolume } from "../../provider/resources/retention/reattach";
 import type { ReattachRequest } from "../../provider/resources/retention/reattach";
 import { readRetention } from "../../provider/resources/retention/released";
@@ -40,7 +40,7 @@ let storage: Storage;
 const stack = new Stack("prod", () => ({ hosts: "{}" }));
 const operator: Operator<Program> = {
   up: (site) => stack.up(site),
-  refusal: (site) => stack.up(site).then(() => "accepted", messageOf),
+  refusal: (site) => stack.up(site).then(() => "accepted", errorText),
   expectEmptyPreview: async (site) => expect(await stack.preview(site)).toEqual([]),
 };
 
@@ -55,22 +55,22 @@ afterAll(async () => {
   await cluster.stop();
 });
 
-const inShop = (name: string): ClaimName => ({ namespace: "shop", name });
+const inShop = (name: string): PvcName => ({ namespace: "shop", name });
 const policyOf = async (volume: string) =>
-  (await getVolume(storage.objects, volume))?.spec.persistentVolumeReclaimPolicy;
-const releasedOf = async (claim: ClaimName, hasKey = true) =>
+  (await getPersistentVolume(storage.objects, volume))?.spec.persistentVolumeReclaimPolicy;
+const releasedOf = async (claim: PvcName, hasKey = true) =>
   (await readRetention(storage.objects, hasKey)).released.filter(
-    (one) => one.claim === claimText(claim),
+    (one) => one.claim === pvcTitle(claim),
   );
 
 function contextOf(retainVolumes = true, seconds = 150): Context {
   const config = { ...cluster.access.config, members: {}, retainVolumes };
-  const pool = new HostPool({ ...parseConfig({ hosts: "{}" }), cluster: config });
+  const pool = new HostPool({ ...parseProviderConfig({ hosts: "{}" }), cluster: config });
   const call = { ...limits(), deadline: Date.now() + seconds * 1000, status: () => undefined };
   return { ...call, urn: "", workSeconds: seconds, pool, log: silentLog };
 }
 
-function reattach(name: string, more: Partial<ReattachRequest> = {}, api?: KubeRequests) {
+function reattach(name: string, more: Partial<ReattachRequest> = {}, api?: KubeRequestSender) {
   const request = { name, confirm: () => Promise.resolve(), status: () => undefined, ...more };
   return reattachVolume(api ?? cluster.access, contextOf(), request);
 }
@@ -82,23 +82,23 @@ const terminal: Terminal = {
   during: (_what, work) => work(),
 };
 const purge = (name: string, confirm = name) =>
-  purgeReleased(terminal, contextOf(), name, { confirm });
+  purgeReleasedVolume(terminal, contextOf(), name, { confirm });
 
 /** Runs the command at the end of an error's remedy. */
 async function follow(failing: Promise<unknown>, says: string): Promise<void> {
-  const error = await failing.then(() => "accepted", messageOf);
+  const error = await failing.then(() => "accepted", errorText);
   expect(error).toContain(says);
   await storage.sh(error.slice(error.lastIndexOf("kubectl ")));
 }
 
 /** Makes a claim with a file, and returns its volume. */
-async function made(claim: ClaimName, text: string, spec = claimSpec()): Promise<string> {
+async function made(claim: PvcName, text: string, spec = claimSpec()): Promise<string> {
   await storage.apply(claimOf(claim, spec));
   return storage.write(claim, text);
 }
 
 /** The same, after an up and the deletion of the claim. */
-async function released(claim: ClaimName, text = "old"): Promise<string> {
+async function released(claim: PvcName, text = "old"): Promise<string> {
   const volume = await made(claim, text);
   await stack.up(SITE);
   await storage.deleteClaim(claim);
@@ -116,11 +116,11 @@ describe("up", () => {
     await stack.up(SITE);
     const [ours, theirs] = [await made(inShop("ours"), "a"), await made(inShop("theirs"), "b")];
     const spec = { persistentVolumeReclaimPolicy: "Retain" };
-    await storage.objects.patch(`${VOLUMES}/${theirs}`, { spec });
+    await storage.objects.patch(`${PV_API}/${theirs}`, { spec });
     await storage.apply({ ...claimOf(inShop("unbound")), metadata: inShop("unbound") });
     expect(await stack.preview(SITE)).toEqual(["VolumeRetention volumes uncovered"]);
     const change = { isNew: false, inputs: INPUTS, observed: undefined, before: INPUTS };
-    expect(await volumeRetention.explain?.(contextOf(), change)).toMatch(
+    expect(await volumeRetentionResource.explain?.(contextOf(), change)).toMatch(
       /volumes of shop\/ours; no volume .*: shop\/unbound$/,
     );
     expect(await readRetention(storage.objects, true)).toMatchObject({
@@ -138,19 +138,19 @@ describe("up", () => {
     await stack.up(SITE);
     const policies = await Promise.all([ours, theirs, scratch].map(policyOf));
     expect(policies).toEqual(["Retain", "Retain", "Delete"]);
-    const marked = await storage.objects.list(VOLUMES, { labelSelector: FORMER_POLICY });
+    const marked = await storage.objects.list(PV_API, { labelSelector: FORMER_RECLAIM_LABEL });
     expect(marked.map(({ metadata }) => metadata.name)).toEqual([ours]);
 
     cluster.requests.length = 0;
     await stack.up(SITE);
-    expect(cluster.requests).toEqual([`GET ${VOLUMES}`]);
+    expect(cluster.requests).toEqual([`GET ${PV_API}`]);
   });
 
   test("retains before and after a change by Helm or Flux, but only with the key", async () => {
     const before = await made(inShop("before"), "a");
     const seen: unknown[] = [];
-    const resource = retainingVolumes({
-      ...volumeRetention,
+    const resource = withVolumeRetention({
+      ...volumeRetentionResource,
       async converge() {
         seen.push(await policyOf(before));
         await made(inShop(`during${seen.length}`), "b");
@@ -180,11 +180,11 @@ describe("up", () => {
     const spec = { policyName: metadata.name, validationActions: ["Deny"] };
     await storage.apply({ apiVersion, kind: "ValidatingAdmissionPolicyBinding", metadata, spec });
     const isDenied = () =>
-      storage.objects.patch(`${VOLUMES}/${volume}`, {}).then(() => false, Boolean);
+      storage.objects.patch(`${PV_API}/${volume}`, {}).then(() => false, Boolean);
     await soon("the policy holds", isDenied);
 
     const converge = jest.fn();
-    const push = retainingVolumes({ ...volumeRetention, converge });
+    const push = withVolumeRetention({ ...volumeRetentionResource, converge });
     await expect(push.converge(contextOf(), INPUTS, undefined, undefined)).rejects.toThrow(
       "not allowed here",
     );
@@ -209,7 +209,7 @@ describe("reattach", () => {
       await happen();
       await storage.awaitRelease(volume);
       expect(await releasedOf(claim)).toMatchObject([{ size: "1Mi", state: "released" }]);
-      expect(await reattach(claimText(claim))).toMatchObject({ volume, isBound: false });
+      expect(await reattach(pvcTitle(claim))).toMatchObject({ volume, isBound: false });
       expect(await releasedOf(claim)).toMatchObject([{ name: volume, state: "reserved" }]);
       await make();
       expect(await storage.read(claim)).toBe(name);
@@ -258,7 +258,7 @@ describe("reattach", () => {
     const old = await released(claim);
     const larger = claimSpec("5Mi", "late");
     const manifest = (version: string): string =>
-      JSON.stringify(merged(claimOf(claim, larger), { metadata: { labels: { version } } }));
+      JSON.stringify(helmMerge(claimOf(claim, larger), { metadata: { labels: { version } } }));
     const apply = (version: string) =>
       storage.sh(
         `echo '${manifest(version)}' | kubectl apply --server-side --field-manager=helm -f -`,
@@ -270,7 +270,7 @@ describe("reattach", () => {
     await storage.apply({ apiVersion: "v1", kind: "Pod", metadata: inShop("user"), spec });
 
     const changes: string[] = [];
-    const interrupted: KubeRequests = {
+    const interrupted: KubeRequestSender = {
       async request(call, request) {
         const answer = await cluster.access.request(call, request);
         if (request.method === "GET") return answer;
@@ -280,7 +280,7 @@ describe("reattach", () => {
     };
     await soon("the command ends", () =>
       reattach("shop/larger", {}, interrupted).catch((error: unknown) => {
-        expect([messageOf(error), storage.fileIn(old), storage.fileIn(empty)]).toEqual([
+        expect([errorText(error), storage.fileIn(old), storage.fileIn(empty)]).toEqual([
           "killed",
           "old",
           "new",
@@ -310,13 +310,13 @@ describe("reattach", () => {
       "the pod first": () => deletePod("first").then(() => addPod("first")),
       "the claim shop/asked": async () => {
         for (const pod of ["first", "second"]) await deletePod(pod);
-        await storage.delete(claimPath(claim));
-        await soon("the claim is gone", async () => !(await getClaim(storage.objects, claim)));
+        await storage.delete(pvcApiPath(claim));
+        await soon("the claim is gone", async () => !(await getPvc(storage.objects, claim)));
         await made(claim, "newer");
         await addPod("first");
       },
       [`the volume ${old}`]: () =>
-        storage.objects.patch(`${VOLUMES}/${old}`, { spec: { claimRef: { uid: "other" } } }),
+        storage.objects.patch(`${PV_API}/${old}`, { spec: { claimRef: { uid: "other" } } }),
     };
     for (const [what, change] of Object.entries(changes)) {
       const confirm = async (): Promise<void> => {
@@ -324,7 +324,10 @@ describe("reattach", () => {
         cluster.requests.length = 0;
       };
       const error: unknown = await reattach(old, { confirm }).catch((thrown: unknown) => thrown);
-      expect([exitCodeOf(error), messageOf(error)]).toEqual([4, expect.stringContaining(what)]);
+      expect([exitCodeForError(error), errorText(error)]).toEqual([
+        4,
+        expect.stringContaining(what),
+      ]);
       expect(cluster.requests.filter((one) => !one.startsWith("GET"))).toEqual([]);
     }
     await reattach(old);
@@ -335,11 +338,11 @@ describe("reattach", () => {
     const claim = inShop("pending");
     await released(claim);
     await storage.apply({ ...claimOf(claim, claimSpec("9Mi", "late")), metadata: claim });
-    const { uid } = (await getClaim(storage.objects, claim))?.metadata ?? {};
+    const { uid } = (await getPvc(storage.objects, claim))?.metadata ?? {};
     await reattach("shop/pending");
     expect(await storage.read(claim)).toBe("old");
     expect(await reattach("shop/pending")).toMatchObject({ isBound: true, replaced: [] });
-    expect((await getClaim(storage.objects, claim))?.metadata.uid).toBe(uid);
+    expect((await getPvc(storage.objects, claim))?.metadata.uid).toBe(uid);
   });
 
   test("asks which of several volumes, and reserves only the last choice", async () => {
@@ -362,8 +365,8 @@ describe("reattach", () => {
     for (const [key, value] of Object.entries(faults)) {
       await storage.apply({ ...claimOf(claim, { ...claimSpec(), [key]: value }), metadata: claim });
       await expect(reattach("shop/tied")).rejects.toThrow(`Write ${key}: `);
-      await storage.delete(claimPath(claim));
-      await soon("the claim is gone", async () => !(await getClaim(storage.objects, claim)));
+      await storage.delete(pvcApiPath(claim));
+      await soon("the claim is gone", async () => !(await getPvc(storage.objects, claim)));
     }
     await storage.apply(claimOf(claim, { ...claimSpec(), volumeName }));
     await reattach("shop/tied");
@@ -393,10 +396,10 @@ describe("purge", () => {
 
   test("erases nothing if the volume is reserved before the answer", async () => {
     const volume = await released(inShop("wanted"));
-    const listed = await findErasable(storage.objects, volume);
+    const listed = await findErasableVolume(storage.objects, volume);
     await reattach(volume);
-    const erasing = listed && eraseVolume(storage.objects, contextOf(), listed);
-    expect(await erasing?.catch(exitCodeOf)).toBe(4);
+    const erasing = listed && eraseReleasedVolume(storage.objects, contextOf(), listed);
+    expect(await erasing?.catch(exitCodeForError)).toBe(4);
     expect([await policyOf(volume), storage.fileIn(volume)]).toEqual(["Retain", "old"]);
   });
 
@@ -404,18 +407,18 @@ describe("purge", () => {
     const claim = inShop("stranded");
     const volume = await released(claim);
     const stranded = await released(inShop("left"));
-    const found = await findErasable(storage.objects, volume);
+    const found = await findErasableVolume(storage.objects, volume);
     await storage.delete(`/api/v1/nodes/${NODE}`);
     await expect(reattach(stranded)).rejects.toThrow("a worker that has left the cluster");
     expect(await releasedOf(inShop("left"))).toMatchObject([{ state: "released" }]);
     await follow(purge(stranded), "a worker that has left the cluster");
     expect(await releasedOf(inShop("left"))).toEqual([]);
-    const erasing = found && eraseVolume(storage.objects, contextOf(true, 4), found);
+    const erasing = found && eraseReleasedVolume(storage.objects, contextOf(true, 4), found);
     await expect(erasing).rejects.toThrow("openebs.io/local has not erased");
     expect(await releasedOf(claim)).toMatchObject([{ state: "erasing" }]);
     await follow(reattach(volume), "is being erased");
     const annotations = { "pv.kubernetes.io/provisioned-by": null };
-    await storage.objects.patch(`${VOLUMES}/${volume}`, { metadata: { annotations } });
+    await storage.objects.patch(`${PV_API}/${volume}`, { metadata: { annotations } });
     await storage.addNode();
     await follow(purge(volume), "no provisioner would erase");
     expect([await policyOf(volume), storage.fileIn(volume)]).toEqual([undefined, "old"]);

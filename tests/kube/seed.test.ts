@@ -4,10 +4,10 @@ import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { InitFailed } from "../../base/errors";
-import { recordPath } from "../../clients/helm/release";
-import { ownerLabels } from "../../clients/helm/ownership";
-import { Secret } from "../../base/wire";
-import type { ValueMap } from "../../base/wire";
+import { helmRecordPath } from "../../clients/helm/release";
+import { stackOwnerLabels } from "../../clients/helm/ownership";
+import { SecretValue } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { soakTest } from "../selection";
 import { privateRepository, pushChart } from "./chart";
 import { privateRegistry } from "./registry";
@@ -33,7 +33,7 @@ test("an absent release is installed by server-side apply, and is ours", async (
   const state = await seeds.create("a", seeds.wanted("a"));
   expect(state).toMatchObject({ owner: "pulumi", status: "deployed", revision: 1 });
   const found = await seeds.record("a", 1);
-  expect(found?.labels).toMatchObject(ownerLabels(URN));
+  expect(found?.labels).toMatchObject(stackOwnerLabels(URN));
   expect(found?.manifest).toContain("image: example.com/demo:1.0.0");
   const deployment = await seeds.cluster.objects.get("/apis/apps/v1/namespaces/a/deployments/a");
   expect(deployment?.metadata["managedFields"]).toMatchObject([
@@ -77,7 +77,7 @@ test("a change is explained by object, without values, and upgraded", async () =
   expect(await seeds.record("c", 2)).toBeUndefined();
   expect(await seeds.update("c", state, news)).toMatchObject({ status: "deployed", revision: 2 });
   expect(await dataOf("c")).toEqual({ greeting: "bye" });
-  expect((await seeds.record("c", 2))?.labels).toMatchObject(ownerLabels(URN));
+  expect((await seeds.record("c", 2))?.labels).toMatchObject(stackOwnerLabels(URN));
 });
 
 test("empty values do not keep those of before, nor the fields that those made", async () => {
@@ -138,7 +138,7 @@ test("a release that nobody made here is refused, until it is imported", async (
   );
   expect(await seeds.record("h", 2)).toBeUndefined();
   const labels = Object.fromEntries(new URLSearchParams(pairs.replaceAll(" ", "&")));
-  await seeds.cluster.request("PATCH", recordPath("h", "h", 1), { metadata: { labels } });
+  await seeds.cluster.request("PATCH", helmRecordPath("h", "h", 1), { metadata: { labels } });
   expect(await seeds.create("h", seeds.wanted("h"))).toMatchObject({
     status: "deployed",
     revision: 1,
@@ -155,12 +155,12 @@ test("a release of another stack is refused and named", async () => {
 describe("secrets", () => {
   test("are in no argument, environment, error and plain state", async () => {
     const values = { password: CANARY, greeting: CANARY };
-    const secret = new Secret(JSON.stringify(values));
+    const secret = new SecretValue(JSON.stringify(values));
     const error = await failed(seeds.create("j", seeds.wanted("j", { values: secret })));
     expect(error.message).toContain("greeting");
     expect(error.message).toContain("(hidden)");
     expect(error.message).not.toContain(CANARY);
-    const good = new Secret(JSON.stringify({ password: CANARY }));
+    const good = new SecretValue(JSON.stringify({ password: CANARY }));
     const state = await seeds.create("j", seeds.wanted("j", { values: good }));
     expect(state["values"]).toEqual(good);
     expect(JSON.stringify({ ...state, values: "" })).not.toContain(CANARY);
@@ -178,11 +178,11 @@ describe("secrets", () => {
     const { url, stop } = await privateRepository(seeds.cluster.helm, seeds.charts["1.0.0"], login);
     try {
       const chart = { kind: "repository", url, name: "demo", version: "1.x" };
-      const wrong = { chart, login: new Secret({ ...login, password: "hunter3" }) };
+      const wrong = { chart, login: new SecretValue({ ...login, password: "hunter3" }) };
       const error = await failed(seeds.create("closed", seeds.wanted("closed", wrong)));
       expect(error.message).toContain("failed to update the following repositories");
       expect(error.message).toContain("correct the username and the password in its secretRef");
-      const right = seeds.wanted("closed", { chart, login: new Secret(login) });
+      const right = seeds.wanted("closed", { chart, login: new SecretValue(login) });
       expect(await seeds.create("closed", right)).toMatchObject({ status: "deployed" });
       expect(readFileSync(seeds.helm.notes, "utf8")).not.toContain(CANARY);
     } finally {
@@ -198,8 +198,8 @@ describe("secrets", () => {
       try {
         await pushChart(seeds.cluster.helm, seeds.charts["1.0.0"], host, login);
         const chart = { kind: "oci", url: `oci://${host}/charts/demo`, version: "1.x" };
-        const wanted = (more: object): ValueMap =>
-          seeds.wanted("oci", { chart: { ...chart, ...more }, login: new Secret(login) });
+        const wanted = (more: object): WireMap =>
+          seeds.wanted("oci", { chart: { ...chart, ...more }, login: new SecretValue(login) });
         const error = await failed(seeds.create("oci", wanted({})));
         expect(error.message).toContain("server gave HTTP response to HTTPS client");
         expect(await seeds.create("oci", wanted({ plainHttp: true }))).toMatchObject({

@@ -3,19 +3,19 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { asError } from "../../base/errors";
-import { ClusterReleases } from "../../clients/helm/releases";
-import { recordPath, releaseOf } from "../../clients/helm/release";
-import type { Release } from "../../clients/helm/release";
-import { bind } from "../../provider/lifecycle/lifecycle";
+import { ClusterHelmReleases } from "../../clients/helm/releases";
+import { helmRecordPath, parseHelmRecord } from "../../clients/helm/release";
+import type { HelmState } from "../../clients/helm/release";
+import { withPulumiLifecycle } from "../../provider/lifecycle/lifecycle";
 import type { Context } from "../../provider/lifecycle/resource";
-import { seed } from "../../provider/resources/seed";
-import type { ValueMap } from "../../base/wire";
+import { helmSeedResource } from "../../provider/resources/seed";
+import type { WireMap } from "../../base/wire";
 import { contextOf } from "../unit/provider/context";
 import { makeChart, notingHelm } from "./chart";
 import { startCluster } from "./cluster";
 import type { Cluster } from "./cluster";
 
-export const bound = bind(seed);
+export const bound = withPulumiLifecycle(helmSeedResource);
 export const URN = "urn:pulumi:prod::project::microvm:index:Seed::";
 
 export class Seeds {
@@ -47,13 +47,13 @@ export class Seeds {
   pass(name: string, { urn = URN, program = this.helm.program } = {}): Context {
     const keep = (_urn: string, text: string): void => void this.said.push(text);
     const context = contextOf(`${urn}${name}`, { info: keep, warning: keep });
-    const releases = new ClusterReleases(this.cluster.access, program);
+    const releases = new ClusterHelmReleases(this.cluster.access, program);
     jest.spyOn(context.pool, "releases").mockReturnValue(releases);
     this.cluster.requests.length = 0;
     return context;
   }
 
-  wanted(name: string, more: ValueMap = {}, values: object = {}): ValueMap {
+  wanted(name: string, more: WireMap = {}, values: object = {}): WireMap {
     return {
       cluster: "production",
       releaseName: name,
@@ -68,25 +68,25 @@ export class Seeds {
     };
   }
 
-  chart(version: "1.0.0" | "1.1.0"): ValueMap {
+  chart(version: "1.0.0" | "1.1.0"): WireMap {
     return { chart: { kind: "path", path: this.charts[version], name: "demo", version } };
   }
 
-  async create(name: string, news: ValueMap, preview = false): Promise<ValueMap> {
+  async create(name: string, news: WireMap, preview = false): Promise<WireMap> {
     return (await bound.create(this.pass(name), news, preview)).properties;
   }
 
-  update(name: string, state: ValueMap, news: ValueMap, preview = false): Promise<ValueMap> {
+  update(name: string, state: WireMap, news: WireMap, preview = false): Promise<WireMap> {
     return bound.update(this.pass(name), { state, inputs: state }, news, preview);
   }
 
-  async read(name: string, state: ValueMap): Promise<ValueMap | undefined> {
+  async read(name: string, state: WireMap): Promise<WireMap | undefined> {
     return (await bound.read(this.pass(name), "", state, state))?.properties;
   }
 
-  async record(name: string, revision: number): Promise<Release | undefined> {
-    const secret = await this.cluster.objects.get(recordPath(name, name, revision));
-    return secret && releaseOf(secret);
+  async record(name: string, revision: number): Promise<HelmState | undefined> {
+    const secret = await this.cluster.objects.get(helmRecordPath(name, name, revision));
+    return secret && parseHelmRecord(secret);
   }
 
   /** Installed by somebody with Helm at hand. */

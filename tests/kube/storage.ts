@@ -8,13 +8,18 @@ import type { ChildProcess } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { NotYet, poll } from "../../base/wait";
-import { Applier, kubeObject } from "../../clients/kube/apply";
+import { PollAgain, poll } from "../../base/wait";
+import { Applier, applyObjectSchema } from "../../clients/kube/apply";
 import { ifNotFound } from "../../clients/kube/failure";
-import { ObjectClient } from "../../clients/kube/objectClient";
-import type { KubeRequests } from "../../clients/kube/objectClient";
-import { claimPath, getClaim, getVolume, isReleased } from "../../clients/kube/volumes";
-import type { ClaimName } from "../../clients/kube/volumes";
+import { KubeRestClient } from "../../clients/kube/objectClient";
+import type { KubeRequestSender } from "../../clients/kube/objectClient";
+import {
+  pvcApiPath,
+  getPvc,
+  getPersistentVolume,
+  isVolumeReleased,
+} from "../../clients/kube/volumes";
+import type { PvcName } from "../../clients/kube/volumes";
 import type { JsonMap } from "../../gitops/tree/json";
 import { run } from "../../support/command";
 import { THRIFTY_GO } from "../../lab/kubernetes/apiServer";
@@ -42,7 +47,7 @@ export const claimSpec = (storage = "1Mi", storageClassName = "local"): JsonMap 
 });
 
 /** A claim that gets its volume without a pod. */
-export function claimOf({ namespace, name }: ClaimName, spec = claimSpec()): JsonMap {
+export function claimOf({ namespace, name }: PvcName, spec = claimSpec()): JsonMap {
   const annotations = { "volume.kubernetes.io/selected-node": NODE };
   const metadata = { namespace, name, annotations };
   return { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata, spec };
@@ -55,7 +60,7 @@ export const podSpec = (...volumes: JsonMap[]): JsonMap => ({
 });
 
 /** Its claims are `data-NAME-0` and so on, and a scale-down deletes them. */
-export function statefulSetOf({ namespace, name }: ClaimName, replicas: number): JsonMap {
+export function statefulSetOf({ namespace, name }: PvcName, replicas: number): JsonMap {
   const labels = { app: name };
   const spec = {
     replicas,
@@ -71,7 +76,7 @@ export function statefulSetOf({ namespace, name }: ClaimName, replicas: number):
 /** Waits until `look` returns a true value. */
 export function soon<T>(what: string, look: () => Promise<T | undefined | false>): Promise<T> {
   const pace = { deadline: Date.now() + 150_000, pauseMs: 100 };
-  return poll(pace, async () => (await look()) || new NotYet(new Error(`timed out: ${what}`)));
+  return poll(pace, async () => (await look()) || new PollAgain(new Error(`timed out: ${what}`)));
 }
 
 export class Storage {
@@ -80,7 +85,7 @@ export class Storage {
   private readonly env: NodeJS.ProcessEnv;
 
   private constructor(
-    private readonly api: KubeRequests,
+    private readonly api: KubeRequestSender,
     programs: string,
   ) {
     this.env = {
@@ -92,7 +97,7 @@ export class Storage {
     };
   }
 
-  static async start(api: KubeRequests, kubeconfig: string): Promise<Storage> {
+  static async start(api: KubeRequestSender, kubeconfig: string): Promise<Storage> {
     const storage = new Storage(api, await ensureK0s());
     const file = join(storage.directory, "kubeconfig");
     writeFileSync(file, kubeconfig, { mode: 0o600 });
@@ -119,8 +124,8 @@ export class Storage {
     rmSync(this.directory, { recursive: true, force: true, maxRetries: 3 });
   }
 
-  get objects(): ObjectClient {
-    return new ObjectClient(this.api, limits());
+  get objects(): KubeRestClient {
+    return new KubeRestClient(this.api, limits());
   }
 
   async addNode(): Promise<void> {
@@ -133,7 +138,7 @@ export class Storage {
   }
 
   async apply(object: object): Promise<void> {
-    await new Applier(this.api, limits(), "owner").apply(kubeObject.parse(object));
+    await new Applier(this.api, limits(), "owner").apply(applyObjectSchema.parse(object));
   }
 
   addNamespace(name: string): Promise<void> {
@@ -151,16 +156,16 @@ export class Storage {
   }
 
   /** Waits until the claim is bound, and returns the name of its volume. */
-  volumeOf(name: ClaimName): Promise<string> {
+  volumeOf(name: PvcName): Promise<string> {
     return soon(`${name.name} is bound`, async () => {
-      const claim = await getClaim(this.objects, name);
+      const claim = await getPvc(this.objects, name);
       const isBound = claim?.status.phase === "Bound" && !claim.metadata.deletionTimestamp;
       return isBound && claim.spec.volumeName;
     });
   }
 
   /** Writes the file of a claim, and returns the name of its volume. */
-  async write(claim: ClaimName, text: string): Promise<string> {
+  async write(claim: PvcName, text: string): Promise<string> {
     const volume = await this.volumeOf(claim);
     mkdirSync(join(this.directory, volume), { recursive: true });
     writeFileSync(join(this.directory, volume, "file"), text);
@@ -173,23 +178,24 @@ export class Storage {
     return existsSync(path) ? readFileSync(path, "utf8") : undefined;
   }
 
-  async read(claim: ClaimName): Promise<string | undefined> {
+  async read(claim: PvcName): Promise<string | undefined> {
     return this.fileIn(await this.volumeOf(claim));
   }
 
   /** Waits until the volume has lost its claim, and the provisioner has nothing left to do. */
   async awaitRelease(name: string): Promise<void> {
     await soon(`${name} is released or gone`, async () => {
-      const volume = await getVolume(this.objects, name);
+      const volume = await getPersistentVolume(this.objects, name);
       return (
-        !volume || (isReleased(volume) && volume.spec.persistentVolumeReclaimPolicy === "Retain")
+        !volume ||
+        (isVolumeReleased(volume) && volume.spec.persistentVolumeReclaimPolicy === "Retain")
       );
     });
   }
 
-  async deleteClaim(claim: ClaimName): Promise<void> {
+  async deleteClaim(claim: PvcName): Promise<void> {
     const volume = await this.volumeOf(claim);
-    await this.delete(claimPath(claim));
+    await this.delete(pvcApiPath(claim));
     await this.awaitRelease(volume);
   }
 }

@@ -5,9 +5,9 @@ import { once } from "node:events";
 import { readFileSync, readdirSync, symlinkSync } from "node:fs";
 import { createServer } from "node:http";
 import { delimiter, join, resolve } from "node:path";
-import { Checkout } from "../../gitops/tree/checkout";
+import { GitCheckout } from "../../gitops/tree/checkout";
 import { runCommand } from "../../gitops/tree/commands";
-import { withTree } from "../../gitops/tree/tree";
+import { withFluxTree } from "../../gitops/tree/tree";
 import { runProgram } from "../../base/process";
 import { freePorts } from "../../lab/machines/freePorts";
 import { GiteaStandIn } from "../../lab/gitea/server";
@@ -119,7 +119,7 @@ soakTest(
     await once(server.listen(port, "127.0.0.1"), "listening");
     const namesWith = (file: string): Promise<string[]> => {
       const text = `resources:\n  - http://127.0.0.1:${port}/${file}\n`;
-      return withTree(treeOf({ "kustomization.yaml": text }), ".", {}, ({ objects }) =>
+      return withFluxTree(treeOf({ "kustomization.yaml": text }), ".", {}, ({ objects }) =>
         Promise.resolve(objects.map(({ name }) => name)),
       );
     };
@@ -219,7 +219,7 @@ describe("the reader agrees with Flux", () => {
       const input = readFileSync(join(stored, archive));
       const listed = execFileSync("tar", ["-tvzf", "-"], { input, encoding: "utf8" });
       const theirs = listed.match(/(?<=^-.* \d\d:\d\d ).+$/gm) ?? [];
-      const ours = (await Checkout.of(runCommand, root)).artifact({ ignore: ignore ?? "" });
+      const ours = (await GitCheckout.of(runCommand, root)).artifact({ ignore: ignore ?? "" });
       expect([...ours.files.keys()].sort()).toEqual(theirs.sort());
     },
   );

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { labKey } from "../../lab/machines/keys";
 import { HOSTS } from "../../lab/machines/network";
 import { hostKey, sshConfigFile } from "../../lab/machines/ssh";
-import { fingerprint, keyBlob } from "../../clients/ssh/hostKey";
+import { sshFingerprint, sshKeyBlob } from "../../clients/ssh/hostKey";
 import { writeSetUpPrograms } from "../setUpPrograms";
 import { MAIN, execute } from "./lab";
 
@@ -20,7 +20,7 @@ export async function initFromInventory(directory: string, inventory: string): P
       ...["sh", "-c", 'PATH=$0:$PATH exec env "$@"', programs],
       ...[`PULUMI_MICROVM_SSH_CONFIG=${sshConfigFile}`, process.execPath, MAIN, "-C", directory],
       ...["init", "--yes", "--from-inventory", join(directory, inventory), "--operator-key", key],
-      ...HOSTS.flatMap((host) => ["--host-key", fingerprint(keyBlob(hostKey(host)))]),
+      ...HOSTS.flatMap((host) => ["--host-key", sshFingerprint(sshKeyBlob(hostKey(host)))]),
     );
   } finally {
     rmSync(root, { recursive: true });

@@ -6,18 +6,18 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import { NOTICES_FILE } from "../../contract/notices";
-import type { Recording } from "../../cli/preview/build";
+import { NOTICES_FILE_ENV } from "../../contract/notices";
+import type { PulumiRunOutput } from "../../cli/preview/build";
 import { checkout } from "../../lab/paths";
 import { STACK, STACK_NAME, lab } from "./lab";
 
 /** Runs a preview as `pulumi-microvm preview` does, and returns what it wrote. */
-export async function recorded(...args: string[]): Promise<Recording> {
+export async function recorded(...args: string[]): Promise<PulumiRunOutput> {
   const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-record-"));
   const [events, notices] = [join(directory, "events"), join(directory, "notices")];
   try {
     writeFileSync(notices, "");
-    const variables = ["PULUMI_DEBUG_COMMANDS=true", `${NOTICES_FILE}=${notices}`];
+    const variables = ["PULUMI_DEBUG_COMMANDS=true", `${NOTICES_FILE_ENV}=${notices}`];
     const log = [`--event-log=${events}`, "--non-interactive", "--color=never"];
     const command = ["pulumi", "preview", "--diff", STACK, ...log, ...args];
     const { code } = await lab(["exec", "env", ...variables, ...command]);

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkout } from "../../lab/paths";
-import { build } from "../../clients/host/nix";
+import { buildDerivations } from "../../clients/host/nix";
 
 const before = { ...process.env };
 let directory: string;
@@ -46,7 +46,9 @@ async function failure(derivation: string, milliseconds = 30_000): Promise<strin
     signal: new AbortController().signal,
     status: () => undefined,
   };
-  const error: unknown = await build(call, "kw1", [derivation]).catch((caught: unknown) => caught);
+  const error: unknown = await buildDerivations(call, "kw1", [derivation]).catch(
+    (caught: unknown) => caught,
+  );
   if (!(error instanceof Error)) throw new Error("it was built");
   return error.message;
 }

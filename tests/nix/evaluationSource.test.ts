@@ -3,7 +3,7 @@ import { existsSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import os = require("node:os");
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
-import { absoluteFlake } from "../../site/flakePath";
+import { absoluteFlakeRef } from "../../site/flakePath";
 import { soakTest } from "../selection";
 import { run } from "./flakes";
 import { imitate } from "./otherNix";
@@ -53,7 +53,7 @@ test("the cache works with TMPDIR and the flake behind a link, as on macOS", asy
 soakTest.each(["path:..", "git+file:..", "git+file:..?ref=HEAD", "..?submodules=1"])(
   "the cache works with `flake: %s`",
   async (stated) => {
-    const flake = absoluteFlake(stated, join(repository.root, "stacks"));
+    const flake = absoluteFlakeRef(stated, join(repository.root, "stacks"));
     repository.model = { ...repository.model, flake };
     await expectNarrowKeys();
     await repository.checkedPass();

@@ -1,14 +1,14 @@
 /** What the preview finds with the real iptables, nft and ss, each time in an empty network. */
 import { z } from "zod";
 import type { HostLinks } from "../../contract/resources/hypervisor";
-import type { Forward, HostNetwork } from "../../contract/resources/network";
+import type { PortForward, HostNetwork } from "../../contract/resources/network";
 import { run } from "../../support/command";
 import { debianRoot } from "../../lab/install/debian";
 import { checkout } from "../../lab/paths";
-import { parseFacts } from "../../clients/host/facts/hostFacts";
+import { parseHostFacts } from "../../clients/host/facts/hostFacts";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { script } from "../../clients/ssh/script";
-import { cutOff, takenPorts } from "../../provider/resources/hypervisor/otherJobs";
+import { assembleScript } from "../../clients/ssh/script";
+import { findFirewallDrops, portConflicts } from "../../provider/resources/hypervisor/otherJobs";
 import { healthyFacts } from "../grpc/scriptedHost";
 import { evaluate } from "./nix";
 
@@ -19,7 +19,7 @@ beforeAll(async () => {
 
 /** This machine may lack br_netfilter, so the test states whether it is loaded. */
 async function factsAfter(commands: string, bridgeFilter = 1): Promise<HostFacts> {
-  const text = `${script("probe-firewall")}
+  const text = `${assembleScript("probe-firewall")}
     PATH=/usr/sbin:/usr/bin
     ip link set lo up; ip link add br0 up type bridge; ip route add default dev br0
     ${commands}
@@ -28,7 +28,7 @@ async function factsAfter(commands: string, bridgeFilter = 1): Promise<HostFacts
   const printed = await run([...apart, "/bin/bash", "-c", text]);
   const stated = [`bridge-filter\t${bridgeFilter}`, "address\tbr0\t198.18.0.11/24"];
   stated.push("bridge\tpodman0\tup\t", "address\tpodman0\t198.19.88.1/24");
-  return parseFacts("hv1", [...stated, ...printed.split("\n"), ...healthyFacts()], 1);
+  return parseHostFacts("hv1", [...stated, ...printed.split("\n"), ...healthyFacts()], 1);
 }
 
 const EMPTY = { addresses: [], gateways: [], forward: [], allowFrom: [], advertise: false };
@@ -43,7 +43,7 @@ const LINKS: HostLinks = {
 };
 const ALL = ["br0", "br-v", "br-n", "vn-*"];
 const devices = (facts: HostFacts): unknown[] =>
-  cutOff(facts, LINKS, "now").map(({ what }) => /VMs on ([^,]+)/.exec(what)?.[1]);
+  findFirewallDrops(facts, LINKS, "now").map(({ what }) => /VMs on ([^,]+)/.exec(what)?.[1]);
 
 const iptables = (...rules: string[]): string => rules.map((one) => `iptables ${one}\n`).join("");
 const nft = (rules: string, more = ""): string =>
@@ -93,7 +93,7 @@ test.each([
     (rule: string) => `nft 'insert rule inet own pass ${rule}'`,
   ],
 ])("the remedy for %s cures the host", async (_, broken, pattern, commandOf) => {
-  const findings = cutOff(await factsAfter(broken), LINKS, "before the switch");
+  const findings = findFirewallDrops(await factsAfter(broken), LINKS, "before the switch");
   const cure = findings.flatMap(({ remedy }) => remedy.match(pattern) ?? []).map(commandOf);
   expect(findings).toHaveLength(ALL.length);
   expect(devices(await factsAfter([broken, ...cure].join("\n")))).toEqual([]);
@@ -112,9 +112,9 @@ describe.each([
   test("cuts off bridges of the host's own, until it has the settings of the remedy", async () => {
     const facts = await factsAfter(firewall());
     expect(devices(facts)).toEqual(expected);
-    expect(cutOff(facts, LINKS, "before the switch")).toEqual([]);
-    expect(JSON.stringify(cutOff(facts, LINKS, "now"))).toContain("checkReversePath");
-    const left = cutOff(await factsAfter(loosened(firewall())), LINKS, "now");
+    expect(findFirewallDrops(facts, LINKS, "before the switch")).toEqual([]);
+    expect(JSON.stringify(findFirewallDrops(facts, LINKS, "now"))).toContain("checkReversePath");
+    const left = findFirewallDrops(await factsAfter(loosened(firewall())), LINKS, "now");
     const settings = left.map(({ remedy }) => `{ ${remedy.replace(/^.*?: /, "")} }`).join(" ");
     expect(devices(await factsAfter(loosened(firewall(settings))))).toEqual([]);
   });
@@ -134,13 +134,13 @@ test("a service is named if a forward takes its port, protocol and family", asyn
     nc -dl 0.0.0.0 80 & nc -dl 127.0.0.1 81 & nc -dlu 0.0.0.0 82 &
     socat TCP6-LISTEN:83,ipv6only=1 - & socat TCP6-LISTEN:84,ipv6only=0 - &
     until [ "$(ss -Hlntu | wc -l)" = 5 ]; do sleep 0.05; done`);
-  const forward = [80, 81, 82, 83, 84].map((port): Forward => ({
+  const forward = [80, 81, 82, 83, 84].map((port): PortForward => ({
     protocol: "tcp",
     port,
     to: "198.19.1.21",
     toPort: port,
   }));
-  expect(takenPorts(facts, [{ ...NAT, forward }]).map((text) => text.split(",")[0])).toEqual([
+  expect(portConflicts(facts, [{ ...NAT, forward }]).map((text) => text.split(",")[0])).toEqual([
     "nc listens on the tcp port 80",
     "socat listens on the tcp port 84",
   ]);

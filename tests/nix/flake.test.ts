@@ -3,10 +3,10 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { z } from "zod";
-import { parseEvaluation } from "../../evaluation/evaluate";
+import { requireFlakeOutput } from "../../evaluation/evaluate";
 import { checkout } from "../../lab/paths";
 import { loadSite } from "../siteFiles";
-import { siteFiles } from "../../site/siteJson";
+import { siteFilesForNix } from "../../site/siteJson";
 import { evaluate, evaluateWithWarnings, instantiate } from "./nix";
 
 const SKIPPED = new Set(["node_modules", "bin", ".git", ".site"]);
@@ -57,7 +57,7 @@ describe("the template", () => {
   const model = loadSite(join(template, "stacks", "prod.yaml"));
   const site = mkdtempSync(join(tmpdir(), "pulumi-microvm-site-"));
   beforeAll(() => {
-    for (const [name, text] of Object.entries(siteFiles(model))) {
+    for (const [name, text] of Object.entries(siteFilesForNix(model))) {
       writeFileSync(join(site, name), text);
     }
   });
@@ -141,7 +141,7 @@ describe("the template", () => {
       "kubernetes-helm",
     ]);
     const { pulumiMicrovm } = z.object({ pulumiMicrovm: z.unknown() }).parse(found);
-    const { machines } = parseEvaluation(pulumiMicrovm, "template");
+    const { machines } = requireFlakeOutput(pulumiMicrovm, "template");
     expect(Object.keys(machines)).toEqual(["kc1", "kw1"]);
     expect(pulumiMicrovm).toHaveProperty("hypervisors.hv1.outputs.out");
   });

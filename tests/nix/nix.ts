@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkout } from "../../lab/paths";
 import { parseSite, plainLabSite } from "../siteFiles";
-import { siteJson } from "../../site/siteJson";
+import { renderSiteJson } from "../../site/siteJson";
 
 interface Result {
   code: number | null;
@@ -76,7 +76,7 @@ const yamlOf = (stack: string): string =>
 
 /** site.json of one of our stacks, written by the code of the program. */
 export function stackJson(name: string): string {
-  return siteJson(parseSite(yamlOf(name), fileOf(name)));
+  return renderSiteJson(parseSite(yamlOf(name), fileOf(name)));
 }
 
 /** site.json of a stack after an edit of its YAML. */
@@ -84,5 +84,5 @@ export function edited(stack: string, edit: (text: string) => string): string {
   const text = yamlOf(stack);
   const changed = edit(text);
   expect(changed).not.toBe(text);
-  return siteJson(parseSite(changed, fileOf(stack)));
+  return renderSiteJson(parseSite(changed, fileOf(stack)));
 }

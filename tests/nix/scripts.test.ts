@@ -1,6 +1,6 @@
 /** The scripts of units, which nixos/lib/scripts.nix writes without comments. */
 import { spawnSync } from "node:child_process";
-import { script } from "../../clients/ssh/script";
+import { assembleScript } from "../../clients/ssh/script";
 import { withoutComments } from "./modules/storePath";
 
 /** The commands as bash parses them. It runs none of them. */
@@ -19,5 +19,5 @@ test.each([
   "memory-at-start",
   "release-bridge",
 ])("%s has the same commands without comments: no string has a line that begins with #", (name) => {
-  expect(parsed(withoutComments(script(name)))).toBe(parsed(script(name)));
+  expect(parsed(withoutComments(assembleScript(name)))).toBe(parsed(assembleScript(name)));
 });

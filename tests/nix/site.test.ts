@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { z } from "zod";
 import { checkout } from "../../lab/paths";
 import { parseSiteWithWarnings } from "../../site/load";
-import { siteJson } from "../../site/siteJson";
+import { renderSiteJson } from "../../site/siteJson";
 import { devSite } from "../unit/site/copies/site";
 import { complaint, edited, evaluate, evaluateWithWarnings, stackJson } from "./nix";
 
@@ -274,7 +274,7 @@ test("the VM of a copy has the modules and the host name of its entry", () => {
   const found = evaluateWithWarnings(
     `builtins.mapAttrs (_: c: [ c.networking.hostName c.microvm.vcpu (t.failing c) ])
       (t.systems site { machines.kw2.microvm.vcpu = t.lib.mkForce 7; }).machines`,
-    siteJson(parseSiteWithWarnings(devSite(), "dev.yaml", { copy }).model),
+    renderSiteJson(parseSiteWithWarnings(devSite(), "dev.yaml", { copy }).model),
   );
   expect(found).toEqual({
     value: {

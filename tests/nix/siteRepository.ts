@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { evaluateSite } from "../../components/inputs";
-import { parseEvaluation } from "../../evaluation/evaluate";
+import { requireFlakeOutput } from "../../evaluation/evaluate";
 import type { FlakeOutput } from "../../evaluation/evaluate";
 import type { RunShell } from "../../evaluation/nix";
 import { checkout } from "../../lab/paths";
@@ -171,7 +171,7 @@ export class SiteRepository {
   plain(): Pick<FlakeOutput, "machines" | "hypervisors"> {
     const site = ["--no-write-lock-file", "--override-input", "site", `path:${this.at.site}`];
     const json = this.nix("eval", "--json", ...site, `${this.model.flake}#pulumiMicrovm`);
-    const { machines, hypervisors } = parseEvaluation(JSON.parse(json), this.model.flake);
+    const { machines, hypervisors } = requireFlakeOutput(JSON.parse(json), this.model.flake);
     return { machines, hypervisors };
   }
 

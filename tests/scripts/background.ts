@@ -1,7 +1,7 @@
 /** Runs host scripts in parallel in one sandbox. */
 import { spawn } from "node:child_process";
 import * as fs from "node:fs";
-import { encodeParameters, script } from "../../clients/ssh/script";
+import { encodeScriptParameters, assembleScript } from "../../clients/ssh/script";
 import { MACHINE, NONCE } from "./sandbox";
 import type { Sandbox } from "./sandbox";
 
@@ -29,7 +29,7 @@ export function runText(
     child.stderr.on("data", (chunk: Buffer) => (output += chunk.toString()));
     child.on("error", reject);
     child.on("close", (code) => resolve({ code, output }));
-    child.stdin.end(encodeParameters({ nonce: NONCE, ...parameters }) + payload);
+    child.stdin.end(encodeScriptParameters({ nonce: NONCE, ...parameters }) + payload);
   });
 }
 
@@ -42,7 +42,7 @@ export function operate(
   parameters: Record<string, string>,
   waitSeconds = 30,
 ): Promise<Ended> {
-  return runText(box, script(name), {
+  return runText(box, assembleScript(name), {
     operation: `op-${runs + 1}`,
     doing: name,
     machine_id: MACHINE,
@@ -64,13 +64,13 @@ export function sent(
   id: string,
   parameters: Record<string, string>,
 ): Sent {
-  const inner = box.moved(script(name));
+  const inner = box.moved(assembleScript(name));
   const common = { nonce: NONCE, operation: id, doing: name, machine_id: MACHINE };
   const all = { ...common, wait_seconds: "60", ...parameters };
   return {
-    text: script("probe", "operate"),
+    text: assembleScript("probe", "operate"),
     parameters: { nonce: "outer", nonce_inner: NONCE, operation: id },
-    payload: `${Buffer.byteLength(inner)}\n${inner}${encodeParameters(all)}`,
+    payload: `${Buffer.byteLength(inner)}\n${inner}${encodeScriptParameters(all)}`,
   };
 }
 

@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { createHash } from "node:crypto";
 import { join } from "node:path";
-import { script } from "../../clients/ssh/script";
+import { assembleScript } from "../../clients/ssh/script";
 import { installK0s } from "./fakeK0s";
 import { MACHINE, NONCE, Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";
@@ -89,7 +89,7 @@ describe("in a guest", () => {
       fs.writeFileSync(box.path("bin/date"), `#!/bin/sh\n${date}`, { mode: 0o755 });
     });
     const fire = (): string => {
-      const timer = box.moved(script("k0s-backup-timer"));
+      const timer = box.moved(assembleScript("k0s-backup-timer"));
       box.write("timer", timer.replaceAll("/proc/sys/kernel/hostname", box.path("hostname")));
       box.write("hostname", `${node}\n`);
       box.write("keys", "age1a\n");

@@ -15,7 +15,7 @@ import {
   writeFileSync,
   writeSync,
 } from "node:fs";
-import { makeRecord, openRecord } from "../../base/ownership";
+import { makeOwnershipRecord, ownershipRecordPrefix } from "../../base/ownership";
 import { closure, host, ours, rename, storePath, system, urn, vm, volume } from "./operations";
 import { distinctKills } from "./distinctKills";
 import { Sandbox } from "./sandbox";
@@ -65,7 +65,7 @@ const rawVolume = (box: Sandbox, wipe = ""): Record<string, string> => {
   const fields = { image, fsType: "none", label: "", onDelete: "retain" };
   // The same text in each run, since records are compared.
   const word = wipe !== "" && { wipe: "named" };
-  const record = openRecord(urn("lab", "kc1.var"), { ...fields, ...word });
+  const record = ownershipRecordPrefix(urn("lab", "kc1.var"), { ...fields, ...word });
   return volume(box, { fs: "none", label: "", known: "yes", wipe, record });
 };
 /** The site keeps its text when an interrupted run is repeated. */
@@ -95,7 +95,7 @@ const keptVolume: Step = [
     const image = box.path("microvms", "kc1", "old.img");
     const owner = urn("lab", "kc1-old");
     const fields = { image, fsType: "ext4", label: "old", onDelete: "retain" };
-    const record = openRecord(owner, fields);
+    const record = ownershipRecordPrefix(owner, fields);
     return volume(box, { key: "kc1.old", image, label: "old", record, owner: ours(owner) });
   },
 ];
@@ -200,7 +200,7 @@ const SCENARIOS = {
       "closure-apply",
       () => {
         const [name, owner, former] = ["kc9", ours(urn("lab", "kc9")), ours(urn("lab", "kc1"))];
-        const record = makeRecord(urn("lab", "kc9"), {});
+        const record = makeOwnershipRecord(urn("lab", "kc9"), {});
         return closure({ name, owner, former_owner: former, former_name: "kc1", record });
       },
     ],

@@ -3,7 +3,7 @@
  * data is intact, and the next run converges. Uses the real e2fsprogs. Mounts require root.
  */
 import { readFileSync } from "node:fs";
-import { ownership } from "../../base/ownership";
+import { checkOwnership } from "../../base/ownership";
 import { documented } from "../troubleshooting";
 import { wrap } from "./background";
 import { SmallDisk } from "./disk";
@@ -98,7 +98,7 @@ function expectWhole(box: Sandbox, before: Contents, wanted: Contents): void {
     if (path.endsWith(".json")) {
       const record = readFileSync(box.path(path), "utf8").trim();
       expect(
-        ["kc1", "kc1.var", "hv1"].map((name) => ownership(record, { urn: urn("lab", name) })),
+        ["kc1", "kc1.var", "hv1"].map((name) => checkOwnership(record, { urn: urn("lab", name) })),
       ).toContain("owned");
     } else if (text.startsWith("->") || path.endsWith(".img")) {
       expect([before[path], wanted[path]]).toContain(text);

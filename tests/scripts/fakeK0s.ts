@@ -8,7 +8,7 @@
  * `pv-at-start` has the lines of `pv` at each start of kube-controller-manager.
  */
 import * as fs from "node:fs";
-import { script } from "../../clients/ssh/script";
+import { assembleScript } from "../../clients/ssh/script";
 import type { Sandbox } from "./sandbox";
 
 /** A certificate of a CA. It is valid until 2126. */
@@ -208,7 +208,7 @@ export function installK0s(box: Sandbox, role: "controller" | "worker" = "contro
   program("systemctl", SYSTEMCTL);
   // Of etcd's JSON gateway, and of its peer port.
   program("curl", ETCD);
-  box.write("condition", box.moved(script("k0s-condition")));
+  box.write("condition", box.moved(assembleScript("k0s-condition")));
   box.write("k0s/role", role);
   box.write("k0s/ca", CA);
   for (const kind of ["pv", "pvc"]) box.write(`k0s/${kind}`, "");

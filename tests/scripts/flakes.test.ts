@@ -1,5 +1,5 @@
 /** The probe and the check `nix` say whether Nix runs on a host, and whether flakes are enabled. */
-import { parseFacts } from "../../clients/host/facts/hostFacts";
+import { parseHostFacts } from "../../clients/host/facts/hostFacts";
 import { CHECK } from "../../provider/resources/hypervisor/checks";
 import { Sandbox } from "./sandbox";
 
@@ -20,7 +20,7 @@ test.each([
     const settings = `'${command}') echo 'experimental-features = ${features}' ;;`;
     const runs = version === "" ? "" : `--version) echo '${version}' ;;`;
     box.write("bin/nix", `#!/bin/sh\ncase $* in ${runs} ${settings} *) exit 1 ;; esac\n`);
-    const facts = parseFacts("hv1", box.ask(["probe", "read"]).split("\n"), 0);
+    const facts = parseHostFacts("hv1", box.ask(["probe", "read"]).split("\n"), 0);
     expect(CHECK.nix(facts, wishes).map(({ what }) => what)).toEqual(findings);
   } finally {
     box.remove();

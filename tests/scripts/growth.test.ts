@@ -1,6 +1,6 @@
 /** A volume that grows: failures, refused sizes and links, and a disk that the running VM lacks. */
 import * as fs from "node:fs";
-import type { ValueMap } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { MACHINE_ID } from "../grpc/scriptedHost";
 import { replace, wrap } from "./background";
 import { vm, volume } from "./operations";
@@ -23,7 +23,7 @@ afterEach(async () => {
 
 function program(sizeMiB: number): Program {
   const image = "/var/lib/microvms/kc1/var.img";
-  const inputs: ValueMap = { host: "hv1", machineId: MACHINE_ID, vm: "kc1", name: "var", image };
+  const inputs: WireMap = { host: "hv1", machineId: MACHINE_ID, vm: "kc1", name: "var", image };
   return { "Volume kc1-var": { ...inputs, sizeMiB, label: "kc1-var" } };
 }
 

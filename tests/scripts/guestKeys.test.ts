@@ -1,7 +1,7 @@
 /** Root on the hypervisor adds the operator's keys to a file that the guest controls. */
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
-import { keyParameters } from "../../clients/host/guestKeys";
+import { guestKeyParams } from "../../clients/host/guestKeys";
 import { vm } from "./operations";
 import { Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";
@@ -15,7 +15,7 @@ const lineOf = (key: string): string =>
 
 function authorize(key: string, stack = "lab"): Ran {
   const now = new Date("2026-01-01T12:00:00Z");
-  return box.run("guest-keys", vm(keyParameters([`ssh-ed25519 ${key} a, $(b)`], now), stack));
+  return box.run("guest-keys", vm(guestKeyParams([`ssh-ed25519 ${key} a, $(b)`], now), stack));
 }
 
 beforeEach(() => {

@@ -4,9 +4,9 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { dummyToken, parseJoinToken } from "../../clients/k0s/joinToken";
-import type { TokenRole } from "../../clients/k0s/joinToken";
-import { script } from "../../clients/ssh/script";
+import { dummyJoinToken, parseJoinToken } from "../../clients/k0s/joinToken";
+import type { JoinTokenRole } from "../../clients/k0s/joinToken";
+import { assembleScript } from "../../clients/ssh/script";
 import { CA, EXPIRED } from "./fakeK0s";
 import { located } from "./stubs";
 
@@ -35,7 +35,7 @@ function putData(): void {
 }
 
 /** Laid out as clientcmd writes it. */
-function realToken(role: TokenRole, token = "abc123.0123456789abcdef", server = "https://h:1") {
+function realToken(role: JoinTokenRole, token = "abc123.0123456789abcdef", server = "https://h:1") {
   const user = role === "controller" ? "controller-bootstrap" : "kubelet-bootstrap";
   const kubeconfig = `apiVersion: v1
 clusters:
@@ -60,10 +60,10 @@ users:
 
 /** The unit is started: what is decided, and with which argument k0s would run. */
 function start(
-  role: TokenRole = "controller",
+  role: JoinTokenRole = "controller",
   path = process.env["PATH"] ?? "",
 ): { argument: string | undefined; said: string } {
-  const text = script("k0s-condition")
+  const text = assembleScript("k0s-condition")
     .replaceAll("/run/pulumi-microvm", at("run"))
     .replaceAll("/etc/systemd/system", at("units"));
   fs.rmSync(at("run/k0s.env"), { force: true });
@@ -94,7 +94,7 @@ describe("a controller", () => {
 
   test("resumes with its data, whatever is in the token file", () => {
     putData();
-    for (const text of [undefined, "", "no token", dummyToken("controller")]) {
+    for (const text of [undefined, "", "no token", dummyJoinToken("controller")]) {
       if (text !== undefined) put(TOKEN, text);
       expect(start().argument).toBe(withTokenFile());
     }
@@ -113,7 +113,7 @@ describe("a controller", () => {
 
   test("joins again where etcd has not reached its peers: it has no log", () => {
     put(DB, "database");
-    put(TOKEN, dummyToken("controller"));
+    put(TOKEN, dummyJoinToken("controller"));
     expect(start().argument).toBeUndefined();
     expect(fs.existsSync(at(DB))).toBe(true);
     put(TOKEN, realToken("controller"));
@@ -134,7 +134,7 @@ describe("a controller", () => {
   });
 
   test.each<[string, string]>([
-    ["the dummy", dummyToken("controller")],
+    ["the dummy", dummyJoinToken("controller")],
     ["a worker's token", realToken("worker")],
     ["no file", ""],
     ["text", "no token"],
@@ -158,7 +158,7 @@ describe("a controller", () => {
   });
 
   test("founds by the mark although the token file has the dummy", () => {
-    put(TOKEN, dummyToken("controller"));
+    put(TOKEN, dummyJoinToken("controller"));
     put(MARK, "production\n");
     expect(start().argument).toBe("");
   });
@@ -215,7 +215,7 @@ describe("a worker", () => {
     expect(start("worker").argument).toBeUndefined();
     put(TOKEN, realToken("worker"));
     expect(start("worker").argument).toBe(withTokenFile());
-    put(TOKEN, dummyToken("worker"));
+    put(TOKEN, dummyJoinToken("worker"));
     expect(start("worker").argument).toBeUndefined();
     put("data/kubelet.conf");
     expect(start("worker").argument).toBe(withTokenFile());
@@ -224,7 +224,7 @@ describe("a worker", () => {
   test("joins again if its certificate has expired: the kubelet was off for months", () => {
     put("data/kubelet.conf");
     put(KUBELET, EXPIRED);
-    put(TOKEN, dummyToken("worker"));
+    put(TOKEN, dummyJoinToken("worker"));
     const { argument, said } = start("worker");
     expect(argument).toBeUndefined();
     expect(said).toMatch(/kubelet has expired.*no join token/);
@@ -268,7 +268,7 @@ describe("a token as the provider reads it", () => {
   });
 
   test.each(["controller", "worker"] as const)("the dummy of a %s parses", (role) => {
-    expect(parseJoinToken(dummyToken(role))).toEqual({
+    expect(parseJoinToken(dummyJoinToken(role))).toEqual({
       id: "000000",
       role,
       server: "https://127.0.0.1:1",

@@ -2,9 +2,9 @@
 import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { gzipSync } from "node:zlib";
-import { dummyToken } from "../../clients/k0s/joinToken";
+import { dummyJoinToken } from "../../clients/k0s/joinToken";
 import { parseGuestFacts } from "../../clients/host/facts/guestFacts";
-import { parsePeers } from "../../clients/host/facts/k0sFacts";
+import { parseEtcdPeers } from "../../clients/host/facts/k0sFacts";
 import type { K0sFacts } from "../../clients/host/facts/k0sFacts";
 import { distinctKills } from "./distinctKills";
 import { CA, CA_FINGERPRINT, EXPIRED, installK0s } from "./fakeK0s";
@@ -182,7 +182,7 @@ describe("the facts", () => {
   test.each([
     ["none", ""],
     ["real", TOKEN],
-    ["dummy", dummyToken("controller")],
+    ["dummy", dummyJoinToken("controller")],
     ["invalid", "text"],
   ])("a token file with %s", (kind, text) => {
     installK0s(box);
@@ -348,7 +348,7 @@ describe("joining", () => {
 
   test("replaces the token by the dummy", () => {
     join();
-    const dummy = dummyToken("controller");
+    const dummy = dummyJoinToken("controller");
     expect(box.run("k0s-join-end", { dummy })).toMatchObject({ code: 0 });
     expect(read("k0stoken")).toBe(dummy);
     expect(modeOf("k0stoken")).toBe("600");
@@ -358,7 +358,7 @@ describe("joining", () => {
   });
 
   test("a token that the condition rejects is an error", () => {
-    expect(join({ token: dummyToken("controller") }).output).toContain("k0s did not start");
+    expect(join({ token: dummyJoinToken("controller") }).output).toContain("k0s did not start");
   });
 
   test("the error of a controller that gets no vote has a remedy for the others", () => {
@@ -513,7 +513,7 @@ test("etcd says on its peer port who its members are", () => {
   const members = [{ id: 1, peerURLs: [url], name: "kc1" }];
   box.write("k0s/peers", `${JSON.stringify(members)}\n`);
   const [, json] = asked().split("\n")[0]?.split("\t") ?? [];
-  expect(parsePeers(json)).toEqual({ [url]: url });
+  expect(parseEtcdPeers(json)).toEqual({ [url]: url });
 });
 
 test("the identity is made anew where it exists, and read by the provider only", () => {

@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { parseRecord } from "../../base/record";
-import { ownership } from "../../base/ownership";
+import { checkOwnership } from "../../base/ownership";
 import { ours, volume } from "./operations";
 import { World, programOf } from "./world";
 
@@ -53,7 +53,7 @@ describe("while their VM runs with them", () => {
       const text = readFileSync(world.box.path(`state/volumes/kc1.${name}.json`), "utf8");
       const record = world.box.movedBack(text);
       expect(parseRecord(record)).toMatchObject({ onDelete: "retain", phase: "retained" });
-      expect(ownership(record, { urn: volumeUrn(name) })).toBe("owned");
+      expect(checkOwnership(record, { urn: volumeUrn(name) })).toBe("owned");
     }
   });
 

@@ -6,7 +6,7 @@ import * as fs from "node:fs";
 import { appears, operate, replace, runText, sent, wrap } from "./background";
 import type { Ended } from "./background";
 import { closure, urn, ours, rename, system, vm, volume } from "./operations";
-import { openRecord } from "../../base/ownership";
+import { ownershipRecordPrefix } from "../../base/ownership";
 import { Sandbox } from "./sandbox";
 
 let box: Sandbox;
@@ -16,7 +16,7 @@ afterEach(() => box.remove());
 /** A second VM beside kc1. */
 function otherVm(more: Record<string, string> = {}): Record<string, string> {
   const owner = urn("lab", "kw1");
-  const record = openRecord(owner, { running: true, restart: "" });
+  const record = ownershipRecordPrefix(owner, { running: true, restart: "" });
   return { ...vm(), name: "kw1", owner: ours(owner), record, ...more };
 }
 

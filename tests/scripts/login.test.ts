@@ -1,9 +1,9 @@
 /** system-login.sh finds the SSH connection of its session. */
 import { spawnSync } from "node:child_process";
-import { parseLogin } from "../../clients/host/facts/loginFacts";
-import { COMMAND, encodeStdin, script } from "../../clients/ssh/script";
+import { parseSshSessionFacts } from "../../clients/host/facts/loginFacts";
+import { SCRIPT_LOADER, encodeScriptStdin, assembleScript } from "../../clients/ssh/script";
 
-const program = COMMAND.replace(/^exec /, "");
+const program = SCRIPT_LOADER.replace(/^exec /, "");
 
 test.each([
   ["root", program, "root"],
@@ -13,11 +13,18 @@ test.each([
   const { status, stdout } = spawnSync("/bin/sh", ["-c", command], {
     encoding: "utf8",
     env: { PATH: process.env["PATH"], SSH_CONNECTION: "127.0.0.2 50000 127.0.0.1 2222" },
-    input: encodeStdin(script("system-login").replace("$home/.ssh/", "/nonexistent/"), {
-      nonce: "n",
-    }),
+    input: encodeScriptStdin(
+      assembleScript("system-login").replace("$home/.ssh/", "/nonexistent/"),
+      {
+        nonce: "n",
+      },
+    ),
   });
   expect(status).toBe(0);
   const connection = { client: "127.0.0.2", address: "127.0.0.1", port: 2222 };
-  expect(parseLogin(stdout.split("\n"))).toMatchObject({ connection, user, homeKeys: [] });
+  expect(parseSshSessionFacts(stdout.split("\n"))).toMatchObject({
+    connection,
+    user,
+    homeKeys: [],
+  });
 });

@@ -3,8 +3,8 @@ import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import * as fs from "node:fs";
-import { makeRecord } from "../../base/ownership";
-import { parseFacts } from "../../clients/host/facts/hostFacts";
+import { makeOwnershipRecord } from "../../base/ownership";
+import { parseHostFacts } from "../../clients/host/facts/hostFacts";
 import { refuseReplaced } from "../../provider/resources/shared/replacedImages";
 import { urn, vm, volume } from "./operations";
 import { NONCE, Sandbox } from "./sandbox";
@@ -14,7 +14,10 @@ let vmm: ChildProcess | undefined;
 const at = (name: string): string => box.path("microvms", "kc1", name);
 
 function record(name: string, onDelete = "retain"): void {
-  const text = makeRecord(urn("lab", `kc1.${name}`), { image: at(`${name}.img`), onDelete });
+  const text = makeOwnershipRecord(urn("lab", `kc1.${name}`), {
+    image: at(`${name}.img`),
+    onDelete,
+  });
   box.write(`state/volumes/kc1.${name}.json`, `${text}\n`);
 }
 
@@ -36,7 +39,7 @@ function swap(name = "var.img", to = "x"): void {
   fs.copyFileSync(at(to), at(name));
 }
 
-const probe = () => parseFacts("hv1", box.ask(["probe", "read"]).split("\n"), 0);
+const probe = () => parseHostFacts("hv1", box.ask(["probe", "read"]).split("\n"), 0);
 const found = (): string[] =>
   (probe().replacedImages ?? []).map(
     ({ key, descriptor, name }) =>

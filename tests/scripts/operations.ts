@@ -1,8 +1,8 @@
 /** Parameters of operations as the resources send them, for a sandbox. */
 import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { makeRecord, openRecord } from "../../base/ownership";
-import { claimsDigest, sharedName } from "../../provider/resources/hypervisor/hostRecords";
+import { makeOwnershipRecord, ownershipRecordPrefix } from "../../base/ownership";
+import { hostClaimsDigest, sharedClaimName } from "../../provider/resources/hypervisor/hostRecords";
 import type { Sandbox } from "./sandbox";
 
 export const urn = (stack: string, name: string): string =>
@@ -30,7 +30,12 @@ export function volume(box: Sandbox, more: Parameters = {}, stack = "lab"): Para
     wipe: "",
     adopt: "",
     stack: `"urn":"urn:pulumi:${stack}::pulumi-microvm::`,
-    record: openRecord(owner, { image, fsType: "ext4", label: "kc1-var", onDelete: "retain" }),
+    record: ownershipRecordPrefix(owner, {
+      image,
+      fsType: "ext4",
+      label: "kc1-var",
+      onDelete: "retain",
+    }),
     ...more,
   };
 }
@@ -55,7 +60,7 @@ export function vm(more: Parameters = {}, stack = "lab", restart = ""): Paramete
     start_seconds: "10",
     parallelism: "4",
     known: "no",
-    record: openRecord(owner, { running: true, restart }),
+    record: ownershipRecordPrefix(owner, { running: true, restart }),
     ...more,
   };
 }
@@ -66,7 +71,7 @@ export function closure(more: Parameters = {}, stack = "lab"): Parameters {
     owner: ours(owner),
     name: "kc1",
     former_name: "",
-    record: makeRecord(owner, {}),
+    record: makeOwnershipRecord(owner, {}),
     roots: `runner ${storePath("runner")} toplevel ${storePath("system?")}`,
     derivations: "",
     build_seconds: "10",
@@ -81,7 +86,7 @@ export function system(box: Sandbox, more: Parameters = {}, stack = "lab", code 
   const owner = urn(stack, "hv1");
   return {
     owner: ours(owner),
-    record: makeRecord(owner, {}),
+    record: makeOwnershipRecord(owner, {}),
     step: "switch",
     toplevel: box.makeSystem("b", code),
     copied: "",
@@ -101,8 +106,8 @@ export function system(box: Sandbox, more: Parameters = {}, stack = "lab", code 
 /** An exclusive claim that was decided on the current claims of the host. */
 export function host(box: Sandbox, more: Parameters = {}, stack = "lab"): Parameters {
   const owner = urn(stack, "hv1");
-  const record = makeRecord(owner, {});
-  const shared = sharedName(owner);
+  const record = makeOwnershipRecord(owner, {});
+  const shared = sharedClaimName(owner);
   const seen = claimsOf(box);
   return { owner: ours(owner), record, name: "host", outdated: shared, shared, seen, ...more };
 }
@@ -110,8 +115,8 @@ export function host(box: Sandbox, more: Parameters = {}, stack = "lab"): Parame
 /** The shared claim of a stack that has no wants yet. */
 export function sharedHost(box: Sandbox, more: Parameters = {}, stack = "lab"): Parameters {
   const owner = urn(stack, "hv1");
-  const record = makeRecord(owner, { shared: true, wants: [], leaving: [] });
-  return host(box, { record, name: sharedName(owner), outdated: "host", ...more }, stack);
+  const record = makeOwnershipRecord(owner, { shared: true, wants: [], leaving: [] });
+  return host(box, { record, name: sharedClaimName(owner), outdated: "host", ...more }, stack);
 }
 
 /** Digest of the claims on a host. */
@@ -124,7 +129,7 @@ export function claimsOf(box: Sandbox): string {
     `hosts/${file.replace(".json", "")}`,
     readFileSync(join(directory, file), "utf8").trimEnd(),
   ]);
-  return claimsDigest({ records: new Map(records) });
+  return hostClaimsDigest({ records: new Map(records) });
 }
 
 /** A system of a guest. It has this machine's host name, because the scripts compare them. */

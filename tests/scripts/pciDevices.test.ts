@@ -1,6 +1,6 @@
 /** The checks of PCI devices, against a sysfs tree of the test. No real device is involved. */
 import * as fs from "node:fs";
-import { messageOf } from "../../base/errors";
+import { errorText } from "../../base/errors";
 import { parsePciDevices } from "../../clients/host/facts/pciFacts";
 import { followRemedy } from "../remedies/follow";
 import { storePath } from "./operations";
@@ -33,7 +33,7 @@ function siteWith(pciDevices: string[], others: Record<string, string[]> = {}): 
 }
 
 const previewOf = (site: Site): Promise<string> =>
-  stack.dryRun(useSite(site)).then(() => "accepted", messageOf);
+  stack.dryRun(useSite(site)).then(() => "accepted", errorText);
 
 function usesOf(address: string): string[] | undefined {
   const lines = box.ask(["pci-devices"], { asked: address }).trim().split("\n");

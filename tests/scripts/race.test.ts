@@ -3,8 +3,8 @@
  * The tests create the critical moment deterministically.
  */
 import * as fs from "node:fs";
-import { script } from "../../clients/ssh/script";
-import { parseFacts } from "../../clients/host/facts/hostFacts";
+import { assembleScript } from "../../clients/ssh/script";
+import { parseHostFacts } from "../../clients/host/facts/hostFacts";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { host, storePath, vm, volume } from "./operations";
 import { appears, operate, replace as replaceIn, runText, wrap } from "./background";
@@ -20,10 +20,10 @@ const run = (text: string, parameters: Record<string, string>): Promise<Ended> =
 
 /** The facts of a probe. `change` inserts a concurrent step into its text. */
 async function probed(change: (text: string) => string = (text) => text): Promise<HostFacts> {
-  const { code, output } = await run(change(script("probe", "read")), {});
+  const { code, output } = await run(change(assembleScript("probe", "read")), {});
   expect(`${code ?? "killed"} ${output.slice(-200)}`).toMatch(/^0 [^]*n0nce done\n$/);
   const lines = output.split("\n").filter((line) => line !== "" && !line.startsWith(NONCE));
-  return parseFacts("hv1", lines, 0);
+  return parseHostFacts("hv1", lines, 0);
 }
 
 const replace = (name: string, text: string): void => replaceIn(box, name, text);
@@ -84,7 +84,7 @@ describe("objects that vanish during a probe cause no error, and the others are 
   test("but a file that cannot be read is an error", async () => {
     fs.mkdirSync(box.path("microvms/kc1"));
     replace("find", `echo "find: '$BOX/x': Input/output error" >&2; exit 1`);
-    const { code, output } = await run(script("probe", "read"), {});
+    const { code, output } = await run(assembleScript("probe", "read"), {});
     expect(code).not.toBe(0);
     expect(output).toContain("Input/output error");
   });
@@ -117,7 +117,7 @@ test.each([
 describe("an operation whose first call was killed before it started the unit", () => {
   const directory = (): string => box.path("run", "operations", "0-1");
   const attach = (): Promise<Ended> =>
-    run(script("probe", "operate"), { operation: "0-1", nonce_inner: "inner" });
+    run(assembleScript("probe", "operate"), { operation: "0-1", nonce_inner: "inner" });
   const refuse = (words: string): void => replace("systemd-run", `echo '${words}' >&2; exit 1`);
   const EXISTS = "Failed to start transient service unit: Unit x was already loaded.";
 

@@ -1,10 +1,10 @@
 /** Renames VMs and hypervisors with whole passes of a stack on a host in a sandbox. */
 import * as fs from "node:fs";
-import { Secret } from "../../base/wire";
-import type { ValueMap } from "../../base/wire";
+import { SecretValue } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { MACHINE_ID, keyPair } from "../grpc/scriptedHost";
 import { closure, ours, rename, storePath } from "./operations";
-import { makeRecord } from "../../base/ownership";
+import { makeOwnershipRecord } from "../../base/ownership";
 import { Sandbox } from "./sandbox";
 import { startSandboxHost } from "./sandboxHost";
 import type { SandboxHost } from "./sandboxHost";
@@ -33,14 +33,14 @@ beforeAll(async () => {
   for (const name of ["a", "b", "system"]) box.addToStore(storePath(name));
   const { port, hostKey } = host.ssh;
   const endpoint = { address: "127.0.0.1", port, user: "root", hostKey };
-  stack = new Stack("lab", (): ValueMap => ({
+  stack = new Stack("lab", (): WireMap => ({
     hosts: JSON.stringify(
       Object.fromEntries(
         Object.entries(hosts).map(([name, more]) => [name, { ...endpoint, ...more }]),
       ),
     ),
     agent: "false",
-    privateKey: new Secret(operator.privateKey),
+    privateKey: new SecretValue(operator.privateKey),
   }));
   await upFirst();
   first = new Map(stack.state);
@@ -105,7 +105,7 @@ async function upFirst(): Promise<void> {
     "closure-apply",
     closure({
       owner: ours(urn),
-      record: makeRecord(urn, {}),
+      record: makeOwnershipRecord(urn, {}),
       roots: `toplevel ${box.moved(storePath("a"))}`,
     }),
   );
@@ -251,7 +251,7 @@ describe("a VM with two volumes", () => {
     fs.mkdirSync(box.path("microvms/kc9/etc"), { recursive: true });
     fs.mkdirSync(box.path("state/shares"));
     const owner = "urn:pulumi:lab::model::microvm:index:MicroVm::kc9";
-    box.write("state/shares/kc9.json", `${makeRecord(owner, {})}\n`);
+    box.write("state/shares/kc9.json", `${makeOwnershipRecord(owner, {})}\n`);
     aliasVm("kc1", "kc9");
     const taken = "the host has a VM or a directory of that name already";
     await expect(stack.dryRun(program(renamed))).rejects.toThrow(taken);

@@ -1,28 +1,28 @@
 /** The lock of `restart`, with its real script in one sandbox for each host. */
 import { spawn } from "node:child_process";
 import { ProviderError } from "../../base/errors";
-import { encodeParameters, script } from "../../clients/ssh/script";
+import { encodeScriptParameters, assembleScript } from "../../clients/ssh/script";
 import { withRestartLock } from "../../provider/restartLock";
 import type { Context } from "../../provider/lifecycle/resource";
-import type { Hypervisor } from "../../clients/host/host";
+import type { HostClient } from "../../clients/host/host";
 import { NONCE, Sandbox } from "./sandbox";
 
 let boxes: Record<string, Sandbox>;
 beforeEach(() => (boxes = { hv1: new Sandbox(), hv2: new Sandbox() }));
 afterEach(() => Object.values(boxes).forEach((box) => box.remove()));
 
-function transferTo(box: Sandbox): Hypervisor["transfer"] {
+function transferTo(box: Sandbox): HostClient["transfer"] {
   return (call, name, parameters, { input }) =>
     new Promise((resolve, reject) => {
       const options = { cwd: box.root, env: box.environment(0) };
-      const child = spawn("/bin/sh", ["-c", box.moved(script(name))], options);
+      const child = spawn("/bin/sh", ["-c", box.moved(assembleScript(name))], options);
       let output = "";
       child.stdout.on("data", (chunk: Buffer) => {
         output += chunk.toString();
         if (output.endsWith(`${NONCE} status locked\n`)) call.status("locked");
       });
       child.on("close", (code) => (code === 0 ? resolve([]) : reject(new Error(output))));
-      child.stdin.write(encodeParameters({ nonce: NONCE, ...parameters }));
+      child.stdin.write(encodeScriptParameters({ nonce: NONCE, ...parameters }));
       input?.pipe(child.stdin);
     });
 }

@@ -7,7 +7,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { encodeParameters, script } from "../../clients/ssh/script";
+import { encodeScriptParameters, assembleScript } from "../../clients/ssh/script";
 import { COUNTED, REAL, STUBS, UNCOUNTED, e2fsprogs } from "./stubs";
 
 export const MACHINE = "0123456789abcdef0123456789abcdef";
@@ -105,7 +105,7 @@ export class Sandbox {
   ): Ran {
     // After an operation, the sandbox answers with the probe of a hypervisor.
     const before = name === "operate" ? ["probe"] : [];
-    const text = this.moved(script(...before, name));
+    const text = this.moved(assembleScript(...before, name));
     fs.writeFileSync(this.path("script"), text.slice(0, Math.floor(text.length * part)));
     fs.writeFileSync(this.path("count"), "0");
     const common = {
@@ -115,7 +115,7 @@ export class Sandbox {
       wait_seconds: "1",
       nonce: NONCE,
     };
-    const input = encodeParameters({ ...common, ...parameters });
+    const input = encodeScriptParameters({ ...common, ...parameters });
     const { status, signal, stdout, stderr } = spawnSync(
       "setsid",
       ["/bin/sh", this.path("script")],
@@ -139,8 +139,8 @@ export class Sandbox {
 
   /** The output of a script that is not an operation. `data` follows its parameters. */
   ask(names: readonly string[], parameters: Record<string, string> = {}, data = ""): string {
-    return spawnSync("/bin/sh", ["-c", this.moved(script(...names))], {
-      input: encodeParameters({ nonce: NONCE, ...parameters }) + data,
+    return spawnSync("/bin/sh", ["-c", this.moved(assembleScript(...names))], {
+      input: encodeScriptParameters({ nonce: NONCE, ...parameters }) + data,
       encoding: "utf8",
       cwd: this.root,
       env: this.environment(0),

@@ -1,7 +1,7 @@
 /** A scripted SSH server that runs what it receives in a sandbox. */
 import { spawn } from "node:child_process";
 import * as fs from "node:fs";
-import { COMMAND } from "../../clients/ssh/script";
+import { SCRIPT_LOADER } from "../../clients/ssh/script";
 import { startScriptedHost } from "../grpc/scriptedHost";
 import type { Exec, ScriptedHost } from "../grpc/scriptedHost";
 import type { Sandbox } from "./sandbox";
@@ -69,7 +69,7 @@ function execute(
 ): Promise<{ output: string; code: number | null }> {
   fs.writeFileSync(box.path("count"), "0");
   return new Promise((resolve, reject) => {
-    const child = spawn("setsid", ["--wait", "/bin/sh", "-c", COMMAND], {
+    const child = spawn("setsid", ["--wait", "/bin/sh", "-c", SCRIPT_LOADER], {
       cwd: box.root,
       env: box.environment(killAt),
       stdio: ["pipe", "pipe", "ignore"],

@@ -1,7 +1,7 @@
 /** A stack whose host hv1 is a sandbox behind a real SSH connection. */
 import * as fs from "node:fs";
-import { makeRecord } from "../../base/ownership";
-import { Secret } from "../../base/wire";
+import { makeOwnershipRecord } from "../../base/ownership";
+import { SecretValue } from "../../base/wire";
 import { keyPair } from "../grpc/scriptedHost";
 import type { Sandbox } from "./sandbox";
 import { startSandboxHost } from "./sandboxHost";
@@ -20,7 +20,7 @@ const operator = keyPair();
 export function claimHost(box: Sandbox): void {
   fs.mkdirSync(box.path("state/hosts"));
   const urn = "urn:pulumi:lab::model::microvm:index:Hypervisor::hv1";
-  box.write("state/hosts/host.json", `${makeRecord(urn, {})}\n`);
+  box.write("state/hosts/host.json", `${makeOwnershipRecord(urn, {})}\n`);
 }
 
 /** Saves a host and a stack, so that tests share a set-up. Returns what puts both back. */
@@ -41,7 +41,7 @@ export async function startSandboxStack(box: Sandbox): Promise<SandboxStack> {
   const { ssh } = host;
   const hv1 = { address: "127.0.0.1", port: ssh.port, user: "root", hostKey: ssh.hostKey };
   const hosts = JSON.stringify({ hv1 });
-  const privateKey = new Secret(operator.privateKey);
+  const privateKey = new SecretValue(operator.privateKey);
   const stack = new Stack("lab", () => ({ hosts, agent: "false", privateKey }));
   return { stack, host, stop: () => ssh.stop() };
 }

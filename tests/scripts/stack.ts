@@ -2,21 +2,21 @@
  * A stack as the engine drives it: programs, a state, passes. Runs the real resources in process.
  */
 import { HostPool } from "../../provider/lifecycle/pool";
-import { parseConfig } from "../../provider/protocol/configuration";
-import { InitFailed, messageOf } from "../../base/errors";
+import { parseProviderConfig } from "../../provider/protocol/configuration";
+import { InitFailed, errorText } from "../../base/errors";
 import { silentLog } from "../../base/log";
-import type { Confirmation } from "../../contract/confirmation";
-import type { BoundResource, Context } from "../../provider/lifecycle/resource";
-import { RESOURCES } from "../../provider/resources";
-import type { ValueMap } from "../../base/wire";
+import type { ConfirmedLosses } from "../../contract/confirmation";
+import type { ResourceHandler, Context } from "../../provider/lifecycle/resource";
+import { RESOURCES_BY_TOKEN } from "../../provider/resources";
+import type { WireMap } from "../../base/wire";
 
 /** `TYPE NAME` -> inputs, in dependency order. */
-export type Program = Record<string, ValueMap>;
+export type Program = Record<string, WireMap>;
 
 interface Recorded {
   id: string;
-  inputs: ValueMap;
-  outputs: ValueMap;
+  inputs: WireMap;
+  outputs: WireMap;
   /** Something exists but differs, so the next `up` calls Update. */
   failed: boolean;
 }
@@ -25,11 +25,11 @@ export class Stack {
   readonly state = new Map<string, Recorded>();
   readonly warnings: string[] = [];
   /** What the CLI has bound the next passes to. */
-  confirmation: Confirmation | undefined;
+  confirmation: ConfirmedLosses | undefined;
 
   constructor(
     private readonly name: string,
-    private readonly config: () => ValueMap,
+    private readonly config: () => WireMap,
     private readonly workSeconds = 30,
   ) {}
 
@@ -54,7 +54,7 @@ export class Stack {
       await this.refreshed(pool);
       for (const [key, stated] of Object.entries(program)) {
         await this.converge(pool, key, stated, false).catch((error: unknown) => {
-          errors.push(messageOf(error));
+          errors.push(errorText(error));
         });
       }
     });
@@ -121,7 +121,7 @@ export class Stack {
 
   /** Each pass has its own provider. */
   protected async pass(work: (pool: HostPool) => Promise<void>): Promise<void> {
-    const pool = new HostPool(parseConfig(this.config()));
+    const pool = new HostPool(parseProviderConfig(this.config()));
     try {
       await work(pool);
     } finally {
@@ -156,7 +156,7 @@ export class Stack {
     else this.state.set(key, { id, inputs: found.inputs, outputs: found.properties, failed });
   }
 
-  private changes(key: string, news: ValueMap): string[] {
+  private changes(key: string, news: WireMap): string[] {
     const recorded = this.state.get(key);
     if (recorded === undefined) return ["created"];
     const { outputs, inputs, failed } = recorded;
@@ -167,7 +167,7 @@ export class Stack {
   private async converge(
     pool: HostPool,
     key: string,
-    stated: ValueMap,
+    stated: WireMap,
     forget: boolean,
   ): Promise<boolean> {
     const news = checked(key, stated, this.state.get(key)?.inputs);
@@ -177,12 +177,7 @@ export class Stack {
   }
 
   /** Creates or updates. `forget`: the result is not recorded. */
-  protected async apply(
-    pool: HostPool,
-    key: string,
-    news: ValueMap,
-    forget = false,
-  ): Promise<void> {
+  protected async apply(pool: HostPool, key: string, news: WireMap, forget = false): Promise<void> {
     const old = this.state.get(key);
     const context = this.context(pool, key);
     try {
@@ -224,13 +219,13 @@ function dependentsFirst(keys: Iterable<string>): string[] {
   return [...all.filter(isVm), ...all.filter((key) => !isVm(key))];
 }
 
-export function resource(key: string): BoundResource {
-  const found = RESOURCES.get(`microvm:index:${key.split(" ")[0] ?? ""}`);
+export function resource(key: string): ResourceHandler {
+  const found = RESOURCES_BY_TOKEN.get(`microvm:index:${key.split(" ")[0] ?? ""}`);
   if (found === undefined) throw new Error(`no resource for ${key}`);
   return found;
 }
 
-export function checked(key: string, stated: ValueMap, olds: ValueMap | undefined): ValueMap {
+export function checked(key: string, stated: WireMap, olds: WireMap | undefined): WireMap {
   const { inputs, faults } = resource(key).check(stated, olds);
   if (faults.length > 0) throw new Error(`${key}: ${JSON.stringify(faults)}`);
   return inputs;

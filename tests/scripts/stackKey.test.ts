@@ -2,11 +2,11 @@
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { delimiter } from "node:path";
-import { guestKey } from "../../cli/commands/guestKey";
+import { guestKeyCommand } from "../../cli/commands/guestKey";
 import type { Terminal } from "../../cli/terminal";
-import { GuestKey } from "../../contract/guestKey";
-import { messageOf } from "../../base/errors";
-import { Secret } from "../../base/wire";
+import { GuestHostKey } from "../../contract/guestKey";
+import { errorText } from "../../base/errors";
+import { SecretValue } from "../../base/wire";
 import { followRemedy } from "../remedies/follow";
 import { STOPPED, box, host, key as login, operator, remove } from "./remedies/site";
 import { stack, useSite, useStack } from "./remedies/site";
@@ -14,15 +14,18 @@ import type { Site } from "./remedies/site";
 
 useStack();
 
-const [OURS, OTHER] = [new GuestKey(Buffer.alloc(32, 1)), new GuestKey(Buffer.alloc(32, 2))];
+const [OURS, OTHER] = [
+  new GuestHostKey(Buffer.alloc(32, 1)),
+  new GuestHostKey(Buffer.alloc(32, 2)),
+];
 const fileOf = (vm: string): string => box.path("microvms", vm, "etc/ssh/ssh_host_ed25519_key");
 const keyOf = (vm: string): string | undefined =>
-  GuestKey.parse(fs.readFileSync(fileOf(vm), "utf8"))?.publicKey;
-const withKey = (key: GuestKey, vm = {}): Site => ({
+  GuestHostKey.parse(fs.readFileSync(fileOf(vm), "utf8"))?.publicKey;
+const withKey = (key: GuestHostKey, vm = {}): Site => ({
   vm: { guestKey: key.privateText("x"), ...vm },
 });
 
-function putOnHost(key: GuestKey): void {
+function putOnHost(key: GuestHostKey): void {
   fs.writeFileSync(fileOf("kc1"), key.privateText("kc1"));
   fs.writeFileSync(`${fileOf("kc1")}.pub`, `${key.publicKey} root@kc1\n`);
 }
@@ -43,7 +46,7 @@ describe("up", () => {
     ]);
     const { inputs, outputs } = stack.state.get("MicroVm web") ?? {};
     expect(outputs?.["guestHostKey"]).toBe(OURS.publicKey);
-    for (const map of [inputs, outputs]) expect(map?.["guestKey"]).toBeInstanceOf(Secret);
+    for (const map of [inputs, outputs]) expect(map?.["guestKey"]).toBeInstanceOf(SecretValue);
     const text = OURS.privateText("web");
     const parts = [text.split("\n")[4] ?? "", Buffer.from(text).toString("base64")];
     const patterns = parts.flatMap((part) => ["-e", part]);
@@ -61,7 +64,7 @@ describe("up", () => {
 
   test("keeps another key until it is deleted", async () => {
     await stack.refresh();
-    const previewed = await stack.dryRun(useSite(withKey(OURS))).catch(messageOf);
+    const previewed = await stack.dryRun(useSite(withKey(OURS))).catch(errorText);
     expect(previewed).toContain("has another SSH host key than the stack's secret");
     await followRemedy(operator, {
       refused: withKey(OURS),
@@ -98,8 +101,9 @@ esac
 `;
   const project = (name: string): string => box.path("project", name);
   const secret = (vm: string): string => project(`config/guestKey-${vm}`);
-  const stored = (vm: string) => GuestKey.parse(fs.readFileSync(secret(vm), "utf8"));
-  const store = (vm: string, key: GuestKey) => fs.writeFileSync(secret(vm), key.privateText(vm));
+  const stored = (vm: string) => GuestHostKey.parse(fs.readFileSync(secret(vm), "utf8"));
+  const store = (vm: string, key: GuestHostKey) =>
+    fs.writeFileSync(secret(vm), key.privateText(vm));
   let notes: string[];
 
   function writeSite(vms: Record<string, object>, more = {}): void {
@@ -129,7 +133,7 @@ esac
       during: (_, work) => work(),
     };
     const place = { directory: project(""), stack: "lab" };
-    await guestKey(terminal, vms, { ssh: false, fromHost: false, ...place, ...flags });
+    await guestKeyCommand(terminal, vms, { ssh: false, fromHost: false, ...place, ...flags });
     return lines;
   }
 

@@ -1,6 +1,6 @@
 /** A volume under a new name keeps its image. Runs whole passes of a stack in a sandbox. */
 import * as fs from "node:fs";
-import type { ValueMap } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { MACHINE_ID } from "../grpc/scriptedHost";
 import { Sandbox } from "./sandbox";
 import type { SandboxHost } from "./sandboxHost";
@@ -40,7 +40,7 @@ const record = (name: string): string => fs.readFileSync(recordPath(name), "utf8
 const hasRecord = (name: string): boolean => fs.existsSync(recordPath(name));
 
 /** A site with one volume of kc1. It has the image and label of the first volume. */
-function program(name: string, more: ValueMap = {}): Program {
+function program(name: string, more: WireMap = {}): Program {
   const volume = { host: "hv1", machineId: MACHINE_ID, vm: "kc1", name, image: IMAGE };
   return { [`Volume kc1-${name}`]: { ...volume, sizeMiB: 1, label: "kc1-var", ...more } };
 }

@@ -3,9 +3,9 @@ import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseFacts } from "../../clients/host/facts/hostFacts";
+import { parseHostFacts } from "../../clients/host/facts/hostFacts";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { tapsOf } from "../../provider/resources/vm/tap";
+import { vmTapStates } from "../../provider/resources/vm/tap";
 import { vm } from "./operations";
 import { Sandbox } from "./sandbox";
 
@@ -64,10 +64,10 @@ function probe(): string[] {
 }
 
 function facts(): HostFacts {
-  return parseFacts("hv1", probe(), 0);
+  return parseHostFacts("hv1", probe(), 0);
 }
 
-const taps = (): string[] => tapsOf(facts(), "kc1");
+const taps = (): string[] => vmTapStates(facts(), "kc1");
 const journal = (): string[] => box.journal().filter((line) => line.includes("connecting"));
 
 describe("a probe", () => {

@@ -4,7 +4,7 @@
  */
 import { spawn } from "node:child_process";
 import * as fs from "node:fs";
-import { encodeParameters, script } from "../../clients/ssh/script";
+import { encodeScriptParameters, assembleScript } from "../../clients/ssh/script";
 import { CAN_MOUNT, testIf } from "../machine";
 import { sent, startUnitsApart } from "./background";
 import type { Sent } from "./background";
@@ -30,7 +30,7 @@ afterEach(() => box.remove());
 function apply(name: string, more: Record<string, string> = {}): Sent {
   const common = { operation: `op-${name}`, doing: "microvm-apply", machine_id: MACHINE };
   const parameters = { nonce: NONCE, ...common, wait_seconds: "60", ...vm({ name, ...more }) };
-  return { text: script("microvm-apply"), parameters, payload: "" };
+  return { text: assembleScript("microvm-apply"), parameters, payload: "" };
 }
 
 /** Starts the operations while the lock of VM `held` is taken, and waits until all of them wait. */
@@ -72,7 +72,7 @@ echo $((after - before))
 function processes(waiters: readonly Sent[]): Promise<number> {
   waiters.forEach(({ text, parameters, payload }, index) => {
     fs.writeFileSync(box.path(`waiter-${index}`), box.moved(text));
-    fs.writeFileSync(box.path(`input-${index}`), encodeParameters(parameters) + payload);
+    fs.writeFileSync(box.path(`input-${index}`), encodeScriptParameters(parameters) + payload);
   });
   fs.writeFileSync(box.path("count"), "0");
   fs.writeFileSync(box.path("driver"), DRIVER);

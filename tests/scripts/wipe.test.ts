@@ -3,7 +3,7 @@
  * whole passes of a stack in a sandbox.
  */
 import * as fs from "node:fs";
-import type { ValueMap } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 import { NOTHING_CONFIRMED } from "../../contract/confirmation";
 import { MACHINE_ID } from "../grpc/scriptedHost";
 import { Sandbox } from "./sandbox";
@@ -35,7 +35,7 @@ function write(): void {
 const read = (): string =>
   fs.readFileSync(image()).subarray(4096, 4104).toString().replaceAll("\0", "");
 
-function program(wipe?: string, more: ValueMap = {}): Program {
+function program(wipe?: string, more: WireMap = {}): Program {
   const place = { host: "hv1", machineId: MACHINE_ID, vm: "kc1", name: "osd" };
   const raw = { image: "/var/lib/microvms/kc1/osd.img", sizeMiB: 1, fsType: "none", label: "" };
   return { "Volume kc1-osd": { ...place, ...raw, ...more, ...(wipe !== undefined && { wipe }) } };

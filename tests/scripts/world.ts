@@ -1,6 +1,6 @@
 /** The world of model.test.ts: a host, a stack and its site, another stack, and data in images. */
 import * as fs from "node:fs";
-import { Secret } from "../../base/wire";
+import { SecretValue } from "../../base/wire";
 import { MACHINE_ID, keyPair } from "../grpc/scriptedHost";
 import { storePath } from "./operations";
 import { Sandbox } from "./sandbox";
@@ -268,7 +268,7 @@ export class World {
   private config() {
     const { port, hostKey } = this.host.ssh;
     const hv1 = { address: "127.0.0.1", port, user: "root", hostKey };
-    const privateKey = new Secret(this.operator.privateKey);
+    const privateKey = new SecretValue(this.operator.privateKey);
     return { hosts: JSON.stringify({ hv1 }), agent: "false", privateKey };
   }
 }

@@ -2,8 +2,8 @@
 import { createServer } from "node:net";
 import type { Socket } from "node:net";
 import { Wait } from "../../base/wait";
-import { forward } from "../../clients/ssh/connection";
-import { attempt } from "../../clients/ssh/handshake";
+import { openSshTunnel } from "../../clients/ssh/connection";
+import { attemptSshLogin } from "../../clients/ssh/handshake";
 import { strings, uint32 } from "../../clients/ssh/keyFormat";
 import { NO_KEYS } from "../../clients/ssh/userConfig";
 import { HostPool } from "../../provider/lifecycle/pool";
@@ -62,7 +62,7 @@ test("only the pinned key proves a server, not the text that it sends", async ()
   const shake = (port: number, hostKey = sshd.hostKey) => {
     const route = { address: "127.0.0.1", port, user: "root", keys: NO_KEYS, notes: [] };
     const server = { hostKey, route, timeoutMs: 30_000, open: undefined };
-    return attempt(server, [], new Wait("vm1", call()));
+    return attemptSshLogin(server, [], new Wait("vm1", call()));
   };
   const forged = await shake(other.port).finally(other.close);
   expect([forged.progress.farewell?.slice(0, 3), forged.isProved]).toEqual(["bye", false]);
@@ -73,7 +73,7 @@ test("only the pinned key proves a server, not the text that it sends", async ()
 test("a key that may not forward", async () => {
   sshd.authorize({ root: [`no-port-forwarding ${key}`] });
   const client = await open(site(keys()));
-  const stream = forward("hv1", client, "127.0.0.1", sshd.port, new Wait("hv1", call()));
+  const stream = openSshTunnel("hv1", client, "127.0.0.1", sshd.port, new Wait("hv1", call()));
   await expect(stream.finally(() => client.end())).rejects.toThrow(
     /forbids TCP forwarding.*\n.*options of your key/,
   );

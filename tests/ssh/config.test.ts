@@ -4,11 +4,11 @@ import { userInfo } from "node:os";
 import { text } from "node:stream/consumers";
 import { outputOf } from "../../base/process";
 import { Wait } from "../../base/wait";
-import { copy } from "../../clients/host/nix";
-import { forward, login } from "../../clients/ssh/connection";
+import { copyClosureToHost } from "../../clients/host/nix";
+import { openSshTunnel, login } from "../../clients/ssh/connection";
 import { HOST_ADVICE } from "../../clients/ssh/loginErrors";
 import type { SshTarget } from "../../clients/ssh/sshConfig";
-import { namesUser, readSettings } from "../../clients/ssh/userConfig";
+import { hasSshUserLine, readUserSshSettings } from "../../clients/ssh/userConfig";
 import { HostPool } from "../../provider/lifecycle/pool";
 import { addToAgent, call, configure, file, newKey, open, read } from "./operator";
 import { site, sshd, useOperator, whoami } from "./operator";
@@ -75,8 +75,8 @@ describe("an alias", () => {
   test("counts the name of the local user only if a User line has it", async () => {
     configure(...host("hv1", `User ${userInfo().username}`), ...host("hv2"));
     const isNamed = async (name: string): Promise<unknown> => {
-      const settings = await readSettings({ host: name });
-      return settings && namesUser({ host: name }, settings);
+      const settings = await readUserSshSettings({ host: name });
+      return settings && hasSshUserLine({ host: name }, settings);
     };
     expect([await isNamed("hv1"), await isNamed("hv2")]).toEqual([true, false]);
   });
@@ -105,7 +105,7 @@ describe("an alias", () => {
     process.env["NIX_REMOTE"] = `local?root=${file("store")}`;
     try {
       const path = (await outputOf("nix-store", ["--add", file("id.pub")])).trim();
-      await copy(call(), "vm1", { ...target, name: "hv1" }, [path], "outputs");
+      await copyClosureToHost(call(), "vm1", { ...target, name: "hv1" }, [path], "outputs");
       const client = await open(target);
       const copied = await text(await client.exec(`cat ${path}`)).finally(() => client.end());
       expect(copied).toBe(read("id.pub"));
@@ -203,7 +203,7 @@ describe("a guest", () => {
     const client = await open(target);
     const wait = new Wait(name, call());
     const hop = { address: "localhost", port: sshd.port, user: "root", hostKey: sshd.hostKey };
-    const tunnel = () => forward("hv1", client, hop.address, hop.port, wait);
+    const tunnel = () => openSshTunnel("hv1", client, hop.address, hop.port, wait);
     const guest = { name, hop, via: target.hop, advice: HOST_ADVICE, open: tunnel };
     const opened = login(guest, target.config, wait);
     Object.assign(hop, { jump: target.hop });

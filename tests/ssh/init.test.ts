@@ -2,9 +2,9 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseFacts } from "../../cli/init/facts";
-import { resolveHop, survey } from "../../cli/init/ssh";
-import { CONFIG_VARIABLE } from "../../clients/ssh/userConfig";
+import { parseSurveyFacts } from "../../cli/init/facts";
+import { resolveHop, runSurvey } from "../../cli/init/ssh";
+import { SSH_CONFIG_VARIABLE } from "../../clients/ssh/userConfig";
 import { keygen, startSshd, type Sshd } from "./sshd";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-init 100%-"));
@@ -37,7 +37,7 @@ beforeAll(async () => {
   writeFileSync(place("config"), `${lines.join("\n")}\n`);
 });
 beforeEach(() => {
-  process.env[CONFIG_VARIABLE] = place("config");
+  process.env[SSH_CONFIG_VARIABLE] = place("config");
   asked = [];
   knows(sshd.hostKey);
   sshd.authorize({ root: [userKey], ops: [userKey] });
@@ -56,7 +56,7 @@ test("an alias with a known key is resolved, and a user reads the host with sudo
     user: "ops",
     hostKey: sshd.hostKey,
   });
-  const facts = parseFacts(await survey(hop, FACTS));
+  const facts = parseSurveyFacts(await runSurvey(hop, FACTS));
   expect(facts).toMatchObject({ isNixos: false, reachedAt: "127.0.0.1", login: { uid: 1000 } });
   expect(facts.memoryMiB).toBeGreaterThan(0);
   expect(facts.links.map(({ kind }) => kind)).toContain("loopback");
@@ -67,7 +67,7 @@ test("each unknown key on the way needs a confirmation, and is not recorded", as
   const hop = await to("far");
   expect(asked).toEqual(["ops@near", "far"]);
   expect(hop).toMatchObject({ user: "root", jump: { user: "ops", hostKey: sshd.hostKey } });
-  expect((await survey(hop, FACTS)).has("platform")).toBe(true);
+  expect((await runSurvey(hop, FACTS)).has("platform")).toBe(true);
   expect(readFileSync(place("known"), "utf8")).toBe("");
 });
 
@@ -83,5 +83,7 @@ test("an alias with its own key file stays in the site", async () => {
 
 test("a refused login names the user and the cause", async () => {
   sshd.authorize({});
-  await expect(survey(await to("near"), FACTS)).rejects.toThrow(/login as root failed: .*denied/);
+  await expect(runSurvey(await to("near"), FACTS)).rejects.toThrow(
+    /login as root failed: .*denied/,
+  );
 });

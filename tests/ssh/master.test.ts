@@ -5,7 +5,7 @@ import { chmodSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "
 import { resolve } from "node:path";
 import { buffer, text } from "node:stream/consumers";
 import { startProgram } from "../../base/process";
-import { NotYet, poll } from "../../base/wait";
+import { PollAgain, poll } from "../../base/wait";
 import type { Client } from "../../clients/ssh/client";
 import { configure, file, newKey, open, read, site, sshd, useOperator, whoami } from "./operator";
 
@@ -87,7 +87,7 @@ function processesWith(part: string): string[] {
 
 const until = (what: string, holds: () => boolean) =>
   poll({ pauseMs: 50, attempts: 1_200 }, () =>
-    Promise.resolve(holds() || new NotYet(new Error(`not true: ${what}`))),
+    Promise.resolve(holds() || new PollAgain(new Error(`not true: ${what}`))),
   );
 
 test.each([

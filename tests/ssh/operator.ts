@@ -7,13 +7,13 @@ import os from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { outputOf, startProgram } from "../../base/process";
-import type { Started } from "../../base/process";
+import type { StartedProgram } from "../../base/process";
 import type { SshHop } from "../../contract/resources/config";
-import { configSchema, hostConfig } from "../../base/configSchema";
-import { NotYet, Wait, poll } from "../../base/wait";
+import { localConfigSchema, requireHostConfig } from "../../base/configSchema";
+import { PollAgain, Wait, poll } from "../../base/wait";
 import type { Client } from "../../clients/ssh/client";
-import { connect } from "../../clients/ssh/connection";
-import { alias, sshFiles, writeFiles } from "../../clients/ssh/sshConfig";
+import { connectSsh } from "../../clients/ssh/connection";
+import { sshHostAlias, sshConfigFiles, writeSshFiles } from "../../clients/ssh/sshConfig";
 import type { SshTarget } from "../../clients/ssh/sshConfig";
 import { keygen, startSshd } from "./sshd";
 import type { Sshd } from "./sshd";
@@ -26,7 +26,7 @@ const modules = {
 
 let directory: string;
 let home: string;
-let agent: Started;
+let agent: StartedProgram;
 export let sshd: Sshd;
 
 /** A path in the operator's ~/.ssh. */
@@ -52,7 +52,7 @@ export function useOperator(...settings: string[]): void {
     const socket = (process.env["SSH_AUTH_SOCK"] = join(directory, "agent"));
     agent = startProgram("ssh-agent", ["-D", "-a", socket]);
     await poll({ pauseMs: 20, attempts: 1_000 }, () =>
-      Promise.resolve(existsSync(socket) || new NotYet(new Error("ssh-agent has no socket"))),
+      Promise.resolve(existsSync(socket) || new PollAgain(new Error("ssh-agent has no socket"))),
     );
   }, 600_000);
   afterAll(async () => {
@@ -84,8 +84,8 @@ export function useOperator(...settings: string[]): void {
 export function site(keys: object = {}, host: Partial<SshHop> = {}, others = {}): SshTarget {
   const { port, hostKey } = sshd;
   const hv1 = { address: "127.0.0.1", port, user: "root", hostKey, ...host };
-  const config = configSchema.parse({ hosts: { hv1, ...others }, ...keys });
-  return { hop: hostConfig(config, "hv1"), config };
+  const config = localConfigSchema.parse({ hosts: { hv1, ...others }, ...keys });
+  return { hop: requireHostConfig(config, "hv1"), config };
 }
 
 export const call = () => ({
@@ -96,15 +96,17 @@ export const call = () => ({
 });
 
 export const open = ({ hop, config }: SshTarget): Promise<Client> =>
-  connect("hv1", hop, config, new Wait("hv1", call()));
+  connectSsh("hv1", hop, config, new Wait("hv1", call()));
 
 /** Who is logged in. OpenSSH with our files must arrive as the same user. */
 export async function whoami(target: SshTarget, opened = open(target)): Promise<string> {
   const client = await opened;
   const ours = await text(await client.exec("id -un")).finally(() => client.end());
   const files = mkdtempSync(file("files-"));
-  writeFiles(files, sshFiles(files, target));
-  expect(await outputOf("ssh", ["-F", join(files, "config"), alias(0), "id -un"])).toBe(ours);
+  writeSshFiles(files, sshConfigFiles(files, target));
+  expect(await outputOf("ssh", ["-F", join(files, "config"), sshHostAlias(0), "id -un"])).toBe(
+    ours,
+  );
   return ours.trim();
 }
 

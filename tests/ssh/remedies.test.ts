@@ -1,8 +1,8 @@
 /** The remedies of a failed login, each followed to an empty preview, against a real sshd. */
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { CHECK_NAMES } from "../../contract/names";
-import { messageOf } from "../../base/errors";
+import { HOST_CHECK_NAMES } from "../../contract/names";
+import { errorText } from "../../base/errors";
 import { followRemedy } from "../remedies/follow";
 import type { Operator } from "../remedies/follow";
 import { Stack } from "../scripts/stack";
@@ -19,7 +19,7 @@ interface Site {
   identityFiles?: string[];
 }
 
-const checks = Object.fromEntries(CHECK_NAMES.map((check) => [check, "off"]));
+const checks = Object.fromEntries(HOST_CHECK_NAMES.map((check) => [check, "off"]));
 const PROGRAM = { "Hypervisor hv1": { host: "hv1", bridge: "br0", nic: "eno1", checks } };
 
 function newOperator(): Operator<Site> {
@@ -35,7 +35,7 @@ function newOperator(): Operator<Site> {
   };
   return {
     up,
-    refusal: (wanted) => up(wanted).then(() => Promise.reject(new Error("accepted")), messageOf),
+    refusal: (wanted) => up(wanted).then(() => Promise.reject(new Error("accepted")), errorText),
     expectEmptyPreview: async () => expect(await stack.preview(PROGRAM)).toEqual([]),
   };
 }

@@ -2,7 +2,7 @@
 import { createHash, generateKeyPairSync, sign } from "node:crypto";
 import { createServer } from "node:net";
 import type { Server } from "node:net";
-import { Reader, strings, uint32 } from "../../clients/ssh/keyFormat";
+import { SshWireReader, strings, uint32 } from "../../clients/ssh/keyFormat";
 
 const TYPE = "sk-ssh-ed25519@openssh.com";
 const TOUCHED = Buffer.from([1]);
@@ -29,7 +29,7 @@ export function keyFile(): string {
 function answerTo(request: Buffer): Buffer {
   if (request[4] === 11) return Buffer.concat([Buffer.from([12]), uint32(1), strings(blob, "")]);
   if (request[4] !== 13) return Buffer.from([5]);
-  const reader = new Reader(request.subarray(5));
+  const reader = new SshWireReader(request.subarray(5));
   reader.string();
   const state = Buffer.concat([TOUCHED, uint32(1)]);
   const signed = Buffer.concat([sha256("ssh:"), state, sha256(reader.string())]);

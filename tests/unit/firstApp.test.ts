@@ -2,9 +2,9 @@
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
-import { webOf } from "../../components/gitops/web";
-import { ANNOUNCEMENT_VALUES, POLICY, poolOf } from "../../contract/loadBalancer";
-import { withTree } from "../../gitops/tree/tree";
+import { serviceCurlCommands } from "../../components/gitops/web";
+import { CILIUM_L2_VALUES, CILIUM_L2_POLICY, poolOf } from "../../contract/loadBalancer";
+import { withFluxTree } from "../../gitops/tree/tree";
 import type { SiteModel } from "../../site/model";
 import { blocks, read, section } from "../documents";
 import { parseSite } from "../siteFiles";
@@ -31,7 +31,7 @@ function siteWith(keys: Record<string, unknown>): SiteModel {
 /** The objects by `KIND NAME`, and the stack output. */
 function built(site: SiteModel, root = siteTree("templates/site"), secrets = {}) {
   const settings = { settings: site.gitOps?.settings ?? {}, secrets, ageKey: "k" };
-  return withTree(
+  return withFluxTree(
     root,
     PATH,
     settings,
@@ -40,7 +40,10 @@ function built(site: SiteModel, root = siteTree("templates/site"), secrets = {})
       const all = objects.map(
         async (one) => [`${one.kind} ${one.name}`, (await one.read()).object] as const,
       );
-      return { objects: new Map(await Promise.all(all)), web: await webOf(objects, site) };
+      return {
+        objects: new Map(await Promise.all(all)),
+        web: await serviceCurlCommands(objects, site),
+      };
     },
     simplePrograms(),
   );
@@ -59,8 +62,8 @@ test("with a range, the tree has the pool, the policy and the values of the cont
   const pool = poolOf(site.cluster?.loadBalancer ?? { range: [], addresses: {} });
   expect(pool.spec.blocks).toHaveLength(10);
   expect(objects.get("CiliumLoadBalancerIPPool load-balancer")).toEqual(pool);
-  expect(objects.get("CiliumL2AnnouncementPolicy load-balancer")).toEqual(POLICY);
-  for (const [key, value] of Object.entries(ANNOUNCEMENT_VALUES)) {
+  expect(objects.get("CiliumL2AnnouncementPolicy load-balancer")).toEqual(CILIUM_L2_POLICY);
+  for (const [key, value] of Object.entries(CILIUM_L2_VALUES)) {
     expect(objects.get("HelmRelease cilium")).toHaveProperty(["spec", "values", key], value);
   }
   expect(objects.get("Service hello")).toMatchObject({

@@ -5,11 +5,11 @@ import { parse } from "yaml";
 import { z } from "zod";
 import { guides, variants } from "../../lab/contract/nixos/sites";
 import { checkout } from "../../lab/paths";
-import { formatIssue, SiteError } from "../../site/parse/issues";
+import { formatSiteIssue, SiteError } from "../../site/parse/issues";
 import { parseSite } from "../siteFiles";
 import { EVERY_PAGE, PAGES, blocks, commands, inlineCode, overlaid, read } from "../documents";
-import { makeProgram } from "../../cli/program";
-import { processTerminal } from "../../cli/terminal";
+import { buildCliProgram } from "../../cli/program";
+import { makeStdioTerminal } from "../../cli/terminal";
 import { mistakes } from "../troubleshooting";
 import { parseCommandLine } from "./cli/commandLine";
 import { siteKeys } from "./site/keys";
@@ -187,7 +187,7 @@ test("the pages have the sites and modules that the NixOS contract suite evaluat
 
 test("docs/cli.md names each command and each option", () => {
   const page = inlineCode(read(join("docs", "cli.md"))).flatMap((code) => code.split(/[ [\]]/));
-  const { commands: top } = makeProgram(processTerminal(), "0", () => undefined);
+  const { commands: top } = buildCliProgram(makeStdioTerminal(), "0", () => undefined);
   const words = [...top, ...top.flatMap((command) => command.commands)].flatMap((command) => [
     command.name(),
     ...command.options.map(({ short, long }) => short ?? long ?? ""),
@@ -212,7 +212,7 @@ function faults(yaml: string): string[] {
     // A tree above the repository is the reader's own.
     const isOutside = /^ +tree: \.\.\/\.\.\//m.test(yaml);
     return error.issues
-      .map(formatIssue)
+      .map(formatSiteIssue)
       .filter((issue) => !(isOutside && /gitops\.tree: .* does not exist/.test(issue)));
   }
 }

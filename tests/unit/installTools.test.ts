@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { findProgram } from "../../base/programs";
-import { useInstalledPulumi } from "../../cli/doctor/programs";
+import { addPulumiToPath } from "../../cli/doctor/programs";
 import { blocks, section } from "../documents";
 
 const TOOLS = ["nodejs", "git", "kubernetes-helm", "kubectl", "fluxcd", "age", "sops"];
@@ -42,7 +42,7 @@ test("the CLI finds the installer's Pulumi in a new shell, but prefers the one o
   const own = join(home, "bin");
   const pathAfter = (): string => {
     const environment = { PATH: own };
-    useInstalledPulumi(environment, home);
+    addPulumiToPath(environment, home);
     return environment.PATH;
   };
   expect(pathAfter()).toBe(own);

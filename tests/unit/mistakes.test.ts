@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { missingFlake } from "../../evaluation/evaluate";
+import { missingFlakeMessage } from "../../evaluation/evaluate";
 import { withNixHint } from "../../evaluation/hint";
 import { siteArgs } from "../../components/program";
 import { documented, mistakes } from "../troubleshooting";
@@ -67,7 +67,7 @@ describe("flake not found", () => {
 
   test("a directory without flake.nix is named, with what to correct", () => {
     for (const flake of [root, `path:${root}`, join(root, "none")]) {
-      const message = missingFlake(flake) ?? "";
+      const message = missingFlakeMessage(flake) ?? "";
       expect(message).toMatch(documented("flake not found"));
       expect(message).toContain(`${flake} has no flake.nix; correct \`flake\` in the site file`);
     }
@@ -75,14 +75,14 @@ describe("flake not found", () => {
 
   test("Nix looks for the flake of a plain path upward, and for no other", () => {
     writeFileSync(join(root, "flake.nix"), "");
-    expect(missingFlake(join(root, "systems"))).toBeUndefined();
-    expect(missingFlake(`path:${root}`)).toBeUndefined();
-    expect(missingFlake(`path:${root}/systems`)).toContain("has no flake.nix");
+    expect(missingFlakeMessage(join(root, "systems"))).toBeUndefined();
+    expect(missingFlakeMessage(`path:${root}`)).toBeUndefined();
+    expect(missingFlakeMessage(`path:${root}/systems`)).toContain("has no flake.nix");
   });
 
   test("flakes elsewhere, and those with parameters, are Nix's own business", () => {
     for (const flake of ["github:me/site", "git+file:/none", "path:/none?dir=x", "site"]) {
-      expect(missingFlake(flake)).toBeUndefined();
+      expect(missingFlakeMessage(flake)).toBeUndefined();
     }
   });
 
@@ -106,9 +106,9 @@ describe("flake not found", () => {
   test("a path with a space is named as it is on disk", () => {
     const flake = join(root, "my systems");
     mkdirSync(flake);
-    expect(missingFlake(`path:${root}/my%20systems`)).toBeDefined();
+    expect(missingFlakeMessage(`path:${root}/my%20systems`)).toBeDefined();
     writeFileSync(join(flake, "flake.nix"), "");
-    expect(missingFlake(`path:${root}/my%20systems`)).toBeUndefined();
+    expect(missingFlakeMessage(`path:${root}/my%20systems`)).toBeUndefined();
     mkdirSync(join(flake, ".git"));
     const message = "error: path '/nix/store/x-source/flake.nix' does not exist";
     expect(withNixHint(`git+file:${root}/my%20systems`, message)).toContain(

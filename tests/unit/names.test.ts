@@ -1,9 +1,9 @@
 /** Names that the program and the provider must spell the same way. */
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
-import { CHECK_NAMES, defaultImage } from "../../contract/names";
+import { HOST_CHECK_NAMES, defaultImagePath } from "../../contract/names";
 import { CHECK } from "../../provider/resources/hypervisor/checks";
-import { hypervisor } from "../../provider/resources/hypervisor";
-import { volume } from "../../provider/resources/volume";
+import { hypervisorResource } from "../../provider/resources/hypervisor";
+import { volumeResource } from "../../provider/resources/volume";
 import { plainLabModel } from "../siteFiles";
 import { registerAll } from "./components/registrations";
 
@@ -22,24 +22,25 @@ async function imported(image: (vm: string) => string): Promise<RegisterResource
 }
 
 test.each([
-  ["the default", (vm: string) => defaultImage(vm, "var")],
+  ["the default", (vm: string) => defaultImagePath(vm, "var")],
   ["elsewhere", (vm: string) => `/srv/disks/${vm}-var.img`],
-  ["of another name", (vm: string) => defaultImage(vm, "x")],
+  ["of another name", (vm: string) => defaultImagePath(vm, "x")],
 ])("the program imports a volume with the provider's id, if the image is %s", async (_, image) => {
   const requests = await imported(image);
   expect(requests.length).toBeGreaterThan(0);
   for (const request of requests) {
-    const inputs = volume.inputs.parse({
+    const inputs = volumeResource.inputs.parse({
       ...request.getObject()?.toJavaScript(),
       machineId: "0".repeat(32),
     });
-    expect(request.getImportid()).toBe(volume.id(inputs));
+    expect(request.getImportid()).toBe(volumeResource.id(inputs));
   }
 });
 
 test("the site and the provider have the same checks in the same order", () => {
-  expect(Object.keys(CHECK)).toEqual([...CHECK_NAMES]);
-  for (const { checks } of lab.hypervisors) expect(Object.keys(checks)).toEqual([...CHECK_NAMES]);
-  const { checks } = hypervisor.inputs.parse({ host: "hv1", bridge: "br0", nic: "eno1" });
-  expect(Object.keys(checks)).toEqual([...CHECK_NAMES]);
+  expect(Object.keys(CHECK)).toEqual([...HOST_CHECK_NAMES]);
+  for (const { checks } of lab.hypervisors)
+    expect(Object.keys(checks)).toEqual([...HOST_CHECK_NAMES]);
+  const { checks } = hypervisorResource.inputs.parse({ host: "hv1", bridge: "br0", nic: "eno1" });
+  expect(Object.keys(checks)).toEqual([...HOST_CHECK_NAMES]);
 });

@@ -2,8 +2,8 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { OLDEST_NODE } from "../../base/version";
-import { requireNode } from "../../components/project/nodeVersion";
+import { MIN_NODE_MAJOR } from "../../base/version";
+import { requireNodeJsVersion } from "../../components/project/nodeVersion";
 import { checkout } from "../../lab/paths";
 
 const read = (...path: string[]): string => readFileSync(join(checkout, ...path), "utf8");
@@ -54,19 +54,19 @@ test("the tests have the oldest supported SDK, and a newer one", () => {
 });
 
 test("the program requires the Node that the package asks for", () => {
-  expect(ours.engines.node).toBe(`>=${OLDEST_NODE}`);
-  expect(read("support", "prepare.sh")).toContain(`\nNODE_MAJOR=${OLDEST_NODE}\n`);
-  expect(() => requireNode(`${OLDEST_NODE}.0.0`)).not.toThrow();
-  expect(() => requireNode("20.20.2")).toThrow("Node 20.20.2 is too old; install Node");
+  expect(ours.engines.node).toBe(`>=${MIN_NODE_MAJOR}`);
+  expect(read("support", "prepare.sh")).toContain(`\nNODE_MAJOR=${MIN_NODE_MAJOR}\n`);
+  expect(() => requireNodeJsVersion(`${MIN_NODE_MAJOR}.0.0`)).not.toThrow();
+  expect(() => requireNodeJsVersion("20.20.2")).toThrow("Node 20.20.2 is too old; install Node");
 });
 
 test("the workflows and the types are those of that Node", () => {
-  expect(ours.devDependencies["@types/node"]).toMatch(new RegExp(`^\\^${OLDEST_NODE}\\.`));
+  expect(ours.devDependencies["@types/node"]).toMatch(new RegExp(`^\\^${MIN_NODE_MAJOR}\\.`));
   const versions = [".github", "templates/site/.github", "templates/site/.gitea"]
     .map((forge) => join(forge, "workflows"))
     .flatMap((folder) => readdirSync(join(checkout, folder)).map((file) => read(folder, file)))
     .flatMap((text) => [...text.matchAll(/node-version: (\S+)/g)].map(([, version]) => version));
-  expect([...new Set(versions)]).toEqual([String(OLDEST_NODE)]);
+  expect([...new Set(versions)]).toEqual([String(MIN_NODE_MAJOR)]);
 });
 
 test.each([

@@ -1,11 +1,17 @@
 /** Generates docs/changes.md from the tables of contract/. Pure. */
-import { NOT_SEEN, OTHER_DRIFT, VM_DRIFT } from "../../contract/changes/drift";
+import { UNDETECTED_DRIFT, NON_VM_DRIFT_FACTS, VM_DRIFT_FACTS } from "../../contract/changes/drift";
 import type { DriftFact } from "../../contract/changes/drift";
-import { EFFECTS, LIVE_NEEDS, NOT_LIVE, POLICIES, VM_STATES } from "../../contract/changes/effects";
-import type { Effect, Kind, VmState } from "../../contract/changes/effects";
-import { KINDS, kindOf } from "../../contract/changes/kinds";
+import {
+  VM_CHANGE_EFFECTS,
+  LIVE_NEEDS,
+  NOT_LIVE,
+  UPDATE_POLICY_EFFECTS,
+  VM_STATES,
+} from "../../contract/changes/effects";
+import type { VmEffect, ChangeKindRule, VmState } from "../../contract/changes/effects";
+import { CHANGE_KINDS, changeKind } from "../../contract/changes/kinds";
 import type { KindName } from "../../contract/changes/kinds";
-import { SITE_KEYS } from "../../contract/changes/siteKeys";
+import { CHANGE_KIND_BY_SITE_KEY } from "../../contract/changes/siteKeys";
 import { page, table } from "./markdown";
 
 const HEADS: Readonly<Record<VmState, string>> = {
@@ -16,7 +22,7 @@ const HEADS: Readonly<Record<VmState, string>> = {
   stopped: "stopped",
 };
 
-const WORDS: Readonly<Record<Effect, string>> = {
+const WORDS: Readonly<Record<VmEffect, string>> = {
   nothing: "–",
   recorded: "recorded",
   varies: "varies",
@@ -39,7 +45,7 @@ function keysOf<Key extends string>(map: Readonly<Record<Key, unknown>>): Key[] 
   return keys;
 }
 
-function cell(kind: Kind, state: VmState): string {
+function cell(kind: ChangeKindRule, state: VmState): string {
   const word = WORDS[kind.vms[state]];
   const { otherwise } = kind;
   const mayDiffer = kind.vms[state] === "live" && otherwise !== undefined;
@@ -49,24 +55,28 @@ function cell(kind: Kind, state: VmState): string {
 /** Whether the nearest listed key that contains this one has the same kind. */
 function isImplied(key: string): boolean {
   const parts = key.split(".");
-  const around = parts.map((_, length) => SITE_KEYS[parts.slice(0, length).join(".")]);
-  return around.findLast((kind) => kind !== undefined) === SITE_KEYS[key];
+  const around = parts.map(
+    (_, length) => CHANGE_KIND_BY_SITE_KEY[parts.slice(0, length).join(".")],
+  );
+  return around.findLast((kind) => kind !== undefined) === CHANGE_KIND_BY_SITE_KEY[key];
 }
 
 /** One row for each kind. */
 function keyTable(isOurs: (key: string) => boolean): string {
-  const keys = Object.entries(SITE_KEYS).filter(([key]) => isOurs(key) && !isImplied(key));
+  const keys = Object.entries(CHANGE_KIND_BY_SITE_KEY).filter(
+    ([key]) => isOurs(key) && !isImplied(key),
+  );
   const rows = [...new Set(keys.map(([, name]) => name))].map((name) => [
     keys.flatMap(([key, kind]) => (kind === name ? [`\`${key}\``] : [])).join(", "),
-    ...states().map((state) => cell(kindOf(name), state)),
+    ...states().map((state) => cell(changeKind(name), state)),
     `[${name}](#the-kinds-of-changes)`,
   ]);
   return table(["keys", ...states().map((state) => HEADS[state]), "kind"], rows);
 }
 
 function kindRow(name: KindName): string[] {
-  const { what, host = "–", note } = kindOf(name);
-  const isDrift = !Object.values(SITE_KEYS).includes(name);
+  const { what, host = "–", note } = changeKind(name);
+  const isDrift = !Object.values(CHANGE_KIND_BY_SITE_KEY).includes(name);
   const sentences = [`${capital(what)}.`, isDrift && "This is drift.", note];
   return [name, sentences.filter(Boolean).join(" "), host];
 }
@@ -77,8 +87,8 @@ function capital(text: string): string {
 
 function driftTable(): string {
   const all: [string, Readonly<Record<string, DriftFact>>][] = [
-    ["MicroVm", VM_DRIFT],
-    ...Object.entries(OTHER_DRIFT),
+    ["MicroVm", VM_DRIFT_FACTS],
+    ...Object.entries(NON_VM_DRIFT_FACTS),
   ];
   const rows = all.flatMap(([resource, facts]) =>
     Object.entries(facts).map(([property, { what, mended }]) => [
@@ -101,12 +111,15 @@ contains it. If several keys change, the strongest effect applies. From weakest 
 
 /** Text of docs/changes.md. */
 export function changesPage(): string {
-  const effects = keysOf(EFFECTS).map((effect) => [WORDS[effect], EFFECTS[effect]]);
+  const effects = keysOf(VM_CHANGE_EFFECTS).map((effect) => [
+    WORDS[effect],
+    VM_CHANGE_EFFECTS[effect],
+  ]);
   const meanings = states().map((state) => [HEADS[state], `A VM that ${VM_STATES[state]}.`]);
-  const byPolicy = keysOf(KINDS).filter((name) => kindOf(name).byPolicy);
+  const byPolicy = keysOf(CHANGE_KINDS).filter((name) => changeKind(name).byPolicy);
   const needs = [...Object.values(LIVE_NEEDS), ...Object.values(NOT_LIVE)];
-  const policies = keysOf(POLICIES).map((policy) => {
-    const changes: Partial<Record<Effect, Effect>> = POLICIES[policy];
+  const policies = keysOf(UPDATE_POLICY_EFFECTS).map((policy) => {
+    const changes: Partial<Record<VmEffect, VmEffect>> = UPDATE_POLICY_EFFECTS[policy];
     const turned = Object.entries(changes).map(([from, to]) => `${from} becomes ${WORDS[to]}`);
     return [`\`${policy}\``, turned.length === 0 ? "as in the tables" : turned.join(", ")];
   });
@@ -124,7 +137,7 @@ export function changesPage(): string {
       "[small clusters](cluster.md#small-clusters). `count` and `without` only add or remove " +
       "VMs. The other VMs of the entry keep running.",
     // A row for added and removed VMs would read as if `count` stopped the others.
-    keyTable((key) => isOfVm(key) && SITE_KEYS[key] !== "vm"),
+    keyTable((key) => isOfVm(key) && CHANGE_KIND_BY_SITE_KEY[key] !== "vm"),
     "## Hypervisors\n\nThe columns show the effect on the VMs of the hypervisor.",
     keyTable(isOfHost),
     "## The site",
@@ -136,7 +149,7 @@ export function changesPage(): string {
     `\`updatePolicy\` of the VM changes the effect of the kinds ${byPolicy.join(", ")}:`,
     table(["policy", "effect"], policies),
     "## The kinds of changes",
-    table(["kind", "what changes", "on the hypervisor"], keysOf(KINDS).map(kindRow)),
+    table(["kind", "what changes", "on the hypervisor"], keysOf(CHANGE_KINDS).map(kindRow)),
     "## Drift\n\nEach preview compares these facts with the site, and shows a difference under " +
       "the name of the property.",
     driftTable(),
@@ -144,7 +157,7 @@ export function changesPage(): string {
       "These facts are not detected:",
     table(
       ["not detected", "reason"],
-      NOT_SEEN.map(({ what, why }) => [what, why]),
+      UNDETECTED_DRIFT.map(({ what, why }) => [what, why]),
     ),
   ]);
 }

@@ -1,8 +1,8 @@
 /** The JSON schema that gives editors completion, made from the zod schema. Pure. */
 import { z } from "zod";
-import { spellingOf, schemaBelow, wordPattern } from "../../site/parse/spelling";
-import type { Spelling } from "../../site/parse/spelling";
-import { EXTENSION } from "../../site/parse/tree";
+import { schemaSpellings, childSchema, looseEnumPattern } from "../../site/parse/spelling";
+import type { ValueSpelling } from "../../site/parse/spelling";
+import { EXTENSION_KEY_PATTERN } from "../../site/parse/tree";
 import { siteSchema } from "../../site/schema";
 
 export type Schema = z.core.JSONSchema.BaseSchema;
@@ -22,16 +22,16 @@ function widened(schema: z.core.$ZodType, json: Schema): Schema {
       anyOf: anyOf.map((one) => (one.type === "null" ? one : widened(schema, one))),
     };
   const below = (part: string | number, inner: Schema | boolean) =>
-    typeof inner === "object" ? widened(schemaBelow(schema, part), inner) : inner;
+    typeof inner === "object" ? widened(childSchema(schema, part), inner) : inner;
   if (properties) {
     const keys = Object.entries(properties).map(([key, one]) => [key, below(key, one)] as const);
-    const more = spellingOf(schema).shortFor === undefined ? [] : ["string"];
+    const more = schemaSpellings(schema).shortFor === undefined ? [] : ["string"];
     return withTypes({ ...json, properties: Object.fromEntries(keys) }, more);
   }
   if (schema instanceof z.ZodRecord && entry)
     return { ...json, additionalProperties: below("", entry) };
   if (typeof items === "object" && !Array.isArray(items)) {
-    const mayBeText = spellingOf(schemaBelow(schema, 0)).separator !== undefined;
+    const mayBeText = schemaSpellings(childSchema(schema, 0)).separator !== undefined;
     return withTypes({ ...json, items: below(0, items) }, mayBeText ? ["string"] : []);
   }
   return widenedScalar(schema, json);
@@ -42,7 +42,7 @@ const FLAG_WORDS = ["true", "false", "yes", "no", "on", "off", "y", "n", "1", "0
 const matching = (pattern: string): Schema => ({ type: "string", pattern });
 
 const words = (all: readonly unknown[]): Schema =>
-  matching(all.map((word) => wordPattern(String(word)).source).join("|"));
+  matching(all.map((word) => looseEnumPattern(String(word)).source).join("|"));
 
 function widenedScalar(schema: z.core.$ZodType, json: Schema): Schema {
   const { enum: values, ...rest } = json;
@@ -52,17 +52,17 @@ function widenedScalar(schema: z.core.$ZodType, json: Schema): Schema {
     return withTypes({ ...json, anyOf }, ["string", "integer"]);
   }
   if (schema instanceof z.ZodNumber) {
-    const { pattern = /^\s*[0-9]+\s*$/ } = spellingOf(schema);
+    const { pattern = /^\s*[0-9]+\s*$/ } = schemaSpellings(schema);
     const anyOf: Schema[] = [{ type: "number" }, matching(pattern.source)];
     return withTypes({ ...json, anyOf }, ["string"]);
   }
-  return schema instanceof z.ZodString ? widenedText(spellingOf(schema), json) : json;
+  return schema instanceof z.ZodString ? widenedText(schemaSpellings(schema), json) : json;
 }
 
 /** Texts that are numbers in YAML unless they have quotes: a name, a version, a MAC. */
 const NUMBERS = ["1", "1.36", "020000000021"];
 
-function widenedText({ pattern: spelling, structure }: Spelling, json: Schema): Schema {
+function widenedText({ pattern: spelling, structure }: ValueSpelling, json: Schema): Schema {
   const { pattern, ...rest } = json;
   if (pattern === undefined) {
     const shape = structure && z.toJSONSchema(structure, { io: "input" });
@@ -85,7 +85,9 @@ export function jsonSchema(): string {
   const schema = {
     title: "pulumi-microvm site",
     ...widened(siteSchema, schemaOfSite()),
-    patternProperties: { [EXTENSION.source]: { description: "Holds anchors, and has no effect." } },
+    patternProperties: {
+      [EXTENSION_KEY_PATTERN.source]: { description: "Holds anchors, and has no effect." },
+    },
   };
   return `${JSON.stringify(schema, undefined, 2)}\n`;
 }

@@ -1,5 +1,5 @@
 /** Generates docs/site-file.md from the schema of the site file. Pure. */
-import { SHOWN_ISSUES } from "../../site/parse/issues";
+import { MAX_SHOWN_ISSUES } from "../../site/parse/issues";
 import { LIMITS, formatLimit } from "../../site/parse/limits";
 import { schemaOfSite } from "./jsonSchema";
 import type { Schema } from "./jsonSchema";
@@ -133,8 +133,8 @@ const FORMAT = [
       ["text that all aliases repeat", formatLimit(LIMITS.aliasCharacters)],
     ],
   ),
-  `A run shows up to ${SHOWN_ISSUES.ofOneValue} issues of one kind for each list or map, and ` +
-    `${SHOWN_ISSUES.ofFile} in all. It counts the others.`,
+  `A run shows up to ${MAX_SHOWN_ISSUES.ofOneValue} issues of one kind for each list or map, and ` +
+    `${MAX_SHOWN_ISSUES.ofFile} in all. It counts the others.`,
 ];
 
 /** Text of docs/site-file.md. */

@@ -5,13 +5,13 @@ import { ZONE_LABEL } from "../../../contract/names";
 import { MIB_PER_GIB, formatSize } from "../../../contract/sizes";
 import type { SiteModel, VmModel } from "../../../site/model";
 import { nodeLabels } from "../../../site/vm/nodeLabels";
-import type { Host } from "../hosts";
-import { CEPH_CONTROLLER_MIB, CEPH_MEMORY_MIB, roomOf } from "../proposal";
+import type { NewHost } from "../hosts";
+import { CEPH_CONTROLLER_MIB, CEPH_WORKER_MIB, roomOf } from "../proposal";
 
-export const VOLUME = "osd";
+export const OSD_VOLUME = "osd";
 
 /** Of a worker: an OSD, a monitor, a manager and the CSI drivers, beside the other add-ons. */
-const LEAST = { vcpu: 2, memoryMiB: CEPH_MEMORY_MIB, osdMiB: 10 * MIB_PER_GIB };
+const LEAST = { vcpu: 2, memoryMiB: CEPH_WORKER_MIB, osdMiB: 10 * MIB_PER_GIB };
 /** Volumes start small, because they can grow and never shrink. */
 const MAX_OSD_MIB = 32 * MIB_PER_GIB;
 /** With less, the daemons request less than in the template. */
@@ -29,24 +29,24 @@ export interface Ceph {
 const canRunCeph = ({ vcpu, memoryMiB }: { vcpu: number; memoryMiB: number }): boolean =>
   vcpu >= LEAST.vcpu && memoryMiB >= LEAST.memoryMiB;
 
-export const isTainted = ({ taints }: VmModel): boolean =>
+export const hasBlockingTaint = ({ taints }: VmModel): boolean =>
   taints.some(({ effect }) => effect !== "PreferNoSchedule");
 
 export const hasVolume = ({ volumes }: VmModel): boolean =>
-  volumes.some(({ name }) => name === VOLUME);
+  volumes.some(({ name }) => name === OSD_VOLUME);
 
 /**
  * Picks a storage worker on each host, and the size of its raw volume. The volumes of the site
  * count in full, because their images are sparse or do not exist yet.
  */
-export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
+export function chooseCephLayout({ vms }: SiteModel, hosts: readonly NewHost[]): Ceph {
   const ceph: Ceph = { workers: [], sizeMiB: MAX_OSD_MIB, reasons: [] };
   for (const { name, facts, copies: stacks = 1 } of hosts) {
     const own = vms.filter(({ hypervisor }) => hypervisor === name);
     const workers = own.filter(({ role, running }) => role === "worker" && running);
     if (workers.length === 0) continue;
     const able = workers.filter(canRunCeph);
-    const free = able.filter((vm) => !isTainted(vm));
+    const free = able.filter((vm) => !hasBlockingTaint(vm));
     const worker = free.find(hasVolume) ?? free[0] ?? able[0];
     const volumes = own.flatMap((vm) => vm.volumes);
     const images = volumes.map(({ image }) => image);
@@ -58,10 +58,10 @@ export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
       ceph.reasons.push(`no worker on ${name} has ${least}`);
     } else if (zoneOf(worker) === undefined) {
       ceph.reasons.push(`${worker.name} lacks the label ${ZONE_LABEL}`);
-    } else if (isTainted(worker)) {
+    } else if (hasBlockingTaint(worker)) {
       ceph.reasons.push(`${worker.name} has a taint that Ceph does not tolerate`);
-    } else if (worker.volumes.some((one) => one.name === VOLUME && one.fsType !== "none")) {
-      ceph.reasons.push(`the volume ${VOLUME} of ${worker.name} has a file system`);
+    } else if (worker.volumes.some((one) => one.name === OSD_VOLUME && one.fsType !== "none")) {
+      ceph.reasons.push(`the volume ${OSD_VOLUME} of ${worker.name} has a file system`);
     } else if (hasVolume(worker)) {
       ceph.workers.push(worker);
     } else if (spare * MIB_PER_GIB < LEAST.osdMiB) {
@@ -87,13 +87,13 @@ export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
 const zoneOf = (vm: VmModel): string | undefined => nodeLabels(vm)[ZONE_LABEL];
 
 /** The replicas of a pool: one for each zone, and at most three. */
-export const replicasOf = ({ workers }: Ceph): number =>
+export const cephReplicaCount = ({ workers }: Ceph): number =>
   Math.min(3, new Set(workers.map(zoneOf)).size);
 /** Two monitors would stop if either fails. */
-const monitorsOf = (ceph: Ceph): number => (replicasOf(ceph) === 3 ? 3 : 1);
+const monitorsOf = (ceph: Ceph): number => (cephReplicaCount(ceph) === 3 ? 3 : 1);
 
 /** The lines about storage in the summary of init. */
-export function describeCeph(ceph: Ceph): string[] {
+export function describeCephLayout(ceph: Ceph): string[] {
   const { workers, sizeMiB, reasons } = ceph;
   if (workers.length === 0) {
     return [
@@ -101,7 +101,7 @@ export function describeCeph(ceph: Ceph): string[] {
         `There is no Ceph, because ${reasons.join("; ")}.`,
     ];
   }
-  const replicas = replicasOf(ceph);
+  const replicas = cephReplicaCount(ceph);
   const safety = [
     "1 copy and 1 monitor: the data is lost with that disk",
     "2 copies and 1 monitor: Ceph stops while the host of the monitor is down",
@@ -111,15 +111,15 @@ export function describeCeph(ceph: Ceph): string[] {
     `Ceph: ${safety[replicas - 1] ?? ""}`,
     ...workers.map((vm) =>
       hasVolume(vm)
-        ? `  ${vm.name}  its raw volume ${VOLUME}`
-        : `  ${vm.name}  a new raw volume ${VOLUME} of ${formatSize(sizeMiB)}`,
+        ? `  ${vm.name}  its raw volume ${OSD_VOLUME}`
+        : `  ${vm.name}  a new raw volume ${OSD_VOLUME} of ${formatSize(sizeMiB)}`,
     ),
     ...reasons.map((reason) => `  left out: ${reason}`),
   ];
 }
 
 /** The template's rook-ceph.yaml with these workers. Only its last document changes. */
-export function rookText(template: string, ceph: Ceph): string {
+export function rookYaml(template: string, ceph: Ceph): string {
   const start = template.lastIndexOf("\n---\n") + "\n---\n".length;
   const [release] = parseAllDocuments(template.slice(start));
   const values = ["spec", "values"];
@@ -131,7 +131,7 @@ export function rookText(template: string, ceph: Ceph): string {
   }
   const set = (path: readonly string[], value: unknown): void =>
     release.setIn([...cluster, ...path], release.createNode(value));
-  const replicas = replicasOf(ceph);
+  const replicas = cephReplicaCount(ceph);
   const monitors = monitorsOf(ceph);
 
   if (monitors > 1) {
@@ -151,7 +151,7 @@ export function rookText(template: string, ceph: Ceph): string {
     ["storage", "nodes"],
     ceph.workers.map(({ name }) => ({
       name,
-      devices: [{ name: `/dev/disk/by-id/virtio-${VOLUME}` }],
+      devices: [{ name: `/dev/disk/by-id/virtio-${OSD_VOLUME}` }],
     })),
   );
   if (replicas > 1) {

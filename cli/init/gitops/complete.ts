@@ -2,65 +2,71 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { EXAMPLE_KEY } from "../../../components/gitops/exampleKey";
-import { hasNoObjects } from "../../../gitops/tree/noObjects";
+import { EXAMPLE_AGE_KEY } from "../../../components/gitops/exampleKey";
+import { isEmptyYaml } from "../../../gitops/tree/noObjects";
 import { gitOutput, runGit } from "../../../base/git";
 import { outputOf, runProgram } from "../../../base/process";
-import { CliError, EXIT, messageOf } from "../../errors";
-import { withPassphrase } from "../../state/passphrase";
-import { readSecrets, setSecret } from "../../state/pulumi";
+import { CliError, EXIT, errorText } from "../../errors";
+import { withSavedPassphrase } from "../../state/passphrase";
+import { stackSecrets, setStackSecret } from "../../state/pulumi";
 import type { Terminal } from "../../terminal";
-import { templateOf, writeWhole } from "../repository";
-import type { Request } from "../request";
-import { TREE, manifestsPath, textIn } from "./prepare";
-import type { GitOps } from "./prepare";
-import { treePaths } from "./tree";
+import { templateDir, writeAtomically } from "../repository";
+import type { InitArgs } from "../request";
+import { TREE, fluxManifestsPath, readIfExists } from "./prepare";
+import type { GitOpsSetup } from "./prepare";
+import { gitOpsPaths } from "./tree";
 
-export const RESUME = "Correct that, and run the same command with --gitops: it resumes.";
+export const RESUME_REMEDY = "Correct that, and run the same command with --gitops: it resumes.";
 
 const SOPS = `${TREE}/.sops.yaml`;
 const EXAMPLE_COMMENT = /^# Replace the key .*\r?\n/;
 
 /** Writes Flux's manifests, sets the secrets and commits. `paths`: the other files of init. */
-export async function complete(
+export async function finishGitOpsSetup(
   terminal: Terminal,
-  request: Request,
-  gitOps: GitOps,
+  request: InitArgs,
+  gitOps: GitOpsSetup,
   paths: readonly string[],
 ): Promise<void> {
   const step = <T>(name: string, work: () => Promise<T>): Promise<T> =>
     terminal.during(name, work).catch((error: unknown) => {
-      const what = `the site is written, but not ready:\n  ${name} failed: ${messageOf(error)}`;
-      throw new CliError(what, EXIT.failed, RESUME);
+      const what = `the site is written, but not ready:\n  ${name} failed: ${errorText(error)}`;
+      throw new CliError(what, EXIT.failed, RESUME_REMEDY);
     });
-  const manifests = `${TREE}/${manifestsPath(request.shortStack)}`;
+  const manifests = `${TREE}/${fluxManifestsPath(request.shortStack)}`;
   const file = join(request.directory, manifests);
   // A site that already had the tree may have an empty file.
-  if (gitOps.manifests !== undefined && hasNoObjects(textIn(file) ?? "")) {
-    writeWhole(file, gitOps.manifests, 0o666);
+  if (gitOps.manifests !== undefined && isEmptyYaml(readIfExists(file) ?? "")) {
+    writeAtomically(file, gitOps.manifests, 0o666);
   }
-  await step("setting the secrets", () => withPassphrase(() => ensureSecrets(request, gitOps)));
+  await step("setting the secrets", () =>
+    withSavedPassphrase(() => ensureSecrets(request, gitOps)),
+  );
   await step("git commit", () => commit(request, manifests, paths));
 }
 
 /** Existing secrets stay. */
-async function ensureSecrets(request: Request, { keyFile, copiesKeyFile }: GitOps): Promise<void> {
+async function ensureSecrets(
+  request: InitArgs,
+  { keyFile, copiesKeyFile }: GitOpsSetup,
+): Promise<void> {
   const { directory, stack, root } = request;
-  const secrets = await readSecrets(directory, stack);
+  const secrets = await stackSecrets(directory, stack);
   if (!secrets.has("giteaPassword")) {
-    await setSecret(directory, stack, "giteaPassword", randomBytes(24).toString("hex"));
+    await setStackSecret(directory, stack, "giteaPassword", randomBytes(24).toString("hex"));
   }
 
-  const rules = textIn(join(directory, SOPS)) ?? readFileSync(join(templateOf(root), SOPS), "utf8");
-  const hasExample = rules.search(EXAMPLE_KEY) >= 0;
+  const rules =
+    readIfExists(join(directory, SOPS)) ?? readFileSync(join(templateDir(root), SOPS), "utf8");
+  const hasExample = rules.search(EXAMPLE_AGE_KEY) >= 0;
   if (copiesKeyFile !== undefined && !secrets.has("ageKey")) {
-    const own = textIn(copiesKeyFile) ?? (await newKey(copiesKeyFile));
-    await setSecret(directory, stack, "ageKey", own);
+    const own = readIfExists(copiesKeyFile) ?? (await newKey(copiesKeyFile));
+    await setStackSecret(directory, stack, "ageKey", own);
   }
   const hasKey = copiesKeyFile !== undefined || secrets.has("ageKey");
   if (hasKey && !hasExample) return;
   const stated = copiesKeyFile === undefined ? secrets.get("ageKey") : undefined;
-  const key = stated ?? textIn(keyFile) ?? (hasExample ? await newKey(keyFile) : undefined);
+  const key = stated ?? readIfExists(keyFile) ?? (hasExample ? await newKey(keyFile) : undefined);
   const recipient = key === undefined ? undefined : await recipientOf(key);
   if (key === undefined || recipient === undefined || !(hasExample || rules.includes(recipient))) {
     throw new Error(
@@ -69,10 +75,10 @@ async function ensureSecrets(request: Request, { keyFile, copiesKeyFile }: GitOp
     );
   }
   if (hasExample) {
-    const text = rules.replace(EXAMPLE_COMMENT, "").replace(EXAMPLE_KEY, recipient);
-    writeWhole(join(directory, SOPS), text, 0o666);
+    const text = rules.replace(EXAMPLE_COMMENT, "").replace(EXAMPLE_AGE_KEY, recipient);
+    writeAtomically(join(directory, SOPS), text, 0o666);
   }
-  if (!hasKey) await setSecret(directory, stack, "ageKey", key);
+  if (!hasKey) await setStackSecret(directory, stack, "ageKey", key);
 }
 
 /** age-keygen creates the file with mode 0600, and overwrites none. */
@@ -92,7 +98,7 @@ async function recipientOf(key: string): Promise<string> {
 
 /** Commits what --gitops changes, and the files of init that no commit has. Only once. */
 async function commit(
-  request: Request,
+  request: InitArgs,
   manifests: string,
   paths: readonly string[],
 ): Promise<void> {
@@ -102,12 +108,12 @@ async function commit(
     (await runGit(cwd, ["show", `HEAD:${path}`])).stdout;
   const settings = `Pulumi.${shortStack}.yaml`;
   const isDone =
-    !hasNoObjects(await committed(manifests)) &&
-    (await committed(sitePath)).includes(manifestsPath(shortStack)) &&
+    !isEmptyYaml(await committed(manifests)) &&
+    (await committed(sitePath)).includes(fluxManifestsPath(shortStack)) &&
     (await committed(settings)).includes(":ageKey:");
   if (isDone) return;
 
-  const own = [sitePath, settings, SOPS, manifests, ...treePaths(request).map(([path]) => path)];
+  const own = [sitePath, settings, SOPS, manifests, ...gitOpsPaths(request).map(([path]) => path)];
   const existing = own.filter((path) => existsSync(join(cwd, path)));
   await git("add", "--force", "--", ...existing);
   const staged = async (...args: string[]): Promise<string[]> =>

@@ -2,17 +2,17 @@
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import { findProgram } from "../../../base/programs";
-import { hasNoObjects } from "../../../gitops/tree/noObjects";
+import { isEmptyYaml } from "../../../gitops/tree/noObjects";
 import { runGit } from "../../../base/git";
 import { outputOf } from "../../../base/process";
-import { fromNixpkgs } from "../../doctor/programs";
-import { messageOf, refuse } from "../../errors";
-import { agrees } from "../../question";
-import { configHome } from "../../state/passphrase";
+import { nixInstallCommand } from "../../doctor/programs";
+import { errorText, failUsage } from "../../errors";
+import { askYesNo } from "../../question";
+import { xdgConfigHome } from "../../state/passphrase";
 import type { Vm } from "../proposal";
-import type { Request } from "../request";
+import type { InitArgs } from "../request";
 
-export interface GitOps {
+export interface GitOpsSetup {
   /** The output of `flux install --export`. Undefined if the repository has it. */
   manifests: string | undefined;
   /** The branch that is checked out. */
@@ -24,47 +24,47 @@ export interface GitOps {
 }
 
 export const TREE = "gitops";
-export const clusterPath = (stack: string): string => `clusters/${stack}`;
+export const fluxClusterPath = (stack: string): string => `clusters/${stack}`;
 /** The file with Flux's controllers, relative to the tree. */
-export const manifestsPath = (stack: string): string =>
-  `${clusterPath(stack)}/flux-system/gotk-components.yaml`;
+export const fluxManifestsPath = (stack: string): string =>
+  `${fluxClusterPath(stack)}/flux-system/gotk-components.yaml`;
 
-export const textIn = (file: string): string | undefined =>
+export const readIfExists = (file: string): string | undefined =>
   existsSync(file) ? readFileSync(file, "utf8") : undefined;
 
 /** Asks the user whether to set up Flux, but only for a new site with a cluster. */
-export async function asksForGitOps(
+export async function askWhetherGitOps(
   vms: readonly Vm[],
-  { flags, site }: Request,
+  { flags, site }: InitArgs,
 ): Promise<boolean> {
   const isDecided = flags.gitops !== undefined || flags.yes === true || !process.stdin.isTTY;
   if (isDecided || site !== undefined || !vms.some(({ kind }) => kind === "worker")) return false;
   const question = "Let Flux run the cluster, with Gitea and storage for its apps?";
-  return agrees(question, "Pass --gitops or --no-gitops.", false);
+  return askYesNo(question, "Pass --gitops or --no-gitops.", false);
 }
 
 const PACKAGES = { git: "git", flux: "fluxcd", "age-keygen": "age" };
 
 /** Checks the programs and the Git repository, and exports Flux's manifests if necessary. */
-export async function prepare(request: Request): Promise<GitOps> {
+export async function prepareGitOpsSetup(request: InitArgs): Promise<GitOpsSetup> {
   const { directory, project, shortStack, copies } = request;
   const missing = Object.entries(PACKAGES).filter(([name]) => findProgram(name) === undefined);
   if (missing.length > 0) {
-    refuse(
+    failUsage(
       `--gitops needs ${missing.map(([name]) => name).join(" and ")} on PATH`,
-      `Run: ${missing.map(([, attribute]) => fromNixpkgs(attribute)).join(" && ")}`,
+      `Run: ${missing.map(([, attribute]) => nixInstallCommand(attribute)).join(" && ")}`,
     );
   }
-  const keyFile = join(configHome(), "sops", "age", `${project}.agekey`);
+  const keyFile = join(xdgConfigHome(), "sops", "age", `${project}.agekey`);
   if (keyFile.startsWith(directory + sep)) {
-    refuse(
+    failUsage(
       `the private key ${keyFile} would be inside the repository`,
       "Use another directory: -C DIRECTORY",
     );
   }
   const branch = await checkGit(directory);
-  const present = textIn(join(directory, TREE, manifestsPath(shortStack))) ?? "";
-  const manifests = hasNoObjects(present) ? await exportFlux() : undefined;
+  const present = readIfExists(join(directory, TREE, fluxManifestsPath(shortStack))) ?? "";
+  const manifests = isEmptyYaml(present) ? await exportFlux() : undefined;
   const copiesKeyFile = join(dirname(keyFile), `${project}+${shortStack}.agekey`);
   return { manifests, branch, keyFile, ...(copies !== undefined && { copiesKeyFile }) };
 }
@@ -78,34 +78,34 @@ async function checkGit(directory: string): Promise<string> {
   const flake = join(realpathSync(cwd), directory.slice(cwd.length), "flake.nix");
   // 1: a repository has this directory, and does not ignore it.
   if (!isOwn && (await git("check-ignore", "--quiet", flake)).code === 1) {
-    refuse(
+    failUsage(
       `${directory} is inside another Git repository, which \`up\` would push to the cluster`,
       "Use a directory outside it, or run `git init --initial-branch=main` in this one.",
     );
   }
   for (const identity of ["GIT_AUTHOR_IDENT", "GIT_COMMITTER_IDENT"]) {
     if ((await git("var", identity)).code === 0) continue;
-    refuse(
+    failUsage(
       "--gitops makes a commit, and Git does not know your name and address",
       'Run: git config --global user.name "NAME" && git config --global user.email ADDRESS',
     );
   }
   if (!isOwn) return "main";
   const { code, stdout } = await git("symbolic-ref", "--quiet", "--short", "HEAD");
-  if (code !== 0) refuse(`no branch is checked out in ${directory}`, "Run: git switch BRANCH");
+  if (code !== 0) failUsage(`no branch is checked out in ${directory}`, "Run: git switch BRANCH");
   return stdout.trim();
 }
 
 /** The program has the manifests built in, so it contacts neither a cluster nor a server. */
 async function exportFlux(): Promise<string> {
-  const remedy = `Install Flux 2.7 or newer: ${fromNixpkgs(PACKAGES.flux)}`;
+  const remedy = `Install Flux 2.7 or newer: ${nixInstallCommand(PACKAGES.flux)}`;
   const text = await outputOf("flux", ["install", "--export"]).catch((error: unknown) =>
-    refuse(`flux install --export failed: ${messageOf(error)}`, remedy),
+    failUsage(`flux install --export failed: ${errorText(error)}`, remedy),
   );
   if (!/^kind: Deployment$/m.test(text)) {
-    refuse("flux install --export printed no controllers", remedy);
+    failUsage("flux install --export printed no controllers", remedy);
   }
   const old = /^# Flux Version: (v2\.[0-6]\.\S+)/m.exec(text)?.[1];
-  if (old !== undefined) refuse(`Flux ${old} lacks the strategy RetryOnFailure`, remedy);
+  if (old !== undefined) failUsage(`Flux ${old} lacks the strategy RetryOnFailure`, remedy);
   return text;
 }

@@ -1,7 +1,7 @@
 /** What `init --gitops` knows about the template's tree. A test compares it with the template. */
 
 /** `gitops.seeds` of a new site, without the node of Gitea. The README of the tree shows them. */
-export const SEEDS = {
+export const TEMPLATE_SEEDS = {
   cilium: { helmRelease: "kube-system/cilium" },
   openebs: { helmRelease: "openebs/openebs" },
   rookCeph: {
@@ -18,7 +18,7 @@ export const SEEDS = {
  * The SHA-256 of each file, by which `init` tells an older template from an edit of the user.
  * When you change a file, move its `current` hash to `earlier`.
  */
-export const TREE_HASHES: Record<string, { current: string; earlier?: string[] }> = {
+export const TEMPLATE_FILE_HASHES: Record<string, { current: string; earlier?: string[] }> = {
   "apps/hello.yaml": {
     current: "ec625cc18a3ceed55bef6f1f453dfc6480e299d98b1b5c530b0d52ec9da8e40e",
   },

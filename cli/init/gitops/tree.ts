@@ -2,22 +2,22 @@
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { sha256 } from "../../../base/hash";
-import { refuse } from "../../errors";
-import type { Files } from "../pin";
-import { templateOf } from "../repository";
-import type { Request } from "../request";
-import { rookText } from "./ceph";
+import { failUsage } from "../../errors";
+import type { RepoFiles } from "../pin";
+import { templateDir } from "../repository";
+import type { InitArgs } from "../request";
+import { rookYaml } from "./ceph";
 import type { Ceph } from "./ceph";
-import { TREE, clusterPath, textIn } from "./prepare";
-import { TREE_HASHES } from "./template";
+import { TREE, fluxClusterPath, readIfExists } from "./prepare";
+import { TEMPLATE_FILE_HASHES } from "./template";
 
 export const BY_HAND = `omit --gitops, and follow "Without init" in ${TREE}/README.md`;
-export const APP = `${TREE}/apps/hello.yaml`;
+export const HELLO_APP_FILE = `${TREE}/apps/hello.yaml`;
 const APPS = `${TREE}/apps/kustomization.yaml`;
 
-export interface Tree {
+export interface GitOpsTreeFiles {
   /** Those that are missing or must change. */
-  files: Files;
+  files: RepoFiles;
   /** Whether Flux will apply the first app. */
   hasApp: boolean;
   /** Files that the user has edited, and that lack what announcements need. */
@@ -25,7 +25,7 @@ export interface Tree {
 }
 
 /** Whether another site refers to the tree. */
-function isShared({ directory, sitePath }: Request): boolean {
+function isShared({ directory, sitePath }: InitArgs): boolean {
   const stacks = join(directory, "stacks");
   return (existsSync(stacks) ? readdirSync(stacks) : [])
     .filter((name) => /\.ya?ml$/.test(name) && `stacks/${name}` !== sitePath)
@@ -33,18 +33,18 @@ function isShared({ directory, sitePath }: Request): boolean {
 }
 
 /** The values of Ceph name the workers of one stack, so each further stack has its own add-ons. */
-const addOnsPath = (request: Request): string =>
+const addOnsPath = (request: InitArgs): string =>
   isShared(request) ? `infrastructure-${request.shortStack}` : "infrastructure";
 
 /** Each file of the tree that the stack needs, with its path in the template. */
-export function treePaths(request: Request): [path: string, source: string][] {
+export function gitOpsPaths(request: InitArgs): [path: string, source: string][] {
   const folders = [
-    [clusterPath(request.shortStack), clusterPath("prod")],
+    [fluxClusterPath(request.shortStack), fluxClusterPath("prod")],
     [addOnsPath(request), "infrastructure"],
     ["apps", "apps"],
   ] as const;
   return folders.flatMap(([folder, source]) =>
-    readdirSync(join(templateOf(request.root), TREE, source)).map((name): [string, string] => [
+    readdirSync(join(templateDir(request.root), TREE, source)).map((name): [string, string] => [
       `${TREE}/${folder}/${name}`,
       `${TREE}/${source}/${name}`,
     ]),
@@ -53,13 +53,13 @@ export function treePaths(request: Request): [path: string, source: string][] {
 
 /** Whether an earlier release wrote this text, so that replacing it loses no edit of the user. */
 const isReleased = (text: string): boolean =>
-  Object.values(TREE_HASHES).some(({ earlier }) => earlier?.includes(sha256(text)));
+  Object.values(TEMPLATE_FILE_HASHES).some(({ earlier }) => earlier?.includes(sha256(text)));
 
-const presentText = ({ directory }: Request, path: string): string | undefined =>
-  textIn(join(directory, path))?.replaceAll("\r\n", "\n");
+const presentText = ({ directory }: InitArgs, path: string): string | undefined =>
+  readIfExists(join(directory, path))?.replaceAll("\r\n", "\n");
 
 /** Lists the files to write into the tree. Refuses to change one that the user has edited. */
-export function treeOf(request: Request, ceph: Ceph): Tree {
+export function planGitOpsFiles(request: InitArgs, ceph: Ceph): GitOpsTreeFiles {
   const files = new Map([...addOnFiles(request, ceph), ...appFiles(request)]);
   const textOf = (path: string): string =>
     String(files.get(path)?.content ?? presentText(request, path) ?? "");
@@ -70,7 +70,7 @@ export function treeOf(request: Request, ceph: Ceph): Tree {
   };
   return {
     files,
-    hasApp: textOf(APP) !== "" && /^[^#\n]*\bhello\.yaml/m.test(textOf(APPS)),
+    hasApp: textOf(HELLO_APP_FILE) !== "" && /^[^#\n]*\bhello\.yaml/m.test(textOf(APPS)),
     outdated: Object.entries(needed).flatMap(([path, part]) =>
       part.test(textOf(path)) ? [] : path,
     ),
@@ -81,33 +81,33 @@ export function treeOf(request: Request, ceph: Ceph): Tree {
  * Adds the first app only to a tree that has never had it, and that no stack applies yet. So a
  * deleted app does not return, and a new stack does not change what the others run.
  */
-function appFiles(request: Request): Files {
+function appFiles(request: InitArgs): RepoFiles {
   const templateText = (path: string): string =>
-    readFileSync(join(templateOf(request.root), path), "utf8");
+    readFileSync(join(templateDir(request.root), path), "utf8");
   const list = presentText(request, APPS);
-  const hasFile = presentText(request, APP) !== undefined;
+  const hasFile = presentText(request, HELLO_APP_FILE) !== undefined;
   if (!isShared(request) && !hasFile && (list === undefined || isReleased(list))) {
-    return new Map([APP, APPS].map((path) => [path, { content: templateText(path) }]));
+    return new Map([HELLO_APP_FILE, APPS].map((path) => [path, { content: templateText(path) }]));
   }
   // kustomize fails without the directory, and for a listed file that is missing.
   if (hasFile || (list !== undefined && list !== templateText(APPS))) return new Map();
   return new Map([[APPS, { content: templateText(APPS).replace("\n  - hello.yaml", " []") }]]);
 }
 
-function addOnFiles(request: Request, ceph: Ceph): Files {
+function addOnFiles(request: InitArgs, ceph: Ceph): RepoFiles {
   const hasCeph = ceph.workers.length > 0;
   const edits: Record<string, (text: string) => string> = {
-    [`${TREE}/${clusterPath("prod")}/infrastructure.yaml`]: (text) =>
+    [`${TREE}/${fluxClusterPath("prod")}/infrastructure.yaml`]: (text) =>
       text.replace(`./${TREE}/infrastructure`, `./${TREE}/${addOnsPath(request)}`),
     [`${TREE}/infrastructure/kustomization.yaml`]: (text) =>
       hasCeph ? text : text.replace("- rook-ceph.yaml", "# - rook-ceph.yaml"),
-    [`${TREE}/infrastructure/rook-ceph.yaml`]: (text) => (hasCeph ? rookText(text, ceph) : text),
+    [`${TREE}/infrastructure/rook-ceph.yaml`]: (text) => (hasCeph ? rookYaml(text, ceph) : text),
   };
-  const files: Files = new Map();
+  const files: RepoFiles = new Map();
   const edited: string[] = [];
-  for (const [path, source] of treePaths(request)) {
-    if ([APP, APPS].includes(path)) continue;
-    const template = readFileSync(join(templateOf(request.root), source), "utf8");
+  for (const [path, source] of gitOpsPaths(request)) {
+    if ([HELLO_APP_FILE, APPS].includes(path)) continue;
+    const template = readFileSync(join(templateDir(request.root), source), "utf8");
     const content = edits[source]?.(template) ?? template;
     const present = presentText(request, path);
     const isUnedited = present === undefined || present === template || isReleased(present);
@@ -115,7 +115,7 @@ function addOnFiles(request: Request, ceph: Ceph): Files {
     else if (present !== content && content !== template) edited.push(path);
   }
   if (edited.length > 0) {
-    refuse(
+    failUsage(
       `--gitops would overwrite your changes in ${edited.join(", ")}`,
       `Move these files away, run init again, and repeat your changes. Or ${BY_HAND}.`,
     );

@@ -3,18 +3,18 @@ import { parseDocument } from "yaml";
 import { z } from "zod";
 import { isController } from "../../../contract/names";
 import type { K0sRole } from "../../../contract/names";
-import { validName } from "../hosts";
+import { toValidName } from "../hosts";
 import { oneOrList } from "../siteText";
 import type { Imported } from "./vm";
 
 /** The role from the VM's unit of k0s. Groups do not tell whether a controller runs pods. */
-export const roleOf = ({ listed, guest }: Imported): K0sRole | undefined =>
+export const importedK0sRole = ({ listed, guest }: Imported): K0sRole | undefined =>
   listed.role === undefined ? undefined : guest.k0s?.role;
 
 /** The controllers among the VMs. The founder of the cluster comes first. */
-export const controllersOf = (vms: readonly Imported[]): Imported[] =>
+export const controllerVms = (vms: readonly Imported[]): Imported[] =>
   vms
-    .filter((vm) => isController(roleOf(vm)))
+    .filter((vm) => isController(importedK0sRole(vm)))
     .sort((a, b) => Number(b.listed.isFirst) - Number(a.listed.isFirst));
 
 const optional = <T extends z.ZodType>(schema: T) => schema.optional().catch(undefined);
@@ -55,8 +55,8 @@ const DEFAULT_PODS = "10.244.0.0/16";
 const DEFAULT_SERVICES = "10.96.0.0/12";
 
 /** The key `cluster` from the configuration of k0s, or why there is no cluster to take over. */
-export function clusterKeys(vms: readonly Imported[], caFingerprint: string | undefined) {
-  const [first, ...others] = controllersOf(vms);
+export function importedClusterKeys(vms: readonly Imported[], caFingerprint: string | undefined) {
+  const [first, ...others] = controllerVms(vms);
   const k0s = first?.guest.k0s;
   if (first === undefined || k0s === undefined) return "no controller of the inventory has k0s";
   if (k0s.isSingle) return `${first.name} runs k0s with --single, which has no etcd`;
@@ -85,7 +85,7 @@ export function clusterKeys(vms: readonly Imported[], caFingerprint: string | un
         }
       : { pods, services };
   return {
-    name: validName(metadata?.name ?? "") || "k0s",
+    name: toValidName(metadata?.name ?? "") || "k0s",
     k0sVersion: k0s.version,
     caFingerprint,
     ...(Object.keys(ofApi).length > 0 && { api: ofApi }),

@@ -2,21 +2,21 @@
  * Names what the firewall of a host does for imported VMs. Nothing is copied: a port in `forward`
  * is open to everyone, and the host's rule may not be. Pure.
  */
-import { addressOf, networkOf } from "../../../contract/ip";
-import { atMost } from "../../../contract/plural";
+import { ipOfCidr, ipNetwork } from "../../../contract/ip";
+import { capList } from "../../../contract/plural";
 import { printable } from "../../../base/printable";
 import type { SiteModel, VmModel } from "../../../site/model";
-import type { ListedVm } from "../inventory/machines";
-import { indented } from "../report";
-import type { OfHost } from "./reading";
+import type { InventoryVm } from "../inventory/machines";
+import { indentLines } from "../report";
+import type { HostVmSurvey } from "./reading";
 
 const MAX_RULES = 20;
 
 /** Notes about the forwarded ports and the firewall rules that the site lacks. */
 export function firewallNotes(
-  { host, firewall }: OfHost,
+  { host, firewall }: HostVmSurvey,
   model: SiteModel,
-  listed: readonly ListedVm[],
+  listed: readonly InventoryVm[],
 ): string[] {
   const vms = model.vms.filter(({ hypervisor }) => hypervisor === host.name);
   const ports = new Map(listed.filter((vm) => vm.isBehindPort).map((vm) => [vm.name, vm.port]));
@@ -25,7 +25,7 @@ export function firewallNotes(
     vms.flatMap(({ ip, card }) => [
       ip,
       card?.network?.bridge,
-      ...(card?.addresses ?? []).flatMap((one) => [addressOf(one), addressOf(networkOf(one))]),
+      ...(card?.addresses ?? []).flatMap((one) => [ipOfCidr(one), ipOfCidr(ipNetwork(one))]),
     ]),
   );
   const rules = [...new Set(firewall.map((line) => printable(line.trim())))].filter((line) =>
@@ -37,7 +37,7 @@ export function firewallNotes(
   return [
     ...notes,
     `The site lacks these firewall rules of ${host.name}, which name its VMs or their networks:\n` +
-      indented(atMost(MAX_RULES, rules)),
+      indentLines(capList(MAX_RULES, rules)),
   ];
 }
 

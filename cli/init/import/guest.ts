@@ -3,17 +3,17 @@ import { posix } from "node:path";
 import { z } from "zod";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import type { K0sRole } from "../../../contract/names";
-import { canonical } from "../../../contract/ip";
+import { canonicalIp } from "../../../contract/ip";
 import { parseJson } from "../../../contract/json";
 import { matches } from "../facts";
-import type { Answer } from "../facts";
-import type { Host } from "../hosts";
-import type { ListedVm } from "../inventory/machines";
-import { commandOf, hardwareOf } from "./vmm";
+import type { SurveyAnswer } from "../facts";
+import type { NewHost } from "../hosts";
+import type { InventoryVm } from "../inventory/machines";
+import { parseRunnerCommand, parseVmmArguments } from "./vmm";
 
-export type Guest = ReturnType<typeof parseGuest>;
+export type SurveyedGuest = ReturnType<typeof parseGuestSurvey>;
 
-export interface Image {
+export interface SurveyedDiskImage {
   bytes: number;
   /** As blkid names it. Empty if it finds nothing. */
   type: string;
@@ -21,29 +21,31 @@ export interface Image {
 }
 
 /** What a host knows of a VM of the inventory. */
-export interface Found {
-  listed: ListedVm;
-  host: Host;
-  guest: Guest;
-  images: ReadonlyMap<string, Image | undefined>;
+export interface SurveyedVm {
+  listed: InventoryVm;
+  host: NewHost;
+  guest: SurveyedGuest;
+  images: ReadonlyMap<string, SurveyedDiskImage | undefined>;
   /** The address that the host has seen with its MAC. */
   seenAt: string | undefined;
 }
 
 /** Reads the hardware, the disks and the settings of one VM from the survey of its host. */
-export function parseGuest(answer: Answer, name: string) {
+export function parseGuestSurvey(answer: SurveyAnswer, name: string) {
   const lines = (fact: string): readonly string[] => answer.get(`${name}/${fact}`) ?? [];
   const has = (fact: string): boolean => lines(fact).length > 0;
   const absolute = (path: string): string => posix.resolve(VMS_DIRECTORY, name, path);
   // Only the process has the arguments of microvm.extraArgsScript.
   const process = Buffer.from(lines("process").join(""), "base64").toString().split("\0");
-  const hardware = hardwareOf(process.filter(Boolean)) ?? hardwareOf(commandOf(lines("command")));
+  const hardware =
+    parseVmmArguments(process.filter(Boolean)) ??
+    parseVmmArguments(parseRunnerCommand(lines("command")));
   const mounts = lines("fstab").map((line) => line.trim().split(/\s+/));
   const mountPointOf = (...devices: string[]): string | undefined =>
     mounts.find(([device = "", place]) => devices.includes(device) && place?.startsWith("/"))?.[1];
   const setting = (key: string): string[] => {
     const lists = matches(lines("network"), new RegExp(`^${key}=(.*)`));
-    return [...new Set(lists.flatMap((list) => list.match(/[!-~]+/g) ?? []).map(canonical))];
+    return [...new Set(lists.flatMap((list) => list.match(/[!-~]+/g) ?? []).map(canonicalIp))];
   };
   return {
     isInstalled: answer.get("installed")?.includes(name) === true,
@@ -90,13 +92,13 @@ function k0sOf(commands: readonly string[], configuration: string) {
 }
 
 /** Reads one disk image from the survey. Undefined if it is not a file. */
-export function parseImage(answer: Answer, number: number): Image | undefined {
+export function parseImage(answer: SurveyAnswer, number: number): SurveyedDiskImage | undefined {
   const first = (fact: string): string => answer.get(`${number}/${fact}`)?.[0] ?? "";
   if (first("size") === "") return undefined;
   return { bytes: Number(first("size")), type: first("type"), label: first("label") };
 }
 
-export function neighbourWith(answer: Answer, mac: string): string | undefined {
+export function findIpByMac(answer: SurveyAnswer, mac: string): string | undefined {
   const table = z.array(z.object({ dst: z.string(), lladdr: z.string().optional() }));
   const entries = table.safeParse(parseJson(answer.get("neighbours")?.join("\n") ?? "")).data;
   return entries?.find(({ lladdr }) => lladdr === mac.toLowerCase())?.dst;

@@ -1,56 +1,56 @@
 /** `init --from-inventory`: from the hosts of an inventory to a site that imports their VMs. */
 import type { SiteModel } from "../../../site/model";
 import type { Terminal } from "../../terminal";
-import type { Host } from "../hosts";
-import type { Listed } from "../inventory/machines";
-import { choicesOf, notesOf, planWith } from "../plan";
-import type { Draft } from "../plan";
-import type { Request } from "../request";
-import { clusterKeys } from "./cluster";
+import type { NewHost } from "../hosts";
+import type { InventoryVmList } from "../inventory/machines";
+import { systemChoicesFrom, notesOf, planFromSiteText } from "../plan";
+import type { InitDraft } from "../plan";
+import type { InitArgs } from "../request";
+import { importedClusterKeys } from "./cluster";
 import { firewallNotes } from "./firewall";
-import { uplinkFor } from "./networks";
-import { readCa, readVms } from "./reading";
-import { importNotes, importText, stepsAfter, stepsBefore } from "./report";
-import { selectVms, siteOf } from "./site";
+import { uplinkForImport } from "./networks";
+import { readCaFingerprint, readVms } from "./reading";
+import { importNotes, importText, stepsAfterImport, stepsBeforeImport } from "./report";
+import { selectImportableVms, buildImportSite } from "./site";
 
-export interface Import {
+export interface InventoryImport {
   /** Why VMs of the inventory or of the hosts are not in the site. */
   leftOut: string[];
-  draft(operatorKeys: readonly string[]): Draft;
+  draft(operatorKeys: readonly string[]): InitDraft;
   /** What is left to do before and after the first `pulumi up`. */
   steps(model: SiteModel): { before: string[]; after: string[] };
 }
 
 /** Reads the listed VMs and their cluster. Also corrects the `uplink` of each host. */
-export async function readImport(
+export async function readImportedVms(
   terminal: Terminal,
-  hosts: readonly Host[],
-  { listed, request, scratch }: { listed: Listed; request: Request; scratch: string },
-): Promise<Import> {
+  hosts: readonly NewHost[],
+  { listed, request, scratch }: { listed: InventoryVmList; request: InitArgs; scratch: string },
+): Promise<InventoryImport> {
   const { flags, site, directory } = request;
   const read = await terminal.during("reading the VMs", () =>
     Promise.all(hosts.map((host) => readVms(host, listed.vms))),
   );
-  const { vms, notes } = selectVms(read, site?.model);
-  for (const host of hosts) host.uplink = uplinkFor(host, vms);
+  const { vms, notes } = selectImportableVms(read, site?.model);
+  for (const host of hosts) host.uplink = uplinkForImport(host, vms);
   const needsCa =
     flags.cluster !== false &&
     (site === undefined || (site.model.cluster && site.model.cluster.caFingerprint === undefined));
   const ca =
     needsCa === true
-      ? await terminal.during("reading the cluster", () => readCa(vms, scratch))
+      ? await terminal.during("reading the cluster", () => readCaFingerprint(vms, scratch))
       : {};
 
   return {
     leftOut: notes,
     draft(operatorKeys) {
       const cluster =
-        flags.cluster === false ? "of --no-cluster" : clusterKeys(vms, ca.fingerprint);
-      const { text, noCluster } = siteOf(hosts, vms, cluster, {
-        ...choicesOf(flags),
+        flags.cluster === false ? "of --no-cluster" : importedClusterKeys(vms, ca.fingerprint);
+      const { text, noCluster } = buildImportSite(hosts, vms, cluster, {
+        ...systemChoicesFrom(flags),
         operatorKeys,
       });
-      const plan = planWith(text, hosts, request);
+      const plan = planFromSiteText(text, hosts, request);
       const notesWith = (kept: readonly string[]): string[] => [
         ...importNotes(hosts, vms, plan.model, noCluster),
         ...read.flatMap((one) => firewallNotes(one, plan.model, listed.vms)),
@@ -65,8 +65,8 @@ export async function readImport(
       return { plan, summary: importText(hosts, vms, plan.model), notesWith };
     },
     steps: (model) => ({
-      before: stepsBefore(vms, model, ca.failure),
-      after: stepsAfter(vms, model),
+      before: stepsBeforeImport(vms, model, ca.failure),
+      after: stepsAfterImport(vms, model),
     }),
   };
 }

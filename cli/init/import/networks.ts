@@ -1,22 +1,22 @@
 /** The networks of imported VMs, as keys of a site and as notes. Pure. */
 import { isDeepStrictEqual } from "node:util";
-import { addressOf, isHostOf, isIPv4, networkOf, ofFamily, overlap } from "../../../contract/ip";
+import { ipOfCidr, isUsableIp, isIPv4, ipNetwork, familyIp, overlap } from "../../../contract/ip";
 import { DOCS } from "../../../contract/manual";
-import { validName } from "../hosts";
-import type { Host } from "../hosts";
-import { firstFree } from "../lan";
+import { toValidName } from "../hosts";
+import type { NewHost } from "../hosts";
+import { nextFreeName } from "../lan";
 import { staticIPv6 } from "../nat";
 import { oneOrList } from "../siteText";
-import type { Uplink } from "../uplink";
-import { networks6, settingsOf, staticOf } from "./card";
-import type { Card } from "./card";
+import type { HostUplink } from "../uplink";
+import { ipv6Networks, nicIpSettings, stableCidrs } from "./card";
+import type { ImportedNic } from "./card";
 import type { Imported } from "./vm";
 
 type Named = ReturnType<typeof namedOf>[number];
 
 /** The addresses of a host in a network: at most one of each family. */
-const hostIps = ({ link }: Card, cidrs: readonly string[]): string[] =>
-  cidrs.flatMap((cidr) => staticOf(link).find((one) => networkOf(one) === cidr) ?? []);
+const hostIps = ({ link }: ImportedNic, cidrs: readonly string[]): string[] =>
+  cidrs.flatMap((cidr) => stableCidrs(link).find((one) => ipNetwork(one) === cidr) ?? []);
 
 /** VMs with the same text are in one network, also on different hosts. */
 function identityOf({ card }: Imported): string {
@@ -26,7 +26,7 @@ function identityOf({ card }: Imported): string {
 }
 
 /** Why the network of a VM cannot be in one site with those of the others. */
-export function conflictOf(vm: Imported, others: readonly Imported[]): string | undefined {
+export function vmNetworkConflict(vm: Imported, others: readonly Imported[]): string | undefined {
   const isBridged = ({ card }: Imported): boolean => !["lan", "routed"].includes(card.kind);
   const reasons = (isBridged(vm) ? others.filter(isBridged) : []).flatMap((other) => {
     const isSame = identityOf(other) === identityOf(vm);
@@ -53,29 +53,29 @@ function namedOf(vms: readonly Imported[]) {
   return others.filter(isFirst).map((first) => {
     const { kind, id, link, cidr } = first.card;
     const users = others.filter((vm) => identityOf(vm) === identityOf(first));
-    const ofBridge = validName(link?.name.replace(/^br-/, "") ?? "") || kind;
+    const ofBridge = toValidName(link?.name.replace(/^br-/, "") ?? "") || kind;
     const stem = kind === "routed" ? kind : id === undefined ? ofBridge : `vlan${id}`;
-    const name = firstFree(names, (number) => (number === 1 ? stem : `${stem}-${number}`));
+    const name = nextFreeName(names, (number) => (number === 1 ? stem : `${stem}-${number}`));
     names.push(name);
-    const cidrs = [cidr, ...users.flatMap((vm) => networks6(vm, vm.card)).slice(0, 1)];
-    const all = users.map((vm) => settingsOf(vm, vm.card, cidrs));
+    const cidrs = [cidr, ...users.flatMap((vm) => ipv6Networks(vm, vm.card)).slice(0, 1)];
+    const all = users.map((vm) => nicIpSettings(vm, vm.card, cidrs));
     const stated =
       kind === "nat"
-        ? users.flatMap(({ card }) => hostIps(card, cidrs)).map(addressOf)
+        ? users.flatMap(({ card }) => hostIps(card, cidrs)).map(ipOfCidr)
         : all.flatMap(({ gateways }) => gateways);
-    const gateways = [ofFamily(stated, 4), ofFamily(stated, 6)].filter((one) => one !== undefined);
+    const gateways = [familyIp(stated, 4), familyIp(stated, 6)].filter((one) => one !== undefined);
     return { name, first, users, cidrs, gateways, nameservers: all[0]?.nameservers ?? [] };
   });
 }
 
 /** Derives the network keys of the site, of each hypervisor and of each VM. */
-export function networksOf(hosts: readonly Host[], vms: readonly Imported[]) {
+export function importedNetworkKeys(hosts: readonly NewHost[], vms: readonly Imported[]) {
   const named = namedOf(vms);
   const cards = vms.map((vm) => {
     const network = named.find(({ users }) => users.includes(vm));
     const isOwn = network === undefined || vm.card.kind === "routed";
-    const cidrs = isOwn ? [vm.card.cidr, ...networks6(vm, vm.card).slice(0, 1)] : network.cidrs;
-    return { vm, network, cidrs, ...settingsOf(vm, vm.card, cidrs) };
+    const cidrs = isOwn ? [vm.card.cidr, ...ipv6Networks(vm, vm.card).slice(0, 1)] : network.cidrs;
+    return { vm, network, cidrs, ...nicIpSettings(vm, vm.card, cidrs) };
   });
   type Settings = (typeof cards)[number];
   const inLan = cards.filter(({ network }) => network === undefined);
@@ -86,16 +86,16 @@ export function networksOf(hosts: readonly Host[], vms: readonly Imported[]) {
   };
 
   /** The host's IPv6 address is in the site only if VMs are in its network. */
-  const ipv6Of = (host: Host): string | undefined =>
-    staticOf(host.uplink.link).find((one) =>
-      inLan.some(({ vm, cidrs }) => vm.host === host && cidrs[1] === networkOf(one)),
+  const ipv6Of = (host: NewHost): string | undefined =>
+    stableCidrs(host.uplink.link).find((one) =>
+      inLan.some(({ vm, cidrs }) => vm.host === host && cidrs[1] === ipNetwork(one)),
     );
   const choiceOf = (settings: Settings): object | string | undefined => {
     const { vm, network, cidrs, ips, gateways, nameservers } = settings;
     const gateway = oneOrList(...gateways) ?? null;
     if (network === undefined) {
       const ipv6 = ipv6Of(vm.host);
-      const implied = [vm.host.uplink.network, ipv6 && networkOf(ipv6)];
+      const implied = [vm.host.uplink.network, ipv6 && ipNetwork(ipv6)];
       const isImplied = cidrs.every((one) => implied.includes(one));
       const keys = { ...(!isImplied && { cidr: oneOrList(...cidrs) }), gateway, nameservers };
       return isDeepStrictEqual(keys, lan) ? undefined : keys;
@@ -107,12 +107,12 @@ export function networksOf(hosts: readonly Host[], vms: readonly Imported[]) {
     };
     return Object.keys(keys).length === 0 ? network.name : { name: network.name, ...keys };
   };
-  const hostKeysOf = (host: Host): object => {
+  const hostKeysOf = (host: NewHost): object => {
     const { link, address, gateway } = host.uplink;
     const own = named.flatMap((one) => partOf(host, one));
     const ipv6 = ipv6Of(host);
     const gateway6 = staticIPv6(link, host.facts).gateway;
-    const isInherited = gateway6 === ofFamily(first?.gateways ?? [], 6);
+    const isInherited = gateway6 === familyIp(first?.gateways ?? [], 6);
     return {
       ...(ipv6 !== undefined && {
         hostIp: [`${address.ip}/${address.prefixLength}`, ipv6],
@@ -144,23 +144,23 @@ function keysOf({ first: { card }, cidrs, gateways, nameservers }: Named): objec
   return { kind, id, cidr: oneOrList(...cidrs), gateway: oneOrList(...gateways), nameservers };
 }
 
-const cardOn = (host: Host, { users }: Named): Card | undefined =>
+const cardOn = (host: NewHost, { users }: Named): ImportedNic | undefined =>
   users.find((vm) => vm.host === host)?.card;
 
 /** The entry in `networks` of a hypervisor. Its bridge keeps its name, and so its VMs. */
-function partOf(host: Host, named: Named): [string, object][] {
+function partOf(host: NewHost, named: Named): [string, object][] {
   const card = cardOn(host, named);
   if (card === undefined || card.kind === "routed") return [];
   const bridge = card.link?.name;
   if (card.kind === "nat") return [[named.name, { bridge }]];
   const ips = hostIps(card, named.cidrs);
   const gateway = host.facts.routes.find(
-    ({ dst, gateway: via = "" }) => dst === "default" && ips.some((one) => isHostOf(one, via)),
+    ({ dst, gateway: via = "" }) => dst === "default" && ips.some((one) => isUsableIp(one, via)),
   )?.gateway;
   return [[named.name, { nic: card.nic, bridge, hostIp: oneOrList(...ips), gateway }]];
 }
 
-function notesOn(host: Host, named: Named): string[] {
+function notesOn(host: NewHost, named: Named): string[] {
   const card = cardOn(host, named);
   if (card?.link === undefined) return [];
   const { kind, link, nic } = card;
@@ -175,7 +175,7 @@ function notesOn(host: Host, named: Named): string[] {
   const kept = hostIps(card, named.cidrs);
   const port = host.facts.links.find(({ name }) => name === nic);
   const lacking = [
-    ...staticOf(link)
+    ...stableCidrs(link)
       .filter((one) => !kept.includes(one))
       .map((one) => `the address ${one}`),
     ...host.facts.links
@@ -198,7 +198,7 @@ function notesOn(host: Host, named: Named): string[] {
   ].filter((note) => note !== false);
 }
 
-function lanNotes(host: Host): string[] {
+function lanNotes(host: NewHost): string[] {
   const { link, nic, bridge, nat } = host.uplink;
   if (nat !== undefined) return [];
   return [
@@ -219,7 +219,7 @@ function cardNotes(
     card.link === undefined &&
       `${host.name} does not show the bridge of ${name}, so the site puts it on ` +
         `${host.uplink.bridge}. If that is wrong, give it a network: ${DOCS}/networks.md.`,
-    !guest.addresses.map(addressOf).includes(card.ip) &&
+    !guest.addresses.map(ipOfCidr).includes(card.ip) &&
       `The system of ${name} shows no static address, so the site gives it ${card.ip}. If that ` +
         "is from DHCP, exclude it from the range of the server.",
     nameservers.length === 0 && `${name} has no name server. Set vms.${name}.network.nameservers.`,
@@ -227,7 +227,7 @@ function cardNotes(
 }
 
 /** The host's uplink. Its card joins a bridge only if it is in one, or VMs are in its LAN. */
-export function uplinkFor(host: Host, vms: readonly Imported[]): Uplink {
+export function uplinkForImport(host: NewHost, vms: readonly Imported[]): HostUplink {
   const { uplink } = host;
   const cards = vms.filter((vm) => vm.host === host).map(({ card }) => card);
   const named = namedOf(vms).find((one) => cardOn(host, one) !== undefined);

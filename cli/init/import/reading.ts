@@ -1,42 +1,42 @@
 /** Reads the VMs of an inventory from their hosts, and the CA of their cluster. Changes nothing. */
 import { X509Certificate } from "node:crypto";
-import { messageOf } from "../../errors";
-import type { Host } from "../hosts";
-import { seenFromHypervisor } from "../inventory/machines";
-import type { ListedVm } from "../inventory/machines";
-import { behind, survey } from "../ssh";
-import { controllersOf } from "./cluster";
-import { neighbourWith, parseGuest, parseImage } from "./guest";
-import type { Found } from "./guest";
+import { errorText } from "../../errors";
+import type { NewHost } from "../hosts";
+import { withoutPortForward } from "../inventory/machines";
+import type { InventoryVm } from "../inventory/machines";
+import { sshHopToGuest, runSurvey } from "../ssh";
+import { controllerVms } from "./cluster";
+import { findIpByMac, parseGuestSurvey, parseImage } from "./guest";
+import type { SurveyedVm } from "./guest";
 import type { Imported } from "./vm";
 
-export interface OfHost {
-  host: Host;
-  found: Found[];
+export interface HostVmSurvey {
+  host: NewHost;
+  found: SurveyedVm[];
   /** The names of all its VMs. */
   installed: readonly string[];
   /** The rules of nftables and iptables. */
   firewall: readonly string[];
 }
 
-export async function readVms(host: Host, all: readonly ListedVm[]): Promise<OfHost> {
+export async function readVms(host: NewHost, all: readonly InventoryVm[]): Promise<HostVmSurvey> {
   const own = all
     .filter(({ destination }) => destination === host.hop.destination)
-    .map(seenFromHypervisor);
+    .map(withoutPortForward);
   const vms = own.map(({ name }) => name).filter((name) => /^\w[\w.-]*$/.test(name));
-  const answer = await survey(host.hop, { vms: vms.join(" "), images: "" }, "survey-vms");
-  const guests = own.map((listed) => ({ listed, guest: parseGuest(answer, listed.name) }));
+  const answer = await runSurvey(host.hop, { vms: vms.join(" "), images: "" }, "survey-vms");
+  const guests = own.map((listed) => ({ listed, guest: parseGuestSurvey(answer, listed.name) }));
   const paths = guests
     .flatMap(({ guest }) => guest.disks.map(({ image }) => image))
     .filter((path) => !/\p{Cc}/u.test(path));
-  const contents = await survey(host.hop, { vms: "", images: paths.join(",") }, "survey-vms");
+  const contents = await runSurvey(host.hop, { vms: "", images: paths.join(",") }, "survey-vms");
   const images = new Map(paths.map((path, index) => [path, parseImage(contents, index)]));
   const found = guests.map(({ listed, guest }) => ({
     listed,
     host,
     guest,
     images,
-    seenAt: neighbourWith(answer, guest.hardware?.macs[0] ?? ""),
+    seenAt: findIpByMac(answer, guest.hardware?.macs[0] ?? ""),
   }));
   return {
     host,
@@ -47,22 +47,22 @@ export async function readVms(host: Host, all: readonly ListedVm[]): Promise<OfH
 }
 
 /** Reads the CA from the first controller that answers, through its hypervisor. */
-export async function readCa(
+export async function readCaFingerprint(
   vms: readonly Imported[],
   scratch: string,
 ): Promise<{ fingerprint?: string; failure?: string }> {
   let failure = "no controller runs with a host key in its share of /etc";
-  for (const { host, guest, listed, keys } of controllersOf(vms)) {
+  for (const { host, guest, listed, keys } of controllerVms(vms)) {
     const { isRunning, hostKey } = guest;
     if (!isRunning || hostKey === undefined) continue;
     const login = { address: keys.ip, user: listed.user, port: listed.port, hostKey };
     try {
-      const answer = await survey(behind(host.hop, login, scratch), {}, "survey-cluster");
+      const answer = await runSurvey(sshHopToGuest(host.hop, login, scratch), {}, "survey-cluster");
       const text = answer.get("ca")?.join("\n");
       if (text !== undefined) return { fingerprint: new X509Certificate(text).fingerprint256 };
       failure = `${listed.name} has no CA`;
     } catch (error) {
-      failure = messageOf(error);
+      failure = errorText(error);
     }
   }
   return { failure };

@@ -3,17 +3,17 @@ import { posix } from "node:path";
 import { DOCS } from "../../../contract/manual";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import type { SiteModel } from "../../../site/model";
-import type { Host } from "../hosts";
+import type { NewHost } from "../hosts";
 import { shellWord } from "../quote";
-import { hostLine, indented } from "../report";
-import { forSsh } from "../ssh";
-import { controllersOf } from "./cluster";
-import { networksOf } from "./networks";
+import { hostSummaryLine, indentLines } from "../report";
+import { toSshDestination } from "../ssh";
+import { controllerVms } from "./cluster";
+import { importedNetworkKeys } from "./networks";
 import type { Imported } from "./vm";
 
 const inSite = (model: SiteModel, { name }: Imported) => model.vms.find((vm) => vm.name === name);
 
-export function importText(hosts: readonly Host[], vms: readonly Imported[], model: SiteModel) {
+export function importText(hosts: readonly NewHost[], vms: readonly Imported[], model: SiteModel) {
   const lineOf = (vm: Imported): string => {
     const { ip, vcpu, memory } = vm.keys;
     const sizes = vm.volumes.map(({ name, keys }) => `, ${name} ${keys.size}`).join("");
@@ -21,18 +21,18 @@ export function importText(hosts: readonly Host[], vms: readonly Imported[], mod
     return `  ${vm.name}  ${ip}  ${role.padEnd(10)}  ${vcpu} vCPU, ${memory} memory${sizes}`;
   };
   return hosts
-    .flatMap((host) => [hostLine(host), ...vms.filter((vm) => vm.host === host).map(lineOf)])
+    .flatMap((host) => [hostSummaryLine(host), ...vms.filter((vm) => vm.host === host).map(lineOf)])
     .join("\n");
 }
 
 /** What the user must know about the import. `noCluster`: why the site has no cluster. */
 export function importNotes(
-  hosts: readonly Host[],
+  hosts: readonly NewHost[],
   vms: readonly Imported[],
   model: SiteModel,
   noCluster?: string,
 ) {
-  const networks = networksOf(hosts, vms);
+  const networks = importedNetworkKeys(hosts, vms);
   const roles = vms.flatMap(({ name, listed, guest }) =>
     listed.role === undefined ? [] : [`${name}: ${guest.k0s?.role ?? listed.role}`],
   );
@@ -68,9 +68,9 @@ export function importNotes(
   ].filter((note) => note !== false);
 }
 
-function on({ hop }: Host, command: string): string {
+function on({ hop }: NewHost, command: string): string {
   const asRoot = hop.user === "root" ? command : `sudo sh -c ${shellWord(command)}`;
-  return `ssh ${shellWord(forSsh(hop.destination))} ${shellWord(asRoot)}`;
+  return `ssh ${shellWord(toSshDestination(hop.destination))} ${shellWord(asRoot)}`;
 }
 
 /** The provider looks for the host key of a VM in etc/. The link keeps the old system working. */
@@ -91,14 +91,14 @@ function moveEtc(vm: Imported): string[] {
 const mustStop = ({ guest }: Imported): boolean => guest.isRunning && guest.isEtcElsewhere;
 
 const step = (text: string, commands: readonly string[]): string[] =>
-  commands.length === 0 ? [] : [`${text}\n${indented(commands)}`];
+  commands.length === 0 ? [] : [`${text}\n${indentLines(commands)}`];
 
 /** What the user must do before the first preview. `caFailure`: why the CA is unknown. */
-export function stepsBefore(vms: readonly Imported[], model: SiteModel, caFailure?: string) {
+export function stepsBeforeImport(vms: readonly Imported[], model: SiteModel, caFailure?: string) {
   const systemctl = (verb: string, chosen: readonly Imported[]): string[] =>
     chosen.map(({ name, host }) => on(host, `systemctl ${verb} microvm@${name}`));
   const stopped = vms.filter((vm) => !vm.guest.isRunning && inSite(model, vm)?.role !== undefined);
-  const asked = model.cluster === undefined || caFailure === undefined ? [] : controllersOf(vms);
+  const asked = model.cluster === undefined || caFailure === undefined ? [] : controllerVms(vms);
   return [
     ...step(
       "Move each share of /etc to where Pulumi looks for the VM's host key. The VM keeps running:",
@@ -133,7 +133,7 @@ export function stepsBefore(vms: readonly Imported[], model: SiteModel, caFailur
 }
 
 /** What the user must do before the VMs get the systems of the site. */
-export function stepsAfter(vms: readonly Imported[], model: SiteModel): string[] {
+export function stepsAfterImport(vms: readonly Imported[], model: SiteModel): string[] {
   const labels = vms.flatMap((vm) =>
     vm.volumes
       .filter(({ needsLabel }) => needsLabel)

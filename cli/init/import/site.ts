@@ -3,19 +3,19 @@ import { stringify } from "yaml";
 import { DOCS } from "../../../contract/manual";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import type { SiteModel } from "../../../site/model";
-import { CliError, refuse } from "../../errors";
-import type { Host } from "../hosts";
-import { modelOf } from "../plan";
-import { importSite } from "../siteText";
-import type { ImportSite } from "../siteText";
-import { roleOf } from "./cluster";
-import { conflictOf, networksOf } from "./networks";
-import type { OfHost } from "./reading";
-import { describeVm } from "./vm";
+import { CliError, failUsage } from "../../errors";
+import type { NewHost } from "../hosts";
+import { parseGeneratedSite } from "../plan";
+import { renderImportSite } from "../siteText";
+import type { ImportSiteInput } from "../siteText";
+import { importedK0sRole } from "./cluster";
+import { vmNetworkConflict, importedNetworkKeys } from "./networks";
+import type { HostVmSurvey } from "./reading";
+import { toImportedVm } from "./vm";
 import type { Imported } from "./vm";
 
 /** The VMs that can be imported, and a line for each other one. `stated`: by a previous run. */
-export function selectVms(hosts: readonly OfHost[], stated: SiteModel | undefined) {
+export function selectImportableVms(hosts: readonly HostVmSurvey[], stated: SiteModel | undefined) {
   const vms: Imported[] = [];
   const notes: string[] = [];
   const listed = hosts.flatMap(({ found }) => found);
@@ -24,9 +24,9 @@ export function selectVms(hosts: readonly OfHost[], stated: SiteModel | undefine
     const entry = stated?.vms.find((vm) => vm.name === name);
     if (entry?.import === false) continue;
     const described =
-      found.guest.isOwned && entry === undefined ? "a stack already owns it" : describeVm(found);
+      found.guest.isOwned && entry === undefined ? "a stack already owns it" : toImportedVm(found);
     const vm =
-      typeof described === "string" ? described : (conflictOf(described, vms) ?? described);
+      typeof described === "string" ? described : (vmNetworkConflict(described, vms) ?? described);
     if (typeof vm === "string") notes.push(`${name} is left out: ${vm}.`);
     else if (stated === undefined || entry !== undefined) vms.push(vm);
     else notes.push(`${name} is not in the site. To add it, see ${DOCS}/import.md.`);
@@ -42,22 +42,22 @@ export function selectVms(hosts: readonly OfHost[], stated: SiteModel | undefine
     }
   }
   if (vms.length > 0 || stated !== undefined) return { vms, notes };
-  refuse(
+  failUsage(
     `no VM of the inventory can be imported:\n  ${notes.join("\n  ")}`,
     "Correct that. For new VMs, run init with the hosts in place of --from-inventory.",
   );
 }
 
 /** Renders the site. A cluster that it cannot describe is left out, and the VMs stay. */
-export function siteOf(
-  hosts: readonly Host[],
+export function buildImportSite(
+  hosts: readonly NewHost[],
   vms: readonly Imported[],
   cluster: object | string,
-  choices: Omit<ImportSite, "hosts" | "ofHosts" | "network" | "networks" | "cluster" | "vms">,
+  choices: Omit<ImportSiteInput, "hosts" | "ofHosts" | "network" | "networks" | "cluster" | "vms">,
 ): { text: string; noCluster: string | undefined } {
-  const { network, networks, ofHosts, ofVms } = networksOf(hosts, vms);
+  const { network, networks, ofHosts, ofVms } = importedNetworkKeys(hosts, vms);
   const entries = vms.map((vm) => {
-    const role = typeof cluster === "string" ? undefined : roleOf(vm);
+    const role = typeof cluster === "string" ? undefined : importedK0sRole(vm);
     const keys = {
       hypervisor: vm.host.name,
       import: true,
@@ -70,14 +70,14 @@ export function siteOf(
     return [vm.name, keys] as const;
   });
   const site = { ...choices, hosts, ofHosts, network, networks, vms: Object.fromEntries(entries) };
-  if (typeof cluster === "string") return { text: importSite(site), noCluster: cluster };
-  const text = importSite({ ...site, cluster });
+  if (typeof cluster === "string") return { text: renderImportSite(site), noCluster: cluster };
+  const text = renderImportSite({ ...site, cluster });
   try {
-    modelOf(text, "");
+    parseGeneratedSite(text, "");
     return { text, noCluster: undefined };
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
-    const without = siteOf(hosts, vms, error.message, choices);
+    const without = buildImportSite(hosts, vms, error.message, choices);
     const comment = stringify({ cluster }).replace(/^(?=.)/gm, "# ");
     return {
       ...without,

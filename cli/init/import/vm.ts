@@ -1,23 +1,23 @@
 /** A VM that exists, as an entry of a site. Pure. */
 import { posix } from "node:path";
-import { PCI_ADDRESS, VMS_DIRECTORY, defaultImage } from "../../../contract/names";
+import { PCI_ADDRESS_REGEX, VMS_DIRECTORY, defaultImagePath } from "../../../contract/names";
 import { RAW_TYPES } from "../../../contract/resources/volume";
 import { BYTES_PER_MIB, formatSize } from "../../../contract/sizes";
 import * as scalar from "../../../site/parse/scalars";
-import { validName } from "../hosts";
-import { firstFree } from "../lan";
-import { cardOf } from "./card";
-import type { Found, Guest } from "./guest";
+import { toValidName } from "../hosts";
+import { nextFreeName } from "../lan";
+import { detectVmNic } from "./card";
+import type { SurveyedVm, SurveyedGuest } from "./guest";
 
-export type Imported = Exclude<ReturnType<typeof describeVm>, string>;
+export type Imported = Exclude<ReturnType<typeof toImportedVm>, string>;
 
 /** Derives the site entry of a VM, or returns why it cannot be imported. */
-export function describeVm(found: Found) {
+export function toImportedVm(found: SurveyedVm) {
   const { listed, host, guest } = found;
   const { name } = listed;
   const { hardware } = guest;
   if (!guest.isInstalled) return `${host.name} has no ${VMS_DIRECTORY}/${name}/current`;
-  if (!scalar.name.safeParse(name).success) {
+  if (!scalar.nameSchema.safeParse(name).success) {
     return "a name in a site has only a-z, 0-9 and '-', and starts with a letter";
   }
   if (hardware === undefined) return "its runner starts neither QEMU nor Cloud Hypervisor";
@@ -27,12 +27,12 @@ export function describeVm(found: Found) {
   }
   const [mac] = hardware.macs;
   if (mac === undefined) return "it has no network card";
-  const card = cardOf(found);
+  const card = detectVmNic(found);
   if (typeof card === "string") return card;
   const volumes = volumesOf(found);
   if (typeof volumes === "string") return volumes;
   const shares = sharesOf(guest);
-  const pciDevices = hardware.pciDevices.filter((address) => PCI_ADDRESS.test(address));
+  const pciDevices = hardware.pciDevices.filter((address) => PCI_ADDRESS_REGEX.test(address));
 
   const lacking = [
     hardware.macs.length > 1 && "its other network cards",
@@ -43,7 +43,8 @@ export function describeVm(found: Found) {
     ...guest.disks.map(({ image, isReadOnly }) => isReadOnly && `read-only access to ${image}`),
     ...shares.lacking,
   ].filter((what) => what !== false);
-  const hasOtherName = guest.hostName !== name && scalar.name.safeParse(guest.hostName).success;
+  const hasOtherName =
+    guest.hostName !== name && scalar.nameSchema.safeParse(guest.hostName).success;
   const keys = {
     ip: card.ip,
     mac,
@@ -62,14 +63,14 @@ export function describeVm(found: Found) {
   return { ...found, name, keys, volumes, lacking, card };
 }
 
-function volumesOf({ listed, guest, images }: Found) {
+function volumesOf({ listed, guest, images }: SurveyedVm) {
   const names = volumeNames(guest.disks.map(({ image }) => image));
   const volumes = [];
   for (const [index, { image, device }] of guest.disks.entries()) {
     const name = names[index] ?? "";
     const content = images.get(image);
     if (content === undefined) return `its disk ${image} is not a file`;
-    if (!scalar.imagePath.safeParse(image).success) {
+    if (!scalar.imagePathSchema.safeParse(image).success) {
       return `the path ${image} must end in .img or .raw, and have no special characters`;
     }
     const { bytes, type, label } = content;
@@ -78,14 +79,14 @@ function volumesOf({ listed, guest, images }: Found) {
     if (bytes === 0 || bytes % BYTES_PER_MIB !== 0) {
       return `the size of ${image} is not a multiple of 1 MiB`;
     }
-    const hasLabel = !isRaw && scalar.label.safeParse(label).success;
+    const hasLabel = !isRaw && scalar.fsLabelSchema.safeParse(label).success;
     const keys = {
       size: formatSize(bytes / BYTES_PER_MIB),
       ...(isRaw
         ? { fsType: "none" }
         : { mountPoint: guest.mountPointOf(device, `/dev/disk/by-label/${label}`) }),
       ...(hasLabel && { label }),
-      ...(image !== defaultImage(listed.name, name) && { image }),
+      ...(image !== defaultImagePath(listed.name, name) && { image }),
     };
     volumes.push({ name, keys, device, needsLabel: !isRaw && !hasLabel });
   }
@@ -94,27 +95,27 @@ function volumesOf({ listed, guest, images }: Found) {
 
 /** Disks are attached in the order of their names, which must be their present order. */
 function volumeNames(images: readonly string[]): string[] {
-  const names = images.map((image) => validName(posix.parse(image).name.slice(0, 18)) || "disk");
+  const names = images.map((image) => toValidName(posix.parse(image).name.slice(0, 18)) || "disk");
   const isInOrder = names.every((name, index) => (names[index - 1] ?? "") < name);
   if (isInOrder) return names;
   return names.map((name, index) => `${String.fromCharCode("a".charCodeAt(0) + index)}-${name}`);
 }
 
 /** The systems of a site have the shares of the store and of /etc by themselves. */
-function sharesOf({ shares, mountPointOf }: Guest) {
+function sharesOf({ shares, mountPointOf }: SurveyedGuest) {
   const entries: [string, object][] = [];
   const lacking: string[] = [];
   for (const { tag, source, readOnly } of shares) {
     const mountPoint = mountPointOf(tag);
     if (source === "/nix/store" || tag === "etc") continue;
-    const isValid = [source, mountPoint].every((path) => scalar.path.safeParse(path).success);
+    const isValid = [source, mountPoint].every((path) => scalar.pathSchema.safeParse(path).success);
     if (!isValid || /^\/etc(\/ssh)?$/.test(mountPoint ?? "")) {
       lacking.push(`its share ${tag}`);
       continue;
     }
-    const stem = validName(tag) || "share";
+    const stem = toValidName(tag) || "share";
     const taken = ["ro-store", ...entries.map(([one]) => one)];
-    const name = firstFree(taken, (number) => (number === 1 ? stem : `${stem}${number}`));
+    const name = nextFreeName(taken, (number) => (number === 1 ? stem : `${stem}${number}`));
     entries.push([name, { source, mountPoint, ...(readOnly && { readOnly }) }]);
   }
   return { entries, lacking };

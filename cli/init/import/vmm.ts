@@ -1,8 +1,8 @@
 /** The hardware of a VM in the arguments that microvm.nix gives QEMU or Cloud Hypervisor. Pure. */
 import { posix } from "node:path";
-import { shellWords } from "../shellWords";
+import { splitShellWords } from "../shellWords";
 
-export interface Hardware {
+export interface VmmHardware {
   vcpu: number;
   memoryMiB: number;
   macs: string[];
@@ -22,11 +22,11 @@ export interface Hardware {
 }
 
 /** The words of the last line of bin/microvm-run. */
-export const commandOf = (lines: readonly string[]): string[] =>
-  shellWords(lines.at(-1) ?? "") ?? [];
+export const parseRunnerCommand = (lines: readonly string[]): string[] =>
+  splitShellWords(lines.at(-1) ?? "") ?? [];
 
 /** Undefined for another VMM. The options tell which it is: the process has the VM's name. */
-export function hardwareOf(words: readonly string[]): Hardware | undefined {
+export function parseVmmArguments(words: readonly string[]): VmmHardware | undefined {
   const hardware = words.includes("-smp") ? ofQemu(words) : ofCloudHypervisor(words);
   return hardware.vcpu > 0 && hardware.memoryMiB > 0 ? hardware : undefined;
 }
@@ -55,7 +55,7 @@ function mebibytes(size = ""): number {
 const optionalNumber = (text: string | undefined) =>
   text === undefined ? undefined : Number(text);
 
-function ofQemu(words: readonly string[]): Hardware {
+function ofQemu(words: readonly string[]): VmmHardware {
   const devices = (kind: string): string[] =>
     valuesOf(words, "-device").filter((device) => device.startsWith(kind));
   // Of several, as with microvm.qemu.extraArgs, the last one counts.
@@ -80,7 +80,7 @@ function ofQemu(words: readonly string[]): Hardware {
   };
 }
 
-function ofCloudHypervisor(words: readonly string[]): Hardware {
+function ofCloudHypervisor(words: readonly string[]): VmmHardware {
   const of = (option: string, name: string) => field(valuesOf(words, option)[0], name);
   return {
     vcpu: Number(of("--cpus", "boot")),

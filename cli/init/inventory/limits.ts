@@ -3,22 +3,22 @@ import { formatLimit } from "../../../site/parse/limits";
 import { YAML_LIMITS } from "../../../site/parse/yamlLimits";
 import { CliError, EXIT } from "../../errors";
 
-export interface Position {
+export interface InventoryPosition {
   file: string;
   line?: number;
 }
 
-export const placeOf = ({ file, line }: Position): string =>
+export const formatFileAndLine = ({ file, line }: InventoryPosition): string =>
   line === undefined ? file : `${file}:${line}`;
 
 const SMALLER = "Use a copy of the inventory that has only the VMs and their hypervisors.";
 
 /** An inventory above a limit. It is refused even if Ansible could read it. */
-export class LimitError extends CliError {
-  override readonly name = "LimitError";
+export class InventoryLimitError extends CliError {
+  override readonly name = "InventoryLimitError";
 
-  constructor(at: Position, what: string, remedy = SMALLER) {
-    super(`${placeOf(at)}: ${what}`, EXIT.usage, remedy);
+  constructor(at: InventoryPosition, what: string, remedy = SMALLER) {
+    super(`${formatFileAndLine(at)}: ${what}`, EXIT.usage, remedy);
   }
 }
 
@@ -33,13 +33,14 @@ const LIMITS = {
 } as const;
 
 /** Counts what one inventory uses. Call it before the work that it counts. */
-export class Budget {
+export class InventoryBudget {
   private readonly used = new Map<keyof typeof LIMITS, number>();
 
-  spend(kind: keyof typeof LIMITS, count: number, at: Position): void {
+  spend(kind: keyof typeof LIMITS, count: number, at: InventoryPosition): void {
     const [limit, name] = LIMITS[kind];
     const used = (this.used.get(kind) ?? 0) + count;
-    if (used > limit) throw new LimitError(at, `the inventory has more than the limit of ${name}`);
+    if (used > limit)
+      throw new InventoryLimitError(at, `the inventory has more than the limit of ${name}`);
     this.used.set(kind, used);
   }
 }

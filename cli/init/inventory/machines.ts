@@ -1,10 +1,10 @@
 /** The VMs of an inventory and their hypervisors. No other variable leaves this file. Pure. */
 import type { K0sRole } from "../../../contract/names";
 import { CliError } from "../../errors";
-import { faultAt, memoized } from "./model";
-import type { Inventory, InventoryHost, Variable } from "./model";
+import { errorAt, memoized } from "./model";
+import type { AnsibleInventory, InventoryHost, AnsibleVariable } from "./model";
 
-export interface ListedVm {
+export interface InventoryVm {
   name: string;
   /** Of its hypervisor, as for ssh. */
   destination: string;
@@ -19,8 +19,8 @@ export interface ListedVm {
   isFirst: boolean;
 }
 
-export interface Listed {
-  vms: ListedVm[];
+export interface InventoryVmList {
+  vms: InventoryVm[];
   notes: string[];
 }
 
@@ -47,7 +47,10 @@ const SSH_PORT = 22;
 type ByName = ReadonlyMap<string, InventoryHost>;
 
 /** Lists the hosts that have `microvm_host`, with notes on those that are left out. */
-export function machinesOf({ hosts, unread }: Inventory, file: string): Listed {
+export function listInventoryVms(
+  { hosts, unread }: AnsibleInventory,
+  file: string,
+): InventoryVmList {
   const byName = new Map(hosts.map((host) => [host.name, host]));
   const setting = (host: InventoryHost, key: keyof typeof FORMS): string | undefined =>
     settingOf(byName, host, key);
@@ -74,7 +77,7 @@ export function machinesOf({ hosts, unread }: Inventory, file: string): Listed {
     return `${login}${address.includes(":") ? `[${address}]` : address}:${port}`;
   };
 
-  const vms = remote.flatMap((host): ListedVm[] => {
+  const vms = remote.flatMap((host): InventoryVm[] => {
     const hypervisor = hypervisors.has(host) ? undefined : setting(host, "microvm_host");
     if (hypervisor === undefined) return [];
     const vm = {
@@ -106,7 +109,7 @@ export function machinesOf({ hosts, unread }: Inventory, file: string): Listed {
       names.size === 0
         ? "no host has the variable microvm_host"
         : "each host with microvm_host is a hypervisor itself";
-    throw faultAt({ file }, what, remedy);
+    throw errorAt({ file }, what, remedy);
   }
   const listed = new Set(vms.map(({ name }) => name));
   const leftOut = hosts.flatMap((host) => {
@@ -200,7 +203,7 @@ function hypervisorsOf(names: ReadonlySet<string>, logins: ReadonlyMap<string, L
 }
 
 /** The VM as its hypervisor reaches it. The target of a forwarded port is unknown. */
-export const seenFromHypervisor = (vm: ListedVm): ListedVm =>
+export const withoutPortForward = (vm: InventoryVm): InventoryVm =>
   vm.isBehindPort === true ? { ...vm, address: undefined, port: SSH_PORT } : vm;
 
 function roleOf({ groups }: InventoryHost): K0sRole | undefined {
@@ -215,13 +218,13 @@ function settingOf(hosts: ByName, host: InventoryHost, key: keyof typeof FORMS) 
     host.variables.get(key.replace("ansible_", "ansible_ssh_")) ?? host.variables.get(key);
   // An empty value takes back that of a group.
   if (variable === undefined || variable.text === "") return undefined;
-  const fault = ({ at }: Variable, what: string): never => {
+  const fault = ({ at }: AnsibleVariable, what: string): never => {
     const remedy = `Write the plain value of ${key} there, or in a copy of the inventory.`;
-    throw faultAt(at, `${key} of ${host.name} ${what}`, remedy);
+    throw errorAt(at, `${key} of ${host.name} ${what}`, remedy);
   };
   let references = 0;
   let length = 0;
-  const textOf = (of: InventoryHost, one: Variable): string => {
+  const textOf = (of: InventoryHost, one: AnsibleVariable): string => {
     if (one.isEncrypted === true) fault(one, "is encrypted, and a site is not");
     if (one.text === undefined) fault(one, "is not a text");
     length += one.text?.length ?? 0;

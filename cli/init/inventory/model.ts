@@ -2,11 +2,11 @@
 import { getOrCreate } from "../../../contract/collections";
 import { YAML_LIMITS } from "../../../site/parse/yamlLimits";
 import { CliError, EXIT } from "../../errors";
-import { Budget, LimitError, placeOf } from "./limits";
-import type { Position } from "./limits";
+import { InventoryBudget, InventoryLimitError, formatFileAndLine } from "./limits";
+import type { InventoryPosition } from "./limits";
 
-export interface Variable {
-  at: Position;
+export interface AnsibleVariable {
+  at: InventoryPosition;
   /** Empty for null. Undefined for a list, a map or an encrypted value. */
   text: string | undefined;
   isEncrypted?: boolean;
@@ -14,62 +14,62 @@ export interface Variable {
   isOfAll?: boolean;
 }
 
-export type Variables = Map<string, Variable>;
+export type AnsibleVariables = Map<string, AnsibleVariable>;
 
 export interface InventoryHost {
   name: string;
   /** Also the ancestors of its groups. */
   groups: string[];
-  variables: Variables;
+  variables: AnsibleVariables;
 }
 
-export interface Inventory {
+export interface AnsibleInventory {
   hosts: InventoryHost[];
   /** Files of variables that only Ansible can decrypt. */
   unread: string[];
 }
 
 /** An error with its file and line. `what` must not quote the file, which may have passwords. */
-export const faultAt = (at: Position, what: string, remedy: string): CliError =>
-  new CliError(`${placeOf(at)}: ${what}`, EXIT.usage, remedy);
+export const errorAt = (at: InventoryPosition, what: string, remedy: string): CliError =>
+  new CliError(`${formatFileAndLine(at)}: ${what}`, EXIT.usage, remedy);
 
 interface Link {
   child: string;
-  at: Position;
+  at: InventoryPosition;
   /** Later links have higher numbers. */
   order: number;
 }
 
 interface Group {
   parents: Map<string, Link>;
-  variables: Variables;
+  variables: AnsibleVariables;
 }
 
 interface Host {
-  at: Position;
+  at: InventoryPosition;
   groups: Set<string>;
-  variables: Variables;
+  variables: AnsibleVariables;
 }
 
 const MAX_RANGE = 10_000;
 const MAX_NAME = 512;
-export const MAX_DEPTH = YAML_LIMITS.depth;
+export const MAX_YAML_DEPTH = YAML_LIMITS.depth;
 const LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
 /** Collects what the files of an inventory state. */
-export class Groups {
+export class InventoryBuilder {
   private readonly groups = new Map<string, Group>();
   private readonly declared = new Set(["all", "ungrouped"]);
   private readonly hosts = new Map<string, Host>();
   private links = 0;
 
-  constructor(private readonly budget = new Budget()) {}
+  constructor(private readonly budget = new InventoryBudget()) {}
 
   private group(name: string): Group {
     return getOrCreate(this.groups, name, () => ({ parents: new Map(), variables: new Map() }));
   }
 
-  declare(name: string, at: Position): void {
+  declare(name: string, at: InventoryPosition): void {
     checkName(name, at);
     if (!this.declared.has(name)) this.budget.spend("groups", 1, at);
     this.declared.add(name);
@@ -79,19 +79,24 @@ export class Groups {
     return this.declared.has(name);
   }
 
-  addChild(parent: string, child: string, at: Position): void {
+  addChild(parent: string, child: string, at: InventoryPosition): void {
     const link = { child, at, order: this.links++ };
     if (child === "all") throw circleAt(link);
     const { parents } = this.group(child);
     if (!parents.has(parent)) parents.set(parent, link);
   }
 
-  addVariables(group: string, variables: Variables): void {
+  addVariables(group: string, variables: AnsibleVariables): void {
     for (const [name, variable] of variables) this.group(group).variables.set(name, variable);
   }
 
   /** `pattern`: a name, which may have ranges and a port. */
-  addHosts(group: string, pattern: string, variables: Variables, at: Position): void {
+  addHosts(
+    group: string,
+    pattern: string,
+    variables: AnsibleVariables,
+    at: InventoryPosition,
+  ): void {
     checkName(pattern, at);
     const { names, port } = splitPort(pattern);
     const expanded = expand(names, at);
@@ -102,7 +107,7 @@ export class Groups {
       const host: Host = this.hosts.get(name) ?? {
         at,
         groups: new Set(),
-        variables: new Map<string, Variable>(
+        variables: new Map<string, AnsibleVariable>(
           port === undefined ? [] : [["ansible_port", { at, text: String(Number(port)) }]],
         ),
       };
@@ -125,11 +130,11 @@ export class Groups {
       let depth = 1;
       for (const [parent, link] of this.group(name).parents) {
         path.push(link);
-        depth = Math.max(depth, path.length > MAX_DEPTH ? Infinity : 1 + depthOf(parent));
+        depth = Math.max(depth, path.length > MAX_YAML_DEPTH ? Infinity : 1 + depthOf(parent));
         path.pop();
-        if (depth > MAX_DEPTH) {
-          const what = `groups are nested deeper than the limit of ${MAX_DEPTH} levels`;
-          throw new LimitError(link.at, what, "Use fewer levels of children.");
+        if (depth > MAX_YAML_DEPTH) {
+          const what = `groups are nested deeper than the limit of ${MAX_YAML_DEPTH} levels`;
+          throw new InventoryLimitError(link.at, what, "Use fewer levels of children.");
         }
       }
       depths.set(name, depth);
@@ -140,12 +145,12 @@ export class Groups {
   }
 
   /** `beside`: the variables in group_vars/ and host_vars/. It is asked once for each name. */
-  resolve(beside: (folder: "group_vars" | "host_vars", name: string) => Variables) {
+  resolve(beside: (folder: "group_vars" | "host_vars", name: string) => AnsibleVariables) {
     const depths = this.depths();
     const layerOf = memoized((name) => {
       const stated = this.group(name).variables;
       const files = beside("group_vars", name);
-      const marked = (variables: Variables): Variables =>
+      const marked = (variables: AnsibleVariables): AnsibleVariables =>
         name === "all"
           ? new Map([...variables].map(([key, one]) => [key, { ...one, isOfAll: true }]))
           : variables;
@@ -171,13 +176,13 @@ export class Groups {
         ...groups.map((one) => one.files),
         ...own,
       ];
-      const variables: Variables = new Map();
+      const variables: AnsibleVariables = new Map();
       for (const layer of layers) for (const [key, one] of layer) variables.set(key, one);
       return { name, groups: groups.map((one) => one.name), variables };
     });
   }
 
-  private withAncestors(names: readonly string[], at: Position): string[] {
+  private withAncestors(names: readonly string[], at: InventoryPosition): string[] {
     const found = new Set(["all", ...names]);
     for (const name of found) {
       const { parents } = this.group(name);
@@ -194,11 +199,11 @@ export function memoized<T extends object>(compute: (key: string) => T): (key: s
 }
 
 const circleAt = ({ child, at }: Link): CliError =>
-  faultAt(at, `the group ${child} contains itself`, "Remove it from these children.");
+  errorAt(at, `the group ${child} contains itself`, "Remove it from these children.");
 
-function checkName(name: string, at: Position): void {
+function checkName(name: string, at: InventoryPosition): void {
   if (name.length <= MAX_NAME) return;
-  throw faultAt(at, `the name is longer than the limit of ${MAX_NAME} characters`, "Shorten it.");
+  throw errorAt(at, `the name is longer than the limit of ${MAX_NAME} characters`, "Shorten it.");
 }
 
 /** kw[1:3]:2222, and [ADDRESS]:2222 unless the brackets are those of a range. */
@@ -211,7 +216,7 @@ function splitPort(pattern: string): { names: string; port: string | undefined }
 }
 
 /** kw[01:03] and kw-[a:e:2]. */
-function expand(pattern: string, at: Position): string[] {
+function expand(pattern: string, at: InventoryPosition): string[] {
   const [, head, range = "", tail = ""] = /^([^[]*)\[([^\]]*)\](.*)$/.exec(pattern) ?? [];
   if (head === undefined) return [pattern];
   const [, first = "", last = "", step = "1"] = /^(\w*):(\w+)(?::([1-9]\d*))?$/.exec(range) ?? [];
@@ -221,11 +226,11 @@ function expand(pattern: string, at: Position): string[] {
   const width = /^0\d/.test(first) ? first.length : 0;
   const tails = expand(tail, at);
   if (last === "" || !(count > 0) || (width > 0 && last.length !== width)) {
-    throw faultAt(at, "the range of hosts is not valid", "Write it like kw[01:03] or kw-[a:c].");
+    throw errorAt(at, "the range of hosts is not valid", "Write it like kw[01:03] or kw-[a:c].");
   }
   if (count * tails.length > MAX_RANGE) {
     const what = `the range has more than the limit of ${MAX_RANGE} hosts`;
-    throw new LimitError(at, what, "Correct its bounds.");
+    throw new InventoryLimitError(at, what, "Correct its bounds.");
   }
   return Array.from({ length: count }, (_, index) => numberOf(first) + index * Number(step))
     .map((number) => (isLetters ? LETTERS.charAt(number) : String(number).padStart(width, "0")))

@@ -3,15 +3,15 @@ import { closeSync, openSync, readSync, readdirSync, statSync } from "node:fs";
 import { dirname, extname, join, resolve } from "node:path";
 import { z } from "zod";
 import { runProgram } from "../../../base/process";
-import { ifPossible } from "../../../contract/errors";
+import { unlessThrown } from "../../../contract/errors";
 import { decode } from "../../../site/parse/encoding";
 import { parseJson } from "../../../contract/json";
-import { CliError, messageOf } from "../../errors";
-import { parseIni } from "./ini";
-import { Budget, LimitError } from "./limits";
-import { Groups, faultAt } from "./model";
-import type { Inventory, InventoryHost, Variable, Variables } from "./model";
-import { ONLY_ANSIBLE, YamlFile } from "./yaml";
+import { CliError, errorText } from "../../errors";
+import { parseIniInventory } from "./ini";
+import { InventoryBudget, InventoryLimitError } from "./limits";
+import { InventoryBuilder, errorAt } from "./model";
+import type { AnsibleInventory, InventoryHost, AnsibleVariable, AnsibleVariables } from "./model";
+import { ANSIBLE_REMEDY, YamlFile } from "./yaml";
 
 const TIMEOUT_MS = 120_000;
 const CHUNK_BYTES = 16_384;
@@ -21,18 +21,18 @@ const YAML_EXTENSIONS = ["", ".yml", ".yaml", ".json"];
 const IGNORED = /^\.|^(host_vars|group_vars|vars_plugins)$|~$/;
 const IGNORED_EXTENSIONS = /\.(pyc|pyo|swp|bak|rpm|md|txt|rst|orig|cfg|retry)$/;
 
-const statusOf = (path: string) => ifPossible(() => statSync(path, { throwIfNoEntry: false }));
+const statusOf = (path: string) => unlessThrown(() => statSync(path, { throwIfNoEntry: false }));
 const isDirectory = (path: string): boolean => statusOf(path)?.isDirectory() === true;
 const baseOf = (path: string): string => (isDirectory(path) ? path : dirname(path));
 const isEncrypted = (text: string): boolean => text.startsWith("$ANSIBLE_VAULT;");
 
-export async function readInventory(path: string): Promise<Inventory> {
+export async function readInventory(path: string): Promise<AnsibleInventory> {
   // The files come first, so that Ansible does not start on an inventory above a limit.
-  let stated: Inventory | CliError;
+  let stated: AnsibleInventory | CliError;
   try {
-    stated = readFiles(path);
+    stated = readInventoryFiles(path);
   } catch (error) {
-    if (!(error instanceof CliError) || error instanceof LimitError) throw error;
+    if (!(error instanceof CliError) || error instanceof InventoryLimitError) throw error;
     stated = error;
   }
   // Ansible would take a missing file with a comma in its name for a list of hosts.
@@ -77,7 +77,7 @@ export async function listWithAnsible(path: string): Promise<InventoryHost[] | u
   const found = ended?.code === 0 ? listing.safeParse(parseJson(ended.stdout)).data : undefined;
   if (found === undefined) return undefined;
 
-  const groups = new Groups();
+  const groups = new InventoryBuilder();
   const at = { file: path };
   for (const [group, { hosts, children }] of Object.entries(found)) {
     if (group !== "_meta") groups.declare(group, at);
@@ -90,7 +90,7 @@ export async function listWithAnsible(path: string): Promise<InventoryHost[] | u
     z.object({ __ansible_unsafe: z.string() }).transform((value) => value.__ansible_unsafe),
   ]);
   const vault = z.object({ __ansible_vault: z.string() });
-  const variableOf = (value: unknown): Variable => ({
+  const variableOf = (value: unknown): AnsibleVariable => ({
     at,
     text: plain.safeParse(value).data,
     isEncrypted: vault.safeParse(value).success,
@@ -102,20 +102,20 @@ export async function listWithAnsible(path: string): Promise<InventoryHost[] | u
 }
 
 /** Parses the inventory, its group_vars and its host_vars without Ansible. */
-export function readFiles(path: string): Inventory {
-  const budget = new Budget();
-  const groups = new Groups(budget);
+export function readInventoryFiles(path: string): AnsibleInventory {
+  const budget = new InventoryBudget();
+  const groups = new InventoryBuilder(budget);
   const counts = (name: string): boolean => !IGNORED.test(name) && !IGNORED_EXTENSIONS.test(name);
   for (const file of filesAt(path, counts, budget)) {
     const text = textOf(file, budget);
     const at = { file, line: 1 };
-    if (isEncrypted(text)) throw faultAt(at, "only Ansible can decrypt the file", ONLY_ANSIBLE);
-    if (text.startsWith("#!")) throw faultAt(at, "only Ansible runs a script", ONLY_ANSIBLE);
-    if (file.endsWith(".toml")) throw faultAt(at, "only Ansible reads TOML", ONLY_ANSIBLE);
+    if (isEncrypted(text)) throw errorAt(at, "only Ansible can decrypt the file", ANSIBLE_REMEDY);
+    if (text.startsWith("#!")) throw errorAt(at, "only Ansible runs a script", ANSIBLE_REMEDY);
+    if (file.endsWith(".toml")) throw errorAt(at, "only Ansible reads TOML", ANSIBLE_REMEDY);
     const extension = extname(file);
     const yaml = YAML_EXTENSIONS.includes(extension) ? new YamlFile(text, file, budget) : undefined;
     if (yaml !== undefined && (extension !== "" || yaml.isMap)) yaml.addTo(groups);
-    else parseIni(text, file, groups);
+    else parseIniInventory(text, file, groups);
   }
 
   const unread: string[] = [];
@@ -126,7 +126,7 @@ export function readFiles(path: string): Inventory {
   return { hosts, unread };
 }
 
-function variablesAt(stem: string, unread: string[], budget: Budget): Variables {
+function variablesAt(stem: string, unread: string[], budget: InventoryBudget): AnsibleVariables {
   const path = YAML_EXTENSIONS.map((extension) => stem + extension).find(statusOf);
   const counts = (name: string): boolean =>
     !/^\.|~$/.test(name) && YAML_EXTENSIONS.includes(extname(name));
@@ -140,7 +140,11 @@ function variablesAt(stem: string, unread: string[], budget: Budget): Variables 
 }
 
 /** The file itself, or the files below a directory. */
-function filesAt(path: string, counts: (name: string) => boolean, budget: Budget): string[] {
+function filesAt(
+  path: string,
+  counts: (name: string) => boolean,
+  budget: InventoryBudget,
+): string[] {
   if (!isDirectory(path)) return [path];
   const entries = readdirSync(path);
   budget.spend("files", entries.length, { file: path });
@@ -151,7 +155,7 @@ function filesAt(path: string, counts: (name: string) => boolean, budget: Budget
 }
 
 /** In chunks, because a pipe has no size. */
-function bytesOf(file: string, budget: Budget): Buffer {
+function bytesOf(file: string, budget: InventoryBudget): Buffer {
   const descriptor = openSync(file, "r");
   const buffer = Buffer.alloc(CHUNK_BYTES);
   const chunks: Buffer[] = [];
@@ -166,12 +170,12 @@ function bytesOf(file: string, budget: Budget): Buffer {
   }
 }
 
-function textOf(file: string, budget: Budget): string {
+function textOf(file: string, budget: InventoryBudget): string {
   try {
     return decode(bytesOf(file, budget)).text.replace(/^\uFEFF+/, "");
   } catch (error) {
-    if (error instanceof LimitError) throw error;
+    if (error instanceof InventoryLimitError) throw error;
     const remedy = "Name the inventory as for ansible-playbook -i.";
-    throw faultAt({ file }, `the file cannot be read: ${messageOf(error)}`, remedy);
+    throw errorAt({ file }, `the file cannot be read: ${errorText(error)}`, remedy);
   }
 }

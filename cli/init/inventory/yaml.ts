@@ -2,18 +2,18 @@
 import { LineCounter, isAlias, isMap, isNode, isScalar, isSeq, parseDocument } from "yaml";
 import type { Document } from "yaml";
 import { YamlAliasTargets } from "../../../site/parse/yamlAliases";
-import { LimitError } from "./limits";
-import type { Budget, Position } from "./limits";
-import { MAX_DEPTH, faultAt } from "./model";
-import type { Groups, Variables } from "./model";
+import { InventoryLimitError } from "./limits";
+import type { InventoryBudget, InventoryPosition } from "./limits";
+import { MAX_YAML_DEPTH, errorAt } from "./model";
+import type { InventoryBuilder, AnsibleVariables } from "./model";
 
 interface Entry {
   key: string;
   value: unknown;
-  at: Position;
+  at: InventoryPosition;
 }
 
-export const ONLY_ANSIBLE =
+export const ANSIBLE_REMEDY =
   "Put ansible-inventory on PATH, and check that this works: ansible-inventory --list -i FILE";
 
 export class YamlFile {
@@ -25,7 +25,7 @@ export class YamlFile {
   constructor(
     text: string,
     private readonly file: string,
-    private readonly budget: Budget,
+    private readonly budget: InventoryBudget,
   ) {
     const options = { version: "1.1", uniqueKeys: false, prettyErrors: false } as const;
     try {
@@ -33,7 +33,7 @@ export class YamlFile {
     } catch (error) {
       // The parser is recursive.
       if (!(error instanceof RangeError)) throw error;
-      throw faultAt({ file }, "the YAML is nested too deeply", "Use fewer levels.");
+      throw errorAt({ file }, "the YAML is nested too deeply", "Use fewer levels.");
     }
     this.targets.add(this.document.contents);
   }
@@ -43,25 +43,25 @@ export class YamlFile {
     return this.document.errors.length === 0 && isMap(this.document.contents);
   }
 
-  variables(): Variables {
+  variables(): AnsibleVariables {
     return this.variablesOf(this.root());
   }
 
-  addTo(groups: Groups): void {
+  addTo(groups: InventoryBuilder): void {
     const entries = this.entriesOf(this.root());
     const plugin = entries.find(
       ({ key, value }) => key === "plugin" && textOf(value) !== undefined,
     );
     if (plugin !== undefined) {
-      throw faultAt(plugin.at, "only Ansible can run an inventory plugin", ONLY_ANSIBLE);
+      throw errorAt(plugin.at, "only Ansible can run an inventory plugin", ANSIBLE_REMEDY);
     }
     for (const entry of entries) this.addGroup(entry, groups);
   }
 
-  private addGroup({ key: group, value, at }: Entry, groups: Groups, depth = 0): void {
+  private addGroup({ key: group, value, at }: Entry, groups: InventoryBuilder, depth = 0): void {
     groups.declare(group, at);
     // Aliases can nest groups without end. This call then names the circle or the limit.
-    if (depth > MAX_DEPTH) groups.depths();
+    if (depth > MAX_YAML_DEPTH) groups.depths();
     for (const section of this.entriesOf(value)) {
       if (section.key === "vars") groups.addVariables(group, this.variablesOf(section.value));
       if (!["hosts", "children"].includes(section.key)) continue;
@@ -86,10 +86,10 @@ export class YamlFile {
     const [error] = this.document.errors;
     if (error === undefined) return this.document.contents;
     const what = `this is not valid YAML (${error.code.toLowerCase().replaceAll("_", " ")})`;
-    throw faultAt(this.at(error.pos[0]), what, "Correct the line.");
+    throw errorAt(this.at(error.pos[0]), what, "Correct the line.");
   }
 
-  private variablesOf(node: unknown): Variables {
+  private variablesOf(node: unknown): AnsibleVariables {
     return new Map(
       this.entriesOf(node).map(({ key, value, at }) => {
         const isEncrypted = isScalar(value) && value.tag?.startsWith("!vault") === true;
@@ -110,10 +110,10 @@ export class YamlFile {
   private read(node: unknown, depth: number): Entry[] {
     if (isNull(node)) return [];
     if (!isMap(node))
-      throw faultAt(this.of(node), "a map is required", "Write NAME: on each line.");
-    if (depth > MAX_DEPTH) {
-      const what = `aliases repeat this map more often than the limit of ${MAX_DEPTH} levels`;
-      throw new LimitError(this.of(node), what, "Use fewer aliases.");
+      throw errorAt(this.of(node), "a map is required", "Write NAME: on each line.");
+    if (depth > MAX_YAML_DEPTH) {
+      const what = `aliases repeat this map more often than the limit of ${MAX_YAML_DEPTH} levels`;
+      throw new InventoryLimitError(this.of(node), what, "Use fewer aliases.");
     }
     const own = node.items.map(({ key, value }) => ({
       key: textOf(this.target(key)) ?? "",
@@ -132,14 +132,14 @@ export class YamlFile {
     if (!isAlias(node)) return node;
     const target = this.targets.get(node);
     if (target !== undefined) return target;
-    throw faultAt(this.of(node), "the alias has no anchor", "Quote a text that starts with *.");
+    throw errorAt(this.of(node), "the alias has no anchor", "Quote a text that starts with *.");
   }
 
-  private of(node: unknown): Position {
+  private of(node: unknown): InventoryPosition {
     return this.at((isNode(node) ? node.range?.[0] : undefined) ?? 0);
   }
 
-  private at(offset: number): Position {
+  private at(offset: number): InventoryPosition {
     return { file: this.file, line: Math.max(1, this.lines.linePos(offset).line) };
   }
 }

@@ -2,14 +2,14 @@
 import { hasReason } from "../../../base/errors";
 import type { ProviderError } from "../../../base/errors";
 import { isOutcomeUnknown } from "../operation";
-import { script } from "../../ssh/script";
-import type { Transport } from "../../ssh/transport";
-import { Shared } from "../../../base/shared";
+import { assembleScript } from "../../ssh/script";
+import type { SshTransport } from "../../ssh/transport";
+import { SharedTask } from "../../../base/shared";
 import type { Wait } from "../../../base/wait";
 import { retry } from "../../../base/wait";
 
 /** The facts that every probe reports about itself. */
-export interface Taken {
+export interface ProbeTimestamp {
   /** The id of the kernel's boot. Empty if it could not be read. */
   bootId: string;
   /** The start of the probe, in hundredths of a second since that boot. */
@@ -17,7 +17,7 @@ export interface Taken {
 }
 
 /** A probe, and the parser of its lines. */
-export interface Probe<F extends Taken> {
+export interface FactProbe<F extends ProbeTimestamp> {
   /** The script that defines `probe`. */
   script: string;
   /** `readAtSeconds`: when the provider received the answer, in seconds since the epoch. */
@@ -29,20 +29,20 @@ const PROBE_TIMEOUT_MS = 60_000;
 const START_TIMEOUT_MS = 120_000;
 const PROBE_ATTEMPTS = 3;
 
-export class FactsCache<F extends Taken> {
-  private readonly shared: Shared<F>;
+export class FactsCache<F extends ProbeTimestamp> {
+  private readonly shared: SharedTask<F>;
   private newest: F | undefined;
   /** Why the machine is unreachable, and when reads may try again. */
   private lost: { error: ProviderError; until: number } | undefined;
 
   /** `unreachableSeconds`: how long reads share the error of an unreachable machine. */
   constructor(
-    private readonly transport: Transport,
-    private readonly probe: Probe<F>,
+    private readonly transport: SshTransport,
+    private readonly probe: FactProbe<F>,
     private readonly onFacts: (facts: F) => void = () => undefined,
     private readonly unreachableSeconds = 0,
   ) {
-    this.shared = new Shared(transport.name, START_TIMEOUT_MS, (wait) => this.look(wait));
+    this.shared = new SharedTask(transport.name, START_TIMEOUT_MS, (wait) => this.look(wait));
   }
 
   /** The boot ID of the newest facts, even after `forget`. Empty if there are no facts yet. */
@@ -64,7 +64,7 @@ export class FactsCache<F extends Taken> {
 
   /** A probe changes nothing, so it is repeated after a lost connection. */
   private async look(wait: Wait): Promise<F> {
-    const text = script(this.probe.script, "read");
+    const text = assembleScript(this.probe.script, "read");
     const onSent = (): void => wait.extend(Date.now() + PROBE_TIMEOUT_MS);
     const run = { script: text, parameters: {}, wait, isBrief: true, onSent };
     const probe = async (): Promise<F> => {
@@ -103,6 +103,6 @@ export class FactsCache<F extends Taken> {
 }
 
 /** Facts of different boots cannot be compared, so the later answer counts as newer. */
-function isOlder(facts: Taken, than: Taken): boolean {
+function isOlder(facts: ProbeTimestamp, than: ProbeTimestamp): boolean {
   return facts.bootId === than.bootId && facts.takenAt < than.takenAt;
 }

@@ -1,12 +1,12 @@
 /** Parses the probe of a guest, which scripts/guests/guest-probe.sh prints. Pure. */
 import { ProviderError } from "../../../base/errors";
 import { printable } from "../../../base/printable";
-import { refuseNewer } from "../../../base/record";
-import type { Probe, Taken } from "./cache";
+import { refuseNewerRecord } from "../../../base/record";
+import type { FactProbe, ProbeTimestamp } from "./cache";
 import { parseK0sFacts } from "./k0sFacts";
 import type { K0sFacts } from "./k0sFacts";
 
-export interface GuestFacts extends Taken {
+export interface GuestFacts extends ProbeTimestamp {
   machineId: string;
   hostname: string;
   clockSeconds: number;
@@ -43,7 +43,7 @@ export function parseGuestFacts(name: string, lines: string[], readAtSeconds: nu
   if (missing.length > 0) throw malformed(name, `lacks ${missing.join(", ")}`);
   const field = (key: string): string => fields.get(key) ?? "";
   const k0sFacts = parseK0sFacts(k0s);
-  refuseNewer(`${name}: the record of the cluster`, k0sFacts?.record);
+  refuseNewerRecord(`${name}: the record of the cluster`, k0sFacts?.record);
   return {
     bootId: field("boot-id"),
     takenAt: Number(field("taken")),
@@ -60,4 +60,4 @@ function malformed(name: string, what: string): ProviderError {
   return new ProviderError("operation", `${name}: the answer of the guest's probe ${what}`);
 }
 
-export const GUEST_PROBE: Probe<GuestFacts> = { script: "guest-probe", parse: parseGuestFacts };
+export const GUEST_PROBE: FactProbe<GuestFacts> = { script: "guest-probe", parse: parseGuestFacts };

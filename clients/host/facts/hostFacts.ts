@@ -2,25 +2,25 @@
 import { VMS_DIRECTORY } from "../../../contract/names";
 import { ProviderError } from "../../../base/errors";
 import { printable } from "../../../base/printable";
-import { refuseNewer } from "../../../base/record";
-import type { Probe, Taken } from "./cache";
-import { NETWORK_SHAPES, parseNetworks } from "./networkFacts";
+import { refuseNewerRecord } from "../../../base/record";
+import type { FactProbe, ProbeTimestamp } from "./cache";
+import { NETWORK_ROW_PATTERNS, parseNetworkFacts } from "./networkFacts";
 import type { NetworkFacts } from "./networkFacts";
-import { OPEN_IMAGE_SHAPES, parseReplacedImages } from "./openImages";
-import type { ReplacedImage } from "./openImages";
-import { SYSTEM_SHAPES, parseSystem } from "./systemFacts";
-import type { SystemFact } from "./systemFacts";
+import { IMAGE_ROW_PATTERNS, parseReplacedImages } from "./openImages";
+import type { ReplacedDiskImage } from "./openImages";
+import { SYSTEM_ROW_PATTERNS, parseSystemFacts } from "./systemFacts";
+import type { NixosSystemFacts } from "./systemFacts";
 import {
-  ANY,
-  IN_DIRECTORY,
-  NUMBER,
-  PATH,
-  PLAIN,
-  VM_SHAPES,
-  malformedOfGuest,
-  parseVms,
+  ANY_TEXT,
+  SUBPATH_PATTERN,
+  NUMBER_PATTERN,
+  PATH_PATTERN,
+  NAME_PATTERN,
+  VM_ROW_PATTERNS,
+  markBadGuestRow,
+  parseVmFacts,
 } from "./vmFacts";
-import type { Rows, VmFact } from "./vmFacts";
+import type { ProbeRows, VmFact } from "./vmFacts";
 
 export type { VmFact } from "./vmFacts";
 
@@ -38,7 +38,7 @@ export interface FileSystemFact {
   freeKiB: number | undefined;
 }
 
-export interface ImageFact {
+export interface DiskImageFact {
   sizeBytes: number;
   allocatedBytes: number;
   /** File system and label by blkid. Empty if it finds none. Absent if it could not read. */
@@ -58,9 +58,9 @@ export interface FileIdentity {
   idle: string;
 }
 
-export interface HostFacts extends Taken {
+export interface HostFacts extends ProbeTimestamp {
   machineId: string;
-  system: SystemFact;
+  system: NixosSystemFacts;
   hostname: string;
   clockSeconds: number;
   /** When the provider received the answer, in seconds since the epoch by its own clock. */
@@ -83,11 +83,11 @@ export interface HostFacts extends Taken {
   /** Not read if `nixFlakes` is known without it. Otherwise empty if Nix cannot be run. */
   nixVersion: string;
   vms: ReadonlyMap<string, VmFact>;
-  images: ReadonlyMap<string, ImageFact>;
+  images: ReadonlyMap<string, DiskImageFact>;
   /** Of images, and of the records of VMs and volumes, by path. Absent if there are none. */
   identities?: ReadonlyMap<string, FileIdentity>;
   /** Absent if there are none. */
-  replacedImages?: readonly ReplacedImage[];
+  replacedImages?: readonly ReplacedDiskImage[];
   /** `KIND/NAME` -> the text of the record. KIND: the directory in /var/lib/pulumi-microvm. */
   records: ReadonlyMap<string, string>;
   /**
@@ -102,30 +102,30 @@ export interface HostFacts extends Taken {
 /** Kind -> the patterns of its fields. Lines of other kinds are ignored: a shell may print them. */
 const SHAPES: ReadonlyMap<string, readonly RegExp[]> = new Map([
   ["machine-id", [/^[0-9a-f]{32}$/]],
-  ["hostname", [ANY]],
-  ["clock", [NUMBER]],
-  ["taken", [NUMBER]],
-  ["memory-kib", [NUMBER]],
-  ["file-system", [ANY, /^\//, /^\d{0,15}$/]],
+  ["hostname", [ANY_TEXT]],
+  ["clock", [NUMBER_PATTERN]],
+  ["taken", [NUMBER_PATTERN]],
+  ["memory-kib", [NUMBER_PATTERN]],
+  ["file-system", [ANY_TEXT, /^\//, /^\d{0,15}$/]],
   ["silent", [/^(libvirtd|bridges|units|closures)$/]],
   ["kvm", [/^(device|flags|module)$/]],
-  ["libvirtd", [/^(active|answers)$/, ANY]],
-  ["interfaces", [ANY]],
-  ["bridge", [PLAIN, /^(up|down)$/, ANY]],
-  ["unit", [PLAIN, ANY]],
-  ["nix", [/^(version|flakes)$/, ANY]],
-  ["record", [/^(hosts|vms|shares|volumes|closures|systems|clusters)$/, PLAIN, ANY]],
-  ["held", [PLAIN]],
-  ["image", [PATH, NUMBER, NUMBER]],
-  ["identity", [PATH, ANY, ANY]],
+  ["libvirtd", [/^(active|answers)$/, ANY_TEXT]],
+  ["interfaces", [ANY_TEXT]],
+  ["bridge", [NAME_PATTERN, /^(up|down)$/, ANY_TEXT]],
+  ["unit", [NAME_PATTERN, ANY_TEXT]],
+  ["nix", [/^(version|flakes)$/, ANY_TEXT]],
+  ["record", [/^(hosts|vms|shares|volumes|closures|systems|clusters)$/, NAME_PATTERN, ANY_TEXT]],
+  ["held", [NAME_PATTERN]],
+  ["image", [PATH_PATTERN, NUMBER_PATTERN, NUMBER_PATTERN]],
+  ["identity", [PATH_PATTERN, ANY_TEXT, ANY_TEXT]],
   ["blkid", [/^looked$/]],
-  ["content", [PATH, ANY, ANY]],
-  ["closure", [IN_DIRECTORY, /^(\/[^\n]+)?$/]],
-  ["invalid", [PATH]],
-  ...NETWORK_SHAPES,
-  ...VM_SHAPES,
-  ...OPEN_IMAGE_SHAPES,
-  ...SYSTEM_SHAPES,
+  ["content", [PATH_PATTERN, ANY_TEXT, ANY_TEXT]],
+  ["closure", [SUBPATH_PATTERN, /^(\/[^\n]+)?$/]],
+  ["invalid", [PATH_PATTERN]],
+  ...NETWORK_ROW_PATTERNS,
+  ...VM_ROW_PATTERNS,
+  ...IMAGE_ROW_PATTERNS,
+  ...SYSTEM_ROW_PATTERNS,
   ["probed", []],
 ]);
 /** Facts that every host has exactly once. */
@@ -145,7 +145,7 @@ function rowsOf(host: string, lines: string[]): string[][] {
     const shape = SHAPES.get(row[0] ?? "");
     if (shape === undefined) return [];
     if (hasShape(row, shape)) return [row];
-    const ofGuest = malformedOfGuest(row);
+    const ofGuest = markBadGuestRow(row);
     if (ofGuest !== undefined) return [ofGuest];
     throw new ProviderError(
       "operation",
@@ -155,7 +155,7 @@ function rowsOf(host: string, lines: string[]): string[][] {
 }
 
 /** Parses the lines of a probe. An incomplete answer is an error, never an empty host. */
-export function parseFacts(host: string, lines: string[], readAtSeconds: number): HostFacts {
+export function parseHostFacts(host: string, lines: string[], readAtSeconds: number): HostFacts {
   const rows = rowsOf(host, lines);
   const of = (kind: string): string[][] =>
     rows.filter((row) => row[0] === kind).map((row) => row.slice(1));
@@ -165,17 +165,17 @@ export function parseFacts(host: string, lines: string[], readAtSeconds: number)
     throw new ProviderError("operation", `${host}: the probe's answer is incomplete`);
   }
   for (const [kind, name, text] of of("record")) {
-    refuseNewer(`${host}: the record /var/lib/pulumi-microvm/${kind}/${name}.json`, text);
+    refuseNewerRecord(`${host}: the record /var/lib/pulumi-microvm/${kind}/${name}.json`, text);
   }
   const silent = new Set(of("silent").map((row) => row[0]));
   const unlessSilent = <T>(what: string, read: () => T): T | undefined =>
     silent.has(what) ? undefined : read();
-  const networks = parseNetworks(of);
+  const networks = parseNetworkFacts(of);
   return {
     machineId: one("machine-id"),
     bootId: one("boot-id"),
     takenAt: Number(one("taken")),
-    system: parseSystem(one),
+    system: parseSystemFacts(one),
     hostname: one("hostname"),
     clockSeconds: Number(one("clock")),
     readAtSeconds,
@@ -194,7 +194,7 @@ export function parseFacts(host: string, lines: string[], readAtSeconds: number)
     units: unlessSilent("units", () => parseUnits(of)),
     nixFlakes: one("nix", "flakes") === "yes",
     nixVersion: one("nix", "version"),
-    vms: parseVms(of),
+    vms: parseVmFacts(of),
     images: parseImages(of),
     ...(of("identity").length > 0 && { identities: parseIdentities(of) }),
     ...(of("replaced-image").length > 0 && { replacedImages: parseReplacedImages(of) }),
@@ -206,12 +206,12 @@ export function parseFacts(host: string, lines: string[], readAtSeconds: number)
 
 const namesIn = (text: string): string[] => text.split(" ").filter((name) => name !== "");
 
-function parseInterfaces(of: Rows): Set<string> | undefined {
+function parseInterfaces(of: ProbeRows): Set<string> | undefined {
   const names = of("interfaces")[0]?.[0];
   return names === undefined ? undefined : new Set(namesIn(names));
 }
 
-function parseBridges(of: Rows): Map<string, BridgeFact> {
+function parseBridges(of: ProbeRows): Map<string, BridgeFact> {
   return new Map(
     of("bridge").map(([name = "", up, ports = ""]) => [
       name,
@@ -220,11 +220,11 @@ function parseBridges(of: Rows): Map<string, BridgeFact> {
   );
 }
 
-function parseUnits(of: Rows): Map<string, string> {
+function parseUnits(of: ProbeRows): Map<string, string> {
   return new Map(of("unit").map(([name = "", state = ""]) => [name, state]));
 }
 
-function parseImages(of: Rows): Map<string, ImageFact> {
+function parseImages(of: ProbeRows): Map<string, DiskImageFact> {
   const known = new Map(
     of("content").map(([path = "", fsType = "", label = ""]) => [path, { fsType, label }]),
   );
@@ -246,13 +246,13 @@ function parseImages(of: Rows): Map<string, ImageFact> {
   );
 }
 
-function parseIdentities(of: Rows): Map<string, FileIdentity> {
+function parseIdentities(of: ProbeRows): Map<string, FileIdentity> {
   return new Map(
     of("identity").map(([path = "", file = "", time]) => [path, { file, idle: `${file}:${time}` }]),
   );
 }
 
-function parseClosures(of: Rows): Map<string, Record<string, string>> {
+function parseClosures(of: ProbeRows): Map<string, Record<string, string>> {
   const invalid = new Set(of("invalid").map((row) => row[0]));
   const closures = new Map<string, Record<string, string>>();
   for (const [path = "", target = ""] of of("closure")) {
@@ -265,4 +265,4 @@ function parseClosures(of: Rows): Map<string, Record<string, string>> {
 }
 
 /** The probe of a hypervisor. */
-export const HOST_PROBE: Probe<HostFacts> = { script: "probe", parse: parseFacts };
+export const HOST_PROBE: FactProbe<HostFacts> = { script: "probe", parse: parseHostFacts };

@@ -1,8 +1,8 @@
 /** Parses the facts of k0s in a guest, which scripts/guests/k0s-probe.sh prints. Pure. */
 import { X509Certificate } from "node:crypto";
 import { z } from "zod";
-import { ifPossible } from "../../../contract/errors";
-import { parseAs } from "../../../contract/json";
+import { unlessThrown } from "../../../contract/errors";
+import { fromJson } from "../../../contract/json";
 
 export interface K0sFacts {
   /** The role of the unit. A controller+worker is a controller. */
@@ -36,7 +36,7 @@ export interface K0sFacts {
   /** When the CA becomes valid. */
   caBegins?: Date | undefined;
   /** The provider's client certificate on a controller. */
-  identity: Validity | undefined;
+  identity: CertificateValidity | undefined;
   /** The certificate of the API on a controller. k0s renews it at each start. */
   apiCertificate: X509Certificate | undefined;
   /** When the first certificate expires of those that k0s renews at each start of a controller. */
@@ -55,16 +55,16 @@ export interface K0sFacts {
    */
   etcdAlarms: readonly string[];
   /** What the file systems of k0s run out of. Absent: nothing. */
-  shortages?: readonly Shortage[];
+  shortages?: readonly DiskShortage[];
 }
 
 /** The period in which a certificate is valid. */
-export interface Validity {
+export interface CertificateValidity {
   begins?: Date | undefined;
   expires: Date;
 }
 
-export interface Shortage {
+export interface DiskShortage {
   mountPoint: string;
   of: "space" | "inodes";
   isFull: boolean;
@@ -110,26 +110,26 @@ export function parseK0sFacts(lines: readonly (readonly string[])[]): K0sFacts |
     record: field("record"),
     taints: field("taints"),
     labels: field("labels"),
-    caFingerprint: certificateOf(field("ca"))?.fingerprint256,
+    caFingerprint: parseCertificate(field("ca"))?.fingerprint256,
     caExpires: expiryOf(field("ca")),
-    caBegins: validityOf(field("ca"))?.begins,
-    identity: validityOf(field("identity")),
-    apiCertificate: certificateOf(field("api-certificate")),
+    caBegins: certValidity(field("ca"))?.begins,
+    identity: certValidity(field("identity")),
+    apiCertificate: parseCertificate(field("api-certificate")),
     certificatesExpire: firstOf(renewed),
     certificatesBegin: lastBeginOf(renewed),
     version: field("version"),
     isApiReady: field("api") === "yes",
-    etcdMembers: parseAs(memberList, field("members"))?.members,
-    etcdAlarms: (parseAs(alarmList, field("alarms"))?.alarms ?? []).map(({ alarm }) => alarm),
+    etcdMembers: fromJson(memberList, field("members"))?.members,
+    etcdAlarms: (fromJson(alarmList, field("alarms"))?.alarms ?? []).map(({ alarm }) => alarm),
     ...(shortages.length > 0 && { shortages }),
   };
 }
 
 /** The heading of df, and a file system without a limit of inodes, have no share. */
-function shortagesOf(lines: readonly (readonly string[])[]): Shortage[] {
+function shortagesOf(lines: readonly (readonly string[])[]): DiskShortage[] {
   const disks = new Map(lines.map((line) => [line[5] ?? "", line.slice(1).map(Number)]));
   return [...disks].flatMap(([mountPoint, [used, left, inodesUsed, inodesLeft]]) => {
-    const check = (of: Shortage["of"], taken = NaN, free = NaN): Shortage[] => {
+    const check = (of: DiskShortage["of"], taken = NaN, free = NaN): DiskShortage[] => {
       const share = free / (taken + free);
       return share < NEARLY_FULL ? [{ mountPoint, of, isFull: share < FULL }] : [];
     };
@@ -138,8 +138,8 @@ function shortagesOf(lines: readonly (readonly string[])[]): Shortage[] {
 }
 
 /** Parses the members in the answer of etcd's peer port. It does not contain their names. */
-export function parsePeers(json: string | undefined): K0sFacts["etcdMembers"] {
-  const peers = parseAs(peerList, json);
+export function parseEtcdPeers(json: string | undefined): K0sFacts["etcdMembers"] {
+  const peers = fromJson(peerList, json);
   return peers && Object.fromEntries(peers.flatMap((one) => one.peerURLs).map((url) => [url, url]));
 }
 
@@ -149,7 +149,7 @@ function firstOf(certificates: readonly (string | undefined)[]): Date | undefine
 }
 
 function lastBeginOf(certificates: readonly (string | undefined)[]): Date | undefined {
-  const begins = certificates.flatMap((one) => validityOf(one)?.begins?.getTime() ?? []);
+  const begins = certificates.flatMap((one) => certValidity(one)?.begins?.getTime() ?? []);
   return begins.length === 0 ? undefined : new Date(Math.max(...begins));
 }
 
@@ -158,19 +158,19 @@ function tokenKind(text: string | undefined): K0sFacts["token"] {
 }
 
 /** Parses a PEM certificate in base64. Undefined if it is invalid. */
-export function certificateOf(base64: string | undefined): X509Certificate | undefined {
+export function parseCertificate(base64: string | undefined): X509Certificate | undefined {
   if (base64 === undefined) return undefined;
-  return ifPossible(() => new X509Certificate(Buffer.from(base64, "base64")));
+  return unlessThrown(() => new X509Certificate(Buffer.from(base64, "base64")));
 }
 
 /** When the certificate is valid. Parses texts, because only Node 22.10 and newer have dates. */
-export function validityOf(base64: string | undefined): Validity | undefined {
-  const certificate = certificateOf(base64);
+export function certValidity(base64: string | undefined): CertificateValidity | undefined {
+  const certificate = parseCertificate(base64);
   if (certificate === undefined) return undefined;
   return { begins: new Date(certificate.validFrom), expires: new Date(certificate.validTo) };
 }
 
-const expiryOf = (base64: string | undefined): Date | undefined => validityOf(base64)?.expires;
+const expiryOf = (base64: string | undefined): Date | undefined => certValidity(base64)?.expires;
 
 /** Clocks may differ a little, and a wait of this length is no fault. */
 const TOLERANCE_MS = 60_000;

@@ -1,12 +1,12 @@
 /** The facts that scripts/hosts/probe-networks.sh prints. Pure. */
 import { z } from "zod";
-import { hostNetwork } from "../../../contract/resources/network";
+import { hostNetworkSchema } from "../../../contract/resources/network";
 import type { HostNetwork } from "../../../contract/resources/network";
 import { parseJson } from "../../../contract/json";
-import { FIREWALL_SHAPES, parseFirewall } from "./firewall";
+import { FIREWALL_ROW_PATTERNS, parseFirewall } from "./firewall";
 import type { FirewallFacts } from "./firewall";
-import { ANY } from "./vmFacts";
-import type { Rows } from "./vmFacts";
+import { ANY_TEXT } from "./vmFacts";
+import type { ProbeRows } from "./vmFacts";
 
 /** How a tap was connected when its VM started. */
 export interface TapJoin {
@@ -32,18 +32,18 @@ export interface NetworkFacts {
   firewall: FirewallFacts;
 }
 
-export const NETWORK_SHAPES: readonly [string, readonly RegExp[]][] = [
-  ["address", [ANY, ANY]],
-  ["networks", [ANY]],
+export const NETWORK_ROW_PATTERNS: readonly [string, readonly RegExp[]][] = [
+  ["address", [ANY_TEXT, ANY_TEXT]],
+  ["networks", [ANY_TEXT]],
   ["network-lost", [/^(rules|settings|locks)$/]],
-  ["ipv6-forwarding", [ANY]],
-  ["joined", [ANY, ANY]],
-  ["route", [ANY, ANY]],
-  ...FIREWALL_SHAPES,
+  ["ipv6-forwarding", [ANY_TEXT]],
+  ["joined", [ANY_TEXT, ANY_TEXT]],
+  ["route", [ANY_TEXT, ANY_TEXT]],
+  ...FIREWALL_ROW_PATTERNS,
 ];
 
 /** Parses addresses, networks, taps and firewall. Undefined if the host printed no address. */
-export function parseNetworks(of: Rows): NetworkFacts | undefined {
+export function parseNetworkFacts(of: ProbeRows): NetworkFacts | undefined {
   if (of("address").length === 0) return undefined;
   const taps = of("joined").map(([tap = "", words = ""]): [string, TapJoin] => {
     const [network = "", bridge, ...routed] = words.trim().split(" ");
@@ -63,5 +63,5 @@ export function parseNetworks(of: Rows): NetworkFacts | undefined {
 /** A network that this release cannot read counts as not declared. */
 function declaredIn(text: string): HostNetwork[] {
   const all = z.array(z.unknown()).safeParse(parseJson(text)).data ?? [];
-  return all.flatMap((one) => hostNetwork.safeParse(one).data ?? []);
+  return all.flatMap((one) => hostNetworkSchema.safeParse(one).data ?? []);
 }

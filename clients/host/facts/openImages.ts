@@ -1,8 +1,8 @@
 /** Parses what scripts/machines/open-images.sh finds. Pure. */
-import type { Rows } from "./vmFacts";
+import type { ProbeRows } from "./vmFacts";
 
 /** A running VM has another file open than the one at the path of its volume. */
-export interface ReplacedImage {
+export interface ReplacedDiskImage {
   /** `VM.VOLUME` */
   key: string;
   vm: string;
@@ -13,13 +13,13 @@ export interface ReplacedImage {
   name: string;
 }
 
-export const OPEN_IMAGE_SHAPES: readonly [string, readonly RegExp[]][] = [
+export const IMAGE_ROW_PATTERNS: readonly [string, readonly RegExp[]][] = [
   ["replaced-image", [/^[^.]+\./, /^\//, /^\/proc\/\d+\/fd(\/\d+)?$/, /^/]],
   ["closed-image", [/^\//]],
 ];
 
 /** Lists the images that were replaced or deleted while their VM has them open. */
-export function parseReplacedImages(of: Rows): ReplacedImage[] {
+export function parseReplacedImages(of: ProbeRows): ReplacedDiskImage[] {
   return of("replaced-image").map(([key = "", path = "", descriptor = "", name = ""]) => ({
     key,
     vm: key.slice(0, key.indexOf(".")),

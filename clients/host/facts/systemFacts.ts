@@ -3,8 +3,8 @@
  */
 
 /** A trial of a system that has not ended: scripts/hosts/system.sh. */
-export interface Trial {
-  phase: TrialPhase;
+export interface SystemSwitchTrial {
+  phase: SwitchTrialPhase;
   /** The system on trial. */
   toplevel: string;
   /** The system to roll back to. */
@@ -14,9 +14,9 @@ export interface Trial {
 }
 
 const PHASES = ["switching", "rolling-back", "confirmed", "booting"] as const;
-export type TrialPhase = (typeof PHASES)[number];
+export type SwitchTrialPhase = (typeof PHASES)[number];
 
-export interface SystemFact {
+export interface NixosSystemFacts {
   /** Store paths. Empty without such a link: the host does not run NixOS. */
   current: string;
   booted: string;
@@ -25,14 +25,14 @@ export interface SystemFact {
   rebootRequired: boolean;
   /** The implementation of D-Bus in `current`, as `bus_of` in scripts/shared/switch.sh. */
   bus?: "broker" | "dbus";
-  trial?: Trial;
+  trial?: SystemSwitchTrial;
   /** The system that was last rolled back; empty after a confirmed switch. */
   rolledBack: string;
 }
 
 const TEXT = /^/;
 const STORE_PATH = /^\/nix\/store\/[^/]+$/;
-export const SYSTEM_SHAPES: [string, RegExp[]][] = [
+export const SYSTEM_ROW_PATTERNS: [string, RegExp[]][] = [
   ["boot-id", [TEXT]],
   ["system", [/^[a-z-]+$/, TEXT]],
   ["trial", [TEXT]],
@@ -43,7 +43,7 @@ export const SYSTEM_SHAPES: [string, RegExp[]][] = [
 const BOOT_PARTS = ["kernel", "initrd", "kernel-modules"];
 
 /** Parses the host's NixOS systems. `one` returns the field of a kind and a key, or is empty. */
-export function parseSystem(one: (kind: string, key?: string) => string): SystemFact {
+export function parseSystemFacts(one: (kind: string, key?: string) => string): NixosSystemFacts {
   const systemAt = (key: string): string => {
     const target = one("system", key);
     return STORE_PATH.test(target) ? target : "";
@@ -67,7 +67,7 @@ export function parseSystem(one: (kind: string, key?: string) => string): System
 }
 
 /** `PHASE NEW PREVIOUS BOOT_ID`. */
-function parseTrial(line: string): Trial | undefined {
+function parseTrial(line: string): SystemSwitchTrial | undefined {
   const [word = "", toplevel = "", previous = "", bootId = ""] = line.split(" ");
   const phase = PHASES.find((known) => known === word);
   return phase === undefined ? undefined : { phase, toplevel, previous, bootId };

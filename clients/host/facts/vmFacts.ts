@@ -1,7 +1,7 @@
 /** Parses the facts about VMs in the probe of a host. Pure. */
 
 /** A tap of a running VM. */
-export interface TapFact {
+export interface TapDeviceFact {
   name: string;
   link: "up" | "down" | "missing";
 }
@@ -26,7 +26,7 @@ export interface VmFact {
   guestAddress?: string;
   guestHostName?: string;
   /** From the runner that the VM was started with. Absent if the host did not say. */
-  taps?: TapFact[];
+  taps?: TapDeviceFact[];
   /** The running VMM. Absent if it has no control socket. */
   vmm?: "qemu" | "cloud-hypervisor";
   /** The running VMM has a balloon. */
@@ -51,41 +51,41 @@ export interface VmFact {
 }
 
 /** Whether the VM is stopped, and not starting or stopping. An unknown VM counts as stopped. */
-export function isStopped(vm: { active: string } | undefined): boolean {
+export function isVmDown(vm: { active: string } | undefined): boolean {
   return vm === undefined || ["inactive", "failed"].includes(vm.active);
 }
 
 /** The fields of each line of a kind. */
-export type Rows = (kind: string) => string[][];
+export type ProbeRows = (kind: string) => string[][];
 
-export const NUMBER = /^\d{1,15}$/;
-export const PLAIN = /^[A-Za-z0-9@][A-Za-z0-9._@-]*$/;
-export const PATH = /^\/[^\n]+$/;
-export const IN_DIRECTORY = /^[^/]+\/[^/]+$/;
+export const NUMBER_PATTERN = /^\d{1,15}$/;
+export const NAME_PATTERN = /^[A-Za-z0-9@][A-Za-z0-9._@-]*$/;
+export const PATH_PATTERN = /^\/[^\n]+$/;
+export const SUBPATH_PATTERN = /^[^/]+\/[^/]+$/;
 const SYSTEM = /^\/nix\/store\/[^/\s]+$/;
-export const ANY = /^/;
+export const ANY_TEXT = /^/;
 /** The placeholder of an empty word. */
 const NONE = "-";
 
 /** Kind -> the patterns of its fields. */
-export const VM_SHAPES: readonly [string, readonly RegExp[]][] = [
-  ["autostart", [PLAIN]],
-  ["memory-target", [PLAIN, ANY]],
-  ["memory-told", [PLAIN, ANY]],
-  ["invocation", [PLAIN, PLAIN]],
-  ["link", [IN_DIRECTORY, ANY]],
-  ["link-time", [IN_DIRECTORY, ANY]],
-  ["flake", [IN_DIRECTORY]],
-  ["guest-system", [PLAIN, NUMBER, SYSTEM]],
-  ["guest", [PLAIN, SYSTEM, /^[0-9.-]+$/, /^[a-z0-9-]+$/]],
-  ["tap", [PLAIN, PLAIN, /^(up|down|missing)$/]],
-  ["vmm", [PLAIN, /^(qemu|cloud-hypervisor)$/]],
-  ["balloon", [PLAIN]],
-  ["booted-toplevel", [PLAIN]],
-  ["started", [PLAIN, NUMBER]],
-  ["hardware", [PLAIN, PATH, PLAIN]],
-  ["hostkey", [PLAIN, /^ssh-ed25519 \S+/]],
-  ["active", [PLAIN, ANY]],
+export const VM_ROW_PATTERNS: readonly [string, readonly RegExp[]][] = [
+  ["autostart", [NAME_PATTERN]],
+  ["memory-target", [NAME_PATTERN, ANY_TEXT]],
+  ["memory-told", [NAME_PATTERN, ANY_TEXT]],
+  ["invocation", [NAME_PATTERN, NAME_PATTERN]],
+  ["link", [SUBPATH_PATTERN, ANY_TEXT]],
+  ["link-time", [SUBPATH_PATTERN, ANY_TEXT]],
+  ["flake", [SUBPATH_PATTERN]],
+  ["guest-system", [NAME_PATTERN, NUMBER_PATTERN, SYSTEM]],
+  ["guest", [NAME_PATTERN, SYSTEM, /^[0-9.-]+$/, /^[a-z0-9-]+$/]],
+  ["tap", [NAME_PATTERN, NAME_PATTERN, /^(up|down|missing)$/]],
+  ["vmm", [NAME_PATTERN, /^(qemu|cloud-hypervisor)$/]],
+  ["balloon", [NAME_PATTERN]],
+  ["booted-toplevel", [NAME_PATTERN]],
+  ["started", [NAME_PATTERN, NUMBER_PATTERN]],
+  ["hardware", [NAME_PATTERN, PATH_PATTERN, NAME_PATTERN]],
+  ["hostkey", [NAME_PATTERN, /^ssh-ed25519 \S+/]],
+  ["active", [NAME_PATTERN, ANY_TEXT]],
 ];
 
 /**
@@ -100,13 +100,13 @@ const OF_GUESTS: ReadonlyMap<string, string> = new Map([
 const MALFORMED = "malformed";
 
 /** Replaces a malformed row of a guest. Undefined for a row that no guest can influence. */
-export function malformedOfGuest([kind = "", vm = ""]: readonly string[]): string[] | undefined {
+export function markBadGuestRow([kind = "", vm = ""]: readonly string[]): string[] | undefined {
   const what = OF_GUESTS.get(kind);
-  return what === undefined || !PLAIN.test(vm) ? undefined : [MALFORMED, vm, what];
+  return what === undefined || !NAME_PATTERN.test(vm) ? undefined : [MALFORMED, vm, what];
 }
 
 /** Collects the facts of each VM on the host, by the name of the VM. */
-export function parseVms(of: Rows): Map<string, VmFact> {
+export function parseVmFacts(of: ProbeRows): Map<string, VmFact> {
   const vms = new Map<string, VmFact>();
   const autostart = new Set(of("autostart").map((row) => row[0]));
   const vm = (name: string): VmFact => {
@@ -144,7 +144,7 @@ export function parseVms(of: Rows): Map<string, VmFact> {
 }
 
 /** The facts about the current start of each VM. */
-function addRunning(vms: Map<string, VmFact>, of: Rows): void {
+function addRunning(vms: Map<string, VmFact>, of: ProbeRows): void {
   const starts = new Map(of("invocation").map(([unit = "", id]) => [unit, id]));
   const started = new Map(of("started").map(([unit = "", seconds]) => [unit, Number(seconds)]));
   for (const [name, vm] of vms) {
@@ -169,7 +169,7 @@ function addRunning(vms: Map<string, VmFact>, of: Rows): void {
   }
   for (const [name = "", toplevel, address, hostName] of of("guest")) {
     const vm = vms.get(name);
-    if (vm === undefined || toplevel === undefined || systemOf(vm) !== toplevel) continue;
+    if (vm === undefined || toplevel === undefined || runningGuestSystem(vm) !== toplevel) continue;
     if (address !== undefined && address !== NONE) vm.guestAddress = address;
     if (hostName !== undefined && hostName !== NONE) vm.guestHostName = hostName;
   }
@@ -180,7 +180,7 @@ function addRunning(vms: Map<string, VmFact>, of: Rows): void {
  * `booted` keeps the runner of an earlier start. The unit always starts `current`. So the VM runs
  * `current` if that link was written after `booted` and before the start.
  */
-function correctBooted(vms: Map<string, VmFact>, of: Rows): void {
+function correctBooted(vms: Map<string, VmFact>, of: ProbeRows): void {
   const times = new Map(of("link-time").map(([path = "", seconds]) => [path, Number(seconds)]));
   for (const [name, vm] of vms) {
     const booted = times.get(`${name}/booted`);
@@ -192,14 +192,14 @@ function correctBooted(vms: Map<string, VmFact>, of: Rows): void {
 }
 
 /** The system that the guest reports. Before a report: the installed one, if it was started. */
-export function systemOf(vm: VmFact): string | undefined {
+export function runningGuestSystem(vm: VmFact): string | undefined {
   const { guestSystem, booted, current, toplevel, bootedToplevel = false } = vm;
   const isStarted = bootedToplevel || (booted !== undefined && booted === current);
   return guestSystem ?? (isStarted ? toplevel : undefined);
 }
 
 /** For running VMs: their network interfaces on the host, and the capabilities of their VMM. */
-function addVmms(vms: Map<string, VmFact>, of: Rows): void {
+function addVmms(vms: Map<string, VmFact>, of: ProbeRows): void {
   for (const [name = "", tap = "", link] of of("tap")) {
     const vm = vms.get(name);
     if (vm?.active !== "active" || !isLinkState(link)) continue;
@@ -216,12 +216,12 @@ function addVmms(vms: Map<string, VmFact>, of: Rows): void {
   }
 }
 
-function isLinkState(text: string | undefined): text is TapFact["link"] {
+function isLinkState(text: string | undefined): text is TapDeviceFact["link"] {
   return text === "up" || text === "down" || text === "missing";
 }
 
 /** Memory targets, and whether each running VMM has received its target since its start. */
-function addMemory(vms: Map<string, VmFact>, of: Rows): void {
+function addMemory(vms: Map<string, VmFact>, of: ProbeRows): void {
   const targets = new Map(of("memory-target").map(([name = "", mib]) => [name, mib]));
   const told = new Map(of("memory-told").map(([name = "", words]) => [name, words]));
   for (const [name, vm] of vms) {

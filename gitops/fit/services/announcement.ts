@@ -1,24 +1,24 @@
 /** Checks that a node announces the addresses of the pools. Pure. */
-import { L2_CLASS, selectorOf } from "../../../clients/kube/servicePools";
-import { ANNOUNCEMENT_VALUES, STOPPING } from "../../../contract/loadBalancer";
+import { L2_CLASS, parseLabelSelector } from "../../../clients/kube/servicePools";
+import { CILIUM_L2_VALUES, STOPPING } from "../../../contract/loadBalancer";
 import { shortList } from "../../../contract/plural";
 import type { VmModel } from "../../../site/model";
-import { at, listAt, textAt } from "../../tree/json";
-import { keyOf } from "../../tree/objects";
-import { isBehindHost } from "../facts";
-import type { Facts, Placed } from "../facts";
-import { isKnownLabel, labelsOf } from "../machines";
-import { namesOf } from "./assignment";
-import { ANNOUNCES, POLICY, TEMPLATE } from "./inventory";
-import { hasAddresses, isOn, maySelect, maySelectService } from "./inventory";
-import type { Inventory, Pool, ServiceFault } from "./inventory";
+import { dig, listAt, textAt } from "../../tree/json";
+import { kubeKey } from "../../tree/objects";
+import { isNatOrRouted } from "../facts";
+import type { FitFacts, Placed } from "../facts";
+import { isKnownNodeLabel, expectedNodeLabels } from "../machines";
+import { serviceNames } from "./assignment";
+import { ANNOUNCES, L2_POLICY, IP_POOL_TEMPLATE } from "./inventory";
+import { hasPoolBlocks, isOn, selectorMayMatch, maySelectService } from "./inventory";
+import type { IpInventory, IpPool, ServiceFault } from "./inventory";
 
 const UNREACHABLE = "so no client reaches the Services";
 
 /** Finds pools, policies and values of Cilium with which no client reaches a Service. */
-export function announcementFaults(inventory: Inventory): ServiceFault[] {
+export function ipAnnouncementFaults(inventory: IpInventory): ServiceFault[] {
   const { facts, pools, policies, subjects } = inventory;
-  const used = pools.filter((pool) => hasAddresses(pool) && !pool.isDisabled);
+  const used = pools.filter((pool) => hasPoolBlocks(pool) && !pool.isDisabled);
   const ofCilium = used.find(({ isOfCilium }) => isOfCilium);
   const ofMetalLb = used.find(({ isOfCilium }) => !isOfCilium);
   const isMeant = ofCilium !== undefined || facts.cluster.loadBalancer !== undefined;
@@ -36,15 +36,15 @@ export function announcementFaults(inventory: Inventory): ServiceFault[] {
 }
 
 /** Whether BGP, a route or an object that was not read may lead to the addresses. */
-const mayBeRouted = ({ facts, isPartial }: Inventory): boolean =>
-  isPartial || facts.hasBgp || facts.workers.every(isBehindHost);
+const mayBeRouted = ({ facts, isPartial }: IpInventory): boolean =>
+  isPartial || facts.hasBgp || facts.workers.every(isNatOrRouted);
 
-function withoutPolicy(pool: Pool, inventory: Inventory): ServiceFault[] {
+function withoutPolicy(pool: IpPool, inventory: IpInventory): ServiceFault[] {
   const { facts, subjects, cilium, requests, hasOtherAssigner } = inventory;
   // Without either of them, the tree is only a part of what the cluster has.
   const isUsed = cilium !== undefined || requests.length > 0;
   if (mayBeRouted(inventory) || hasOtherAssigner || !isUsed) return [];
-  const idle = subjects.find(({ type }) => type === POLICY);
+  const idle = subjects.find(({ type }) => type === L2_POLICY);
   if (idle !== undefined) {
     const what = `it announces no address of a pool, ${UNREACHABLE}`;
     const remedy = "set loadBalancerIPs: true";
@@ -55,20 +55,20 @@ function withoutPolicy(pool: Pool, inventory: Inventory): ServiceFault[] {
     ? ""
     : ", and set l2announcements.enabled: true in the values of Cilium";
   const remedy = facts.cluster.loadBalancer
-    ? `copy the ${POLICY} of ${TEMPLATE}`
-    : `add a ${POLICY} with loadBalancerIPs: true${values}`;
+    ? `copy the ${L2_POLICY} of ${IP_POOL_TEMPLATE}`
+    : `add a ${L2_POLICY} with loadBalancerIPs: true${values}`;
   return [{ subject: pool.subject, path: ["kind"], what, remedy }];
 }
 
 /** Whether an object of MetalLB announces the pool. Its selectors are not evaluated. */
-function mayAdvertise({ type, content }: Placed, { subject }: Pool): boolean {
+function mayAdvertise({ type, content }: Placed, { subject }: IpPool): boolean {
   if (!["L2Advertisement", "BGPAdvertisement"].includes(type)) return false;
   const names = listAt(content, "spec", "ipAddressPools");
   const hasSelector = listAt(content, "spec", "ipAddressPoolSelectors").length > 0;
-  return names.length === 0 || hasSelector || names.includes(keyOf(subject.content).name);
+  return names.length === 0 || hasSelector || names.includes(kubeKey(subject.content).name);
 }
 
-function withoutAdvertisement(pool: Pool, inventory: Inventory): ServiceFault[] {
+function withoutAdvertisement(pool: IpPool, inventory: IpInventory): ServiceFault[] {
   const { facts, subjects, requests, metalLb } = inventory;
   const isUsed = requests.length > 0 || metalLb !== undefined;
   if (!isUsed || subjects.some((one) => mayAdvertise(one, pool))) return [];
@@ -85,13 +85,13 @@ function withoutAdvertisement(pool: Pool, inventory: Inventory): ServiceFault[] 
 }
 
 /** The values of Cilium that pools and policies require. */
-function ofValues({ facts, cilium, policies }: Inventory): ServiceFault[] {
+function ofValues({ facts, cilium, policies }: IpInventory): ServiceFault[] {
   if (cilium === undefined || cilium.release?.isIncomplete === true) return [];
   const hasRange = facts.cluster.loadBalancer !== undefined;
   const fault = (path: string[], what: string, remedy = `set ${path.join(".")}: true`) => [
     { subject: cilium, path, what: `${what}, ${UNREACHABLE}`, remedy },
   ];
-  if (at(cilium.content, "enableLBIPAM") === false) {
+  if (dig(cilium.content, "enableLBIPAM") === false) {
     return fault(["enableLBIPAM"], "Cilium assigns no address of a pool");
   }
   if (policies.length === 0 && (!hasRange || facts.hasBgp)) return [];
@@ -99,9 +99,9 @@ function ofValues({ facts, cilium, policies }: Inventory): ServiceFault[] {
   const isDefault = hasRange && cilium.sources === undefined;
   if (
     !isOn(cilium, ...ANNOUNCES) &&
-    !(isDefault && at(cilium.content, ...ANNOUNCES) === undefined)
+    !(isDefault && dig(cilium.content, ...ANNOUNCES) === undefined)
   ) {
-    const all = Object.entries(ANNOUNCEMENT_VALUES).map(([key, value]) => {
+    const all = Object.entries(CILIUM_L2_VALUES).map(([key, value]) => {
       const pairs = Object.entries(value).map(([name, one]) => `${name}: ${String(one)}`);
       return `${key}: { ${pairs.join(", ")} }`;
     });
@@ -113,11 +113,11 @@ function ofValues({ facts, cilium, policies }: Inventory): ServiceFault[] {
   return fault(["kubeProxyReplacement"], "announcements require kubeProxyReplacement");
 }
 
-function ofNodes(policy: Placed, facts: Facts): ServiceFault | undefined {
+function ofNodes(policy: Placed, facts: FitFacts): ServiceFault | undefined {
   const path = ["spec", "nodeSelector"];
-  const selector = selectorOf(at(policy.content, ...path));
+  const selector = parseLabelSelector(dig(policy.content, ...path));
   const workers = facts.workers.filter((vm) =>
-    maySelect(selector, labelsOf(vm), (key) => isKnownLabel(facts, key)),
+    selectorMayMatch(selector, expectedNodeLabels(vm), (key) => isKnownNodeLabel(facts, key)),
   );
   if (workers.length === 0) {
     const what = `nodeSelector selects no worker of the site, ${UNREACHABLE}`;
@@ -140,12 +140,12 @@ function ofNodes(policy: Placed, facts: Facts): ServiceFault | undefined {
 function behindHost(
   subject: Placed,
   announcers: readonly VmModel[],
-  facts: Facts,
+  facts: FitFacts,
 ): ServiceFault | undefined {
-  const hidden = announcers.filter(isBehindHost).map(({ name }) => name);
-  const isAll = facts.workers.every(isBehindHost);
+  const hidden = announcers.filter(isNatOrRouted).map(({ name }) => name);
+  const isAll = facts.workers.every(isNatOrRouted);
   // The selectors of MetalLB are not evaluated.
-  if (hidden.length === 0 || (subject.type !== POLICY && !isAll)) return undefined;
+  if (hidden.length === 0 || (subject.type !== L2_POLICY && !isAll)) return undefined;
   return {
     subject,
     path: ["kind"],
@@ -157,16 +157,16 @@ function behindHost(
 }
 
 /** The Services that the serviceSelector of each policy misses. */
-function unselected(inventory: Inventory): ServiceFault[] {
+function unselected(inventory: IpInventory): ServiceFault[] {
   const { requests, policies, hasOtherAssigner } = inventory;
   const path = ["spec", "serviceSelector"];
-  const selectors = policies.map(({ content }) => selectorOf(at(content, ...path)));
+  const selectors = policies.map(({ content }) => parseLabelSelector(dig(content, ...path)));
   const missed = requests
     .filter(({ loadBalancerClass }) => ["", L2_CLASS].includes(loadBalancerClass))
     .filter((request) => !selectors.some((selector) => maySelectService(selector, request)));
   const [subject] = policies;
   if (subject === undefined || missed.length === 0) return [];
   if (mayBeRouted(inventory) || hasOtherAssigner) return [];
-  const what = `no policy selects ${namesOf(missed)}, so no node announces it`;
+  const what = `no policy selects ${serviceNames(missed)}, so no node announces it`;
   return [{ subject, path, what, remedy: "correct serviceSelector, or the labels of the Service" }];
 }

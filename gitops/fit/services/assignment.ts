@@ -1,25 +1,25 @@
 /** Checks that each Service gets an address. Pure. */
-import { CILIUM_CLASSES, NAMESPACE_LABEL } from "../../../clients/kube/servicePools";
-import { hasAddress, sizeOf } from "../../../contract/addressSpans";
+import { CILIUM_LB_CLASSES, NAMESPACE_LABEL } from "../../../clients/kube/servicePools";
+import { hasIpInSpans, spanSize } from "../../../contract/addressSpans";
 import { list, plural, shortList } from "../../../contract/plural";
-import type { Problem } from "../../releases/fault";
-import { isBehindHost } from "../facts";
+import type { ValueIssue } from "../../releases/fault";
+import { isNatOrRouted } from "../facts";
 import { isInAllCopies } from "./copies";
-import { ANNOUNCES, TEMPLATE, hasAddresses, isOn, maySelectService } from "./inventory";
-import type { Inventory, Pool, ServiceFault } from "./inventory";
-import { skipsEnds } from "./pools";
+import { ANNOUNCES, IP_POOL_TEMPLATE, hasPoolBlocks, isOn, maySelectService } from "./inventory";
+import type { IpInventory, IpPool, ServiceFault } from "./inventory";
+import { skipsFirstAndLastIp } from "./pools";
 import type { ServiceRequest } from "./requests";
 
 const RANGE = "cluster.loadBalancer.range";
 
-export const namesOf = (requests: readonly ServiceRequest[]): string =>
+export const serviceNames = (requests: readonly ServiceRequest[]): string =>
   shortList(3, [...new Set(requests.map(({ name }) => name))]);
 
 /** Finds Services that stay pending: at most one fault for each, and one for a common cause. */
-export function assignmentFaults(inventory: Inventory): ServiceFault[] {
+export function ipAssignmentFaults(inventory: IpInventory): ServiceFault[] {
   const { pools, isPartial, hasOtherAssigner } = inventory;
   const requests = inventory.requests.filter(({ loadBalancerClass }) =>
-    ["", ...CILIUM_CLASSES].includes(loadBalancerClass),
+    ["", ...CILIUM_LB_CLASSES].includes(loadBalancerClass),
   );
   const isOpen = isPartial || hasOtherAssigner || pools.some(({ isUnknown }) => isUnknown);
   const unserved = isOpen ? [] : requests.filter((one) => poolsOf(one, pools).length === 0);
@@ -44,26 +44,26 @@ export function assignmentFaults(inventory: Inventory): ServiceFault[] {
 }
 
 /** The pools that can give the Service an address. */
-const poolsOf = (request: ServiceRequest, pools: readonly Pool[]): Pool[] =>
+const poolsOf = (request: ServiceRequest, pools: readonly IpPool[]): IpPool[] =>
   pools.filter(
-    (pool) => hasAddresses(pool) && !pool.isDisabled && maySelectService(pool.selector, request),
+    (pool) => hasPoolBlocks(pool) && !pool.isDisabled && maySelectService(pool.selector, request),
   );
 
-function withoutPool(unserved: readonly ServiceRequest[], inventory: Inventory): ServiceFault[] {
+function withoutPool(unserved: readonly ServiceRequest[], inventory: IpInventory): ServiceFault[] {
   const { pools } = inventory;
   const [first, ...others] = unserved;
   if (first === undefined) return [];
-  const filled = pools.filter(hasAddresses);
+  const filled = pools.filter(hasPoolBlocks);
   const disabled = filled.find(
     (pool) => pool.isDisabled && unserved.some((one) => maySelectService(pool.selector, one)),
   );
   if (disabled !== undefined) {
-    const what = `it is disabled, so nothing gives ${namesOf(unserved)} an address`;
+    const what = `it is disabled, so nothing gives ${serviceNames(unserved)} an address`;
     const remedy = "remove disabled";
     return [{ subject: disabled.subject, path: ["spec", "disabled"], what, remedy }];
   }
   const { subject, path } = first;
-  const also = others.length === 0 ? "" : `, like ${namesOf(others)}`;
+  const also = others.length === 0 ? "" : `, like ${serviceNames(others)}`;
   if (filled.length > 0) {
     const what = `the serviceSelector of no pool selects it, so it stays pending${also}`;
     return [{ subject, path, what, remedy: "correct the selector, or the labels of the Service" }];
@@ -72,12 +72,12 @@ function withoutPool(unserved: readonly ServiceRequest[], inventory: Inventory):
   return [{ subject, path, what, remedy: howToGetAddresses(inventory) }];
 }
 
-function howToGetAddresses({ facts, pools, cilium }: Inventory): string {
-  if (facts.workers.every(isBehindHost)) return "use the type NodePort in a nat or routed network";
+function howToGetAddresses({ facts, pools, cilium }: IpInventory): string {
+  if (facts.workers.every(isNatOrRouted)) return "use the type NodePort in a nat or routed network";
   const lacksValues = cilium?.sources !== undefined && !isOn(cilium, ...ANNOUNCES);
   return list([
     `set ${RANGE} in the site`,
-    ...(pools.some(({ isOfCilium }) => isOfCilium) ? [] : [`add ${TEMPLATE} to the tree`]),
+    ...(pools.some(({ isOfCilium }) => isOfCilium) ? [] : [`add ${IP_POOL_TEMPLATE} to the tree`]),
     ...(lacksValues ? [`set ${ANNOUNCES.join(".")}: true for Cilium`] : []),
   ]);
 }
@@ -85,8 +85,8 @@ function howToGetAddresses({ facts, pools, cilium }: Inventory): string {
 function ofCopies(
   { subject }: ServiceRequest,
   address: string,
-  { facts }: Inventory,
-): Problem | undefined {
+  { facts }: IpInventory,
+): ValueIssue | undefined {
   if (!isInAllCopies(subject, address, facts)) return undefined;
   const key = facts.cluster.loadBalancer ? "cluster.loadBalancer.addresses" : "copies.addresses";
   return {
@@ -112,8 +112,8 @@ function canShare(a: ServiceRequest, b: ServiceRequest): boolean {
   return haveOneKey(a, b) && permits(a, b) && permits(b, a);
 }
 
-const acrossNamespaces = (others: readonly ServiceRequest[]): Problem => ({
-  what: `it cannot share an address with ${namesOf(others)}, which is in another namespace`,
+const acrossNamespaces = (others: readonly ServiceRequest[]): ValueIssue => ({
+  what: `it cannot share an address with ${serviceNames(others)}, which is in another namespace`,
   remedy:
     "give each the annotation lbipam.cilium.io/sharing-cross-namespace with the other's namespace",
 });
@@ -133,14 +133,14 @@ function askedTwice(
   request: ServiceRequest,
   address: string,
   earlier: readonly ServiceRequest[],
-): Problem | undefined {
+): ValueIssue | undefined {
   const rivals = earlier.filter(
     (other) => other.fixed.some((one) => one.address === address) && !canShare(request, other),
   );
   if (rivals.length === 0) return undefined;
   if (rivals.every((other) => haveOneKey(request, other))) return acrossNamespaces(rivals);
   return {
-    what: `${namesOf(rivals)} asks for the same fixed address, so one Service stays pending`,
+    what: `${serviceNames(rivals)} asks for the same fixed address, so one Service stays pending`,
     remedy: "choose another address, or give both the same annotation lbipam.cilium.io/sharing-key",
   };
 }
@@ -148,9 +148,9 @@ function askedTwice(
 function outsidePools(
   request: ServiceRequest,
   address: string,
-  { pools, facts }: Inventory,
-): Problem | undefined {
-  if (poolsOf(request, pools).some(({ spans }) => hasAddress(spans, address))) return undefined;
+  { pools, facts }: IpInventory,
+): ValueIssue | undefined {
+  if (poolsOf(request, pools).some(({ spans }) => hasIpInSpans(spans, address))) return undefined;
   return {
     what: "its fixed address is in no pool that selects it, so it stays pending",
     remedy: `choose an address of ${facts.cluster.loadBalancer ? RANGE : "such a pool"}`,
@@ -158,7 +158,10 @@ function outsidePools(
 }
 
 /** Compares the IPv4 addresses of the pools of a Service with the Services that have no others. */
-function tooMany(requests: readonly ServiceRequest[], { pools, facts }: Inventory): ServiceFault[] {
+function tooMany(
+  requests: readonly ServiceRequest[],
+  { pools, facts }: IpInventory,
+): ServiceFault[] {
   const faults = requests.flatMap((request) => {
     const own = poolsOf(request, pools);
     const rivals = requests.filter((one) =>
@@ -176,10 +179,10 @@ function tooMany(requests: readonly ServiceRequest[], { pools, facts }: Inventor
   return faults.slice(-1);
 }
 
-function capacityOf(pool: Pool): number {
+function capacityOf(pool: IpPool): number {
   const sizes = pool.blocks.map((block) => {
     if (block.span?.family !== 4) return 0;
-    return Number(sizeOf(block.span)) - (skipsEnds(block, pool) ? 2 : 0);
+    return Number(spanSize(block.span)) - (skipsFirstAndLastIp(block, pool) ? 2 : 0);
   });
   return sizes.reduce((sum, size) => sum + size, 0);
 }

@@ -4,30 +4,30 @@
  */
 import type { ValueFault } from "../../releases/fault";
 import type { Placed } from "../facts";
-import { announcementFaults } from "./announcement";
-import { assignmentFaults } from "./assignment";
-import type { Inventory, ServiceFault } from "./inventory";
-import { metalLbFaults, poolFaults, rangeFaults } from "./pools";
+import { ipAnnouncementFaults } from "./announcement";
+import { ipAssignmentFaults } from "./assignment";
+import type { IpInventory, ServiceFault } from "./inventory";
+import { metalLbFaults, ipPoolFaults, ipPoolRangeFaults } from "./pools";
 
 /**
  * Runs the checks of pools, Services and announcements. It leaves out what only follows from
  * another fault, also from one of `known`: the faults of single values, with their own warnings.
  */
 export function serviceFaults(
-  inventory: Inventory,
+  inventory: IpInventory,
   known: ReadonlyMap<Placed, readonly ValueFault[]>,
 ): ServiceFault[] {
   const isSound = (subject: Placed | undefined): boolean =>
     subject === undefined || (known.get(subject) ?? []).length === 0;
   const soundPools = inventory.pools.filter(({ subject }) => isSound(subject));
-  const ofBlocks = poolFaults(soundPools, inventory);
+  const ofBlocks = ipPoolFaults(soundPools, inventory);
   const hasWrongBlocks = ofBlocks.length > 0 || soundPools.length < inventory.pools.length;
   const ofPools = hasWrongBlocks
     ? ofBlocks
-    : [...rangeFaults(inventory), ...metalLbFaults(inventory)].slice(0, 1);
+    : [...ipPoolRangeFaults(inventory), ...metalLbFaults(inventory)].slice(0, 1);
   // The addresses of a faulty pool will change, and with them what the Services get.
-  const ofServices = hasWrongBlocks || ofPools.length > 0 ? [] : assignmentFaults(inventory);
-  const ofNodes = announcementFaults({ ...inventory, pools: soundPools });
+  const ofServices = hasWrongBlocks || ofPools.length > 0 ? [] : ipAssignmentFaults(inventory);
+  const ofNodes = ipAnnouncementFaults({ ...inventory, pools: soundPools });
   const isNew = ({ subject, path }: ServiceFault): boolean =>
     (subject && known.get(subject))?.every(
       (other) => !path.every((key, index) => other.path[index] === key),

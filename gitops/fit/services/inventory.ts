@@ -1,48 +1,48 @@
 /** What a tree has that asks for addresses of Services, assigns them or announces them. Pure. */
 import { selects } from "../../../clients/kube/objects";
-import type { Labels, Selector } from "../../../clients/kube/objects";
-import { NAMESPACE_LABEL, selectorOf } from "../../../clients/kube/servicePools";
-import { spanOf, spanOfBlock } from "../../../contract/addressSpans";
-import type { Span } from "../../../contract/addressSpans";
+import type { KubeLabels, Selector } from "../../../clients/kube/objects";
+import { NAMESPACE_LABEL, parseLabelSelector } from "../../../clients/kube/servicePools";
+import { parseIpSpan, parseCiliumBlock } from "../../../contract/addressSpans";
+import type { AddressSpan } from "../../../contract/addressSpans";
 import type { ValueFault } from "../../releases/fault";
-import { at, isTrueAt, listAt, scalarText, textAt, textMapAt } from "../../tree/json";
-import { PLACEHOLDER } from "../../tree/sops";
-import type { Facts, Placed } from "../facts";
-import { requestsOf } from "./requests";
+import { dig, isTrueAt, listAt, scalarText, textAt, textMapAt } from "../../tree/json";
+import { SECRET_STUB } from "../../tree/sops";
+import type { FitFacts, Placed } from "../facts";
+import { findServiceIpRequests } from "./requests";
 import type { ServiceRequest } from "./requests";
 
 const POOL = "CiliumLoadBalancerIPPool";
-export const POLICY = "CiliumL2AnnouncementPolicy";
+export const L2_POLICY = "CiliumL2AnnouncementPolicy";
 const METAL_LB_POOL = "IPAddressPool";
 
 /** The file with the pool and the policy of `cluster.loadBalancer`. */
-export const TEMPLATE =
+export const IP_POOL_TEMPLATE =
   "node_modules/pulumi-microvm/templates/site/gitops/infrastructure/load-balancer.yaml";
 
-export interface Block {
+export interface IpBlock {
   /** As it is written: the first address or the network. */
   text: string;
   /** Undefined: it is malformed. */
-  span: Span | undefined;
+  span: AddressSpan | undefined;
   path: string[];
 }
 
-export interface Pool {
+export interface IpPool {
   subject: Placed;
   isOfCilium: boolean;
-  blocks: Block[];
-  spans: Span[];
+  blocks: IpBlock[];
+  spans: AddressSpan[];
   /** Its addresses come from a secret that is not available. */
   isUnknown: boolean;
   isDisabled: boolean;
   selector: Selector;
 }
 
-export interface Inventory {
-  facts: Facts;
+export interface IpInventory {
+  facts: FitFacts;
   subjects: readonly Placed[];
   requests: ServiceRequest[];
-  pools: Pool[];
+  pools: IpPool[];
   /** The policies of Cilium that announce the addresses of load balancers. */
   policies: Placed[];
   /** The release of Cilium. */
@@ -61,18 +61,18 @@ export interface ServiceFault extends ValueFault {
 }
 
 const OTHER_PROGRAMS = /metallb|kube-vip|purelb|openelb|loxilb|cloud-(provider|controller)/i;
-const NAMES_OBJECTS = new RegExp([POOL, POLICY, METAL_LB_POOL, "L2Advertisement"].join("|"));
+const NAMES_OBJECTS = new RegExp([POOL, L2_POLICY, METAL_LB_POOL, "L2Advertisement"].join("|"));
 
 /** Whether an object of this kind, if it cannot be read, leaves the addresses open. */
-export const mayServe = (kind: string): boolean =>
+export const mayAffectServiceIps = (kind: string): boolean =>
   kind === "HelmRelease" || kind.includes("BGP") || NAMES_OBJECTS.test(kind);
 
 /** Collects the Services, pools and policies. `hasUnread`: a part of the tree was not read. */
-export function inventoryOf(
+export function readLoadBalancerSetup(
   subjects: readonly Placed[],
-  facts: Facts,
+  facts: FitFacts,
   hasUnread: boolean,
-): Inventory {
+): IpInventory {
   const pools = subjects.filter(({ type }) => [POOL, METAL_LB_POOL].includes(type)).map(poolOf);
   const cilium = subjects.find(({ type }) => type === "cilium");
   const others = subjects.flatMap((one) => OTHER_PROGRAMS.exec(programsOf(one))?.[0] ?? []);
@@ -81,10 +81,10 @@ export function inventoryOf(
   return {
     facts,
     subjects,
-    requests: requestsOf(subjects),
+    requests: findServiceIpRequests(subjects),
     pools,
     policies: subjects.filter(
-      ({ type, content }) => type === POLICY && isTrueAt(content, "spec", "loadBalancerIPs"),
+      ({ type, content }) => type === L2_POLICY && isTrueAt(content, "spec", "loadBalancerIPs"),
     ),
     cilium,
     metalLb: subjects.find((one) => programsOf(one).includes("metallb")),
@@ -107,22 +107,22 @@ function programsOf({ type, content }: Placed): string {
  */
 function mayRenderPools({ type, content, release }: Placed): boolean {
   if (release === undefined) return false;
-  if (at(content, "configInline", "address-pools") !== undefined) return true;
+  if (dig(content, "configInline", "address-pools") !== undefined) return true;
   return (
     /(cilium|metallb).|.(cilium|metallb)/.test(type) || NAMES_OBJECTS.test(JSON.stringify(content))
   );
 }
 
-function poolOf(subject: Placed): Pool {
-  const spec = at(subject.content, "spec");
+function poolOf(subject: Placed): IpPool {
+  const spec = dig(subject.content, "spec");
   const isOfCilium = subject.type === POOL;
   // Cilium up to 1.14 has `cidrs`.
   const blocks = (isOfCilium ? ["blocks", "cidrs"] : ["addresses"]).flatMap((key) =>
-    listAt(spec, key).map((item, index): Block => {
+    listAt(spec, key).map((item, index): IpBlock => {
       const path = ["spec", key, String(index)];
-      if (!isOfCilium) return { text: scalarText(item), span: spanOf(scalarText(item)), path };
+      if (!isOfCilium) return { text: scalarText(item), span: parseIpSpan(scalarText(item)), path };
       const field = textAt(item, "cidr") === "" ? "start" : "cidr";
-      const span = spanOfBlock(textMapAt(item));
+      const span = parseCiliumBlock(textMapAt(item));
       return { text: textAt(item, field), span, path: [...path, field] };
     }),
   );
@@ -131,9 +131,9 @@ function poolOf(subject: Placed): Pool {
     isOfCilium,
     blocks,
     spans: blocks.flatMap(({ span }) => span ?? []),
-    isUnknown: JSON.stringify(spec ?? {}).includes(PLACEHOLDER),
+    isUnknown: JSON.stringify(spec ?? {}).includes(SECRET_STUB),
     isDisabled: isTrueAt(spec, "disabled"),
-    selector: selectorOf(at(spec, "serviceSelector")),
+    selector: parseLabelSelector(dig(spec, "serviceSelector")),
   };
 }
 
@@ -142,16 +142,16 @@ export const ANNOUNCES = ["l2announcements", "enabled"];
 
 /** Whether a value of Cilium is true. Older charts have `strict` for it. */
 export const isOn = (cilium: Placed | undefined, ...path: string[]): boolean =>
-  ["true", "strict"].includes(scalarText(at(cilium?.content, ...path)));
+  ["true", "strict"].includes(scalarText(dig(cilium?.content, ...path)));
 
 /** Whether a pool has blocks. The template's pool has none in a site without a range. */
-export const hasAddresses = ({ blocks, isUnknown }: Pool): boolean =>
+export const hasPoolBlocks = ({ blocks, isUnknown }: IpPool): boolean =>
   blocks.length > 0 || isUnknown;
 
 /** Whether the selector matches the labels, without its requirements for unknown labels. */
-export function maySelect(
+export function selectorMayMatch(
   { matchLabels, matchExpressions }: Selector,
-  labels: Labels,
+  labels: KubeLabels,
   isKnown: (key: string) => boolean,
 ): boolean {
   const known = {
@@ -163,7 +163,7 @@ export function maySelect(
 
 /** Whether the selector may match the Service. A chart or controller adds unknown labels. */
 export const maySelectService = (selector: Selector, request: ServiceRequest): boolean =>
-  maySelect(
+  selectorMayMatch(
     selector,
     request.labels,
     (key) =>

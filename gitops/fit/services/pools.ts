@@ -1,19 +1,19 @@
 /** Checks the addresses of the pools. Pure. */
-import { hasAddress, sizeOf, spanOf, spansOverlap } from "../../../contract/addressSpans";
-import { addressOf, canonical, ipOfNumber, isCidr, networkOf } from "../../../contract/ip";
-import { BLOCKS_SETTING } from "../../../contract/loadBalancer";
-import type { Problem } from "../../releases/fault";
-import { at, isTrueAt } from "../../tree/json";
-import { keyOf } from "../../tree/objects";
-import { cidrsOf } from "../facts";
+import { hasIpInSpans, spanSize, parseIpSpan, spansOverlap } from "../../../contract/addressSpans";
+import { ipOfCidr, canonicalIp, intToIpv4, isCidr, ipNetwork } from "../../../contract/ip";
+import { IP_POOL_SETTING } from "../../../contract/loadBalancer";
+import type { ValueIssue } from "../../releases/fault";
+import { dig, isTrueAt } from "../../tree/json";
+import { kubeKey } from "../../tree/objects";
+import { vmCidrs } from "../facts";
 import { isInAllCopies } from "./copies";
-import { TEMPLATE, hasAddresses } from "./inventory";
-import type { Block, Inventory, Pool, ServiceFault } from "./inventory";
+import { IP_POOL_TEMPLATE, hasPoolBlocks } from "./inventory";
+import type { IpBlock, IpInventory, IpPool, ServiceFault } from "./inventory";
 
-const FROM_SITE = `blocks: \${${BLOCKS_SETTING}:=[]}`;
+const FROM_SITE = `blocks: \${${IP_POOL_SETTING}:=[]}`;
 
 /** Finds the first malformed, taken or overlapping block of each pool. */
-export function poolFaults(pools: readonly Pool[], inventory: Inventory): ServiceFault[] {
+export function ipPoolFaults(pools: readonly IpPool[], inventory: IpInventory): ServiceFault[] {
   return pools.flatMap((pool, index) => {
     const faults = (pool.isUnknown ? [] : pool.blocks).flatMap((block, position) => {
       const problem =
@@ -28,26 +28,26 @@ export function poolFaults(pools: readonly Pool[], inventory: Inventory): Servic
   });
 }
 
-function malformed({ text, span }: Block): Problem | undefined {
+function malformed({ text, span }: IpBlock): ValueIssue | undefined {
   const remedy = "write the first and the last address, in this order";
   if (span === undefined) return { what: "a block is no range of addresses", remedy };
-  if (!isCidr(text) || networkOf(text) === canonical(text)) return undefined;
+  if (!isCidr(text) || ipNetwork(text) === canonicalIp(text)) return undefined;
   const what = "a network has host bits, so the block begins below this address";
   return { what, remedy: `${remedy}, or the address of the network` };
 }
 
 /** A worker and the node that announces the Service would both answer for the address. */
 function ofWorker(
-  { span }: Block,
-  { isOfCilium, isDisabled }: Pool,
-  { facts, policies, subjects }: Inventory,
-): Problem | undefined {
+  { span }: IpBlock,
+  { isOfCilium, isDisabled }: IpPool,
+  { facts, policies, subjects }: IpInventory,
+): ValueIssue | undefined {
   const isAnnounced = isOfCilium
     ? policies.length > 0
     : subjects.some(({ type }) => type === "L2Advertisement");
   if (span === undefined || !isAnnounced || isDisabled) return undefined;
   const worker = facts.workers.find((vm) =>
-    cidrsOf(vm).some((cidr) => hasAddress([span], addressOf(cidr))),
+    vmCidrs(vm).some((cidr) => hasIpInSpans([span], ipOfCidr(cidr))),
   );
   if (worker === undefined) return undefined;
   return {
@@ -57,25 +57,25 @@ function ofWorker(
 }
 
 /** Whether Cilium leaves out the first and the last address of the block. */
-export const skipsEnds = ({ text, span }: Block, { subject }: Pool): boolean =>
-  at(subject.content, "spec", "allowFirstLastIPs") === "No" &&
+export const skipsFirstAndLastIp = ({ text, span }: IpBlock, { subject }: IpPool): boolean =>
+  dig(subject.content, "spec", "allowFirstLastIPs") === "No" &&
   isCidr(text) &&
   span !== undefined &&
-  sizeOf(span) > 2n;
+  spanSize(span) > 2n;
 
 /** Clients do not connect to the first or the last address of their own IPv4 network. */
-function ofNetwork(block: Block, pool: Pool, { facts }: Inventory): Problem | undefined {
+function ofNetwork(block: IpBlock, pool: IpPool, { facts }: IpInventory): ValueIssue | undefined {
   const { span } = block;
   if (span === undefined || pool.isDisabled) return undefined;
-  const skipped = skipsEnds(block, pool) ? [span.first, span.last] : [];
+  const skipped = skipsFirstAndLastIp(block, pool) ? [span.first, span.last] : [];
   // MetalLB then leaves out the addresses that end with .0 or .255.
   const avoidsBuggy = isTrueAt(pool.subject.content, "spec", "avoidBuggyIPs");
   const end = facts.links
-    .flatMap((link) => spanOf(link) ?? [])
-    .filter((link) => link.family === 4 && sizeOf(link) > 2n)
+    .flatMap((link) => parseIpSpan(link) ?? [])
+    .filter((link) => link.family === 4 && spanSize(link) > 2n)
     .flatMap(({ first, last }) => [first, last].filter((one) => !skipped.includes(one)))
-    .map((one) => ipOfNumber(Number(one)))
-    .find((one) => hasAddress([span], one) && !(avoidsBuggy && /\.(0|255)$/.test(one)));
+    .map((one) => intToIpv4(Number(one)))
+    .find((one) => hasIpInSpans([span], one) && !(avoidsBuggy && /\.(0|255)$/.test(one)));
   if (end === undefined) return undefined;
   return {
     what: "a Service can take the network or broadcast address of the workers' network",
@@ -84,29 +84,35 @@ function ofNetwork(block: Block, pool: Pool, { facts }: Inventory): Problem | un
 }
 
 /** One end that is the same in all copies is enough: their blocks then overlap there. */
-function ofCopies({ text, span }: Block, pool: Pool, { facts }: Inventory): Problem | undefined {
-  const ends = span?.family === 4 ? [text, ipOfNumber(Number(span.last))] : [text];
+function ofCopies(
+  { text, span }: IpBlock,
+  pool: IpPool,
+  { facts }: IpInventory,
+): ValueIssue | undefined {
+  const ends = span?.family === 4 ? [text, intToIpv4(Number(span.last))] : [text];
   const isCommon = ends.some((end) => isInAllCopies(pool.subject, end, facts));
   if (pool.isDisabled || !isCommon) return undefined;
   return {
     what: `all ${facts.copies?.count ?? 0} copies would announce the same addresses`,
     remedy: pool.isOfCilium
       ? `move them to cluster.loadBalancer.range of the site, and replace the pool and its ` +
-        `policy by ${TEMPLATE}`
+        `policy by ${IP_POOL_TEMPLATE}`
       : "name the first and the last one in copies.addresses, and use these variables",
   };
 }
 
 function overlapping(
-  { span }: Block,
-  earlierBlocks: readonly Block[],
-  earlierPools: readonly Pool[],
-): Problem | undefined {
-  const overlaps = (blocks: readonly Block[]): boolean =>
+  { span }: IpBlock,
+  earlierBlocks: readonly IpBlock[],
+  earlierPools: readonly IpPool[],
+): ValueIssue | undefined {
+  const overlaps = (blocks: readonly IpBlock[]): boolean =>
     blocks.some((other) => span && other.span && spansOverlap(span, other.span));
   const pool = earlierPools.find(({ blocks }) => overlaps(blocks));
   if (pool === undefined && !overlaps(earlierBlocks)) return undefined;
-  const other = pool ? `the pool ${keyOf(pool.subject.content).name}` : "another one of this pool";
+  const other = pool
+    ? `the pool ${kubeKey(pool.subject.content).name}`
+    : "another one of this pool";
   return {
     what: `a block overlaps ${other}, so the pool may assign no address`,
     remedy: "keep each address in one block",
@@ -114,30 +120,32 @@ function overlapping(
 }
 
 /** Finds a MetalLB without a pool, which assigns no address. */
-export function metalLbFaults({ metalLb, pools, isPartial }: Inventory): ServiceFault[] {
+export function metalLbFaults({ metalLb, pools, isPartial }: IpInventory): ServiceFault[] {
   if (metalLb === undefined || metalLb.release?.isIncomplete === true) return [];
-  if (isPartial || pools.some(hasAddresses)) return [];
+  if (isPartial || pools.some(hasPoolBlocks)) return [];
   const what = "MetalLB has no pool with addresses, so Services stay pending";
   const remedy = "add an IPAddressPool with free addresses, and an L2Advertisement";
   return [{ subject: metalLb, path: [], what, remedy }];
 }
 
 /** Checks that the pools have the range of `cluster.loadBalancer`, and no addresses around it. */
-export function rangeFaults({ facts, pools, isPartial }: Inventory): ServiceFault[] {
+export function ipPoolRangeFaults({ facts, pools, isPartial }: IpInventory): ServiceFault[] {
   const range = facts.cluster.loadBalancer?.range;
   const own = pools.filter(({ isOfCilium }) => isOfCilium);
   if (range === undefined) return [];
-  const countIn = ({ spans }: Pool): number => range.filter((one) => hasAddress(spans, one)).length;
-  const isLarger = (pool: Pool): boolean =>
+  const countIn = ({ spans }: IpPool): number =>
+    range.filter((one) => hasIpInSpans(spans, one)).length;
+  const isLarger = (pool: IpPool): boolean =>
     countIn(pool) > 0 &&
     pool.spans.some(
       (span) =>
-        span.family === 4 && sizeOf(span) > range.filter((one) => hasAddress([span], one)).length,
+        span.family === 4 &&
+        spanSize(span) > range.filter((one) => hasIpInSpans([span], one)).length,
     );
-  const isCovered = range.every((one) => own.some(({ spans }) => hasAddress(spans, one)));
+  const isCovered = range.every((one) => own.some(({ spans }) => hasIpInSpans(spans, one)));
   const isLacking = !isCovered && !isPartial && own.every(({ isUnknown }) => !isUnknown);
   const nearest =
-    own.find((pool) => countIn(pool) > 0) ?? own.find((pool) => !hasAddresses(pool)) ?? own[0];
+    own.find((pool) => countIn(pool) > 0) ?? own.find((pool) => !hasPoolBlocks(pool)) ?? own[0];
   const wrong = own.find(isLarger) ?? (isLacking ? nearest : undefined);
   if (wrong !== undefined) {
     const what = "its addresses differ from cluster.loadBalancer.range";
@@ -150,7 +158,7 @@ export function rangeFaults({ facts, pools, isPartial }: Inventory): ServiceFaul
   if (!isLacking) return [];
   const what = "the tree has no pool with these addresses, so Services stay pending";
   const remedy =
-    `copy ${TEMPLATE} into a Kustomization of the tree ` +
+    `copy ${IP_POOL_TEMPLATE} into a Kustomization of the tree ` +
     "that has the ConfigMap cluster-settings in postBuild.substituteFrom";
   return [{ path: ["range"], what, remedy }];
 }

@@ -1,13 +1,22 @@
 /** Finds the Services of the type LoadBalancer that a tree creates. Pure. */
-import type { Labels } from "../../../clients/kube/objects";
-import { NAMESPACE_LABEL, NAME_LABEL } from "../../../clients/kube/servicePools";
-import { REQUEST_ANNOTATIONS } from "../../../clients/kube/services";
-import { canonical, isIp } from "../../../contract/ip";
-import { at, isMap, isTrueAt, listAt, merged, atPath, textAt, textMapAt } from "../../tree/json";
+import type { KubeLabels } from "../../../clients/kube/objects";
+import { NAMESPACE_LABEL, SERVICE_NAME_LABEL } from "../../../clients/kube/servicePools";
+import { IP_REQUEST_ANNOTATIONS } from "../../../clients/kube/services";
+import { canonicalIp, isIp } from "../../../contract/ip";
+import {
+  dig,
+  isJsonMap,
+  isTrueAt,
+  listAt,
+  helmMerge,
+  digPath,
+  textAt,
+  textMapAt,
+} from "../../tree/json";
 import type { Json, JsonMap } from "../../tree/json";
-import { keyOf, shown } from "../../tree/objects";
-import { PLACEHOLDER } from "../../tree/sops";
-import { wordsOf } from "../facts";
+import { kubeKey, shown } from "../../tree/objects";
+import { SECRET_STUB } from "../../tree/sops";
+import { splitIntoWords } from "../facts";
 import type { Placed } from "../facts";
 
 export interface ServiceRequest {
@@ -17,7 +26,7 @@ export interface ServiceRequest {
   /** The key that makes it a load balancer. */
   path: string[];
   /** Those that are known, with the labels that Cilium adds. */
-  labels: Labels;
+  labels: KubeLabels;
   fixed: { address: string; path: string[] }[];
   /** Services with the same key can have one address. Empty: it has none. */
   sharingKey: string;
@@ -29,7 +38,7 @@ export interface ServiceRequest {
 
 const TYPE = "LoadBalancer";
 const FIXED_ANNOTATIONS = [
-  ...REQUEST_ANNOTATIONS,
+  ...IP_REQUEST_ANNOTATIONS,
   "metallb.io/loadBalancerIPs",
   "metallb.universe.tf/loadBalancerIPs",
 ];
@@ -51,11 +60,11 @@ const defaultPathOf = ({ type, release }: Placed): string[] | undefined =>
 function withDefaultService(subject: Placed): JsonMap {
   const path = defaultPathOf(subject) ?? [];
   const empty = path.reduceRight<JsonMap>((inner, key) => ({ [key]: inner }), {});
-  return merged(empty, subject.content);
+  return helmMerge(empty, subject.content);
 }
 
 /** Lists the load balancers that Services, Gateways and the values of charts ask for. */
-export function requestsOf(subjects: readonly Placed[]): ServiceRequest[] {
+export function findServiceIpRequests(subjects: readonly Placed[]): ServiceRequest[] {
   const all = subjects.flatMap((subject) => {
     if (subject.release !== undefined) return inValues(subject, withDefaultService(subject), []);
     if (subject.type === "Gateway") return hasService(subject, subjects) ? ofGateway(subject) : [];
@@ -74,14 +83,14 @@ function requestOf(
   spec: string[],
 ): ServiceRequest {
   const { type, content, release } = subject;
-  const key = keyOf(content);
+  const key = kubeKey(content);
   const namespace = release?.namespace ?? key.namespace;
-  const annotations = Object.entries(textMapAt(atPath(content, metadata), "annotations"));
+  const annotations = Object.entries(textMapAt(digPath(content, metadata), "annotations"));
   const [keyName = "", sharingKey = ""] =
     annotations.find(([name]) => SHARING_ANNOTATION.test(name)) ?? [];
   const cross = annotations.find(([name]) => CROSS_ANNOTATION.test(name))?.[1] ?? "";
   // Only Cilium limits a key to its namespace.
-  const isLimited = keyName.includes("cilium") && !cross.includes(PLACEHOLDER);
+  const isLimited = keyName.includes("cilium") && !cross.includes(SECRET_STUB);
   const places = [
     [...spec, "loadBalancerIP"],
     ...FIXED_ANNOTATIONS.map((name) => [...metadata, "annotations", name]),
@@ -91,31 +100,31 @@ function requestOf(
     name: release?.name ?? shown(key),
     path,
     labels: {
-      ...textMapAt(atPath(content, metadata), "labels"),
+      ...textMapAt(digPath(content, metadata), "labels"),
       ...(namespace !== "" && { [NAMESPACE_LABEL]: namespace }),
-      ...(type === "Service" && { [NAME_LABEL]: key.name }),
+      ...(type === "Service" && { [SERVICE_NAME_LABEL]: key.name }),
     },
     fixed: places.flatMap((place) => addressesAt(subject, place)),
     sharingKey,
     sharesWith: isLimited ? cross.split(",") : ["*"],
-    loadBalancerClass: textAt(atPath(content, spec), "loadBalancerClass"),
+    loadBalancerClass: textAt(digPath(content, spec), "loadBalancerClass"),
   };
 }
 
 const addressesAt = ({ content }: Placed, path: string[]): ServiceRequest["fixed"] =>
-  wordsOf(atPath(content, path))
+  splitIntoWords(digPath(content, path))
     .filter(isIp)
-    .map((address) => ({ address: canonical(address), path }));
+    .map((address) => ({ address: canonicalIp(address), path }));
 
 /** Charts have the keys of a Service in a map below a key such as `service` or `serviceDns`. */
 function inValues(subject: Placed, value: Json | undefined, path: string[]): ServiceRequest[] {
-  if (!isMap(value) || at(value, "enabled") === false) return [];
+  if (!isJsonMap(value) || dig(value, "enabled") === false) return [];
   const isOff = subject.type === "cilium" && path.length === 1 && !isTrueAt(value, "enabled");
   if (isOff || (subject.type === "cilium" && isTrueAt(value, "hostNetwork", "enabled"))) return [];
   const isService = path.some((key) => /service|svc/i.test(key));
   const keys = isService ? [["type"], ["spec", "type"], ["serviceType"]] : [["serviceType"]];
-  const stated = keys.find((one) => at(value, ...one) !== undefined);
-  const spec = isMap(at(value, "spec")) ? [...path, "spec"] : path;
+  const stated = keys.find((one) => dig(value, ...one) !== undefined);
+  const spec = isJsonMap(dig(value, "spec")) ? [...path, "spec"] : path;
   const request = requestOf(subject, [...path, ...(stated ?? [])], path, spec);
   if (stated !== undefined && textAt(value, ...stated) === TYPE) return [request];
   // A fixed address shows that the chart's default type is LoadBalancer.
@@ -124,7 +133,7 @@ function inValues(subject: Placed, value: Json | undefined, path: string[]): Ser
   const isDefault =
     stated === undefined &&
     defaultPathOf(subject)?.join() === path.join() &&
-    at(value, "external", "enabled") !== false;
+    dig(value, "external", "enabled") !== false;
   return isDefault && below.length === 0 ? [request] : below;
 }
 
@@ -141,7 +150,7 @@ function hasService({ content }: Placed, subjects: readonly Placed[]): boolean {
     if (type === "cilium") return isTrueAt(other, "gatewayAPI", "hostNetwork", "enabled");
     if (type !== "GatewayClass") return PARAMETERS.test(type) && isOfOtherType(other);
     const controller = textAt(other, "spec", "controllerName");
-    return keyOf(other).name === className && WITHOUT_SERVICE.test(controller);
+    return kubeKey(other).name === className && WITHOUT_SERVICE.test(controller);
   });
   // A Gateway of Istio's own API has no class.
   if (className === "" || WITHOUT_SERVICE.test(className)) return false;

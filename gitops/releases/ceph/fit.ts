@@ -2,20 +2,20 @@
 import { chartName } from "../../../contract/gitops";
 import type { SeedChart } from "../../../contract/gitops";
 import { isImportedMember } from "../../../contract/names";
-import { isTrueAt, listAt, merged } from "../../tree/json";
+import { isTrueAt, listAt, helmMerge } from "../../tree/json";
 import type { JsonMap } from "../../tree/json";
-import { SPEC } from "../cephDisks";
+import { CEPH_SPEC } from "../cephDisks";
 import type { Disks } from "../cephDisks";
 import type { Misfit } from "../fault";
-import { daemonMisfits, storageOf, workersOf } from "./nodes";
-import { labelMisfits, poolMisfits } from "./pools";
+import { cephDaemonMisfits, checkOsdNodes, cephWorkers } from "./nodes";
+import { topologyLabelMisfits, poolMisfits } from "./pools";
 
 const ROOKS_CHART = /^(https:\/\/charts\.rook\.io|oci:\/\/ghcr\.io\/rook)\//;
 const THREE = { replicated: { size: 3 } };
 
 /** rook deploy/charts/rook-ceph-cluster/values.yaml. A copy of the chart may have others. */
 const DEFAULTS: JsonMap = {
-  [SPEC]: {
+  [CEPH_SPEC]: {
     mon: { count: 3, allowMultiplePerNode: false },
     logCollector: { enabled: true },
     resources: {
@@ -38,18 +38,18 @@ export function cephMisfits(
   needsAllOsds: boolean,
 ): Misfit[] {
   const hasOtherDisks =
-    isTrueAt(stated, SPEC, "external", "enable") ||
-    listAt(stated, SPEC, "storage", "storageClassDeviceSets").length > 0;
+    isTrueAt(stated, CEPH_SPEC, "external", "enable") ||
+    listAt(stated, CEPH_SPEC, "storage", "storageClassDeviceSets").length > 0;
   if (chartName(chart) !== "rook-ceph-cluster" || hasOtherDisks) return [];
   const isRooks = chart.kind !== "path" && ROOKS_CHART.test(chart.url);
-  const values = isRooks ? merged(DEFAULTS, stated) : stated;
-  const { usable, misfits } = storageOf(values, disks, needsAllOsds);
+  const values = isRooks ? helmMerge(DEFAULTS, stated) : stated;
+  const { usable, misfits } = checkOsdNodes(values, disks, needsAllOsds);
   // The remedies of the nodes come first.
   const ofPools = misfits.some(({ isFatal }) => isFatal) ? [] : poolMisfits(values, stated, usable);
   const all = [
     ...misfits,
-    ...daemonMisfits(values, disks),
-    ...labelMisfits(workersOf(disks)),
+    ...cephDaemonMisfits(values, disks),
+    ...topologyLabelMisfits(cephWorkers(disks)),
     ...ofPools,
   ];
   // An imported cluster may have labels, nodes and OSDs that the site does not state.

@@ -1,14 +1,14 @@
 /** Whether the pools of Ceph find a failure domain for each copy. Pure. */
 import { plural } from "../../../contract/plural";
 import { nodeLabels } from "../../../site/vm/nodeLabels";
-import { at, listAt, textAt } from "../../tree/json";
+import { dig, listAt, textAt } from "../../tree/json";
 import type { Json, JsonMap } from "../../tree/json";
-import { SPEC } from "../cephDisks";
+import { CEPH_SPEC } from "../cephDisks";
 import type { DiskOwner } from "../cephDisks";
 import type { Misfit } from "../fault";
-import { mostDisks } from "./nodes";
+import { maxRawDisks } from "./nodes";
 import type { OsdNode } from "./nodes";
-import { amountOf } from "./requests";
+import { parseKubeQuantity } from "./requests";
 
 interface Pool {
   name: string;
@@ -34,10 +34,10 @@ function poolsOf(values: JsonMap): Pool[] {
         const path = [list, String(index), "spec", ...keys];
         return { name: textAt(item, "name"), list, path, spec };
       };
-      const spec = at(item, "spec");
+      const spec = dig(item, "spec");
       if (list === "cephBlockPools") return [pool(spec)];
       return [
-        ...["metadataPool", "dataPool"].map((key) => pool(at(spec, key), key)),
+        ...["metadataPool", "dataPool"].map((key) => pool(dig(spec, key), key)),
         ...listAt(spec, "dataPools").map((one, place) => pool(one, "dataPools", String(place))),
       ];
     }),
@@ -66,12 +66,12 @@ function countDomains(domain: string, values: JsonMap, nodes: readonly OsdNode[]
     return new Set(nodes.map(({ vm }) => placeOf(vm, domain)).filter(Boolean)).size;
   }
   if (mentions(values, /osdsPerDevice/)) return Infinity;
-  return nodes.reduce((sum, { vm, devices }) => sum + Math.max(devices, mostDisks(vm)), 0);
+  return nodes.reduce((sum, { vm, devices }) => sum + Math.max(devices, maxRawDisks(vm)), 0);
 }
 
 /** The domains that a pool needs for all its data, and for a write: Ceph's `min_size`. */
 function needsOf({ spec }: Pool, values: JsonMap) {
-  const number = (...keys: string[]): number => amountOf(at(spec, ...keys));
+  const number = (...keys: string[]): number => parseKubeQuantity(dig(spec, ...keys));
   const size = number("replicated", "size");
   const data = number("erasureCoded", "dataChunks");
   const coding = number("erasureCoded", "codingChunks");
@@ -104,7 +104,7 @@ function missingDomains(pool: Pool, stated: JsonMap, nodes: readonly OsdNode[]):
   const more = `add storage nodes with a raw volume, for ${plural(all - found, `more ${domain}`)}`;
   const unsafe = found === 1 ? ", requireSafeReplicaSize: false" : "";
   const fewer =
-    at(stated, pool.list) === undefined
+    dig(stated, pool.list) === undefined
       ? `replace this default of the chart: set ${pool.list} to [] or to your own list`
       : `give it replicated: { size: ${found}${unsafe} }`;
   const remedy = found === 0 ? more : `${more}, or ${fewer}`;
@@ -127,7 +127,7 @@ function placeOf(vm: DiskOwner, domain: string): string {
 }
 
 /** Warns of topology labels that give two places one name. The operator can skip its check. */
-export function labelMisfits(workers: readonly DiskOwner[]): Misfit[] {
+export function topologyLabelMisfits(workers: readonly DiskOwner[]): Misfit[] {
   const places = workers.flatMap((vm) =>
     LEVELS.flatMap((level) => {
       const name = nodeLabels(vm)[labelOf(level)];
@@ -143,6 +143,6 @@ export function labelMisfits(workers: readonly DiskOwner[]): Misfit[] {
       levels.length > 1 ? `a ${levels.join(" and a ")}` : `in ${parents.join(" and in ")}`;
     const what = `by the labels of the VMs, ${name} is ${conflict}, so a new Ceph gets no OSD`;
     const remedy = "give each of these places its own name";
-    return [{ path: [SPEC, "storage"], what, remedy, isFatal: false }];
+    return [{ path: [CEPH_SPEC, "storage"], what, remedy, isFatal: false }];
   });
 }

@@ -1,29 +1,29 @@
 /** Whether the pods of Ceph fit on a VM. Pure. */
 import { BYTES_PER_MIB } from "../../../contract/sizes";
-import { at, isTrueAt, listAt, mapAt, textAt } from "../../tree/json";
+import { dig, isTrueAt, listAt, mapAt, textAt } from "../../tree/json";
 import type { Json, JsonMap } from "../../tree/json";
-import { SPEC } from "../cephDisks";
+import { CEPH_SPEC } from "../cephDisks";
 import type { DiskOwner } from "../cephDisks";
-import type { Problem } from "../fault";
+import type { ValueIssue } from "../fault";
 
 /** Compares the requests of these daemons and their sidecars with the VM's memory and vCPUs. */
-export function sizeProblem(
+export function checkCephFitsVm(
   values: JsonMap,
   vm: DiskOwner,
   daemons: string[],
-): Problem | undefined {
-  const sidecars = isTrueAt(values, SPEC, "logCollector", "enabled") ? ["logcollector"] : [];
+): ValueIssue | undefined {
+  const sidecars = isTrueAt(values, CEPH_SPEC, "logCollector", "enabled") ? ["logcollector"] : [];
   const all = daemons
     .flatMap((one) => [one, ...sidecars])
     .map((one) => requestsOf(values, vm, one));
   const sum = (resource: string): number =>
-    all.reduce((total, one) => total + amountOf(one[resource]), 0);
+    all.reduce((total, one) => total + parseKubeQuantity(one[resource]), 0);
   const cpu = Math.round(sum("cpu") * 1000) / 1000;
   const memoryMiB = sum("memory") / BYTES_PER_MIB;
   const pods = [daemons.join(", "), ...sidecars].join(", each with a ");
-  const problem = (has: string, needs: string, key: string): Problem => ({
+  const problem = (has: string, needs: string, key: string): ValueIssue => ({
     what: `${vm.hostName} has ${has}, too little for requests of ${needs} (${pods})`,
-    remedy: `raise ${key} of the VM, or lower the requests in ${SPEC}.resources`,
+    remedy: `raise ${key} of the VM, or lower the requests in ${CEPH_SPEC}.resources`,
   });
   // The kernel and the kubelet keep a part of the memory.
   if (memoryMiB >= vm.memoryMiB) {
@@ -34,10 +34,12 @@ export function sizeProblem(
 
 /** A node or a device class can have its own requests. The class of a disk is unknown here. */
 function requestsOf(values: JsonMap, { hostName }: DiskOwner, container: string): JsonMap {
-  const all = mapAt(values, SPEC, "resources");
+  const all = mapAt(values, CEPH_SPEC, "resources");
   const isOsd = container === "osd";
   if (isOsd && Object.keys(all).some((key) => key.startsWith("osd-"))) return {};
-  const node = listAt(values, SPEC, "storage", "nodes").find((one) => at(one, "name") === hostName);
+  const node = listAt(values, CEPH_SPEC, "storage", "nodes").find(
+    (one) => dig(one, "name") === hostName,
+  );
   const own = mapAt(node, "resources", "requests");
   return isOsd && Object.keys(own).length > 0 ? own : mapAt(all, container, "requests");
 }
@@ -56,7 +58,7 @@ const UNITS: Record<string, number> = {
 };
 
 /** A number, or a quantity of Kubernetes. 0 for anything else. */
-export function amountOf(value: Json | undefined): number {
+export function parseKubeQuantity(value: Json | undefined): number {
   if (typeof value === "number") return value;
   const [, digits = "0", unit = ""] = /^(\d+(?:\.\d+)?)([mkKMGT]i?)?$/.exec(textAt(value)) ?? [];
   return Number(digits) * (UNITS[unit] ?? 0);

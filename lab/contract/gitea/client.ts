@@ -1,8 +1,8 @@
 /** A user of Gitea: calls the API, and runs Git in a working copy. */
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseHeads } from "../../../clients/git/gitServer";
-import type { Account } from "../../../clients/git/gitServer";
+import { parseBranchHeads } from "../../../clients/git/gitServer";
+import type { GitAccount } from "../../../clients/git/gitServer";
 import { attempt, run } from "../../../support/command";
 import type { CommandResult } from "../../../support/command";
 import { same } from "../report";
@@ -15,7 +15,7 @@ interface Answer {
 export class Client {
   constructor(
     readonly url: string,
-    readonly account: Account,
+    readonly account: GitAccount,
   ) {}
 
   withPassword(password: string): Client {
@@ -40,7 +40,7 @@ export class Client {
   async heads(repository: string): Promise<Record<string, string>> {
     const { status, text } = await this.list(repository);
     same(status, 200, `HTTP status of the heads of ${repository}`);
-    return Object.fromEntries(parseHeads(text));
+    return Object.fromEntries(parseBranchHeads(text));
   }
 
   /** The URL for Git, with the password. */

@@ -5,7 +5,7 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { z } from "zod";
-import { STALE_PUSH } from "../../../clients/git/commits";
+import { STALE_PUSH_PATTERN } from "../../../clients/git/commits";
 import { holds, matches, same } from "../report";
 import type { Report } from "../report";
 import { WorkingCopy, listPath, succeeded } from "./client";
@@ -100,7 +100,7 @@ async function pushing(report: Report, subject: Subject): Promise<string> {
     const commit = await theirs.commit("theirs");
     succeeded(await theirs.push(remote));
     await ours.commit("ours");
-    matches((await ours.push(remote)).stderr, STALE_PUSH);
+    matches((await ours.push(remote)).stderr, STALE_PUSH_PATTERN);
     same(await head(), commit);
   });
   await report.check(`${title}: refuses one of two concurrent pushes`, async () => {
@@ -109,7 +109,7 @@ async function pushing(report: Report, subject: Subject): Promise<string> {
     await ours.commit("more of ours");
     const commit = await theirs.commit("more of theirs");
     ours.beforePush(`git -C '${theirs.path}' push --quiet '${remote}' HEAD:refs/heads/main`);
-    matches((await ours.push(remote)).stderr, STALE_PUSH);
+    matches((await ours.push(remote)).stderr, STALE_PUSH_PATTERN);
     same(await head(), commit);
   });
   return first;

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { z } from "zod";
-import { dummyToken } from "../../../clients/k0s/joinToken";
+import { dummyJoinToken } from "../../../clients/k0s/joinToken";
 import { waitFor } from "../../../support/progress";
 import { imageOf } from "../../realK0s/images";
 import { holds, matches, same, type Report } from "../report";
@@ -198,7 +198,7 @@ async function checkRestartsOfWorker(
   w1: Machine,
 ): Promise<void> {
   for (const [what, text] of [
-    ["the provider's dummy as its token", dummyToken("worker")],
+    ["the provider's dummy as its token", dummyJoinToken("worker")],
     ["an empty token file", ""],
   ] as const) {
     await report.check(`it restarts with ${what}`, async () => {

@@ -1,26 +1,27 @@
 /** The provider's functions for program.ts, on a direct connection in place of a hypervisor. */
 import { connect } from "node:net";
 import { ApiConnection } from "../../../clients/kube/connection";
-import { failureOf } from "../../../clients/kube/failure";
-import type { KubeRequests } from "../../../clients/kube/objectClient";
-import type { ClusterAccess } from "../../../components/gitops/clusterAccess";
-import { keepFields } from "../../../provider/protocol/askCluster";
+import { parseKubeApiError } from "../../../clients/kube/failure";
+import type { KubeRequestSender } from "../../../clients/kube/objectClient";
+import type { KubeApiViaProvider } from "../../../components/gitops/clusterAccess";
+import { protectManagedFields } from "../../../provider/protocol/askCluster";
 import { testIdentity } from "../../kubernetes/apiServer";
 
 const ADDRESS = "127.0.0.1";
 
-export function directAccess(port: number): ClusterAccess {
+export function directAccess(port: number): KubeApiViaProvider {
   const { signal } = new AbortController();
   const open = () => Promise.resolve(connect(port, ADDRESS));
-  const request: KubeRequests["request"] = async (_limits, one) => {
+  const request: KubeRequestSender["request"] = async (_limits, one) => {
     const connection = new ApiConnection({ name: "tests", address: ADDRESS, open }, testIdentity());
     const limits = { signal, deadline: Date.now() + 60_000 };
     const answer = await connection.request(limits, one).finally(() => connection.close());
-    if (answer.status > 299) throw failureOf(answer.status, answer.body);
+    if (answer.status > 299) throw parseKubeApiError(answer.status, answer.body);
     return answer;
   };
   return {
     request,
-    keep: (fields) => keepFields({ request }, signal, { question: JSON.stringify(fields) }),
+    keep: (fields) =>
+      protectManagedFields({ request }, signal, { question: JSON.stringify(fields) }),
   };
 }

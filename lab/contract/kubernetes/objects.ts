@@ -1,19 +1,19 @@
 /** The objects that the suite makes, as inputs of resources. */
-import type { Value, ValueMap } from "../../../base/wire";
+import type { WireValue, WireMap } from "../../../base/wire";
 
 const MANAGER = { "pulumi.com/patchFieldManager": "pulumi-microvm" };
 
-export const namespace = (name: string): ValueMap => ({
+export const namespace = (name: string): WireMap => ({
   apiVersion: "v1",
   kind: "Namespace",
   metadata: { name, annotations: MANAGER },
 });
 
 export const configMap = (
-  data: Record<string, Value>,
+  data: Record<string, WireValue>,
   annotations: Record<string, string> = {},
   name = "settings",
-): ValueMap => ({
+): WireMap => ({
   apiVersion: "v1",
   kind: "ConfigMap",
   metadata: { name, namespace: "app", annotations: { ...MANAGER, ...annotations } },
@@ -21,14 +21,14 @@ export const configMap = (
 });
 
 /** `key`: base64. */
-export const secret = (key: string): ValueMap => ({
+export const secret = (key: string): WireMap => ({
   apiVersion: "v1",
   kind: "Secret",
   metadata: { name: "key", namespace: "app", annotations: MANAGER },
   data: { key },
 });
 
-export const customResource = (size: string): ValueMap => ({
+export const customResource = (size: string): WireMap => ({
   apiVersion: "contract.example.org/v1",
   kind: "Thing",
   metadata: { name: "thing", namespace: "app", annotations: MANAGER },

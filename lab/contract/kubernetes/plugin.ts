@@ -8,22 +8,22 @@ import { Struct } from "google-protobuf/google/protobuf/struct_pb";
 import { EngineService } from "@pulumi/pulumi/proto/engine_grpc_pb";
 import { ResourceProviderClient } from "@pulumi/pulumi/proto/provider_grpc_pb";
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
-import { decodeStruct, encodeStruct } from "../../../provider/protocol/struct";
-import { Secret } from "../../../base/wire";
-import type { ValueMap } from "../../../base/wire";
+import { decodeProtobufStruct, encodeProtobufStruct } from "../../../provider/protocol/struct";
+import { SecretValue } from "../../../base/wire";
+import type { WireMap } from "../../../base/wire";
 import type { ApiServer } from "../../kubernetes/apiServer";
 
 const STACK = "urn:pulumi:contract::contract";
 
-const encode = (map: ValueMap): Struct => Struct.deserializeBinary(encodeStruct(map));
-const decode = (struct: Struct | undefined): ValueMap =>
-  decodeStruct(struct?.serializeBinary() ?? new Uint8Array());
+const encode = (map: WireMap): Struct => Struct.deserializeBinary(encodeProtobufStruct(map));
+const decode = (struct: Struct | undefined): WireMap =>
+  decodeProtobufStruct(struct?.serializeBinary() ?? new Uint8Array());
 
 /** A resource as the engine records it. */
 export interface Recorded {
   id: string;
-  inputs: ValueMap;
-  state: ValueMap;
+  inputs: WireMap;
+  state: WireMap;
 }
 
 export interface Difference {
@@ -75,7 +75,7 @@ export class Plugin {
     this.engine.forceShutdown();
   }
 
-  async diffConfig(olds: ValueMap, news: ValueMap): Promise<Difference> {
+  async diffConfig(olds: WireMap, news: WireMap): Promise<Difference> {
     const request = new pb.DiffRequest();
     request.setUrn(`${STACK}::pulumi:providers:kubernetes::cluster`);
     request.setOlds(encode(olds));
@@ -97,7 +97,7 @@ export class Plugin {
     await call<pb.ConfigureResponse>((done) => this.client.configure(request, done));
   }
 
-  async check(news: ValueMap, olds: ValueMap = {}): Promise<ValueMap> {
+  async check(news: WireMap, olds: WireMap = {}): Promise<WireMap> {
     const request = new pb.CheckRequest();
     request.setUrn(urnOf(news));
     request.setNews(encode(news));
@@ -108,7 +108,7 @@ export class Plugin {
     return decode(response.getInputs());
   }
 
-  async diff(recorded: Recorded, news: ValueMap, ignored: string[] = []): Promise<Difference> {
+  async diff(recorded: Recorded, news: WireMap, ignored: string[] = []): Promise<Difference> {
     const request = new pb.DiffRequest();
     request.setId(recorded.id);
     request.setUrn(urnOf(news));
@@ -120,7 +120,7 @@ export class Plugin {
   }
 
   /** The id of a preview is empty. */
-  async create(news: ValueMap, isPreview = false): Promise<Recorded> {
+  async create(news: WireMap, isPreview = false): Promise<Recorded> {
     const inputs = await this.check(news);
     const request = new pb.CreateRequest();
     request.setUrn(urnOf(news));
@@ -146,7 +146,7 @@ export class Plugin {
     };
   }
 
-  async update(recorded: Recorded, news: ValueMap, isPreview = false): Promise<Recorded> {
+  async update(recorded: Recorded, news: WireMap, isPreview = false): Promise<Recorded> {
     const inputs = await this.check(news, recorded.inputs);
     const request = new pb.UpdateRequest();
     request.setId(recorded.id);
@@ -173,8 +173,9 @@ const refused = (_call: unknown, done: grpc.sendUnaryData<never>): void =>
   done({ code: grpc.status.UNIMPLEMENTED });
 
 /** `kubernetes:core/v1:Secret`: the group of old kinds is called core. */
-function urnOf(inputs: ValueMap): string {
-  const text = (value: unknown): string => String(value instanceof Secret ? value.value : value);
+function urnOf(inputs: WireMap): string {
+  const text = (value: unknown): string =>
+    String(value instanceof SecretValue ? value.value : value);
   const version = text(inputs["apiVersion"]);
   const group = version.includes("/") ? version : `core/${version}`;
   return `${STACK}::kubernetes:${group}:${text(inputs["kind"])}::object`;

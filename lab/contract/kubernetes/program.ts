@@ -3,11 +3,11 @@
  * environment variable means an unknown value, as before the cluster exists.
  */
 import {
-  kubeconfigFor,
+  kubeconfigForPlugin,
   kubernetesProvider,
-  secretData,
+  kubeSecretData,
 } from "../../../components/gitops/kubernetes";
-import { ClusterObjects } from "../../../components/gitops/objects";
+import { KubeObjectRegistrar } from "../../../components/gitops/objects";
 import { directAccess } from "./access";
 import * as pulumi from "../../../components/sdk/pulumi";
 import * as outputs from "@pulumi/pulumi/output";
@@ -26,10 +26,14 @@ const { PORT, SIZE = "1", ENTRY = "key", STOPPED, CONNECTION } = process.env;
 const isStopped = STOPPED !== undefined;
 const provider = kubernetesProvider("cluster", {
   caFingerprint: given("FINGERPRINT"),
-  kubeconfig: kubeconfigFor(given("KUBECONFIG_OF"), Promise.resolve(undefined), isStopped),
+  kubeconfig: kubeconfigForPlugin(given("KUBECONFIG_OF"), Promise.resolve(undefined), isStopped),
 });
 const access = PORT === undefined || isStopped ? undefined : directAccess(Number(PORT));
-const objects = new ClusterObjects(provider, Promise.resolve(access), Promise.resolve(CONNECTION));
+const objects = new KubeObjectRegistrar(
+  provider,
+  Promise.resolve(access),
+  Promise.resolve(CONNECTION),
+);
 const namespace = objects.add(
   "namespace",
   { apiVersion: "v1", kind: "Namespace", name: "engine" },
@@ -42,7 +46,7 @@ const settings = objects.add(
   { dependsOn: [namespace.applied] },
 );
 const content =
-  ENTRY === "" ? { type: "Opaque" } : secretData({ [ENTRY]: "hunter2-canary", empty: "" });
+  ENTRY === "" ? { type: "Opaque" } : kubeSecretData({ [ENTRY]: "hunter2-canary", empty: "" });
 const key = objects.add(
   "key",
   { ...inside, kind: "Secret", name: "key", content },

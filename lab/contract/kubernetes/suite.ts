@@ -3,8 +3,8 @@
  * protocol and an API server of the lab. `--plugin PATH` checks another plugin.
  */
 import { join } from "node:path";
-import { Secret, UNKNOWN, isMap } from "../../../base/wire";
-import type { Value, ValueMap } from "../../../base/wire";
+import { SecretValue, UNKNOWN_VALUE, isPropertyMap } from "../../../base/wire";
+import type { WireValue, WireMap } from "../../../base/wire";
 import { ensureKubernetes } from "../../kubernetes/ensure";
 import { builtKubernetesPlugin, standInOf } from "../../install/plugins";
 import type { RunRecord } from "../record";
@@ -78,7 +78,7 @@ async function configuration(report: Report, { api, plugin }: Subject): Promise<
   const elsewhere = kubeconfig.replace(/server: .*/, "server: https://198.18.0.9:6443");
   const renewed = kubeconfig.replace(/client-key-data: .*/, "client-key-data: YQ==");
   const one = await plugin();
-  const replaces = async (olds: ValueMap, news: ValueMap): Promise<string[]> => {
+  const replaces = async (olds: WireMap, news: WireMap): Promise<string[]> => {
     const { replaces: found } = await one.diffConfig(olds, news);
     return found;
   };
@@ -89,7 +89,7 @@ async function configuration(report: Report, { api, plugin }: Subject): Promise<
   await report.check("with the same identifier, nothing replaces the provider", async () => {
     same(await replaces(identified, { ...identified, kubeconfig: renewed }), []);
     same(await replaces(identified, { ...identified, kubeconfig: elsewhere }), []);
-    same(await replaces(identified, { ...identified, kubeconfig: UNKNOWN }), []);
+    same(await replaces(identified, { ...identified, kubeconfig: UNKNOWN_VALUE }), []);
   });
   await report.check("another identifier replaces it", async () => {
     same(await replaces(identified, { ...identified, clusterIdentifier: "CD" }), [
@@ -102,7 +102,7 @@ async function configuration(report: Report, { api, plugin }: Subject): Promise<
   await report.check("without an identifier, another server replaces it", async () => {
     same(await replaces({ kubeconfig }, { kubeconfig: elsewhere }), ["kubeconfig"]);
     same(await replaces({ kubeconfig }, { kubeconfig: renewed }), []);
-    same(await replaces({ kubeconfig }, { kubeconfig: UNKNOWN }), ["kubeconfig"]);
+    same(await replaces({ kubeconfig }, { kubeconfig: UNKNOWN_VALUE }), ["kubeconfig"]);
   });
 }
 
@@ -135,7 +135,7 @@ async function objects(report: Report, { api, plugin }: Subject): Promise<void> 
     async () => {
       const { inputs, state } = await one.create(secret("YQ=="));
       for (const map of [inputs, state, mapIn(state["__inputs"])]) {
-        holds(map["data"] instanceof Secret, "data is a secret");
+        holds(map["data"] instanceof SecretValue, "data is a secret");
       }
       same((await one.diff({ id: "app/key", inputs, state }, secret("YQ=="))).changed, false);
     },
@@ -174,9 +174,9 @@ async function objects(report: Report, { api, plugin }: Subject): Promise<void> 
     },
   );
   await report.check("a value that is not known yet can be previewed", async () => {
-    const { state } = await one.create(configMap({ a: UNKNOWN }, {}, "later"), true);
-    same(mapIn(state["data"])["a"], UNKNOWN);
-    same((await one.diff(recorded, configMap({ a: UNKNOWN }))).changed, true);
+    const { state } = await one.create(configMap({ a: UNKNOWN_VALUE }, {}, "later"), true);
+    same(mapIn(state["data"])["a"], UNKNOWN_VALUE);
+    same((await one.diff(recorded, configMap({ a: UNKNOWN_VALUE }))).changed, true);
   });
   await report.check("an object that exists is applied to", async () => {
     await one.create(configMap({ a: "9" }));
@@ -259,7 +259,7 @@ async function dataOf(api: ApiServer, name = "settings"): Promise<unknown> {
   return JSON.parse(await api.kubectl(args));
 }
 
-function mapIn(value: Value | undefined): ValueMap {
-  if (isMap(value)) return value;
+function mapIn(value: WireValue | undefined): WireMap {
+  if (isPropertyMap(value)) return value;
   throw new Error("expected a map");
 }

@@ -2,14 +2,14 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import type { Host } from "../../../cli/init/hosts";
-import { COPY, hostLines } from "../../../cli/init/nixText";
-import { flakeFiles, type Files } from "../../../cli/init/pin";
-import { planOf } from "../../../cli/init/plan";
-import { cluster, propose } from "../../../cli/init/proposal";
+import type { NewHost } from "../../../cli/init/hosts";
+import { MODULE_COPY_FOLDER, hostLines } from "../../../cli/init/nixText";
+import { ownFlakeFiles, type RepoFiles } from "../../../cli/init/pin";
+import { planFromProposal } from "../../../cli/init/plan";
+import { cluster, buildSiteProposal } from "../../../cli/init/proposal";
 import { nixString } from "../../../cli/init/quote";
-import { writeFiles } from "../../../cli/init/repository";
-import { siteFiles } from "../../../site/siteJson";
+import { writeMissingFiles } from "../../../cli/init/repository";
+import { siteFilesForNix } from "../../../site/siteJson";
 import { checkout } from "../../paths";
 import { holds, same, type Report } from "../report";
 import { entry } from "./facts";
@@ -31,7 +31,7 @@ const systems = z.record(
 const ODD_KEY = `no-pty ${OPERATOR_KEY} "\${abort "text"}" \\ ''`;
 
 /** Hosts with the configuration that they have before init. */
-const keptHosts = (): [Host, string][] => [
+const keptHosts = (): [NewHost, string][] => [
   [
     hostOf(1, network([link("eno1", ["192.0.2.11/24", "2001:db8::11/64"], { mtu: 9000 })])),
     `networking.interfaces.eno1.ipv4.addresses = [ { address = "192.0.2.11"; prefixLength = 24; } ];
@@ -56,7 +56,7 @@ const keptHosts = (): [Host, string][] => [
   ],
 ];
 
-const managedHosts = (): Host[] => [
+const managedHosts = (): NewHost[] => [
   hostOf(1),
   hostOf(
     2,
@@ -106,7 +106,7 @@ export async function checkInit(report: Report, scratch: string, inputs: Inputs)
     );
     for (const [host, own] of hosts) {
       const lines = hostLines(host, nixString(directories.microvm), undefined);
-      writeFiles(join(directory, ".kept", host.name), configurationOf(host, own, lines));
+      writeMissingFiles(join(directory, ".kept", host.name), configurationOf(host, own, lines));
     }
     const of = await systemsOf(directory);
     same(of("hv1").addresses.sort(), ["192.0.2.11/24", "2001:db8::11/64"], "addresses of hv1");
@@ -120,7 +120,7 @@ export async function checkInit(report: Report, scratch: string, inputs: Inputs)
     const host = hostOf(1, WIFI, { address: "localhost" });
     const networks = write(directory, [host], [], false).hypervisors[0]?.networks;
     const lines = hostLines({ ...host, networks }, nixString(directories.microvm), undefined);
-    writeFiles(join(directory, ".kept", host.name), configurationOf(host, "", lines));
+    writeMissingFiles(join(directory, ".kept", host.name), configurationOf(host, "", lines));
     const { networkd, unmanaged, hasResolved } = (await systemsOf(directory))("hv1");
     same(networkd, ["10-br-private", "10-microvm-named-ports"], "units of networkd");
     same(unmanaged, ["interface-name:br-private", "interface-name:vn-*"], "unmanaged links");
@@ -141,10 +141,10 @@ export async function checkInit(report: Report, scratch: string, inputs: Inputs)
 }
 
 /** `machines`: the VMs to evaluate. Each takes 10 s. */
-function write(directory: string, hosts: Host[], machines: string[], manageSystem: boolean) {
+function write(directory: string, hosts: NewHost[], machines: string[], manageSystem: boolean) {
   const free = Array.from({ length: 7 }, (_, index) => `192.0.2.${200 + index}`);
-  const { files, model } = planOf(
-    propose(hosts, cluster(hosts) ?? [], free, []),
+  const { files, model } = planFromProposal(
+    buildSiteProposal(hosts, cluster(hosts) ?? [], free, []),
     {
       ...{ directory, flags: { directory, manageSystem }, project: "site", shortStack: "prod" },
       ...{ root: checkout, pin: undefined, hasProject: false, site: undefined },
@@ -153,15 +153,15 @@ function write(directory: string, hosts: Host[], machines: string[], manageSyste
     [OPERATOR_KEY],
   );
   const vms = model.vms.filter(({ name }) => machines.includes(name));
-  for (const [name, content] of Object.entries(siteFiles({ ...model, vms }))) {
+  for (const [name, content] of Object.entries(siteFilesForNix({ ...model, vms }))) {
     files.set(`.site/${name}`, { content });
   }
-  writeFiles(directory, files);
+  writeMissingFiles(directory, files);
   mkdirSync(join(directory, ".kept"));
   return model;
 }
 
-function configurationOf({ name, facts }: Host, own: string, lines: string): Files {
+function configurationOf({ name, facts }: NewHost, own: string, lines: string): RepoFiles {
   const configuration = `{
     imports = [ ./hardware-configuration.nix ./microvm-host/${name}.nix ];
     boot.loader.systemd-boot.enable = true;
@@ -173,8 +173,8 @@ function configurationOf({ name, facts }: Host, own: string, lines: string): Fil
     ["configuration.nix", { content: configuration }],
     ["hardware-configuration.nix", { content: facts.hardware ?? "" }],
     [`microvm-host/${name}.nix`, { content: lines }],
-    ...[...flakeFiles(checkout)].map(
-      ([path, file]) => [`microvm-host/${COPY}/${path}`, file] as const,
+    ...[...ownFlakeFiles(checkout)].map(
+      ([path, file]) => [`microvm-host/${MODULE_COPY_FOLDER}/${path}`, file] as const,
     ),
   ]);
 }

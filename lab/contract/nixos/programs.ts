@@ -1,18 +1,19 @@
 /** Each PATH has the programs of the scripts that run with it. */
 import { readFileSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
-import { script } from "../../../clients/ssh/script";
-import { SCRIPTS } from "../../../clients/scriptDirectory";
+import { assembleScript } from "../../../clients/ssh/script";
+import { SCRIPTS_DIRECTORY } from "../../../clients/scriptDirectory";
 import { holds, same, type Report } from "../report";
 import { programsCalled } from "./commands";
 import type { Guest, System } from "./facts";
 import { pathOf } from "./unitFile";
 
 /** As directory/name, without `.sh`. */
-const ALL = readdirSync(SCRIPTS, { recursive: true, encoding: "utf8" })
+const ALL = readdirSync(SCRIPTS_DIRECTORY, { recursive: true, encoding: "utf8" })
   .filter((file) => file.endsWith(".sh"))
   .map((file) => file.slice(0, -".sh".length));
-const textOf = (path: string): string => readFileSync(join(SCRIPTS, `${path}.sh`), "utf8");
+const textOf = (path: string): string =>
+  readFileSync(join(SCRIPTS_DIRECTORY, `${path}.sh`), "utf8");
 const EVERY_TEXT = ALL.map(textOf).join("\n");
 
 /** NixOS gives a service only coreutils, findutils, grep, sed and systemd. */
@@ -43,7 +44,7 @@ export function scriptsOfGuest({ site }: Guest): string[] {
 
 /** The programs that these scripts call, with the scripts that they need. */
 export const programsOfScripts = (names: readonly string[]): string[] =>
-  programsCalled(script(...names), EVERY_TEXT);
+  programsCalled(assembleScript(...names), EVERY_TEXT);
 
 export async function checkPrograms(
   report: Report,
@@ -65,7 +66,7 @@ export async function checkPrograms(
     const path = new Set(pathOf(text).flatMap(system.programsIn));
     for (const one of scriptsIn(text)) {
       await report.check(`${title}: ${one} finds its programs in ${name}`, () => {
-        const whole = script(one);
+        const whole = assembleScript(one);
         const extendsPath = /^PATH=.*\/run\/current-system\/sw\/bin/m.test(whole);
         const isFound = (program: string): boolean =>
           path.has(program) || (extendsPath && system.programs.has(program));

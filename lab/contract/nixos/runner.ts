@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, readdirSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { commandOf, hardwareOf } from "../../../cli/init/import/vmm";
+import { parseRunnerCommand, parseVmmArguments } from "../../../cli/init/import/vmm";
 import { holds, matches, same, type Report } from "../report";
 import type { Guest } from "./facts";
 
@@ -41,7 +41,7 @@ export async function checkRunner(report: Report, title: string, guest: Guest): 
   });
   await report.check(`${title}: init reads the hardware from the runner`, () => {
     const lines = read(runner, "bin", "microvm-run").match(/^ *exec .*/gm) ?? [];
-    const hardware = hardwareOf(commandOf(lines));
+    const hardware = parseVmmArguments(parseRunnerCommand(lines));
     // The lab's runner for QEMU computes its arguments, so only its process has them.
     if (lines.at(-1)?.includes("[@]") === true) return;
     const { mac } = z.object({ mac: z.string() }).parse(site.network);

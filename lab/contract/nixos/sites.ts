@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { parse, parseDocument, stringify, type Document } from "yaml";
 import { z } from "zod";
 import { parseSiteWithWarnings } from "../../../site/load";
-import { siteFiles, siteJson } from "../../../site/siteJson";
+import { siteFilesForNix, renderSiteJson } from "../../../site/siteJson";
 import { blocks } from "../../../support/markdown";
 import { checkout } from "../../paths";
 
@@ -108,8 +108,8 @@ export function writeSite(site: Site, directory: string): void {
 
 function siteOf(title: string, yaml: string, modules = ""): Site {
   const { model } = parseSiteWithWarnings(yaml, join(checkout, TEMPLATE));
-  const json = content.parse(JSON.parse(siteJson(model)));
-  return { title, json, files: siteFiles(model), modules };
+  const json = content.parse(JSON.parse(renderSiteJson(model)));
+  return { title, json, files: siteFilesForNix(model), modules };
 }
 
 /** The first code block of a page that contains this text. */

@@ -1,9 +1,9 @@
 /** Answers of survey.sh in the formats of the real programs, for checks and tests of init. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseFacts, type Answer } from "../../../cli/init/facts";
-import type { Host } from "../../../cli/init/hosts";
-import { connect } from "../../../cli/init/lan";
+import { parseSurveyFacts, type SurveyAnswer } from "../../../cli/init/facts";
+import type { NewHost } from "../../../cli/init/hosts";
+import { assignUplinks } from "../../../cli/init/lan";
 import type { Hop } from "../../../cli/init/ssh";
 import { labKey } from "../../machines/keys";
 import { labSource } from "../../paths";
@@ -55,7 +55,7 @@ export const mount = (freeGiB: number, fstype = "ext4", source = "/dev/sda2", op
   JSON.stringify({ filesystems: [{ source, fstype, options, avail: freeGiB * 2 ** 30 }] }, null, 3);
 
 /** A fresh installation of NixOS with the name hvNUMBER, at 192.0.2.(10 + NUMBER). */
-export function answerOf(number: number, changes: Changes = {}): Answer {
+export function answerOf(number: number, changes: Changes = {}): SurveyAnswer {
   const ip = `192.0.2.${10 + number}`;
   const hardware = join(labSource, "host/files/etc/nixos/hardware-configuration.nix");
   const facts: Changes = {
@@ -91,11 +91,11 @@ export function hopOf(number: number, changes: Partial<Hop> = {}): Hop {
 export const surveyed = (number: number, changes: Changes = {}, hop: Partial<Hop> = {}) => ({
   name: `hv${number}`,
   hop: hopOf(number, hop),
-  facts: parseFacts(answerOf(number, changes)),
+  facts: parseSurveyFacts(answerOf(number, changes)),
 });
 
-export function hostOf(...host: Parameters<typeof surveyed>): Host {
-  const [connected] = connect([surveyed(...host)], undefined);
+export function hostOf(...host: Parameters<typeof surveyed>): NewHost {
+  const [connected] = assignUplinks([surveyed(...host)], undefined);
   if (connected === undefined) throw new Error("connect returned no host");
   return connected;
 }

@@ -11,8 +11,8 @@ import { randomBytes } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import * as provider from "@pulumi/pulumi/provider";
 import { z } from "zod";
-import { watchEngine } from "../../../provider/protocol/engineWatch";
-import { SECRET_SIGNATURE, SIGNATURE_KEY } from "../../../base/wire";
+import { watchEngineExit } from "../../../provider/protocol/engineWatch";
+import { SECRET_SIGNATURE, WIRE_SIG_KEY } from "../../../base/wire";
 
 const properties = z.record(z.string(), z.unknown());
 type Properties = z.infer<typeof properties>;
@@ -101,7 +101,7 @@ async function withOutput(
     command === undefined ? options : await execute(command, options);
   const output = { stdout, stderr };
   if (!hasSecret(given)) return { ...given, ...output };
-  const secret = (value: string): Properties => ({ [SIGNATURE_KEY]: SECRET_SIGNATURE, value });
+  const secret = (value: string): Properties => ({ [WIRE_SIG_KEY]: SECRET_SIGNATURE, value });
   return { ...given, stdout: secret(stdout), stderr: secret(stderr) };
 }
 
@@ -158,7 +158,7 @@ function revealed(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(revealed);
   const parsed = properties.safeParse(value);
   if (!parsed.success) return value;
-  if (parsed.data[SIGNATURE_KEY] === SECRET_SIGNATURE) return revealed(parsed.data["value"]);
+  if (parsed.data[WIRE_SIG_KEY] === SECRET_SIGNATURE) return revealed(parsed.data["value"]);
   return Object.fromEntries(
     Object.entries(parsed.data).map(([name, inner]) => [name, revealed(inner)]),
   );
@@ -169,11 +169,11 @@ function hasSecret(value: unknown): boolean {
   const parsed = properties.safeParse(value);
   if (!parsed.success) return false;
   return (
-    parsed.data[SIGNATURE_KEY] === SECRET_SIGNATURE || Object.values(parsed.data).some(hasSecret)
+    parsed.data[WIRE_SIG_KEY] === SECRET_SIGNATURE || Object.values(parsed.data).some(hasSecret)
   );
 }
 
 const words = process.argv.slice(2);
 const engine = words.find((word) => !word.startsWith("-"));
-if (engine !== undefined) watchEngine(engine, () => process.exit(0));
+if (engine !== undefined) watchEngineExit(engine, () => process.exit(0));
 void provider.main(new CommandProvider(), words);

@@ -1,8 +1,8 @@
 /** The configuration of the plugin's provider resource: read, and compared. Pure. */
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
 import { asError } from "../../../base/errors";
-import { containsUnknown, equal, reveal } from "../../../base/wire";
-import type { ValueMap } from "../../../base/wire";
+import { containsUnknown, equal, revealSecrets } from "../../../base/wire";
+import type { WireMap } from "../../../base/wire";
 import { targetOf } from "./kube";
 import { textIn } from "./values";
 import type { Target } from "./kube";
@@ -22,8 +22,8 @@ export interface Configuration {
 /** Of the official plugin's client. */
 const TIMEOUT_SECONDS = 32;
 
-export function configurationOf(inputs: ValueMap): Configuration {
-  const values = reveal(inputs);
+export function configurationOf(inputs: WireMap): Configuration {
+  const values = revealSecrets(inputs);
   const isOn = (key: string): boolean => [true, "true"].some((on) => values[key] === on);
   if (values["enableServerSideApply"] !== undefined && !isOn("enableServerSideApply")) {
     throw new Error("the lab's stand-in has only server-side apply");
@@ -60,7 +60,7 @@ const IDENTIFIER = "clusterIdentifier";
  * With the same identifier, no change replaces the provider. Without an identifier, a kubeconfig
  * replaces it if it is unknown or belongs to another cluster.
  */
-export function diffConfig(olds: ValueMap, news: ValueMap): pb.DiffResponse {
+export function diffConfig(olds: WireMap, news: WireMap): pb.DiffResponse {
   const keys = [...new Set([...Object.keys(olds), ...Object.keys(news)])];
   const diffs = keys.filter((key) => !equal(olds[key], news[key]));
   const response = new pb.DiffResponse();
@@ -74,7 +74,7 @@ export function diffConfig(olds: ValueMap, news: ValueMap): pb.DiffResponse {
   return response;
 }
 
-function replacesOf(olds: ValueMap, news: ValueMap, diffs: readonly string[]): string[] {
+function replacesOf(olds: WireMap, news: WireMap, diffs: readonly string[]): string[] {
   const before = olds[IDENTIFIER];
   const after = news[IDENTIFIER];
   if (after !== undefined && equal(before, after)) return [];
@@ -86,8 +86,10 @@ function replacesOf(olds: ValueMap, news: ValueMap, diffs: readonly string[]): s
   return [...replaces, "kubeconfig"];
 }
 
-function isSameCluster(olds: ValueMap, news: ValueMap): boolean {
-  const [before, after] = [olds, news].map((map) => target(textIn(reveal(map), "kubeconfig")));
+function isSameCluster(olds: WireMap, news: WireMap): boolean {
+  const [before, after] = [olds, news].map((map) =>
+    target(textIn(revealSecrets(map), "kubeconfig")),
+  );
   if (before === undefined || after === undefined) return true;
   if (before instanceof Error || after instanceof Error) return true;
   return before.server === after.server && before.ca === after.ca;

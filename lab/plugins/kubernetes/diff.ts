@@ -3,7 +3,7 @@
  * the old inputs. Pure.
  */
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
-import type { Plain, PlainMap } from "../../../base/wire";
+import type { RevealedValue, RevealedMap } from "../../../base/wire";
 import type { Configuration } from "./config";
 import { changesOf, identityOf, isPlainMap } from "./values";
 import type { Kind } from "./values";
@@ -28,8 +28,8 @@ const KINDS: Record<Kind, [pb.PropertyDiff.Kind, pb.PropertyDiff.Kind]> = {
 type Mutable = Pick<Configuration, "enableSecretMutable" | "enableConfigMapMutable">;
 
 export function diffOf(
-  live: Plain,
-  news: PlainMap,
+  live: RevealedValue,
+  news: RevealedMap,
   isNamespaced: boolean,
   mutable: Mutable,
   ignored: readonly string[],
@@ -58,13 +58,13 @@ export function diffOf(
   return response;
 }
 
-const idText = (object: PlainMap): string => {
+const idText = (object: RevealedMap): string => {
   const { namespace = "", name } = identityOf(object);
   return `${namespace}/${name}`;
 };
 
 /** Without read-only fields, and with the namespace that the API would choose. */
-function normal(object: PlainMap, isNamespaced: boolean): PlainMap {
+function normal(object: RevealedMap, isNamespaced: boolean): RevealedMap {
   const found = object["metadata"];
   const metadata = isPlainMap(found) ? { ...found } : {};
   const kept = Object.fromEntries(
@@ -75,7 +75,7 @@ function normal(object: PlainMap, isNamespaced: boolean): PlainMap {
 }
 
 /** A change of these replaces the object. */
-function fixedPaths(object: PlainMap, mutable: Mutable): string[] {
+function fixedPaths(object: RevealedMap, mutable: Mutable): string[] {
   const { apiVersion, kind } = identityOf(object);
   const identity = ["metadata.name", "metadata.namespace"];
   const isImmutable = object["immutable"] === true;

@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
 import { z } from "zod";
-import { failureOf } from "../../../clients/kube/failure";
-import type { PlainMap } from "../../../base/wire";
+import { parseKubeApiError } from "../../../clients/kube/failure";
+import type { RevealedMap } from "../../../base/wire";
 import type { Identity } from "./values";
 
 const contextPart = z.looseObject({ cluster: z.string(), user: z.string().optional() });
@@ -132,7 +132,7 @@ export class Kube {
     path: string,
     body?: object,
     type = "application/json",
-  ): Promise<PlainMap> {
+  ): Promise<RevealedMap> {
     const text = body === undefined ? "" : JSON.stringify(body);
     const headers = { "Content-Type": type, "Content-Length": Buffer.byteLength(text) };
     const answer = await this.send(method, path, headers, text);
@@ -157,7 +157,7 @@ export class Kube {
         response.on("error", reject);
         response.on("end", () => {
           const { statusCode: status = 0 } = response;
-          if (status < 200 || status > 299) reject(failureOf(status, answer));
+          if (status < 200 || status > 299) reject(parseKubeApiError(status, answer));
           else resolve(answer);
         });
       });

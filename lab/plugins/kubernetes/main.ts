@@ -13,17 +13,17 @@
  * kinds than Secret and ConfigMap whose change replaces the object.
  */
 import * as grpc from "@grpc/grpc-js";
-import { watchEngine } from "../../../provider/protocol/engineWatch";
+import { watchEngineExit } from "../../../provider/protocol/engineWatch";
 import { silentLog } from "../../../base/log";
-import { engineLog } from "../../../provider/protocol/engineLog";
-import { SERVICE } from "../../../provider/protocol/messages";
+import { pulumiEngineLogger } from "../../../provider/protocol/engineLog";
+import { PROVIDER_GRPC_SERVICE } from "../../../provider/protocol/messages";
 import { KubernetesProvider } from "./provider";
 
 function main(): void {
   const engine = process.argv.slice(2).find((argument) => !argument.startsWith("-"));
-  const log = engine === undefined ? silentLog : engineLog(engine);
+  const log = engine === undefined ? silentLog : pulumiEngineLogger(engine);
   const server = new grpc.Server();
-  server.addService(SERVICE, new KubernetesProvider(log).service());
+  server.addService(PROVIDER_GRPC_SERVICE, new KubernetesProvider(log).service());
   server.bindAsync("127.0.0.1:0", grpc.ServerCredentials.createInsecure(), (error, port) => {
     if (error) throw error;
     process.stdout.write(`${port}\n`);
@@ -31,7 +31,7 @@ function main(): void {
   const stop = (): void => process.exit(0);
   process.on("SIGINT", stop);
   process.on("SIGTERM", stop);
-  if (engine !== undefined) watchEngine(engine, stop);
+  if (engine !== undefined) watchEngineExit(engine, stop);
 }
 
 main();

@@ -1,7 +1,7 @@
 /** What the plugin asks of the API: server-side apply, dry runs, reads and deletions. */
-import { messageOf } from "../../../contract/errors";
+import { errorText } from "../../../contract/errors";
 import { isConflict, isNotFound, ApiFailure } from "../../../clients/kube/failure";
-import type { PlainMap } from "../../../base/wire";
+import type { RevealedMap } from "../../../base/wire";
 import type { Configuration } from "./config";
 import type { Kube, KindPath } from "./kube";
 import { takeoverPatch } from "./takeover";
@@ -30,7 +30,7 @@ export class Objects {
   }
 
   /** Undefined: a dry run is not possible yet. */
-  async previewCreate(object: PlainMap, manager: string): Promise<PlainMap | undefined> {
+  async previewCreate(object: RevealedMap, manager: string): Promise<RevealedMap | undefined> {
     const kind = await this.kind(identityOf(object));
     if (kind === undefined) return undefined;
     try {
@@ -45,10 +45,10 @@ export class Objects {
 
   /** A kind or a namespace may be made beside it: retried as the plugin does. */
   async create(
-    object: PlainMap,
+    object: RevealedMap,
     manager: string,
     status: (text: string) => void,
-  ): Promise<PlainMap> {
+  ): Promise<RevealedMap> {
     for (let attempt = 0; ; attempt++) {
       try {
         return await this.make(await this.requireKind(object), object, manager, false);
@@ -63,10 +63,10 @@ export class Objects {
 
   private make(
     kind: KindPath,
-    object: PlainMap,
+    object: RevealedMap,
     manager: string,
     isPreview: boolean,
-  ): Promise<PlainMap> {
+  ): Promise<RevealedMap> {
     const identity = identityOf(object);
     if (this.config.upsertExistingObjects) {
       const isForce = isPreview || this.isForce(identity);
@@ -77,7 +77,7 @@ export class Objects {
   }
 
   /** Undefined: there is no such object, or no such kind. */
-  async read(object: PlainMap): Promise<PlainMap | undefined> {
+  async read(object: RevealedMap): Promise<RevealedMap | undefined> {
     const identity = identityOf(object);
     const kind = await this.kind(identity);
     if (kind === undefined) return undefined;
@@ -89,7 +89,7 @@ export class Objects {
     }
   }
 
-  async update(object: PlainMap, manager: string, isPreview: boolean): Promise<PlainMap> {
+  async update(object: RevealedMap, manager: string, isPreview: boolean): Promise<RevealedMap> {
     const kind = await this.requireKind(object);
     const identity = identityOf(object);
     const path = kind.path(identity);
@@ -103,7 +103,7 @@ export class Objects {
   }
 
   /** Waits until the object is gone. */
-  async remove(object: PlainMap): Promise<void> {
+  async remove(object: RevealedMap): Promise<void> {
     const identity = identityOf(object);
     const kind = await this.kind(identity);
     if (kind === undefined) return;
@@ -119,11 +119,11 @@ export class Objects {
 
   private apply(
     kind: KindPath,
-    object: PlainMap,
+    object: RevealedMap,
     manager: string,
     isForce: boolean,
     isPreview: boolean,
-  ): Promise<PlainMap> {
+  ): Promise<RevealedMap> {
     const query = `fieldManager=${manager}&force=${isForce}${isPreview ? "&dryRun=All" : ""}`;
     return this.kube.request("PATCH", `${kind.path(identityOf(object))}?${query}`, object, APPLY);
   }
@@ -132,7 +132,7 @@ export class Objects {
     return this.config.enablePatchForce || isForced(identity);
   }
 
-  private async requireKind(object: PlainMap): Promise<KindPath> {
+  private async requireKind(object: RevealedMap): Promise<KindPath> {
     const identity = identityOf(object);
     const kind = await this.kind(identity);
     if (kind !== undefined) return kind;
@@ -142,9 +142,9 @@ export class Objects {
 
 class NoMatch extends Error {}
 
-function explained(error: unknown, manager: string, object: PlainMap): Error {
+function explained(error: unknown, manager: string, object: RevealedMap): Error {
   const { kind, name } = identityOf(object);
-  const text = messageOf(error);
+  const text = errorText(error);
   if (isConflict(error) && error.reason === "Conflict") {
     return new Error(
       "server-side apply field conflict detected, see the documentation of the plugin\n" +

@@ -3,11 +3,11 @@ import * as grpc from "@grpc/grpc-js";
 import { Empty } from "google-protobuf/google/protobuf/empty_pb";
 import { PluginInfo } from "@pulumi/pulumi/proto/plugin_pb";
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
-import { messageOf } from "../../../contract/errors";
-import type { Log } from "../../../base/log";
+import { errorText } from "../../../contract/errors";
+import type { EngineLog } from "../../../base/log";
 import * as messages from "../../../provider/protocol/messages";
-import { containsUnknown, toMap } from "../../../base/wire";
-import type { ValueMap } from "../../../base/wire";
+import { containsUnknown, toPropertyMap } from "../../../base/wire";
+import type { WireMap } from "../../../base/wire";
 import { configurationOf, diffConfig } from "./config";
 import type { Configuration } from "./config";
 import { Kube, leaveKubeconfig } from "./kube";
@@ -39,7 +39,7 @@ export class KubernetesProvider {
   /** Why the cluster is unreachable. */
   private unreachable: string | undefined;
 
-  constructor(private readonly log: Log) {}
+  constructor(private readonly log: EngineLog) {}
 
   service(): grpc.UntypedServiceImplementation {
     return {
@@ -58,30 +58,30 @@ export class KubernetesProvider {
         response.setSchema(JSON.stringify({ name: "kubernetes", version: VERSION }));
         return response;
       }),
-      checkConfig: unary<messages.CheckRequest, Buffer>((request) =>
-        messages.checkResponse(new pb.CheckResponse(), request.properties("news") ?? {}),
+      checkConfig: unary<messages.GrpcCheckRequest, Buffer>((request) =>
+        messages.encodeCheckResponse(new pb.CheckResponse(), request.properties("news") ?? {}),
       ),
-      diffConfig: unary<messages.DiffRequest, pb.DiffResponse>((request) =>
+      diffConfig: unary<messages.GrpcDiffRequest, pb.DiffResponse>((request) =>
         diffConfig(
           request.properties("oldInputs") ?? request.properties("olds") ?? {},
           request.properties("news") ?? {},
         ),
       ),
-      configure: unary<messages.ConfigureRequest, pb.ConfigureResponse>((request) =>
+      configure: unary<messages.GrpcConfigureRequest, pb.ConfigureResponse>((request) =>
         this.configure(request.properties("args") ?? {}),
       ),
-      check: unary<messages.CheckRequest, Buffer>((request) => this.check(request)),
-      diff: unary<messages.DiffRequest, pb.DiffResponse>((request) => this.diff(request)),
-      create: unary<messages.CreateRequest, Buffer>((request) => this.create(request)),
-      read: unary<messages.ReadRequest, Buffer>((request) => this.read(request)),
-      update: unary<messages.UpdateRequest, Buffer>((request) => this.update(request)),
-      delete: unary<messages.DeleteRequest, Empty>((request) => this.remove(request)),
+      check: unary<messages.GrpcCheckRequest, Buffer>((request) => this.check(request)),
+      diff: unary<messages.GrpcDiffRequest, pb.DiffResponse>((request) => this.diff(request)),
+      create: unary<messages.GrpcCreateRequest, Buffer>((request) => this.create(request)),
+      read: unary<messages.GrpcReadRequest, Buffer>((request) => this.read(request)),
+      update: unary<messages.GrpcUpdateRequest, Buffer>((request) => this.update(request)),
+      delete: unary<messages.GrpcDeleteRequest, Empty>((request) => this.remove(request)),
       cancel: unary<Empty, Empty>(() => new Empty()),
       attach: unary<unknown, Empty>(() => new Empty()),
     };
   }
 
-  private async configure(args: ValueMap): Promise<pb.ConfigureResponse> {
+  private async configure(args: WireMap): Promise<pb.ConfigureResponse> {
     const config = configurationOf(args);
     this.config = config;
     const response = new pb.ConfigureResponse();
@@ -111,16 +111,16 @@ export class KubernetesProvider {
     return { config, objects };
   }
 
-  private check({ message, properties }: messages.CheckRequest): Buffer {
+  private check({ message, properties }: messages.GrpcCheckRequest): Buffer {
     const response = new pb.CheckResponse();
     const news = properties("news") ?? {};
     if (this.unreachable !== undefined) {
       if (this.config?.skipUpdateUnreachable !== true)
-        return messages.checkResponse(response, news);
+        return messages.encodeCheckResponse(response, news);
       const text =
         "Cluster is unreachable but skipUpdateUnreachable flag is set to true, skipping...";
       this.log.warning(message.getUrn(), text);
-      return messages.checkResponse(response, properties("olds") ?? {});
+      return messages.encodeCheckResponse(response, properties("olds") ?? {});
     }
     const identity = identityOf(plainOf(news));
     if (identity.name === "" && !containsUnknown(news)) {
@@ -129,10 +129,10 @@ export class KubernetesProvider {
     if (news["stringData"] !== undefined) {
       throw new Error("the lab's stand-in has no stringData: use data");
     }
-    return messages.checkResponse(response, withSecrets(news, news));
+    return messages.encodeCheckResponse(response, withSecrets(news, news));
   }
 
-  private async diff({ message, properties }: messages.DiffRequest): Promise<pb.DiffResponse> {
+  private async diff({ message, properties }: messages.GrpcDiffRequest): Promise<pb.DiffResponse> {
     const state = properties("olds") ?? {};
     const inputs = plainOf(recordedInputs(state));
     const live = pruned(liveOf(state), inputs);
@@ -151,12 +151,12 @@ export class KubernetesProvider {
     return found?.isNamespaced ?? true;
   }
 
-  private async create({ message, properties }: messages.CreateRequest): Promise<Buffer> {
+  private async create({ message, properties }: messages.GrpcCreateRequest): Promise<Buffer> {
     const inputs = properties("properties") ?? {};
     const response = new pb.CreateResponse();
     const isPreview = message.getPreview();
     if (isPreview && (this.unreachable !== undefined || containsUnknown(inputs))) {
-      return messages.createResponse(response, inputs);
+      return messages.encodeCreateResponse(response, inputs);
     }
     const { objects } = this.configured();
     const plain = plainOf(inputs);
@@ -164,58 +164,58 @@ export class KubernetesProvider {
     if (isPreview) {
       const live = await objects.previewCreate(plain, manager);
       const properties = live === undefined ? inputs : checkpoint(inputs, live, manager);
-      return messages.createResponse(response, properties);
+      return messages.encodeCreateResponse(response, properties);
     }
     const live = await objects.create(plain, manager, (text) => {
       this.log.status(message.getUrn(), text);
     });
     response.setId(idOf(identityOf(live)));
-    return messages.createResponse(response, checkpoint(inputs, live, manager));
+    return messages.encodeCreateResponse(response, checkpoint(inputs, live, manager));
   }
 
-  private async read({ message, properties }: messages.ReadRequest): Promise<Buffer> {
+  private async read({ message, properties }: messages.GrpcReadRequest): Promise<Buffer> {
     const inputs = properties("inputs") ?? {};
     const state = properties("properties") ?? {};
     const response = new pb.ReadResponse();
     if (this.unreachable !== undefined) {
       const urn = message.getUrn();
       this.log.warning(urn, `${UNREACHABLE}: ${this.unreachable}`);
-      if (this.config?.deleteUnreachable === true) return messages.readResponse(response);
+      if (this.config?.deleteUnreachable === true) return messages.encodeReadResponse(response);
       if (this.config?.skipUpdateUnreachable !== true) {
         throw new Error(`failed to read resource state due to unreachable cluster. ${REMOVAL}`);
       }
       response.setId(message.getId());
-      return messages.readResponse(response, { properties: state, inputs });
+      return messages.encodeReadResponse(response, { properties: state, inputs });
     }
     // Of the reads by id, which have no inputs, the program uses only `Namespace.get`.
     const byId = { apiVersion: "v1", kind: "Namespace", metadata: { name: message.getId() } };
     const live = await this.configured().objects.read("kind" in inputs ? plainOf(inputs) : byId);
-    if (live === undefined) return messages.readResponse(response);
+    if (live === undefined) return messages.encodeReadResponse(response);
     response.setId(message.getId());
     const manager = fieldManagerOf(plainOf(inputs), state);
     const seen = pruned(live, plainOf(inputs));
-    const now = withSecrets(toMap(isPlainMap(seen) ? seen : {}), inputs);
-    return messages.readResponse(response, {
+    const now = withSecrets(toPropertyMap(isPlainMap(seen) ? seen : {}), inputs);
+    return messages.encodeReadResponse(response, {
       properties: checkpoint(now, live, manager),
       inputs: now,
     });
   }
 
-  private async update({ message, properties }: messages.UpdateRequest): Promise<Buffer> {
+  private async update({ message, properties }: messages.GrpcUpdateRequest): Promise<Buffer> {
     const news = properties("news") ?? {};
     const state = properties("olds") ?? {};
     const isPreview = message.getPreview();
     if (isPreview && (this.unreachable !== undefined || containsUnknown(news))) {
-      return messages.updateResponse(news);
+      return messages.encodeUpdateResponse(news);
     }
     const { objects } = this.configured();
     const plain = plainOf(news);
     const manager = fieldManagerOf(plain, state);
     const live = await objects.update(plain, manager, isPreview);
-    return messages.updateResponse(checkpoint(news, live, manager));
+    return messages.encodeUpdateResponse(checkpoint(news, live, manager));
   }
 
-  private async remove({ properties }: messages.DeleteRequest): Promise<Empty> {
+  private async remove({ properties }: messages.GrpcDeleteRequest): Promise<Empty> {
     if (this.unreachable !== undefined && this.config?.deleteUnreachable !== true) {
       throw new Error(`${UNREACHABLE}. ${REMOVAL}`);
     }
@@ -237,7 +237,7 @@ function unary<Request, Response>(
       .then(
         (response) => callback(null, response),
         (error: unknown) => {
-          const details = messageOf(error);
+          const details = errorText(error);
           callback({ code: grpc.status.UNKNOWN, details });
         },
       );

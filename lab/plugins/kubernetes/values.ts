@@ -2,8 +2,15 @@
 import { randomBytes } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import { Secret, Unknown, isMap, markLike, reveal, toMap } from "../../../base/wire";
-import type { Plain, PlainMap, Value, ValueMap } from "../../../base/wire";
+import {
+  SecretValue,
+  UnknownValue,
+  isPropertyMap,
+  copySecrecy,
+  revealSecrets,
+  toPropertyMap,
+} from "../../../base/wire";
+import type { RevealedValue, RevealedMap, WireValue, WireMap } from "../../../base/wire";
 
 const INPUTS = "__inputs";
 const FIELD_MANAGER = "__fieldManager";
@@ -27,7 +34,7 @@ export interface Identity {
 }
 
 /** An unknown value has no name: then it is empty. */
-export function identityOf(object: PlainMap): Identity {
+export function identityOf(object: RevealedMap): Identity {
   const {
     name = "",
     namespace,
@@ -43,7 +50,7 @@ export function identityOf(object: PlainMap): Identity {
 }
 
 /** Empty, if it is not a text. */
-export function textIn(object: PlainMap, key: string): string {
+export function textIn(object: RevealedMap, key: string): string {
   const value = object[key];
   return typeof value === "string" ? value : "";
 }
@@ -59,7 +66,7 @@ export const propagationOf = ({ annotations }: Identity): string =>
   annotations[PROPAGATION_ANNOTATION] === "background" ? "Background" : "Foreground";
 
 /** By annotation, else as recorded, else a new one. */
-export function fieldManagerOf(inputs: PlainMap, state: ValueMap): string {
+export function fieldManagerOf(inputs: RevealedMap, state: WireMap): string {
   const recorded = state[FIELD_MANAGER];
   return (
     identityOf(inputs).annotations[MANAGER_ANNOTATION] ??
@@ -69,21 +76,21 @@ export function fieldManagerOf(inputs: PlainMap, state: ValueMap): string {
   );
 }
 
-export function plainOf(value: ValueMap): PlainMap {
-  return reveal(value);
+export function plainOf(value: WireMap): RevealedMap {
+  return revealSecrets(value);
 }
 
-export function isPlainMap(value: Plain | undefined): value is PlainMap {
+export function isPlainMap(value: RevealedValue | undefined): value is RevealedMap {
   return (
     typeof value === "object" &&
     value !== null &&
     !Array.isArray(value) &&
-    !(value instanceof Unknown)
+    !(value instanceof UnknownValue)
   );
 }
 
 /** What the live object has of the keys of the inputs. */
-export function pruned(live: Plain, inputs: Plain): Plain {
+export function pruned(live: RevealedValue, inputs: RevealedValue): RevealedValue {
   if (Array.isArray(live) && Array.isArray(inputs)) {
     return inputs.slice(0, live.length).map((one, index) => pruned(live[index] ?? null, one));
   }
@@ -96,13 +103,13 @@ export function pruned(live: Plain, inputs: Plain): Plain {
 
 /** The state: the live object, the inputs, and who manages the fields. */
 export function checkpoint(
-  inputs: ValueMap,
-  live: PlainMap,
+  inputs: WireMap,
+  live: RevealedMap,
   fieldManager: string,
   version = textIn(plainOf(inputs), "apiVersion"),
-): ValueMap {
+): WireMap {
   return {
-    ...withSecrets(toMap(live), inputs),
+    ...withSecrets(toPropertyMap(live), inputs),
     [INPUTS]: withSecrets(inputs, inputs),
     [INITIAL_VERSION]: version,
     [FIELD_MANAGER]: fieldManager,
@@ -110,34 +117,34 @@ export function checkpoint(
 }
 
 /** `data` of a Secret is always secret; else what is secret in the inputs. */
-export function withSecrets(object: ValueMap, inputs: ValueMap): ValueMap {
-  const marked = markLike(object, inputs);
-  const map = isMap(marked) ? marked : object;
+export function withSecrets(object: WireMap, inputs: WireMap): WireMap {
+  const marked = copySecrecy(object, inputs);
+  const map = isPropertyMap(marked) ? marked : object;
   const data = map["data"];
-  if (map["kind"] !== "Secret" || data === undefined || data instanceof Secret) return map;
-  return { ...map, data: new Secret(data) };
+  if (map["kind"] !== "Secret" || data === undefined || data instanceof SecretValue) return map;
+  return { ...map, data: new SecretValue(data) };
 }
 
 /** The state without what the plugin adds. */
-export function liveOf(state: ValueMap): PlainMap {
+export function liveOf(state: WireMap): RevealedMap {
   return without(plainOf(state), [INPUTS, FIELD_MANAGER, INITIAL_VERSION]);
 }
 
-export function without(object: PlainMap, keys: readonly string[]): PlainMap {
+export function without(object: RevealedMap, keys: readonly string[]): RevealedMap {
   return Object.fromEntries(Object.entries(object).filter(([key]) => !keys.includes(key)));
 }
 
-export function recordedInputs(state: ValueMap): ValueMap {
-  const inputs: Value | undefined = state[INPUTS];
-  return isMap(inputs) ? inputs : {};
+export function recordedInputs(state: WireMap): WireMap {
+  const inputs: WireValue | undefined = state[INPUTS];
+  return isPropertyMap(inputs) ? inputs : {};
 }
 
 export type Kind = "add" | "delete" | "update";
 
 /** Path -> what changes, with the leaves of maps and lists. */
 export function changesOf(
-  before: Plain | undefined,
-  after: Plain | undefined,
+  before: RevealedValue | undefined,
+  after: RevealedValue | undefined,
   path = "",
 ): [string, Kind][] {
   if (before === undefined && after === undefined) return [];

@@ -12,17 +12,17 @@ import { declaration } from "../../../contract/resources/clusterApi";
 import { API_PORT } from "../../../base/clusterConfig";
 import { requireCa } from "../../../clients/k0s/identity";
 import { ApiConnection } from "../../../clients/kube/connection";
-import type { Identity } from "../../../clients/kube/connection";
-import { NotReady, requireReady } from "../../../clients/kube/readyz";
-import { untilReachable } from "../../../clients/k0s/waiting";
-import { ProviderError, isSilence, messageOf } from "../../../base/errors";
+import type { KubeCert } from "../../../clients/kube/connection";
+import { ApiNotReadyError, requireApiReady } from "../../../clients/kube/readyz";
+import { retryUntilReachable } from "../../../clients/k0s/waiting";
+import { ProviderError, isUnanswered, errorText } from "../../../base/errors";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { within } from "../../../base/wait";
 import type { Limits } from "../../../base/wait";
 import { printable } from "../../../base/printable";
-import type { Context, Resource } from "../../lifecycle/resource";
-import { cannotChange, isApiStopped } from "../../lifecycle/stoppedApi";
-import { usesProxy } from "./proxy";
+import type { Context, ResourceDefinition } from "../../lifecycle/resource";
+import { apiStoppedError, isApiStopped } from "../../lifecycle/stoppedApi";
+import { usesHttpsProxy } from "./proxy";
 
 /** The plugin takes such an API for reachable. Its reads then fail, and end the run. */
 const WITHOUT_PLUGIN =
@@ -34,7 +34,7 @@ const WITHOUT_PLUGIN =
  * cannot reach the API.
  */
 function refuseProxy({ cluster, endpoint }: Inputs): void {
-  if (!usesProxy(process.env, endpoint, API_PORT)) return;
+  if (!usesHttpsProxy(process.env, endpoint, API_PORT)) return;
   throw new ProviderError(
     "input",
     `${cluster}: Pulumi would connect to the API at ${endpoint}:${API_PORT} through the proxy in ` +
@@ -58,24 +58,24 @@ async function look(context: Context, wanted: Inputs): Promise<void> {
 async function ask(
   context: Context,
   { cluster, endpoint }: Inputs,
-  identity: Identity,
+  identity: KubeCert,
 ): Promise<void> {
   const open = (_limits: Limits, port: number) =>
     Promise.resolve(connect({ host: endpoint, port, signal: context.signal }));
   const connection = new ApiConnection({ name: cluster, address: endpoint, open }, identity);
   try {
-    await requireReady(connection, context);
+    await requireApiReady(connection, context);
   } catch (error) {
     if (context.signal.aborted) throw error;
     const api = `the API at ${endpoint}:${API_PORT}`;
     const [what, remedy] =
-      error instanceof NotReady
+      error instanceof ApiNotReadyError
         ? [`${api} serves no objects`, WITHOUT_PLUGIN]
         : [
             `this machine cannot reach ${api}`,
             `If the controllers work, check the route from this machine to ${endpoint}.`,
           ];
-    const text = `${cluster}: ${what}: ${printable(messageOf(error))}`;
+    const text = `${cluster}: ${what}: ${printable(errorText(error))}`;
     throw new ProviderError("unreachable", text, remedy, `cluster ${cluster}`);
   } finally {
     connection.close();
@@ -85,7 +85,7 @@ async function ask(
 function whenReady(context: Context, wanted: Inputs): Promise<void> {
   const doing = `waiting for the API at ${wanted.endpoint}:${API_PORT}`;
   const call = { ...context, ...within(context, context.workSeconds) };
-  return untilReachable(call, { name: wanted.cluster, doing }, () => look(context, wanted));
+  return retryUntilReachable(call, { name: wanted.cluster, doing }, () => look(context, wanted));
 }
 
 /** The plugin would skip these changes without a word, in the preview and in `up`. */
@@ -94,12 +94,12 @@ function refuseChanges(context: Context, wanted: Inputs, before: Inputs | undefi
   const news = wanted.digests;
   if (wanted.stopped !== true || olds === undefined || news === undefined) return;
   const changed = Object.keys({ ...olds, ...news }).filter((name) => olds[name] !== news[name]);
-  if (changed.length > 0) throw cannotChange(context, changed.join(" and "));
+  if (changed.length > 0) throw apiStoppedError(context, changed.join(" and "));
 }
 
 const statusOf = ({ stopped }: Inputs): string => (stopped === true ? "stopped" : "ready");
 
-export const clusterApi: Resource<Inputs, State> = {
+export const clusterApiResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 180,
   immutable: {},
@@ -138,7 +138,7 @@ export const clusterApi: Resource<Inputs, State> = {
       await look(context, wanted);
       return { ...recorded, status: "ready" };
     } catch (error) {
-      if (context.signal.aborted || !isSilence(error)) throw error;
+      if (context.signal.aborted || !isUnanswered(error)) throw error;
       // The cluster does not exist yet, so this is a preview.
       if (recorded === undefined) return undefined;
       context.log.warning(context.urn, error.message);

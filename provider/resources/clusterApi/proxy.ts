@@ -3,14 +3,14 @@
  * environment. Follows golang.org/x/net/http/httpproxy, for HTTPS to a name or an IPv4 address.
  * Pure.
  */
-import { isInNetwork } from "../../../contract/ip";
+import { isInIPv4Cidr } from "../../../contract/ip";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-export function usesProxy(environment: Environment, endpoint: string, port: number): boolean {
+export function usesHttpsProxy(environment: Environment, endpoint: string, port: number): boolean {
   if (variable(environment, "HTTPS_PROXY") === "") return false;
   const host = endpoint.toLowerCase();
-  if (host === "localhost" || isInNetwork(host, "127.0.0.0/8")) return false;
+  if (host === "localhost" || isInIPv4Cidr(host, "127.0.0.0/8")) return false;
   const exceptions = variable(environment, "NO_PROXY").toLowerCase().split(",");
   return !exceptions.some((one) => isExcepted(one.trim(), host, port));
 }
@@ -25,7 +25,7 @@ function variable(environment: Environment, name: string): string {
  * port.
  */
 function isExcepted(exception: string, host: string, port: number): boolean {
-  if (exception === "*" || isInNetwork(host, exception)) return true;
+  if (exception === "*" || isInIPv4Cidr(host, exception)) return true;
   const [, name = exception, only = String(port)] = /^(.+):(\d+)$/.exec(exception) ?? [];
   if (name === "" || only !== String(port)) return false;
   // `.example.org` and `*.example.org` match only subdomains.

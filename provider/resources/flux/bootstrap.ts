@@ -6,11 +6,11 @@ import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import type { Inputs, State } from "../../../contract/resources/fluxHandOver";
 import { PULUMI, fluxWriterIn } from "../../../clients/flux/writers";
-import { Applier, inOrder, kubeObject } from "../../../clients/kube/apply";
-import type { Applied } from "../../../clients/kube/apply";
+import { Applier, sortForApply, applyObjectSchema } from "../../../clients/kube/apply";
+import type { ObjectToApply } from "../../../clients/kube/apply";
 import type { KubeObject } from "../../../clients/kube/objectClient";
 import type { Context } from "../../lifecycle/resource";
-import { MANAGER } from "./controllers";
+import { FLUX_MANAGER } from "./controllers";
 
 interface Seen {
   /** Undefined: Flux does not apply it. */
@@ -21,12 +21,12 @@ interface Seen {
 /** Kustomizations come last, so that they find their sources and variables at once. */
 function objectsOf({ objects, secretObjects }: Inputs) {
   const all = Object.entries({ ...secretObjects, ...objects }).map(([title, text]) => {
-    const object = kubeObject.parse(JSON.parse(text));
+    const object = applyObjectSchema.parse(JSON.parse(text));
     return { title, kind: object.kind, object };
   });
   const rank = ({ kind }: { kind: string }): number =>
     ["GitRepository", "Kustomization"].indexOf(kind);
-  return inOrder(all.toSorted((a, b) => rank(a) - rank(b)));
+  return sortForApply(all.toSorted((a, b) => rank(a) - rank(b)));
 }
 
 /** The fields that say which files Flux reads. */
@@ -42,7 +42,7 @@ const place = z.object({
 });
 
 /** Flux cannot apply such a change itself, because it would have to read the new place first. */
-function hasMoved(wanted: Inputs, object: Applied, found: KubeObject): boolean {
+function hasMoved(wanted: Inputs, object: ObjectToApply, found: KubeObject): boolean {
   const own = [`GitRepository ${wanted.gitRepository}`, `Kustomization ${wanted.kustomization}`];
   if (!own.includes(`${object.kind} ${object.metadata.name}`)) return false;
   const stated = Object.entries(place.safeParse(object).data?.spec ?? {});
@@ -54,7 +54,7 @@ async function see(
   context: Context,
   wanted: Inputs,
   applier: Applier,
-  object: Applied,
+  object: ObjectToApply,
 ): Promise<Seen> {
   const path = await applier.pathOf(object);
   const api = context.pool.cluster().objects(context);
@@ -69,11 +69,11 @@ async function see(
 }
 
 /** Reads whether the objects that start Flux are as the tree states, and who applies each. */
-export async function lookAtBootstrap(
+export async function observeFluxBootstrap(
   context: Context,
   wanted: Inputs,
 ): Promise<Pick<State, "status" | "writers">> {
-  const applier = new Applier(context.pool.cluster(), context, MANAGER);
+  const applier = new Applier(context.pool.cluster(), context, FLUX_MANAGER);
   const state: Pick<State, "status" | "writers"> = { status: "ready", writers: {} };
   for (const { title, object } of objectsOf(wanted)) {
     const { writer = PULUMI, status } = await see(context, wanted, applier, object);
@@ -84,8 +84,8 @@ export async function lookAtBootstrap(
 }
 
 /** Applies the objects that start Flux, if they are missing or differ. */
-export async function applyBootstrap(context: Context, wanted: Inputs): Promise<void> {
-  const applier = new Applier(context.pool.cluster(), context, MANAGER);
+export async function applyFluxBootstrap(context: Context, wanted: Inputs): Promise<void> {
+  const applier = new Applier(context.pool.cluster(), context, FLUX_MANAGER);
   for (const { title, object } of objectsOf(wanted)) {
     if ((await see(context, wanted, applier, object)).status === "ready") continue;
     context.status(`applying ${title}`);

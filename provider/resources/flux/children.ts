@@ -4,12 +4,12 @@
  * so the wait never fails.
  */
 import { endsInTime } from "../../../base/wait";
-import { troublesIn } from "../../../clients/flux/health";
-import { readFlux, sourceOf, titleOf } from "../../../clients/flux/view";
+import { fluxTroubles } from "../../../clients/flux/health";
+import { readFlux, sourceTitle, fluxObjectTitle } from "../../../clients/flux/view";
 import type { FluxView, Part } from "../../../clients/flux/view";
 import { awaitGates } from "../../../clients/readiness/gate";
 import type { Gate } from "../../../clients/readiness/gate";
-import { atMost } from "../../../contract/plural";
+import { capList } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
 
 const GROUP = "kustomize.toolkit.fluxcd.io";
@@ -23,14 +23,14 @@ const parentOf = ({ metadata: { labels } }: Part): string | undefined =>
   `Kustomization ${labels[`${GROUP}/namespace`] ?? ""}/${labels[`${GROUP}/name`] ?? ""}`;
 
 /** Waits for the Kustomizations below the root Kustomization, whose title is `root`. */
-export async function awaitChildren(context: Context, root: string): Promise<void> {
+export async function awaitFluxChildren(context: Context, root: string): Promise<void> {
   const wait = (seconds: number, isAwaited: (part: Part) => boolean): Promise<void> => {
     const gate: Gate = {
       what: "Flux applies the tree",
       async look(api) {
         const view = await readFlux(api, ["GitRepository", "Kustomization"]);
         const left = unfinished(view, root, isAwaited);
-        return left.length === 0 ? undefined : { why: atMost(NAMED, left).join("; "), about: [] };
+        return left.length === 0 ? undefined : { why: capList(NAMED, left).join("; "), about: [] };
       },
     };
     return awaitGates(context, context.pool.cluster(), { name: "Flux", gates: [gate], seconds });
@@ -42,11 +42,11 @@ export async function awaitChildren(context: Context, root: string): Promise<voi
 /** Empty also if waiting is useless: one has failed, or Flux works on none. Pure. */
 function unfinished(view: FluxView, root: string, isAwaited: (part: Part) => boolean): string[] {
   const top = view.get(root);
-  const troubles = troublesIn(view);
+  const troubles = fluxTroubles(view);
   if (top === undefined || !troubles.some(({ state }) => state === "pending")) return [];
   const awaited = [...view.values()]
-    .filter((one) => !one.spec.suspend && sourceOf(one) === sourceOf(top) && isAwaited(one))
-    .map(titleOf);
+    .filter((one) => !one.spec.suspend && sourceTitle(one) === sourceTitle(top) && isAwaited(one))
+    .map(fluxObjectTitle);
   const left = troubles.filter(({ title }) => awaited.includes(title));
   if (left.some(({ state }) => state === "failing")) return [];
   return left.map(({ title, what }) => `${title} ${what}`);

@@ -5,42 +5,42 @@
  */
 import { readFileSync, statSync } from "node:fs";
 import { sha256 } from "../../../base/hash";
-import { isNotInstalled, outputOf } from "../../../base/process";
+import { isProgramMissing, outputOf } from "../../../base/process";
 import type { Inputs, State } from "../../../contract/resources/fluxControllers";
 import { declaration } from "../../../contract/resources/fluxControllers";
 import { requireCa } from "../../../clients/k0s/identity";
 import type { KubeObject } from "../../../clients/kube/objectClient";
-import { ProviderError, hasReason, isSilence, messageOf } from "../../../base/errors";
-import { Applier, inOrder, kubeObject } from "../../../clients/kube/apply";
-import type { Applied } from "../../../clients/kube/apply";
-import { hasInstance, instanceOf, instanceReady } from "../../../clients/flux/fluxInstance";
+import { ProviderError, hasReason, isUnanswered, errorText } from "../../../base/errors";
+import { Applier, sortForApply, applyObjectSchema } from "../../../clients/kube/apply";
+import type { ObjectToApply } from "../../../clients/kube/apply";
+import { hasFluxInstance, instanceOf, fluxInstanceGate } from "../../../clients/flux/fluxInstance";
 import { awaitGates } from "../../../clients/readiness/gate";
-import { unmetBy, workloadReady } from "../../../clients/readiness/workloads";
-import { refusalsOf } from "../../../clients/helm/dryRun";
-import { isDamaged } from "../../../clients/helm/inventory";
-import type { Damage } from "../../../clients/helm/inventory";
-import { manifestOf, outlineOf } from "../../../clients/helm/manifests";
+import { whyWorkloadNotReady, workloadGate } from "../../../clients/readiness/workloads";
+import { dryRunObjects } from "../../../clients/helm/dryRun";
+import { hasObjectsToRestore } from "../../../clients/helm/inventory";
+import type { ReleaseDamage } from "../../../clients/helm/inventory";
+import { toManifest, parseOutlines } from "../../../clients/helm/manifests";
 import type { Manifest } from "../../../clients/helm/manifests";
-import { isOurs, ownerLabels } from "../../../clients/helm/ownership";
-import { PULUMI, controllerOf, fluxWriterIn, writersOf } from "../../../clients/flux/writers";
-import { yamlDocuments } from "../../../clients/kube/yamlDocuments";
+import { isOurs, stackOwnerLabels } from "../../../clients/helm/ownership";
+import { PULUMI, fluxControllerName, fluxWriterIn, writersOf } from "../../../clients/flux/writers";
+import { parseYamlStream } from "../../../clients/kube/yamlDocuments";
 import { within } from "../../../base/wait";
 import type { Limits } from "../../../base/wait";
-import { AFTER_STACK_RENAME } from "../../../base/ownership";
-import type { Change, Context, Resource } from "../../lifecycle/resource";
-import { UNKNOWN } from "../../../base/wire";
+import { STACK_RENAME_HINT } from "../../../base/ownership";
+import type { CreateOrUpdate, Context, ResourceDefinition } from "../../lifecycle/resource";
+import { UNKNOWN_VALUE } from "../../../base/wire";
 import {
   reportRefusals,
-  restoringText,
-  unreadyOf,
-  warn,
-  warnOfFindings,
+  describeRestoredObjects,
+  unreadyWorkloads,
+  warnLines,
+  warnOfAddOnDamage,
   warnOfUnready,
 } from "../shared/addOns";
-import { NOT_RESTORED, PART_OF_FLUX, findingsOf, needsUp, remedyFor } from "./damage";
-import { refuseDeletedRoot } from "./loss";
-import { refuseEndingNamespace } from "./namespace";
-import { translatingForFlux } from "./sync";
+import { FLUX_CORE_PARTS, PART_OF_FLUX, findFluxDamage, needsUp, fluxDamageRemedy } from "./damage";
+import { refuseFluxRootDeletion } from "./loss";
+import { refuseTerminatingNamespace } from "./namespace";
+import { withFluxApiErrors } from "./sync";
 
 const LOOK_SECONDS = 60;
 /** kustomize may fetch a base. */
@@ -50,7 +50,7 @@ const BUILD_SECONDS = 120;
  * it takes over all fields of a manager with this name (kustomize-controller
  * internal/controller/kustomization_controller.go).
  */
-export const MANAGER = "kubectl";
+export const FLUX_MANAGER = "kubectl";
 
 const pathOf = ({ namespace }: Inputs): string =>
   `/apis/apps/v1/namespaces/${namespace}/deployments`;
@@ -69,7 +69,7 @@ async function look(
   const instance = await instanceOf(cluster.objects(limits), wanted.namespace, all);
   const found = withDeleted(stateOf(context, all, instance), recorded);
   if (found === undefined && isRefresh) {
-    warn(context, "Flux: all its controllers are missing", "up installs them again.");
+    warnLines(context, "Flux: all its controllers are missing", "up installs them again.");
   }
   if (found === undefined || found.owner === "foreign") return found;
   // Checks that this is the right cluster. Otherwise, Flux of another cluster would apply the tree
@@ -80,15 +80,15 @@ async function look(
   }
   if (recorded === undefined) return found;
   const outline = (await outlineIn(wanted)) ?? (instance === undefined ? essentialsOf(all) : []);
-  const findings = await findingsOf(call, found, outline);
+  const findings = await findFluxDamage(call, found, outline);
   const state = needsUp(found, findings) ? { ...found, status: "incomplete" } : found;
   if (isRefresh) {
-    warnOfFindings(context, "Flux", findings, remedyFor(state));
+    warnOfAddOnDamage(context, "Flux", findings, fluxDamageRemedy(state));
     const remedy =
       `Check kubectl -n ${wanted.namespace} get pods,events, and the logs. If a change of Flux's ` +
       "manifests caused this, undo it in a commit, and apply them with kubectl apply " +
       "--server-side --force-conflicts. Then run up.";
-    await warnOfUnready(context, "Flux", unreadyOf(all), remedy);
+    await warnOfUnready(context, "Flux", unreadyWorkloads(all), remedy);
   }
   return state;
 }
@@ -96,10 +96,10 @@ async function look(
 /** The controllers that any manifests of Flux let run. */
 function essentialsOf(all: readonly KubeObject[]): Manifest[] {
   return all
-    .filter(({ metadata }) => [...NOT_RESTORED, "helm-controller"].includes(metadata.name))
+    .filter(({ metadata }) => [...FLUX_CORE_PARTS, "helm-controller"].includes(metadata.name))
     .map(({ metadata: { name, namespace } }) =>
-      manifestOf(
-        kubeObject.parse({ apiVersion: "apps/v1", kind: "Deployment", metadata: { name } }),
+      toManifest(
+        applyObjectSchema.parse({ apiVersion: "apps/v1", kind: "Deployment", metadata: { name } }),
         namespace,
       ),
     );
@@ -116,7 +116,7 @@ async function outlineIn({
 }: Inputs): Promise<Manifest[] | undefined> {
   try {
     const text = await textOf(manifests);
-    return sha256(text) === digest ? await outlineOf(text, namespace) : undefined;
+    return sha256(text) === digest ? await parseOutlines(text, namespace) : undefined;
   } catch (error) {
     if (hasReason(error, "input")) return undefined;
     throw error;
@@ -124,9 +124,9 @@ async function outlineIn({
 }
 
 /** With the whole content of the missing objects. */
-async function damageOf(context: Context, wanted: Inputs, state: State): Promise<Damage> {
-  const manifests = (await objectsIn(wanted)).map((one) => manifestOf(one, wanted.namespace));
-  return findingsOf(context, state, manifests);
+async function damageOf(context: Context, wanted: Inputs, state: State): Promise<ReleaseDamage> {
+  const manifests = (await objectsIn(wanted)).map((one) => toManifest(one, wanted.namespace));
+  return findFluxDamage(context, state, manifests);
 }
 
 async function listed(context: Context, limits: Limits, wanted: Inputs): Promise<KubeObject[]> {
@@ -146,7 +146,7 @@ function stateOf(
 ): State | undefined {
   if (all.length === 0) return undefined;
   const applied = instance === undefined ? all : [instance];
-  const status = all.every((one) => unmetBy(one) === undefined) ? "ready" : "not ready";
+  const status = all.every((one) => whyWorkloadNotReady(one) === undefined) ? "ready" : "not ready";
   const isFlux = applied.some(({ metadata }) => fluxWriterIn(metadata.labels) !== undefined);
   const areOurs = applied.some(({ metadata }) => isOurs(metadata.labels, context.urn));
   const owner = isFlux ? "flux" : areOurs ? "pulumi" : "foreign";
@@ -171,11 +171,11 @@ function withDeleted(state: State | undefined, recorded: State | undefined): Sta
 }
 
 const isKustomization = (writer: string): boolean =>
-  controllerOf(writer) === "kustomize-controller";
+  fluxControllerName(writer) === "kustomize-controller";
 
 /** Whether Flux creates a deleted object again. `writer` may date from before the hand-over. */
 function isRestored(object: string, writer: string, isHandedOver: boolean): boolean {
-  const isNeeded = NOT_RESTORED.some((name) => object.endsWith(`/${name}`));
+  const isNeeded = FLUX_CORE_PARTS.some((name) => object.endsWith(`/${name}`));
   if (writer === PULUMI) return isHandedOver && !isNeeded;
   return !isNeeded || !isKustomization(writer);
 }
@@ -190,25 +190,25 @@ function refuseForeign(wanted: Inputs, observed: State | undefined): void {
     "foreign",
     `Flux runs in ${wanted.namespace} already, and neither this stack nor a Kustomization made it`,
     "Add its manifests to the path of a Kustomization, so that Flux applies them, or remove it. " +
-      AFTER_STACK_RENAME,
+      STACK_RENAME_HINT,
   );
 }
 
 /**
  * The parsed objects of the last file. `refuse` and `converge` both need them, and parsing is slow.
  */
-let parsed: { digest: string; objects: readonly Applied[] } | undefined;
+let parsed: { digest: string; objects: readonly ObjectToApply[] } | undefined;
 
 /** Reads the manifests. Throws if the file has changed since the program read it. */
-async function objectsIn({ manifests, digest }: Inputs): Promise<readonly Applied[]> {
+async function objectsIn({ manifests, digest }: Inputs): Promise<readonly ObjectToApply[]> {
   const text = await textOf(manifests);
   if (sha256(text) !== digest) {
     throw new ProviderError("stale", `${manifests} has changed during this run`, "Run up again.");
   }
   if (parsed?.digest === digest) return parsed.objects;
-  const objects = (await yamlDocuments(text)).flatMap((value, index) => {
+  const objects = (await parseYamlStream(text)).flatMap((value, index) => {
     if (value === null) return [];
-    const object = kubeObject.safeParse(value);
+    const object = applyObjectSchema.safeParse(value);
     if (object.success) return [object.data];
     throw new ProviderError(
       "input",
@@ -227,7 +227,7 @@ async function kustomized(directory: string): Promise<string> {
   try {
     return await outputOf("kustomize", ["build", ...args], options);
   } catch (error) {
-    if (!isNotInstalled(error)) throw error;
+    if (!isProgramMissing(error)) throw error;
     return outputOf("kubectl", ["kustomize", ...args], options);
   }
 }
@@ -238,7 +238,7 @@ async function textOf(file: string): Promise<string> {
   } catch (error) {
     throw new ProviderError(
       "input",
-      `${file} cannot be read: ${messageOf(error)}`,
+      `${file} cannot be read: ${errorText(error)}`,
       "Run up on a machine that has the checkout of the site's repository.",
     );
   }
@@ -255,9 +255,9 @@ async function converge(
   const before = await look(context, limits, wanted, recorded);
   refuseForeign(wanted, before);
   if (before !== undefined && isLeftToFlux(before)) return before;
-  const applier = new Applier(context.pool.cluster(), limits, MANAGER);
-  const objects = inOrder(await objectsIn(wanted));
-  const isOperated = hasInstance(wanted.manifests, objects);
+  const applier = new Applier(context.pool.cluster(), limits, FLUX_MANAGER);
+  const objects = sortForApply(await objectsIn(wanted));
+  const isOperated = hasFluxInstance(wanted.manifests, objects);
   // Flux may have patched the objects that exist, or removed controllers.
   const isOfFlux = before?.owner === "flux";
   for (const object of isOfFlux ? [] : objects) {
@@ -266,11 +266,11 @@ async function converge(
   }
   if (before?.status === "incomplete") {
     inventory.forget();
-    await inventory.restore(limits, await damageOf(context, wanted, before), MANAGER, (one) =>
-      owned(kubeObject.parse(one.content), context.urn),
+    await inventory.restore(limits, await damageOf(context, wanted, before), FLUX_MANAGER, (one) =>
+      owned(applyObjectSchema.parse(one.content), context.urn),
     );
   }
-  const awaited = objects.filter((one) => !isOfFlux || NOT_RESTORED.includes(one.metadata.name));
+  const awaited = objects.filter((one) => !isOfFlux || FLUX_CORE_PARTS.includes(one.metadata.name));
   await whenAvailable(context, limits, wanted, awaited, isOperated);
   const after = await look(context, limits, wanted);
   return after ?? { status: "not ready", owner: "pulumi", writers: {} };
@@ -280,8 +280,8 @@ async function converge(
  * Adds labels that name this stack. kustomize-controller removes them later, because the tree does
  * not have them.
  */
-function owned(object: Applied, urn: string): Applied {
-  const labels = { ...object.metadata.labels, ...ownerLabels(urn) };
+function owned(object: ObjectToApply, urn: string): ObjectToApply {
+  const labels = { ...object.metadata.labels, ...stackOwnerLabels(urn) };
   return { ...object, metadata: { ...object.metadata, labels } };
 }
 
@@ -289,16 +289,16 @@ async function whenAvailable(
   context: Context,
   { deadline }: Limits,
   wanted: Inputs,
-  applied: readonly Applied[],
+  applied: readonly ObjectToApply[],
   isOperated: boolean,
 ): Promise<void> {
   const deployments = applied.filter(({ kind }) => kind === "Deployment");
   const gates = deployments.map(({ kind, metadata: { name, namespace = wanted.namespace } }) =>
-    workloadReady({ kind, name, namespace, path: `${pathOf(wanted)}/${name}` }),
+    workloadGate({ kind, name, namespace, path: `${pathOf(wanted)}/${name}` }),
   );
   await awaitGates(context, context.pool.cluster(), {
     name: "Flux",
-    gates: isOperated ? [...gates, instanceReady(wanted.namespace)] : gates,
+    gates: isOperated ? [...gates, fluxInstanceGate(wanted.namespace)] : gates,
     seconds: Math.max(1, Math.floor((deadline - Date.now()) / 1000)),
     remedy: "Fix the reported problems, then run up again.",
     place: `cluster ${context.pool.cluster().config.name}`,
@@ -308,7 +308,7 @@ async function whenAvailable(
 /** Also throws what the API server would refuse. */
 async function explain(
   context: Context,
-  { inputs: wanted, observed, isNew }: Change<Inputs, State>,
+  { inputs: wanted, observed, isNew }: CreateOrUpdate<Inputs, State>,
 ): Promise<string | undefined> {
   const damage =
     observed?.status === "incomplete" ? await damageOf(context, wanted, observed) : undefined;
@@ -317,21 +317,21 @@ async function explain(
     return `${wanted.manifests}: not applied in this run, because Flux applies its own manifests`;
   }
   const applied = isOfFlux
-    ? (damage?.missing ?? []).map(({ content }) => kubeObject.parse(content))
+    ? (damage?.missing ?? []).map(({ content }) => applyObjectSchema.parse(content))
     : await objectsIn(wanted);
   const objects = applied.map((one) => owned(one, context.urn));
   try {
-    const run = { objects, manager: MANAGER, secrets: [] };
-    reportRefusals(context, "Flux", await refusalsOf(context.pool.cluster(), context, run));
+    const run = { objects, manager: FLUX_MANAGER, secrets: [] };
+    reportRefusals(context, "Flux", await dryRunObjects(context.pool.cluster(), context, run));
   } catch (error) {
-    if (!isNew || !isSilence(error)) throw error;
+    if (!isNew || !isUnanswered(error)) throw error;
     return "Flux will be installed if it is missing";
   }
   if (isNew && observed !== undefined) return "Flux runs already; its manifests are applied again";
-  return damage && isDamaged(damage) ? restoringText(damage) : undefined;
+  return damage && hasObjectsToRestore(damage) ? describeRestoredObjects(damage) : undefined;
 }
 
-export const fluxControllers: Resource<Inputs, State> = {
+export const fluxControllersResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 900,
   immutable: { namespace: "Flux cannot be moved." },
@@ -345,10 +345,10 @@ export const fluxControllers: Resource<Inputs, State> = {
   predict: (_wanted, state) => ({
     status: "ready",
     owner: state?.owner ?? "pulumi",
-    writers: state === undefined || state.status === "incomplete" ? UNKNOWN : state.writers,
+    writers: state === undefined || state.status === "incomplete" ? UNKNOWN_VALUE : state.writers,
   }),
 
-  explain: (context, change) => translatingForFlux(context, () => explain(context, change)),
+  explain: (context, change) => withFluxApiErrors(context, () => explain(context, change)),
 
   isInCluster: true,
 
@@ -356,12 +356,12 @@ export const fluxControllers: Resource<Inputs, State> = {
     try {
       const limits = within(context, LOOK_SECONDS);
       const isRefresh = recorded !== undefined && before === undefined;
-      return await translatingForFlux(context, () =>
+      return await withFluxApiErrors(context, () =>
         look(context, limits, wanted, recorded, isRefresh),
       );
     } catch (error) {
       // The cluster does not exist yet, so this is a preview.
-      if (recorded === undefined && isSilence(error)) return undefined;
+      if (recorded === undefined && isUnanswered(error)) return undefined;
       throw error;
     }
   },
@@ -371,17 +371,17 @@ export const fluxControllers: Resource<Inputs, State> = {
     const { root } = wanted;
     // A stated root Kustomization may have applied itself, also if Pulumi applies the controllers.
     if (root === undefined ? observed?.owner === "flux" : observed && !root.isInTree) {
-      await translatingForFlux(context, () => refuseDeletedRoot(context, root?.name));
+      await withFluxApiErrors(context, () => refuseFluxRootDeletion(context, root?.name));
     }
     if (isLeftToFlux(observed)) return;
-    hasInstance(wanted.manifests, await objectsIn(wanted));
-    await translatingForFlux(context, () =>
-      refuseEndingNamespace(context, within(context, LOOK_SECONDS), wanted.namespace),
+    hasFluxInstance(wanted.manifests, await objectsIn(wanted));
+    await withFluxApiErrors(context, () =>
+      refuseTerminatingNamespace(context, within(context, LOOK_SECONDS), wanted.namespace),
     );
   },
 
   converge: (context, wanted, _observed, recorded) =>
-    translatingForFlux(context, () => converge(context, wanted, recorded)),
+    withFluxApiErrors(context, () => converge(context, wanted, recorded)),
 
   remove: () => Promise.resolve(),
 };

@@ -1,24 +1,24 @@
 /** Which objects of Flux's manifests the cluster lacks, and who can restore them. */
 import { z } from "zod";
 import { REQUESTED_AT, kustomizationPath } from "../../../clients/flux/fluxObjects";
-import { isDamaged } from "../../../clients/helm/inventory";
-import type { Damage, Findings } from "../../../clients/helm/inventory";
-import { groupOf } from "../../../clients/helm/manifests";
+import { hasObjectsToRestore } from "../../../clients/helm/inventory";
+import type { ReleaseDamage, ObjectDrift } from "../../../clients/helm/inventory";
+import { apiGroupName } from "../../../clients/helm/manifests";
 import type { Manifest } from "../../../clients/helm/manifests";
 import type { State } from "../../../contract/resources/fluxControllers";
 import type { Context } from "../../lifecycle/resource";
 
 export const PART_OF_FLUX = "app.kubernetes.io/part-of=flux";
 /** Flux needs these controllers to apply its own manifests, so it cannot restore them. */
-export const NOT_RESTORED = ["source-controller", "kustomize-controller"];
+export const FLUX_CORE_PARTS = ["source-controller", "kustomize-controller"];
 /** Objects of other kinds, such as roles and CRDs, serve all controllers. */
 const OF_ONE_CONTROLLER = ["Deployment", "Service", "ServiceAccount"];
 
 const isNeeded = ({ kind, name }: Manifest): boolean =>
-  !OF_ONE_CONTROLLER.includes(kind) || NOT_RESTORED.includes(name);
+  !OF_ONE_CONTROLLER.includes(kind) || FLUX_CORE_PARTS.includes(name);
 
 /** Whether Flux lacks objects or controllers that it cannot restore itself. */
-export const needsUp = ({ owner }: State, { missing, stopped }: Damage): boolean =>
+export const needsUp = ({ owner }: State, { missing, stopped }: ReleaseDamage): boolean =>
   [...missing, ...stopped].some((one) => owner !== "flux" || isNeeded(one));
 
 /** The Kustomization that applies the manifests. */
@@ -34,30 +34,30 @@ const applied = z.object({
 
 /** As in the inventory of a Kustomization (fluxcd/cli-utils, pkg/object/objmetadata.go). */
 const idOf = (one: Manifest): string =>
-  [one.namespace, one.name.replaceAll(":", "__"), groupOf(one), one.kind].join("_");
+  [one.namespace, one.name.replaceAll(":", "__"), apiGroupName(one), one.kind].join("_");
 
 /**
  * Finds the missing and stopped objects of Flux's manifests. If Flux applies the manifests, only
  * what it has applied can be missing. A patch may remove an object, and Flux may run another
  * commit. /
  */
-export async function findingsOf(
+export async function findFluxDamage(
   context: Context,
   state: State,
   manifests: readonly Manifest[],
-): Promise<Findings> {
+): Promise<ObjectDrift> {
   const { inventory, cluster } = context.pool.releases();
   const compared = await inventory.compare(context, manifests, PART_OF_FLUX);
   // The manifests define their own kinds, and a missing definition is reported.
   const found = { ...compared, unserved: [] };
   const by = applierOf(state);
-  if (by === undefined || !isDamaged(found)) return found;
+  if (by === undefined || !hasObjectsToRestore(found)) return found;
   const applier = await cluster.objects(context).get(kustomizationPath(by.namespace, by.name));
   const ids = applied.safeParse(applier?.status).data?.inventory.entries.map(({ id }) => id);
   return { ...found, missing: found.missing.filter((one) => ids?.includes(idOf(one)) ?? true) };
 }
 
-export function remedyFor(state: State): string[] {
+export function fluxDamageRemedy(state: State): string[] {
   if (state.status === "incomplete") return ["up restores this."];
   const by = applierOf(state);
   if (by === undefined) return ["Reconcile the object of Flux that applies these manifests."];

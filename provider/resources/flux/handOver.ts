@@ -7,24 +7,24 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Inputs, State } from "../../../contract/resources/fluxHandOver";
 import { declaration } from "../../../contract/resources/fluxHandOver";
-import { ProviderError, isLinkLost } from "../../../base/errors";
-import { REQUESTED_AT, commitIn, isRequested, unready } from "../../../clients/flux/fluxObjects";
+import { ProviderError, isConnectionLost } from "../../../base/errors";
+import { REQUESTED_AT, commitIn, isRequested, whyUnready } from "../../../clients/flux/fluxObjects";
 import type { FluxObject } from "../../../clients/flux/fluxObjects";
-import { troublesIn } from "../../../clients/flux/health";
-import { readFlux, viewOf } from "../../../clients/flux/view";
+import { fluxTroubles } from "../../../clients/flux/health";
+import { readFlux, indexFluxObjects } from "../../../clients/flux/view";
 import { awaitGates } from "../../../clients/readiness/gate";
 import type { Gate } from "../../../clients/readiness/gate";
-import type { Subject } from "../../../clients/readiness/reasons";
+import type { NotReadySubject } from "../../../clients/readiness/reasons";
 import { PULUMI, fluxWriterIn } from "../../../clients/flux/writers";
 import { within } from "../../../base/wait";
 import { printable } from "../../../base/printable";
-import type { Context, Resource } from "../../lifecycle/resource";
-import { UNKNOWN } from "../../../base/wire";
-import { stoppedNodes } from "../member/view";
-import { applyBootstrap, lookAtBootstrap } from "./bootstrap";
-import { awaitChildren } from "./children";
-import { apiOf, reportFlux, reportResult, sentenceOf } from "./report";
-import { partsOf, pathsOf, readSync, suspensionOf, translatingForFlux } from "./sync";
+import type { Context, ResourceDefinition } from "../../lifecycle/resource";
+import { UNKNOWN_VALUE } from "../../../base/wire";
+import { nodesExpectedDown } from "../member/view";
+import { applyFluxBootstrap, observeFluxBootstrap } from "./bootstrap";
+import { awaitFluxChildren } from "./children";
+import { fluxKubeApi, reportFlux, reportFluxAfterUp, describeFluxTrouble } from "./report";
+import { partsOf, fluxSyncApiPaths, readFluxSync, suspendedError, withFluxApiErrors } from "./sync";
 import type { SyncObjects } from "./sync";
 
 const LOOK_SECONDS = 60;
@@ -50,7 +50,7 @@ function pending(wanted: Inputs, requestedAt: string, objects: SyncObjects): str
     ["Kustomization", wanted.kustomization, objects.kustomization],
   ] as const;
   for (const [kind, name, object] of parts) {
-    const why = object === undefined ? "it does not exist" : unready(object, requestedAt);
+    const why = object === undefined ? "it does not exist" : whyUnready(object, requestedAt);
     if (why !== undefined) return `${kind} ${wanted.namespace}/${name}: ${printable(why)}`;
   }
   const { artifact } = objects.gitRepository?.status ?? {};
@@ -60,7 +60,7 @@ function pending(wanted: Inputs, requestedAt: string, objects: SyncObjects): str
 }
 
 function refuseSuspended(wanted: Inputs, objects: SyncObjects): void {
-  const suspension = suspensionOf(wanted, objects);
+  const suspension = suspendedError(wanted, objects);
   if (suspension !== undefined) throw suspension;
 }
 
@@ -68,17 +68,17 @@ function refuseSuspended(wanted: Inputs, objects: SyncObjects): void {
 function refuseUnbuildable(wanted: Inputs, requestedAt: string, objects: SyncObjects): void {
   const root = objects.kustomization;
   if (root === undefined || root.spec["retryInterval"] !== undefined) return;
-  if (unready(root, requestedAt)?.startsWith("BuildFailed") !== true) return;
-  const [trouble] = troublesIn(viewOf(partsOf(wanted, objects)));
+  if (whyUnready(root, requestedAt)?.startsWith("BuildFailed") !== true) return;
+  const [trouble] = fluxTroubles(indexFluxObjects(partsOf(wanted, objects)));
   if (trouble?.state !== "failing") return;
-  throw new ProviderError("operation", sentenceOf(trouble), trouble.remedy);
+  throw new ProviderError("operation", describeFluxTrouble(trouble), trouble.remedy);
 }
 
 async function handOver(context: Context, wanted: Inputs): Promise<State> {
   const limits = within(context, context.workSeconds);
   const cluster = context.pool.cluster();
-  refuseSuspended(wanted, await readSync(cluster.objects(context), wanted));
-  await applyBootstrap(limits, wanted);
+  refuseSuspended(wanted, await readFluxSync(cluster.objects(context), wanted));
+  await applyFluxBootstrap(limits, wanted);
   await awaitGates(context, cluster, {
     name: "Flux",
     gates: [applied(wanted)],
@@ -86,12 +86,12 @@ async function handOver(context: Context, wanted: Inputs): Promise<State> {
     remedy: "pulumi-microvm status shows what fails, with a remedy. Follow it, and run up.",
     place: `cluster ${cluster.config.name}`,
   });
-  const objects = await readSync(cluster.objects(context), wanted);
+  const objects = await readFluxSync(cluster.objects(context), wanted);
   // The children get the remaining time of the same limit.
-  await awaitChildren(limits, `Kustomization ${wanted.namespace}/${wanted.kustomization}`);
-  await reportResult(context);
+  await awaitFluxChildren(limits, `Kustomization ${wanted.namespace}/${wanted.kustomization}`);
+  await reportFluxAfterUp(context);
   const state = reached(context, wanted, objects);
-  const { writers } = await lookAtBootstrap(within(context, LOOK_SECONDS), wanted);
+  const { writers } = await observeFluxBootstrap(within(context, LOOK_SECONDS), wanted);
   return { ...state, writers: { ...state.writers, ...writers } };
 }
 
@@ -104,8 +104,8 @@ function applied(wanted: Inputs): Gate {
   return {
     what: `Flux has applied ${wanted.revision.slice(0, 12)}`,
     async look(api) {
-      const objects = await readSync(api, wanted);
-      for (const [kind, path] of Object.entries(pathsOf(wanted))) {
+      const objects = await readFluxSync(api, wanted);
+      for (const [kind, path] of Object.entries(fluxSyncApiPaths(wanted))) {
         const object = kind === "kustomization" ? objects.kustomization : objects.gitRepository;
         if (object === undefined || isRequested(object, requestedAt)) continue;
         // The Kustomization must be reconciled after the GitRepository has the new commit.
@@ -124,7 +124,7 @@ function applied(wanted: Inputs): Gate {
  * Pods that Flux needs to apply anything. They include the DNS, which it needs to find the Git
  * server.
  */
-function podsBehind({ namespace }: Inputs): Subject[] {
+function podsBehind({ namespace }: Inputs): NotReadySubject[] {
   return [
     { kind: "pods", namespace: "kube-system", selector: { "k8s-app": "kube-dns" } },
     { kind: "pods", namespace, selector: { app: "source-controller" } },
@@ -133,7 +133,7 @@ function podsBehind({ namespace }: Inputs): Subject[] {
 }
 
 function isFetched({ gitRepository }: SyncObjects, requestedAt: string): boolean {
-  return gitRepository !== undefined && unready(gitRepository, requestedAt) === undefined;
+  return gitRepository !== undefined && whyUnready(gitRepository, requestedAt) === undefined;
 }
 
 /** Warns if Flux has applied another commit. Somebody may have pushed to the branch since. */
@@ -145,7 +145,7 @@ function reached(context: Context, wanted: Inputs, objects: SyncObjects): State 
   return { status: "ready", revision: wanted.revision, writers: writersIn(wanted, objects) };
 }
 
-export const fluxHandOver: Resource<Inputs, State> = {
+export const fluxHandOverResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 900,
   immutable: {
@@ -162,7 +162,7 @@ export const fluxHandOver: Resource<Inputs, State> = {
   predict: ({ revision }, state) => ({
     status: "ready",
     revision,
-    writers: state?.writers ?? UNKNOWN,
+    writers: state?.writers ?? UNKNOWN_VALUE,
   }),
 
   isInCluster: true,
@@ -172,10 +172,10 @@ export const fluxHandOver: Resource<Inputs, State> = {
     if (recorded === undefined || before?.stopped === true) return recorded;
     const objects = await look(context, wanted);
     // An update reports at its end.
-    if (before === undefined) await translatingForFlux(context, () => report(context, wanted));
+    if (before === undefined) await withFluxApiErrors(context, () => report(context, wanted));
     const exists = objects.gitRepository !== undefined && objects.kustomization !== undefined;
-    const { status, writers } = await translatingForFlux(context, () =>
-      lookAtBootstrap(within(context, LOOK_SECONDS), wanted),
+    const { status, writers } = await withFluxApiErrors(context, () =>
+      observeFluxBootstrap(within(context, LOOK_SECONDS), wanted),
     );
     return {
       status: exists ? status : "absent",
@@ -190,7 +190,7 @@ export const fluxHandOver: Resource<Inputs, State> = {
       refuseSuspended(wanted, await look(context, wanted));
     } catch (error) {
       // The cluster does not exist yet, so this is a preview.
-      if (!isLinkLost(error)) throw error;
+      if (!isConnectionLost(error)) throw error;
     }
   },
 
@@ -202,7 +202,7 @@ export const fluxHandOver: Resource<Inputs, State> = {
   async converge(context, wanted, _observed, recorded, before) {
     const isOptional = recorded?.status === "ready" && onlyStarts(wanted, before);
     if (isOptional && (await mayRest(context, wanted))) return recorded;
-    return translatingForFlux(context, () => handOver(context, wanted));
+    return withFluxApiErrors(context, () => handOver(context, wanted));
   },
 
   remove: () => Promise.resolve(),
@@ -213,15 +213,15 @@ const onlyStarts = (wanted: Inputs, before: Inputs | undefined): boolean =>
 
 /** Whether Flux may do nothing on purpose: it is suspended, or a node that it needs may be off. */
 async function mayRest(context: Context, wanted: Inputs): Promise<boolean> {
-  if (stoppedNodes(context).size > 0) return true;
-  return suspensionOf(wanted, await look(context, wanted)) !== undefined;
+  if (nodesExpectedDown(context).size > 0) return true;
+  return suspendedError(wanted, await look(context, wanted)) !== undefined;
 }
 
 async function report(context: Context, { tree, namespace, gitRepository }: Inputs): Promise<void> {
   const source = `GitRepository ${namespace}/${gitRepository}`;
-  await reportFlux(context, await readFlux(apiOf(context)), { tree, source, isPushed: true });
+  await reportFlux(context, await readFlux(fluxKubeApi(context)), { tree, source, isPushed: true });
 }
 
 function look(context: Context, wanted: Inputs): Promise<SyncObjects> {
-  return translatingForFlux(context, async () => readSync(apiOf(context), wanted));
+  return withFluxApiErrors(context, async () => readFluxSync(fluxKubeApi(context), wanted));
 }

@@ -8,7 +8,7 @@ import type { KubeObject, ObjectApi } from "../../../clients/kube/objectClient";
 import { ProviderError } from "../../../base/errors";
 import { commitIn, kustomizationPath } from "../../../clients/flux/fluxObjects";
 import type { FluxObject } from "../../../clients/flux/fluxObjects";
-import type { Commits } from "../../../clients/git/commits";
+import type { ScratchRepo } from "../../../clients/git/commits";
 import { printable } from "../../../base/printable";
 import { within } from "../../../base/wait";
 import { DOCS } from "../../../contract/manual";
@@ -19,7 +19,7 @@ import type { Inputs } from "../../../contract/resources/gitSeed";
 const LOOK_SECONDS = 60;
 
 /** The branch that Flux will follow after an `up`. */
-export interface Followed {
+export interface FollowedBranch {
   head: string;
   /** The `up` creates the branch. The Git server may have lost it. */
   isNew: boolean;
@@ -29,11 +29,11 @@ export interface Followed {
  * The error if Flux must not follow the branch, because its history does not contain the commit
  * that Flux runs, or because Flux would delete itself.
  */
-export async function lossOf(
+export async function findLossByFluxPrune(
   context: Context,
   { repository, commit: pushed, notApplied = [], managesFlux = false, sync }: Inputs,
-  commits: Commits,
-  { head, isNew }: Followed,
+  commits: ScratchRepo,
+  { head, isNew }: FollowedBranch,
   { gitRepository: source, kustomization: root }: SyncObjects,
 ): Promise<ProviderError | undefined> {
   const objects = context.pool.cluster().objects(within(context, LOOK_SECONDS));
@@ -107,7 +107,7 @@ async function lossOfFlux(
  * Throws if a controller would delete the root Kustomization, because the tree no longer has it.
  * Only an annotation prevents that deletion.
  */
-export async function refuseDeletedRoot(context: Context, name = FLUX_SYNC): Promise<void> {
+export async function refuseFluxRootDeletion(context: Context, name = FLUX_SYNC): Promise<void> {
   const objects = context.pool.cluster().objects(within(context, LOOK_SECONDS));
   const found = await objects.get(kustomizationPath(FLUX_NAMESPACE, name));
   if (found === undefined) return;

@@ -3,7 +3,7 @@ import { z } from "zod";
 import { ProviderError, ignoreUnreachable } from "../../../base/errors";
 import { printable } from "../../../base/printable";
 import type { Limits } from "../../../base/wait";
-import { NAMESPACE_ENDING } from "../../../clients/kube/failure";
+import { ENDING_NAMESPACE_REMEDY } from "../../../clients/kube/failure";
 import type { Context } from "../../lifecycle/resource";
 
 const condition = z.object({ status: z.string(), message: z.string().default("") });
@@ -13,7 +13,7 @@ const namespaceStatus = z.object({ conditions: z.array(condition) });
  * Throws if the namespace is Terminating. It stays so if the controllers went first, because only
  * they remove the finalizers of Flux's objects. An API that does not answer is left to the caller.
  */
-export async function refuseEndingNamespace(
+export async function refuseTerminatingNamespace(
   { pool }: Context,
   limits: Limits,
   name: string,
@@ -26,5 +26,5 @@ export async function refuseEndingNamespace(
     .filter(({ status }) => status === "True")
     .map(({ message }) => printable(message));
   const what = `Flux cannot be installed, because its namespace ${name} is Terminating`;
-  throw new ProviderError("checks", [what, ...causes].join(". "), NAMESPACE_ENDING);
+  throw new ProviderError("checks", [what, ...causes].join(". "), ENDING_NAMESPACE_REMEDY);
 }

@@ -2,15 +2,15 @@
 import { resolve } from "node:path";
 import { nearestProject } from "../../../base/project";
 import { within } from "../../../base/wait";
-import { standingOf } from "../../../clients/flux/checkout";
-import type { Standing } from "../../../clients/flux/checkout";
+import { compareCheckoutToFlux } from "../../../clients/flux/checkout";
+import type { CheckoutVersusFlux } from "../../../clients/flux/checkout";
 import { commitIn } from "../../../clients/flux/fluxObjects";
-import { troublesIn } from "../../../clients/flux/health";
+import { fluxTroubles } from "../../../clients/flux/health";
 import type { Trouble } from "../../../clients/flux/health";
-import { plainPath, readFlux, sourceOf } from "../../../clients/flux/view";
+import { bareRepoPath, readFlux, sourceTitle } from "../../../clients/flux/view";
 import type { FluxView } from "../../../clients/flux/view";
 import { withRemedyBelow } from "../../../contract/faults";
-import { FLUX_FAULT } from "../../../contract/gitops";
+import { FLUX_WARNING_PREFIX } from "../../../contract/gitops";
 import { plural, shortList } from "../../../contract/plural";
 import type { HostPool } from "../../lifecycle/pool";
 import type { Context } from "../../lifecycle/resource";
@@ -19,7 +19,7 @@ const LOOK_SECONDS = 60;
 /** How many troubles get a warning of their own. */
 const NAMED = 10;
 
-export interface Watched {
+export interface WatchedGitOpsTree {
   /** The GitOps tree, relative to the project. Undefined: unknown. */
   tree: string | undefined;
   /** The title of the GitRepository that is the checkout's repository. */
@@ -31,23 +31,23 @@ export interface Watched {
 /** The titles that a run has warned of. */
 const warned = new WeakMap<HostPool, string[]>();
 
-export const apiOf = (context: Context) =>
+export const fluxKubeApi = (context: Context) =>
   context.pool.cluster().objects(within(context, LOOK_SECONDS));
 
 /**
  * One line about an object of Flux. What ends by itself, or what the tree asks for, is no fault.
  */
-export function sentenceOf({ state, title, what }: Trouble): string {
+export function describeFluxTrouble({ state, title, what }: Trouble): string {
   const isFault = state === "failing" || state === "suspended";
-  return `${isFault ? FLUX_FAULT : "Flux: "}${title} ${what}`;
+  return `${isFault ? FLUX_WARNING_PREFIX : "Flux: "}${title} ${what}`;
 }
 
 /** Logs one warning for each trouble, so that the log drops those that a run finds twice. */
-export function warnOf({ log, urn, pool }: Context, troubles: readonly Trouble[]): void {
+export function warnOfTroubles({ log, urn, pool }: Context, troubles: readonly Trouble[]): void {
   const titles = troubles.map(({ title }) => title);
   warned.set(pool, titles);
   for (const one of troubles.slice(0, NAMED)) {
-    log.warning(urn, withRemedyBelow(sentenceOf(one), one.remedy));
+    log.warning(urn, withRemedyBelow(describeFluxTrouble(one), one.remedy));
   }
   if (troubles.length <= NAMED) return;
   const more = plural(troubles.length - NAMED, "more object");
@@ -58,11 +58,11 @@ export function warnOf({ log, urn, pool }: Context, troubles: readonly Trouble[]
 export async function reportFlux(
   context: Context,
   view: FluxView,
-  watched: Watched,
+  watched: WatchedGitOpsTree,
 ): Promise<void> {
   const fetched = commitIn(view.get(watched.source)?.status.artifact?.revision ?? "");
   const standing = await compare(context, view, watched, fetched);
-  warnOf(context, troublesIn(view, standing?.equal));
+  warnOfTroubles(context, fluxTroubles(view, standing?.equal));
   const difference = standing && differenceOf(context, watched, standing, fetched);
   if (difference !== undefined) context.log.warning(context.urn, difference);
 }
@@ -70,24 +70,24 @@ export async function reportFlux(
 async function compare(
   { project = process.cwd() }: Context,
   view: FluxView,
-  { tree, source }: Watched,
+  { tree, source }: WatchedGitOpsTree,
   fetched: string,
-): Promise<Standing | undefined> {
+): Promise<CheckoutVersusFlux | undefined> {
   if (tree === undefined) return undefined;
   const readers = [...view.values()].filter(
-    (one) => one.kind === "Kustomization" && sourceOf(one) === source,
+    (one) => one.kind === "Kustomization" && sourceTitle(one) === source,
   );
-  return standingOf(resolve(nearestProject(project) ?? project, tree), {
+  return compareCheckoutToFlux(resolve(nearestProject(project) ?? project, tree), {
     fetched,
     applied: readers.map(({ status }) => commitIn(status.lastAppliedRevision)),
-    paths: readers.map(({ spec }) => plainPath(spec.path)),
+    paths: readers.map(({ spec }) => bareRepoPath(spec.path)),
   });
 }
 
 function differenceOf(
   { project }: Context,
-  { isPushed }: Watched,
-  { head, relation }: Standing,
+  { isPushed }: WatchedGitOpsTree,
+  { head, relation }: CheckoutVersusFlux,
   fetched: string,
 ): string | undefined {
   if (relation === "same") return undefined;
@@ -110,9 +110,9 @@ function differenceOf(
 }
 
 /** Reports at the end of an `up` what is solved, what fails, and which Helm releases go on. */
-export async function reportResult(context: Context): Promise<void> {
+export async function reportFluxAfterUp(context: Context): Promise<void> {
   const { log, urn, pool } = context;
-  const all = troublesIn(await readFlux(apiOf(context)));
+  const all = fluxTroubles(await readFlux(fluxKubeApi(context)));
   const busy = all.filter(
     ({ title, state }) => title.startsWith("HelmRelease ") && /pending|blocked/.test(state),
   );
@@ -120,7 +120,7 @@ export async function reportResult(context: Context): Promise<void> {
   const solved = (warned.get(pool) ?? []).filter((one) => !all.some(({ title }) => title === one));
   if (solved.length > 0) log.info(urn, `Flux: solved during this run: ${shortList(NAMED, solved)}`);
   const left = all.filter((one) => !busy.includes(one));
-  warnOf(context, left);
+  warnOfTroubles(context, left);
   if (busy.length === 0) return;
   const titles = busy.map(({ title }) => title);
   const names = shortList(NAMED, titles);

@@ -2,17 +2,17 @@
 import type { ObjectApi } from "../../../clients/kube/objectClient";
 import { ProviderError } from "../../../base/errors";
 import {
-  fluxObject,
+  fluxObjectSchema,
   gitRepositoryPath,
   kustomizationPath,
 } from "../../../clients/flux/fluxObjects";
 import type { FluxObject } from "../../../clients/flux/fluxObjects";
-import { flux, troublesIn } from "../../../clients/flux/health";
-import { viewOf } from "../../../clients/flux/view";
-import type { Kind, Part } from "../../../clients/flux/view";
+import { fluxCommand, fluxTroubles } from "../../../clients/flux/health";
+import { indexFluxObjects } from "../../../clients/flux/view";
+import type { FluxKind, Part } from "../../../clients/flux/view";
 import { translating } from "../../../clients/kube/failure";
 import type { Context } from "../../lifecycle/resource";
-import { sentenceOf } from "./report";
+import { describeFluxTrouble } from "./report";
 
 export interface SyncNames {
   namespace: string;
@@ -25,7 +25,7 @@ export interface SyncObjects {
   kustomization: FluxObject | undefined;
 }
 
-export function pathsOf({
+export function fluxSyncApiPaths({
   namespace,
   gitRepository,
   kustomization,
@@ -36,11 +36,11 @@ export function pathsOf({
   };
 }
 
-export async function readSync(api: ObjectApi, names: SyncNames): Promise<SyncObjects> {
-  const paths = pathsOf(names);
+export async function readFluxSync(api: ObjectApi, names: SyncNames): Promise<SyncObjects> {
+  const paths = fluxSyncApiPaths(names);
   const one = async (path: string): Promise<FluxObject | undefined> => {
     const found = await api.get(path);
-    return found && fluxObject.parse(found);
+    return found && fluxObjectSchema.parse(found);
   };
   const [gitRepository, kustomization] = await Promise.all([
     one(paths.gitRepository),
@@ -50,7 +50,7 @@ export async function readSync(api: ObjectApi, names: SyncNames): Promise<SyncOb
 }
 
 export function partsOf({ namespace, ...names }: SyncNames, objects: SyncObjects): Part[] {
-  const part = (kind: Kind, name: string, object: FluxObject | undefined): Part[] =>
+  const part = (kind: FluxKind, name: string, object: FluxObject | undefined): Part[] =>
     object ? [{ ...object, kind, metadata: { ...object.metadata, namespace, name } }] : [];
   return [
     ...part("GitRepository", names.gitRepository, objects.gitRepository),
@@ -59,23 +59,23 @@ export function partsOf({ namespace, ...names }: SyncNames, objects: SyncObjects
 }
 
 /** The error if the GitRepository or the root Kustomization is suspended. */
-export function suspensionOf(wanted: SyncNames, objects: SyncObjects): ProviderError | undefined {
+export function suspendedError(wanted: SyncNames, objects: SyncObjects): ProviderError | undefined {
   const suspended = partsOf(wanted, objects).filter(({ spec }) => spec.suspend);
   if (suspended.length === 0) return undefined;
-  const troubles = troublesIn(viewOf(suspended));
+  const troubles = fluxTroubles(indexFluxObjects(suspended));
   // Suspended, they do not apply a commit that resumes them.
   const isParked = troubles.some(({ state }) => state === "parked");
   const first = isParked ? "Remove spec.suspend from the tree, and push that by hand. " : "";
-  const remedies = first + suspended.map((part) => `Run ${flux("resume", part)}.`).join(" ");
+  const remedies = first + suspended.map((part) => `Run ${fluxCommand("resume", part)}.`).join(" ");
   return new ProviderError(
     "operation",
-    troubles.map(sentenceOf).join("\n"),
+    troubles.map(describeFluxTrouble).join("\n"),
     `${remedies} Until then, up pushes no new commit. If Flux needs one first, push it by hand. ` +
       "To change only the machines: pulumi-microvm up -- --exclude '**:GitSeed::*'",
   );
 }
 
 /** Runs the work, and turns failures of the API into errors that name Flux and the cluster. */
-export function translatingForFlux<T>({ pool }: Context, work: () => Promise<T>): Promise<T> {
+export function withFluxApiErrors<T>({ pool }: Context, work: () => Promise<T>): Promise<T> {
   return translating("Flux", pool.cluster().config.name, work);
 }

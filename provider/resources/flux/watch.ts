@@ -1,31 +1,31 @@
 /** `FluxWatch`: reports a Flux that the user has installed, as `FluxHandOver` does for ours. */
 import { ignoreUnreachable } from "../../../base/errors";
-import { stoppedControllers } from "../../../clients/flux/health";
-import { readControllers, readFlux, repositoryOfPath } from "../../../clients/flux/view";
+import { downFluxControllers } from "../../../clients/flux/health";
+import { listFluxDeployments, readFlux, gitRepositoryForPath } from "../../../clients/flux/view";
 import { withRemedyBelow } from "../../../contract/faults";
 import { DOCS } from "../../../contract/manual";
 import { declaration } from "../../../contract/resources/fluxWatch";
 import type { Inputs, State } from "../../../contract/resources/fluxWatch";
-import type { Context, Resource } from "../../lifecycle/resource";
+import type { Context, ResourceDefinition } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
-import { apiOf, reportFlux, warnOf } from "./report";
-import { translatingForFlux } from "./sync";
+import { fluxKubeApi, reportFlux, warnOfTroubles } from "./report";
+import { withFluxApiErrors } from "./sync";
 
 async function report(context: Context, { tree, path, isPushed }: Inputs): Promise<void> {
-  const api = apiOf(context);
-  const [view, controllers] = await Promise.all([readFlux(api), readControllers(api)]);
+  const api = fluxKubeApi(context);
+  const [view, controllers] = await Promise.all([readFlux(api), listFluxDeployments(api)]);
   const all = [...view.values()].filter(({ kind }) => kind === "Kustomization");
   if (all.length === 0) {
     const what = "Nothing applies the GitOps tree: the cluster has no Kustomization of Flux";
     const remedy = `Install Flux: ${DOCS}/gitops.md#flux-with-another-git-server`;
     context.log.warning(context.urn, withRemedyBelow(what, remedy));
   }
-  warnOf(context, stoppedControllers(view, controllers));
-  const source = repositoryOfPath(view, path) ?? "";
+  warnOfTroubles(context, downFluxControllers(view, controllers));
+  const source = gitRepositoryForPath(view, path) ?? "";
   await reportFlux(context, view, { tree: source === "" ? undefined : tree, source, isPushed });
 }
 
-export const fluxWatch: Resource<Inputs, State> = {
+export const fluxWatchResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 180,
   immutable: {},
@@ -39,7 +39,7 @@ export const fluxWatch: Resource<Inputs, State> = {
   async observe(context, wanted, recorded) {
     if (recorded === undefined || isApiStopped(context)) return recorded;
     // K0sCluster reports an API that does not answer.
-    await translatingForFlux(context, () => report(context, wanted)).catch(ignoreUnreachable);
+    await withFluxApiErrors(context, () => report(context, wanted)).catch(ignoreUnreachable);
     return recorded;
   },
 

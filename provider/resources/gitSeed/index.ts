@@ -5,28 +5,28 @@
  */
 import { declaration } from "../../../contract/resources/gitSeed";
 import { FLUX_NAMESPACE, FLUX_SYNC } from "../../../contract/gitops";
-import { ProviderError, isSilence } from "../../../base/errors";
-import { Commits, hasReverted } from "../../../clients/git/commits";
-import type { Destination, Relation } from "../../../clients/git/commits";
-import { repositoryOf } from "../../../clients/git/gitServer";
+import { ProviderError, isUnanswered } from "../../../base/errors";
+import { ScratchRepo, hasRevertedCommit } from "../../../clients/git/commits";
+import type { ServerBranch, BranchRelation } from "../../../clients/git/commits";
+import { parseRepositoryName } from "../../../clients/git/gitServer";
 import { within } from "../../../base/wait";
-import type { Context, Resource } from "../../lifecycle/resource";
-import { UNKNOWN } from "../../../base/wire";
-import { lossOf } from "../flux/loss";
-import { readSync, suspensionOf, translatingForFlux } from "../flux/sync";
+import type { Context, ResourceDefinition } from "../../lifecycle/resource";
+import { UNKNOWN_VALUE } from "../../../base/wire";
+import { findLossByFluxPrune } from "../flux/loss";
+import { readFluxSync, suspendedError, withFluxApiErrors } from "../flux/sync";
 import {
   LOOK_SECONDS,
-  awaitsRestoring,
-  changePassword,
-  headOf,
-  isDown,
-  mayBeDown,
-  notPushed,
-  whenReachable,
-  withEitherPassword,
-  withServer,
+  gitServerLacksObjects,
+  changeGitPassword,
+  branchHead,
+  isGitServerDown,
+  mayGitNodeBeDown,
+  explainSkippedPush,
+  awaitGitServer,
+  withNewOrOldPassword,
+  withGitServer,
 } from "./server";
-import { isComplete, pushSubmodules } from "./submodules";
+import { isGitSeedComplete, pushSubmodules } from "./submodules";
 import type { Inputs, State } from "../../../contract/resources/gitSeed";
 
 const SYNC = { namespace: FLUX_NAMESPACE, gitRepository: FLUX_SYNC, kustomization: FLUX_SYNC };
@@ -37,7 +37,7 @@ const SYNC = { namespace: FLUX_NAMESPACE, gitRepository: FLUX_SYNC, kustomizatio
  */
 async function stateOf(
   context: Context,
-  to: Destination,
+  to: ServerBranch,
   wanted: Inputs,
   recorded: State | undefined,
 ): Promise<State> {
@@ -52,11 +52,12 @@ async function stateOf(
   const isContained =
     [wanted.commit, seeded].includes(head) ||
     (seeded !== "" &&
-      (await Commits.isInBranch(within(context, context.workSeconds), source, to, head)));
+      (await ScratchRepo.isInBranch(within(context, context.workSeconds), source, to, head)));
   // The revert of a push by hand has the recorded content, so no input shows it.
-  const isReverted = head !== seeded && (await hasReverted(wanted.directory, head, wanted.content));
+  const isReverted =
+    head !== seeded && (await hasRevertedCommit(wanted.directory, head, wanted.content));
   if (!isContained || isReverted) return { status: "differs", seeded };
-  return { status: (await isComplete(server, wanted)) ? "seeded" : "incomplete", seeded };
+  return { status: (await isGitSeedComplete(server, wanted)) ? "seeded" : "incomplete", seeded };
 }
 
 async function observe(
@@ -66,18 +67,18 @@ async function observe(
   before: Inputs | undefined,
 ): Promise<State | undefined> {
   try {
-    return await withEitherPassword(wanted, before, (known) =>
-      withServer(context, known, LOOK_SECONDS, (to) => stateOf(context, to, wanted, recorded)),
+    return await withNewOrOldPassword(wanted, before, (known) =>
+      withGitServer(context, known, LOOK_SECONDS, (to) => stateOf(context, to, wanted, recorded)),
     );
   } catch (error) {
-    if (!isSilence(error)) throw error;
+    if (!isUnanswered(error)) throw error;
     // The server may not exist before its creation.
     if (recorded === undefined) return undefined;
-    if (await awaitsRestoring(context, wanted, error)) {
+    if (await gitServerLacksObjects(context, wanted, error)) {
       return recorded.status === "behind" ? recorded : { ...recorded, status: "unavailable" };
     }
     // An update may have restarted the server's node. `converge` waits for the server.
-    if (before !== undefined || (await mayBeDown(context, wanted))) return recorded;
+    if (before !== undefined || (await mayGitNodeBeDown(context, wanted))) return recorded;
     throw error;
   }
 }
@@ -85,7 +86,7 @@ async function observe(
 interface Compared {
   /** Empty: the branch does not exist. */
   head: string;
-  relation: Relation;
+  relation: BranchRelation;
   /** Why an `up` must not continue. */
   loss: ProviderError | undefined;
   /** Why Flux would not apply the push. */
@@ -96,23 +97,23 @@ interface Compared {
 async function compare(
   context: Context,
   wanted: Inputs,
-  commits: Commits,
-  to: Destination,
+  commits: ScratchRepo,
+  to: ServerBranch,
   head: string,
 ): Promise<Compared> {
   const relation = head === "" ? "behind" : await commits.relation(context, to, head);
   if (relation === "diverged") throw diverged(wanted, head);
   const followed = { head: relation === "ahead" ? head : wanted.commit, isNew: head === "" };
   const { sync, suspension } = await lookAtFlux(context, wanted);
-  const loss = await lossOf(context, wanted, commits, followed, sync);
+  const loss = await findLossByFluxPrune(context, wanted, commits, followed, sync);
   return { head, relation, loss, suspension };
 }
 
 async function lookAtFlux(context: Context, wanted: Inputs) {
   const api = context.pool.cluster().objects(within(context, LOOK_SECONDS));
   const names = { ...SYNC, ...wanted.sync };
-  const sync = await translatingForFlux(context, () => readSync(api, names));
-  return { sync, suspension: suspensionOf(names, sync) };
+  const sync = await withFluxApiErrors(context, () => readFluxSync(api, names));
+  return { sync, suspension: suspendedError(names, sync) };
 }
 
 /** Whether `FluxHandOver` will wait for the commit. Its own refusal would come after the push. */
@@ -145,10 +146,10 @@ async function explain(
     if (suspension !== undefined && isHandedOver(wanted, observed)) throw suspension;
     return `${repository}: when Gitea is restored, up will push the commit unless ${branch} has it`;
   }
-  const { left, found } = await withEitherPassword(wanted, before, (known) =>
-    withServer(context, known, LOOK_SECONDS, async (to) => {
-      const head = observed && (await headOf(to));
-      return Commits.with(context, known, to.server.account, async (commits) => ({
+  const { left, found } = await withNewOrOldPassword(wanted, before, (known) =>
+    withGitServer(context, known, LOOK_SECONDS, async (to) => {
+      const head = observed && (await branchHead(to));
+      return ScratchRepo.with(context, known, to.server.account, async (commits) => ({
         left: await commits.leftOut(context, wanted.submodules !== undefined),
         found: head === undefined ? head : await compare(context, wanted, commits, to, head),
       }));
@@ -191,20 +192,20 @@ async function converge(
   before: Inputs | undefined,
 ): Promise<State> {
   const { commit, content, node, branch, password } = wanted;
-  if (recorded !== undefined && (await isDown(context, wanted))) {
-    context.log.warning(context.urn, notPushed(context, wanted));
+  if (recorded !== undefined && (await isGitServerDown(context, wanted))) {
+    context.log.warning(context.urn, explainSkippedPush(context, wanted));
     const isSame = before?.content === content && before.node === node;
     return isSame ? recorded : { ...recorded, status: "behind" };
   }
   if (before !== undefined && before.password !== password) {
-    await changePassword(context, wanted, before);
+    await changeGitPassword(context, wanted, before);
   }
-  return withServer(context, wanted, context.workSeconds, async (to) => {
-    await whenReachable(context, to);
+  return withGitServer(context, wanted, context.workSeconds, async (to) => {
+    await awaitGitServer(context, to);
     await to.server.ensureRepository(to.repository, branch, wanted.isPublic);
     const limits = within(context, context.workSeconds);
-    const head = await headOf(to);
-    await Commits.with(limits, wanted, to.server.account, async (commits) => {
+    const head = await branchHead(to);
+    await ScratchRepo.with(limits, wanted, to.server.account, async (commits) => {
       const { relation, loss, suspension } = await compare(limits, wanted, commits, to, head);
       if (suspension !== undefined && isHandedOver(wanted, recorded)) throw suspension;
       if (loss !== undefined) throw loss;
@@ -215,7 +216,7 @@ async function converge(
     });
     if (before?.isPublic === true && wanted.isPublic !== true) {
       for (const { repository } of [before, ...(before.submodules ?? [])]) {
-        await to.server.makePrivate(repositoryOf(repository));
+        await to.server.makePrivate(parseRepositoryName(repository));
       }
     }
     await to.server.setWebhook(to.repository, wanted.webhook, before?.webhook);
@@ -223,7 +224,7 @@ async function converge(
   });
 }
 
-export const gitSeed: Resource<Inputs, State> = {
+export const gitSeedResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 900,
   immutable: {},
@@ -240,12 +241,12 @@ export const gitSeed: Resource<Inputs, State> = {
   /** The commit may change between the review of a plan and its run, but its content may not. */
   predict: ({ commit }, state) => ({
     status: "seeded",
-    seeded: state?.seeded === commit ? commit : UNKNOWN,
+    seeded: state?.seeded === commit ? commit : UNKNOWN_VALUE,
   }),
 
   explain: async (context, { inputs: wanted, observed, before }) =>
-    observed !== undefined && (await isDown(context, wanted))
-      ? notPushed(context, wanted)
+    observed !== undefined && (await isGitServerDown(context, wanted))
+      ? explainSkippedPush(context, wanted)
       : explain(context, wanted, observed, before),
 
   isInCluster: true,

@@ -1,50 +1,50 @@
 /** The Git server in the cluster: the connection to it, and its node. */
 import { translating } from "../../../clients/kube/failure";
-import { untilReachable } from "../../../clients/k0s/waiting";
-import { hasReason, isSilence } from "../../../base/errors";
-import type { Destination } from "../../../clients/git/commits";
-import { GitServer, repositoryOf } from "../../../clients/git/gitServer";
-import { ServiceStreams } from "../../../clients/git/streams";
+import { retryUntilReachable } from "../../../clients/k0s/waiting";
+import { hasReason, isUnanswered } from "../../../base/errors";
+import type { ServerBranch } from "../../../clients/git/commits";
+import { GitServer, parseRepositoryName } from "../../../clients/git/gitServer";
+import { ServicePortForwarder } from "../../../clients/git/streams";
 import { within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import type { Inputs } from "../../../contract/resources/gitSeed";
-import { memberNames } from "../../../base/clusterConfig";
+import { vmNameLookup } from "../../../base/clusterConfig";
 import { DRAINED } from "../../../clients/k0s/observed";
 import { DOCS } from "../../../contract/manual";
-import { stoppedNodes } from "../member/view";
+import { nodesExpectedDown } from "../member/view";
 
 /** The limit for reading the server and the cluster. */
 export const LOOK_SECONDS = 60;
 
 /** Runs the work with the Git server, and closes its connection. */
-export async function withServer<T>(
+export async function withGitServer<T>(
   context: Context,
   wanted: Inputs,
   seconds: number,
-  work: (to: Destination) => Promise<T>,
+  work: (to: ServerBranch) => Promise<T>,
 ): Promise<T> {
   const { namespace, service, port, user, password, branch } = wanted;
   const cluster = context.pool.cluster();
   const title = `${namespace}/${service}`;
-  const streams = new ServiceStreams(cluster, { namespace, service, port });
+  const streams = new ServicePortForwarder(cluster, { namespace, service, port });
   const account = { user, password };
   const server = new GitServer(title, streams, account, within(context, seconds));
   try {
     return await translating(title, cluster.config.name, () =>
-      work({ server, repository: repositoryOf(wanted.repository), branch }),
+      work({ server, repository: parseRepositoryName(wanted.repository), branch }),
     );
   } finally {
     server.close();
   }
 }
 
-export const headOf = async ({ server, repository, branch }: Destination): Promise<string> =>
+export const branchHead = async ({ server, repository, branch }: ServerBranch): Promise<string> =>
   (await server.heads(repository))?.get(branch) ?? "";
 
 const isRejected = (error: unknown): boolean => hasReason(error, "authentication");
 
 /** Runs the work, and repeats it with the previous password if the new one is rejected. */
-export async function withEitherPassword<T>(
+export async function withNewOrOldPassword<T>(
   wanted: Inputs,
   before: Inputs | undefined,
   work: (known: Inputs) => Promise<T>,
@@ -58,27 +58,27 @@ export async function withEitherPassword<T>(
 }
 
 /** Waits for the server. A new cluster has no konnectivity agent and no ready pod for a while. */
-export async function whenReachable(
+export async function awaitGitServer(
   context: Context,
-  { server, repository }: Destination,
+  { server, repository }: ServerBranch,
 ): Promise<void> {
   const doing = `waiting for the Git server ${server.title}`;
   const call = { ...context, ...within(context, context.workSeconds) };
-  await untilReachable(call, { name: server.title, doing }, () => server.heads(repository));
+  await retryUntilReachable(call, { name: server.title, doing }, () => server.heads(repository));
 }
 
 /**
  * Changes the password through the API, because the server reads its Secret only when it starts.
  */
-export async function changePassword(
+export async function changeGitPassword(
   context: Context,
   wanted: Inputs,
   before: Inputs,
 ): Promise<void> {
   const former = { ...wanted, password: before.password };
   try {
-    await withServer(context, former, context.workSeconds, async (to) => {
-      await whenReachable(context, to);
+    await withGitServer(context, former, context.workSeconds, async (to) => {
+      await awaitGitServer(context, to);
       await to.server.setPassword(wanted.password);
     });
   } catch (error) {
@@ -91,16 +91,16 @@ export async function changePassword(
  * Whether the site stops the node or closes its hypervisor, or an operator has drained the node. If
  * the API does not answer, the node does not count as drained.
  */
-export async function mayBeDown(context: Context, { node }: Inputs): Promise<boolean> {
+export async function mayGitNodeBeDown(context: Context, { node }: Inputs): Promise<boolean> {
   if (node === undefined) return false;
-  if (stoppedNodes(context).has(node)) return true;
+  if (nodesExpectedDown(context).has(node)) return true;
   const api = context.pool.cluster().objects(within(context, LOOK_SECONDS));
   const found = await api.get(`/api/v1/nodes/${node}`).catch(() => undefined);
   return found?.metadata.annotations[DRAINED] !== undefined;
 }
 
 /** Whether the server is silent because it lacks objects, which its seed restores. */
-export async function awaitsRestoring(
+export async function gitServerLacksObjects(
   context: Context,
   { namespace, service }: Inputs,
   error: unknown,
@@ -118,20 +118,20 @@ export async function awaitsRestoring(
 }
 
 /** Whether the server does not answer because of its node. */
-export async function isDown(context: Context, wanted: Inputs): Promise<boolean> {
-  if (!(await mayBeDown(context, wanted))) return false;
+export async function isGitServerDown(context: Context, wanted: Inputs): Promise<boolean> {
+  if (!(await mayGitNodeBeDown(context, wanted))) return false;
   try {
-    await withServer(context, wanted, LOOK_SECONDS, headOf);
+    await withGitServer(context, wanted, LOOK_SECONDS, branchHead);
     return false;
   } catch (error) {
-    return isSilence(error);
+    return isUnanswered(error);
   }
 }
 
 /** Says that nothing is pushed because the node of the Git server is down, and what to do. */
-export function notPushed({ pool }: Context, { repository, node = "" }: Inputs): string {
+export function explainSkippedPush({ pool }: Context, { repository, node = "" }: Inputs): string {
   const { config } = pool.releases().cluster;
-  const host = config.members[memberNames(config)(node)]?.host;
+  const host = config.members[vmNameLookup(config)(node)]?.host;
   const what = `${repository}: nothing is pushed, because the node ${node} of the Git server`;
   if (host === undefined || pool.closed(host) !== "forgotten") {
     return `${what} is stopped or drained. An up pushes as soon as the node is back`;

@@ -1,12 +1,12 @@
 /** Compares the memory and disk space that all stacks require on a host with what it has. Pure. */
 import type { FileSystemFact, HostFacts } from "../../../clients/host/facts/hostFacts";
-import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { sum } from "../../../contract/collections";
 import type { Inputs } from "../../../contract/resources/hypervisor";
 import { BYTES_PER_MIB } from "../../../contract/sizes";
-import { fileSystemOf } from "../shared/fileSystems";
-import { describeHolder, describeStack } from "./reservations";
-import type { Reserve, StackReservations } from "./reservations";
+import { fileSystemOfPath } from "../shared/fileSystems";
+import { claimHolderText, describeStack } from "./reservations";
+import type { HostMemoryReserve, StackReservations } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
 
 export interface Demand {
@@ -16,7 +16,7 @@ export interface Demand {
   own: readonly VmWants[];
   /** VMs of the other stacks of a shared host. */
   others: readonly StackReservations[];
-  reserve?: Reserve | undefined;
+  reserve?: HostMemoryReserve | undefined;
 }
 
 /** The demand of one stack for one resource: MiB per VM. */
@@ -27,7 +27,7 @@ interface Share {
 }
 
 /** A message if the memory is too small. Undefined if it suffices, or if this stack uses none. */
-export function memoryShortage(facts: HostFacts, demand: Demand): string | undefined {
+export function findMemoryShortage(facts: HostFacts, demand: Demand): string | undefined {
   const shares = sharesOf(demand, ({ memoryMiB }) => memoryMiB);
   const has = Math.floor(facts.memoryKiB / 1024);
   const { mib = 0, urn } = demand.reserve ?? {};
@@ -49,7 +49,7 @@ type MemoryPlan = Pick<Inputs, "wants" | "renamedVms" | "stoppedVms" | "memoryLi
  * A warning if the VMs fit after a run, but not at each moment of it. No order can prevent that:
  * Pulumi removes VMs last, and new members of a cluster start before the others restart.
  */
-export function memoryPeak(
+export function memoryPeakWarning(
   facts: HostFacts,
   plan: MemoryPlan,
   before: readonly VmWants[],
@@ -87,7 +87,7 @@ function memoryChanges(
   before: readonly VmWants[],
 ): { name: string; now: number; later: number }[] {
   const newNames = new Map(Object.entries(renamedVms).map(([name, former]) => [former, name]));
-  const running = before.filter(({ name }) => !isStopped(facts.vms.get(name)));
+  const running = before.filter(({ name }) => !isVmDown(facts.vms.get(name)));
   const now = new Map(running.map((vm) => [newNames.get(vm.name) ?? vm.name, vm.memoryMiB]));
   const started = wants.filter(({ name }) => !stoppedVms.includes(name));
   const later = new Map(started.map((vm) => [vm.name, vm.memoryMiB]));
@@ -100,11 +100,11 @@ function memoryChanges(
  * One line for each local file system that is too small for its images, if a volume of this stack
  * there is new or grows. Other changes need no space, and a removal may free some.
  */
-export function diskShortages(facts: HostFacts, demand: Demand): string[] {
+export function findDiskShortages(facts: HostFacts, demand: Demand): string[] {
   const places = new Map(
     demand.own
       .flatMap(({ volumes }) => volumes)
-      .map(({ image }) => fileSystemOf(facts.fileSystems, image))
+      .map(({ image }) => fileSystemOfPath(facts.fileSystems, image))
       .flatMap((place) => (place === undefined ? [] : [[keyOf(place), place] as const])),
   );
   return [...places.values()].flatMap((place) => diskShortage(facts, demand, place) ?? []);
@@ -140,7 +140,7 @@ function sharesOf({ own, others }: Demand, of: (vm: VmWants) => number): Share[]
     vms.map((vm) => [vm.name, of(vm)] as const).filter(([, mib]) => mib > 0);
   return [
     { perVm: perVm(own) },
-    ...others.map((one) => ({ holder: describeHolder(one), perVm: perVm(one.vms) })),
+    ...others.map((one) => ({ holder: claimHolderText(one), perVm: perVm(one.vms) })),
   ];
 }
 
@@ -166,12 +166,12 @@ function totalOf(share: Share | undefined): number {
 const total = (shares: readonly Share[]): number => sum(shares.map(totalOf));
 
 /** The MiB that are left at `path` when all images there are full. Undefined if it is unknown. */
-export function diskLeft(
+export function unclaimedDiskMiB(
   facts: HostFacts,
   vms: readonly VmWants[],
   path: string,
 ): number | undefined {
-  const place = fileSystemOf(facts.fileSystems, path);
+  const place = fileSystemOfPath(facts.fileSystems, path);
   if (place?.freeKiB === undefined) return undefined;
   const unwritten = vms
     .flatMap(({ volumes }) => volumes)
@@ -184,6 +184,6 @@ export function diskLeft(
 }
 
 function isOn(place: FileSystemFact, { fileSystems }: HostFacts, image: string): boolean {
-  const found = fileSystemOf(fileSystems, image);
+  const found = fileSystemOfPath(fileSystems, image);
   return found !== undefined && keyOf(found) === keyOf(place);
 }

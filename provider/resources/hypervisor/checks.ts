@@ -1,27 +1,27 @@
 /** Compares the facts of a host with the requirements of its site. Pure. */
-import type { CheckName } from "../../../contract/names";
+import type { HostCheck } from "../../../contract/names";
 import type { HostLinks } from "../../../contract/resources/hypervisor";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { diskShortages, memoryShortage } from "./capacity";
+import { findDiskShortages, findMemoryShortage } from "./capacity";
 import type { Demand } from "./capacity";
-import type { Finding } from "./finding";
-import { overlapping, undeclared, withoutIPv6 } from "./networks";
-import { cutOff } from "./otherJobs";
-import { END_COPIES } from "./reservations";
+import type { HostFinding } from "./finding";
+import { overlapping, findUndeclaredNetwork, findDisabledIPv6Routing } from "./networks";
+import { findFirewallDrops } from "./otherJobs";
+import { REMOVE_COPIES_REMEDY } from "./reservations";
 
-export interface Requirements extends Demand, HostLinks {
+export interface HostNeeds extends Demand, HostLinks {
   /** The name of the hypervisor in the site. */
   host: string;
   shared?: boolean;
 }
 
-export type { Finding };
+export type { HostFinding };
 
 const MAX_CLOCK_SKEW_SECONDS = 30;
 const LOAD_KVM = "On the host: modprobe kvm_intel, or kvm_amd for a CPU of AMD.";
 
 /** The findings of each check. A check without findings has passed. */
-export const CHECK: Record<CheckName, (facts: HostFacts, required: Requirements) => Finding[]> = {
+export const CHECK: Record<HostCheck, (facts: HostFacts, required: HostNeeds) => HostFinding[]> = {
   // These are signs of one fault, so only the first is reported.
   kvm: ({ kvm }) =>
     [
@@ -64,12 +64,12 @@ export const CHECK: Record<CheckName, (facts: HostFacts, required: Requirements)
     return [
       ...(hasLan ? lanFindings(facts.bridges, bridge, nic) : []),
       ...linkFindings(facts, { ...required, nic: hasLan ? "" : nic }),
-      ...networks.flatMap((network) => undeclared(facts, network, shared)),
-      ...withoutIPv6(
+      ...networks.flatMap((network) => findUndeclaredNetwork(facts, network, shared)),
+      ...findDisabledIPv6Routing(
         facts,
         required.own.flatMap(({ card }) => card ?? []),
       ),
-      ...cutOff(facts, required, "now"),
+      ...findFirewallDrops(facts, required, "now"),
     ];
   },
   units: ({ units }) => {
@@ -115,7 +115,7 @@ export const CHECK: Record<CheckName, (facts: HostFacts, required: Requirements)
     );
   },
   memory: (facts, required) => {
-    const what = memoryShortage(facts, required);
+    const what = findMemoryShortage(facts, required);
     if (what === undefined) return [];
     const remedy = "Lower the memory of VMs in the site, or put new VMs on another hypervisor.";
     const lower = required.reserve
@@ -126,7 +126,7 @@ export const CHECK: Record<CheckName, (facts: HostFacts, required: Requirements)
   disk: (facts, required) => {
     if (facts.fileSystems.length === 0) return noAnswer("df");
     const remedy = "Free some space on the host, or lower the size of new volumes in the site.";
-    return diskShortages(facts, required).map((what) => ({
+    return findDiskShortages(facts, required).map((what) => ({
       what,
       remedy: remedy + ofCopies(required),
     }));
@@ -134,13 +134,13 @@ export const CHECK: Record<CheckName, (facts: HostFacts, required: Requirements)
 };
 
 const ofCopies = ({ others }: Demand): string =>
-  others.some(({ lease }) => lease !== undefined) ? ` ${END_COPIES}` : "";
+  others.some(({ lease }) => lease !== undefined) ? ` ${REMOVE_COPIES_REMEDY}` : "";
 
 function lanFindings(
   bridges: NonNullable<HostFacts["bridges"]>,
   name: string,
   nic: string,
-): Finding[] {
+): HostFinding[] {
   const bridge = bridges.get(name);
   if (bridge === undefined) {
     const remedy =
@@ -159,19 +159,19 @@ function lanFindings(
 }
 
 /** The physical cards that the site names. */
-export function cardsOf({ nic, bonds = {}, networks = [] }: HostLinks): string[] {
+export function physicalNicNames({ nic, bonds = {}, networks = [] }: HostLinks): string[] {
   const named = [nic, ...networks.map((one) => one.nic ?? ""), ...Object.values(bonds).flat()];
   return [...new Set(named)].filter((one) => one !== "" && !Object.hasOwn(bonds, one));
 }
 
 /** The findings of the check `bridge` that our modules in a new system cannot mend. */
-export function beforeSwitch(facts: HostFacts, links: HostLinks): Finding[] {
-  return [...linkFindings(facts, links), ...cutOff(facts, links, "before the switch")];
+export function checkLinksBeforeSwitch(facts: HostFacts, links: HostLinks): HostFinding[] {
+  return [...linkFindings(facts, links), ...findFirewallDrops(facts, links, "before the switch")];
 }
 
-function linkFindings(facts: HostFacts, links: HostLinks): Finding[] {
+function linkFindings(facts: HostFacts, links: HostLinks): HostFinding[] {
   return [
-    ...cardsOf(links).flatMap((card) => missingCard(facts, card)),
+    ...physicalNicNames(links).flatMap((card) => missingCard(facts, card)),
     ...(links.networks ?? []).flatMap((network) => overlapping(facts, network)),
   ];
 }
@@ -180,7 +180,7 @@ function linkFindings(facts: HostFacts, links: HostLinks): Finding[] {
  * A new system can bring what the other checks require, but no card. With a wrong one, its bridge
  * cuts the host off.
  */
-function missingCard({ interfaces }: HostFacts, nic: string): Finding[] {
+function missingCard({ interfaces }: HostFacts, nic: string): HostFinding[] {
   return unless(
     interfaces?.has(nic) ?? true,
     `the host has no interface ${nic}`,
@@ -190,7 +190,7 @@ function missingCard({ interfaces }: HostFacts, nic: string): Finding[] {
 }
 
 /** No answer is not a fact: systemd, for example, does not answer while it re-executes. */
-function noAnswer(question: string): Finding[] {
+function noAnswer(question: string): HostFinding[] {
   return [
     {
       what: `${question} did not answer`,
@@ -199,6 +199,6 @@ function noAnswer(question: string): Finding[] {
   ];
 }
 
-function unless(right: boolean, what: string, remedy: string): Finding[] {
+function unless(right: boolean, what: string, remedy: string): HostFinding[] {
   return right ? [] : [{ what, remedy }];
 }

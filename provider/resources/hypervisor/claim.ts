@@ -4,39 +4,39 @@
  * docs/design.md#ownership explains the reasons.
  */
 import type { State, Inputs } from "../../../contract/resources/hypervisor";
-import { UNCLAIMED } from "../../../contract/resources/hypervisor";
+import { OWNERSHIP_UNCLAIMED } from "../../../contract/resources/hypervisor";
 import { ProviderError, hasReason } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import {
-  AFTER_STACK_RENAME,
-  makeRecord,
-  otherOwnerOf,
-  ownNameOf,
-  ownership,
-  refuseOthers,
+  STACK_RENAME_HINT,
+  makeOwnershipRecord,
+  otherOwnerUrn,
+  ownerNameInStack,
+  checkOwnership,
+  refuseOtherOwners,
   stackOwnership,
 } from "../../../base/ownership";
 import type { Owner, Ownership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import {
-  EXCLUSIVE,
-  claimsDigest,
-  coversCluster,
-  hostRecord,
-  otherStacks,
-  ownClaim,
-  sharedName,
-  sharedRecord,
-  states,
+  EXCLUSIVE_CLAIM_NAME,
+  hostClaimsDigest,
+  claimCoversCluster,
+  hostClaimText,
+  otherClaims,
+  ownSharedClaim,
+  sharedClaimName,
+  makeSharedClaim,
+  claimMatchesWants,
 } from "./hostRecords";
-import type { Terms } from "./hostRecords";
-import { reserveOf } from "./demand";
-import type { ReserveKeys } from "./demand";
-import { hasRecords, lostRecords } from "../shared/lostRecords";
+import type { HostClaimTerms } from "./hostRecords";
+import { hostReserveMiB } from "./demand";
+import type { MemoryReserveKeys } from "./demand";
+import { hostHasStackRecords, lostRecordsError } from "../shared/lostRecords";
 import { renameHint } from "../shared/renamed";
-import { conflicts, describeHolder, rangeConflicts } from "./reservations";
+import { findClaimConflicts, claimHolderText, ipRangeClashes } from "./reservations";
 import type { ClusterAddresses, StackReservations } from "./reservations";
-import { NotYet, poll } from "../../../base/wait";
+import { PollAgain, poll } from "../../../base/wait";
 
 /**
  * How often this stack decides again because another stack changed its claim. One stack wins each
@@ -47,15 +47,15 @@ const CLAIM_ATTEMPTS = 70;
 type ClaimState = Pick<State, "ownership">;
 
 /** The claim that a stack wants on the host. */
-export type Claim = ReserveKeys &
+export type HostClaim = MemoryReserveKeys &
   ClusterAddresses &
   Pick<Inputs, "host" | "wants" | "cluster" | "lease" | "leaseHolderSha256" | "leaseExpires">;
 
 /** A copy records no reserve, which would bind lasting stacks. */
-function termsOf(facts: HostFacts, urn: string, wanted: Claim): Terms {
+function termsOf(facts: HostFacts, urn: string, wanted: HostClaim): HostClaimTerms {
   const { copyOf: of, cluster, lease: text } = wanted;
-  if (of === undefined) return { reserveMiB: reserveOf(facts, wanted) };
-  const before = ownClaim(facts, urn)?.copy;
+  if (of === undefined) return { reserveMiB: hostReserveMiB(facts, wanted) };
+  const before = ownSharedClaim(facts, urn)?.copy;
   const clusters = [...new Set([before?.clusters ?? [], cluster ?? []].flat())];
   if (text === undefined) return { copy: { ...before, of, clusters, lease: before?.lease ?? "" } };
   const lease = Buffer.from(text).toString("base64");
@@ -72,60 +72,60 @@ function termsOf(facts: HostFacts, urn: string, wanted: Claim): Terms {
 }
 
 /** Other terms are no drift, because older claims have none. Each update writes them. */
-function hasTerms(facts: HostFacts, urn: string, wanted: Claim): boolean {
+function hasTerms(facts: HostFacts, urn: string, wanted: HostClaim): boolean {
   if (!wanted.shared) return true;
-  const { reserveMiB, copy } = ownClaim(facts, urn) ?? {};
+  const { reserveMiB, copy } = ownSharedClaim(facts, urn) ?? {};
   return JSON.stringify({ reserveMiB, copy }) === JSON.stringify(termsOf(facts, urn, wanted));
 }
 
 /** The name of the stack's record, and the name that its record must not have. */
-function names(wanted: Claim, urn: string): { name: string; outdated: string } {
-  const shared = sharedName(urn);
+function names(wanted: HostClaim, urn: string): { name: string; outdated: string } {
+  const shared = sharedClaimName(urn);
   return wanted.shared
-    ? { name: shared, outdated: EXCLUSIVE }
-    : { name: EXCLUSIVE, outdated: shared };
+    ? { name: shared, outdated: EXCLUSIVE_CLAIM_NAME }
+    : { name: EXCLUSIVE_CLAIM_NAME, outdated: shared };
 }
 
-function claimOf(facts: HostFacts, owner: Owner, wanted: Claim): Ownership {
+function claimOf(facts: HostFacts, owner: Owner, wanted: HostClaim): Ownership {
   const { urn } = owner;
   const { name, outdated } = names(wanted, urn);
-  const found = ownership(hostRecord(facts, name), owner);
+  const found = checkOwnership(hostClaimText(facts, name), owner);
   if (wanted.shared) {
-    const exclusive = ownership(hostRecord(facts, EXCLUSIVE), owner);
-    if (otherOwnerOf(exclusive) !== undefined) return exclusive;
-    const isStated = states(facts, urn, wanted.wants, wanted.cluster, wanted);
+    const exclusive = checkOwnership(hostClaimText(facts, EXCLUSIVE_CLAIM_NAME), owner);
+    if (otherOwnerUrn(exclusive) !== undefined) return exclusive;
+    const isStated = claimMatchesWants(facts, urn, wanted.wants, wanted.cluster, wanted);
     if (found === "owned" && !isStated) return "altered";
   }
   // Both exist if a run was killed while it replaced one of them.
-  const isHalfDone = found === "owned" && hostRecord(facts, outdated) !== undefined;
+  const isHalfDone = found === "owned" && hostClaimText(facts, outdated) !== undefined;
   return isHalfDone ? "altered" : found;
 }
 
 /** The output `ownership`. A host that an older release has not claimed stays `unclaimed`. */
-export function claimState(
+export function hostClaimState(
   facts: HostFacts,
   owner: Owner,
-  wanted: Claim,
+  wanted: HostClaim,
   recorded: ClaimState | undefined,
 ): ClaimState {
   const claim = claimOf(facts, owner, wanted);
-  const asBefore = claim === "missing" && recorded?.ownership === UNCLAIMED;
-  return { ownership: asBefore ? UNCLAIMED : claim };
+  const asBefore = claim === "missing" && recorded?.ownership === OWNERSHIP_UNCLAIMED;
+  return { ownership: asBefore ? OWNERSHIP_UNCLAIMED : claim };
 }
 
-export function claimDrift(state: ClaimState): string[] {
-  return ["owned", UNCLAIMED].includes(state.ownership) ? [] : ["ownership"];
+export function hostClaimDrift(state: ClaimState): string[] {
+  return ["owned", OWNERSHIP_UNCLAIMED].includes(state.ownership) ? [] : ["ownership"];
 }
 
 /**
  * Refuses a machine that is in the site under two names, and a host of another stack. `before`: the
  * claim of the last update.
  */
-export function refuseClaimed(
+export function refuseClaimedHost(
   context: Context,
-  wanted: Claim,
+  wanted: HostClaim,
   facts: HostFacts,
-  before: Claim | undefined,
+  before: HostClaim | undefined,
 ): void {
   const { host } = wanted;
   const twin = context.pool.registerMachine(host, facts.machineId);
@@ -140,16 +140,16 @@ export function refuseClaimed(
     );
   }
   refuseOtherNames(context, wanted, claimOf(facts, context, wanted));
-  const others = otherStacks(host, facts, context.urn);
+  const others = otherClaims(host, facts, context.urn);
   if (!wanted.shared) {
     refuseShared(host, others);
     return;
   }
   const { wants, cluster } = wanted;
-  const isKnown = coversCluster(facts, context.urn, cluster, before?.cluster);
+  const isKnown = claimCoversCluster(facts, context.urn, cluster, before?.cluster);
   refuseConflicts(host, [
-    ...conflicts(wants, others, isKnown ? undefined : cluster),
-    ...rangeConflicts({ ...wanted, vms: wants }, others),
+    ...findClaimConflicts(wants, others, isKnown ? undefined : cluster),
+    ...ipRangeClashes({ ...wanted, vms: wants }, others),
   ]);
 }
 
@@ -157,15 +157,15 @@ export function refuseClaimed(
  * Warns if another stack on a shared host has a cluster of the same name. Older versions allowed
  * that, and a cluster cannot change its name. `before`: the claim of the last update.
  */
-export function warnOfSameCluster(
+export function warnOfSameClusterName(
   { log, urn }: Context,
-  wanted: Claim,
+  wanted: HostClaim,
   facts: HostFacts,
-  before: Claim | undefined,
+  before: HostClaim | undefined,
 ): void {
   const { host, shared, cluster } = wanted;
-  if (!shared || !coversCluster(facts, urn, cluster, before?.cluster)) return;
-  for (const line of conflicts([], otherStacks(host, facts, urn), cluster)) {
+  if (!shared || !claimCoversCluster(facts, urn, cluster, before?.cluster)) return;
+  for (const line of findClaimConflicts([], otherClaims(host, facts, urn), cluster)) {
     log.warning(
       urn,
       `${host}: ${line}. The host keeps the backups of both clusters in one directory, and ` +
@@ -178,21 +178,21 @@ function refuseShared(host: string, others: readonly StackReservations[]): void 
   if (others.length === 0) return;
   throw new ProviderError(
     "owned",
-    `${host}: this host is shared by ${others.map(describeHolder).join(", ")}`,
+    `${host}: this host is shared by ${others.map(claimHolderText).join(", ")}`,
     "Set shared: true for the hypervisor in this site too, " +
-      `or remove the host from the sites of the other stacks. ${AFTER_STACK_RENAME}`,
+      `or remove the host from the sites of the other stacks. ${STACK_RENAME_HINT}`,
   );
 }
 
 /** `found`: the ownership of the claim. */
-function refuseOtherNames({ urn }: Context, { host, shared }: Claim, found: string): void {
-  const former = ownNameOf(found, urn);
+function refuseOtherNames({ urn }: Context, { host, shared }: HostClaim, found: string): void {
+  const former = ownerNameInStack(found, urn);
   const ofThisStack =
     former === undefined
       ? undefined
       : `This stack knows the host as ${former}. ${renameHint(host, former)} ` +
         `Otherwise give ${host} the address of another machine.`;
-  refuseOthers(found, `${host}: this host`, ofThisStack ?? remedyOfExclusive(shared));
+  refuseOtherOwners(found, `${host}: this host`, ofThisStack ?? remedyOfExclusive(shared));
 }
 
 /** `shared`: this site has shared: true for the host. */
@@ -202,7 +202,7 @@ function remedyOfExclusive(shared: boolean): string {
     : "Remove the host from one of the two sites, and run up there first. " +
       "Or set shared: true for it in both.";
   return (
-    `${first} ${AFTER_STACK_RENAME} If that stack will never be used again, ` +
+    `${first} ${STACK_RENAME_HINT} If that stack will never be used again, ` +
     "remove /var/lib/pulumi-microvm/hosts/host.json on the host."
   );
 }
@@ -211,14 +211,14 @@ function remedyOfExclusive(shared: boolean): string {
  * Refuses the host of another stack to `NixosSystem`, which changes the host before `Hypervisor`
  * claims it. scripts/hosts/system-switch.sh checks the same under its lock.
  */
-export function refuseOtherClaims(
+export function refuseOtherStacksHost(
   { urn }: Owner,
-  { host, shared }: Pick<Claim, "host" | "shared">,
+  { host, shared }: Pick<HostClaim, "host" | "shared">,
   facts: HostFacts,
 ): void {
-  const found = stackOwnership(hostRecord(facts, EXCLUSIVE), { urn });
-  refuseOthers(found, `${host}: this host`, remedyOfExclusive(shared));
-  if (!shared) refuseShared(host, otherStacks(host, facts, urn));
+  const found = stackOwnership(hostClaimText(facts, EXCLUSIVE_CLAIM_NAME), { urn });
+  refuseOtherOwners(found, `${host}: this host`, remedyOfExclusive(shared));
+  if (!shared) refuseShared(host, otherClaims(host, facts, urn));
 }
 
 function refuseConflicts(host: string, lines: readonly string[]): void {
@@ -228,7 +228,7 @@ function refuseConflicts(host: string, lines: readonly string[]): void {
     `${host}: other stacks use resources that this site wants; nothing was changed:\n` +
       `  - ${lines.join("\n  - ")}`,
     "Change it in one of the sites. If it is free in the other site already, run up there first. " +
-      AFTER_STACK_RENAME,
+      STACK_RENAME_HINT,
   );
 }
 
@@ -236,15 +236,15 @@ function refuseConflicts(host: string, lines: readonly string[]): void {
  * Refuses a host that has lost all records of this stack. If /var/lib is a disk that is not
  * mounted, `up` would create empty volumes.
  */
-export function refuseEmptied(
+export function refuseEmptiedHost(
   { urn }: Owner,
-  wanted: Claim,
+  wanted: HostClaim,
   facts: HostFacts,
   recorded: ClaimState | undefined,
 ): void {
-  const held = recorded !== undefined && recorded.ownership !== UNCLAIMED;
+  const held = recorded !== undefined && recorded.ownership !== OWNERSHIP_UNCLAIMED;
   const hasVolumes = wanted.wants.some(({ volumes }) => volumes.length > 0);
-  if (held && hasVolumes && !hasRecords(facts, urn)) throw lostRecords(wanted.host);
+  if (held && hasVolumes && !hostHasStackRecords(facts, urn)) throw lostRecordsError(wanted.host);
 }
 
 /**
@@ -252,9 +252,9 @@ export function refuseEmptied(
  * compares the current claims with the claims that `decide` saw. If another stack was faster, this
  * stack decides again.
  */
-export async function claim(
+export async function writeHostClaim(
   context: Context,
-  wanted: Claim,
+  wanted: HostClaim,
   decide: (facts: HostFacts) => void,
 ): Promise<HostFacts> {
   const host = context.pool.get(wanted.host);
@@ -266,33 +266,33 @@ export async function claim(
     }
     return host.operate(context, claimOperation(context, wanted, facts)).catch((error: unknown) => {
       if (!hasReason(error, "stale")) throw error;
-      return new NotYet(error);
+      return new PollAgain(error);
     });
   });
 }
 
-function claimOperation(context: Context, wanted: Claim, facts: HostFacts) {
+function claimOperation(context: Context, wanted: HostClaim, facts: HostFacts) {
   const { urn, workSeconds: seconds } = context;
   const { name, outdated } = names(wanted, urn);
   const record = wanted.shared
-    ? sharedRecord(facts, urn, wanted.wants, wanted.cluster, termsOf(facts, urn, wanted), wanted)
-    : makeRecord(urn, {});
-  const parameters = { record, name, outdated, seen: claimsDigest(facts) };
+    ? makeSharedClaim(facts, urn, wanted.wants, wanted.cluster, termsOf(facts, urn, wanted), wanted)
+    : makeOwnershipRecord(urn, {});
+  const parameters = { record, name, outdated, seen: hostClaimsDigest(facts) };
   return { script: "host-claim", machineId: facts.machineId, parameters, seconds };
 }
 
-export function hasClaim(owner: Owner, facts: HostFacts): boolean {
-  return [EXCLUSIVE, sharedName(owner.urn)].some((name) =>
-    ["owned", "renamed", "altered"].includes(ownership(hostRecord(facts, name), owner)),
+export function hasHostClaim(owner: Owner, facts: HostFacts): boolean {
+  return [EXCLUSIVE_CLAIM_NAME, sharedClaimName(owner.urn)].some((name) =>
+    ["owned", "renamed", "altered"].includes(checkOwnership(hostClaimText(facts, name), owner)),
   );
 }
 
 /** Removes the stack's claim from the host. A reinstalled machine has none. */
-export async function release(context: Context, hostName: string): Promise<void> {
+export async function releaseHostClaim(context: Context, hostName: string): Promise<void> {
   const host = context.pool.get(hostName);
   const facts = await host.read(context);
-  const shared = sharedName(context.urn);
-  if (!hasClaim(context, facts)) return;
+  const shared = sharedClaimName(context.urn);
+  if (!hasHostClaim(context, facts)) return;
   const { machineId } = facts;
   const seconds = context.workSeconds;
   const parameters = { shared };

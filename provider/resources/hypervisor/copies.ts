@@ -1,19 +1,19 @@
 /** A copy inherits nothing, and writes no claim that blocks a lasting stack. */
 import { z } from "zod";
-import { parseAs } from "../../../contract/json";
+import { fromJson } from "../../../contract/json";
 import type { Inputs } from "../../../contract/resources/hypervisor";
 import { ProviderError } from "../../../base/errors";
-import { ownership } from "../../../base/ownership";
+import { checkOwnership } from "../../../base/ownership";
 import { RECORD_VERSION, parseRecord } from "../../../base/record";
-import { parseUrn, stackPrefix } from "../../../base/urn";
+import { parseUrn, urnStackPrefix } from "../../../base/urn";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Context, InputFault } from "../../lifecycle/resource";
-import { hostRecord, sharedName } from "./hostRecords";
-import { claimedScope, listStack, notACopy } from "./stackObjects";
+import { hostClaimText, sharedClaimName } from "./hostRecords";
+import { erasureScopeOfClaim, listStack, notACopyError } from "./stackObjects";
 import { describeStack } from "./reservations";
 
 /** Requires that a copy shares its host, and that `copyOf` of a stack never changes. */
-export function checkCopy({ copyOf, shared }: Inputs, before: Inputs | undefined): InputFault[] {
+export function checkCopyOf({ copyOf, shared }: Inputs, before: Inputs | undefined): InputFault[] {
   if (before !== undefined && before.copyOf !== copyOf) {
     const was = before.copyOf === undefined ? "a lasting stack" : `a copy of ${before.copyOf}`;
     const reason = `this stack was created as ${was}, which cannot change. Destroy it first.`;
@@ -24,14 +24,14 @@ export function checkCopy({ copyOf, shared }: Inputs, before: Inputs | undefined
 }
 
 /** Refuses a copy whose VMs or backups exist already: its claim would mark them as its own. */
-export async function refuseInheritance(
+export async function refuseCopyOverOldData(
   context: Context,
   { host, wants, cluster }: Inputs,
   facts: HostFacts,
   before: Inputs | undefined,
 ): Promise<void> {
   const { urn } = context;
-  const claimed = claimedScope(facts, urn);
+  const claimed = erasureScopeOfClaim(facts, urn);
   const known = before === undefined ? [] : claimed.vms;
   const vms = wants.map(({ name }) => name).filter((name) => !known.includes(name));
   const isKnown = (name: string): boolean =>
@@ -45,9 +45,9 @@ export async function refuseInheritance(
     clusters,
   });
   if (before === undefined && records.length > 0) {
-    if (!claimed.isCopy) throw notACopy(urn, { host, paths: records });
+    if (!claimed.isCopy) throw notACopyError(urn, { host, paths: records });
     // An `up` that was killed before it could record the host has left only its claim.
-    const isOurs = ownership(hostRecord(facts, sharedName(urn)), context) === "owned";
+    const isOurs = checkOwnership(hostClaimText(facts, sharedClaimName(urn)), context) === "owned";
     if (!isOurs || records.length + backups.length > 1) throw leftOver(urn, host);
   }
   const taken = [...foreign, ...backups];
@@ -75,7 +75,7 @@ const anyClaim = z.object({ version: z.int(), urn: z.string(), copy: z.unknown()
  * Refuses a copy that could block a lasting stack: one of an older release, or one without a claim.
  * `version`: that of the records which the copy would write. Pure.
  */
-export function refuseBlocking(
+export function refuseCopyBlockingStack(
   urn: string,
   host: string,
   { records }: Pick<HostFacts, "records">,
@@ -83,7 +83,7 @@ export function refuseBlocking(
 ): void {
   const texts = (kind: string): string[] =>
     [...records].flatMap(([key, text]) => (key.startsWith(`${kind}/`) ? text : []));
-  const claims = texts("hosts").flatMap((text) => parseAs(anyClaim, text) ?? []);
+  const claims = texts("hosts").flatMap((text) => fromJson(anyClaim, text) ?? []);
   const older = claims.find((one) => one.copy === undefined && one.version < version);
   if (older !== undefined) {
     throw new ProviderError(
@@ -94,10 +94,10 @@ export function refuseBlocking(
     );
   }
   // The memory and the addresses of such a stack are unknown, and it may not share the host.
-  const known = new Set([urn, ...claims.map((one) => one.urn)].map(stackPrefix));
+  const known = new Set([urn, ...claims.map((one) => one.urn)].map(urnStackPrefix));
   const unclaimed = texts("vms")
     .flatMap((text) => parseRecord(text)?.urn ?? [])
-    .find((owner) => !known.has(stackPrefix(owner)));
+    .find((owner) => !known.has(urnStackPrefix(owner)));
   if (unclaimed === undefined) return;
   throw new ProviderError(
     "owned",

@@ -12,13 +12,13 @@ import type { Inputs } from "../../../contract/resources/hypervisor";
 import type { VmWants } from "../../../contract/resources/vm";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { VMS_DIRECTORY } from "../../../contract/names";
-import { diskLeft, memoryShortage } from "./capacity";
+import { unclaimedDiskMiB, findMemoryShortage } from "./capacity";
 import type { Demand } from "./capacity";
-import { isThere, leavingVms, otherStacks, ownClaim } from "./hostRecords";
-import { withPresentImages, withoutFreedMemory } from "./reservations";
-import type { Reserve, StackReservations } from "./reservations";
+import { hasOwnVmRecord, leavingVms, otherClaims, ownSharedClaim } from "./hostRecords";
+import { withCurrentImagePaths, withoutStoppedVmMemory } from "./reservations";
+import type { HostMemoryReserve, StackReservations } from "./reservations";
 
-export type ReserveKeys = Pick<Inputs, "shared" | "reserveMiB" | "memoryLimitMiB" | "copyOf">;
+export type MemoryReserveKeys = Pick<Inputs, "shared" | "reserveMiB" | "memoryLimitMiB" | "copyOf">;
 
 /**
  * Collects the input of the capacity checks: this stack's VMs, those of other stacks, and the
@@ -27,24 +27,24 @@ export type ReserveKeys = Pick<Inputs, "shared" | "reserveMiB" | "memoryLimitMiB
  * A copy must never make the checks of a lasting stack fail, so it counts as they do. It includes
  * its own VMs that are being removed. Beside an older release, it also includes stopped clusters.
  */
-export function demandOf(facts: HostFacts, wanted: Inputs, urn: string): Demand {
+export function collectHostDemand(facts: HostFacts, wanted: Inputs, urn: string): Demand {
   const { host, shared, wants, renamedVms } = wanted;
-  const claims = shared ? otherStacks(host, facts, urn) : [];
+  const claims = shared ? otherClaims(host, facts, urn) : [];
   const isCopy = wanted.copyOf !== undefined;
   // Older releases record no reserve.
   const hasOlderRelease = claims.some(
     (one) => one.lease === undefined && one.reserveMiB === undefined,
   );
   const counted = (vms: readonly VmWants[]): readonly VmWants[] =>
-    isCopy && hasOlderRelease ? vms : withoutFreedMemory(vms, facts);
+    isCopy && hasOlderRelease ? vms : withoutStoppedVmMemory(vms, facts);
   const own = isCopy
     ? counted([...wants, ...leavingVms(facts, urn, wants)])
-    : withoutFreedMemory(wants).map((vm) =>
-        withMemoryAtStart(vm, ownClaim(facts, urn)?.wants ?? []),
+    : withoutStoppedVmMemory(wants).map((vm) =>
+        withMemoryAtStart(vm, ownSharedClaim(facts, urn)?.wants ?? []),
       );
   return {
     shrinksLater: !isCopy && memoryOf(own) > memoryOf(wants),
-    own: withPresentImages(own, renamedVms, facts),
+    own: withCurrentImagePaths(own, renamedVms, facts),
     others: claims.map((one) => ({ ...one, vms: counted(one.vms) })),
     reserve: bindingReserve(facts, wanted, urn, claims),
   };
@@ -66,7 +66,7 @@ function withMemoryAtStart(vm: VmWants, claimed: readonly VmWants[]): VmWants {
  * limit may only be the stack's share. A copy without a limit reserves a quarter, because older
  * releases record no reserve.
  */
-export function reserveOf({ memoryKiB }: HostFacts, site: ReserveKeys): number {
+export function hostReserveMiB({ memoryKiB }: HostFacts, site: MemoryReserveKeys): number {
   if (site.reserveMiB !== undefined || !site.shared) return site.reserveMiB ?? 0;
   const totalMiB = Math.floor(memoryKiB / 1024);
   const limit = site.memoryLimitMiB ?? (site.copyOf === undefined ? totalMiB : 0);
@@ -83,11 +83,12 @@ function bindingReserve(
   wanted: Inputs,
   urn: string,
   others: readonly StackReservations[],
-): Reserve | undefined {
+): HostMemoryReserve | undefined {
   const largest = largestReserve(facts, wanted, others);
   if (largest === undefined || !wanted.shared) return largest;
   const had =
-    ownClaim(facts, urn)?.wants ?? wanted.wants.filter(({ name }) => isThere(facts, urn, name));
+    ownSharedClaim(facts, urn)?.wants ??
+    wanted.wants.filter(({ name }) => hasOwnVmRecord(facts, urn, name));
   return memoryOf(wanted.wants) > memoryOf(had) ? largest : undefined;
 }
 
@@ -99,9 +100,9 @@ function largestReserve(
   facts: HostFacts,
   wanted: Inputs,
   others: readonly StackReservations[],
-): Reserve | undefined {
+): HostMemoryReserve | undefined {
   const theirs = others.map((other) => ({ urn: other.urn, mib: other.reserveMiB ?? 0 }));
-  return [{ mib: reserveOf(facts, wanted) }, ...theirs]
+  return [{ mib: hostReserveMiB(facts, wanted) }, ...theirs]
     .filter(({ mib }) => mib > 0)
     .sort((a, b) => b.mib - a.mib)[0];
 }
@@ -115,8 +116,8 @@ export function shortageAtStart(facts: HostFacts, wanted: Inputs, urn: string): 
   const { wants, checks } = wanted;
   if (checks.memory !== "require" || !wants.some(({ freesMemory }) => freesMemory))
     return undefined;
-  const { others } = demandOf(facts, wanted, urn);
-  return memoryShortage(facts, {
+  const { others } = collectHostDemand(facts, wanted, urn);
+  return findMemoryShortage(facts, {
     own: wants,
     others,
     reserve: largestReserve(facts, wanted, others),
@@ -124,7 +125,7 @@ export function shortageAtStart(facts: HostFacts, wanted: Inputs, urn: string): 
 }
 
 /** What further VMs of this stack can get on a host. */
-export interface Room {
+export interface FreeHostCapacity {
   memoryMiB: number;
   diskMiB: number | undefined;
 }
@@ -133,8 +134,8 @@ export interface Room {
  * The memory and disk that further VMs of this stack can get. Subtracts the VMs of all stacks and
  * the reserve, and respects the site's limit of memory.
  */
-export function roomLeft(facts: HostFacts, wanted: Inputs, urn: string): Room {
-  const { own, others } = demandOf(facts, wanted, urn);
+export function freeHostCapacity(facts: HostFacts, wanted: Inputs, urn: string): FreeHostCapacity {
+  const { own, others } = collectHostDemand(facts, wanted, urn);
   const vms = [...own, ...others.flatMap((other) => other.vms)];
   const used = (all: readonly VmWants[]): number => all.reduce((sum, vm) => sum + vm.memoryMiB, 0);
   const reserve = largestReserve(facts, wanted, others)?.mib ?? 0;
@@ -142,10 +143,10 @@ export function roomLeft(facts: HostFacts, wanted: Inputs, urn: string): Room {
   const inSite = (wanted.memoryLimitMiB ?? Infinity) - used(wanted.wants);
   return {
     memoryMiB: Math.max(0, Math.min(onHost, inSite)),
-    diskMiB: diskLeft(facts, vms, VMS_DIRECTORY),
+    diskMiB: unclaimedDiskMiB(facts, vms, VMS_DIRECTORY),
   };
 }
 
 /** The total MiB of these VMs without those of a stopped cluster, to tell whether a stack grows. */
 const memoryOf = (vms: readonly VmWants[]): number =>
-  withoutFreedMemory(vms).reduce((sum, { memoryMiB }) => sum + memoryMiB, 0);
+  withoutStoppedVmMemory(vms).reduce((sum, { memoryMiB }) => sum + memoryMiB, 0);

@@ -1,24 +1,24 @@
 /** `destroy --erase` and `purge --erase`: the erasure of onDestroy.ts, without the engine. */
 import { ProviderError } from "../../../base/errors";
 import { stackOwnership } from "../../../base/ownership";
-import type { ValueMap } from "../../../base/wire";
+import type { WireMap } from "../../../base/wire";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { inputs } from "../../../contract/resources/hypervisor";
 import { refuseIfClosed } from "../../lifecycle/closedHosts";
 import type { Context } from "../../lifecycle/resource";
-import { requireMachine } from "../shared/fields";
-import { vmsOf } from "./hostRecords";
-import { scopeOf } from "./onDestroy";
-import { claimedScope, eraseStack, listStack } from "./stackObjects";
-import type { Listing, Scope } from "./stackObjects";
+import { requireMachineId } from "../shared/fields";
+import { ownVms } from "./hostRecords";
+import { destroyScope } from "./onDestroy";
+import { erasureScopeOfClaim, eraseStackData, listStack } from "./stackObjects";
+import type { ErasePaths, Scope } from "./stackObjects";
 
 /** The data of a stack or of a VM on one host. */
 export interface HostData {
   host: string;
   machineId: string;
   scope: Scope;
-  listing: Listing;
-  /** Who erases it: `pulumi destroy` itself, or `eraseData`. */
+  listing: ErasePaths;
+  /** Who erases it: `pulumi destroy` itself, or `eraseHostData`. */
   erasedBy: "provider" | "command" | "nobody";
 }
 
@@ -33,7 +33,7 @@ export interface DestroyRequest {
 export async function findStackData(
   context: Context,
   host: string,
-  recorded: { inputs: ValueMap; outputs: ValueMap } | undefined,
+  recorded: { inputs: WireMap; outputs: WireMap } | undefined,
   { erase, clusters, spared }: DestroyRequest,
 ): Promise<HostData> {
   const facts = await readOpen(context, host);
@@ -42,20 +42,20 @@ export async function findStackData(
     return { host, machineId, scope, erasedBy, listing: await listStack(context, host, scope) };
   };
   const wanted = recorded && inputs.parse(recorded.inputs);
-  const claimed = claimedScope(facts, context.urn);
+  const claimed = erasureScopeOfClaim(facts, context.urn);
   if (wanted?.copyOf !== undefined && claimed.isCopy) return found("provider", claimed);
 
   const vms = wanted?.wants.map(({ name }) => name) ?? [];
   const scope = { isCopy: false, vms, clusters, spared, isRemoved: recorded === undefined };
   if (context.pool.configOf(host).retired) return found("nobody", scope);
   if (wanted?.erase !== undefined || wanted?.copyOf !== undefined) {
-    return found("provider", { ...scopeOf(wanted), spared });
+    return found("provider", { ...destroyScope(wanted), spared });
   }
   if (!erase) return found("nobody", scope);
   if (recorded === undefined) {
     requireReleased(context, host, facts);
     // VMs that only the state lacks keep their data, so their cluster keeps its backups.
-    if (vmsOf(facts, context.urn).length > 0) return found("command", { ...scope, clusters: [] });
+    if (ownVms(facts, context.urn).length > 0) return found("command", { ...scope, clusters: [] });
   } else if (recorded.outputs["machineId"] !== machineId || !hasClaim(context, facts)) {
     throw new ProviderError(
       "foreign",
@@ -67,7 +67,7 @@ export async function findStackData(
 }
 
 /** Lists what a VM has left on a host. Undefined if the stack has no record of it there. */
-export async function findVmData(
+export async function findVmDataOnHost(
   context: Context,
   host: string,
   vm: string,
@@ -83,12 +83,12 @@ export async function findVmData(
 /**
  * Erases the listed data after Pulumi has removed its VMs. Returns what the host has kept, and why.
  */
-export async function eraseData(context: Context, data: HostData): Promise<string[]> {
+export async function eraseHostData(context: Context, data: HostData): Promise<string[]> {
   const { host, machineId } = data;
   const scope = { ...data.scope, isRemoved: true, isReleased: data.scope.only === undefined };
   const facts = await context.pool.get(host).readAgain(context);
-  requireMachine(facts, host, machineId);
-  await eraseStack(context, host, { ...scope, listed: data.listing.identities });
+  requireMachineId(facts, host, machineId);
+  await eraseStackData(context, host, { ...scope, listed: data.listing.identities });
   return (await listStack(context, host, scope)).kept;
 }
 

@@ -1,7 +1,7 @@
 import type { FaultAndRemedy } from "../../../contract/faults";
 
 /** What a check finds on a host. */
-export interface Finding extends FaultAndRemedy {
+export interface HostFinding extends FaultAndRemedy {
   /** No VM depends on it, so it is a warning even if the site requires the check. */
   onlyWarns?: boolean;
 }

@@ -5,13 +5,13 @@
  * same address.
  */
 import type { Addresses } from "../../../base/addresses";
-import { addressesOf, commonAddresses, wantedAddresses } from "../../../base/addresses";
-import { stackPrefix } from "../../../base/urn";
-import { remedyOf } from "../../../contract/changes/kinds";
+import { vmAddresses, addressConflicts, wantedVmAddresses } from "../../../base/addresses";
+import { urnStackPrefix } from "../../../base/urn";
+import { remedyForChange } from "../../../contract/changes/kinds";
 import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../../base/record";
-import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { within } from "../../../base/wait";
 import type { Inputs } from "../../../contract/resources/hypervisor";
 import type { Context } from "../../lifecycle/resource";
@@ -33,7 +33,7 @@ interface Holder {
 }
 
 /** Throws if another VM of this stack still uses a new address of a VM. Only reads. */
-export async function refuseHeldAddresses(
+export async function refuseHeldVmAddresses(
   context: Context,
   wanted: HostVms,
   before: HostVms | undefined,
@@ -59,7 +59,7 @@ function vmsWithNewAddresses({ wants }: HostVms, before: readonly VmWants[]): Vm
   return wants.filter((vm) => old.get(vm.name) !== keyOf(vm));
 }
 
-const keyOf = (vm: VmWants): string => JSON.stringify(wantedAddresses(vm));
+const keyOf = (vm: VmWants): string => JSON.stringify(wantedVmAddresses(vm));
 
 /**
  * The running VMs of this stack on a host. Uses the recorded addresses, which a guest gets at its
@@ -75,9 +75,9 @@ function holders(
     const name = /^vms\/(.+)$/.exec(key)?.[1];
     const record = parseRecord(text);
     if (name === undefined || record === undefined) return [];
-    if (isStopped(vms.get(name)) || stackPrefix(record.urn) !== stackPrefix(urn)) return [];
+    if (isVmDown(vms.get(name)) || urnStackPrefix(record.urn) !== urnStackPrefix(urn)) return [];
     const old = stated.find((vm) => vm.name === name);
-    const recorded = { ...(old && wantedAddresses(old)), ...addressesOf(record) };
+    const recorded = { ...(old && wantedVmAddresses(old)), ...vmAddresses(record) };
     const address = vms.get(name)?.guestAddress ?? recorded.address;
     return [{ host, name, addresses: { ...recorded, address } }];
   });
@@ -110,7 +110,7 @@ function linesOf(vm: VmWants, wanted: HostVms, all: readonly Holder[]): string[]
   const own = [vm.name, renamedVms[vm.name]];
   const others = all.filter((one) => one.host !== host || !own.includes(one.name));
   return others.flatMap((holder) => {
-    const held = commonAddresses(wantedAddresses(vm), holder.addresses, holder.host === host);
+    const held = addressConflicts(wantedVmAddresses(vm), holder.addresses, holder.host === host);
     return held.length === 0 ? [] : [describe(vm, wanted, holder, held)];
   });
 }
@@ -123,7 +123,7 @@ function describe(
 ): string {
   const old = holder.name;
   const what = `${name}: VM ${old} runs on ${holder.host} with the ${held.join(" and the ")}.`;
-  if (old === name) return `${what} ${remedyOf("move")}`;
+  if (old === name) return `${what} ${remedyForChange("move")}`;
   const first = `up without this change of ${name} first: it removes or changes ${old}.`;
   const hasLeft = holder.host === host && !wants.some((vm) => vm.name === old);
   if (hasLeft) return `${what} ${renameHint(name, old)} Otherwise run ${first}`;

@@ -5,34 +5,34 @@
 import { z } from "zod";
 import { sha256 } from "../../../base/hash";
 import { printable } from "../../../base/printable";
-import { stackPrefix } from "../../../base/urn";
+import { urnStackPrefix } from "../../../base/urn";
 import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../../base/record";
-import { makeRecord } from "../../../base/ownership";
-import { sorted } from "./reservations";
-import { name } from "../../../contract/resources/fields";
-import { vmWants } from "../../../contract/resources/vm";
+import { makeOwnershipRecord } from "../../../base/ownership";
+import { sortVmWants } from "./reservations";
+import { nameField } from "../../../contract/resources/fields";
+import { vmReservationSchema } from "../../../contract/resources/vm";
 import type { ClusterAddresses, StackReservations } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
 
 /** The name of the record of an exclusive claim. */
-export const EXCLUSIVE = "host";
+export const EXCLUSIVE_CLAIM_NAME = "host";
 const SHARED = "shared-";
 
 /** The name of a stack's shared record. It is a hash: some stack names are not valid file names. */
-export function sharedName(urn: string): string {
-  return `${SHARED}${sha256(stackPrefix(urn)).slice(0, 16)}`;
+export function sharedClaimName(urn: string): string {
+  return `${SHARED}${sha256(urnStackPrefix(urn)).slice(0, 16)}`;
 }
 
-export function hostRecord(facts: HostFacts, name: string): string | undefined {
+export function hostClaimText(facts: HostFacts, name: string): string | undefined {
   return facts.records.get(`hosts/${name}`);
 }
 
 const reservationsSchema = z.object({
-  wants: z.array(vmWants),
+  wants: z.array(vmReservationSchema),
   /** VMs that left the site but were still on the host when the record was written. */
-  leaving: z.array(vmWants).default([]),
+  leaving: z.array(vmReservationSchema).default([]),
   /** Empty if the site has no cluster. Claims of older versions lack it. */
   cluster: z.string().optional(),
   /** The range for Services. Older releases ignore it. */
@@ -44,7 +44,7 @@ const reservationsSchema = z.object({
     .object({
       of: z.string(),
       /** Each name that its cluster has had. Backups have no record of their own. */
-      clusters: z.array(name),
+      clusters: z.array(nameField),
       /** Holder and expiry for messages, in base64: scripts search records for text. */
       lease: z.string(),
       /** The same for decisions. Claims of 0.7.0 lack them. */
@@ -54,7 +54,7 @@ const reservationsSchema = z.object({
     .optional(),
 });
 type Reservations = z.infer<typeof reservationsSchema>;
-export type Terms = Pick<Reservations, "reserveMiB" | "copy">;
+export type HostClaimTerms = Pick<Reservations, "reserveMiB" | "copy">;
 
 function reservationsOf(text: string | undefined): Reservations | undefined {
   if (parseRecord(text) === undefined) return undefined;
@@ -62,27 +62,27 @@ function reservationsOf(text: string | undefined): Reservations | undefined {
 }
 
 /** The shared claim of the stack of this URN. */
-export function ownClaim(facts: HostFacts, urn: string): Reservations | undefined {
-  return reservationsOf(hostRecord(facts, sharedName(urn)));
+export function ownSharedClaim(facts: HostFacts, urn: string): Reservations | undefined {
+  return reservationsOf(hostClaimText(facts, sharedClaimName(urn)));
 }
 
 /**
  * The record of a shared claim. A VM that leaves the site is removed at the end of an `up`, after
  * this record is written. Until its own record is gone, it counts as a VM of this stack.
  */
-export function sharedRecord(
+export function makeSharedClaim(
   facts: HostFacts,
   urn: string,
   vms: readonly VmWants[],
   cluster = "",
-  { reserveMiB, copy }: Terms = {},
+  { reserveMiB, copy }: HostClaimTerms = {},
   addresses: ClusterAddresses = {},
 ): string {
-  const wants = sorted(vms);
+  const wants = sortVmWants(vms);
   const leaving = leavingVms(facts, urn, vms);
   const terms = { ...(reserveMiB !== undefined && { reserveMiB }), ...(copy && { copy }) };
   const claimed = claimedAddresses(addresses);
-  return makeRecord(urn, { shared: true, wants, leaving, cluster, ...terms, ...claimed });
+  return makeOwnershipRecord(urn, { shared: true, wants, leaving, cluster, ...terms, ...claimed });
 }
 
 /** Only a site with a range claims its virtual IP, so that the claims of other sites stay. */
@@ -93,50 +93,50 @@ function claimedAddresses({ serviceAddresses, virtualIp }: ClusterAddresses): ob
 
 /** The VMs of the stack's claim that are still on the host, but not among `wants`. */
 export function leavingVms(facts: HostFacts, urn: string, wants: readonly VmWants[]): VmWants[] {
-  const before = ownClaim(facts, urn);
+  const before = ownSharedClaim(facts, urn);
   const known = new Set(wants.map(({ name }) => name));
   return [...(before?.wants ?? []), ...(before?.leaving ?? [])].filter(
-    ({ name }) => !known.has(name) && isThere(facts, urn, name),
+    ({ name }) => !known.has(name) && hasOwnVmRecord(facts, urn, name),
   );
 }
 
 /** The holder and the expiry of a copy, for messages. Undefined if the stack is no copy. */
-export function leaseOf(facts: HostFacts, urn: string): string | undefined {
-  const copy = ownClaim(facts, urn)?.copy;
+export function copyLeaseText(facts: HostFacts, urn: string): string | undefined {
+  const copy = ownSharedClaim(facts, urn)?.copy;
   return copy && printable(Buffer.from(copy.lease, "base64").toString());
 }
 
 function isOfStack(text: string | undefined, urn: string): boolean {
   const record = parseRecord(text);
-  return record !== undefined && stackPrefix(record.urn) === stackPrefix(urn);
+  return record !== undefined && urnStackPrefix(record.urn) === urnStackPrefix(urn);
 }
 
 /** Whether the host has a record of this stack for the VM. */
-export function isThere(facts: HostFacts, urn: string, vm: string): boolean {
+export function hasOwnVmRecord(facts: HostFacts, urn: string, vm: string): boolean {
   return isOfStack(facts.records.get(`vms/${vm}`), urn);
 }
 
 /** The VMs of a host that have a record of this stack. */
-export function vmsOf(facts: HostFacts, urn: string): string[] {
+export function ownVms(facts: HostFacts, urn: string): string[] {
   return [...facts.records.keys()].flatMap((key) => {
     const vm = /^vms\/(.+)$/.exec(key)?.[1];
-    return vm !== undefined && isThere(facts, urn, vm) ? [vm] : [];
+    return vm !== undefined && hasOwnVmRecord(facts, urn, vm) ? [vm] : [];
   });
 }
 
 /** Whether the stack's own shared claim states these wants. */
-export function states(
+export function claimMatchesWants(
   facts: HostFacts,
   urn: string,
   vms: readonly VmWants[],
   cluster = "",
   addresses: ClusterAddresses = {},
 ): boolean {
-  const recorded = ownClaim(facts, urn);
+  const recorded = ownSharedClaim(facts, urn);
   if (recorded === undefined || (recorded.cluster ?? "") !== cluster) return false;
   return (
     JSON.stringify([recorded.wants, claimedAddresses(recorded)]) ===
-    JSON.stringify([sorted(vms), claimedAddresses(addresses)])
+    JSON.stringify([sortVmWants(vms), claimedAddresses(addresses)])
   );
 }
 
@@ -145,13 +145,13 @@ export function states(
  * cluster, because it does not show whether the stack had one. Without a claim, for example after
  * `pulumi stack rename`, the last update counts: `before` is its cluster.
  */
-export function coversCluster(
+export function claimCoversCluster(
   facts: HostFacts,
   urn: string,
   cluster: string | undefined,
   before: string | undefined,
 ): boolean {
-  const recorded = ownClaim(facts, urn);
+  const recorded = ownSharedClaim(facts, urn);
   if (recorded === undefined) return before !== undefined && before === cluster;
   return (recorded.cluster ?? cluster) === cluster;
 }
@@ -160,8 +160,8 @@ export function coversCluster(
  * The wants of the other stacks of a shared host. A record that cannot be read is an error. After
  * `pulumi stack rename`, a record of this stack can still have its old file name.
  */
-export function otherStacks(hostName: string, facts: HostFacts, urn: string): StackReservations[] {
-  const own = `hosts/${sharedName(urn)}`;
+export function otherClaims(hostName: string, facts: HostFacts, urn: string): StackReservations[] {
+  const own = `hosts/${sharedClaimName(urn)}`;
   return [...facts.records]
     .filter(([key, text]) => key.startsWith(`hosts/${SHARED}`) && !isOfStack(text, urn))
     .filter(([key]) => key !== own)
@@ -177,16 +177,16 @@ export function otherStacks(hostName: string, facts: HostFacts, urn: string): St
             "Remove the file only if that stack will never be used again.",
         );
       }
-      const leaving = claimed.leaving.filter(({ name }) => isThere(facts, record.urn, name));
+      const leaving = claimed.leaving.filter(({ name }) => hasOwnVmRecord(facts, record.urn, name));
       const vms = [...claimed.wants, ...leaving];
       const { cluster, reserveMiB } = claimed;
-      const lease = leaseOf(facts, record.urn);
+      const lease = copyLeaseText(facts, record.urn);
       return { urn: record.urn, vms, cluster, reserveMiB, lease, ...claimedAddresses(claimed) };
     });
 }
 
 /** The digest of all claims. host-claim.sh computes the same digest under the lock. */
-export function claimsDigest(facts: Pick<HostFacts, "records">): string {
+export function hostClaimsDigest(facts: Pick<HostFacts, "records">): string {
   const lines = [...facts.records]
     .filter(([key]) => key.startsWith("hosts/"))
     .map(([key, text]): [string, string] => [`${key.slice("hosts/".length)}.json`, text])

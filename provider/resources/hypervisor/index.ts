@@ -3,40 +3,40 @@
  * named networks. Its deletion can erase what the stack has left: onDestroy.ts.
  */
 import { declaration, inputs } from "../../../contract/resources/hypervisor";
-import type { Inputs, State, Verdict } from "../../../contract/resources/hypervisor";
-import { CHECK_NAMES } from "../../../contract/names";
-import type { CheckMode, CheckName } from "../../../contract/names";
-import { ProviderError, UnconfirmedError } from "../../../base/errors";
+import type { Inputs, State, HostCheckResult } from "../../../contract/resources/hypervisor";
+import { HOST_CHECK_NAMES } from "../../../contract/names";
+import type { HostCheckMode, HostCheck } from "../../../contract/names";
+import { ProviderError, UnconfirmedLoss } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Owner } from "../../../base/ownership";
-import type { Context, Resource } from "../../lifecycle/resource";
-import { UNKNOWN, toMap } from "../../../base/wire";
-import { host } from "../../../contract/resources/placement";
-import { importable, notAnId, requireMachine } from "../shared/fields";
-import { otherStacks, vmsOf } from "./hostRecords";
-import { checkCopy, refuseBlocking, refuseInheritance } from "./copies";
-import { describeErasure, describeKeptData, leave } from "./onDestroy";
-import { shortageAtStart, demandOf } from "./demand";
+import type { Context, ResourceDefinition } from "../../lifecycle/resource";
+import { UNKNOWN_VALUE, toPropertyMap } from "../../../base/wire";
+import { hypervisorNameField } from "../../../contract/resources/placement";
+import { parseImportedInputs, notAnId, requireMachineId } from "../shared/fields";
+import { otherClaims, ownVms } from "./hostRecords";
+import { checkCopyOf, refuseCopyBlockingStack, refuseCopyOverOldData } from "./copies";
+import { describeErasure, describeKeptData, releaseOrEraseHost } from "./onDestroy";
+import { shortageAtStart, collectHostDemand } from "./demand";
 import { isFormerName } from "../shared/renamed";
-import { memoryPeak } from "./capacity";
-import { refuseHeldAddresses } from "./heldAddresses";
-import { explainForeignRemovals, explainStrayVolumes, refuseRemovals } from "./leaving";
-import { CHECK, beforeSwitch, cardsOf } from "./checks";
+import { memoryPeakWarning } from "./capacity";
+import { refuseHeldVmAddresses } from "./heldAddresses";
+import { explainForeignRemovals, explainStrayVolumes, refuseUnsafeRemovals } from "./leaving";
+import { CHECK, checkLinksBeforeSwitch, physicalNicNames } from "./checks";
 import {
-  claim,
-  claimDrift,
-  claimState,
-  refuseClaimed,
-  refuseEmptied,
-  warnOfSameCluster,
+  writeHostClaim,
+  hostClaimDrift,
+  hostClaimState,
+  refuseClaimedHost,
+  refuseEmptiedHost,
+  warnOfSameClusterName,
 } from "./claim";
-import type { Finding } from "./checks";
-import { faultsOf } from "./networks";
-import { takenPorts } from "./otherJobs";
-import { checkedNetworks, restoreNetworks } from "./restoreNetworks";
+import type { HostFinding } from "./checks";
+import { findNetworkFaults } from "./networks";
+import { portConflicts } from "./otherJobs";
+import { hostNetworksToCheck, restoreHostNetworks } from "./restoreNetworks";
 import { describeStack } from "./reservations";
-import { refuseReplacedOfRemoved } from "../shared/replacedImages";
-import { refuseDevices } from "../shared/pciDevices";
+import { refuseRemovalOfOpenImage } from "../shared/replacedImages";
+import { refusePciDevices } from "../shared/pciDevices";
 
 /** The input of the checks. `urn` distinguishes the claims of other stacks on a shared host. */
 interface CheckInputs extends Inputs {
@@ -44,13 +44,13 @@ interface CheckInputs extends Inputs {
 }
 
 /** A copy that overfills the host would make these checks fail for the other stacks. */
-function modeOf({ checks, copyOf }: Inputs, check: CheckName): CheckMode {
+function modeOf({ checks, copyOf }: Inputs, check: HostCheck): HostCheckMode {
   return copyOf !== undefined && ["memory", "disk"].includes(check) ? "require" : checks[check];
 }
 
-function findings(facts: HostFacts, wanted: CheckInputs, check: CheckName): Finding[] {
+function findings(facts: HostFacts, wanted: CheckInputs, check: HostCheck): HostFinding[] {
   if (modeOf(wanted, check) === "off") return [];
-  return CHECK[check](facts, { ...wanted, ...demandOf(facts, wanted, wanted.urn) });
+  return CHECK[check](facts, { ...wanted, ...collectHostDemand(facts, wanted, wanted.urn) });
 }
 
 function stateOf(
@@ -59,37 +59,37 @@ function stateOf(
   owner: Owner,
   recorded: State | undefined,
 ): State {
-  const verdictOf = (check: CheckName): Verdict => {
+  const verdictOf = (check: HostCheck): HostCheckResult => {
     if (modeOf(wanted, check) === "off") return "off";
     const found = findings(facts, { ...wanted, urn: owner.urn }, check);
     return found.every(({ onlyWarns }) => onlyWarns === true) ? "ok" : "failed";
   };
-  const networks = checkedNetworks(wanted);
+  const networks = hostNetworksToCheck(wanted);
   return {
     machineId: facts.machineId,
     hostname: facts.hostname,
-    ...(networks && { networkFaults: faultsOf(facts, networks).all }),
-    verdicts: Object.fromEntries(CHECK_NAMES.map((check) => [check, verdictOf(check)])),
-    ...claimState(facts, owner, wanted, recorded),
+    ...(networks && { networkFaults: findNetworkFaults(facts, networks).all }),
+    verdicts: Object.fromEntries(HOST_CHECK_NAMES.map((check) => [check, verdictOf(check)])),
+    ...hostClaimState(facts, owner, wanted, recorded),
   };
 }
 
 /** The findings of all checks with one mode: `bridge: br0 is down. Remedy: ip link set br0 up`. */
-function report(facts: HostFacts, wanted: CheckInputs, which: CheckMode): string[] {
-  return CHECK_NAMES.flatMap((check) =>
+function report(facts: HostFacts, wanted: CheckInputs, which: HostCheckMode): string[] {
+  return HOST_CHECK_NAMES.flatMap((check) =>
     findings(facts, wanted, check)
       .filter(({ onlyWarns }) => (onlyWarns === true ? "warn" : modeOf(wanted, check)) === which)
       .map((finding) => lineOf(check, finding)),
   );
 }
 
-const lineOf = (check: CheckName, { what, remedy }: Finding): string =>
+const lineOf = (check: HostCheck, { what, remedy }: HostFinding): string =>
   `${check}: ${what}. Remedy: ${remedy}`;
 
 /** The findings that block before the wanted system runs. */
 function reportEarly(facts: HostFacts, wanted: Inputs): string[] {
   if (wanted.checks.bridge !== "require") return [];
-  return beforeSwitch(facts, wanted).map((finding) => lineOf("bridge", finding));
+  return checkLinksBeforeSwitch(facts, wanted).map((finding) => lineOf("bridge", finding));
 }
 
 /** The checks apply only after the wanted system runs, because it may provide what is missing. */
@@ -108,9 +108,9 @@ function refuse(
   recorded: State | undefined,
   before: Inputs | undefined,
 ): void {
-  refuseClaimed(context, wanted, facts, before);
-  if (wanted.copyOf !== undefined) refuseBlocking(context.urn, wanted.host, facts);
-  refuseEmptied(context, wanted, facts, recorded);
+  refuseClaimedHost(context, wanted, facts, before);
+  if (wanted.copyOf !== undefined) refuseCopyBlockingStack(context.urn, wanted.host, facts);
+  refuseEmptiedHost(context, wanted, facts, recorded);
   const failing = isDue(facts, wanted)
     ? report(facts, { ...wanted, urn: context.urn }, "require")
     : reportEarly(facts, wanted);
@@ -153,7 +153,7 @@ function requireUplink(facts: HostFacts, id: string): Pick<Inputs, "bridge" | "n
  * stack, takes over the VMs. That is how a lost state is recovered, but it can also be a mistake.
  */
 function warnOfTakeover({ log, urn }: Context, host: string, facts: HostFacts): void {
-  const vms = vmsOf(facts, urn);
+  const vms = ownVms(facts, urn);
   if (vms.length === 0) return;
   log.notice({ kind: "takeover", urn, vms });
   log.warning(
@@ -167,9 +167,9 @@ function warnOfTakeover({ log, urn }: Context, host: string, facts: HostFacts): 
 
 /** The CLI asks before a takeover. This covers VMs that its plan has not seen. */
 function refuseTakeover({ confirmation, urn }: Context, host: string, facts: HostFacts): void {
-  const vms = vmsOf(facts, urn);
+  const vms = ownVms(facts, urn);
   if (confirmation?.refusesTakeover !== true || vms.length === 0) return;
-  throw new UnconfirmedError(
+  throw new UnconfirmedLoss(
     `${host} has VMs of this stack that the plan did not show: ${vms.join(", ")}`,
     "Check that Pulumi uses the right backend: pulumi whoami --verbose. " +
       "If the state is lost, take them over: pulumi-microvm up --take-over",
@@ -180,7 +180,7 @@ async function explainStrayVms(context: Context, wanted: Inputs): Promise<string
   const facts = await context.pool.get(wanted.host).read(context);
   const names = wanted.wants.map(({ name }) => name);
   const stated = new Set([...names, ...Object.values(wanted.renamedVms)]);
-  const left = vmsOf(facts, context.urn).filter((vm) => !stated.has(vm));
+  const left = ownVms(facts, context.urn).filter((vm) => !stated.has(vm));
   if (left.length === 0) return undefined;
   return (
     `${wanted.host}: this host has VMs of this stack that the site does not assign to it: ` +
@@ -226,7 +226,7 @@ function settled(wanted: Inputs, _state: State, before: Inputs | undefined): (ke
   return names;
 }
 
-export const hypervisor: Resource<Inputs, State> = {
+export const hypervisorResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 120,
   immutable: { host: "If the machine was renamed, set renamedFrom to its old name." },
@@ -235,28 +235,28 @@ export const hypervisor: Resource<Inputs, State> = {
   isRenamed: isFormerName,
   incidental: ["renamedFrom", "renamedVms", "stoppedVms", "memoryLimitMiB"],
   settled,
-  check: checkCopy,
+  check: checkCopyOf,
   mirrored: [],
   // The claim on the host still has the old inputs.
   skipped: { ownership: "altered" },
   id: (wanted) => wanted.host,
 
   drift(wanted, state) {
-    const failed = CHECK_NAMES.filter(
+    const failed = HOST_CHECK_NAMES.filter(
       (check) => modeOf(wanted, check) === "require" && state.verdicts[check] === "failed",
     );
     const ofNetworks = state.networkFaults?.length ? ["networkFaults"] : [];
-    return [...failed.map((check) => `verdicts.${check}`), ...ofNetworks, ...claimDrift(state)];
+    return [...failed.map((check) => `verdicts.${check}`), ...ofNetworks, ...hostClaimDrift(state)];
   },
 
   predict(wanted, state) {
     const before =
       state === undefined
-        ? { machineId: UNKNOWN, hostname: UNKNOWN, verdicts: UNKNOWN }
-        : toMap(state);
-    const verdicts = wanted.system === undefined ? before["verdicts"] : UNKNOWN;
-    const restored = checkedNetworks(wanted) && { networkFaults: [] };
-    return { ...before, verdicts: verdicts ?? UNKNOWN, ...restored, ownership: "owned" };
+        ? { machineId: UNKNOWN_VALUE, hostname: UNKNOWN_VALUE, verdicts: UNKNOWN_VALUE }
+        : toPropertyMap(state);
+    const verdicts = wanted.system === undefined ? before["verdicts"] : UNKNOWN_VALUE;
+    const restored = hostNetworksToCheck(wanted) && { networkFaults: [] };
+    return { ...before, verdicts: verdicts ?? UNKNOWN_VALUE, ...restored, ownership: "owned" };
   },
 
   explain: (context, { isNew, inputs, before, observed }) =>
@@ -266,27 +266,27 @@ export const hypervisor: Resource<Inputs, State> = {
 
   async observe(context, wanted, recorded, before) {
     const facts = await context.pool.get(wanted.host).read(context);
-    if (recorded !== undefined) requireMachine(facts, wanted.host, recorded.machineId);
+    if (recorded !== undefined) requireMachineId(facts, wanted.host, recorded.machineId);
     else if (wanted.copyOf === undefined) warnOfTakeover(context, wanted.host, facts);
     context.pool.registerMachine(wanted.host, facts.machineId);
     const failing = report(facts, { ...wanted, urn: context.urn }, "warn");
-    for (const line of [...failing, ...takenPorts(facts, checkedNetworks(wanted) ?? [])]) {
+    for (const line of [...failing, ...portConflicts(facts, hostNetworksToCheck(wanted) ?? [])]) {
       context.log.warning(context.urn, `${wanted.host}: ${line}`);
     }
-    warnOfSameCluster(context, wanted, facts, before);
+    warnOfSameClusterName(context, wanted, facts, before);
     if (recorded !== undefined && before === undefined) await tellOfData(context, wanted, facts);
     return stateOf(facts, wanted, context, recorded);
   },
 
   async refuse(context, wanted, _observed, recorded, before) {
     const facts = await context.pool.get(wanted.host).read(context);
-    if (wanted.copyOf !== undefined) await refuseInheritance(context, wanted, facts, before);
+    if (wanted.copyOf !== undefined) await refuseCopyOverOldData(context, wanted, facts, before);
     else if (recorded === undefined) refuseTakeover(context, wanted.host, facts);
     refuse(context, wanted, facts, recorded, before);
     // A preview does not call the provider for the removal of a VM.
     const isRemoved = (vm: string): boolean => !wanted.wants.some(({ name }) => name === vm);
-    refuseReplacedOfRemoved(wanted.host, facts, context.urn, isRemoved);
-    await refuseHeldAddresses(context, wanted, before);
+    refuseRemovalOfOpenImage(wanted.host, facts, context.urn, isRemoved);
+    await refuseHeldVmAddresses(context, wanted, before);
     await refuseNewDevices(context, wanted, facts, before);
   },
 
@@ -297,7 +297,7 @@ export const hypervisor: Resource<Inputs, State> = {
     }
     if (before === undefined) return;
     const facts = await context.pool.get(wanted.host).read(context);
-    refuseRemovals(facts, wanted, before, context);
+    refuseUnsafeRemovals(facts, wanted, before, context);
     for (const text of explainForeignRemovals(facts, wanted, before, context)) {
       context.log.warning(context.urn, text);
     }
@@ -306,8 +306,8 @@ export const hypervisor: Resource<Inputs, State> = {
       const what = `to start again, the cluster needs less memory or \`reserve\`: ${shortage}`;
       context.log.warning(context.urn, `${wanted.host}: ${what}`);
     }
-    const { others } = demandOf(facts, wanted, context.urn);
-    const peak = memoryPeak(facts, wanted, before.wants, others);
+    const { others } = collectHostDemand(facts, wanted, context.urn);
+    const peak = memoryPeakWarning(facts, wanted, before.wants, others);
     if (peak !== undefined) context.log.warning(context.urn, `${wanted.host}: ${peak}`);
   },
 
@@ -316,19 +316,19 @@ export const hypervisor: Resource<Inputs, State> = {
   async converge(context, wanted, _observed, recorded, before) {
     // The claim that a killed `up` has left can name an earlier holder.
     const lease = wanted.lease ?? (before === undefined ? "" : undefined);
-    const claimed = await claim(context, { ...wanted, lease }, (facts) => {
+    const claimed = await writeHostClaim(context, { ...wanted, lease }, (facts) => {
       refuse(context, wanted, facts, recorded, before);
       requireDue(facts, wanted);
     });
-    return stateOf(await restoreNetworks(context, wanted, claimed), wanted, context, recorded);
+    return stateOf(await restoreHostNetworks(context, wanted, claimed), wanted, context, recorded);
   },
 
-  remove: leave,
+  remove: releaseOrEraseHost,
 
   async find(context, id) {
-    if (!host.safeParse(id).success) throw notAnId(id, "the hypervisor's name");
+    if (!hypervisorNameField.safeParse(id).success) throw notAnId(id, "the hypervisor's name");
     const facts = await context.pool.get(id).read(context);
-    const wanted = importable(inputs, { host: id, ...requireUplink(facts, id) }, id);
+    const wanted = parseImportedInputs(inputs, { host: id, ...requireUplink(facts, id) }, id);
     return { inputs: wanted, state: stateOf(facts, wanted, context, undefined) };
   },
 };
@@ -349,11 +349,11 @@ async function refuseNewDevices(
     .filter(({ name, pciDevices }) => pciDevices && had.get(name) !== String(pciDevices))
     .map((vm) => ({ ...vm, renamedFrom: renamedVms[vm.name] }));
   if (changed.length === 0) return;
-  const theirs = (shared ? otherStacks(host, facts, context.urn) : []).flatMap(({ urn, vms }) =>
+  const theirs = (shared ? otherClaims(host, facts, context.urn) : []).flatMap(({ urn, vms }) =>
     vms.map((vm) => ({ ...vm, name: `${vm.name} of ${describeStack(urn)}` })),
   );
-  await refuseDevices(context, host, changed, {
-    nics: cardsOf(wanted),
+  await refusePciDevices(context, host, changed, {
+    nics: physicalNicNames(wanted),
     users: [...wants, ...theirs],
   });
 }

@@ -4,12 +4,12 @@
  */
 import type { Inputs } from "../../../contract/resources/hypervisor";
 import { ProviderError } from "../../../base/errors";
-import { otherOwnerOf, stackOwnership } from "../../../base/ownership";
+import { otherOwnerUrn, stackOwnership } from "../../../base/ownership";
 import type { Owner } from "../../../base/ownership";
 import { PHASES_WITHOUT_IMAGE, parseRecord } from "../../../base/record";
 import type { OwnershipRecord } from "../../../base/record";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { pathUnder } from "../shared/renamed";
+import { pathAfterRename } from "../shared/renamed";
 
 interface RecordedVolume {
   /** `VM.VOLUME` */
@@ -22,7 +22,7 @@ interface RecordedVolume {
 /** The images of the site's volumes, also at their paths before a rename. */
 function imagesOf({ wants, renamedVms }: Inputs): string[] {
   return wants.flatMap(({ name, volumes }) =>
-    volumes.flatMap(({ image }) => [image, pathUnder(image, name, renamedVms[name] ?? name)]),
+    volumes.flatMap(({ image }) => [image, pathAfterRename(image, name, renamedVms[name] ?? name)]),
   );
 }
 
@@ -37,7 +37,7 @@ function unwantedVolumes({ records }: HostFacts, wanted: Inputs): RecordedVolume
 }
 
 /** Throws what the scripts that remove a volume or the system would refuse. */
-export function refuseRemovals(
+export function refuseUnsafeRemovals(
   facts: HostFacts,
   wanted: Inputs,
   before: Inputs,
@@ -66,7 +66,7 @@ export function explainForeignRemovals(
   const staying = [...wanted.wants.map(({ name }) => name), ...Object.values(wanted.renamedVms)];
   return before.wants.flatMap(({ name }) => {
     const found = stackOwnership(facts.records.get(`vms/${name}`), owner);
-    const other = otherOwnerOf(found);
+    const other = otherOwnerUrn(found);
     const isUnrecorded = found === "missing" && facts.vms.get(name)?.current !== undefined;
     if (staying.includes(name) || (other === undefined && !isUnrecorded)) return [];
     const why = other === undefined ? "has no ownership record" : `belongs to ${other}`;

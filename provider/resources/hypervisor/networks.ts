@@ -2,18 +2,22 @@
  * Compares the named networks of a site with those of a host. The host's own system declares them,
  * so the provider can restore a network, but cannot create or change one. Pure.
  */
-import { familyOf, isLinkLocal, networkOf, overlap } from "../../../contract/ip";
-import type { Card, HostNetwork } from "../../../contract/resources/network";
-import { nixOf, portOf } from "../../../contract/resources/network";
+import { ipFamily, isLinkLocal, ipNetwork, overlap } from "../../../contract/ip";
+import type { VmNic, HostNetwork } from "../../../contract/resources/network";
+import { networkNix, bridgePortName } from "../../../contract/resources/network";
 import { printable } from "../../../base/printable";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import type { Finding } from "./finding";
+import type { HostFinding } from "./finding";
 
 const declaredAs = ({ networks }: HostFacts, name: string): HostNetwork | undefined =>
   networks?.declared.find((one) => one.name === name);
 
 /** `isShared`: other stacks may forward further ports. */
-export function undeclared(facts: HostFacts, wanted: HostNetwork, isShared: boolean): Finding[] {
+export function findUndeclaredNetwork(
+  facts: HostFacts,
+  wanted: HostNetwork,
+  isShared: boolean,
+): HostFinding[] {
   const declared = declaredAs(facts, wanted.name);
   if (declared === undefined && isOwnBridge(facts, wanted)) return [];
   const keys = declared === undefined ? [] : differences(declared, wanted, isShared);
@@ -23,16 +27,16 @@ export function undeclared(facts: HostFacts, wanted: HostNetwork, isShared: bool
       ? `the host has no network ${wanted.name}`
       : `the network ${wanted.name} of the host has another ${keys.join(", ")}`;
   const keep = isShared ? ", and keep what other stacks need" : "";
-  const remedy = `Write this in the host's configuration${keep}, and switch: ${nixOf(wanted)}`;
+  const remedy = `Write this in the host's configuration${keep}, and switch: ${networkNix(wanted)}`;
   return [{ what, remedy }];
 }
 
 /** Routed VMs with IPv6 on a host whose system has `ipv6 = false`. `up` restores a lost setting. */
-export function withoutIPv6(facts: HostFacts, cards: readonly Card[]): Finding[] {
+export function findDisabledIPv6Routing(facts: HostFacts, cards: readonly VmNic[]): HostFinding[] {
   const { networks } = facts;
   if (networks?.isIPv6ForwardingOff !== true || networks.lost.includes("settings")) return [];
   const names = cards.flatMap(({ network, addresses }) =>
-    network?.kind === "routed" && addresses.some((one) => familyOf(one) === 6) ? network.name : [],
+    network?.kind === "routed" && addresses.some((one) => ipFamily(one) === 6) ? network.name : [],
   );
   return [...new Set(names)]
     .filter((name) => declaredAs(facts, name) !== undefined)
@@ -72,7 +76,7 @@ function differences(declared: HostNetwork, wanted: HostNetwork, isShared: boole
  * A nat network would take the addresses of another interface from the host. The switch removes a
  * bridge of ours that has no VMs.
  */
-export function overlapping({ networks, bridges }: HostFacts, wanted: HostNetwork): Finding[] {
+export function overlapping({ networks, bridges }: HostFacts, wanted: HostNetwork): HostFinding[] {
   if (wanted.kind !== "nat" || networks === undefined) return [];
   const isOurs = (device: string): boolean =>
     networks.declared.some((one) => one.bridge === device);
@@ -89,7 +93,7 @@ export function overlapping({ networks, bridges }: HostFacts, wanted: HostNetwor
     const what = `the network ${wanted.name} cannot get another bridge while VMs use ${device}`;
     return [{ what, remedy: "Set running: false for its VMs, and run up. Then change bridge." }];
   }
-  const what = `the network ${wanted.name} overlaps ${networkOf(other.cidr)} on ${device}`;
+  const what = `the network ${wanted.name} overlaps ${ipNetwork(other.cidr)} on ${device}`;
   const renamed = isOurs(other.device)
     ? ` If it only has a new name, set its bridge to ${device} in networks of the hypervisor.`
     : "";
@@ -102,7 +106,7 @@ export function linkFaults({ bridges, networks }: HostFacts, network: HostNetwor
   if (name === undefined || bridges === undefined || networks === undefined) return [];
   const bridge = bridges.get(name);
   if (bridge === undefined) return [`there is no bridge ${name}`];
-  const port = portOf(network);
+  const port = bridgePortName(network);
   const has = (address: string): boolean =>
     networks.addresses.some(({ device, cidr }) => device === name && cidr === address);
   const isRequired = (address: string): boolean =>
@@ -131,7 +135,7 @@ export interface NetworkFaults {
 }
 
 /** How the networks of the site differ from what the host declares for them. */
-export function faultsOf(facts: HostFacts, wanted: readonly HostNetwork[]): NetworkFaults {
+export function findNetworkFaults(facts: HostFacts, wanted: readonly HostNetwork[]): NetworkFaults {
   const declared = wanted.flatMap(({ name }) => declaredAs(facts, name) ?? []);
   const ofLinks = declared.flatMap((one) => linkFaults(facts, one));
   const lost = declared.length === 0 ? [] : (facts.networks?.lost ?? []);

@@ -2,27 +2,27 @@
  * `onDestroy: erase`. VMs and volumes leave as always, so no rename or replacement can lose data.
  * `Hypervisor` leaves after them, and erases what they have left.
  */
-import { UnconfirmedError } from "../../../base/errors";
-import { readIfPossible } from "../../../base/files";
+import { UnconfirmedLoss } from "../../../base/errors";
+import { tryReadFile } from "../../../base/files";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { ConfirmedErasure } from "../../../contract/confirmation";
 import type { Inputs, State } from "../../../contract/resources/hypervisor";
 import type { Context } from "../../lifecycle/resource";
-import { hasClaim, release } from "./claim";
-import { claimedScope, eraseCopy, eraseStack, listStack } from "./stackObjects";
-import type { Listing, Scope } from "./stackObjects";
+import { hasHostClaim, releaseHostClaim } from "./claim";
+import { erasureScopeOfClaim, eraseCopy, eraseStackData, listStack } from "./stackObjects";
+import type { ErasePaths, Scope } from "./stackObjects";
 
-export function scopeOf({ wants, erase }: Inputs): Scope {
+export function destroyScope({ wants, erase }: Inputs): Scope {
   const { cluster, spared = [] } = erase ?? {};
   const clusters = cluster === undefined ? [] : [cluster];
   return { isCopy: false, vms: wants.map(({ name }) => name), clusters, spared };
 }
 
-const pathsOf = ({ data }: Listing): string => data.join(", ") || "none";
+const pathsOf = ({ data }: ErasePaths): string => data.join(", ") || "none";
 
 /** Says what a destroy would erase. Its preview calls the provider only for the refresh. */
 export async function describeErasure(context: Context, wanted: Inputs): Promise<string> {
-  const listing = await listStack(context, wanted.host, scopeOf(wanted));
+  const listing = await listStack(context, wanted.host, destroyScope(wanted));
   const kept = listing.kept.length === 0 ? "" : `. It keeps ${listing.kept.join(", ")}`;
   return (
     "a destroy deletes all volumes, /etc shares and backups of this stack here, also with " +
@@ -35,7 +35,7 @@ export async function describeErasure(context: Context, wanted: Inputs): Promise
  * engine's command line tells its refresh from another one, so there is no note without /proc.
  */
 export function describeKeptData({ host, wants, copyOf }: Inputs): string | undefined {
-  const words = readIfPossible(`/proc/${process.ppid}/cmdline`)?.split("\0") ?? [];
+  const words = tryReadFile(`/proc/${process.ppid}/cmdline`)?.split("\0") ?? [];
   const showsPlan = words.includes("destroy") && !words.includes("--skip-preview");
   if (!showsPlan || copyOf !== undefined || wants.length === 0) return undefined;
   return (
@@ -58,24 +58,24 @@ async function confirmedErasure(
   if (confirmed !== undefined) return confirmed;
   const listing = await listStack(context, host, scope);
   if (listing.data.length === 0) return { identities: [], spared: [] };
-  throw new UnconfirmedError(`${host} keeps data that was not listed: ${pathsOf(listing)}`, remedy);
+  throw new UnconfirmedLoss(`${host} keeps data that was not listed: ${pathsOf(listing)}`, remedy);
 }
 
 /** Releases the host. First erases the stack's data, for a copy or with `onDestroy: erase`. */
-export async function leave(
+export async function releaseOrEraseHost(
   context: Context,
   wanted: Inputs,
   recorded: State | undefined,
 ): Promise<void> {
   const { log, urn, pool } = context;
   const { host, erase, copyOf } = wanted;
-  if (erase === undefined && copyOf === undefined) return release(context, host);
+  if (erase === undefined && copyOf === undefined) return releaseHostClaim(context, host);
   const facts = await pool.get(host).read(context);
-  if (facts.machineId !== recorded?.machineId || !hasClaim(context, facts)) {
+  if (facts.machineId !== recorded?.machineId || !hasHostClaim(context, facts)) {
     log.warning(urn, `${host}: nothing was erased: its machine-id or its claim has changed`);
-    return release(context, host);
+    return releaseHostClaim(context, host);
   }
-  const claimed = claimedScope(facts, urn);
+  const claimed = erasureScopeOfClaim(facts, urn);
   if (copyOf !== undefined && claimed.isCopy) {
     const remedy = `Run: pulumi-microvm copy up HOLDER --stack ${copyOf}`;
     const confirmed = await confirmedErasure(context, facts, { host, scope: claimed, remedy });
@@ -85,14 +85,14 @@ export async function leave(
   }
   if (context.hasProgram === true || pool.configOf(host).retired) {
     log.warning(urn, `${host} has left the site and keeps its data: only a destroy erases`);
-    return release(context, host);
+    return releaseHostClaim(context, host);
   }
-  const request = { host, scope: scopeOf(wanted), remedy: "Run: pulumi-microvm destroy" };
+  const request = { host, scope: destroyScope(wanted), remedy: "Run: pulumi-microvm destroy" };
   const confirmed = await confirmedErasure(context, facts, request);
   const spared = [...(erase?.spared ?? []), ...(confirmed?.spared ?? [])];
-  const scope = { ...scopeOf(wanted), spared, listed: confirmed?.identities, isRemoved: true };
+  const scope = { ...destroyScope(wanted), spared, listed: confirmed?.identities, isRemoved: true };
   const listing = await listStack(context, host, scope);
-  await eraseStack(context, host, scope);
+  await eraseStackData(context, host, scope);
   log.info(urn, `${host}: erased (onDestroy: erase): ${pathsOf(listing)}`);
   for (const kept of listing.kept) log.warning(urn, `${host}: not erased: ${kept}`);
 }

@@ -1,23 +1,23 @@
 /** The VMs and volumes that a host records for a stack, and that its state lacks. Pure. */
-import { nameOf } from "../../../base/configSchema";
+import { hostNameNow } from "../../../base/configSchema";
 import type { ProviderConfig } from "../../../base/configSchema";
 import { ProviderError } from "../../../base/errors";
 import { parseRecord } from "../../../base/record";
-import { withoutParents } from "../../../base/urn";
-import type { ValueMap } from "../../../base/wire";
+import { urnWithoutParents } from "../../../base/urn";
+import type { WireMap } from "../../../base/wire";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { NOTHING_CONFIRMED, NO_IMAGE } from "../../../contract/confirmation";
-import type { Confirmation } from "../../../contract/confirmation";
-import { STATE_DIRECTORY } from "../../../contract/names";
+import { NOTHING_CONFIRMED, NO_IMAGE_IDENTITY } from "../../../contract/confirmation";
+import type { ConfirmedLosses } from "../../../contract/confirmation";
+import { HOST_STATE_DIRECTORY } from "../../../contract/names";
 import { BYTES_PER_MIB, formatSize } from "../../../contract/sizes";
 
-export interface StateResource {
+export interface StackResource {
   urn: string;
   /** `microvm:index:MicroVm`. */
   type: string;
   id: string;
-  inputs: ValueMap;
-  outputs: ValueMap;
+  inputs: WireMap;
+  outputs: WireMap;
   /** Its time limit for an update, from `customTimeouts`. Absent: the default of its type. */
   updateSeconds?: number;
 }
@@ -25,7 +25,7 @@ export interface StateResource {
 export interface Stack {
   config: ProviderConfig;
   /** The resources of package `microvm`. */
-  resources: StateResource[];
+  resources: StackResource[];
   /** How every URN of the stack begins. */
   prefix: string;
 }
@@ -42,27 +42,27 @@ export interface Orphan {
 }
 
 /** Records of this stack that the state does not know. Pure. */
-export function orphansOf(
+export function hostOrphans(
   host: string,
   { machineId, records, vms, images }: Pick<HostFacts, "machineId" | "records" | "vms" | "images">,
   { config, resources, prefix }: Stack,
 ): Orphan[] {
   // A VM that was created again on another host has the URN of the old one. After a failed rename
   // of a host, the configuration has the same machine under both names.
-  const isElsewhere = ({ inputs }: StateResource): boolean => {
+  const isElsewhere = ({ inputs }: StackResource): boolean => {
     const { host: recorded } = inputs;
-    const name = typeof recorded === "string" ? nameOf(config, recorded) : host;
+    const name = typeof recorded === "string" ? hostNameNow(config, recorded) : host;
     const isOther = name !== host && inputs["machineId"] !== machineId;
     return isOther && Object.hasOwn(config.hosts, name);
   };
   const here = resources.filter((resource) => !isElsewhere(resource));
-  const known = new Set(here.map(({ urn }) => withoutParents(urn)));
+  const known = new Set(here.map(({ urn }) => urnWithoutParents(urn)));
   return [...records]
     .flatMap(([key, text]): Orphan[] => {
       const [directory = "", name = ""] = key.split("/");
       const record = parseRecord(text);
       if (record === undefined || !record.urn.startsWith(prefix)) return [];
-      if (known.has(withoutParents(record.urn))) return [];
+      if (known.has(urnWithoutParents(record.urn))) return [];
       const { urn } = record;
       if (directory === "vms") {
         const runs = vms.get(name)?.active === "active";
@@ -80,28 +80,28 @@ export function orphansOf(
 }
 
 /** Binds the removal of an orphan to its record and its image, as these facts have them. */
-export function confirmationOfOrphan({ kind, name, urn }: Orphan, facts: HostFacts): Confirmation {
+export function orphanConfirmation({ kind, name, urn }: Orphan, facts: HostFacts): ConfirmedLosses {
   const key = `${kind === "VM" ? "vms" : "volumes"}/${name}`;
-  const record = facts.identities?.get(`${STATE_DIRECTORY}/${key}.json`)?.idle ?? "unknown";
+  const record = facts.identities?.get(`${HOST_STATE_DIRECTORY}/${key}.json`)?.idle ?? "unknown";
   if (kind === "VM") return { ...NOTHING_CONFIRMED, removals: { [urn]: { record } } };
   const { image: path = "", phase } = parseRecord(facts.records.get(key)) ?? {};
   // Another orphan of the same command may still write to a volume that is not retained.
   const image = facts.identities?.get(path)?.[phase === "retained" ? "idle" : "file"];
-  const removal = { onDelete: "delete", record, image: image ?? NO_IMAGE };
+  const removal = { onDelete: "delete", record, image: image ?? NO_IMAGE_IDENTITY };
   return { ...NOTHING_CONFIRMED, removals: { [urn]: removal } };
 }
 
 const NO_PATH = `/nix/store/${"0".repeat(32)}-none`;
 
 /** The inputs for a removal. It uses only some of them, but all must match the schema. */
-export function vmInputs({ host, name }: Orphan, facts: HostFacts): ValueMap {
+export function orphanAsVm({ host, name }: Orphan, facts: HostFacts): WireMap {
   const vm = facts.vms.get(name);
   const runner = vm?.current ?? NO_PATH;
   const toplevel = vm?.toplevel ?? NO_PATH;
   return { host, machineId: facts.machineId, name, runner, toplevel };
 }
 
-export function volumeInputs({ host, name }: Orphan, facts: HostFacts): ValueMap {
+export function orphanAsVolume({ host, name }: Orphan, facts: HostFacts): WireMap {
   const record = parseRecord(facts.records.get(`volumes/${name}`));
   const image = record?.image;
   const [vm = "", volume = ""] = name.split(".");

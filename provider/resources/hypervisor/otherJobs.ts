@@ -1,13 +1,13 @@
 /** Where the VMs of a site and the other jobs of a host are in each other's way. Pure. */
-import { familyOf, isLinkLocal } from "../../../contract/ip";
+import { ipFamily, isLinkLocal } from "../../../contract/ip";
 import type { HostLinks } from "../../../contract/resources/hypervisor";
 import type { HostNetwork } from "../../../contract/resources/network";
 import { printable } from "../../../base/printable";
-import { drops } from "../../../clients/host/facts/firewall/chains";
+import { chainDropsPacket } from "../../../clients/host/facts/firewall/chains";
 import type { Chain, Packet } from "../../../clients/host/facts/firewall/chains";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { NetworkFacts } from "../../../clients/host/facts/networkFacts";
-import type { Finding } from "./finding";
+import type { HostFinding } from "./finding";
 
 /** How the VMs on one interface get out. One packet that passes is enough. */
 interface Path {
@@ -17,7 +17,7 @@ interface Path {
 }
 
 const hasIPv4 = ({ addresses }: HostNetwork): boolean =>
-  addresses.length === 0 || addresses.some((one) => familyOf(one) === 4);
+  addresses.length === 0 || addresses.some((one) => ipFamily(one) === 4);
 
 function pathsOf({ firewall, addresses }: NetworkFacts, links: HostLinks): Path[] {
   const bridged = (device: string): Path[] => {
@@ -49,11 +49,11 @@ const isOfNixos = ({ table }: Chain): boolean => table === "inet nixos-fw";
  * The VMs whose packets the firewall certainly drops. A switch brings the addresses of the bridges
  * and our rules for the firewall of NixOS, so before it only other forward chains count.
  */
-export function cutOff(
+export function findFirewallDrops(
   { networks, bridges }: HostFacts,
   links: HostLinks,
   time: "before the switch" | "now",
-): Finding[] {
+): HostFinding[] {
   if (networks === undefined) return [];
   const { chains } = networks.firewall;
   const starts = chains.filter((one) =>
@@ -70,7 +70,7 @@ export function cutOff(
     .map(({ cidr }) => cidr);
   return pathsOf(networks, links).flatMap((path) => {
     const chain = starts.find((one) =>
-      path.packets.every((packet) => drops(chains, one, { ...packet, elsewhere })),
+      path.packets.every((packet) => chainDropsPacket(chains, one, { ...packet, elsewhere })),
     );
     if (chain === undefined) return [];
     const what =
@@ -107,12 +107,12 @@ function cureOf(all: readonly Chain[], chain: Chain, { device, isBridged }: Path
 }
 
 /** Warns of forwarded ports on which the host listens. That service may be moving into the VM. */
-export function takenPorts({ networks }: HostFacts, wanted: readonly HostNetwork[]): string[] {
+export function portConflicts({ networks }: HostFacts, wanted: readonly HostNetwork[]): string[] {
   const texts = wanted.flatMap(({ name, forward }) =>
     forward.flatMap(({ protocol, port, to }) =>
       (networks?.firewall.listeners ?? [])
         .filter((one) => one.protocol === protocol && one.port === port)
-        .filter(({ families }) => families.includes(familyOf(to)))
+        .filter(({ families }) => families.includes(ipFamily(to)))
         .map(
           ({ program = "a service" }) =>
             `${printable(program)} listens on the ${protocol} port ${port}, but the network ` +

@@ -1,11 +1,11 @@
 /** The wants of stacks on a host, and the conflicts between them. Pure. */
-import { commonAddresses, wantedAddresses } from "../../../base/addresses";
+import { addressConflicts, wantedVmAddresses } from "../../../base/addresses";
 import { parseUrn } from "../../../base/urn";
 import { rangeText } from "../../../contract/loadBalancer";
 import type { VmWants } from "../../../contract/resources/vm";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { isStopped } from "../../../clients/host/facts/vmFacts";
-import { pathUnder } from "../shared/renamed";
+import { isVmDown } from "../../../clients/host/facts/vmFacts";
+import { pathAfterRename } from "../shared/renamed";
 
 /** The addresses of a cluster that belong to none of its VMs. */
 export interface ClusterAddresses {
@@ -25,14 +25,14 @@ export interface StackReservations extends ClusterAddresses {
 }
 
 /** Memory that stays free for the host. */
-export interface Reserve {
+export interface HostMemoryReserve {
   mib: number;
   /** The stack that asks for it. Absent: this one. */
   urn?: string;
 }
 
 /** Sorted by name, so that equal wants give equal records. */
-export function sorted(vms: readonly VmWants[]): VmWants[] {
+export function sortVmWants(vms: readonly VmWants[]): VmWants[] {
   const by = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
   return vms
     .map((vm) => ({ ...vm, volumes: [...vm.volumes].sort((a, b) => by(a.image, b.image)) }))
@@ -40,7 +40,7 @@ export function sorted(vms: readonly VmWants[]): VmWants[] {
 }
 
 /** The wants with the paths that the images have now: the images of a renamed VM move later. */
-export function withPresentImages(
+export function withCurrentImagePaths(
   vms: readonly VmWants[],
   renamedVms: Readonly<Record<string, string>>,
   { images }: Pick<HostFacts, "images">,
@@ -48,7 +48,7 @@ export function withPresentImages(
   return vms.map((vm) => {
     const former = renamedVms[vm.name] ?? vm.name;
     const volumes = vm.volumes.map((volume) => {
-      const image = pathUnder(volume.image, vm.name, former);
+      const image = pathAfterRename(volume.image, vm.name, former);
       return images.has(image) ? { ...volume, image } : volume;
     });
     return { ...vm, volumes };
@@ -59,10 +59,10 @@ export function withPresentImages(
  * The wants without the memory of a stopped cluster. A stack records its claim before it stops its
  * VMs. So with `facts`, a VM counts until it is off, and does not start with the host.
  */
-export function withoutFreedMemory(vms: readonly VmWants[], facts?: HostFacts): VmWants[] {
+export function withoutStoppedVmMemory(vms: readonly VmWants[], facts?: HostFacts): VmWants[] {
   return vms.map((vm) => {
     const found = facts?.vms.get(vm.name);
-    const isFree = vm.freesMemory === true && isStopped(found) && found?.autostart !== true;
+    const isFree = vm.freesMemory === true && isVmDown(found) && found?.autostart !== true;
     return isFree ? { ...vm, memoryMiB: 0 } : vm;
   });
 }
@@ -74,12 +74,12 @@ export function describeStack(urn: string): string {
 }
 
 /** The stack of a claim for messages, with the holder and the expiry of a copy. */
-export function describeHolder({ urn, lease }: Pick<StackReservations, "urn" | "lease">): string {
+export function claimHolderText({ urn, lease }: Pick<StackReservations, "urn" | "lease">): string {
   if (lease === undefined) return describeStack(urn);
   return `${describeStack(urn)} (a copy${lease === "" ? "" : `, ${lease}`})`;
 }
 
-export const END_COPIES =
+export const REMOVE_COPIES_REMEDY =
   "To remove a copy, run copy down HOLDER in its own project, or copy sweep after its " + "expiry.";
 
 /**
@@ -87,14 +87,14 @@ export const END_COPIES =
  * a host, and so are names of clusters, because hosts keep backups by them. Addresses and MACs are
  * unique on its bridge.
  */
-export function conflicts(
+export function findClaimConflicts(
   own: readonly VmWants[],
   others: readonly StackReservations[],
   cluster?: string,
 ): string[] {
   const ofClusters = others.flatMap((other) =>
     cluster !== undefined && cluster === other.cluster
-      ? [`cluster ${cluster}: its name is used by ${describeHolder(other)}`]
+      ? [`cluster ${cluster}: its name is used by ${claimHolderText(other)}`]
       : [],
   );
   const ofVms = others.flatMap((other) =>
@@ -102,7 +102,7 @@ export function conflicts(
       own.flatMap((vm) =>
         shared(vm, theirs).map(
           (what) =>
-            `VM ${vm.name}: ${what} is used by VM ${theirs.name} of ${describeHolder(other)}`,
+            `VM ${vm.name}: ${what} is used by VM ${theirs.name} of ${claimHolderText(other)}`,
         ),
       ),
     ),
@@ -124,7 +124,7 @@ function usersOf({ vms, virtualIp, serviceAddresses = [] }: AddressUsers) {
 }
 
 /** The addresses that one stack has in its range for Services, and that the other one uses. */
-export function rangeConflicts(own: AddressUsers, others: readonly StackReservations[]): string[] {
+export function ipRangeClashes(own: AddressUsers, others: readonly StackReservations[]): string[] {
   const ours = usersOf(own);
   return others.flatMap((other) =>
     usersOf(other).flatMap((theirs) =>
@@ -133,7 +133,7 @@ export function rangeConflicts(own: AddressUsers, others: readonly StackReservat
         .flatMap(({ user, addresses }) => {
           const common = addresses.filter((address) => theirs.addresses.includes(address));
           if (common.length === 0) return [];
-          const holder = `${theirs.user} of ${describeHolder(other)}`;
+          const holder = `${theirs.user} of ${claimHolderText(other)}`;
           return `${user}: ${rangeText(common)} is used by ${holder}`;
         }),
     ),
@@ -141,7 +141,7 @@ export function rangeConflicts(own: AddressUsers, others: readonly StackReservat
 }
 
 function shared(vm: VmWants, theirs: VmWants): string[] {
-  const addresses = commonAddresses(wantedAddresses(vm), wantedAddresses(theirs), true);
+  const addresses = addressConflicts(wantedVmAddresses(vm), wantedVmAddresses(theirs), true);
   const images = new Set(theirs.volumes.map(({ image }) => image));
   return [
     ...(vm.name === theirs.name ? [`its name`] : []),

@@ -4,21 +4,21 @@
  *
  * An example: the `up` of `dev-2`, a temporary copy of a site, was killed, and its state lacks a
  * VM.
- * 1. `claimedScope` reads the stack's claim, the record that reserves its part of the host. The
+ * 1. `erasureScopeOfClaim` reads the stack's claim, the record that reserves its part of the host. The
  *    claim names the VM, and says that the stack is a copy.
  * 2. `objectsOn` lists the images and the records of the stack.
  * 3. `eraseCopy` removes the VM, then the data, and the claim last. So it can be repeated.
  */
-import { ProviderError, UnconfirmedError, hasReason } from "../../../base/errors";
+import { ProviderError, UnconfirmedLoss, hasReason } from "../../../base/errors";
 import { printable } from "../../../base/printable";
 import { parseRecord } from "../../../base/record";
 import { retry } from "../../../base/wait";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Context } from "../../lifecycle/resource";
-import { untilInTime } from "../shared/slots";
-import { stackField } from "../vm/rename";
+import { retryWhileLate } from "../shared/slots";
+import { recordUrnPrefix } from "../vm/rename";
 import { runVmStopScript } from "../vm/start";
-import { leaseOf, ownClaim, sharedName, vmsOf } from "./hostRecords";
+import { copyLeaseText, ownSharedClaim, sharedClaimName, ownVms } from "./hostRecords";
 import { describeStack } from "./reservations";
 
 const ERASE_SECONDS = 3600;
@@ -43,7 +43,7 @@ export interface Scope {
 }
 
 /** Paths on the host. */
-export interface Listing {
+export interface ErasePaths {
   records: string[];
   /** The names of the VMs that these records name, within the scope. */
   vms: string[];
@@ -72,7 +72,7 @@ export interface StackObjects {
   expires?: string | undefined;
   /** Its data and its records. Never empty. */
   paths: string[];
-  /** As in `Listing`. */
+  /** As in `ErasePaths`. */
   identities: string[];
 }
 
@@ -83,8 +83,8 @@ export interface StackObjects {
 function parametersOf(urn: string, scope: Scope) {
   const { isCopy, vms, clusters, spared = [], isRemoved, only } = scope;
   return {
-    stack: stackField(urn),
-    claim: sharedName(urn),
+    stack: recordUrnPrefix(urn),
+    claim: sharedClaimName(urn),
     copy: isCopy ? "yes" : "no",
     removed: isRemoved === true ? "yes" : "no",
     vms: vms.join(" "),
@@ -97,7 +97,7 @@ function parametersOf(urn: string, scope: Scope) {
 }
 
 /** Asks the host what an erasure of this scope would delete and keep. Changes nothing. */
-export async function listStack(context: Context, host: string, scope: Scope): Promise<Listing> {
+export async function listStack(context: Context, host: string, scope: Scope): Promise<ErasePaths> {
   const parameters = parametersOf(context.urn, scope);
   const lines = await context.pool.get(host).ask(context, "stack-list", parameters);
   const of = (kind: string): string[] =>
@@ -119,12 +119,12 @@ export async function listStack(context: Context, host: string, scope: Scope): P
  * Deletes the stack's data and records in this scope on the host `name`. Also releases the host,
  * unless the scope has only one VM.
  */
-export async function eraseStack(context: Context, name: string, scope: Scope): Promise<void> {
+export async function eraseStackData(context: Context, name: string, scope: Scope): Promise<void> {
   const host = context.pool.get(name);
   const { machineId } = await host.read(context);
   const parameters = parametersOf(context.urn, scope);
   const operation = { script: "stack-erase", machineId, parameters, seconds: ERASE_SECONDS };
-  await untilInTime(context, () => host.operate(context, operation));
+  await retryWhileLate(context, () => host.operate(context, operation));
 }
 
 /**
@@ -132,8 +132,8 @@ export async function eraseStack(context: Context, name: string, scope: Scope): 
  * clusters. It is complete for a copy, which writes its claim before anything else, and removes it
  * last.
  */
-export function claimedScope(facts: HostFacts, urn: string): Scope {
-  const { copy, wants = [], leaving = [] } = ownClaim(facts, urn) ?? {};
+export function erasureScopeOfClaim(facts: HostFacts, urn: string): Scope {
+  const { copy, wants = [], leaving = [] } = ownSharedClaim(facts, urn) ?? {};
   const vms = [...wants, ...leaving].map(({ name }) => name);
   return { isCopy: copy !== undefined, vms, clusters: copy?.clusters ?? [] };
 }
@@ -144,19 +144,19 @@ export function claimedScope(facts: HostFacts, urn: string): Scope {
  */
 export async function objectsOn(context: Context, host: string): Promise<StackObjects | undefined> {
   const facts = await context.pool.get(host).readAgain(context);
-  const scope = claimedScope(facts, context.urn);
+  const scope = erasureScopeOfClaim(facts, context.urn);
   const { data, identities, records } = await listStack(context, host, scope);
   const paths = [...data, ...records];
   if (paths.length === 0) return undefined;
-  const lease = leaseOf(facts, context.urn) ?? "";
-  const { holderSha256, expires } = ownClaim(facts, context.urn)?.copy ?? {};
+  const lease = copyLeaseText(facts, context.urn) ?? "";
+  const { holderSha256, expires } = ownSharedClaim(facts, context.urn)?.copy ?? {};
   const { machineId } = facts;
   const { isCopy } = scope;
   return { host, machineId, isCopy, lease, holderSha256, expires, paths, identities };
 }
 
 /** The error that protects the data of a lasting stack which has the name of a copy. */
-export function notACopy(
+export function notACopyError(
   urn: string,
   { host, paths }: Pick<StackObjects, "host" | "paths">,
 ): ProviderError {
@@ -180,11 +180,11 @@ export async function eraseCopy(
 ): Promise<void> {
   const attempt = async (): Promise<void> => {
     const facts = await context.pool.get(host).read(context);
-    const scope = claimedScope(facts, context.urn);
+    const scope = erasureScopeOfClaim(facts, context.urn);
     if (!scope.isCopy) return;
     if (listed !== undefined) await requireListed(context, host, scope, listed);
-    await Promise.all(vmsOf(facts, context.urn).map((vm) => removeVm(context, host, facts, vm)));
-    await eraseStack(context, host, { ...scope, listed });
+    await Promise.all(ownVms(facts, context.urn).map((vm) => removeVm(context, host, facts, vm)));
+    await eraseStackData(context, host, { ...scope, listed });
   };
   await retry({ attempts: ATTEMPTS }, attempt, (error): error is ProviderError =>
     hasReason(error, "stale"),
@@ -204,7 +204,7 @@ async function requireListed(
     listed.some((one) => `${identity}:`.startsWith(`${one}:`));
   const others = data.filter((_, index) => !isListed(identities[index] ?? ""));
   if (others.length === 0) return;
-  throw new UnconfirmedError(
+  throw new UnconfirmedLoss(
     `${host}: ${describeStack(context.urn)} stays: it has data that was not listed, or has ` +
       `changed since: ${others.join(", ")}`,
   );

@@ -4,28 +4,28 @@
  * updated.
  */
 import { declaration } from "../../../contract/resources/hypervisorReboot";
-import { awaitDuties, awaitReady, disrupt } from "../../rollout/disruption";
-import type { Disruption } from "../../rollout/disruption";
-import { describeReboot, membersOn, refusalsOfLayout } from "../../rollout/hostReboot";
-import { namesOf } from "../../../clients/k0s/members";
+import { awaitDuties, awaitMembersReady, disruptMembers } from "../../rollout/disruption";
+import type { MemberDisruption } from "../../rollout/disruption";
+import { describeHostReboot, membersOnHost, rebootQuorumRefusals } from "../../rollout/hostReboot";
+import { nameList } from "../../../clients/k0s/members";
 import type { ObservedMember } from "../../../clients/k0s/members";
 import { downtimeOf } from "../../rollout/planOutages";
-import { asSentence, wordsOf } from "../../rollout/planText";
-import { ProviderError, isLinkLost } from "../../../base/errors";
+import { asSentence, blockerAndRemedy } from "../../rollout/planText";
+import { ProviderError, isConnectionLost } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import type { Change, Context, Resource } from "../../lifecycle/resource";
+import type { CreateOrUpdate, Context, ResourceDefinition } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
-import { UNKNOWN } from "../../../base/wire";
+import { UNKNOWN_VALUE } from "../../../base/wire";
 import { checkDrainBeforeRestart } from "../member/drainCheck";
 import { reportOutages } from "../member/outages";
-import { requireMachine } from "../shared/fields";
-import { refuseObstacles } from "../shared/obstacles";
+import { requireMachineId } from "../shared/fields";
+import { refuseHostObstacles } from "../shared/obstacles";
 import { isFormerName } from "../shared/renamed";
-import { endBoot, rebootSystem } from "../nixosSystem/boot";
-import type { BootTask } from "../nixosSystem/boot";
+import { endTrialBoot, rebootToTrial } from "../nixosSystem/boot";
+import type { TrialBootTask } from "../nixosSystem/boot";
 import { needsReboot } from "../nixosSystem/explain";
-import { refuseReboot } from "../nixosSystem/refusals";
-import { inHostSlot, look, makeDefault } from "../nixosSystem/switch";
+import { refuseUnsafeReboot } from "../nixosSystem/refusals";
+import { inHostSlot, look, makeBootDefault } from "../nixosSystem/switch";
 import type { Inputs, State } from "../../../contract/resources/hypervisorReboot";
 import { hasBootedOnTrial } from "../nixosSystem/state";
 
@@ -48,25 +48,25 @@ async function reboots(
 
 /** Throws if a reboot would always cost the cluster its quorum. */
 function refuseLayout({ pool }: Context, { host }: Inputs): void {
-  const [refusal] = refusalsOfLayout(pool.cluster().config, pool.nameOf(host));
+  const [refusal] = rebootQuorumRefusals(pool.cluster().config, pool.nameOf(host));
   if (refusal === undefined) return;
-  const { what, remedy } = wordsOf(refusal);
+  const { what, remedy } = blockerAndRemedy(refusal);
   throw new ProviderError("checks", `${host}: cannot reboot: ${what}`, asSentence(remedy));
 }
 
 /** The text for the preview. */
 async function explain(
   context: Context,
-  { inputs: wanted, before }: Change<Inputs, State>,
+  { inputs: wanted, before }: CreateOrUpdate<Inputs, State>,
 ): Promise<string | undefined> {
   const isNeeded = await reboots(context, wanted, before);
   if (isNeeded === false) return undefined;
   const { config } = context.pool.cluster();
   const members = await observed(context);
   const host = context.pool.nameOf(wanted.host);
-  const drained = describeReboot(config, host, members);
+  const drained = describeHostReboot(config, host, members);
   const when = `${isNeeded === true ? "while" : "if"} ${wanted.host} reboots`;
-  const down = namesOf(membersOn(config, host));
+  const down = nameList(membersOnHost(config, host));
   // The plan of the cluster reports a stop of the API.
   const isServing = members !== undefined && !isApiStopped(context);
   const outages = await reportOutages(context, isServing ? [downtimeOf(when, down, members)] : []);
@@ -84,7 +84,7 @@ async function observed(context: Context): Promise<ObservedMember[] | undefined>
   try {
     return await context.pool.cluster().members(context);
   } catch (error) {
-    if (!isLinkLost(error)) throw error;
+    if (!isConnectionLost(error)) throw error;
     return undefined;
   }
 }
@@ -103,7 +103,7 @@ function asSystem(context: Context): Context {
   };
 }
 
-async function rebootIfRequired(task: BootTask): Promise<HostFacts> {
+async function rebootIfRequired(task: TrialBootTask): Promise<HostFacts> {
   const facts = await look(task, task.context.deadline);
   if (hasBootedOnTrial(facts, task.wanted.toplevel)) return finishEarlierReboot(task, facts);
   return facts.system.rebootRequired ? rebootDrained(task, facts) : facts;
@@ -113,36 +113,36 @@ async function rebootIfRequired(task: BootTask): Promise<HostFacts> {
  * The operation of a cancelled run has rebooted the host after `NixosSystem` looked at it. Without
  * a confirmation, the host would reboot again, and without a drain.
  */
-async function finishEarlierReboot(task: BootTask, facts: HostFacts): Promise<HostFacts> {
-  await endBoot(task, facts);
-  const after = await makeDefault(task);
-  await awaitReady(disruptionOf(task));
+async function finishEarlierReboot(task: TrialBootTask, facts: HostFacts): Promise<HostFacts> {
+  await endTrialBoot(task, facts);
+  const after = await makeBootDefault(task);
+  await awaitMembersReady(disruptionOf(task));
   await awaitDuties(disruptionOf(task));
   return after;
 }
 
-function rebootDrained(task: BootTask, facts: HostFacts): Promise<HostFacts> {
+function rebootDrained(task: TrialBootTask, facts: HostFacts): Promise<HostFacts> {
   const { context, wanted } = task;
   requireSwitched(wanted, facts);
-  refuseReboot(context, wanted, facts);
-  return disrupt(disruptionOf(task), async () => {
-    await rebootSystem(task, facts);
-    return makeDefault(task);
+  refuseUnsafeReboot(context, wanted, facts);
+  return disruptMembers(disruptionOf(task), async () => {
+    await rebootToTrial(task, facts);
+    return makeBootDefault(task);
   });
 }
 
-function disruptionOf({ context, wanted }: BootTask): Disruption {
+function disruptionOf({ context, wanted }: TrialBootTask): MemberDisruption {
   const cluster = context.pool.cluster();
   return {
     call: { ...context, workSeconds: wanted.bootTimeoutSeconds },
     cluster,
     rollout: context.pool.rollout(),
-    members: membersOn(cluster.config, context.pool.nameOf(wanted.host)),
+    members: membersOnHost(cluster.config, context.pool.nameOf(wanted.host)),
     action: "reboot",
   };
 }
 
-function requireSwitched({ host, toplevel }: BootTask["wanted"], { system }: HostFacts): void {
+function requireSwitched({ host, toplevel }: TrialBootTask["wanted"], { system }: HostFacts): void {
   if (system.current === toplevel) return;
   throw new ProviderError(
     "operation",
@@ -151,7 +151,7 @@ function requireSwitched({ host, toplevel }: BootTask["wanted"], { system }: Hos
   );
 }
 
-export const hypervisorReboot: Resource<Inputs, State> = {
+export const hypervisorRebootResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   // This limits the whole update. The inputs limit each step.
   timeoutSeconds: 7200,
@@ -169,7 +169,7 @@ export const hypervisorReboot: Resource<Inputs, State> = {
   drift: (_wanted, { rebootRequired }) => (rebootRequired ? ["rebootRequired"] : []),
 
   predict: (_wanted, state) => ({
-    machineId: state?.machineId ?? UNKNOWN,
+    machineId: state?.machineId ?? UNKNOWN_VALUE,
     rebootRequired: false,
   }),
 
@@ -177,7 +177,7 @@ export const hypervisorReboot: Resource<Inputs, State> = {
 
   async observe(context, wanted, recorded) {
     const facts = await context.pool.get(wanted.host).read(context);
-    if (recorded !== undefined) requireMachine(facts, wanted.host, recorded.machineId);
+    if (recorded !== undefined) requireMachineId(facts, wanted.host, recorded.machineId);
     return stateOf(facts, wanted);
   },
 
@@ -187,16 +187,16 @@ export const hypervisorReboot: Resource<Inputs, State> = {
     if (isNeeded === false) return;
     if (isNeeded === true) {
       refuseLayout(context, wanted);
-      refuseReboot(context, wanted, await pool.get(wanted.host).read(context));
+      refuseUnsafeReboot(context, wanted, await pool.get(wanted.host).read(context));
     }
-    const members = membersOn(pool.cluster().config, pool.nameOf(wanted.host));
+    const members = membersOnHost(pool.cluster().config, pool.nameOf(wanted.host));
     const condition = isNeeded === undefined ? `if ${wanted.host} reboots` : undefined;
     await checkDrainBeforeRestart(context, members, condition);
   },
 
   async foresee(context, { inputs: wanted, before }) {
     if ((await reboots(context, wanted, before)) !== true) return;
-    await refuseObstacles(context, wanted.host, "its reboot", [`boot:${wanted.toplevel}`]);
+    await refuseHostObstacles(context, wanted.host, "its reboot", [`boot:${wanted.toplevel}`]);
   },
 
   async converge(context, wanted, _observed, recorded) {

@@ -4,12 +4,12 @@
  * block all other changes.
  */
 import { isController } from "../../../contract/names";
-import { isForgotten, namingForget, refuseIfClosed } from "../../lifecycle/closedHosts";
+import { isHostForgotten, withForgetRemedy, refuseIfClosed } from "../../lifecycle/closedHosts";
 import { translating } from "../../../clients/kube/failure";
-import { hostNameAt, isHealthy } from "../../../clients/k0s/observed";
+import { hostNameByAddress, isMemberHealthy } from "../../../clients/k0s/observed";
 import type { Context } from "../../lifecycle/resource";
-import { untilInTime } from "../shared/slots";
-import { endJoin, probeAndLeaveCluster } from "../k0sNode/leave";
+import { retryWhileLate } from "../shared/slots";
+import { abortControllerJoin, probeAndLeaveCluster } from "../k0sNode/leave";
 import type { LeavingMember } from "../k0sNode/leave";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 
@@ -17,7 +17,7 @@ import type { Inputs } from "../../../contract/resources/k0sCluster";
  * Removes dead members that are in `before`, the inputs of the last update, but not in the site.
  * Healthy members stay until their replacements have joined. Then their `K0sNode`s remove them.
  */
-export async function removeDead(
+export async function removeDeadMembers(
   context: Context,
   { name: cluster, members }: Inputs,
   before: Inputs | undefined,
@@ -28,7 +28,7 @@ export async function removeDead(
     if (members[vm] !== undefined || kept.has(address)) continue;
     const member = { cluster, name: vm, hostName: vm, host, address, role };
     const remove = (): Promise<void> => removeIfDead(context, member);
-    await translating(vm, cluster, () => untilInTime(context, remove));
+    await translating(vm, cluster, () => retryWhileLate(context, remove));
   }
 }
 
@@ -36,18 +36,18 @@ async function removeIfDead(context: Context, member: LeavingMember): Promise<vo
   const cluster = context.pool.cluster();
   const { name, host, address, role } = member;
   const observed = await cluster.observeAgain(context);
-  const hostName = hostNameAt(address, observed);
+  const hostName = hostNameByAddress(address, observed);
   if (hostName === undefined) {
     // etcd accepts only one member without a vote, so an interrupted join would block all others.
-    if (isController(role)) await endJoin({ call: context, cluster, wanted: member });
+    if (isController(role)) await abortControllerJoin({ call: context, cluster, wanted: member });
     return;
   }
   // A member on a forgotten host must be down. This fails now if it is not, because its K0sNode
   // would be removed last, and fail then.
-  if (!isForgotten(context, { host }) && isHealthy(hostName, role, observed)) return;
+  if (!isHostForgotten(context, { host }) && isMemberHealthy(hostName, role, observed)) return;
   context.status(`${name} is dead and is removed`);
-  await namingForget({ host }, async () => {
-    if (!isForgotten(context, { host })) refuseIfClosed(context, { host }, "removed");
+  await withForgetRemedy({ host }, async () => {
+    if (!isHostForgotten(context, { host })) refuseIfClosed(context, { host }, "removed");
     await probeAndLeaveCluster(context, { ...member, hostName });
   });
 }

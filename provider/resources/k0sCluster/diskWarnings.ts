@@ -7,8 +7,8 @@ import { isController } from "../../../contract/names";
 import { parseRecord } from "../../../base/record";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Context } from "../../lifecycle/resource";
-import { describeDisks, diskRemedy } from "../member/disks";
-import { readController } from "../member/view";
+import { describeFullDisks, fullDiskRemedy } from "../member/disks";
+import { readK0sMember } from "../member/view";
 import type { ClusterView, ControllerState } from "../member/view";
 
 /** A file system is nearly full at 85 %, and a part of its image is never written. */
@@ -27,7 +27,7 @@ function writtenShare({ records, images }: HostFacts, vm: string): number {
 }
 
 /** Reads the members whose disks may be nearly full. */
-export async function readSuspects(
+export async function readMembersLowOnDisk(
   context: Context,
   { members }: Inputs,
 ): Promise<ControllerState[]> {
@@ -51,11 +51,11 @@ export async function readSuspects(
     ...filled.filter(({ member }) => !isController(member.role)).slice(0, MOST_WORKERS),
   ];
   const chosen = pool.readsAllMembers ? all : suspects;
-  return Promise.all(chosen.map(({ name, member }) => readController(context, name, member)));
+  return Promise.all(chosen.map(({ name, member }) => readK0sMember(context, name, member)));
 }
 
 /** One warning for each member whose disk is full or nearly full. Pure. */
-export function diskWarnings(
+export function fullDiskWarnings(
   { members }: Inputs,
   { controllers, workers = [] }: ClusterView,
   suspects: readonly ControllerState[],
@@ -65,9 +65,9 @@ export function diskWarnings(
   return Object.entries(members).flatMap(([name, { host, role }]) => {
     const k0s = read.get(name);
     const ofKubelet = pressed.has(name) ? "its disk is nearly full: its node has DiskPressure" : "";
-    const what = describeDisks(k0s) || ofKubelet;
+    const what = describeFullDisks(k0s) || ofKubelet;
     if (what === "") return [];
     const effect = isController(role) ? "etcd and the API stop" : "the kubelet evicts pods";
-    return `${name}: ${what}. Without room, ${effect}.\n  ${diskRemedy({ name, host }, k0s)}`;
+    return `${name}: ${what}. Without room, ${effect}.\n  ${fullDiskRemedy({ name, host }, k0s)}`;
   });
 }

@@ -5,23 +5,23 @@ import { withRemedyBelow } from "../../../contract/faults";
 import { isController } from "../../../contract/names";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 import { ProviderError } from "../../../base/errors";
-import { namesOf } from "../../../clients/k0s/members";
+import { nameList } from "../../../clients/k0s/members";
 import { list } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
-import { recordedMembers } from "../member/view";
-import type { Member } from "../member/view";
-import { refuseUsedAddress } from "../shared/lan";
+import { membersOfLastUpdate } from "../member/view";
+import type { MemberInputs } from "../member/view";
+import { refuseUsedLanAddress } from "../shared/lan";
 
 /** The IPv4 addresses of a DNS name. Empty if this machine cannot resolve it. */
-export type Resolve = (name: string) => Promise<string[]>;
+export type DnsResolver = (name: string) => Promise<string[]>;
 
-const resolveHere: Resolve = (name) =>
+const resolveHere: DnsResolver = (name) =>
   lookup(name, { all: true, family: 4 }).then(
     (found) => found.map(({ address }) => address),
     () => [],
   );
 
-type Controller = Member & { name: string };
+type Controller = MemberInputs & { name: string };
 
 /** A controller at whose address no API answers after this change. */
 interface Loss extends Controller {
@@ -34,7 +34,7 @@ const EXPORT = "pulumi stack output kubeconfig --show-secrets";
  * Refuses to give up the address of the endpoint. A stop can be undone, and a forgotten hypervisor
  * is gone already, so these are warnings. `before`: the inputs of the last update.
  */
-export async function checkEndpoint(
+export async function checkApiEndpoint(
   context: Context,
   wanted: Inputs,
   before: Inputs | undefined,
@@ -91,7 +91,7 @@ function controllersIn(members: Inputs["members"]): Controller[] {
 
 function lossesOf({ pool }: Context, wanted: Inputs, before: Inputs): Loss[] {
   const now = controllersIn(wanted.members);
-  return controllersIn(recordedMembers(wanted, before)).flatMap((old): Loss[] => {
+  return controllersIn(membersOfLastUpdate(wanted, before)).flatMap((old): Loss[] => {
     const holder = now.find(({ address }) => address === old.address);
     if (holder !== undefined) {
       // If all controllers stop, no other endpoint helps. The plan announces that outage.
@@ -102,7 +102,9 @@ function lossesOf({ pool }: Context, wanted: Inputs, before: Inputs): Loss[] {
     if (pool.closed(old.host) === "forgotten") {
       return [{ ...old, event: "is lost with its hypervisor" }];
     }
-    return [{ ...old, event: namesOf(now).includes(old.name) ? "gets another address" : "leaves" }];
+    return [
+      { ...old, event: nameList(now).includes(old.name) ? "gets another address" : "leaves" },
+    ];
   });
 }
 
@@ -129,5 +131,5 @@ export async function refuseUsedVirtualIp(
   )?.host;
   if (host === undefined) return;
   const question = { subject: "the cluster", key: "api.virtualIp", address: virtualIp, mac: "" };
-  await refuseUsedAddress(context, { host, ...question, mode: addressCheck });
+  await refuseUsedLanAddress(context, { host, ...question, mode: addressCheck });
 }

@@ -1,16 +1,16 @@
 /** Creates a cluster, or resumes it with the data that its controllers have. */
-import { registrationOf } from "../../../clients/k0s/registration";
+import { kubeletRegistration } from "../../../clients/k0s/registration";
 import type { K0sFacts } from "../../../clients/k0s/k0sGuest";
-import { controllersOf, quorumSize } from "../../../clients/k0s/members";
+import { controllerMembers, quorumSize } from "../../../clients/k0s/members";
 import { ProviderError, hasReason } from "../../../base/errors";
-import { makeRecord, stackOwnership } from "../../../base/ownership";
+import { makeOwnershipRecord, stackOwnership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
-import { getsOurUnit, isChangedLater, isImported, planOfCluster } from "./plan";
-import { apiReady, guestOf, lookForFounder, peersOf, withData } from "../member/view";
+import { getsOurUnit, willSystemChange, isMemberImported, planClusterSteps } from "./plan";
+import { apiReady, guestOf, findClusterFounder, etcdPeerAddresses, withData } from "../member/view";
 import type { ClusterView, ControllerState } from "../member/view";
-import { refuseFounding, refuseUnknownMembers, refuseUnseen } from "./refusals";
-import { isResumed } from "../member/data";
-import { describeDisks, diskRemedy, hasFullDisk } from "../member/disks";
+import { refuseNewClusterWithCa, refuseUnknownMembers, refuseUnreadControllers } from "./refusals";
+import { isResumableK0sStop } from "../member/data";
+import { describeFullDisks, fullDiskRemedy, hasFullDisk } from "../member/disks";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 
 const CLAIM_SECONDS = 60;
@@ -23,15 +23,15 @@ const FULL_DISK_SECONDS = 45;
  * Creates the cluster. First records the founder on its hypervisor, so that a retry uses the same
  * controller.
  */
-export async function foundCluster(
+export async function createK0sCluster(
   context: Context,
   wanted: Inputs,
   seen: ClusterView,
 ): Promise<void> {
-  const view = await lookForFounder(context, wanted, seen);
-  refuseUnseen(wanted, view);
-  refuseFounding(wanted, view);
-  const [first] = planOfCluster(wanted, view, undefined).steps;
+  const view = await findClusterFounder(context, wanted, seen);
+  refuseUnreadControllers(wanted, view);
+  refuseNewClusterWithCa(wanted, view);
+  const [first] = planClusterSteps(wanted, view, undefined).steps;
   const founder = view.controllers.find(({ name }) => name === first?.names[0]);
   if (founder === undefined) {
     throw new ProviderError("input", `${wanted.name}: no controller can create the cluster`);
@@ -41,7 +41,7 @@ export async function foundCluster(
   const guest = guestOf(context, founder);
   // Its labels can wait for the API: a new cluster has no add-on that reads them.
   const taints = wanted.taints?.[founder.name];
-  await guest.ensureRegistration(context, registrationOf({ taints }));
+  await guest.ensureRegistration(context, kubeletRegistration({ taints }));
   await guest.found(context, wanted);
 }
 
@@ -52,7 +52,7 @@ async function recordFounder(
 ): Promise<void> {
   const hypervisor = context.pool.get(founder.host);
   const { machineId } = await hypervisor.read(context);
-  const record = makeRecord(context.urn, { founder: founder.name });
+  const record = makeOwnershipRecord(context.urn, { founder: founder.name });
   const parameters = { name, record };
   const operation = { script: "cluster-claim", machineId, parameters, seconds: CLAIM_SECONDS };
   await hypervisor.operate(context, operation);
@@ -79,7 +79,7 @@ export async function resumeCluster(
   const isAwaited = apiReady(view) === undefined && mayGetQuorum(view, before);
   const sleeping = members.filter(({ k0s, ...seen }) => {
     if (k0s === undefined) return false;
-    return (sleeps(k0s) && !isImported(seen)) || (isAwaited && starts(k0s));
+    return (sleeps(k0s) && !isMemberImported(seen)) || (isAwaited && starts(k0s));
   });
   // On a controller where k0s runs, `resume` only writes missing ownership records.
   const first = apiReady(view) ?? (isOurs ? undefined : members[0]);
@@ -98,7 +98,7 @@ export async function resumeCluster(
 /** Waiting does not help controllers that hang or have no data. Their `K0sNode` may. */
 function mayGetQuorum({ controllers }: ClusterView, before: Inputs | undefined): boolean {
   if (before === undefined) return true;
-  const voters = controllersOf(Object.values(before.members)).length;
+  const voters = controllerMembers(Object.values(before.members)).length;
   const lost = controllers.filter(({ name, k0s }) => name in before.members && !k0s?.hasData);
   return voters - lost.length >= quorumSize(voters);
 }
@@ -136,7 +136,7 @@ async function lostQuorum(
     ({ host }) => pool.closed(host) === "forgotten",
   );
   if (forgotten.length === 0) return undefined;
-  const peers = peersOf(await withRecordedMembers(context, view)) ?? [];
+  const peers = etcdPeerAddresses(await withRecordedMembers(context, view)) ?? [];
   const gone = peers.filter((peer) => forgotten.some(({ address }) => address === peer));
   if (gone.length === 0 || peers.length - gone.length >= quorumSize(peers.length)) return undefined;
   return new ProviderError(
@@ -168,7 +168,7 @@ async function withRecordedMembers(context: Context, view: ClusterView): Promise
  */
 async function resume(context: Context, wanted: Inputs, seen: ControllerState): Promise<void> {
   const guest = guestOf(context, seen);
-  const isChanged = isChangedLater(wanted, seen);
+  const isChanged = willSystemChange(wanted, seen);
   const seconds = hasFullDisk(seen.k0s) ? FULL_DISK_SECONDS : undefined;
   try {
     await guest.resume(context, wanted, isChanged ? BEFORE_CHANGE_SECONDS : seconds);
@@ -179,8 +179,8 @@ async function resume(context: Context, wanted: Inputs, seen: ControllerState): 
       return;
     }
     if (!hasFullDisk(seen.k0s)) throw error;
-    const what = `${seen.name}: k0s does not come up, because ${describeDisks(seen.k0s)}`;
-    throw new ProviderError("guest", what, diskRemedy(seen, seen.k0s));
+    const what = `${seen.name}: k0s does not come up, because ${describeFullDisks(seen.k0s)}`;
+    throw new ProviderError("guest", what, fullDiskRemedy(seen, seen.k0s));
   }
 }
 
@@ -197,6 +197,6 @@ function starts({ stopped, isApiReady }: K0sFacts): boolean {
 
 function sleeps({ stopped, unit, isRestored }: K0sFacts): boolean {
   if (isRestored) return true;
-  if (stopped !== undefined) return isResumed(stopped);
+  if (stopped !== undefined) return isResumableK0sStop(stopped);
   return ["inactive", "failed"].includes(unit);
 }

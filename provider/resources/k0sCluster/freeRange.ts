@@ -3,9 +3,9 @@ import { isWorker } from "../../../contract/names";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 import { within } from "../../../base/wait";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
-import { listBalancedServices } from "../../../clients/kube/services";
+import { listLoadBalancers } from "../../../clients/kube/services";
 import type { Context } from "../../lifecycle/resource";
-import { ROUTED, askLan, ownAddresses, refuseAnswers } from "../shared/lan";
+import { BEHIND_ROUTER, probeLanAddresses, runningVmAddresses, refuseAnswers } from "../shared/lan";
 
 /**
  * Throws if another device has an address that is new in the range. The cluster itself may
@@ -23,16 +23,16 @@ export async function refuseUsedServiceAddresses(
   if (added.length === 0 || mode === "off" || host === undefined) return;
   // The same round gives the MACs of the workers, also of those that have no record yet.
   const ofWorkers = workers.map(({ address }) => address);
-  const { answers } = await askLan(context, host, [...added, ...ofWorkers]);
+  const { answers } = await probeLanAddresses(context, host, [...added, ...ofWorkers]);
   const used = added.flatMap((address) => answers.find((one) => one.address === address) ?? []);
   if (used.length === 0) return;
 
-  const ours = await ownAddresses(context);
+  const ours = await runningVmAddresses(context);
   for (const { address, who } of answers) {
     if (ofWorkers.includes(address) && who.includes(":")) ours.add(who);
   }
   // An answer from behind a router has no MAC.
-  if (used.some(({ who }) => who === ROUTED)) {
+  if (used.some(({ who }) => who === BEHIND_ROUTER)) {
     for (const address of await addressesOfServices(context)) ours.add(address);
   }
   const foreign = used.filter(({ address, who }) => !ours.has(address) && !ours.has(who));
@@ -44,7 +44,7 @@ export async function refuseUsedServiceAddresses(
 async function addressesOfServices(context: Context): Promise<string[]> {
   try {
     const objects = context.pool.cluster().objects(within(context, ANSWER_SECONDS));
-    return (await listBalancedServices(objects)).flatMap(({ addresses }) => addresses);
+    return (await listLoadBalancers(objects)).flatMap(({ addresses }) => addresses);
   } catch (error) {
     if (context.signal.aborted) throw error;
     return [];

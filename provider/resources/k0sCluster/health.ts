@@ -1,12 +1,12 @@
 /** Warnings about problems that will break a cluster, with their remedies. Pure. */
 import { isController } from "../../../contract/names";
-import { expiresSoon } from "../../../clients/k0s/k0sGuest";
+import { certExpiresSoon } from "../../../clients/k0s/k0sGuest";
 import { isFuture } from "../../../clients/host/facts/k0sFacts";
 import { ProviderError } from "../../../base/errors";
-import { describeAlarm } from "../member/alarms";
-import { apiReady, peersOf } from "../member/view";
+import { describeEtcdAlarm } from "../member/alarms";
+import { apiReady, etcdPeerAddresses } from "../member/view";
 import type { ClusterView } from "../member/view";
-import { minorOf, namesOf, quorumSize } from "../../../clients/k0s/members";
+import { minorOf, nameList, quorumSize } from "../../../clients/k0s/members";
 import { DAY_MS } from "../../../base/wait";
 import { DOCS } from "../../../contract/manual";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
@@ -15,7 +15,7 @@ import type { Inputs } from "../../../contract/resources/k0sCluster";
  * The warnings in a preview and in `pulumi-microvm status`. `before`: the inputs of the last
  * update. Its controllers that have left the site are steps of the plan, not strangers.
  */
-export function warningsOf(wanted: Inputs, view: ClusterView, before = wanted): string[] {
+export function clusterWarnings(wanted: Inputs, view: ClusterView, before = wanted): string[] {
   const strangers = unknownEtcdMembers(before, view);
   const unknown = unknownEtcdMembers(wanted, view).filter((one) => strangers.includes(one));
   return [
@@ -34,10 +34,10 @@ export function warningsOf(wanted: Inputs, view: ClusterView, before = wanted): 
 }
 
 /** Advises a restore if too many controllers have lost their data. A silent one may have it. */
-export function lossWarnings({ name, members: recorded }: Inputs, view: ClusterView): string[] {
+export function dataLossWarnings({ name, members: recorded }: Inputs, view: ClusterView): string[] {
   if (apiReady(view) !== undefined) return [];
   const members = view.controllers.filter((seen) => isController(recorded[seen.name]?.role));
-  const lost = namesOf(members.filter(({ k0s }) => k0s?.hasData === false));
+  const lost = nameList(members.filter(({ k0s }) => k0s?.hasData === false));
   if (lost.length === 0 || members.length - lost.length >= quorumSize(members.length)) return [];
   return [
     `${name} has no quorum, because its data is gone on ${lost.join(", ")}. Bring the volumes ` +
@@ -69,7 +69,7 @@ const caExpiryOf = ({ controllers }: ClusterView): Date | undefined =>
 /** k0s renews the certificates of a controller only when it starts. */
 function certificateWarnings({ members }: Inputs, view: ClusterView): string[] {
   return [...expiryOf(view)]
-    .filter(([name, expires]) => members[name] !== undefined && expiresSoon({ expires }))
+    .filter(([name, expires]) => members[name] !== undefined && certExpiresSoon({ expires }))
     .map(([name, expires]) => {
       const verb = expires.getTime() < Date.now() ? "expired" : "expire";
       return (
@@ -81,7 +81,7 @@ function certificateWarnings({ members }: Inputs, view: ClusterView): string[] {
 
 /** The controllers that have started k0s while their clocks were ahead. */
 const withFutureCertificates = ({ controllers }: ClusterView): string[] =>
-  namesOf(controllers.filter(({ k0s }) => isFuture(k0s?.certificatesBegin)));
+  nameList(controllers.filter(({ k0s }) => isFuture(k0s?.certificatesBegin)));
 
 const CLOCKS = "Compare the clocks of this machine and of the controllers.";
 
@@ -97,18 +97,18 @@ function futureWarnings({ members }: Inputs, view: ClusterView): string[] {
 
 function alarmWarnings({ name }: Inputs, { controllers }: ClusterView): string[] {
   const alarms = new Set(controllers.flatMap(({ k0s }) => k0s?.etcdAlarms ?? []));
-  return [...alarms].map((alarm) => describeAlarm(name, alarm));
+  return [...alarms].map((alarm) => describeEtcdAlarm(name, alarm));
 }
 
 /** Addresses of etcd members that are not controllers in the site. */
 export function unknownEtcdMembers({ members }: Inputs, view: ClusterView): string[] {
   const controllers = Object.values(members).filter(({ role }) => isController(role));
   const known = new Set(controllers.map(({ address }) => address));
-  return (peersOf(view) ?? []).filter((address) => !known.has(address));
+  return (etcdPeerAddresses(view) ?? []).filter((address) => !known.has(address));
 }
 
 /** Throws if certificates have expired. No API answers then, and waiting for one would not help. */
-export function refuseExpired(view: ClusterView): void {
+export function refuseExpiredCerts(view: ClusterView): void {
   if (apiReady(view) !== undefined) return;
   const now = new Date();
   const ca = caExpiryOf(view);
@@ -126,7 +126,7 @@ export function refuseExpired(view: ClusterView): void {
 }
 
 /** Throws if no API answers, and certificates are not valid yet. That can last for years. */
-export function refuseNotYetValid(view: ClusterView): void {
+export function refuseNotYetValidCerts(view: ClusterView): void {
   if (apiReady(view) !== undefined) return;
   const ca = view.controllers.flatMap(({ k0s }) => k0s?.caBegins ?? []).find(isFuture);
   if (ca !== undefined) {
@@ -168,7 +168,7 @@ const METRIC = "apiserver_requested_deprecated_apis{";
  * The API versions in use that k0s `to` removes, such as `policy/v1beta1 evictions`. `metrics`: one
  * text per API server.
  */
-export function removedApis(metrics: readonly string[], to: string): string[] {
+export function removedApisInUse(metrics: readonly string[], to: string): string[] {
   const found = metrics
     .flatMap((text) => text.split("\n"))
     .filter((line) => line.startsWith(METRIC))
@@ -191,7 +191,7 @@ function apiNameOf(labels: Map<string, string>): string {
 }
 
 /** The warning in the preview of an upgrade. Empty if clients use no removed API version. */
-export function describeRemoved(names: readonly string[], to: string): string {
+export function describeRemovedApis(names: readonly string[], to: string): string {
   if (names.length === 0) return "";
   const version = `Kubernetes 1.${minorOf(to)}`;
   return (

@@ -7,60 +7,60 @@ import { declaration } from "../../../contract/resources/k0sCluster";
 import type { Inputs, State } from "../../../contract/resources/k0sCluster";
 import { isController } from "../../../contract/names";
 import { stopsApi } from "../../../contract/stoppedCluster";
-import { remedyOf } from "../../../contract/changes/kinds";
+import { remedyForChange } from "../../../contract/changes/kinds";
 import { OTHER_CLUSTER } from "../../../clients/k0s/identity";
-import { makeKubeconfig, serverOf, withServer } from "../../../clients/k0s/kubeconfig";
-import { ProviderError, isLinkLost } from "../../../base/errors";
+import { makeKubeconfig, kubeApiUrl, withApiUrl } from "../../../clients/k0s/kubeconfig";
+import { ProviderError, isConnectionLost } from "../../../base/errors";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { within } from "../../../base/wait";
-import type { Change, Context, Resource } from "../../lifecycle/resource";
+import type { CreateOrUpdate, Context, ResourceDefinition } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
-import { UNKNOWN, toMap } from "../../../base/wire";
+import { UNKNOWN_VALUE, toPropertyMap } from "../../../base/wire";
 import { DOCS } from "../../../contract/manual";
-import { awaitedControllers, getsOurUnit, reportOf, upgradesOf } from "./plan";
-import type { Upgrade } from "./plan";
-import { LOST, NO_DATA, observeCluster, stateOf, statusOf } from "./observed";
-import { reportOfBeginning } from "./keptData";
-import { finishRestore } from "./restore";
+import { awaitedControllers, getsOurUnit, reportClusterPlan, pendingK0sUpgrades } from "./plan";
+import type { K0sUpgrade } from "./plan";
+import { LOST, NO_DATA, observeCluster, k0sClusterState, kubeconfigVerdict } from "./observed";
+import { previewCreateOrResume } from "./keptData";
+import { finishClusterRestore } from "./restore";
 import {
-  INTERRUPTED,
-  NOT_CONTACTED,
-  NOT_RUNNING,
-  NO_API,
+  RESTORE_INTERRUPTED,
+  HOST_NOT_CONTACTED,
+  VM_NOT_RUNNING,
+  NO_API_TEXT,
   apiReady,
   guestOf,
-  readCluster,
-  readControllers,
+  readClusterView,
+  readK0sControllers,
   withData,
 } from "../member/view";
 import type { ClusterView } from "../member/view";
-import { removeDead } from "./deadMembers";
-import { checkEndpoint, refuseUsedVirtualIp } from "./endpoint";
-import { checkLeaves } from "./leaves";
-import { foundCluster, resumeCluster, warnOfLostQuorum } from "./founding";
+import { removeDeadMembers } from "./deadMembers";
+import { checkApiEndpoint, refuseUsedVirtualIp } from "./endpoint";
+import { checkLeavingMembers } from "./leaves";
+import { createK0sCluster, resumeCluster, warnOfLostQuorum } from "./founding";
 import {
-  refuseCluster,
-  refuseLockedOut,
-  refuseOldMembers,
-  refuseOtherCas,
-  refuseOwner,
-  refuseToLeave,
+  refuseClusterChange,
+  refuseRejectedLogins,
+  refuseSplitCluster,
+  refuseOtherClusterCa,
+  refuseOtherClusterOwner,
+  refuseUnremovableMembers,
   refuseUnknownMembers,
 } from "./refusals";
-import { refuseNewIdentity } from "./newIdentity";
+import { refuseNewEtcdIdentity } from "./newIdentity";
 import { refuseUsedServiceAddresses } from "./freeRange";
-import { checkServiceRange } from "./serviceRange";
-import { finishStart } from "./start";
-import { refuseStop, reportOfStop, stopCluster } from "./stop";
+import { checkServiceRangeChange } from "./serviceRange";
+import { finishClusterStart } from "./start";
+import { refuseChangesWhileStopped, reportClusterStop, stopCluster } from "./stop";
 import { removeCluster } from "./removal";
 import {
   backUpBeforeUpgrade,
-  refuseImportedBackup,
-  warnWithoutBackup,
+  refuseBackupByImportedVm,
+  warnOfNoUpgradeBackup,
 } from "../member/upgradeBackup";
-import { describeRemoved, removedApis } from "./health";
+import { describeRemovedApis, removedApisInUse } from "./health";
 import { reportOutages } from "../member/outages";
-import { STARTS_AGAIN, isResumed } from "../member/data";
+import { K0S_RESTART_NOTE, isResumableK0sStop } from "../member/data";
 
 /** Makes a new kubeconfig only if the recorded one is no longer usable. */
 async function withKubeconfig(
@@ -69,8 +69,8 @@ async function withKubeconfig(
   view: ClusterView,
   state: State,
 ): Promise<State> {
-  const moved = { ...state, kubeconfig: withServer(state.kubeconfig, serverOf(wanted.endpoint)) };
-  if (statusOf(wanted, moved) === "valid") return { ...moved, kubeconfigStatus: "valid" };
+  const moved = { ...state, kubeconfig: withApiUrl(state.kubeconfig, kubeApiUrl(wanted.endpoint)) };
+  if (kubeconfigVerdict(wanted, moved) === "valid") return { ...moved, kubeconfigStatus: "valid" };
   // Any controller of the cluster can sign an identity, even if its API does not answer.
   const signer = apiReady(view) ?? withData(view)[0];
   if (signer === undefined) {
@@ -87,9 +87,9 @@ async function withKubeconfig(
   if (identity === undefined) {
     throw new ProviderError("operation", `${signer.name}: k0s made no identity of the provider`);
   }
-  const kubeconfig = makeKubeconfig(wanted.name, serverOf(wanted.endpoint), identity);
+  const kubeconfig = makeKubeconfig(wanted.name, kubeApiUrl(wanted.endpoint), identity);
   const renewed = { ...state, kubeconfig };
-  return { ...renewed, kubeconfigStatus: statusOf(wanted, renewed) };
+  return { ...renewed, kubeconfigStatus: kubeconfigVerdict(wanted, renewed) };
 }
 
 /**
@@ -100,9 +100,9 @@ async function lookAgain(
   wanted: Inputs,
   recorded: State | undefined,
 ): Promise<ClusterView> {
-  const view = await readControllers(context, wanted);
-  refuseOtherCas(wanted, view, recorded);
-  refuseOldMembers(wanted, view);
+  const view = await readK0sControllers(context, wanted);
+  refuseOtherClusterCa(wanted, view, recorded);
+  refuseSplitCluster(wanted, view);
   return view;
 }
 
@@ -119,18 +119,18 @@ async function converge(
   }
   if (withData(found).length > 0 && !isApiStopped(context)) {
     await resumeCluster(context, wanted, found, before);
-    await finishRestore(context, withData(found));
-  } else if (recorded === undefined) await foundCluster(context, wanted, found);
+    await finishClusterRestore(context, withData(found));
+  } else if (recorded === undefined) await createK0sCluster(context, wanted, found);
   await makeIdentities(context, await lookAgain(context, wanted, recorded));
   const view = await lookAgain(context, wanted, recorded);
   if (recorded === undefined) refuseUnknownMembers(wanted, view);
   // If no API answers, the change of a controller may be what brings it back.
   if (apiReady(view) !== undefined) {
-    if (recorded !== undefined) await finishStart(context, wanted, recorded, before);
-    await removeDead(context, wanted, before);
+    if (recorded !== undefined) await finishClusterStart(context, wanted, recorded, before);
+    await removeDeadMembers(context, wanted, before);
   }
   await backUpBeforeUpgrade(context, view);
-  const state = stateOf(context, wanted, view, recorded);
+  const state = k0sClusterState(context, wanted, view, recorded);
   if (state !== undefined) return withKubeconfig(context, wanted, view, state);
   throw new ProviderError("operation", `${wanted.name}: the cluster has no CA after its creation`);
 }
@@ -150,10 +150,10 @@ async function makeIdentities(context: Context, view: ClusterView): Promise<void
 /** Explains all steps in their order: as text for people, and as a notice for programs. */
 async function explain(
   context: Context,
-  { isNew, inputs: wanted, before }: Change<Inputs, State>,
+  { isNew, inputs: wanted, before }: CreateOrUpdate<Inputs, State>,
 ): Promise<string | undefined> {
-  const view = await readCluster(context, wanted, before);
-  const [upgrade] = upgradesOf(wanted, view, before);
+  const view = await readClusterView(context, wanted, before);
+  const [upgrade] = pendingK0sUpgrades(wanted, view, before);
   const remark = upgrade === undefined ? "" : await remarkOn(context, upgrade);
   const isRunning = apiReady(view) !== undefined;
   if (isNew && isRunning) {
@@ -161,10 +161,10 @@ async function explain(
   }
   const report =
     isNew && !isRunning
-      ? await reportOfBeginning(context, wanted, view)
+      ? await previewCreateOrResume(context, wanted, view)
       : isApiStopped(context)
-        ? await reportOfStop(context, wanted, view)
-        : reportOf(wanted, view, before, remark);
+        ? await reportClusterStop(context, wanted, view)
+        : reportClusterPlan(wanted, view, before, remark);
   if (report === undefined && isApiStopped(context)) return undefined;
   if (report === undefined) return awaitedControllers(view).join("\n") || undefined;
   context.log.notice({ kind: "cluster", urn: context.urn, ...report.plan });
@@ -173,18 +173,18 @@ async function explain(
 }
 
 /** Lists API versions that clients still use and the upgrade removes. Empty if no API answers. */
-async function remarkOn(context: Context, { to }: Upgrade): Promise<string> {
+async function remarkOn(context: Context, { to }: K0sUpgrade): Promise<string> {
   try {
     const metrics = await context.pool.cluster().metrics(within(context, ANSWER_SECONDS));
-    return describeRemoved(removedApis(metrics, to), to);
+    return describeRemovedApis(removedApisInUse(metrics, to), to);
   } catch (error) {
-    if (context.signal.aborted || !isLinkLost(error)) throw error;
+    if (context.signal.aborted || !isConnectionLost(error)) throw error;
     return "";
   }
 }
 
 function isUsable(wanted: Inputs, state: State): boolean {
-  return state.kubeconfigStatus !== LOST && statusOf(wanted, state) === "valid";
+  return state.kubeconfigStatus !== LOST && kubeconfigVerdict(wanted, state) === "valid";
 }
 
 /**
@@ -199,7 +199,7 @@ function lossWarning(
   recorded: State | undefined,
 ): ((error: ProviderError) => void) | undefined {
   const installs = view.controllers.some((seen) => getsOurUnit(wanted, seen));
-  const wasClosed = Object.values(recorded?.unavailable ?? {}).includes(NOT_CONTACTED);
+  const wasClosed = Object.values(recorded?.unavailable ?? {}).includes(HOST_NOT_CONTACTED);
   if (!installs && (!wasClosed || pool.isChanging)) return undefined;
   return ({ message }) => log.warning(urn, `The up fails: ${message}`);
 }
@@ -215,9 +215,9 @@ function warnOfRetainedVolumes(context: Context, wanted: Inputs, before: Inputs 
   );
 }
 
-const FIXED = remedyOf("clusterFixed");
+const FIXED = remedyForChange("clusterFixed");
 
-export const k0sCluster: Resource<Inputs, State> = {
+export const k0sClusterResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 1800,
   id: ({ name }) => name,
@@ -250,9 +250,10 @@ export const k0sCluster: Resource<Inputs, State> = {
     );
     const unfinished = Object.entries(state.unavailable).filter(
       ([, why]) =>
-        isResumed(why) ||
-        [INTERRUPTED, OTHER_CLUSTER, NO_DATA].includes(why) ||
-        (isDown && [STARTS_AGAIN, NOT_RUNNING, NO_API].some((end) => why.endsWith(end))),
+        isResumableK0sStop(why) ||
+        [RESTORE_INTERRUPTED, OTHER_CLUSTER, NO_DATA].includes(why) ||
+        (isDown &&
+          [K0S_RESTART_NOTE, VM_NOT_RUNNING, NO_API_TEXT].some((end) => why.endsWith(end))),
     );
     return [
       ...stopping,
@@ -270,9 +271,9 @@ export const k0sCluster: Resource<Inputs, State> = {
       return {
         // Unknown even if the site states it. Otherwise, other resources would contact the API
         // during the preview.
-        caFingerprint: UNKNOWN,
-        founder: UNKNOWN,
-        kubeconfig: UNKNOWN,
+        caFingerprint: UNKNOWN_VALUE,
+        founder: UNKNOWN_VALUE,
+        kubeconfig: UNKNOWN_VALUE,
         kubeconfigStatus: "valid",
         unavailable: {},
         outdated: {},
@@ -280,10 +281,10 @@ export const k0sCluster: Resource<Inputs, State> = {
       };
     }
     if (stopsApi(Object.values(wanted.members))) return whileStopped(state);
-    const isValid = statusOf(wanted, state) === "valid";
+    const isValid = kubeconfigVerdict(wanted, state) === "valid";
     return {
-      ...toMap(state),
-      kubeconfig: isValid ? state.kubeconfig : UNKNOWN,
+      ...toPropertyMap(state),
+      kubeconfig: isValid ? state.kubeconfig : UNKNOWN_VALUE,
       kubeconfigStatus: "valid",
       outdated: {},
       ownership: "owned",
@@ -295,24 +296,24 @@ export const k0sCluster: Resource<Inputs, State> = {
   observe: observeCluster,
 
   async refuse(context, wanted, observed, recorded, before) {
-    await refuseNewIdentity(context, wanted, before);
-    const view = await readCluster(context, wanted, before);
-    refuseLockedOut(view);
-    refuseStop(context, wanted, view, before);
+    await refuseNewEtcdIdentity(context, wanted, before);
+    const view = await readClusterView(context, wanted, before);
+    refuseRejectedLogins(view);
+    refuseChangesWhileStopped(context, wanted, view, before);
     const onLoss = lossWarning(context, wanted, view, recorded);
-    refuseCluster(context, wanted, view, recorded, before, onLoss);
-    await refuseToLeave(context, wanted, before);
-    await checkEndpoint(context, wanted, before);
-    if (view.workers !== undefined) await checkLeaves(context, wanted, before);
+    refuseClusterChange(context, wanted, view, recorded, before, onLoss);
+    await refuseUnremovableMembers(context, wanted, before);
+    await checkApiEndpoint(context, wanted, before);
+    if (view.workers !== undefined) await checkLeavingMembers(context, wanted, before);
     await refuseUsedVirtualIp(context, wanted, before, observed !== undefined);
-    await checkServiceRange(context, wanted, before);
+    await checkServiceRangeChange(context, wanted, before);
     warnOfRetainedVolumes(context, wanted, before);
     await refuseUsedServiceAddresses(context, wanted, before);
     if (!context.pool.isChanging) await warnOfLostQuorum(context, wanted, view);
-    warnWithoutBackup(context, view);
-    refuseImportedBackup(context, view);
+    warnOfNoUpgradeBackup(context, view);
+    refuseBackupByImportedVm(context, view);
     // For a recorded cluster, each update checks the owner.
-    if (recorded === undefined) await refuseOwner(context, wanted, view);
+    if (recorded === undefined) await refuseOtherClusterOwner(context, wanted, view);
   },
 
   converge: (context, wanted, _observed, recorded, before) =>

@@ -2,19 +2,19 @@
  * The preview of a cluster that is not in the state. Its members may have data from before a
  * `destroy`. `up` finds that in the running guests, so a preview reads the images of the others.
  */
-import { K0S_DATA, isController } from "../../../contract/names";
+import { K0S_DATA_DIRECTORY, isController } from "../../../contract/names";
 import { list } from "../../../contract/plural";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 import { printable } from "../../../base/printable";
 import { parseK0sFacts } from "../../../clients/host/facts/k0sFacts";
-import { controllersOf, namesOf, quorumSize } from "../../../clients/k0s/members";
+import { controllerMembers, nameList, quorumSize } from "../../../clients/k0s/members";
 import type { Context } from "../../lifecycle/resource";
-import { isResumed } from "../member/data";
-import { readController } from "../member/view";
-import type { ClusterView, ControllerState, Member } from "../member/view";
-import { reportOf, reportOfResume } from "./plan";
+import { isResumableK0sStop } from "../member/data";
+import { readK0sMember } from "../member/view";
+import type { ClusterView, ControllerState, MemberInputs } from "../member/view";
+import { reportClusterPlan, describeResume } from "./plan";
 import type { Report } from "./plan";
-import { refuseKeptData } from "./refusals";
+import { refuseUnfitClusterData } from "./refusals";
 
 interface Kept extends ControllerState {
   /** It has an image, whose content is unknown. */
@@ -24,9 +24,9 @@ interface Kept extends ControllerState {
 async function readKept(
   context: Context,
   { dataVolumes }: Inputs,
-  [name, member]: [string, Member],
+  [name, member]: [string, MemberInputs],
 ): Promise<Kept> {
-  const seen = await readController(context, name, member);
+  const seen = await readK0sMember(context, name, member);
   const volume = dataVolumes?.[name];
   const isOff = seen.absence === "no VM" || seen.absence === "stopped" || seen.absence === "no k0s";
   if (!isOff || volume === undefined) return seen;
@@ -37,14 +37,14 @@ async function readKept(
   const lines = await (seen.absence === "no k0s"
     ? context.pool
         .guest(member.host, { name, address: member.address })
-        .ask(context, "image-k0s", { image: "", directory: K0S_DATA, role })
+        .ask(context, "image-k0s", { image: "", directory: K0S_DATA_DIRECTORY, role })
     : host.ask(context, "image-k0s", { ...volume, role }));
   const k0s = parseK0sFacts(lines.map((line) => line.split("\t").map(printable)));
   return { ...seen, k0s, isUnread: k0s === undefined };
 }
 
 /** Says whether `up` creates the cluster or resumes it. Throws if `up` would refuse the data. */
-export async function reportOfBeginning(
+export async function previewCreateOrResume(
   context: Context,
   wanted: Inputs,
   view: ClusterView,
@@ -52,40 +52,42 @@ export async function reportOfBeginning(
   const members = Object.entries(wanted.members);
   const all = await Promise.all(members.map((member) => readKept(context, wanted, member)));
   const kept = all.filter(({ k0s }) => k0s?.hasData === true);
-  refuseKeptData(context, wanted, controllersOf(kept));
-  const unread = namesOf(controllersOf(all).filter(({ isUnread }) => isUnread));
-  if (controllersOf(kept).length > 0) {
+  refuseUnfitClusterData(context, wanted, controllerMembers(kept));
+  const unread = nameList(controllerMembers(all).filter(({ isUnread }) => isUnread));
+  if (controllerMembers(kept).length > 0) {
     const isKnown = kept.some(
       ({ name, k0s }) => name === view.founder || k0s?.record !== undefined,
     );
     if (!isKnown && wanted.caFingerprint === undefined) {
       context.log.warning(
         context.urn,
-        `The up fails: no stack has recorded the cluster on ${list(namesOf(kept))}.\n` +
+        `The up fails: no stack has recorded the cluster on ${list(nameList(kept))}.\n` +
           "  To take it over, set cluster.caFingerprint to the value that the up prints.",
       );
     }
     // A member that has left the cluster joins again.
-    const resuming = kept.filter(({ k0s }) => k0s?.stopped === undefined || isResumed(k0s.stopped));
-    return reportOfResume(wanted, namesOf(resuming), remarkOnQuorum(all, resuming));
+    const resuming = kept.filter(
+      ({ k0s }) => k0s?.stopped === undefined || isResumableK0sStop(k0s.stopped),
+    );
+    return describeResume(wanted, nameList(resuming), remarkOnQuorum(all, resuming));
   }
   if (unread.length > 0) {
     const remark = `The volume of ${list(unread)} was not read. A cluster on it resumes.`;
-    return reportOf(wanted, view, undefined, remark);
+    return reportClusterPlan(wanted, view, undefined, remark);
   }
   if (kept.length > 0 && wanted.caFingerprint === undefined) {
     // Only a warning: the remedy needs the guests, which this `up` starts.
     context.log.warning(
       context.urn,
-      `The up fails: data of a previous cluster is on ${list(namesOf(kept))}, but on no ` +
+      `The up fails: data of a previous cluster is on ${list(nameList(kept))}, but on no ` +
         "controller.\n  Bring the volumes of the controllers back. For a new cluster, move " +
         "/var/lib/k0s of these workers to another place when they run, and run up.",
     );
   }
-  return reportOf(wanted, view, undefined);
+  return reportClusterPlan(wanted, view, undefined);
 }
 
 function remarkOnQuorum(all: readonly Kept[], resuming: readonly Kept[]): string {
-  if (controllersOf(resuming).length >= quorumSize(controllersOf(all).length)) return "";
+  if (controllerMembers(resuming).length >= quorumSize(controllerMembers(all).length)) return "";
   return "The cluster resumes only if more than half of its previous controllers have their data.";
 }

@@ -5,26 +5,26 @@
 import { z } from "zod";
 import { isController, isWorker } from "../../../contract/names";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
-import { hostNameOf } from "../../../base/clusterConfig";
-import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { vmHostName } from "../../../base/clusterConfig";
+import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import type { Call } from "../../../clients/host/operation";
-import { DRAINED, hostNameAt } from "../../../clients/k0s/observed";
-import type { Observed } from "../../../clients/k0s/observed";
-import { barriersOf, parseTaint } from "../../../clients/kube/objects";
-import type { KubeNode, Pod, Taint } from "../../../clients/kube/objects";
+import { DRAINED, hostNameByAddress } from "../../../clients/k0s/observed";
+import type { K0sState } from "../../../clients/k0s/observed";
+import { blockingTaints, parseNodeTaint } from "../../../clients/kube/objects";
+import type { KubeNode, Pod, NodeTaint } from "../../../clients/kube/objects";
 import { list } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
-import { CORDONED } from "../../rollout/drain";
-import { forecastOf } from "../../rollout/drainForecast";
+import { CORDON_ANNOTATION } from "../../rollout/drain";
+import { forecastDrain } from "../../rollout/drainForecast";
 import { podName } from "../../rollout/podRules";
-import { FORMER_POLICY, allowsNode, nodeAffinity } from "../../../clients/kube/volumes";
+import { FORMER_RECLAIM_LABEL, allowsNode, nodeAffinity } from "../../../clients/kube/volumes";
 import { DOCS } from "../../../contract/manual";
-import type { Target } from "../../rollout/podRules";
-import { describeKept, keptOf } from "../k0sNode/finalizers";
-import { isWorking } from "../k0sNode/state";
-import { refuseAlarm } from "../member/alarms";
-import { ifClusterAnswers, reportForecast } from "../member/drainCheck";
-import { readController, recordedMembers } from "../member/view";
+import type { TargetNode } from "../../rollout/podRules";
+import { finalizerText, objectsWithFinalizers } from "../k0sNode/finalizers";
+import { isMemberWorking } from "../k0sNode/state";
+import { refuseEtcdAlarm } from "../member/alarms";
+import { ifClusterAnswers, reportDrainForecast } from "../member/drainCheck";
+import { readK0sMember, membersOfLastUpdate } from "../member/view";
 import type { Named } from "./stop";
 
 interface LeavingNode extends Named {
@@ -37,17 +37,17 @@ interface Leaves {
   call: Call;
   wanted: Inputs;
   before: Inputs;
-  observed: Observed;
+  observed: K0sState;
   nodes: LeavingNode[];
 }
 
 /** Warns of the data that leaving members take along, and refuses drains that cannot end. */
-export async function checkLeaves(
+export async function checkLeavingMembers(
   context: Context,
   wanted: Inputs,
   before: Inputs | undefined,
 ): Promise<void> {
-  const gone = Object.entries(recordedMembers(wanted, before)).filter(
+  const gone = Object.entries(membersOfLastUpdate(wanted, before)).filter(
     ([name]) => wanted.members[name] === undefined,
   );
   if (before === undefined || gone.length === 0) return;
@@ -56,11 +56,11 @@ export async function checkLeaves(
     const observed = await cluster.observe(call);
     // By the address: another machine may have joined under the name of a member.
     const leavers = gone.flatMap(([name, member]): Named[] => {
-      const hostName = hostNameAt(member.address, observed);
+      const hostName = hostNameByAddress(member.address, observed);
       return hostName === undefined ? [] : [{ ...member, name, hostName }];
     });
-    const working = leavers.filter((one) => isWorking(one, observed)).map(({ name }) => name);
-    if (working.length > 0) await refuseAlarm(call, cluster, `${list(working)} cannot leave`);
+    const working = leavers.filter((one) => isMemberWorking(one, observed)).map(({ name }) => name);
+    if (working.length > 0) await refuseEtcdAlarm(call, cluster, `${list(working)} cannot leave`);
     const api = await cluster.api(call);
     const nodes: LeavingNode[] = [];
     for (const leaver of leavers) {
@@ -75,10 +75,10 @@ export async function checkLeaves(
   });
 }
 
-function warnOfMember({ log, urn, pool }: Context, leaver: Named, observed: Observed): void {
+function warnOfMember({ log, urn, pool }: Context, leaver: Named, observed: K0sState): void {
   const { name, role } = leaver;
-  for (const kept of keptOf(leaver, observed)) {
-    log.warning(urn, `${name} leaves, but ${describeKept(kept)} until its controller removes it`);
+  for (const kept of objectsWithFinalizers(leaver, observed)) {
+    log.warning(urn, `${name} leaves, but ${finalizerText(kept)} until its controller removes it`);
   }
   if (!isController(role) || pool.cluster().config.backup === undefined) return;
   log.warning(
@@ -118,7 +118,7 @@ async function warnOfData({ context, call, observed, nodes }: Leaves): Promise<v
     const own = stranded.filter((one) => isOn(one, node));
     const claims = own.filter(isBound).map(({ spec }) => spec.claimRef);
     const former = own
-      .filter((one) => !isBound(one) && FORMER_POLICY in one.metadata.labels)
+      .filter((one) => !isBound(one) && FORMER_RECLAIM_LABEL in one.metadata.labels)
       .map(({ spec }) => podName(spec.claimRef));
     if (former.length > 0) {
       log.warning(
@@ -157,9 +157,9 @@ async function checkDrains(leaves: Leaves): Promise<void> {
   // k0s removes the budget of CoreDNS when one node is left. Its pods must be able to get there.
   const endsDns =
     !Object.values(wanted.members).some(({ role }) => isWorker(role)) &&
-    drained.every(({ node }) => barriersOf(node).length === 0);
+    drained.every(({ node }) => blockingTaints(node).length === 0);
   const budgets = await (await cluster.api(call)).listBudgets();
-  const forecast = forecastOf({
+  const forecast = forecastDrain({
     pods: drained.flatMap(({ pods }) => pods),
     budgets: budgets.filter((one) => !endsDns || podName(one) !== "kube-system/coredns"),
     rules: cluster.config.drain,
@@ -167,30 +167,31 @@ async function checkDrains(leaves: Leaves): Promise<void> {
     leaving: drained.map(({ hostName }) => hostName),
   });
   const names = drained.map(({ name }) => name);
-  reportForecast(context, names, forecast);
+  reportDrainForecast(context, names, forecast);
 }
 
 /** A node counts as Ready for a while after its k0s has stopped. It is not drained then. */
 async function runsK0s(context: Context, leaver: Named): Promise<boolean> {
-  const { k0s } = await readController(context, leaver.name, leaver);
-  return k0s !== undefined && !isStopped({ active: k0s.unit });
+  const { k0s } = await readK0sMember(context, leaver.name, leaver);
+  return k0s !== undefined && !isVmDown({ active: k0s.unit });
 }
 
 /** The nodes that take pods when all other changes of the run are done: members leave last. */
-function targetsOf({ context: { pool }, wanted, before, observed }: Leaves): Target[] {
-  const idOf = ({ key, effect }: Taint): string => `${key}:${effect}`;
-  return Object.entries(wanted.members).flatMap(([name, { role, running, host }]): Target[] => {
-    const node = observed.nodes.get(hostNameOf(pool.cluster().config, name));
+function targetsOf({ context: { pool }, wanted, before, observed }: Leaves): TargetNode[] {
+  const idOf = ({ key, effect }: NodeTaint): string => `${key}:${effect}`;
+  return Object.entries(wanted.members).flatMap(([name, { role, running, host }]): TargetNode[] => {
+    const node = observed.nodes.get(vmHostName(pool.cluster().config, name));
     const staysDown = pool.closed(host) !== undefined && node?.isReady !== true;
     if (!isWorker(role) || running === false || staysDown || staysCordoned(node)) return [];
-    const taintsIn = ({ taints }: Inputs): Taint[] => (taints?.[name] ?? []).map(parseTaint);
+    const taintsIn = ({ taints }: Inputs): NodeTaint[] =>
+      (taints?.[name] ?? []).map(parseNodeTaint);
     const managed = taintsIn(before).map(idOf);
     const others = (node?.taints ?? []).filter((taint) => !managed.includes(idOf(taint)));
-    return [{ barriers: barriersOf({ taints: [...others, ...taintsIn(wanted)] }) }];
+    return [{ barriers: blockingTaints({ taints: [...others, ...taintsIn(wanted)] }) }];
   });
 }
 
 /** `up` ends only the cordons of its own drains. */
 const staysCordoned = (node: KubeNode | undefined): boolean =>
   node?.isUnschedulable === true &&
-  (node.annotations[CORDONED] === undefined || node.annotations[DRAINED] !== undefined);
+  (node.annotations[CORDON_ANNOTATION] === undefined || node.annotations[DRAINED] !== undefined);

@@ -4,20 +4,20 @@
  */
 import { isController } from "../../../contract/names";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
-import { hostNameOf } from "../../../base/clusterConfig";
+import { vmHostName } from "../../../base/clusterConfig";
 import { ProviderError } from "../../../base/errors";
 import type { Context } from "../../lifecycle/resource";
-import { REPLACE_ONLY } from "../../rollout/planText";
-import { readController, recordedMembers } from "../member/view";
-import type { Member } from "../member/view";
+import { ONLY_CONTROLLER_GUIDE } from "../../rollout/planText";
+import { readK0sMember, membersOfLastUpdate } from "../member/view";
+import type { MemberInputs } from "../member/view";
 
 /** Refuses the change for the only controller, and for the one that is the endpoint. */
-export async function refuseNewIdentity(
+export async function refuseNewEtcdIdentity(
   context: Context,
   wanted: Inputs,
   before: Inputs | undefined,
 ): Promise<void> {
-  const controllers = Object.entries(recordedMembers(wanted, before)).filter(([, { role }]) =>
+  const controllers = Object.entries(membersOfLastUpdate(wanted, before)).filter(([, { role }]) =>
     isController(role),
   );
   for (const [name, member] of controllers) {
@@ -41,7 +41,7 @@ function ofOnlyController(name: string, change: string): ProviderError {
     "input",
     `${name}: ${change}: etcd identifies the only controller by it; nothing was changed`,
     "Revert the change, add a second controller, set cluster.api.endpoint to its address, and " +
-      `run up. Then ${name} can leave, and join again with the new value: ${REPLACE_ONLY}`,
+      `run up. Then ${name} can leave, and join again with the new value: ${ONLY_CONTROLLER_GUIDE}`,
   );
 }
 
@@ -49,17 +49,17 @@ function ofOnlyController(name: string, change: string): ProviderError {
 async function changeOf(
   context: Context,
   name: string,
-  recorded: Member,
-  wanted: Member | undefined,
+  recorded: MemberInputs,
+  wanted: MemberInputs | undefined,
 ): Promise<string | undefined> {
   if (wanted === undefined) return undefined;
   const { address } = recorded;
-  const { k0s } = await readController(context, name, { ...wanted, address });
+  const { k0s } = await readK0sMember(context, name, { ...wanted, address });
   if (k0s?.hasData !== true) return undefined;
   if (wanted.address !== address) return `ip cannot change from ${address} to ${wanted.address}`;
   const members = Object.entries(k0s.etcdMembers ?? {});
   const from = members.find(([, url]) => url.startsWith(`https://${address}:`))?.[0].toLowerCase();
-  const to = hostNameOf(context.pool.cluster().config, name);
+  const to = vmHostName(context.pool.cluster().config, name);
   return from === undefined || from === to
     ? undefined
     : `hostName cannot change from ${from} to ${to}`;

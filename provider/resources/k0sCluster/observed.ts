@@ -1,34 +1,34 @@
 /** Derives the outputs of `K0sCluster` from what the controllers report. */
-import { OTHER_CLUSTER, hasIdentity, isOfCluster } from "../../../clients/k0s/identity";
+import { OTHER_CLUSTER, hasApiIdentity, matchesClusterCa } from "../../../clients/k0s/identity";
 import { translating } from "../../../clients/kube/failure";
-import { kubeconfigStatus, serverOf } from "../../../clients/k0s/kubeconfig";
-import { isSilence } from "../../../base/errors";
+import { kubeconfigStatus, kubeApiUrl } from "../../../clients/k0s/kubeconfig";
+import { isUnanswered } from "../../../base/errors";
 import { stackOwnership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { stopsApi } from "../../../contract/stoppedCluster";
 import { within } from "../../../base/wait";
-import { systemOf } from "../../../clients/host/facts/vmFacts";
+import { runningGuestSystem } from "../../../clients/host/facts/vmFacts";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { isController } from "../../../contract/names";
-import { namesOf } from "../../../clients/k0s/members";
-import { membersOf } from "../../../clients/k0s/observed";
-import type { Observed } from "../../../clients/k0s/observed";
-import { isSlow } from "../../../base/silences";
-import { diskWarnings, readSuspects } from "./diskWarnings";
-import { lossWarnings, warningsOf } from "./health";
-import { observedMembers, upgradesOf } from "./plan";
-import { stillRunning } from "./stop";
+import { nameList } from "../../../clients/k0s/members";
+import { listedMembers } from "../../../clients/k0s/observed";
+import type { K0sState } from "../../../clients/k0s/observed";
+import { isSlowToAnswer } from "../../../base/silences";
+import { fullDiskWarnings, readMembersLowOnDisk } from "./diskWarnings";
+import { dataLossWarnings, clusterWarnings } from "./health";
+import { observedClusterMembers, pendingK0sUpgrades } from "./plan";
+import { membersLeftToStop } from "./stop";
 import {
   apiReady,
-  peersOf,
-  readCluster,
-  readController,
-  readControllers,
-  unavailability,
+  etcdPeerAddresses,
+  readClusterView,
+  readK0sMember,
+  readK0sControllers,
+  whyApiIsDown,
   withData,
 } from "../member/view";
-import type { ClusterView, ControllerState, Member } from "../member/view";
+import type { ClusterView, ControllerState, MemberInputs } from "../member/view";
 import type { Inputs, State } from "../../../contract/resources/k0sCluster";
 
 /**
@@ -47,17 +47,17 @@ export async function observeCluster(
   if (recorded !== undefined) context.pool.cluster().bind(recorded.caFingerprint);
   const [view, suspects] = await Promise.all([
     viewOf(context, wanted, recorded),
-    recorded && !context.pool.isChanging ? readSuspects(context, wanted) : [],
+    recorded && !context.pool.isChanging ? readMembersLowOnDisk(context, wanted) : [],
   ]);
   const { own } = split(view, recorded);
-  const losses = recorded === undefined ? [] : lossWarnings(before ?? wanted, own);
-  const disks = diskWarnings(wanted, own, suspects);
-  for (const text of [...losses, ...disks, ...warningsOf(wanted, own, before)]) {
+  const losses = recorded === undefined ? [] : dataLossWarnings(before ?? wanted, own);
+  const disks = fullDiskWarnings(wanted, own, suspects);
+  for (const text of [...losses, ...disks, ...clusterWarnings(wanted, own, before)]) {
     context.log.warning(context.urn, text);
   }
-  const state = stateOf(context, wanted, view, recorded);
+  const state = k0sClusterState(context, wanted, view, recorded);
   if (state === undefined) return undefined;
-  const stopping = namesOf(await stillRunning(context, wanted));
+  const stopping = nameList(await membersLeftToStop(context, wanted));
   const outdated = outdatedOf(context, wanted, view);
   return { ...state, outdated, ...(stopping.length > 0 && { stopping }) };
 }
@@ -67,11 +67,11 @@ async function viewOf(
   wanted: Inputs,
   recorded: State | undefined,
 ): Promise<ClusterView> {
-  if (recorded === undefined) return readControllers(context, wanted);
-  const readAll = (): Promise<ClusterView> => readCluster(context, wanted, wanted);
+  if (recorded === undefined) return readK0sControllers(context, wanted);
+  const readAll = (): Promise<ClusterView> => readClusterView(context, wanted, wanted);
   if (isApiStopped(context)) return readAll();
   const whole = wholeView(context, wanted, recorded);
-  if (!(await isSlow(whole))) return (await whole) ?? readAll();
+  if (!(await isSlowToAnswer(whole))) return (await whole) ?? readAll();
   // The waits for a silent API and for silent guests must not add up.
   const [one, all] = await Promise.all([whole, readAll()]);
   return one ?? all;
@@ -88,7 +88,7 @@ function outdatedOf(
   view: ClusterView,
 ): Record<string, string> {
   if (apiReady(view) === undefined) return {};
-  const open = upgradesOf(wanted, view, wanted).filter(
+  const open = pendingK0sUpgrades(wanted, view, wanted).filter(
     ({ name }) => pool.closed(wanted.members[name]?.host ?? "") === undefined,
   );
   return Object.fromEntries(open.map(({ name, from }) => [name, from]));
@@ -112,15 +112,15 @@ async function wholeView(
     if (member === undefined) return undefined;
     const [observed, seen] = await Promise.all([
       translating(wanted.name, cluster.config.name, () => cluster.observe(call)),
-      readController(context, name, member),
+      readK0sMember(context, name, member),
     ]);
-    const isWhole = areWhole(wanted, observed) && shows(context, wanted, recorded, seen);
+    const isWhole = areWhole(wanted, observed) && hasRecordedData(context, wanted, recorded, seen);
     if (!isWhole || !(await runWanted(call, wanted))) return undefined;
     const { certificates } = observed;
-    const workers = membersOf(cluster.config, observed);
+    const workers = listedMembers(cluster.config, observed);
     return { controllers: [seen], founder: undefined, certificates, workers };
   } catch (error) {
-    if (context.signal.aborted || !isSilence(error)) throw error;
+    if (context.signal.aborted || !isUnanswered(error)) throw error;
     return undefined;
   }
 }
@@ -131,7 +131,7 @@ async function runWanted(context: Context, wanted: Inputs): Promise<boolean> {
     controllersOf(wanted).map(async ([name, { host, closure }]) => {
       const vm = (await context.pool.get(host).read(context)).vms.get(name);
       // An imported VM keeps its system, whatever that is.
-      return vm !== undefined && (closure === undefined || systemOf(vm) === closure);
+      return vm !== undefined && (closure === undefined || runningGuestSystem(vm) === closure);
     }),
   );
   return running.every(Boolean);
@@ -140,7 +140,7 @@ async function runWanted(context: Context, wanted: Inputs): Promise<boolean> {
 /**
  * Whether the members of etcd are exactly the controllers of the site, and all their APIs answer.
  */
-export function areWhole(wanted: Inputs, { etcd, answering }: Observed): boolean {
+export function areWhole(wanted: Inputs, { etcd, answering }: K0sState): boolean {
   const controllers = controllersOf(wanted);
   const joined = [...etcd.values()].filter(({ isJoined }) => isJoined);
   return (
@@ -155,25 +155,25 @@ export function areWhole(wanted: Inputs, { etcd, answering }: Observed): boolean
  * Whether the controller has the data of the recorded cluster, and lists only controllers of the
  * site.
  */
-export function shows(
+export function hasRecordedData(
   owner: Pick<Context, "urn">,
   wanted: Inputs,
   recorded: State,
   { k0s, ...seen }: ControllerState,
 ): boolean {
   if (k0s === undefined) return false;
-  const peers = peersOf({ controllers: [{ ...seen, k0s }], founder: undefined }) ?? [];
+  const peers = etcdPeerAddresses({ controllers: [{ ...seen, k0s }], founder: undefined }) ?? [];
   const addresses = controllersOf(wanted).map(([, { address }]) => address);
   return (
     k0s.isApiReady &&
-    hasIdentity(k0s) &&
+    hasApiIdentity(k0s) &&
     k0s.caFingerprint === recorded.caFingerprint &&
     stackOwnership(k0s.record, owner) === "owned" &&
     peers.toSorted().join() === addresses.toSorted().join()
   );
 }
 
-const controllersOf = ({ members }: Inputs): [string, Member][] =>
+const controllersOf = ({ members }: Inputs): [string, MemberInputs][] =>
   Object.entries(members).filter(([, { role }]) => isController(role));
 
 /** `others`: controllers with the data of another cluster. They show nothing about this one. */
@@ -182,7 +182,7 @@ function split(
   recorded: State | undefined,
 ): { own: ClusterView; others: ControllerState[] } {
   const others = withData(view).filter(
-    ({ k0s }) => !isOfCluster(recorded?.caFingerprint, k0s?.caFingerprint),
+    ({ k0s }) => !matchesClusterCa(recorded?.caFingerprint, k0s?.caFingerprint),
   );
   const controllers = view.controllers.filter((seen) => !others.includes(seen));
   return { own: { ...view, controllers }, others };
@@ -191,7 +191,7 @@ function split(
 /**
  * The state that the controllers report. Undefined if none of them has data, and none is recorded.
  */
-export function stateOf(
+export function k0sClusterState(
   context: Pick<Context, "urn">,
   wanted: Inputs,
   seen: ClusterView,
@@ -208,7 +208,7 @@ export function stateOf(
     founder: recorded?.founder ?? view.founder ?? "",
     kubeconfig,
     kubeconfigStatus:
-      atStop ?? (isLost(view) ? LOST : statusOf(wanted, { kubeconfig, caFingerprint })),
+      atStop ?? (isLost(view) ? LOST : kubeconfigVerdict(wanted, { kubeconfig, caFingerprint })),
     unavailable: {
       ...unavailableOf(wanted, view, recorded),
       ...Object.fromEntries(others.map(({ name }) => [name, OTHER_CLUSTER])),
@@ -223,7 +223,7 @@ export function stateOf(
 /** Whether no readable controller has an identity of the provider. */
 function isLost(view: ClusterView): boolean {
   const members = withData(view);
-  return members.length > 0 && !members.some(({ k0s }) => k0s !== undefined && hasIdentity(k0s));
+  return members.length > 0 && !members.some(({ k0s }) => k0s !== undefined && hasApiIdentity(k0s));
 }
 
 /** Why each controller is unavailable, if none has data. The update then refuses. */
@@ -242,10 +242,10 @@ function unavailableOf(
     return Object.fromEntries(view.controllers.map(({ name }) => [name, NO_DATA]));
   }
   const before = recorded === undefined ? undefined : wanted;
-  const members = observedMembers(wanted, view, before);
+  const members = observedClusterMembers(wanted, view, before);
   return Object.fromEntries(
     view.controllers.flatMap((seen): [string, string][] => {
-      const why = unavailability(seen);
+      const why = whyApiIsDown(seen);
       const isMember = members.some(({ name }) => name === seen.name);
       return why === undefined || !isMember ? [] : [[seen.name, why]];
     }),
@@ -259,9 +259,9 @@ function ownershipOf(context: Pick<Context, "urn">, view: ClusterView): string |
 }
 
 /** The status of a kubeconfig: `valid`, `expires soon` or `outdated`. */
-export function statusOf(
+export function kubeconfigVerdict(
   { endpoint }: Inputs,
   { kubeconfig, caFingerprint }: Pick<State, "kubeconfig" | "caFingerprint">,
 ): string {
-  return kubeconfigStatus(kubeconfig, { server: serverOf(endpoint), caFingerprint });
+  return kubeconfigStatus(kubeconfig, { server: kubeApiUrl(endpoint), caFingerprint });
 }

@@ -2,50 +2,54 @@
 import {
   findMember,
   minorOf,
-  namesOf,
-  workersOf,
+  nameList,
+  workerOnlyMembers,
   hasQuorum,
-  quorumOf,
+  countEtcdVoters,
 } from "../../../clients/k0s/members";
 import type { ObservedMember, Runs, WantedMember } from "../../../clients/k0s/members";
-import { needingApi, planOf } from "../../rollout/plan";
-import type { Plan, Step } from "../../rollout/plan";
+import { membersNeedingApi, planRollout } from "../../rollout/plan";
+import type { RolloutPlan, RolloutStep } from "../../rollout/plan";
 import {
-  NO_API,
+  NO_API_TEXT,
   apiReady,
-  peersOf,
-  recordedMembers,
-  unavailability,
+  etcdPeerAddresses,
+  membersOfLastUpdate,
+  whyApiIsDown,
   withData,
 } from "../member/view";
-import type { ClusterView, ControllerState, Member } from "../member/view";
+import type { ClusterView, ControllerState, MemberInputs } from "../member/view";
 import { isController } from "../../../contract/names";
 import { stopsApi } from "../../../contract/stoppedCluster";
-import { isIdle } from "../member/data";
+import { isK0sIdle } from "../member/data";
 import type { ClusterPlan } from "../../../contract/notices";
-import { downtimesOf } from "../../rollout/planOutages";
-import type { Downtime } from "../../rollout/planOutages";
-import { describePlan, linesOfStep, stepsOf } from "../../rollout/planText";
+import { rolloutDowntimes } from "../../rollout/planOutages";
+import type { MemberDowntime } from "../../rollout/planOutages";
+import { describeRolloutPlan, formatRolloutStep, describeSteps } from "../../rollout/planText";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 
 /** Plans the steps from the observed members to those of the site, in order. */
-export function planOfCluster(wanted: Inputs, view: ClusterView, before: Inputs | undefined): Plan {
+export function planClusterSteps(
+  wanted: Inputs,
+  view: ClusterView,
+  before: Inputs | undefined,
+): RolloutPlan {
   const names = startedWithApi(wanted, before);
   const { desired, observed } = compared(wanted, view, before, names);
-  const plan = planOf(desired, observed);
+  const plan = planRollout(desired, observed);
   if (names.length === 0 || plan.refusals.length > 0) return plan;
   return { ...plan, steps: [together("start", names, observed ?? []), ...plan.steps] };
 }
 
 /** The members whose change must wait, if the site stops the API. */
-export function waitingForApi(wanted: Inputs, view: ClusterView, before: Inputs): string[] {
+export function membersWaitingForApi(wanted: Inputs, view: ClusterView, before: Inputs): string[] {
   const { desired, observed = [] } = compared(wanted, view, before, []);
-  return needingApi(desired, observed);
+  return membersNeedingApi(desired, observed);
 }
 
 /** The members that start together, because the site no longer stops the API. */
 export function startedWithApi(wanted: Inputs, before: Inputs | undefined): string[] {
-  const recorded = recordedMembers(wanted, before);
+  const recorded = membersOfLastUpdate(wanted, before);
   if (!stopsApi(Object.values(recorded)) || stopsApi(Object.values(wanted.members))) return [];
   return Object.entries(wanted.members)
     .filter(([name, { running }]) => running !== false && recorded[name]?.running === false)
@@ -54,8 +58,12 @@ export function startedWithApi(wanted: Inputs, before: Inputs | undefined): stri
 }
 
 /** The step that brings a cluster without a quorum to `members`. */
-function together(action: Step["action"], names: string[], members: ObservedMember[]): Step {
-  const after = quorumOf(members);
+function together(
+  action: RolloutStep["action"],
+  names: string[],
+  members: ObservedMember[],
+): RolloutStep {
+  const after = countEtcdVoters(members);
   const before = { ...after, healthy: 0 };
   return { action, names, reasons: [], before, during: before, after, interruptsApi: false };
 }
@@ -72,13 +80,13 @@ function compared(
 ) {
   const isKnown = before !== undefined || wanted.caFingerprint !== undefined;
   const exists = isKnown || withData(view).length > 0;
-  const members = observedMembers(wanted, view, before).map((one) =>
+  const members = observedClusterMembers(wanted, view, before).map((one) =>
     one.runs && started.includes(one.name) ? { ...one, runs: { ...one.runs, running: true } } : one,
   );
   const observed = exists ? asResumed(members, view, wanted) : undefined;
   const desired = {
     members: Object.entries(wanted.members).map(([name, member]) => {
-      const stays = isImported(member) || view.closed?.includes(member.host) === true;
+      const stays = isMemberImported(member) || view.closed?.includes(member.host) === true;
       const found = stays ? findMember(observed ?? [], name)?.runs : undefined;
       return { ...wantedMember([name, member]), ...(found && { runs: found }) };
     }),
@@ -95,7 +103,7 @@ function compared(
 function asResumed(members: ObservedMember[], view: ClusterView, wanted: Inputs): ObservedMember[] {
   if (apiReady(view) !== undefined) return members;
   const started = view.controllers.filter(
-    (seen) => isIdle(seen.k0s) || (isStarted(seen) && seen.name in wanted.members),
+    (seen) => isK0sIdle(seen.k0s) || (isStarted(seen) && seen.name in wanted.members),
   );
   const after = members.map((one) =>
     // The end of `running: false` is a step of its own.
@@ -104,28 +112,28 @@ function asResumed(members: ObservedMember[], view: ClusterView, wanted: Inputs)
       : one,
   );
   // Without a quorum, none of them becomes healthy.
-  return hasQuorum(quorumOf(after)) ? after : members;
+  return hasQuorum(countEtcdVoters(after)) ? after : members;
 }
 
 const isStarted = (seen: ControllerState): boolean =>
-  seen.absence === "stopped" && seen.running !== false && !isImported(seen);
+  seen.absence === "stopped" && seen.running !== false && !isMemberImported(seen);
 
 /** One line for each controller that `K0sCluster` waits for. */
 export function awaitedControllers(view: ClusterView): string[] {
   if (apiReady(view) !== undefined) return [];
   return view.controllers.flatMap((seen) => {
-    const why = unavailability(seen) ?? "";
+    const why = whyApiIsDown(seen) ?? "";
     if (isStarted(seen)) return `${seen.name}: ${why}: up starts it, and waits for the API`;
-    if (seen.k0s?.unit === "active" && why.endsWith(NO_API)) return `${why}: up waits for it`;
-    return isIdle(seen.k0s) ? why : [];
+    if (seen.k0s?.unit === "active" && why.endsWith(NO_API_TEXT)) return `${why}: up waits for it`;
+    return isK0sIdle(seen.k0s) ? why : [];
   });
 }
 
 /** The site states no system for an imported VM, so the VM keeps its own. */
-export const isImported = ({ closure }: Member): boolean => closure === undefined;
+export const isMemberImported = ({ closure }: MemberInputs): boolean => closure === undefined;
 
 /** The upgrade of a member to another minor version of k0s. */
-export interface Upgrade {
+export interface K0sUpgrade {
   name: string;
   from: string;
   to: string;
@@ -134,31 +142,31 @@ export interface Upgrade {
 /**
  * Upgrades that the site wants and that are not done yet. An earlier run may have recorded them.
  */
-export function upgradesOf(
+export function pendingK0sUpgrades(
   wanted: Inputs,
   view: ClusterView,
   before: Inputs | undefined,
-): Upgrade[] {
-  return observedMembers(wanted, view, before).flatMap(({ name, runs }) => {
+): K0sUpgrade[] {
+  return observedClusterMembers(wanted, view, before).flatMap(({ name, runs }) => {
     const to = wanted.members[name]?.k0sVersion;
     const isOlder = to !== undefined && runs !== undefined && minorOf(runs.version) < minorOf(to);
     return isOlder ? [{ name, from: runs.version, to }] : [];
   });
 }
 
-function wantedMember([name, member]: [string, Member]): WantedMember {
+function wantedMember([name, member]: [string, MemberInputs]): WantedMember {
   const { role, host } = member;
   return { name, role, host, runs: runsAs(member) };
 }
 
 /** The members according to the controllers and the API. */
-export function observedMembers(
+export function observedClusterMembers(
   wanted: Inputs,
   view: ClusterView,
   before: Inputs | undefined,
 ): ObservedMember[] {
-  const recorded = recordedMembers(wanted, before);
-  const peers = peersOf(view);
+  const recorded = membersOfLastUpdate(wanted, before);
+  const peers = etcdPeerAddresses(view);
   const answers = apiReady(view) !== undefined;
   const controllers = view.controllers
     .filter((seen) => isMember(seen, peers, recorded))
@@ -194,11 +202,11 @@ function workersOfCluster(
   { workers }: ClusterView,
   recorded: Inputs["members"],
 ): ObservedMember[] {
-  const imported = Object.entries(wanted.members).filter(([, member]) => isImported(member));
+  const imported = Object.entries(wanted.members).filter(([, member]) => isMemberImported(member));
   const present = { ...Object.fromEntries(imported), ...recorded };
   const known = workers ?? Object.entries(present).map(wantedMember).map(asHealthy);
   const asRecorded = known.map((one) => ({ ...one, role: recorded[one.name]?.role ?? one.role }));
-  return workersOf(asRecorded).map((worker) => {
+  return workerOnlyMembers(asRecorded).map((worker) => {
     const own = wanted.members[worker.name];
     const member = recorded[worker.name] ?? own;
     const before = member && runsBefore(member, own);
@@ -253,8 +261,8 @@ function isMember(
  */
 function runsOf(
   { system, bootedHardware, k0s, absence, ...own }: ControllerState,
-  wanted: Member | undefined,
-  recorded: Member | undefined,
+  wanted: MemberInputs | undefined,
+  recorded: MemberInputs | undefined,
   answers: boolean,
 ): ObservedMember["runs"] {
   const last = recorded ?? wanted ?? own;
@@ -275,7 +283,7 @@ function runsOf(
  * any system of the site is a change. The version of k0s is unknown until k0s or the node reports
  * it. Until then, the version of the site is used.
  */
-function runsBefore(member: Member, wanted: Member | undefined): Runs {
+function runsBefore(member: MemberInputs, wanted: MemberInputs | undefined): Runs {
   return runsAs({ ...member, k0sVersion: member.k0sVersion ?? wanted?.k0sVersion });
 }
 
@@ -287,7 +295,7 @@ function runsAs({
   restart,
   running,
   updatePolicy,
-}: Member): Runs {
+}: MemberInputs): Runs {
   return { closure, k0s: k0sUnit, version: k0sVersion, hardware, restart, running, updatePolicy };
 }
 
@@ -297,11 +305,11 @@ export interface Report {
   /** For programs. */
   plan: ClusterPlan;
   /** When members are down during the steps. */
-  downtimes: Downtime[];
+  downtimes: MemberDowntime[];
 }
 
 /** Plans the cluster, and describes the steps and a `remark`. Undefined if there are none. */
-export function reportOf(
+export function reportClusterPlan(
   wanted: Inputs,
   view: ClusterView,
   before: Inputs | undefined,
@@ -309,11 +317,11 @@ export function reportOf(
 ): Report | undefined {
   const isOff = before === undefined || startedWithApi(wanted, before).length > 0;
   const unread = isOff ? "" : unreadOf(view);
-  return described(wanted, planOfCluster(wanted, view, before), unread, remark);
+  return described(wanted, planClusterSteps(wanted, view, before), unread, remark);
 }
 
 /** Describes a resume: the `kept` members start together with their data, and the others join. */
-export function reportOfResume(wanted: Inputs, kept: string[], remark: string): Report | undefined {
+export function describeResume(wanted: Inputs, kept: string[], remark: string): Report | undefined {
   const members = Object.entries(wanted.members).map(wantedMember);
   const resumed = members
     .filter(({ name, runs }) => kept.includes(name) && runs.running !== false)
@@ -321,22 +329,27 @@ export function reportOfResume(wanted: Inputs, kept: string[], remark: string): 
       ...asHealthy(one),
       ...(isController(one.role) && { etcd: "voter" }),
     }));
-  const plan = planOf({ members, maxUnavailable: wanted.maxUnavailable }, resumed);
-  const names = namesOf(resumed).sort();
+  const plan = planRollout({ members, maxUnavailable: wanted.maxUnavailable }, resumed);
+  const names = nameList(resumed).sort();
   const first = names.length === 0 ? [] : [together("resume", names, resumed)];
   return described(wanted, { ...plan, steps: [...first, ...plan.steps] }, "", remark);
 }
 
-function described(wanted: Inputs, plan: Plan, unread: string, remark: string): Report | undefined {
+function described(
+  wanted: Inputs,
+  plan: RolloutPlan,
+  unread: string,
+  remark: string,
+): Report | undefined {
   const interruption = interruptionOf(plan);
-  const inWords = { name: wanted.name, steps: stepsOf(plan), interruption, unread, remark };
-  return reportOfSteps(inWords, downtimesOf(plan), describePlan(plan));
+  const inWords = { name: wanted.name, steps: describeSteps(plan), interruption, unread, remark };
+  return reportClusterSteps(inWords, rolloutDowntimes(plan), describeRolloutPlan(plan));
 }
 
-export function reportOfSteps(
+export function reportClusterSteps(
   plan: ClusterPlan,
-  downtimes: Downtime[] = [],
-  steps = plan.steps.flatMap(linesOfStep),
+  downtimes: MemberDowntime[] = [],
+  steps = plan.steps.flatMap(formatRolloutStep),
 ): Report | undefined {
   if (plan.steps.length === 0) return undefined;
   const lines = [`cluster ${plan.name}:`, plan.unread, ...steps, plan.remark];
@@ -347,7 +360,7 @@ export function reportOfSteps(
  * Why the API is interrupted. This happens in clusters with one or two controllers. Empty if it is
  * not.
  */
-function interruptionOf({ steps }: Plan): string {
+function interruptionOf({ steps }: RolloutPlan): string {
   const names = steps.filter(({ interruptsApi }) => interruptsApi).flatMap((step) => step.names);
   if (names.length === 0) return "";
   return `there is no quorum while ${names.join(" or ")} restarts`;
@@ -357,19 +370,19 @@ function interruptionOf({ steps }: Plan): string {
 function unreadOf({ controllers, workers }: ClusterView): string {
   if (workers !== undefined) return "";
   const causes = controllers.flatMap((seen) => {
-    const why = unavailability(seen);
+    const why = whyApiIsDown(seen);
     return why === undefined ? [] : [`${seen.name}: ${why}`];
   });
   const why = causes.length === 0 ? "" : ` (${causes.join("; ")})`;
   return `The API does not answer${why}: the plan assumes the recorded workers.`;
 }
 
-export function isChangedLater({ members }: Inputs, { name, system }: ControllerState): boolean {
+export function willSystemChange({ members }: Inputs, { name, system }: ControllerState): boolean {
   const { closure } = members[name] ?? {};
   return closure !== undefined && closure !== system;
 }
 
 /** Whether the VM was imported, and its `K0sNode` will install the system of the site. */
 export function getsOurUnit(wanted: Inputs, seen: ControllerState): boolean {
-  return seen.k0s?.cluster === "" && isChangedLater(wanted, seen);
+  return seen.k0s?.cluster === "" && willSystemChange(wanted, seen);
 }

@@ -1,32 +1,37 @@
 /** Checks of `K0sCluster` that refuse a change before it begins. */
 import { z } from "zod";
-import { canonical } from "../../../contract/ip";
+import { canonicalIp } from "../../../contract/ip";
 import { isIP } from "node:net";
 import type { X509Certificate } from "node:crypto";
-import { isForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
-import { controllersOf, minorOf, namesOf, workersOf } from "../../../clients/k0s/members";
-import { GO_BACK, asSentence, wordsOf } from "../../rollout/planText";
-import { ProviderError, asError, isTurnedAway } from "../../../base/errors";
+import { isHostForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
+import {
+  controllerMembers,
+  minorOf,
+  nameList,
+  workerOnlyMembers,
+} from "../../../clients/k0s/members";
+import { GO_BACK, asSentence, blockerAndRemedy } from "../../rollout/planText";
+import { ProviderError, asError, isLoginRejected } from "../../../base/errors";
 import { parseRecord } from "../../../base/record";
-import type { ClusterSettings } from "../../../base/record";
-import { AFTER_STACK_RENAME, refuseOthers, stackOwnership } from "../../../base/ownership";
+import type { FixedClusterSettings } from "../../../base/record";
+import { STACK_RENAME_HINT, refuseOtherOwners, stackOwnership } from "../../../base/ownership";
 import type { Owner } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { areControllersEmpty } from "./observed";
-import { isImported, planOfCluster } from "./plan";
+import { isMemberImported, planClusterSteps } from "./plan";
 import {
   apiReady,
   guestOf,
-  peersOf,
-  readController,
-  recordedMembers,
-  unavailability,
+  etcdPeerAddresses,
+  readK0sMember,
+  membersOfLastUpdate,
+  whyApiIsDown,
   withData,
 } from "../member/view";
 import type { ClusterView, ControllerState } from "../member/view";
-import { refuseExpired, refuseNotYetValid, unknownEtcdMembers } from "./health";
-import { refuseImportedLeave, refuseUntimedUpgrade } from "../k0sNode/refusals";
-import type { RecordedCluster } from "../../../clients/k0s/k0sGuest";
+import { refuseExpiredCerts, refuseNotYetValidCerts, unknownEtcdMembers } from "./health";
+import { refuseImportedLeave, refuseUpgradeOnNextBoot } from "../k0sNode/refusals";
+import type { NamedClusterSettings } from "../../../clients/k0s/k0sGuest";
 import { foreignData } from "../member/data";
 import type { Inputs, State } from "../../../contract/resources/k0sCluster";
 import { list } from "../../../contract/plural";
@@ -39,7 +44,7 @@ const LAGGING: ReadonlySet<string> = new Set(["skew", "controllers-older"]);
  * Throws if the cluster cannot be changed. A preview checks only VMs that exist already. `onLoss`:
  * gets the error for lost data, which is then not thrown.
  */
-export function refuseCluster(
+export function refuseClusterChange(
   owner: Owner,
   wanted: Inputs,
   view: ClusterView,
@@ -47,16 +52,16 @@ export function refuseCluster(
   before: Inputs | undefined,
   onLoss?: (error: ProviderError) => void,
 ): void {
-  refuseOtherCas(wanted, view, recorded);
-  refuseOldMembers(wanted, view);
+  refuseOtherClusterCa(wanted, view, recorded);
+  refuseSplitCluster(wanted, view);
   if (recorded === undefined) refuseForeign(owner, wanted, view);
   // A VM that does not run yet may have data. In that case, no new cluster is created.
   if (recorded === undefined && areControllersEmpty(view)) refuseUnread(view);
   refuseLost(view, recorded, onLoss);
-  refuseExpired(view);
-  refuseNotYetValid(view);
+  refuseExpiredCerts(view);
+  refuseNotYetValidCerts(view);
   refuseEndpoint(wanted, view, before);
-  const { refusals, blocked } = planOfCluster(wanted, view, before);
+  const { refusals, blocked } = planClusterSteps(wanted, view, before);
   // These blockers do not go away by waiting, because the older members must change first.
   const lagging = blocked?.reasons.filter(({ code }) => LAGGING.has(code)) ?? [];
   // A controller that becomes a worker also counts as leaving, but that is not the cause.
@@ -66,9 +71,9 @@ export function refuseCluster(
   // Only another updatePolicy lets such a member catch up.
   for (const { name, version } of "older" in first ? first.older : []) {
     const { updatePolicy, k0sVersion = "" } = wanted.members[name] ?? {};
-    if (updatePolicy === "onNextBoot") refuseUntimedUpgrade({ name, k0sVersion }, version);
+    if (updatePolicy === "onNextBoot") refuseUpgradeOnNextBoot({ name, k0sVersion }, version);
   }
-  const { what, remedy } = wordsOf(first);
+  const { what, remedy } = blockerAndRemedy(first);
   throw new ProviderError("input", `${wanted.name}: ${what}`, asSentence(remedy));
 }
 
@@ -76,7 +81,7 @@ export function refuseCluster(
  * Requires that all data belongs to one cluster: the recorded one, or the one that the site takes
  * over.
  */
-export function refuseOtherCas(
+export function refuseOtherClusterCa(
   wanted: Inputs,
   view: ClusterView,
   recorded: State | undefined,
@@ -97,10 +102,10 @@ export function refuseOtherCas(
  * A controller may have joined after the other one made its list. Its join is then unfinished, and
  * it still has its token.
  */
-export function refuseOldMembers({ name }: Inputs, view: ClusterView): void {
+export function refuseSplitCluster({ name }: Inputs, view: ClusterView): void {
   const answering = view.controllers.filter(({ k0s }) => k0s?.isApiReady === true);
   for (const seen of answering) {
-    const peers = peersOf({ ...view, controllers: [seen] });
+    const peers = etcdPeerAddresses({ ...view, controllers: [seen] });
     const other = answering.find(
       (one) => one !== seen && one.k0s?.token !== "real" && peers?.includes(one.address) === false,
     );
@@ -121,7 +126,7 @@ function refuseForeign(owner: Owner, wanted: Inputs, view: ClusterView): void {
   // An earlier run was interrupted before it wrote the record beside the data.
   const isBegun = members.some(({ name }) => name === view.founder);
   const isOurs = members.some(({ k0s }) => stackOwnership(k0s?.record, owner) === "owned");
-  refuseKeptData(owner, wanted, members);
+  refuseUnfitClusterData(owner, wanted, members);
   for (const { name, k0s } of members) {
     if (isBegun || isOurs || wanted.caFingerprint !== undefined) continue;
     throw new ProviderError(
@@ -130,20 +135,20 @@ function refuseForeign(owner: Owner, wanted: Inputs, view: ClusterView): void {
       `To take it over, set cluster.caFingerprint: ${k0s?.caFingerprint ?? ""}`,
     );
   }
-  refuseFounding(wanted, view);
+  refuseNewClusterWithCa(wanted, view);
   refuseUnknownMembers(wanted, view);
 }
 
 /** Refuses the data of controllers if the records beside it do not fit the stack or the site. */
-export function refuseKeptData(
+export function refuseUnfitClusterData(
   owner: Owner,
   wanted: Inputs,
   members: readonly ControllerState[],
 ): void {
   for (const { name, k0s } of members) {
     const found = stackOwnership(k0s?.record, owner);
-    const remedy = `Destroy it in that stack first. ${AFTER_STACK_RENAME}`;
-    refuseOthers(found, `the cluster on ${name}`, remedy);
+    const remedy = `Destroy it in that stack first. ${STACK_RENAME_HINT}`;
+    refuseOtherOwners(found, `the cluster on ${name}`, remedy);
   }
   for (const settings of members.flatMap((seen) => settingsOf(seen) ?? [])) {
     refuseOtherSettings(wanted, settings);
@@ -173,7 +178,7 @@ function refuseOtherVersion({ name }: Inputs, { k0s, k0sVersion = "" }: Controll
  * A preview passes while VMs of controllers are missing, because a backup can be restored only
  * after `up` has created them.
  */
-export function refuseFounding({ name, caFingerprint }: Inputs, view: ClusterView): void {
+export function refuseNewClusterWithCa({ name, caFingerprint }: Inputs, view: ClusterView): void {
   if (caFingerprint === undefined || !areControllersEmpty(view)) return;
   throw new ProviderError(
     "foreign",
@@ -185,7 +190,7 @@ export function refuseFounding({ name, caFingerprint }: Inputs, view: ClusterVie
 }
 
 /** The cluster settings in the record beside a controller's data, if it has them. */
-function settingsOf({ k0s }: ControllerState): ClusterSettings | undefined {
+function settingsOf({ k0s }: ControllerState): FixedClusterSettings | undefined {
   return parseRecord(k0s?.record)?.settings;
 }
 
@@ -193,17 +198,17 @@ function settingsOf({ k0s }: ControllerState): ClusterSettings | undefined {
  * Refuses to remove members that cannot leave: imported ones, and those on a host in maintenance.
  * Their `K0sNode`s check this too, but a preview does not call them for a deletion.
  */
-export async function refuseToLeave(
+export async function refuseUnremovableMembers(
   context: Context,
   wanted: Inputs,
   before: Inputs | undefined,
 ): Promise<void> {
-  for (const [name, member] of Object.entries(recordedMembers(wanted, before))) {
+  for (const [name, member] of Object.entries(membersOfLastUpdate(wanted, before))) {
     if (wanted.members[name] !== undefined) continue;
     const { host } = member;
-    if (!isForgotten(context, { host })) refuseIfClosed(context, { host }, "removed");
-    if (!isImported(member)) continue;
-    refuseImportedLeave(name, (await readController(context, name, member)).k0s);
+    if (!isHostForgotten(context, { host })) refuseIfClosed(context, { host }, "removed");
+    if (!isMemberImported(member)) continue;
+    refuseImportedLeave(name, (await readK0sMember(context, name, member)).k0s);
   }
 }
 
@@ -211,7 +216,7 @@ export async function refuseToLeave(
  * Refuses a cluster whose API records another owner, or whose network differs from the site. A
  * restored backup contains that record, but not the files.
  */
-export async function refuseOwner(
+export async function refuseOtherClusterOwner(
   context: Context,
   wanted: Inputs,
   view: ClusterView,
@@ -222,7 +227,7 @@ export async function refuseOwner(
   await guest.refuseOtherOwner(context, wanted.name);
   // This stack is creating the cluster, or its record has the settings.
   if (view.founder !== undefined || settingsOf(controller) !== undefined) return;
-  refuseOtherNetwork(wanted, await guest.status(context));
+  refuseOtherK0sNetwork(wanted, await guest.status(context));
 }
 
 /**
@@ -268,7 +273,7 @@ function refuseUnread({ unread = [] }: ClusterView): void {
  * Requires that all controllers were read before a cluster is created. A controller that cannot be
  * read may already be a member of a cluster.
  */
-export function refuseUnseen({ name }: Inputs, view: ClusterView): void {
+export function refuseUnreadControllers({ name }: Inputs, view: ClusterView): void {
   refuseUnread(view);
   const unseen = view.controllers.filter(({ k0s }) => k0s === undefined);
   const silent = unseen.find(({ absence }) => absence === "silent");
@@ -282,7 +287,7 @@ export function refuseUnseen({ name }: Inputs, view: ClusterView): void {
   );
 }
 
-const words = (seen: ControllerState): string => `${seen.name}: ${unavailability(seen) ?? ""}`;
+const words = (seen: ControllerState): string => `${seen.name}: ${whyApiIsDown(seen) ?? ""}`;
 
 /**
  * Throws if nodes would lose the API. They use the endpoint in clusters without node-local load
@@ -301,7 +306,7 @@ function refuseEndpoint(wanted: Inputs, view: ClusterView, before: Inputs | unde
  */
 function refuseLostEndpoint({ name, sans, members }: Inputs, before: Inputs): void {
   const names = [...sans, ...addressesOf(members)];
-  const hasWorkers = workersOf(Object.values(members)).length > 0;
+  const hasWorkers = workerOnlyMembers(Object.values(members)).length > 0;
   if (!hasWorkers || names.includes(before.endpoint)) return;
   throw new ProviderError(
     "input",
@@ -332,14 +337,14 @@ function refuseNewEndpoint(
   throw new ProviderError(
     "input",
     `${name}: Cilium would lose the API: the new endpoint ${endpoint} is not in the certificates ` +
-      `of ${list(namesOf(outdated))} yet`,
+      `of ${list(nameList(outdated))} yet`,
     `Revert the change, add ${endpoint} to cluster.api.sans, and run up. With updatePolicy: ` +
       "onNextBoot, also change `restart` of each controller. Then make the change again.",
   );
 }
 
 const addressesOf = (members: Inputs["members"]): string[] =>
-  controllersOf(Object.values(members)).map(({ address }) => address);
+  controllerMembers(Object.values(members)).map(({ address }) => address);
 
 function isValidFor(certificate: X509Certificate, name: string): boolean {
   const found = isIP(name) === 0 ? certificate.checkHost(name) : certificate.checkIP(name);
@@ -385,7 +390,7 @@ function networkOf(status: string) {
 }
 
 /** `status`: the JSON of `k0s status` on a controller. */
-export function refuseOtherNetwork(wanted: RecordedCluster, status: string): void {
+export function refuseOtherK0sNetwork(wanted: NamedClusterSettings, status: string): void {
   const { name } = wanted;
   const network = networkOf(status);
   if (network === undefined) {
@@ -403,7 +408,7 @@ export function refuseOtherNetwork(wanted: RecordedCluster, status: string): voi
     );
   }
   const both = (ipv4: string, ipv6?: string): string =>
-    ipv6 === undefined ? ipv4 : `${ipv4},${canonical(ipv6)}`;
+    ipv6 === undefined ? ipv4 : `${ipv4},${canonicalIp(ipv6)}`;
   refuseOtherSettings(wanted, {
     podNetwork: both(network.podCIDR, network.dualStack?.IPv6podCIDR),
     serviceNetwork: both(network.serviceCIDR, network.dualStack?.IPv6serviceCIDR),
@@ -412,7 +417,7 @@ export function refuseOtherNetwork(wanted: RecordedCluster, status: string): voi
 }
 
 /** `found`: the settings of the existing cluster. */
-function refuseOtherSettings(wanted: RecordedCluster, found: ClusterSettings): void {
+function refuseOtherSettings(wanted: NamedClusterSettings, found: FixedClusterSettings): void {
   const others = SETTINGS.filter(([, setting]) => found[setting] !== wanted[setting]);
   if (others.length === 0) return;
   throw new ProviderError(
@@ -427,8 +432,8 @@ function refuseOtherSettings(wanted: RecordedCluster, found: ClusterSettings): v
  * Throws if rejected logins hide whether etcd has its quorum. A controller that rejects the login
  * is not down, so no plan may count it as down.
  */
-export function refuseLockedOut(view: ClusterView): void {
-  const errors = view.controllers.map(({ error }) => error).filter(isTurnedAway);
+export function refuseRejectedLogins(view: ClusterView): void {
+  const errors = view.controllers.map(({ error }) => error).filter(isLoginRejected);
   const [first] = errors;
   if (first === undefined || apiReady(view) !== undefined) return;
   if (errors.length * 2 < view.controllers.length) return;

@@ -2,16 +2,16 @@
  * Removes a cluster by stopping k0s on all members. Does not change disks, and does not use the
  * API.
  */
-import { ProviderError, asError, isSilence, messageOf } from "../../../base/errors";
-import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { ProviderError, asError, isUnanswered, errorText } from "../../../base/errors";
+import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { stackOwnership } from "../../../base/ownership";
-import { NotYet, poll } from "../../../base/wait";
+import { PollAgain, poll } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
-import { untilInTime } from "../shared/slots";
-import { isImported } from "./plan";
-import { guestOf, openHosts, readController } from "../member/view";
-import type { Member } from "../member/view";
-import { DESTROYED } from "../member/data";
+import { retryWhileLate } from "../shared/slots";
+import { isMemberImported } from "./plan";
+import { guestOf, contactableHosts, readK0sMember } from "../member/view";
+import type { MemberInputs } from "../member/view";
+import { STOPPED_BY_DESTROY } from "../member/data";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 
 const RELEASE_SECONDS = 60;
@@ -22,7 +22,7 @@ const STOP_MS = 330_000;
 export async function removeCluster(context: Context, { name, members }: Inputs): Promise<void> {
   const all = Object.entries(members);
   const stopped = all.map(([vm, member]) =>
-    untilInTime(context, () => stopMember(context, vm, member)),
+    retryWhileLate(context, () => stopMember(context, vm, member)),
   );
   // If one member fails, the others still stop.
   await Promise.allSettled(stopped);
@@ -44,24 +44,24 @@ async function releaseFounders(
   const { pool, urn, log } = context;
   const hosts = [...own].filter((host) => pool.closed(host) === undefined);
   await Promise.all(
-    [...new Set([...hosts, ...openHosts(context)])].map(async (host) => {
+    [...new Set([...hosts, ...contactableHosts(context)])].map(async (host) => {
       try {
         await releaseFounder(context, host, name);
       } catch (error) {
-        if (own.has(host) || !isSilence(error)) throw error;
-        log.warning(urn, `${host} may still have the record of the cluster: ${messageOf(error)}`);
+        if (own.has(host) || !isUnanswered(error)) throw error;
+        log.warning(urn, `${host} may still have the record of the cluster: ${errorText(error)}`);
       }
     }),
   );
 }
 
 /** Stops k0s on a member. There is nothing to do if the VM is gone or is being removed. */
-async function stopMember(context: Context, name: string, member: Member): Promise<void> {
-  if (isImported(member)) {
+async function stopMember(context: Context, name: string, member: MemberInputs): Promise<void> {
+  if (isMemberImported(member)) {
     context.log.info(context.urn, `${name} was imported and is not changed: its k0s keeps running`);
     return;
   }
-  const seen = await readController(context, name, member);
+  const seen = await readK0sMember(context, name, member);
   switch (seen.absence) {
     case "no VM":
     case "stopped":
@@ -78,7 +78,7 @@ async function stopMember(context: Context, name: string, member: Member): Promi
     case undefined:
       if (seen.k0s?.stopped !== undefined && seen.k0s.unit !== "active") return;
       try {
-        await guestOf(context, seen).stopWithCluster(context, DESTROYED);
+        await guestOf(context, seen).stopWithCluster(context, STOPPED_BY_DESTROY);
       } catch (error) {
         await requireGone(context, name, member, error);
       }
@@ -89,16 +89,16 @@ async function stopMember(context: Context, name: string, member: Member): Promi
 async function requireGone(
   context: Context,
   name: string,
-  { host }: Member,
+  { host }: MemberInputs,
   error: unknown,
 ): Promise<void> {
   if (context.signal.aborted) throw error;
   const pace = { signal: context.signal, deadline: Date.now() + STOP_MS, pauseMs: 1000 };
   const vm = await poll(pace, async () => {
     const found = (await context.pool.get(host).readAgain(context)).vms.get(name);
-    return found?.active === "deactivating" ? new NotYet(asError(error)) : found;
+    return found?.active === "deactivating" ? new PollAgain(asError(error)) : found;
   });
-  if (isStopped(vm)) return;
+  if (isVmDown(vm)) return;
   if (!(error instanceof ProviderError)) throw error;
   const { reason, what, remedy } = error;
   throw new ProviderError(

@@ -5,20 +5,20 @@
  */
 import type { Readable } from "node:stream";
 import { isController, isWorker } from "../../../contract/names";
-import { isForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
+import { isHostForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
 import type { ClusterConfig } from "../../../base/clusterConfig";
 import type { ClusterMember } from "../../../contract/resources/config";
-import type { ListedController } from "../../../clients/k0s/k0sGuest";
-import { serverOf } from "../../../clients/k0s/kubeconfig";
-import { ProviderError, asError, hasReason, messageOf } from "../../../base/errors";
+import type { ControllerToRestore } from "../../../clients/k0s/k0sGuest";
+import { kubeApiUrl } from "../../../clients/k0s/kubeconfig";
+import { ProviderError, asError, hasReason, errorText } from "../../../base/errors";
 import type { Context } from "../../lifecycle/resource";
-import { untilInTime } from "../shared/slots";
-import { BEFORE_RESTORE } from "../member/data";
-import { contact, guestOf } from "../member/view";
-import type { Contact, ControllerState, GuestPlace } from "../member/view";
+import { retryWhileLate } from "../shared/slots";
+import { RESTORE_REASON } from "../member/data";
+import { contactGuest, guestOf } from "../member/view";
+import type { GuestContactResult, ControllerState, GuestLocation } from "../member/view";
 
 /** The cluster and the controller that a backup comes from. */
-export interface Origin {
+export interface BackupOrigin {
   cluster: string;
   /** The address of the controller that made the backup. */
   address: string;
@@ -26,14 +26,14 @@ export interface Origin {
   caFingerprint: string;
 }
 
-export type Controller = GuestPlace & Contact;
+export type Controller = GuestLocation & GuestContactResult;
 
-export interface RestorePlan {
+export interface ClusterRestorePlan {
   target: Controller;
   /** Controllers whose guests answer, except the target. */
   others: Controller[];
   /** Members that run a kubelet, except the target. */
-  kubelets: GuestPlace[];
+  kubelets: GuestLocation[];
   /**
    * Controllers whose API answers. If there are any, the cluster has a quorum, and a restore loses
    * data. Empty if an interrupted restore continues.
@@ -45,26 +45,26 @@ export interface RestorePlan {
  * Plans a restore. Refuses a backup of another cluster before it contacts a host. `recordedCa`:
  * undefined if the stack has not recorded the cluster.
  */
-export async function planRestore(
+export async function planClusterRestore(
   context: Context,
-  origin: Origin,
+  origin: BackupOrigin,
   recordedCa: string | undefined,
-): Promise<RestorePlan> {
+): Promise<ClusterRestorePlan> {
   const { config } = context.pool.cluster();
-  refuseOther(config, origin, recordedCa);
+  refuseForeignBackup(config, origin, recordedCa);
   const controllers = placesOf(config).filter(({ role }) => isController(role));
   const seen = await Promise.all(
     controllers.map(async (place): Promise<Controller> => ({
       ...place,
-      ...(await contact(context, place)),
+      ...(await contactGuest(context, place)),
     })),
   );
-  return planOf(config, origin, seen, recordedCa !== undefined);
+  return buildRestorePlan(config, origin, seen, recordedCa !== undefined);
 }
 
-export function refuseOther(
+export function refuseForeignBackup(
   { name }: ClusterConfig,
-  origin: Origin,
+  origin: BackupOrigin,
   recordedCa = origin.caFingerprint,
 ): void {
   if (origin.cluster === name && origin.caFingerprint === recordedCa) return;
@@ -77,12 +77,12 @@ export function refuseOther(
 }
 
 /** Chooses the controller that gets the backup. Refuses if another one may still run. Pure. */
-export function planOf(
+export function buildRestorePlan(
   config: ClusterConfig,
-  { address }: Origin,
+  { address }: BackupOrigin,
   controllers: readonly Controller[],
   isRecorded = true,
-): RestorePlan {
+): ClusterRestorePlan {
   const maker = controllers.find((one) => one.address === address);
   if (maker === undefined) {
     throw new ProviderError(
@@ -173,7 +173,7 @@ function refuseUnseen({ name, absence, error, isForgotten }: Controller, isTarge
   );
 }
 
-function kubeletsBeside(config: ClusterConfig, { name }: { name: string }): GuestPlace[] {
+function kubeletsBeside(config: ClusterConfig, { name }: { name: string }): GuestLocation[] {
   return placesOf(config).filter((one) => isWorker(one.role) && one.name !== name);
 }
 
@@ -186,7 +186,7 @@ const placesOf = ({ members }: ClusterConfig): (ClusterMember & { name: string }
  */
 export async function restoreCluster(
   context: Context,
-  plan: RestorePlan,
+  plan: ClusterRestorePlan,
   archive: () => Readable,
 ): Promise<Map<string, string>> {
   const { config } = context.pool.cluster();
@@ -217,15 +217,15 @@ export async function restoreCluster(
  * Stops the other controllers before any data moves, because only they can show that the cluster
  * has a quorum without the target. If one of them refuses, `up` resumes those that have stopped.
  */
-async function setControllersAside(context: Context, plan: RestorePlan): Promise<void> {
+async function setControllersAside(context: Context, plan: ClusterRestorePlan): Promise<void> {
   const { target, others } = plan;
   const { config } = context.pool.cluster();
   const stop = (one: Controller) =>
-    untilInTime(context, () =>
-      guestOf(context, one).stopAndForbidStart(context, BEFORE_RESTORE, listed(config, plan, one)),
+    retryWhileLate(context, () =>
+      guestOf(context, one).stopAndForbidStart(context, RESTORE_REASON, listed(config, plan, one)),
     );
   const setAside = (one: Controller) =>
-    untilInTime(context, () =>
+    retryWhileLate(context, () =>
       guestOf(context, one).setControlPlaneAside(
         context,
         reasonOf(target),
@@ -241,9 +241,9 @@ async function setControllersAside(context: Context, plan: RestorePlan): Promise
 /** What the plan knows of one controller, and of its cluster. */
 function listed(
   { members }: ClusterConfig,
-  { target, others }: RestorePlan,
+  { target, others }: ClusterRestorePlan,
   { k0s }: Controller,
-): ListedController {
+): ControllerToRestore {
   const all = [target, ...others];
   const ofSite = all.map(({ name }) => members[name]?.hostName ?? name);
   const ofEtcd = all.flatMap((one) => Object.keys(one.k0s?.etcdMembers ?? {}));
@@ -257,7 +257,7 @@ function listed(
 /**
  * Does the remaining steps of an interrupted restore. `resumed`: the controllers that run again.
  */
-export async function finishRestore(
+export async function finishClusterRestore(
   context: Context,
   resumed: readonly ControllerState[],
 ): Promise<void> {
@@ -284,13 +284,13 @@ function begun(stream: Readable): Promise<Readable> {
  */
 async function restartAndEnd(
   context: Context,
-  target: GuestPlace,
-  kubelets: readonly GuestPlace[],
+  target: GuestLocation,
+  kubelets: readonly GuestLocation[],
 ): Promise<Map<string, string>> {
   const { endpoint = target.address } = context.pool.cluster().config;
-  const failed = await restartAll(context, kubelets, serverOf(endpoint));
+  const failed = await restartAll(context, kubelets, kubeApiUrl(endpoint));
   const guest = guestOf(context, target);
-  await untilInTime(context, () => guest.endRestore(context));
+  await retryWhileLate(context, () => guest.endRestore(context));
   return failed;
 }
 
@@ -301,7 +301,7 @@ async function restartAndEnd(
  */
 async function restartAll(
   context: Context,
-  members: readonly GuestPlace[],
+  members: readonly GuestLocation[],
   server: string,
 ): Promise<Map<string, string>> {
   context.status("restarting the kubelets");
@@ -309,14 +309,14 @@ async function restartAll(
   await Promise.all(
     members.map(async (one) => {
       const { host } = one;
-      if (isForgotten(context, { host })) return;
+      if (isHostForgotten(context, { host })) return;
       try {
         refuseIfClosed(context, { host }, "restarted");
         const guest = guestOf(context, one);
-        await untilInTime(context, () => guest.restart(context, server));
+        await retryWhileLate(context, () => guest.restart(context, server));
       } catch (error) {
         if (context.signal.aborted) throw error;
-        failed.set(one.name, messageOf(error));
+        failed.set(one.name, errorText(error));
       }
     }),
   );

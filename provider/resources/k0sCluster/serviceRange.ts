@@ -1,10 +1,10 @@
 /** What a change of `cluster.loadBalancer.range` does to the Services of a running cluster. */
 import { isDeepStrictEqual } from "node:util";
-import { listBalancedServices } from "../../../clients/kube/services";
-import { atMost } from "../../../contract/plural";
+import { listLoadBalancers } from "../../../clients/kube/services";
+import { capList } from "../../../contract/plural";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 import type { Context } from "../../lifecycle/resource";
-import { cannotChange, isApiStopped } from "../../lifecycle/stoppedApi";
+import { apiStoppedError, isApiStopped } from "../../lifecycle/stoppedApi";
 import { ifClusterAnswers } from "../member/drainCheck";
 
 const MOST = 20;
@@ -13,7 +13,7 @@ const MOST = 20;
  * Warns of the Services whose address leaves the range. This resource has the range, because the
  * engine does not ask the provider about a deletion, as when the site loses the key.
  */
-export async function checkServiceRange(
+export async function checkServiceRangeChange(
   context: Context,
   { name, serviceAddresses: range = [] }: Pick<Inputs, "name" | "serviceAddresses">,
   before: Pick<Inputs, "serviceAddresses"> | undefined,
@@ -21,11 +21,11 @@ export async function checkServiceRange(
   if (before === undefined) return;
   const previous = before.serviceAddresses ?? [];
   if (isDeepStrictEqual(previous, range)) return;
-  if (isApiStopped(context)) throw cannotChange(context, "cluster.loadBalancer");
+  if (isApiStopped(context)) throw apiStoppedError(context, "cluster.loadBalancer");
   const removed = previous.filter((address) => !range.includes(address));
   if (removed.length === 0) return;
   await ifClusterAnswers(context, name, async (call) => {
-    const services = await listBalancedServices(context.pool.cluster().objects(call));
+    const services = await listLoadBalancers(context.pool.cluster().objects(call));
     const losing = services.flatMap(({ name: service, addresses, requested }) =>
       addresses
         .filter((address) => removed.includes(address))
@@ -37,10 +37,10 @@ export async function checkServiceRange(
     if (losing.length === 0) return;
     const lines =
       range.length === 0
-        ? ["without cluster.loadBalancer, Services get no address:", ...atMost(MOST, losing)]
+        ? ["without cluster.loadBalancer, Services get no address:", ...capList(MOST, losing)]
         : [
             "the new cluster.loadBalancer.range takes addresses from Services:",
-            ...atMost(MOST, losing),
+            ...capList(MOST, losing),
             "Each gets a free one, unless it asks for another. Update their DNS names.",
           ];
     context.log.warning(context.urn, `${name}: ${lines.join("\n  ")}`);

@@ -2,16 +2,16 @@
 import type { Inputs, State } from "../../../contract/resources/k0sCluster";
 import { within, endsInTime } from "../../../base/wait";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
-import type { ClusterGuest } from "../../../clients/k0s/k0sGuest";
-import { isHealthy, isListed } from "../../../clients/k0s/observed";
-import { awaitCluster } from "../../../clients/k0s/waiting";
+import type { K0sGuestApi } from "../../../clients/k0s/k0sGuest";
+import { isMemberHealthy, isK0sMember } from "../../../clients/k0s/observed";
+import { awaitClusterState } from "../../../clients/k0s/waiting";
 import type { Context } from "../../lifecycle/resource";
-import { awaitReady } from "../../rollout/disruption";
-import type { DisruptedMember, Disruption } from "../../rollout/disruption";
-import { isIdle } from "../member/data";
-import { contact, guestOf } from "../member/view";
+import { awaitMembersReady } from "../../rollout/disruption";
+import type { DisruptedMember, MemberDisruption } from "../../rollout/disruption";
+import { isK0sIdle } from "../member/data";
+import { contactGuest, guestOf } from "../member/view";
 import { startedWithApi } from "./plan";
-import { openMembers } from "./stop";
+import { contactableMembers } from "./stop";
 
 /** By then, the cluster has noticed which nodes are down. */
 const RETURN_SECONDS = 180;
@@ -23,7 +23,7 @@ const ASK_AFTER_SECONDS = 30;
  * so nothing else would wait. A late member does not fail the start: its `K0sNode` repairs or
  * reports it.
  */
-export async function finishStart(
+export async function finishClusterStart(
   context: Context,
   wanted: Inputs,
   { stopping = [] }: State,
@@ -34,35 +34,35 @@ export async function finishStart(
   const cluster = context.pool.cluster();
   const rollout = context.pool.rollout();
   const observed = await cluster.observeAgain(context);
-  const members = openMembers(context, wanted).filter(
-    ({ running, hostName, role }) => running !== false && isListed(hostName, role, observed),
+  const members = contactableMembers(context, wanted).filter(
+    ({ running, hostName, role }) => running !== false && isK0sMember(hostName, role, observed),
   );
   const start = { call: context, cluster, rollout };
   const returns = members.map(async (member) => {
     // The site has taken back a stop that was interrupted.
-    if (stopping.includes(member.name) && isIdle((await contact(context, member)).k0s)) {
+    if (stopping.includes(member.name) && isK0sIdle((await contactGuest(context, member)).k0s)) {
       await guestOf(context, member).join(context, { token: "", cluster: wanted.name });
     }
     if (stopping.length === 0 && !names.includes(member.name)) return;
-    await awaitReturn(start, member, guestOf(context, member));
+    await awaitMemberStart(start, member, guestOf(context, member));
   });
   await Promise.all(returns);
 }
 
-type Start = Pick<Disruption, "call" | "cluster" | "rollout" | "pollMs">;
+type Start = Pick<MemberDisruption, "call" | "cluster" | "rollout" | "pollMs">;
 
 /**
  * Waits until the member is back, or until the time is over. If its k0s has refused to start, waits
  * only until the API shows that it is down, because its `K0sNode` acts only then.
  */
-export async function awaitReturn(
+export async function awaitMemberStart(
   start: Start,
   member: DisruptedMember,
-  guest: Pick<ClusterGuest, "readAgain">,
+  guest: Pick<K0sGuestApi, "readAgain">,
   askAfterSeconds = ASK_AFTER_SECONDS,
 ): Promise<void> {
   const ready = (workSeconds: number): Promise<void> =>
-    awaitReady({
+    awaitMembersReady({
       ...start,
       call: { ...start.call, workSeconds },
       members: [member],
@@ -74,11 +74,11 @@ export async function awaitReturn(
     await endsInTime(ready(seconds));
     return;
   }
-  const down = awaitCluster(start.call, start.cluster, {
+  const down = awaitClusterState(start.call, start.cluster, {
     name: member.name,
     what: "the cluster notices that its k0s has not started",
     seconds,
-    until: (observed) => !isHealthy(member.hostName, member.role, observed),
+    until: (observed) => !isMemberHealthy(member.hostName, member.role, observed),
   });
   await endsInTime(down);
 }
@@ -86,7 +86,7 @@ export async function awaitReturn(
 /** Whether k0s-condition.sh has skipped the start. A guest that does not answer may still boot. */
 async function hasRefused(
   { call }: Start,
-  guest: Pick<ClusterGuest, "readAgain">,
+  guest: Pick<K0sGuestApi, "readAgain">,
 ): Promise<boolean> {
   const k0s = await guest.readAgain(within(call, ANSWER_SECONDS)).catch(() => undefined);
   if (k0s?.unit !== "inactive") return false;

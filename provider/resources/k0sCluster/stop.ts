@@ -15,37 +15,37 @@ import { isController, isWorker } from "../../../contract/names";
 import type { ClusterStep } from "../../../contract/notices";
 import { list } from "../../../contract/plural";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
-import { stopsAll, stopsApi } from "../../../contract/stoppedCluster";
-import { hostNameOf } from "../../../base/clusterConfig";
-import { ProviderError, isRefused, isSilence, messageOf } from "../../../base/errors";
-import { refuseOthers, stackOwnership } from "../../../base/ownership";
+import { stopsAllMembers, stopsApi } from "../../../contract/stoppedCluster";
+import { vmHostName } from "../../../base/clusterConfig";
+import { ProviderError, isCheckError, isUnanswered, errorText } from "../../../base/errors";
+import { refuseOtherOwners, stackOwnership } from "../../../base/ownership";
 import { parseRecord } from "../../../base/record";
-import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import type { K0sGuest } from "../../../clients/k0s/k0sGuest";
-import { controllersOf, namesOf, workersOf } from "../../../clients/k0s/members";
+import { controllerMembers, nameList, workerOnlyMembers } from "../../../clients/k0s/members";
 import type { Context } from "../../lifecycle/resource";
-import { areAllStopped, cannotChange, isApiStopped } from "../../lifecycle/stoppedApi";
-import { disrupt } from "../../rollout/disruption";
+import { areAllStopped, apiStoppedError, isApiStopped } from "../../lifecycle/stoppedApi";
+import { disruptMembers } from "../../rollout/disruption";
 import { gateAll } from "../../rollout/gate";
 import { ifClusterAnswers } from "../member/drainCheck";
-import { apiReady, contact, guestOf, recordedMembers } from "../member/view";
-import type { ClusterView, Member } from "../member/view";
-import { untilInTime } from "../shared/slots";
+import { apiReady, contactGuest, guestOf, membersOfLastUpdate } from "../member/view";
+import type { ClusterView, MemberInputs } from "../member/view";
+import { retryWhileLate } from "../shared/slots";
 import { runVmStopScript } from "../vm/start";
-import { isImported, reportOfSteps, startedWithApi, waitingForApi } from "./plan";
+import { isMemberImported, reportClusterSteps, startedWithApi, membersWaitingForApi } from "./plan";
 import type { Report } from "./plan";
 
-export type Named = Member & { name: string; hostName: string };
+export type Named = MemberInputs & { name: string; hostName: string };
 
 /**
  * The members that a stop or a start can act on, sorted by name and with their host names. It omits
  * those whose hypervisor must not be contacted, as in maintenance.
  */
-export function openMembers({ pool }: Context, { members }: Inputs): Named[] {
+export function contactableMembers({ pool }: Context, { members }: Inputs): Named[] {
   const { config } = pool.cluster();
   return Object.entries(members)
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, member]) => ({ ...member, name, hostName: hostNameOf(config, name) }))
+    .map(([name, member]) => ({ ...member, name, hostName: vmHostName(config, name) }))
     .filter(({ host }) => pool.closed(host) === undefined);
 }
 
@@ -57,8 +57,8 @@ export function openMembers({ pool }: Context, { members }: Inputs): Named[] {
 function stoppedWithApi(context: Context, wanted: Inputs): Named[] {
   const { members } = isApiStopped(context) ? context.pool.cluster().config : wanted;
   if (!isApiStopped(context) && !stopsApi(Object.values(members))) return [];
-  return openMembers(context, wanted).filter(
-    (one) => members[one.name]?.running === false && !isImported(one),
+  return contactableMembers(context, wanted).filter(
+    (one) => members[one.name]?.running === false && !isMemberImported(one),
   );
 }
 
@@ -66,13 +66,13 @@ function stoppedWithApi(context: Context, wanted: Inputs): Named[] {
  * Asks the hypervisors which of the members to stop still run: the work that is left. An
  * unreachable hypervisor fails an `up`. A preview skips it, because other resources report it.
  */
-export async function stillRunning(context: Context, wanted: Inputs): Promise<Named[]> {
+export async function membersLeftToStop(context: Context, wanted: Inputs): Promise<Named[]> {
   const found = stoppedWithApi(context, wanted).map(async (member) => {
     try {
       const { vms } = await context.pool.get(member.host).read(context);
-      return isStopped(vms.get(member.name)) ? [] : [member];
+      return isVmDown(vms.get(member.name)) ? [] : [member];
     } catch (error) {
-      if (context.pool.isChanging || !isSilence(error)) throw error;
+      if (context.pool.isChanging || !isUnanswered(error)) throw error;
       return [];
     }
   });
@@ -84,7 +84,7 @@ export async function stillRunning(context: Context, wanted: Inputs): Promise<Na
  * changing members, removing members in the run that starts it, and stopping a member whose
  * hypervisor is in maintenance.
  */
-export function refuseStop(
+export function refuseChangesWhileStopped(
   context: Context,
   wanted: Inputs,
   view: ClusterView,
@@ -97,7 +97,7 @@ export function refuseStop(
       "Remove cluster.running: false, and run up. Then set it again.",
     );
   }
-  const recorded = recordedMembers(wanted, before);
+  const recorded = membersOfLastUpdate(wanted, before);
   if (startedWithApi(wanted, before).length > 0) refuseStoppedLeave(context, wanted, recorded);
   if (!isApiStopped(context) || before === undefined) return;
   for (const [name, { host, running }] of Object.entries(wanted.members)) {
@@ -110,8 +110,8 @@ export function refuseStop(
     );
   }
   const added = Object.keys(wanted.members).filter((name) => recorded[name] === undefined);
-  const waiting = added.length > 0 ? added : waitingForApi(wanted, view, before);
-  if (waiting.length > 0) throw cannotChange(context, list(waiting));
+  const waiting = added.length > 0 ? added : membersWaitingForApi(wanted, view, before);
+  if (waiting.length > 0) throw apiStoppedError(context, list(waiting));
 }
 
 /**
@@ -120,7 +120,7 @@ export function refuseStop(
  * not name its data either. Members on forgotten hosts are exempt.
  */
 function refuseStoppedLeave({ pool }: Context, wanted: Inputs, recorded: Inputs["members"]): void {
-  if (!stopsAll(Object.values(recorded))) return;
+  if (!stopsAllMembers(Object.values(recorded))) return;
   const leaving = Object.entries(recorded).flatMap(([name, { host }]) =>
     name in wanted.members || pool.closed(host) === "forgotten" ? [] : name,
   );
@@ -152,13 +152,13 @@ export async function stopCluster(
   wanted: Inputs,
   view: ClusterView,
 ): Promise<void> {
-  const members = await stillRunning(context, wanted);
+  const members = await membersLeftToStop(context, wanted);
   const cluster = context.pool.cluster();
   const rollout = context.pool.rollout();
   const stop = (): Promise<void> => stopInOrder(context, members);
   const disruption = { call: context, cluster, rollout, members };
   if (!needsDrain(context, members, view)) await stop();
-  else await disrupt({ ...disruption, action: "change", effect: "stop" }, stop);
+  else await disruptMembers({ ...disruption, action: "change", effect: "stop" }, stop);
   cluster.forget();
 }
 
@@ -180,8 +180,8 @@ async function stopInOrder(context: Context, members: readonly Named[]): Promise
     await stopVms(context, failed);
     running = running.filter((member) => !failed.includes(member));
   }
-  await stopVms(context, workersOf(running));
-  await stopVms(context, controllersOf(running));
+  await stopVms(context, workerOnlyMembers(running));
+  await stopVms(context, controllerMembers(running));
 }
 
 /**
@@ -195,13 +195,13 @@ async function endPods(
 ): Promise<Named[]> {
   const failed: Named[] = [];
   await onAll(nodes, async (node) => {
-    const { absence, error: silence } = await contact(context, node);
+    const { absence, error: silence } = await contactGuest(context, node);
     try {
       if (absence === "silent") throw silence;
-      if (absence === undefined) await untilInTime(context, () => end(guestOf(context, node)));
+      if (absence === undefined) await retryWhileLate(context, () => end(guestOf(context, node)));
     } catch (error) {
       if (context.signal.aborted) throw error;
-      const [why = ""] = messageOf(error).split("\n");
+      const [why = ""] = errorText(error).split("\n");
       context.log.warning(context.urn, `the pods of ${node.name} end only with its VM: ${why}`);
       failed.push(node);
     }
@@ -217,7 +217,7 @@ function stopVms(context: Context, members: readonly Named[]): Promise<void> {
   return onAll(members, async ({ name, host }) => {
     const { records, machineId } = await context.pool.get(host).read(context);
     const record = records.get(`vms/${name}`);
-    refuseOthers(stackOwnership(record, context), `${host}: VM ${name}`);
+    refuseOtherOwners(stackOwnership(record, context), `${host}: VM ${name}`);
     // The host knows its `MicroVm` as the owner.
     const owner = { ...context, urn: parseRecord(record)?.urn ?? context.urn };
     await runVmStopScript(owner, { host, machineId, name }, "microvm-stop");
@@ -245,12 +245,12 @@ async function blockersOfDrain(context: Context, wanted: readonly Named[]): Prom
   const cluster = context.pool.cluster();
   const rollout = context.pool.rollout();
   try {
-    await ifClusterAnswers(context, list(namesOf(wanted)), (call) =>
+    await ifClusterAnswers(context, list(nameList(wanted)), (call) =>
       gateAll({ call, cluster, rollout, wanted, attempts: 1 }, "change"),
     );
     return [];
   } catch (error) {
-    if (!isRefused(error)) throw error;
+    if (!isCheckError(error)) throw error;
     return [error.what];
   }
 }
@@ -259,14 +259,14 @@ async function blockersOfDrain(context: Context, wanted: readonly Named[]): Prom
  * Describes for the preview what `stopCluster` will do: its steps, what blocks the drain, and the
  * downtime. Undefined if everything is stopped.
  */
-export async function reportOfStop(
+export async function reportClusterStop(
   context: Context,
   wanted: Inputs,
   view: ClusterView,
 ): Promise<Report | undefined> {
-  const members = await stillRunning(context, wanted);
+  const members = await membersLeftToStop(context, wanted);
   const step = (some: readonly Named[], text: (who: string) => string): ClusterStep[] => {
-    const names = namesOf(some);
+    const names = nameList(some);
     if (names.length === 0) return [];
     return [{ action: "stop", names, text: text(names.join(", ")), blockers: [] }];
   };
@@ -278,15 +278,15 @@ export async function reportOfStop(
   const blockers = isDrained ? await blockersOfDrain(context, members) : [];
   const steps = [
     ...ends.map((one) => ({ ...one, blockers })),
-    ...stop(workersOf(members)),
-    ...stop(controllersOf(members)),
+    ...stop(workerOnlyMembers(members)),
+    ...stop(controllerMembers(members)),
   ];
   const until = "until the site starts it again";
   const interruption = members.some(({ role }) => isController(role)) ? `it stops ${until}` : "";
   const pods = areAllStopped(context) ? "All disks stay." : "Pods on other nodes keep running.";
   const remark = `The API is unavailable ${until}. ${pods}`;
-  const down = namesOf(members);
+  const down = nameList(members);
   const downtime = { when: "while the cluster is stopped", down, workers: [], interruptsApi: true };
   const plan = { name: wanted.name, steps, interruption, unread: "", remark };
-  return reportOfSteps(plan, [downtime]);
+  return reportClusterSteps(plan, [downtime]);
 }

@@ -2,37 +2,37 @@
  * Changes the VM of a member (system, hardware, restart, stop) in its slot, when the cluster allows
  * it. See docs/design.md#who-restarts-a-member.
  */
-import { checkK0sLog } from "../../../base/remedies";
+import { k0sLogRemedy } from "../../../base/remedies";
 import { isController } from "../../../contract/names";
-import type { ClusterAccess } from "../../../clients/k0s/access";
-import type { Observed } from "../../../clients/k0s/observed";
-import { API_PORT, ETCD_PORT } from "../../../base/clusterConfig";
-import { DUTIES, lacksPodNetwork } from "../../../clients/kube/duties";
-import { awaitDuties, disrupt } from "../../rollout/disruption";
-import { awaitCluster } from "../../../clients/k0s/waiting";
+import type { ClusterClient } from "../../../clients/k0s/access";
+import type { K0sState } from "../../../clients/k0s/observed";
+import { API_PORT, ETCD_PEER_PORT } from "../../../base/clusterConfig";
+import { DUTIES_KEY, lacksPodNetwork } from "../../../clients/kube/duties";
+import { awaitDuties, disruptMembers } from "../../rollout/disruption";
+import { awaitClusterState } from "../../../clients/k0s/waiting";
 import {
   ProviderError,
-  isLinkLost,
-  isRefused,
-  isTurnedAway,
-  messageOf,
+  isConnectionLost,
+  isCheckError,
+  isLoginRejected,
+  errorText,
 } from "../../../base/errors";
-import { ANSWER_SECONDS, isListening } from "../../../clients/host/guest";
+import { ANSWER_SECONDS, isGuestPortOpen } from "../../../clients/host/guest";
 import { Wait, within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
-import { SLOT_SECONDS, untilInTime } from "../shared/slots";
-import { asFound } from "../vm/memberVm";
-import { contact, guestOf } from "../member/view";
+import { MAX_SLOT_WAIT_SECONDS, retryWhileLate } from "../shared/slots";
+import { importedVmInputs } from "../vm/memberVm";
+import { contactGuest, guestOf } from "../member/view";
 import { joinCluster } from "./join";
-import type { Joining } from "./join";
-import { k0sVersionOf } from "./preview";
-import { isUpgrade } from "./refusals";
+import type { ClusterJoinTask } from "./join";
+import { runningK0sVersion } from "./preview";
+import { isMinorUpgrade } from "./refusals";
 import { isReady, listedOf } from "./state";
 import type { Inputs } from "./state";
-import { changeVm, effectOf, findVm, hasChange, losesNode, pendingOf, secondsOf } from "./vm";
-import { backUpDaily } from "../member/upgradeBackup";
-import { requireRunner } from "../vm/refusals";
+import { changeVm, vmChangeEffect, findVm, hasChange, losesNode, pendingOf, secondsOf } from "./vm";
+import { ensureRecentBackup } from "../member/upgradeBackup";
+import { requireRunnerOnHost } from "../vm/refusals";
 
 /**
  * The order in which waiting controllers get the slot. Those that are down come first, because
@@ -40,22 +40,22 @@ import { requireRunner } from "../vm/refusals";
  */
 export const RANKS = { down: 0, joins: 1, healthy: 2 } as const;
 
-export function slotWaitOf(context: Context, { name }: Pick<Inputs, "name">): Wait {
-  return new Wait(name, within(context, SLOT_SECONDS));
+export function nodeSlotWait(context: Context, { name }: Pick<Inputs, "name">): Wait {
+  return new Wait(name, within(context, MAX_SLOT_WAIT_SECONDS));
 }
 
 /**
  * Runs the work in the member's slot. Controllers change one at a time, and workers up to
  * `maxUnavailable`. No change starts after a failure. The lowest rank comes first.
  */
-export function changeInSlot<T>(
+export function inMemberSlot<T>(
   context: Context,
   node: Inputs,
   rank: number,
   work: () => Promise<T>,
 ): Promise<T> {
   const options = { name: node.name, onQueue: context.status, rank };
-  return context.pool.rollout().queueOf(node.role).run(slotWaitOf(context, node), work, options);
+  return context.pool.rollout().queueOf(node.role).run(nodeSlotWait(context, node), work, options);
 }
 
 /** Applies the pending change of a member's VM. `before`: the inputs of the last change. */
@@ -66,7 +66,7 @@ export async function changeMember(
 ): Promise<void> {
   const found = await findVm(context, node);
   if (!hasChange(found)) return;
-  requireRunner(found.facts, found.wanted, { urn: found.owner });
+  requireRunnerOnHost(found.facts, found.wanted, { urn: found.owner });
   // `K0sCluster` has stopped it together with the API.
   const isOff = isApiStopped(context) && !found.state.running;
   if (isOff || pendingOf(found) === "install") return changeVm(context, node, found);
@@ -74,8 +74,8 @@ export async function changeMember(
   // A member that is down comes first. Its change makes nothing unavailable, and may repair it.
   const rank = (await isHealthyNow(context, cluster, node)) ? RANKS.healthy : RANKS.down;
   // After a wait on the host, the cluster must allow the change again.
-  const isSeen = await changeInSlot(context, node, rank, () =>
-    untilInTime(context, () => changeNow(context, cluster, node, before)),
+  const isSeen = await inMemberSlot(context, node, rank, () =>
+    retryWhileLate(context, () => changeNow(context, cluster, node, before)),
   );
   // This waits after the slot is free, because the quorum may need the change of the next
   // controller too.
@@ -86,13 +86,13 @@ export async function changeMember(
  * Waits for a node that an earlier run has changed, if that run ended before it was back. A missing
  * daemon of Ceph is only a warning, because a later resource of this run may repair it.
  */
-export async function finishReturn(
+export async function waitNodeBack(
   context: Context,
   node: Inputs,
-  observed: Observed,
-): Promise<Observed> {
+  observed: K0sState,
+): Promise<K0sState> {
   const found = listedOf(node, observed).node;
-  if (found?.annotations[DUTIES] === undefined) return observed;
+  if (found?.annotations[DUTIES_KEY] === undefined) return observed;
   if (found.missingDuties !== undefined && !lacksPodNetwork(found)) {
     context.log.warning(context.urn, `${node.name}: not ready: ${found.missingDuties.join(", ")}`);
     return observed;
@@ -102,13 +102,13 @@ export async function finishReturn(
   const work = (): Promise<void> => awaitDuties({ call, cluster, members: [node] });
   // The next member waits for the result. After a failure, the gate decides whether it may change.
   const { limiter } = context.pool.rollout().queueOf(node.role);
-  await limiter.run(slotWaitOf(context, node), work, { name: node.name, rank: RANKS.down });
+  await limiter.run(nodeSlotWait(context, node), work, { name: node.name, rank: RANKS.down });
   return cluster.observeAgain(context);
 }
 
 async function isHealthyNow(
   context: Context,
-  cluster: ClusterAccess,
+  cluster: ClusterClient,
   node: Inputs,
 ): Promise<boolean> {
   if (!(await answers(context, cluster))) return false;
@@ -116,12 +116,12 @@ async function isHealthyNow(
   return isReady(node, observed) && listedOf(node, observed).node?.missingDuties === undefined;
 }
 
-async function answers(context: Context, cluster: ClusterAccess): Promise<boolean> {
+async function answers(context: Context, cluster: ClusterClient): Promise<boolean> {
   try {
     await cluster.observeAgain(context);
     return true;
   } catch (error) {
-    if (context.signal.aborted || !isLinkLost(error)) throw error;
+    if (context.signal.aborted || !isConnectionLost(error)) throw error;
     return false;
   }
 }
@@ -129,7 +129,7 @@ async function answers(context: Context, cluster: ClusterAccess): Promise<boolea
 /** Returns false if no API answered. Then nobody has checked whether the member came back. */
 async function changeNow(
   context: Context,
-  cluster: ClusterAccess,
+  cluster: ClusterClient,
   node: Inputs,
   before: Inputs | undefined,
 ): Promise<boolean> {
@@ -148,14 +148,14 @@ async function changeNow(
   }
   // `K0sCluster` makes this backup, but with `--target` the engine may have skipped it.
   if (isController(node.role)) {
-    const running = await k0sVersionOf(context, node, before);
-    if (isUpgrade(running, node.k0sVersion)) await backUpDaily(context);
+    const running = await runningK0sVersion(context, node, before);
+    if (isMinorUpgrade(running, node.k0sVersion)) await ensureRecentBackup(context);
   }
-  const effect = effectOf(found, node, before);
+  const effect = vmChangeEffect(found, node, before);
   const isLeaving = losesNode(node, before);
   const call = { ...context, workSeconds: secondsOf(context, node) };
   // If no API answers, this throws an error with the reason of each controller.
-  await disrupt(
+  await disruptMembers(
     { call, cluster, rollout, members: [node], action: "change", effect, isLeaving },
     async (allowed) => {
       await change(allowed);
@@ -165,7 +165,7 @@ async function changeNow(
   return true;
 }
 
-export function joiningOf(call: Context, wanted: Inputs): Joining {
+export function joinTask(call: Context, wanted: Inputs): ClusterJoinTask {
   const guest = guestOf(call, wanted);
   return { call, cluster: call.pool.cluster(), rollout: call.pool.rollout(), guest, wanted };
 }
@@ -176,7 +176,7 @@ export function joiningOf(call: Context, wanted: Inputs): Joining {
  * time out.
  */
 async function joinIfK0sStaysOff(context: Context, node: Inputs): Promise<void> {
-  const joining = joiningOf(context, node);
+  const joining = joinTask(context, node);
   const k0s = await joining.guest.readAgain(within(context, ANSWER_SECONDS)).catch(() => undefined);
   if (k0s === undefined || (k0s.hasData && k0s.stopped === undefined)) return;
   try {
@@ -184,7 +184,7 @@ async function joinIfK0sStaysOff(context: Context, node: Inputs): Promise<void> 
     await endToken();
   } catch (error) {
     // The VM has changed already, so a refused join is a failure, and no other member may change.
-    throw isRefused(error) ? new ProviderError("operation", error.what, error.remedy) : error;
+    throw isCheckError(error) ? new ProviderError("operation", error.what, error.remedy) : error;
   }
 }
 
@@ -195,10 +195,10 @@ async function joinIfK0sStaysOff(context: Context, node: Inputs): Promise<void> 
  */
 async function mayBringApiBack(context: Context, node: Inputs): Promise<boolean> {
   if (!isController(node.role)) return false;
-  const { absence, k0s, error } = await contact(context, node, true);
+  const { absence, k0s, error } = await contactGuest(context, node, true);
   if (absence !== "silent") return k0s?.isApiReady !== true;
-  if (isTurnedAway(error)) throw error;
-  const [silence = ""] = messageOf(error).split("\n");
+  if (isLoginRejected(error)) throw error;
+  const [silence = ""] = errorText(error).split("\n");
   await refuseIfListening(context, node, silence);
   return true;
 }
@@ -211,8 +211,8 @@ async function refuseIfListening(context: Context, node: Inputs, silence: string
   const { name, host } = node;
   // The ports are checked one after the other. A broken connection to the hypervisor then ends only
   // one check.
-  for (const port of [ETCD_PORT, API_PORT]) {
-    if (!(await isListening(context.pool.get(host), context, node, port))) continue;
+  for (const port of [ETCD_PEER_PORT, API_PORT]) {
+    if (!(await isGuestPortOpen(context.pool.get(host), context, node, port))) continue;
     throw new ProviderError(
       "checks",
       `${name} is not changed: no API of the cluster answers, and etcd may need its vote. ` +
@@ -222,13 +222,13 @@ async function refuseIfListening(context: Context, node: Inputs, silence: string
   }
 }
 
-async function awaitApi(context: Context, cluster: ClusterAccess, node: Inputs): Promise<void> {
-  await awaitCluster(context, cluster, {
+async function awaitApi(context: Context, cluster: ClusterClient, node: Inputs): Promise<void> {
+  await awaitClusterState(context, cluster, {
     name: node.name,
     what: "its API answers again",
     seconds: secondsOf(context, node),
     until: (observed) => isReady(node, observed),
-    remedy: checkK0sLog(node.name),
+    remedy: k0sLogRemedy(node.name),
   });
 }
 
@@ -240,6 +240,6 @@ async function awaitApi(context: Context, cluster: ClusterAccess, node: Inputs):
 export async function recordMember(context: Context, node: Inputs): Promise<boolean> {
   const found = await findVm(context, node);
   if (found === undefined || pendingOf(found) !== "record") return false;
-  await changeVm(context, node, { ...found, wanted: asFound(found.wanted, found.state) });
+  await changeVm(context, node, { ...found, wanted: importedVmInputs(found.wanted, found.state) });
   return true;
 }

@@ -1,23 +1,23 @@
 /** Creates or updates a member: a list of steps, and the loop that runs it. */
 import { isController } from "../../../contract/names";
 import { translating } from "../../../clients/kube/failure";
-import type { Observed } from "../../../clients/k0s/observed";
+import type { K0sState } from "../../../clients/k0s/observed";
 import { PartialFailure, ProviderError, asError } from "../../../base/errors";
 import type { Context } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
-import { hasJoined, joinCluster } from "./join";
-import type { Joined } from "./join";
-import { RANKS, changeInSlot, changeMember, finishReturn, joiningOf, recordMember } from "./change";
-import { recordRegistration, removeFormerNode, updateNode } from "./nodeObject";
-import { refuseTakenAddress, refuseTakenName } from "./refusals";
-import { JOINING, isReady, isWhole, stateOf, stateWithoutApi } from "./state";
+import { hasJoinedCluster, joinCluster } from "./join";
+import type { JoinedMember } from "./join";
+import { RANKS, inMemberSlot, changeMember, waitNodeBack, joinTask, recordMember } from "./change";
+import { recordLabelsInGuest, removeFormerNode, updateKubeNode } from "./nodeObject";
+import { refuseTakenAddress, refuseTakenHostName } from "./refusals";
+import { JOINING_STATE, isReady, isWhole, k0sNodeState, nodeStateWithoutApi } from "./state";
 import type { Inputs, State } from "./state";
-import { changeUnreachable, findVm } from "./vm";
+import { changeUnreachableVm, findVm } from "./vm";
 
 type Step = keyof typeof ACTIONS;
 
 /** The steps of a create or an update, in order. Each step can be repeated. Pure. */
-export function stepsOf(wanted: Inputs, recorded: State | undefined, hasApi: boolean): Step[] {
+export function k0sNodeSteps(wanted: Inputs, recorded: State | undefined, hasApi: boolean): Step[] {
   const isNew = recorded === undefined;
   const runs = wanted.vm?.running !== false;
   const steps: [Step, boolean][] = [
@@ -45,28 +45,28 @@ interface Run {
   /** The inputs of the last change that succeeded. */
   before: Inputs | undefined;
   /** The cluster as the last step has seen it. */
-  observed?: Observed;
+  observed?: K0sState;
   /** A new member has begun to join. */
   hasBegun?: boolean;
 }
 
 /** Runs the steps that create or update a member, and returns its state. */
-export async function converge(run: Run): Promise<State> {
+export async function convergeK0sNode(run: Run): Promise<State> {
   const { context, wanted, recorded } = run;
   const hasApi = recorded === undefined || !isApiStopped(context);
   try {
     return await translating(wanted.name, wanted.cluster, async () => {
-      for (const step of stepsOf(wanted, recorded, hasApi)) await ACTIONS[step](run);
+      for (const step of k0sNodeSteps(wanted, recorded, hasApi)) await ACTIONS[step](run);
       const found = await findVm(context, wanted);
-      if (!hasApi) return stateWithoutApi(wanted, found, recorded);
-      const state = stateOf(wanted, await observe(run), found);
+      if (!hasApi) return nodeStateWithoutApi(wanted, found, recorded);
+      const state = k0sNodeState(wanted, await observe(run), found);
       if (state !== undefined) return state;
       throw new ProviderError("operation", `${wanted.name}: the cluster does not list it`);
     });
   } catch (error) {
     // The guest continues a join that has begun, and can get a vote. So the member is recorded
     // anyway, and leaves etcd if the site removes it.
-    throw run.hasBegun === true ? new PartialFailure(JOINING, asError(error)) : error;
+    throw run.hasBegun === true ? new PartialFailure(JOINING_STATE, asError(error)) : error;
   }
 }
 
@@ -74,12 +74,12 @@ const ACTIONS = {
   change,
   removeFormerNode: ({ context, wanted, before }) => removeFormerNode(context, wanted, before),
   refuseTakenAddress: async (run) => refuseTakenAddress(run.wanted, await observe(run)),
-  refuseTakenName: async (run) => refuseTakenName(run.wanted, await observe(run)),
-  changeUnreachable: ({ context, wanted }) => changeUnreachable(context, wanted),
+  refuseTakenName: async (run) => refuseTakenHostName(run.wanted, await observe(run)),
+  changeUnreachable: ({ context, wanted }) => changeUnreachableVm(context, wanted),
 
   async join(run) {
     // A complete member, such as the founder, does not wait for a slot.
-    run.hasBegun = await hasJoined(joiningOf(run.context, run.wanted), await observe(run));
+    run.hasBegun = await hasJoinedCluster(joinTask(run.context, run.wanted), await observe(run));
     if (!run.hasBegun) await joinInSlot(run, RANKS.joins, () => (run.hasBegun = true));
   },
 
@@ -99,28 +99,28 @@ const ACTIONS = {
   async updateNode(run) {
     const { context, wanted, recorded } = run;
     const cluster = context.pool.cluster();
-    run.observed = await updateNode(context, cluster, wanted, await observe(run), recorded);
+    run.observed = await updateKubeNode(context, cluster, wanted, await observe(run), recorded);
   },
 
   async finishReturn(run) {
-    run.observed = await finishReturn(run.context, run.wanted, await observe(run));
+    run.observed = await waitNodeBack(run.context, run.wanted, await observe(run));
   },
 } satisfies Record<string, (run: Run) => Promise<unknown>>;
 
-async function observe(run: Run): Promise<Observed> {
+async function observe(run: Run): Promise<K0sState> {
   return (run.observed ??= await run.context.pool.cluster().observeAgain(run.context));
 }
 
 async function change({ context, wanted, before }: Run): Promise<void> {
-  await recordRegistration(context, wanted, before);
+  await recordLabelsInGuest(context, wanted, before);
   await changeMember(context, wanted, before);
 }
 
 /** Controllers join one at a time, and no more join after a failure. Workers need no slot. */
 async function joinInSlot(run: Run, rank: number, onBegin?: () => void): Promise<void> {
   const { context, wanted } = run;
-  const work = (): Promise<Joined> => joinCluster({ ...joiningOf(context, wanted), onBegin });
-  const joined = isController(wanted.role) ? changeInSlot(context, wanted, rank, work) : work();
+  const work = (): Promise<JoinedMember> => joinCluster({ ...joinTask(context, wanted), onBegin });
+  const joined = isController(wanted.role) ? inMemberSlot(context, wanted, rank, work) : work();
   const { observed, endToken } = await joined;
   run.observed = observed;
   // Must happen before the member is recorded. After that, the next run does not end the token.

@@ -2,10 +2,10 @@
  * Finds members of etcd. Members without a vote have no EtcdMember object, so this asks a
  * controller.
  */
-import { checkK0sLog } from "../../../base/remedies";
+import { k0sLogRemedy } from "../../../base/remedies";
 import { isController } from "../../../contract/names";
-import type { NodeCluster } from "../../rollout/gate";
-import type { Observed } from "../../../clients/k0s/observed";
+import type { MemberAccess } from "../../rollout/gate";
+import type { K0sState } from "../../../clients/k0s/observed";
 import { ProviderError } from "../../../base/errors";
 import type { Call } from "../../../clients/host/operation";
 import { listedOf } from "./state";
@@ -17,7 +17,7 @@ const MOST_LISTS = 3;
  * The remedy if k0s on the leader hangs. Raft can drop a promotion without an answer, and k0s waits
  * for that answer without a limit. Until k0s restarts there, no controller gets its vote or leaves.
  */
-export const RESTART_OTHERS = "restart k0s on the other controllers, one at a time.";
+export const STUCK_ETCD_REMEDY = "restart k0s on the other controllers, one at a time.";
 
 /**
  * Whether etcd has the member. Its EtcdMember object appears only when it votes, but other
@@ -25,9 +25,9 @@ export const RESTART_OTHERS = "restart k0s on the other controllers, one at a ti
  */
 export async function isInEtcd(
   call: Call,
-  cluster: NodeCluster,
+  cluster: MemberAccess,
   wanted: Pick<Inputs, "name" | "hostName" | "address" | "role">,
-  observed: Observed,
+  observed: K0sState,
 ): Promise<boolean> {
   const { name, address, role } = wanted;
   if (listedOf(wanted, observed).etcd?.isJoined === true) return true;
@@ -42,6 +42,6 @@ export async function isInEtcd(
   throw new ProviderError(
     "operation",
     `${name}: k0s on ${survivor.name} did not list the members of etcd in time`,
-    `Run up again. ${checkK0sLog(survivor.name)}`,
+    `Run up again. ${k0sLogRemedy(survivor.name)}`,
   );
 }

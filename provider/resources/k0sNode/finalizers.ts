@@ -4,22 +4,22 @@
  */
 import { ProviderError, hasReason } from "../../../base/errors";
 import type { Call } from "../../../clients/host/operation";
-import type { Observed } from "../../../clients/k0s/observed";
-import { awaitCluster } from "../../../clients/k0s/waiting";
-import type { Deletable } from "../../../clients/kube/objects";
+import type { K0sState } from "../../../clients/k0s/observed";
+import { awaitClusterState } from "../../../clients/k0s/waiting";
+import type { DeletionState } from "../../../clients/kube/objects";
 import type { Context } from "../../lifecycle/resource";
-import type { NodeCluster } from "../../rollout/gate";
+import type { MemberAccess } from "../../rollout/gate";
 import { ifClusterAnswers } from "../member/drainCheck";
 import { listedOf } from "./state";
 import type { Inputs } from "./state";
 
 type Named = Pick<Inputs, "name" | "hostName">;
-type Kept = Deletable & { kind: "Node" | "EtcdMember"; name: string };
+type Kept = DeletionState & { kind: "Node" | "EtcdMember"; name: string };
 
 /** How long the controller of a finalizer may take before it is reported. */
 const FINALIZE_SECONDS = 10;
 
-export function keptOf(member: Named, observed: Observed): Kept[] {
+export function objectsWithFinalizers(member: Named, observed: K0sState): Kept[] {
   const { node, etcd } = listedOf(member, observed);
   const all: Kept[] = [
     ...(node === undefined ? [] : [{ ...node, kind: "Node" as const }]),
@@ -28,11 +28,11 @@ export function keptOf(member: Named, observed: Observed): Kept[] {
   return all.filter(({ finalizers }) => finalizers !== undefined);
 }
 
-const deletedOf = (member: Named, observed: Observed): Kept[] =>
-  keptOf(member, observed).filter(({ isBeingDeleted }) => isBeingDeleted === true);
+const deletedOf = (member: Named, observed: K0sState): Kept[] =>
+  objectsWithFinalizers(member, observed).filter(({ isBeingDeleted }) => isBeingDeleted === true);
 
 /** `the finalizer example.org/storage keeps the Node kw2` */
-export function describeKept({ kind, name, finalizers = [] }: Kept): string {
+export function finalizerText({ kind, name, finalizers = [] }: Kept): string {
   const subject = finalizers.length === 1 ? "finalizer" : "finalizers";
   const verb = finalizers.length === 1 ? "keeps" : "keep";
   return `the ${subject} ${finalizers.join(", ")} ${verb} the ${kind} ${name}`;
@@ -47,32 +47,32 @@ function remedyOf(objects: readonly Kept[]): string {
 }
 
 /** Refuses a member whose Node or EtcdMember is deleted, and kept only by a finalizer. */
-export function refuseBeingDeleted(member: Named, observed: Observed): void {
+export function refuseNodeBeingDeleted(member: Named, observed: K0sState): void {
   const deleted = deletedOf(member, observed);
   if (deleted.length === 0) return;
   throw new ProviderError(
     "checks",
     `${member.name} would vanish from the cluster: only ` +
-      deleted.map((one) => `${describeKept(one)}, which is being deleted`).join("; "),
+      deleted.map((one) => `${finalizerText(one)}, which is being deleted`).join("; "),
     remedyOf(deleted),
   );
 }
 
 interface Deleting {
   call: Call & { workSeconds: number };
-  cluster: Pick<NodeCluster, "observeAgain">;
+  cluster: Pick<MemberAccess, "observeAgain">;
   wanted: Named;
   pollMs?: number;
 }
 
 /** Reads the cluster again, and gives finalizers some time. The objects may still be there then. */
-export async function awaitDeletions(deleting: Deleting): Promise<Observed> {
+export async function awaitNodeFinalizers(deleting: Deleting): Promise<K0sState> {
   const { call, cluster, wanted, pollMs } = deleting;
-  const until = (observed: Observed): boolean => deletedOf(wanted, observed).length === 0;
+  const until = (observed: K0sState): boolean => deletedOf(wanted, observed).length === 0;
   const first = await cluster.observeAgain(call);
   if (until(first)) return first;
   try {
-    return await awaitCluster(call, cluster, {
+    return await awaitClusterState(call, cluster, {
       name: wanted.name,
       what: "its old objects are deleted",
       seconds: Math.min(FINALIZE_SECONDS, call.workSeconds),
@@ -86,13 +86,13 @@ export async function awaitDeletions(deleting: Deleting): Promise<Observed> {
 }
 
 /** Warns if finalizers keep the objects of a member that has left. */
-export function warnOfLeftovers(context: Context, wanted: Named): Promise<void> {
+export function warnOfStuckFinalizers(context: Context, wanted: Named): Promise<void> {
   const { pool, log, urn, workSeconds } = context;
   return ifClusterAnswers(context, wanted.name, async (call) => {
     const deleting = { call: { ...call, workSeconds }, cluster: pool.cluster(), wanted };
-    const deleted = deletedOf(wanted, await awaitDeletions(deleting));
+    const deleted = deletedOf(wanted, await awaitNodeFinalizers(deleting));
     if (deleted.length === 0) return;
-    const what = `${wanted.name} has left, but ${deleted.map(describeKept).join(", and ")}`;
+    const what = `${wanted.name} has left, but ${deleted.map(finalizerText).join(", and ")}`;
     log.warning(urn, `${what}. No member of this name can join yet\n  ${remedyOf(deleted)}`);
   });
 }

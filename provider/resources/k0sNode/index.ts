@@ -5,39 +5,39 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { declaration } from "../../../contract/resources/k0sNode";
-import { VM_INCIDENTAL } from "../../../contract/resources/vm";
+import { VM_INPUTS_WITHOUT_DIFF } from "../../../contract/resources/vm";
 import { isController } from "../../../contract/names";
-import { remedyOf } from "../../../contract/changes/kinds";
+import { remedyForChange } from "../../../contract/changes/kinds";
 import { translating } from "../../../clients/kube/failure";
-import type { Observed } from "../../../clients/k0s/observed";
-import { isLinkLost } from "../../../base/errors";
-import type { Context, Resource } from "../../lifecycle/resource";
-import { UNKNOWN } from "../../../base/wire";
-import type { ValueMap } from "../../../base/wire";
-import { refuseBeingDeleted, warnOfLeftovers } from "./finalizers";
-import { areAllStopped, cannotChange, isApiStopped } from "../../lifecycle/stoppedApi";
-import { slotWaitOf } from "./change";
+import type { K0sState } from "../../../clients/k0s/observed";
+import { isConnectionLost } from "../../../base/errors";
+import type { Context, ResourceDefinition } from "../../lifecycle/resource";
+import { UNKNOWN_VALUE } from "../../../base/wire";
+import type { WireMap } from "../../../base/wire";
+import { refuseNodeBeingDeleted, warnOfStuckFinalizers } from "./finalizers";
+import { areAllStopped, apiStoppedError, isApiStopped } from "../../lifecycle/stoppedApi";
+import { nodeSlotWait } from "./change";
 import { probeAndLeaveCluster } from "./leave";
 import { warnOfReplacedLabels } from "./nodeObject";
-import { explainChange, explainIdle, refuseChange, refuseJoin } from "./preview";
-import { refuseImported, refuseTakenAddress, refuseTakenName } from "./refusals";
-import { stateAfter, stateWithoutApi, statusAfter, vmStateOf } from "./state";
+import { explainMemberChange, explainStoppedK0s, refuseMemberChange, refuseJoin } from "./preview";
+import { refuseImportedJoin, refuseTakenAddress, refuseTakenHostName } from "./refusals";
+import { refreshedNodeState, nodeStateWithoutApi, predictNodeStatus, nodeVmOutputs } from "./state";
 import type { Inputs, State } from "./state";
 import { findVm, hasChange } from "./vm";
-import { isFormerName, isSameMachine } from "../shared/renamed";
-import { untilInTime } from "../shared/slots";
-import { converge } from "./converge";
+import { isFormerName, hasSameMachineId } from "../shared/renamed";
+import { retryWhileLate } from "../shared/slots";
+import { convergeK0sNode } from "./converge";
 
 async function remove(context: Context, wanted: Inputs): Promise<void> {
   const rollout = context.pool.rollout();
   const leave = (): Promise<void> => probeAndLeaveCluster(context, wanted);
   // The wait for a slot may take hours, so this contacts the guest only afterwards.
-  const work = (): Promise<void> => untilInTime(context, leave);
+  const work = (): Promise<void> => retryWhileLate(context, leave);
   const options = { name: wanted.name, onQueue: context.status };
-  await rollout.queueOf(wanted.role).limiter.run(slotWaitOf(context, wanted), work, options);
+  await rollout.queueOf(wanted.role).limiter.run(nodeSlotWait(context, wanted), work, options);
   // If the VM stays without its role, its postponed change can happen now.
   await rollout.afterLeaving.get(wanted.name)?.(context);
-  await warnOfLeftovers(context, wanted);
+  await warnOfStuckFinalizers(context, wanted);
 }
 
 /** Turns errors of the API into errors of the provider. */
@@ -45,28 +45,28 @@ function translated<T>({ name: vm, cluster }: Inputs, work: () => Promise<T>): P
   return translating(vm, cluster, work);
 }
 
-function lookAt(context: Context, wanted: Inputs): Promise<Observed> {
+function lookAt(context: Context, wanted: Inputs): Promise<K0sState> {
   return translated(wanted, () => context.pool.cluster().observe(context));
 }
 
-function vmAfter({ vm, imported }: Inputs, state: State | undefined): ValueMap {
-  const { running = UNKNOWN, runner = UNKNOWN, stale = UNKNOWN } = state ?? {};
+function vmAfter({ vm, imported }: Inputs, state: State | undefined): WireMap {
+  const { running = UNKNOWN_VALUE, runner = UNKNOWN_VALUE, stale = UNKNOWN_VALUE } = state ?? {};
   if (imported) return { running, runner, stale };
   return {
     running: vm?.running ?? true,
     runner: vm?.runner ?? "",
-    stale: vm?.updatePolicy === "onNextBoot" ? UNKNOWN : false,
+    stale: vm?.updatePolicy === "onNextBoot" ? UNKNOWN_VALUE : false,
   };
 }
 
 const REJOIN =
   "Remove the role of this VM, with its labels and taints, and run up. Then set the new value.";
 
-export const k0sNode: Resource<Inputs, State> = {
+export const k0sNodeResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 1800,
   immutable: {
-    host: remedyOf("move"),
+    host: remedyForChange("move"),
     machineId: "This is another machine.",
     name: REJOIN,
     hostName: REJOIN,
@@ -76,11 +76,11 @@ export const k0sNode: Resource<Inputs, State> = {
   incidental: [
     "renamedFrom",
     "vm.startTimeoutSeconds",
-    ...VM_INCIDENTAL.map((key) => `vm.${key}` as const),
+    ...VM_INPUTS_WITHOUT_DIFF.map((key) => `vm.${key}` as const),
   ],
   formerName: ({ renamedFrom }) => renamedFrom,
   isRenamed: (property, news, olds) =>
-    property === "host" ? isSameMachine(news, olds) : isFormerName(property, news, olds),
+    property === "host" ? hasSameMachineId(news, olds) : isFormerName(property, news, olds),
   settled: ({ imported }) => (imported ? ["closure", "k0sUnit", "k0sVersion", "vm"] : []),
   mirrored: ["labels", "taints"],
   skipped: { pending: "maintenance" },
@@ -113,16 +113,17 @@ export const k0sNode: Resource<Inputs, State> = {
   },
 
   predict: (wanted, state) => ({
-    status: statusAfter(wanted, state),
+    status: predictNodeStatus(wanted, state),
     pending: "",
     ...vmAfter(wanted, state),
-    memberId: isController(wanted.role) ? state?.memberId || UNKNOWN : "",
+    memberId: isController(wanted.role) ? state?.memberId || UNKNOWN_VALUE : "",
     labels: wanted.labels,
     taints: wanted.taints,
   }),
 
   explain: async (context, { inputs, observed, before }) =>
-    (await explainChange(context, inputs, before)) ?? explainIdle(context, inputs, observed),
+    (await explainMemberChange(context, inputs, before)) ??
+    explainStoppedK0s(context, inputs, observed),
 
   isInCluster: true,
   needsNoApi: ({ vm }) => vm?.running === false,
@@ -130,44 +131,45 @@ export const k0sNode: Resource<Inputs, State> = {
   /** Returns undefined for a new member if the cluster does not answer. */
   async observe(context, wanted, recorded) {
     const found = await findVm(context, wanted);
-    if (isApiStopped(context)) return recorded && stateWithoutApi(wanted, found, recorded);
+    if (isApiStopped(context)) return recorded && nodeStateWithoutApi(wanted, found, recorded);
     try {
-      return stateAfter(wanted, await lookAt(context, wanted), found, recorded);
+      return refreshedNodeState(wanted, await lookAt(context, wanted), found, recorded);
     } catch (error) {
-      if (!isLinkLost(error)) throw error;
+      if (!isConnectionLost(error)) throw error;
       if (recorded === undefined) return undefined;
       // A preview of the start, or the refresh after one that was interrupted.
-      if (recorded.status === "stopped") return stateWithoutApi(wanted, found, recorded);
+      if (recorded.status === "stopped") return nodeStateWithoutApi(wanted, found, recorded);
       // The pending change of a controller may be what brings the API back.
       if (!isController(wanted.role) || !hasChange(found)) throw error;
-      return { ...recorded, ...vmStateOf(found), status: "not ready" };
+      return { ...recorded, ...nodeVmOutputs(found), status: "not ready" };
     }
   },
 
   async refuse(context, wanted, state, recorded, before) {
-    if (recorded === undefined && areAllStopped(context)) throw cannotChange(context, wanted.name);
-    await refuseChange(context, wanted, before);
+    if (recorded === undefined && areAllStopped(context))
+      throw apiStoppedError(context, wanted.name);
+    await refuseMemberChange(context, wanted, before);
     if (isApiStopped(context)) {
       // The start would not know which labels and taints to remove.
       const marks = ({ labels, taints }: Inputs) => [labels, taints];
       if (before === undefined || isDeepStrictEqual(marks(before), marks(wanted))) return;
-      throw cannotChange(context, `the labels and taints of ${wanted.name}`);
+      throw apiStoppedError(context, `the labels and taints of ${wanted.name}`);
     }
     try {
       const observed = await lookAt(context, wanted);
-      if (wanted.vm?.running !== false) refuseBeingDeleted(wanted, observed);
+      if (wanted.vm?.running !== false) refuseNodeBeingDeleted(wanted, observed);
       refuseTakenAddress(wanted, observed);
-      if (state === undefined) refuseImported(wanted);
-      if (recorded === undefined) refuseTakenName(wanted, observed);
+      if (state === undefined) refuseImportedJoin(wanted);
+      if (recorded === undefined) refuseTakenHostName(wanted, observed);
       await refuseJoin(context, wanted, observed);
       warnOfReplacedLabels(context, wanted, observed, recorded);
     } catch (error) {
-      if (!isLinkLost(error)) throw error;
+      if (!isConnectionLost(error)) throw error;
     }
   },
 
   converge: (context, wanted, _observed, recorded, before) =>
-    converge({ context, wanted, recorded, before: recorded && before }),
+    convergeK0sNode({ context, wanted, recorded, before: recorded && before }),
 
   remove: (context, wanted) => translated(wanted, () => remove(context, wanted)),
 

@@ -1,27 +1,27 @@
 /** Brings a member into the cluster, from whatever state its guest is in. */
-import { checkK0sLog } from "../../../base/remedies";
+import { k0sLogRemedy } from "../../../base/remedies";
 import { X509Certificate } from "node:crypto";
 import { isController, isWorker } from "../../../contract/names";
-import type { K0sFacts, ClusterGuest } from "../../../clients/k0s/k0sGuest";
-import type { Observed } from "../../../clients/k0s/observed";
-import { registrationOf } from "../../../clients/k0s/registration";
+import type { K0sFacts, K0sGuestApi } from "../../../clients/k0s/k0sGuest";
+import type { K0sState } from "../../../clients/k0s/observed";
+import { kubeletRegistration } from "../../../clients/k0s/registration";
 import { gate } from "../../rollout/gate";
-import type { NodeCluster } from "../../rollout/gate";
-import { awaitCluster, untilReachable } from "../../../clients/k0s/waiting";
-import { ProviderError, isLinkLost, messageOf } from "../../../base/errors";
-import { warn } from "../../../clients/host/operation";
+import type { MemberAccess } from "../../rollout/gate";
+import { awaitClusterState, retryUntilReachable } from "../../../clients/k0s/waiting";
+import { ProviderError, isConnectionLost, errorText } from "../../../base/errors";
+import { warnCall } from "../../../clients/host/operation";
 import type { Call } from "../../../clients/host/operation";
-import { untilInTime } from "../shared/slots";
-import { RESTART_OTHERS, isInEtcd } from "./etcd";
-import { awaitDeletions, refuseBeingDeleted } from "./finalizers";
-import { refuseImported } from "./refusals";
+import { retryWhileLate } from "../shared/slots";
+import { STUCK_ETCD_REMEDY, isInEtcd } from "./etcd";
+import { awaitNodeFinalizers, refuseNodeBeingDeleted } from "./finalizers";
+import { refuseImportedJoin } from "./refusals";
 import { isReady, listedOf } from "./state";
 import type { Inputs } from "./state";
-import { nextStep, refuseClocks, refuseForeignData, runs } from "./steps";
-import type { Found, Step } from "./steps";
-import type { Rollout } from "../../rollout/rollout";
-import { NotYet, poll, withGrace, within, endsInTime } from "../../../base/wait";
-import { refuseAlarm } from "../member/alarms";
+import { nextJoinStep, refuseClockSkew, refuseOtherClusterData, isK0sRunning } from "./steps";
+import type { JoinFacts, JoinStep } from "./steps";
+import type { MemberRollout } from "../../rollout/rollout";
+import { PollAgain, poll, withCancelGrace, within, endsInTime } from "../../../base/wait";
+import { refuseEtcdAlarm } from "../member/alarms";
 import { REGISTERS_AGAIN } from "../member/data";
 
 /** Each state needs only a few steps. More steps mean that they repeat without progress. */
@@ -31,7 +31,7 @@ const REGISTER_SECONDS = 30;
 /** The same for the founder, which may start its first kubelet on a slow machine. */
 const FOUNDER_REGISTER_SECONDS = 300;
 /** Before these steps, the clocks are compared, and etcd must have no alarm. */
-const LEADS_TO_A_TOKEN: readonly Step[] = ["set-aside", "remove", "join"];
+const LEADS_TO_A_TOKEN: readonly JoinStep[] = ["set-aside", "remove", "join"];
 
 /**
  * How long another new controller may take to get its vote: one minute. k0s usually needs seconds.
@@ -41,11 +41,11 @@ const VOTE_ATTEMPTS = 20;
 const VOTE_POLL_MS = 3_000;
 
 /** What a join needs. Tests replace it. */
-export interface Joining {
+export interface ClusterJoinTask {
   call: Call & { workSeconds: number };
-  cluster: NodeCluster;
-  rollout: Rollout;
-  guest: ClusterGuest;
+  cluster: MemberAccess;
+  rollout: MemberRollout;
+  guest: K0sGuestApi;
   wanted: Inputs;
   /** Called before k0s may join. From then on, the join continues even if this run ends. */
   onBegin?: (() => void) | undefined;
@@ -53,25 +53,25 @@ export interface Joining {
 }
 
 /** The result of a join: the member is ready. */
-export interface Joined {
-  observed: Observed;
+export interface JoinedMember {
+  observed: K0sState;
   /** Ends the join token. Others may join in the meantime. */
   endToken: () => Promise<void>;
 }
 
 /** Whether the member is ready and its join is complete, as for the founder. */
-export async function hasJoined(
-  { call, cluster, guest, wanted }: Joining,
-  observed: Observed,
+export async function hasJoinedCluster(
+  { call, cluster, guest, wanted }: ClusterJoinTask,
+  observed: K0sState,
 ): Promise<boolean> {
   if (!isReady(wanted, observed)) return false;
   const [{ ca }, k0s] = await Promise.all([cluster.identity(call), guest.read(call)]);
   const isOurs = k0s.caFingerprint === new X509Certificate(ca).fingerprint256;
-  return isOurs && k0s.hasData && runs(k0s) && k0s.token !== "real";
+  return isOurs && k0s.hasData && isK0sRunning(k0s) && k0s.token !== "real";
 }
 
 /** Joins the member, and waits until it is ready: it votes, its API answers, its node is Ready. */
-export async function joinCluster(joining: Joining): Promise<Joined> {
+export async function joinCluster(joining: ClusterJoinTask): Promise<JoinedMember> {
   const { rollout, wanted } = joining;
   // The node is registered long before it is Ready. Other changes must wait for it, so it is in
   // `joining`.
@@ -86,48 +86,48 @@ export async function joinCluster(joining: Joining): Promise<Joined> {
   }
 }
 
-async function takeSteps(joining: Joining): Promise<Joined> {
+async function takeSteps(joining: ClusterJoinTask): Promise<JoinedMember> {
   const { call, wanted } = joining;
   for (let count = 0; count < MOST_STEPS; count++) {
     // If the operation had to wait for an earlier join in the guest, another step may be next.
-    const joined = await untilInTime(call, () => takeStep(joining));
+    const joined = await retryWhileLate(call, () => takeStep(joining));
     if (joined !== undefined) return joined;
   }
   throw new ProviderError(
     "operation",
     `${wanted.name}: k0s did not get into the cluster in ${MOST_STEPS} steps`,
-    checkK0sLog(wanted.name),
+    k0sLogRemedy(wanted.name),
   );
 }
 
 /** Does the next step. Returns undefined if more steps follow. */
-async function takeStep(joining: Joining): Promise<Joined | undefined> {
+async function takeStep(joining: ClusterJoinTask): Promise<JoinedMember | undefined> {
   const { call, guest, wanted } = joining;
   const found = await look(joining);
-  refuseForeignData(wanted.name, wanted.cluster, found);
-  if (!wanted.imported) await guest.ensureRegistration(call, registrationOf(wanted));
-  const step = nextStep(found);
+  refuseOtherClusterData(wanted.name, wanted.cluster, found);
+  if (!wanted.imported) await guest.ensureRegistration(call, kubeletRegistration(wanted));
+  const step = nextJoinStep(found);
   if (step === "wait") {
     joining.onBegin?.();
     return finish(joining, found);
   }
-  refuseImported(wanted);
+  refuseImportedJoin(wanted);
   if (LEADS_TO_A_TOKEN.includes(step)) {
     await refuseClockOf(joining);
-    await refuseAlarm(call, joining.cluster, `${wanted.name} cannot join`);
+    await refuseEtcdAlarm(call, joining.cluster, `${wanted.name} cannot join`);
   }
   return ACTS[step](joining, found);
 }
 
-interface Seen extends Found {
+interface Seen extends JoinFacts {
   k0s: K0sFacts;
   memberId: string;
 }
 
-async function look(joining: Joining): Promise<Seen> {
+async function look(joining: ClusterJoinTask): Promise<Seen> {
   const { call, cluster, guest, wanted } = joining;
-  const observing = awaitDeletions(joining).then((observed) => {
-    refuseBeingDeleted(wanted, observed);
+  const observing = awaitNodeFinalizers(joining).then((observed) => {
+    refuseNodeBeingDeleted(wanted, observed);
     return observed;
   });
   // Runs while the guest is read. The result is not needed if the guest's own API answers.
@@ -150,9 +150,9 @@ async function look(joining: Joining): Promise<Seen> {
   };
 }
 
-type Act = (joining: Joining, seen: Seen) => Promise<Joined | undefined>;
+type Act = (joining: ClusterJoinTask, seen: Seen) => Promise<JoinedMember | undefined>;
 
-const ACTS: Readonly<Record<Exclude<Step, "wait">, Act>> = {
+const ACTS: Readonly<Record<Exclude<JoinStep, "wait">, Act>> = {
   async resume({ call, guest, wanted, onBegin }) {
     call.status(`${wanted.name} resumes`);
     onBegin?.();
@@ -181,11 +181,11 @@ const ACTS: Readonly<Record<Exclude<Step, "wait">, Act>> = {
   async remove(joining, { k0s }) {
     const { call, cluster, guest, wanted } = joining;
     await gate(joining, "remove");
-    if (runs(k0s)) await guest.stopAndForbidStart(call, "its data was lost");
+    if (isK0sRunning(k0s)) await guest.stopAndForbidStart(call, "its data was lost");
     if (isController(wanted.role)) {
       const survivor = await cluster.survivor(call, wanted.name);
       await survivor.etcdLeave(call, wanted.address);
-      await awaitCluster(call, cluster, {
+      await awaitClusterState(call, cluster, {
         ...awaiting(joining),
         what: "etcd does not list the lost member",
         until: (observed) => listedOf(wanted, observed).etcd?.isJoined !== true,
@@ -199,11 +199,11 @@ const ACTS: Readonly<Record<Exclude<Step, "wait">, Act>> = {
 };
 
 /** Waits until the node appears without a restart. Returns false if it does not. */
-function registersNode(joining: Joining, { k0s }: Seen): Promise<boolean> {
+function registersNode(joining: ClusterJoinTask, { k0s }: Seen): Promise<boolean> {
   const { call, cluster, wanted } = joining;
   // Only the founder never had a token.
   const seconds = k0s.token === "none" ? FOUNDER_REGISTER_SECONDS : REGISTER_SECONDS;
-  const registered = awaitCluster(call, cluster, {
+  const registered = awaitClusterState(call, cluster, {
     ...awaiting(joining),
     seconds: Math.min(call.workSeconds, seconds),
     what: "its node is registered",
@@ -212,13 +212,13 @@ function registersNode(joining: Joining, { k0s }: Seen): Promise<boolean> {
   return endsInTime(registered);
 }
 
-async function joinByToken(joining: Joining, seen: Seen): Promise<Joined> {
+async function joinByToken(joining: ClusterJoinTask, seen: Seen): Promise<JoinedMember> {
   const { call, cluster, guest, wanted } = joining;
   await gate(joining, "join");
   const controller = await cluster.survivor(call, wanted.name);
   if (isController(wanted.role)) await refuseSecondLearner(joining, controller);
   // A unit that runs with an old token would not read the new one.
-  if (runs(seen.k0s)) await guest.stopAndForbidStart(call, "it joins by another token");
+  if (isK0sRunning(seen.k0s)) await guest.stopAndForbidStart(call, "it joins by another token");
   const role = isController(wanted.role) ? "controller" : "worker";
   call.status(`${wanted.name} joins by ${controller.name}`);
   const token = await controller.mintToken(call, role, wanted.hostName);
@@ -228,7 +228,7 @@ async function joinByToken(joining: Joining, seen: Seen): Promise<Joined> {
   } catch (error) {
     // After an interruption, the join continues in the guest and needs the token. The next run
     // invalidates it.
-    if (!call.signal.aborted && !isLinkLost(error)) await tryToInvalidate(joining);
+    if (!call.signal.aborted && !isConnectionLost(error)) await tryToInvalidate(joining);
     throw error;
   }
   // k0s answers only after it has used the token, so the token can be invalidated now.
@@ -242,22 +242,22 @@ async function joinByToken(joining: Joining, seen: Seen): Promise<Joined> {
   }
 }
 
-async function refuseClockOf({ call, cluster, guest, wanted }: Joining): Promise<void> {
+async function refuseClockOf({ call, cluster, guest, wanted }: ClusterJoinTask): Promise<void> {
   const controller = await cluster.survivor(call, wanted.name);
-  const of = async (one: Pick<ClusterGuest, "name" | "clockOffset">) => ({
+  const of = async (one: Pick<K0sGuestApi, "name" | "clockOffset">) => ({
     name: one.name,
     clockOffset: await one.clockOffset(call),
   });
-  refuseClocks(await of(guest), await of(controller));
+  refuseClockSkew(await of(guest), await of(controller));
 }
 
 /**
  * Waits until the member is ready. `endToken` also ends the token of an interrupted join. Returns
  * undefined if it has lost its vote: another step follows.
  */
-async function finish(joining: Joining, seen: Seen): Promise<Joined | undefined> {
+async function finish(joining: ClusterJoinTask, seen: Seen): Promise<JoinedMember | undefined> {
   // After `k0s etcd leave`, the object of a controller says Joined until the leader has looked.
-  const hasLeft = (now: Observed): boolean =>
+  const hasLeft = (now: K0sState): boolean =>
     seen.isVoter && listedOf(joining.wanted, now).etcd?.isJoined === false;
   const observed = await ready(joining, seen, hasLeft);
   if (hasLeft(observed)) return undefined;
@@ -271,16 +271,16 @@ async function finish(joining: Joining, seen: Seen): Promise<Joined | undefined>
 
 /** Waits until the member is ready, or until `givesUp`. A new voter must have a new etcd id. */
 function ready(
-  joining: Joining,
+  joining: ClusterJoinTask,
   { isVoter, memberId }: Seen,
-  givesUp: (observed: Observed) => boolean = () => false,
-): Promise<Observed> {
+  givesUp: (observed: K0sState) => boolean = () => false,
+): Promise<K0sState> {
   const { call, cluster, wanted } = joining;
-  const isNew = (observed: Observed): boolean =>
+  const isNew = (observed: K0sState): boolean =>
     isVoter || !isController(wanted.role) || listedOf(wanted, observed).etcd?.memberId !== memberId;
-  return awaitCluster(call, cluster, {
+  return awaitClusterState(call, cluster, {
     ...awaiting(joining),
-    ...(isVoter && { remedy: checkK0sLog(wanted.name) }),
+    ...(isVoter && { remedy: k0sLogRemedy(wanted.name) }),
     what: isWorker(wanted.role) ? "its node is Ready" : "it votes in etcd",
     until: (observed) => (isReady(wanted, observed) && isNew(observed)) || givesUp(observed),
     why: (observed) => listedOf(wanted, observed).node?.notReady ?? "",
@@ -291,13 +291,13 @@ function ready(
 const NO_AGENT = "node.cilium.io/agent-not-ready";
 
 /** A new node is Ready minutes before it takes pods, and a drain of another node may follow. */
-async function withPodNetwork(joining: Joining, observed: Observed): Promise<Observed> {
+async function withPodNetwork(joining: ClusterJoinTask, observed: K0sState): Promise<K0sState> {
   const { call, cluster, wanted } = joining;
-  const until = (now: Observed): boolean =>
+  const until = (now: K0sState): boolean =>
     listedOf(wanted, now).node?.taints.some(({ key }) => key === NO_AGENT) !== true;
   // A taint of the site does not prove that Cilium is installed.
   if (until(observed) || wanted.taints.some((one) => one.startsWith(NO_AGENT))) return observed;
-  return awaitCluster(call, cluster, {
+  return awaitClusterState(call, cluster, {
     ...awaiting(joining),
     what: "Cilium's agent on its node is ready",
     until,
@@ -305,10 +305,10 @@ async function withPodNetwork(joining: Joining, observed: Observed): Promise<Obs
   });
 }
 
-function awaiting({ call, wanted, pollMs }: Joining) {
+function awaiting({ call, wanted, pollMs }: ClusterJoinTask) {
   const { name, role } = wanted;
-  const log = checkK0sLog(name);
-  const remedy = isController(role) ? `${log} If etcd lists it, ${RESTART_OTHERS}` : log;
+  const log = k0sLogRemedy(name);
+  const remedy = isController(role) ? `${log} If etcd lists it, ${STUCK_ETCD_REMEDY}` : log;
   return { name, seconds: call.workSeconds, remedy, ...(pollMs !== undefined && { pollMs }) };
 }
 
@@ -318,24 +318,24 @@ const INVALIDATE_SECONDS = 60;
 const GRACE_SECONDS = 30;
 
 /** Invalidates all join tokens of the member, including tokens from earlier runs. */
-async function invalidate({ call, cluster, wanted }: Joining): Promise<void> {
+async function invalidate({ call, cluster, wanted }: ClusterJoinTask): Promise<void> {
   const { name, hostName } = wanted;
-  const own = withGrace(within(call, INVALIDATE_SECONDS), GRACE_SECONDS);
+  const own = withCancelGrace(within(call, INVALIDATE_SECONDS), GRACE_SECONDS);
   const doing = `waiting for a controller, to invalidate the join token of ${name}`;
-  await untilReachable(own, { name, doing }, async () => {
+  await retryUntilReachable(own, { name, doing }, async () => {
     const controller = await cluster.survivor(own, name);
     await controller.invalidateTokens(own, hostName);
   });
 }
 
 /** Returns false after a failure. It is only reported, so that it hides no error of the join. */
-async function tryToInvalidate(joining: Joining): Promise<boolean> {
+async function tryToInvalidate(joining: ClusterJoinTask): Promise<boolean> {
   try {
     await invalidate(joining);
     return true;
   } catch (error) {
     const { call, wanted } = joining;
-    warn(call, `the join token of ${wanted.name} is still valid: ${messageOf(error)}`);
+    warnCall(call, `the join token of ${wanted.name} is still valid: ${errorText(error)}`);
     return false;
   }
 }
@@ -344,13 +344,13 @@ async function tryToInvalidate(joining: Joining): Promise<boolean> {
  * Replaces the token in the guest by a dummy. Throws if the token cannot be invalidated first,
  * because only the token in the guest shows the next run that it may still be valid.
  */
-async function retireToken(joining: Joining, isInvalidated: boolean): Promise<void> {
+async function retireToken(joining: ClusterJoinTask, isInvalidated: boolean): Promise<void> {
   const { call, guest, wanted } = joining;
   try {
     if (!isInvalidated) await invalidate(joining);
   } catch (error) {
     if (call.signal.aborted) throw error;
-    const cause = error instanceof ProviderError ? error.what : messageOf(error);
+    const cause = error instanceof ProviderError ? error.what : errorText(error);
     throw new ProviderError(
       "operation",
       `${wanted.name} has joined, but its join token is still valid: ${cause}`,
@@ -365,8 +365,8 @@ async function retireToken(joining: Joining, isInvalidated: boolean): Promise<vo
  * retry until the join times out, and its message would not name the other member.
  */
 async function refuseSecondLearner(
-  { call, cluster, wanted, pollMs = VOTE_POLL_MS }: Joining,
-  controller: Pick<ClusterGuest, "read" | "readAgain">,
+  { call, cluster, wanted, pollMs = VOTE_POLL_MS }: ClusterJoinTask,
+  controller: Pick<K0sGuestApi, "read" | "readAgain">,
 ): Promise<void> {
   const pace = { signal: call.signal, attempts: VOTE_ATTEMPTS, pauseMs: pollMs };
   await poll(pace, async ({ count }) => {
@@ -386,8 +386,8 @@ async function refuseSecondLearner(
     const blocked = new ProviderError(
       "checks",
       `${wanted.name}: etcd accepts no other controller until ${name} has its vote`,
-      `Start ${name}, or remove it from the site. If k0s runs there, ${RESTART_OTHERS}`,
+      `Start ${name}, or remove it from the site. If k0s runs there, ${STUCK_ETCD_REMEDY}`,
     );
-    return new NotYet(blocked, () => call.status(`waiting until ${name} votes in etcd`));
+    return new PollAgain(blocked, () => call.status(`waiting until ${name} votes in etcd`));
   });
 }

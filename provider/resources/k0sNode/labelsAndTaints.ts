@@ -4,10 +4,10 @@
  * suitable, because its kubelet could change it. Labels and taints that Kubernetes, k0s or people
  * have set do not change. Pure.
  */
-import { taintText } from "../../../contract/names";
+import { formatTaint } from "../../../contract/names";
 import type { NodePatch } from "../../../clients/kube/client";
-import { parseTaint } from "../../../clients/kube/objects";
-import type { KubeNode, Taint } from "../../../clients/kube/objects";
+import { parseNodeTaint } from "../../../clients/kube/objects";
+import type { KubeNode, NodeTaint } from "../../../clients/kube/objects";
 
 export interface LabelsAndTaints {
   labels: Readonly<Record<string, string>>;
@@ -16,18 +16,18 @@ export interface LabelsAndTaints {
 }
 
 /** Marks nodes with labels or taints of the site. A restore removes such nodes: k0s-forget.sh. */
-export const MANAGED = "pulumi-microvm/managed";
+export const MANAGED_NODE_ANNOTATION = "pulumi-microvm/managed";
 
 const NONE: LabelsAndTaints = { labels: {}, taints: [] };
 
 /** A key and an effect identify a taint. */
-const idOf = ({ key, effect }: Taint): string => `${key}:${effect}`;
+const idOf = ({ key, effect }: NodeTaint): string => `${key}:${effect}`;
 
 const idsOf = ({ taints }: LabelsAndTaints): string[] =>
-  taints.map((text) => idOf(parseTaint(text)));
+  taints.map((text) => idOf(parseNodeTaint(text)));
 
 /** The labels and taints on the node that the site sets, or has set according to the state. */
-export function labelsAndTaintsOn(
+export function managedLabelsAndTaints(
   node: KubeNode,
   wanted: LabelsAndTaints,
   recorded = NONE,
@@ -35,16 +35,16 @@ export function labelsAndTaintsOn(
   const keys = new Set([...Object.keys(wanted.labels), ...Object.keys(recorded.labels)]);
   const labels = Object.entries(node.labels).filter(([key]) => keys.has(key));
   const asWanted = wanted.taints.flatMap((text) => {
-    const taint = parseTaint(text);
+    const taint = parseNodeTaint(text);
     const found = node.taints.find((one) => idOf(one) === idOf(taint));
     if (found === undefined) return [];
     // An empty value can be written in two ways, so this keeps the spelling of the site.
-    return [found.value === taint.value ? text : taintText(found)];
+    return [found.value === taint.value ? text : formatTaint(found)];
   });
   const wantedIds = idsOf(wanted);
   const gone = idsOf(recorded).filter((id) => !wantedIds.includes(id));
   const more = node.taints.filter((taint) => gone.includes(idOf(taint)));
-  return { labels: Object.fromEntries(labels), taints: [...asWanted, ...more.map(taintText)] };
+  return { labels: Object.fromEntries(labels), taints: [...asWanted, ...more.map(formatTaint)] };
 }
 
 /**
@@ -59,14 +59,14 @@ export function labelsAndTaintsPatch(
   const labels = changedLabels(node, wanted, recorded);
   const taints = changedTaints(node, wanted, recorded);
   const isManaged = Object.keys(wanted.labels).length + wanted.taints.length > 0;
-  const isMarked = node.annotations[MANAGED] !== undefined;
+  const isMarked = node.annotations[MANAGED_NODE_ANNOTATION] !== undefined;
   if (Object.keys(labels).length === 0 && taints === undefined && isMarked === isManaged) {
     return undefined;
   }
   return {
     resourceVersion: node.resourceVersion,
     labels,
-    annotations: { [MANAGED]: isManaged ? "true" : null },
+    annotations: { [MANAGED_NODE_ANNOTATION]: isManaged ? "true" : null },
     ...(taints !== undefined && { taints }),
   };
 }
@@ -95,10 +95,10 @@ function changedTaints(
   node: KubeNode,
   wanted: LabelsAndTaints,
   recorded: LabelsAndTaints,
-): Taint[] | undefined {
+): NodeTaint[] | undefined {
   const replaced = new Set([...idsOf(recorded), ...idsOf(wanted)]);
   const others = node.taints.filter((taint) => !replaced.has(idOf(taint)));
-  const next = [...others, ...wanted.taints.map(parseTaint)];
-  const text = (list: readonly Taint[]): string => list.map(taintText).sort().join(" ");
+  const next = [...others, ...wanted.taints.map(parseNodeTaint)];
+  const text = (list: readonly NodeTaint[]): string => list.map(formatTaint).sort().join(" ");
   return text(next) === text(node.taints) ? undefined : next;
 }

@@ -1,27 +1,27 @@
 /** Removes a member from the cluster, whether it runs or is dead. */
 import { isController, isWorker } from "../../../contract/names";
-import { memberNames } from "../../../base/clusterConfig";
-import { moveAddresses } from "../../rollout/announcements";
-import { drain, uncordonAfterwards } from "../../rollout/drain";
+import { vmNameLookup } from "../../../base/clusterConfig";
+import { moveServiceAddresses } from "../../rollout/announcements";
+import { cordonAndDrainNode, uncordonEvenIfCancelled } from "../../rollout/drain";
 import type { Drain } from "../../rollout/drain";
-import type { Observed } from "../../../clients/k0s/observed";
-import { openWorkers, votersOf } from "../../../clients/k0s/members";
+import type { K0sState } from "../../../clients/k0s/observed";
+import { otherSchedulableNodes, etcdVoters } from "../../../clients/k0s/members";
 import { gate } from "../../rollout/gate";
-import type { NodeCluster } from "../../rollout/gate";
-import { awaitCluster } from "../../../clients/k0s/waiting";
-import { ProviderError, isSilence, messageOf } from "../../../base/errors";
-import { END_CLUSTER } from "../../../base/remedies";
-import { warn } from "../../../clients/host/operation";
+import type { MemberAccess } from "../../rollout/gate";
+import { awaitClusterState } from "../../../clients/k0s/waiting";
+import { ProviderError, isUnanswered, errorText } from "../../../base/errors";
+import { REMOVE_CLUSTER_REMEDY } from "../../../base/remedies";
+import { warnCall } from "../../../clients/host/operation";
 import type { Call } from "../../../clients/host/operation";
 import { within } from "../../../base/wait";
 import { isInEtcd } from "./etcd";
-import { isVoting, isWorking, listedOf } from "./state";
+import { isVotingInEtcd, isMemberWorking, listedOf } from "./state";
 import type { Inputs } from "./state";
-import type { Rollout } from "../../rollout/rollout";
-import type { ClusterGuest } from "../../../clients/k0s/k0sGuest";
-import { isStopped } from "../../../clients/host/facts/vmFacts";
+import type { MemberRollout } from "../../rollout/rollout";
+import type { K0sGuestApi } from "../../../clients/k0s/k0sGuest";
+import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import type { Context } from "../../lifecycle/resource";
-import { contact, guestOf } from "../member/view";
+import { contactGuest, guestOf } from "../member/view";
 import { refuseImportedLeave } from "./refusals";
 
 /** The message of k0s for a dead member that k0s can never remove by itself. */
@@ -34,10 +34,10 @@ const NOTICE_SECONDS = 90;
 /** The limit for revoking a leave that has failed. */
 const REVOKE_SECONDS = 30;
 
-export interface Leaving extends GuestStatus {
+export interface LeaveTask extends LeavingGuest {
   call: Call & { workSeconds: number };
-  cluster: NodeCluster;
-  rollout: Rollout;
+  cluster: MemberAccess;
+  rollout: MemberRollout;
   wanted: LeavingMember;
   pollMs?: number;
 }
@@ -47,7 +47,7 @@ export interface Leaving extends GuestStatus {
  * member's disk. Only the cluster's API shows whether a member is dead, because a busy guest may
  * answer too late.
  */
-export async function leaveCluster(leaving: Leaving): Promise<void> {
+export async function leaveCluster(leaving: LeaveTask): Promise<void> {
   const { call, cluster, guest, isStopped, wanted } = leaving;
   const canStop = guest !== undefined || isStopped;
   const seen = await cluster.observeAgain(call);
@@ -57,14 +57,14 @@ export async function leaveCluster(leaving: Leaving): Promise<void> {
   }
   const observed = canStop ? seen : await awaitDeath(leaving);
   if (listedOf(wanted, observed).etcd?.isJoined === true) await refuseLast(leaving);
-  if (!isStopped && isWorking(wanted, observed)) {
+  if (!isStopped && isMemberWorking(wanted, observed)) {
     await gate(leaving, "leave");
     await drainNode(leaving, observed);
   }
   // Must happen before k0s stops. If the API of a controller does not answer, its etcd may still
   // vote.
-  await leaveEtcd(leaving, !isStopped && isVoting(wanted, observed));
-  if (listedOf(wanted, observed).etcd?.isJoined !== true) await endJoin(leaving);
+  await leaveEtcd(leaving, !isStopped && isVotingInEtcd(wanted, observed));
+  if (listedOf(wanted, observed).etcd?.isJoined !== true) await abortControllerJoin(leaving);
   // Must happen before the node is deleted, because the cluster then starts its pods on other
   // nodes.
   await guest?.endMembership(call);
@@ -78,7 +78,7 @@ export async function leaveCluster(leaving: Leaving): Promise<void> {
  * Whether another machine has joined with the same host name. The objects in the cluster then
  * belong to that machine.
  */
-function isReplaced(wanted: LeavingMember, observed: Observed): boolean {
+function isReplaced(wanted: LeavingMember, observed: K0sState): boolean {
   const { node, etcd } = listedOf(wanted, observed);
   const addresses = [etcd?.isJoined === true ? etcd.peerAddress : "", ...(node?.addresses ?? [])];
   const known = addresses.filter((address) => address !== "");
@@ -89,10 +89,10 @@ function isReplaced(wanted: LeavingMember, observed: Observed): boolean {
  * Whether this is the old name of a VM that is still a member. A restored state can be older than
  * the rename. The host then has no VM with the old name.
  */
-function isRenamed({ cluster: { config }, guest, isStopped, wanted }: Leaving): boolean {
+function isRenamed({ cluster: { config }, guest, isStopped, wanted }: LeaveTask): boolean {
   const { name, hostName, address } = wanted;
   if (guest !== undefined || !isStopped) return false;
-  const vm = memberNames(config)(hostName);
+  const vm = vmNameLookup(config)(hostName);
   return vm !== name && config.members[vm]?.address === address;
 }
 
@@ -100,29 +100,29 @@ function isRenamed({ cluster: { config }, guest, isStopped, wanted }: Leaving): 
  * Waits until the cluster lists the member as down. Throws if it still works, because its
  * containers would continue to run outside of the cluster.
  */
-function awaitDeath({ call, cluster, wanted, silence, pollMs }: Leaving): Promise<Observed> {
+function awaitDeath({ call, cluster, wanted, silence, pollMs }: LeaveTask): Promise<K0sState> {
   const { name, host } = wanted;
-  return awaitCluster(call, cluster, {
+  return awaitClusterState(call, cluster, {
     name,
     what: "the cluster lists it as down, since k0s cannot be stopped there",
     seconds: Math.min(NOTICE_SECONDS, call.workSeconds),
     ...(pollMs !== undefined && { pollMs }),
-    until: (observed) => !isWorking(wanted, observed),
+    until: (observed) => !isMemberWorking(wanted, observed),
     why: () => silence ?? "",
     remedy: `Repair its guest, or stop microvm@${name} on ${host}. Then run up again.`,
   });
 }
 
 /** Refuses to remove the last controller. Only `K0sCluster` may end the cluster. */
-async function refuseLast({ call, cluster, wanted }: Leaving): Promise<void> {
-  const voters = votersOf(await cluster.members(call));
-  const own = memberNames(cluster.config)(wanted.hostName);
+async function refuseLast({ call, cluster, wanted }: LeaveTask): Promise<void> {
+  const voters = etcdVoters(await cluster.members(call));
+  const own = vmNameLookup(cluster.config)(wanted.hostName);
   const others = voters.filter(({ name }) => name !== own);
   if (others.length > 0) return;
   throw new ProviderError(
     "checks",
     `${wanted.name} is the last controller of ${wanted.cluster}`,
-    `To end the cluster, ${END_CLUSTER}.`,
+    `To end the cluster, ${REMOVE_CLUSTER_REMEDY}.`,
   );
 }
 
@@ -130,22 +130,22 @@ async function refuseLast({ call, cluster, wanted }: Leaving): Promise<void> {
  * Drains the node if its kubelet works. Without a kubelet, pods cannot end, even if the
  * controller's API answers.
  */
-async function drainNode(leaving: Leaving, observed: Observed): Promise<void> {
+async function drainNode(leaving: LeaveTask, observed: K0sState): Promise<void> {
   const { call, cluster, wanted } = leaving;
   const { node } = listedOf(wanted, observed);
   if (node?.isReady !== true) return;
   call.status(`draining ${wanted.name}`);
   const { drain: rules } = cluster.config;
-  const name = memberNames(cluster.config)(wanted.hostName);
-  const targets = openWorkers([{ name }], await cluster.members(call));
+  const name = vmNameLookup(cluster.config)(wanted.hostName);
+  const targets = otherSchedulableNodes([{ name }], await cluster.members(call));
   const drained: Drain = { api: (own) => cluster.api(own), node, rules, targets, isLeaving: true };
-  await drain(call, drained);
+  await cordonAndDrainNode(call, drained);
   try {
     // A drain takes minutes, in which other members can fail.
     await gate(leaving, "leave");
-    await moveAddresses(call, await cluster.api(call), [node]);
+    await moveServiceAddresses(call, await cluster.api(call), [node]);
   } catch (error) {
-    await uncordonAfterwards(call, drained);
+    await uncordonEvenIfCancelled(call, drained);
     throw error;
   }
 }
@@ -154,11 +154,11 @@ async function drainNode(leaving: Leaving, observed: Observed): Promise<void> {
  * Removes a controller from etcd if its join was interrupted. The API may not list this controller
  * yet. But it can get its vote at any time, and it blocks all later joins until then.
  */
-export async function endJoin({
+export async function abortControllerJoin({
   call,
   cluster,
   wanted,
-}: Pick<Leaving, "call" | "cluster" | "wanted">): Promise<void> {
+}: Pick<LeaveTask, "call" | "cluster" | "wanted">): Promise<void> {
   const observed = await cluster.observe(call);
   const isTaken = [...observed.etcd.values()].some(
     ({ isJoined, peerAddress }) => isJoined && peerAddress === wanted.address,
@@ -172,7 +172,7 @@ export async function endJoin({
 /**
  * Removes the member's vote. `isAlive`: the vote counts, and k0s stops etcd on the member itself.
  */
-async function leaveEtcd(leaving: Leaving, isAlive: boolean): Promise<void> {
+async function leaveEtcd(leaving: LeaveTask, isAlive: boolean): Promise<void> {
   const { call, cluster, wanted } = leaving;
   const member = listedOf(wanted, await cluster.observeAgain(call)).etcd;
   if (member?.isJoined !== true) return;
@@ -187,12 +187,12 @@ async function leaveEtcd(leaving: Leaving, isAlive: boolean): Promise<void> {
   }
 }
 
-async function awaitLeave(leaving: Leaving, isAlive: boolean): Promise<void> {
+async function awaitLeave(leaving: LeaveTask, isAlive: boolean): Promise<void> {
   const { call, cluster, wanted, pollMs } = leaving;
-  const memberOf = (observed: Observed) => listedOf(wanted, observed).etcd;
+  const memberOf = (observed: K0sState) => listedOf(wanted, observed).etcd;
   const api = await cluster.api(call);
   let isForced = false;
-  await awaitCluster(call, cluster, {
+  await awaitClusterState(call, cluster, {
     name: wanted.name,
     what: isAlive ? "it has left etcd" : "k0s has removed the dead member (up to 6 minutes)",
     seconds: call.workSeconds,
@@ -216,21 +216,21 @@ async function awaitLeave(leaving: Leaving, isAlive: boolean): Promise<void> {
  * Revokes a leave that has failed. Otherwise, k0s could remove the member later, when no gate
  * protects the quorum.
  */
-async function revokeLeave({ call, cluster, wanted }: Leaving, wasAlive: boolean): Promise<void> {
+async function revokeLeave({ call, cluster, wanted }: LeaveTask, wasAlive: boolean): Promise<void> {
   const own = within(call, REVOKE_SECONDS);
   try {
     const observed = await cluster.observeAgain(own);
     const { etcd } = listedOf(wanted, observed);
     // The member has already stopped its etcd to leave, and would not start it again.
-    const isGoing = wasAlive && !isVoting(wanted, observed);
+    const isGoing = wasAlive && !isVotingInEtcd(wanted, observed);
     if (etcd?.isJoined !== true || isGoing) return;
     await (await cluster.api(own)).setLeave(etcd.name, false);
   } catch (error) {
-    warn(call, `k0s may still remove ${wanted.name} from etcd: ${messageOf(error)}`);
+    warnCall(call, `k0s may still remove ${wanted.name} from etcd: ${errorText(error)}`);
   }
 }
 
-async function removeObjects({ call, cluster, wanted }: Leaving): Promise<void> {
+async function removeObjects({ call, cluster, wanted }: LeaveTask): Promise<void> {
   const { hostName, role } = wanted;
   const api = await cluster.api(call);
   if (isController(role)) {
@@ -246,9 +246,9 @@ export type LeavingMember = Pick<
   "cluster" | "name" | "hostName" | "host" | "address" | "role"
 >;
 
-export interface GuestStatus {
+export interface LeavingGuest {
   /** Absent if k0s cannot be stopped there. */
-  guest?: Pick<ClusterGuest, "endMembership">;
+  guest?: Pick<K0sGuestApi, "endMembership">;
   /** It is certain that k0s or its VM is stopped. */
   isStopped: boolean;
   /** Why the guest cannot be reached. */
@@ -262,18 +262,18 @@ export async function probeAndLeaveCluster(call: Context, wanted: LeavingMember)
 }
 
 /** Asks the guest whether its k0s can be stopped, or has stopped already. */
-export async function probeGuest(context: Context, wanted: LeavingMember): Promise<GuestStatus> {
-  const { absence, k0s, error } = await contact(context, wanted, true);
+export async function probeGuest(context: Context, wanted: LeavingMember): Promise<LeavingGuest> {
+  const { absence, k0s, error } = await contactGuest(context, wanted, true);
   if (k0s !== undefined) {
     refuseImportedLeave(wanted.name, k0s);
-    return { guest: guestOf(context, wanted), isStopped: isStopped({ active: k0s.unit }) };
+    return { guest: guestOf(context, wanted), isStopped: isVmDown({ active: k0s.unit }) };
   }
   if (absence === "not contacted") {
     return { isStopped: false, silence: `${wanted.host} is not contacted` };
   }
   // The VM has restarted without its role and has no unit k0s any more. The former member is dead.
   if (absence !== "silent") return { isStopped: true };
-  if (!isSilence(error)) throw error;
+  if (!isUnanswered(error)) throw error;
   // Throws if the hypervisor does not answer, and not the guest.
   await context.pool.get(wanted.host).readAgain(context);
   return { isStopped: false, silence: error.what };

@@ -1,16 +1,16 @@
 /** The node of a member: sets its labels and taints, ends a cordon, and removes a former node. */
 import { isDeepStrictEqual } from "node:util";
-import type { ClusterAccess } from "../../../clients/k0s/access";
+import type { ClusterClient } from "../../../clients/k0s/access";
 import { withRemedyBelow } from "../../../contract/faults";
-import { announceAgain, isStopping } from "../../rollout/announcements";
-import { CORDONED, uncordon } from "../../rollout/drain";
+import { announceAgain, hasStoppingLabel } from "../../rollout/announcements";
+import { CORDON_ANNOTATION, uncordonNode } from "../../rollout/drain";
 import { isConflict } from "../../../clients/kube/failure";
 import type { KubeNode } from "../../../clients/kube/objects";
 import { labelsAndTaintsPatch, replacedLabels } from "./labelsAndTaints";
-import type { Observed } from "../../../clients/k0s/observed";
-import { registrationOf } from "../../../clients/k0s/registration";
+import type { K0sState } from "../../../clients/k0s/observed";
+import { kubeletRegistration } from "../../../clients/k0s/registration";
 import type { Context } from "../../lifecycle/resource";
-import { contact, guestOf } from "../member/view";
+import { contactGuest, guestOf } from "../member/view";
 import { listedOf } from "./state";
 import type { Inputs, State } from "./state";
 import { retry } from "../../../base/wait";
@@ -19,13 +19,13 @@ import { losesNode } from "./vm";
 const CONFLICTS = 5;
 
 /** Applies labels and taints. Uncordons the node if an interrupted drain has left it cordoned. */
-export async function updateNode(
+export async function updateKubeNode(
   context: Context,
-  cluster: ClusterAccess,
+  cluster: ClusterClient,
   wanted: Inputs,
-  observed: Observed,
+  observed: K0sState,
   recorded: State | undefined,
-): Promise<Observed> {
+): Promise<K0sState> {
   const { node } = listedOf(wanted, observed);
   if (node === undefined) return observed;
   if (!(await patchNode(context, cluster, wanted, node, recorded))) return observed;
@@ -34,7 +34,7 @@ export async function updateNode(
 
 async function patchNode(
   context: Context,
-  cluster: ClusterAccess,
+  cluster: ClusterClient,
   wanted: Inputs,
   found: KubeNode,
   recorded: State | undefined,
@@ -43,9 +43,9 @@ async function patchNode(
   let node = found;
   let isChanged = false;
   // If the site stops the member, the node stays cordoned until its next start.
-  const isCordoned = node.annotations[CORDONED] !== undefined;
-  if (wanted.vm?.running !== false && (isCordoned || isStopping(node))) {
-    node = await (isCordoned ? uncordon(api, node.name) : announceAgain(api, node));
+  const isCordoned = node.annotations[CORDON_ANNOTATION] !== undefined;
+  if (wanted.vm?.running !== false && (isCordoned || hasStoppingLabel(node))) {
+    node = await (isCordoned ? uncordonNode(api, node.name) : announceAgain(api, node));
     isChanged = true;
   }
   const patchOnce = async (): Promise<boolean> => {
@@ -63,21 +63,21 @@ async function patchNode(
  * a node without a join, and a kubelet sets its recorded zone again at each start. Skips a guest
  * that does not answer: the API sets them anyway, and each join records them again.
  */
-export async function recordRegistration(
+export async function recordLabelsInGuest(
   context: Context,
   wanted: Inputs,
   before: Inputs | undefined,
 ): Promise<void> {
-  const registration = registrationOf(wanted);
-  if (wanted.imported || isDeepStrictEqual(registration, registrationOf(before ?? {}))) return;
-  if ((await contact(context, wanted)).k0s === undefined) return;
+  const registration = kubeletRegistration(wanted);
+  if (wanted.imported || isDeepStrictEqual(registration, kubeletRegistration(before ?? {}))) return;
+  if ((await contactGuest(context, wanted)).k0s === undefined) return;
   await guestOf(context, wanted).ensureRegistration(context, registration);
 }
 
 export function warnOfReplacedLabels(
   context: Context,
   wanted: Inputs,
-  observed: Observed,
+  observed: K0sState,
   recorded: State | undefined,
 ): void {
   const { node } = listedOf(wanted, observed);

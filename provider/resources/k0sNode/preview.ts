@@ -1,51 +1,51 @@
 /** What a change of a member would do, and why it is refused. */
 import { isController } from "../../../contract/names";
-import { isListed } from "../../../clients/k0s/observed";
-import type { Observed } from "../../../clients/k0s/observed";
+import { isK0sMember } from "../../../clients/k0s/observed";
+import type { K0sState } from "../../../clients/k0s/observed";
 import type { Context } from "../../lifecycle/resource";
 import { areAllStopped, isApiStopped } from "../../lifecycle/stoppedApi";
-import { explain, plan } from "../vm/decision";
+import { explainVmChange, plan } from "../vm/decision";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
-import { vmOf } from "../vm/memberVm";
-import { refuseAlarm } from "../member/alarms";
+import { memberVmInputs } from "../vm/memberVm";
+import { refuseEtcdAlarm } from "../member/alarms";
 import { checkDrainBeforeRestart, ifClusterAnswers } from "../member/drainCheck";
-import { refuseKeyChange } from "../vm/operatorKeys";
-import { contact } from "../member/view";
+import { refuseOperatorKeyLoss } from "../vm/operatorKeys";
+import { contactGuest } from "../member/view";
 import {
-  refuseDowngrade,
-  refuseUntimedUpgrade,
-  refuseUntimedWorker,
-  refuseUpgradeBefore,
+  refuseK0sDowngrade,
+  refuseUpgradeOnNextBoot,
+  refuseRoleOnNextBoot,
+  refuseEarlyWorkerUpgrade,
 } from "./refusals";
 import type { Inputs, State } from "./state";
 import { effectOnMember, findVm, hasChange, isDrainedFirst, losesNode, pendingOf } from "./vm";
-import { refuseDeclared, refuseLossOfImage, refuseWithoutShares } from "../vm/refusals";
-import { refuseTaken } from "../vm/beforeStart";
-import { describeIdle, isIdle } from "../member/data";
+import { refuseHostDeclaredVm, refuseLossOfImage, refuseMissingShares } from "../vm/refusals";
+import { refuseVmConflicts } from "../vm/beforeStart";
+import { describeIdleK0s, isK0sIdle } from "../member/data";
 
 /** Throws if the change would fail, so that a preview reports it. */
-export async function refuseChange(
+export async function refuseMemberChange(
   context: Context,
   node: Inputs,
   before: Inputs | undefined,
 ): Promise<void> {
   const found = await findVm(context, node);
   if (!hasChange(found)) return;
-  await refuseKeyChange(context, found.wanted, found.state, before?.vm?.operatorKeys);
-  refuseDowngrade(node, await versionSeen(context, node));
-  refuseDeclared(found.facts, found.wanted, found.state);
+  await refuseOperatorKeyLoss(context, found.wanted, found.state, before?.vm?.operatorKeys);
+  refuseK0sDowngrade(node, await versionSeen(context, node));
+  refuseHostDeclaredVm(found.facts, found.wanted, found.state);
   refuseLossOfImage(found.facts, found.wanted, found.state);
   if (pendingOf(found) === "install" && found.state.running) {
-    refuseUntimedWorker(node, before);
-    refuseUntimedUpgrade(node, await k0sVersionOf(context, node, before));
+    refuseRoleOnNextBoot(node, before);
+    refuseUpgradeOnNextBoot(node, await runningK0sVersion(context, node, before));
   }
   const controller = isController(node.role) ? undefined : controllerInMaintenance(context);
   if (controller !== undefined) {
-    refuseUpgradeBefore(controller, node, await k0sVersionOf(context, node, before));
+    refuseEarlyWorkerUpgrade(controller, node, await runningK0sVersion(context, node, before));
   }
-  await refuseWithoutShares(context, found.wanted, found.state);
+  await refuseMissingShares(context, found.wanted, found.state);
   // `MicroVm` checks a VM that does not run.
-  if (found.state.running) await refuseTaken(context, found.facts, found.wanted, found.state);
+  if (found.state.running) await refuseVmConflicts(context, found.facts, found.wanted, found.state);
   if (isDrainedFirst(found, node, before)) {
     await checkDrainBeforeRestart(context, [{ ...node, isLeaving: losesNode(node, before) }]);
   }
@@ -55,11 +55,11 @@ export async function refuseChange(
 export async function refuseJoin(
   context: Context,
   { name, hostName, role, vm }: Inputs,
-  observed: Observed,
+  observed: K0sState,
 ): Promise<void> {
-  if (vm?.running === false || isListed(hostName, role, observed)) return;
+  if (vm?.running === false || isK0sMember(hostName, role, observed)) return;
   await ifClusterAnswers(context, name, (call) =>
-    refuseAlarm(call, context.pool.cluster(), `${name} cannot join`),
+    refuseEtcdAlarm(call, context.pool.cluster(), `${name} cannot join`),
   );
 }
 
@@ -75,7 +75,7 @@ function controllerInMaintenance({ pool }: Context): { name: string; host: strin
 }
 
 /** An API that this run has just stopped would be silent until the time limit. */
-async function observeIfUp(context: Context): Promise<Observed | undefined> {
+async function observeIfUp(context: Context): Promise<K0sState | undefined> {
   if (isApiStopped(context)) return undefined;
   const cluster = context.pool.cluster();
   return cluster.observe(context).catch(() => undefined);
@@ -86,7 +86,7 @@ async function observeIfUp(context: Context): Promise<Observed | undefined> {
  * stopped VM.
  */
 async function versionSeen(context: Context, node: Inputs): Promise<string | undefined> {
-  if (isController(node.role)) return k0sVersionOf(context, node, undefined);
+  if (isController(node.role)) return runningK0sVersion(context, node, undefined);
   const observed = await observeIfUp(context);
   return observed?.nodes.get(node.hostName)?.version;
 }
@@ -96,7 +96,7 @@ async function versionSeen(context: Context, node: Inputs): Promise<string | und
  * old version. Then the guest is asked. The record of the last update is used last, because a
  * failed upgrade makes it wrong.
  */
-export async function k0sVersionOf(
+export async function runningK0sVersion(
   context: Context,
   node: Inputs,
   before: Inputs | undefined,
@@ -104,12 +104,12 @@ export async function k0sVersionOf(
   const observed = await observeIfUp(context);
   const listed = observed?.nodes.get(node.hostName);
   if (listed?.isReady === true) return listed.version;
-  const seen = await contact(context, node).catch(() => undefined);
+  const seen = await contactGuest(context, node).catch(() => undefined);
   return seen?.k0s?.version ?? before?.k0sVersion;
 }
 
 /** Explains the change in one line for a preview, and sends the same as a notice for programs. */
-export async function explainChange(
+export async function explainMemberChange(
   context: Context,
   node: Inputs,
   before: Inputs | undefined,
@@ -117,7 +117,7 @@ export async function explainChange(
   const found = await findVm(context, node);
   if (!hasChange(found)) return undefined;
   const { wanted, state } = found;
-  const earlier = before && vmOf(before);
+  const earlier = before && memberVmInputs(before);
   warnOfKeptVolumes(context, found.facts, wanted, state);
   const { restartsOnlyK0s, text } = areAllStopped(context)
     ? { restartsOnlyK0s: false, text: "" }
@@ -126,17 +126,17 @@ export async function explainChange(
   const effect = restartsOnlyK0s ? "k0sRestart" : ofVm.effect;
   const reason = [ofVm.reason, text].filter((part) => part !== "").join("; ");
   context.log.notice({ kind: "plan", urn: context.urn, ...ofVm, effect, reason });
-  const line = explain(wanted, state, earlier);
+  const line = explainVmChange(wanted, state, earlier);
   return text === "" ? line : `${line ?? node.name}; ${text}`;
 }
 
 /** The line for a stopped k0s. Reads the guest only if it is not ready. */
-export async function explainIdle(
+export async function explainStoppedK0s(
   context: Context,
   node: Inputs,
   observed: State | undefined,
 ): Promise<string | undefined> {
   if (observed?.status !== "not ready") return undefined;
-  const { k0s } = await contact(context, node);
-  return k0s !== undefined && isIdle(k0s) ? describeIdle(node.name, k0s) : undefined;
+  const { k0s } = await contactGuest(context, node);
+  return k0s !== undefined && isK0sIdle(k0s) ? describeIdleK0s(node.name, k0s) : undefined;
 }

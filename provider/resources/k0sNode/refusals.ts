@@ -5,14 +5,14 @@ import { isIPv4 } from "node:net";
 import { isWorker } from "../../../contract/names";
 import { minorOf } from "../../../clients/k0s/members";
 import type { K0sFacts } from "../../../clients/k0s/k0sGuest";
-import type { Observed } from "../../../clients/k0s/observed";
-import { asSentence, wordsOf } from "../../rollout/planText";
+import type { K0sState } from "../../../clients/k0s/observed";
+import { asSentence, blockerAndRemedy } from "../../rollout/planText";
 import { ProviderError } from "../../../base/errors";
 import { listedOf } from "./state";
 import type { Inputs } from "./state";
 
 /** Refuses the host name of another machine. The new member would take over its membership. */
-export function refuseTakenName(wanted: Inputs, observed: Observed): void {
+export function refuseTakenHostName(wanted: Inputs, observed: K0sState): void {
   const { node, etcd } = listedOf(wanted, observed);
   const found = etcd?.isJoined === true ? [etcd.peerAddress] : (node?.addresses ?? []);
   const address = found.find((one) => isIPv4(one));
@@ -25,7 +25,7 @@ export function refuseTakenName(wanted: Inputs, observed: Observed): void {
 }
 
 /** Refuses the address of another member. That member would lose its connection to the cluster. */
-export function refuseTakenAddress(wanted: Inputs, { nodes, etcd }: Observed): void {
+export function refuseTakenAddress(wanted: Inputs, { nodes, etcd }: K0sState): void {
   const holders = [
     ...[...etcd].filter(([, one]) => one.isJoined && one.peerAddress === wanted.address),
     ...[...nodes].filter(([, { addresses }]) => addresses.includes(wanted.address)),
@@ -44,7 +44,7 @@ export function refuseTakenAddress(wanted: Inputs, { nodes, etcd }: Observed): v
 /**
  * Refuses an imported VM that is not a running member. Joining or starting k0s would change the VM.
  */
-export function refuseImported({ name, cluster, imported }: Inputs): void {
+export function refuseImportedJoin({ name, cluster, imported }: Inputs): void {
   if (!imported) return;
   throw new ProviderError(
     "input",
@@ -75,11 +75,11 @@ export function refuseImportedLeave(
  * Refuses an upgrade of k0s in a system that is only installed. The VM can boot it at any time, so
  * a worker could become newer than the controllers. `running`: the member's version of k0s.
  */
-export function refuseUntimedUpgrade(
+export function refuseUpgradeOnNextBoot(
   { name, k0sVersion }: Pick<Inputs, "name" | "k0sVersion">,
   running: string | undefined,
 ): void {
-  if (!isUpgrade(running, k0sVersion)) return;
+  if (!isMinorUpgrade(running, k0sVersion)) return;
   throw new ProviderError(
     "input",
     `${name}: with updatePolicy: onNextBoot, k0s would be upgraded to ${k0sVersion} at the next ` +
@@ -92,7 +92,7 @@ export function refuseUntimedUpgrade(
  * Refuses to add or remove the node of a controller in a system that is only installed. The kubelet
  * would start or end only with the next boot. `before`: the inputs of the last update.
  */
-export function refuseUntimedWorker(
+export function refuseRoleOnNextBoot(
   { name, role }: Pick<Inputs, "name" | "role">,
   before: Pick<Inputs, "role"> | undefined,
 ): void {
@@ -112,12 +112,12 @@ const applyNowRemedy = (name: string): string =>
  * Refuses to upgrade a worker while a controller is in maintenance. No worker may be newer than a
  * controller, and the version of that controller is unknown until it comes back.
  */
-export function refuseUpgradeBefore(
+export function refuseEarlyWorkerUpgrade(
   controller: { name: string; host: string },
   { name, k0sVersion }: Pick<Inputs, "name" | "k0sVersion">,
   running: string | undefined,
 ): void {
-  if (!isUpgrade(running, k0sVersion)) return;
+  if (!isMinorUpgrade(running, k0sVersion)) return;
   const { host } = controller;
   throw new ProviderError(
     "checks",
@@ -128,14 +128,14 @@ export function refuseUpgradeBefore(
 }
 
 /** `K0sCluster` refuses it for all members, but `--target` can skip that resource. */
-export function refuseDowngrade(
+export function refuseK0sDowngrade(
   { name, k0sVersion: to }: Pick<Inputs, "name" | "k0sVersion">,
   from: string | undefined,
 ): void {
-  if (from === undefined || !isUpgrade(to, from)) return;
-  const { what, remedy } = wordsOf({ code: "downgrade", name, from, to });
+  if (from === undefined || !isMinorUpgrade(to, from)) return;
+  const { what, remedy } = blockerAndRemedy({ code: "downgrade", name, from, to });
   throw new ProviderError("checks", what, asSentence(remedy));
 }
 
-export const isUpgrade = (from: string | undefined, to: string): boolean =>
+export const isMinorUpgrade = (from: string | undefined, to: string): boolean =>
   from !== undefined && minorOf(to) > minorOf(from);

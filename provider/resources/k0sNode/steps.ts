@@ -3,7 +3,7 @@ import { isController, isWorker } from "../../../contract/names";
 import type { K0sRole } from "../../../contract/names";
 import type { K0sFacts } from "../../../clients/k0s/k0sGuest";
 import { ProviderError } from "../../../base/errors";
-import { foreignData, isResumed } from "../member/data";
+import { foreignData, isResumableK0sStop } from "../member/data";
 
 /**
  * `wait`: k0s runs and needs more time.
@@ -14,9 +14,9 @@ import { foreignData, isResumed } from "../member/data";
  * `remove`: the cluster lists the member, but its data is gone. Remove the old membership.
  * `join`: join with a token.
  */
-export type Step = "wait" | "resume" | "restart" | "set-aside" | "remove" | "join";
+export type JoinStep = "wait" | "resume" | "restart" | "set-aside" | "remove" | "join";
 
-export interface Found {
+export interface JoinFacts {
   role: K0sRole;
   /** The cluster lists it as a voting member of etcd. */
   isVoter: boolean;
@@ -28,7 +28,7 @@ export interface Found {
   ca: string;
 }
 
-export function nextStep(found: Found): Step {
+export function nextJoinStep(found: JoinFacts): JoinStep {
   const { role, k0s, ca } = found;
   // Files of another cluster remain without its data. A join would use them.
   const isLeftOver = k0s.caFingerprint !== undefined && k0s.caFingerprint !== ca;
@@ -36,35 +36,35 @@ export function nextStep(found: Found): Step {
   return isController(role) ? stepOfController(found) : stepOfWorker(found);
 }
 
-function stepOfController({ role, isVoter, isInEtcd, hasNode, k0s }: Found): Step {
+function stepOfController({ role, isVoter, isInEtcd, hasNode, k0s }: JoinFacts): JoinStep {
   const isMember = isVoter || isInEtcd;
   if (!k0s.hasData) return isMember ? "remove" : "join";
   if (!isMember) return "set-aside";
-  if (!runs(k0s)) return "resume";
+  if (!isK0sRunning(k0s)) return "resume";
   // With a real token, it is still joining. The founder never had a token. k0s reports its version
   // when the kubelet has its credentials. The kubelet may start minutes later.
   const hasCredentials = isVoter && k0s.version !== undefined && k0s.token !== "real";
   return isWorker(role) && !hasNode && hasCredentials ? "restart" : "wait";
 }
 
-function stepOfWorker({ hasNode, k0s }: Found): Step {
+function stepOfWorker({ hasNode, k0s }: JoinFacts): JoinStep {
   if (!k0s.hasData) return hasNode ? "remove" : "join";
-  if (hasNode) return runs(k0s) ? "wait" : "resume";
-  if (k0s.stopped !== undefined && !isResumed(k0s.stopped)) return "set-aside";
-  if (!runs(k0s)) return "resume";
+  if (hasNode) return isK0sRunning(k0s) ? "wait" : "resume";
+  if (k0s.stopped !== undefined && !isResumableK0sStop(k0s.stopped)) return "set-aside";
+  if (!isK0sRunning(k0s)) return "resume";
   // A kubelet registers its node only when it starts. The dummy token shows that the member had
   // joined.
   return k0s.token === "dummy" ? "restart" : "wait";
 }
 
-export function runs({ unit, stopped }: Pick<K0sFacts, "unit" | "stopped">): boolean {
+export function isK0sRunning({ unit, stopped }: Pick<K0sFacts, "unit" | "stopped">): boolean {
   return stopped === undefined && ["active", "activating", "reloading"].includes(unit);
 }
 
-export function refuseForeignData(
+export function refuseOtherClusterData(
   name: string,
   cluster: string,
-  { k0s, ca }: Pick<Found, "k0s" | "ca">,
+  { k0s, ca }: Pick<JoinFacts, "k0s" | "ca">,
 ): void {
   const found = k0s.caFingerprint;
   if (k0s.hasData && found !== ca) throw foreignData({ name, found, expected: ca, cluster });
@@ -75,7 +75,7 @@ const MAX_CLOCK_DIFFERENCE_SECONDS = 30;
 /**
  * Refuses clocks that differ too much. Tokens and certificates could be expired, or not valid yet.
  */
-export function refuseClocks(
+export function refuseClockSkew(
   one: { name: string; clockOffset: number },
   other: { name: string; clockOffset: number },
 ): void {

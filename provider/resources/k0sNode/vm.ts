@@ -4,19 +4,19 @@ import type { DisruptionEffect } from "../../rollout/disruption";
 import { PartialFailure } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../../base/record";
-import { refuseOthers, stackOwnership } from "../../../base/ownership";
+import { refuseOtherOwners, stackOwnership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
-import { requireMachine } from "../shared/fields";
+import { requireMachineId } from "../shared/fields";
 import { activate } from "../vm/activation";
-import { decide } from "../vm/decision";
-import { asFound, asRestarted, vmOf } from "../vm/memberVm";
-import { stateOf } from "../vm/state";
-import type { Inputs as VmInputs, State as VmState } from "../vm/state";
+import { decideVmEffect } from "../vm/decision";
+import { importedVmInputs, restartInputs, memberVmInputs } from "../vm/memberVm";
+import { microVmState } from "../vm/state";
+import type { VmSpec, State as VmState } from "../vm/state";
 import type { Inputs } from "../../../contract/resources/k0sNode";
-import { requireRunner } from "../vm/refusals";
+import { requireRunnerOnHost } from "../vm/refusals";
 
-export interface FoundVm {
-  wanted: VmInputs;
+export interface FoundMemberVm {
+  wanted: VmSpec;
   facts: HostFacts;
   state: VmState;
   /** The URN of its `MicroVm`, from the record on the host. */
@@ -27,24 +27,24 @@ export interface FoundVm {
  * Reads the member's VM from its host. Undefined if the host has no such VM of this stack yet, or
  * if only `MicroVm` changes it.
  */
-export async function findVm(context: Context, node: Inputs): Promise<FoundVm | undefined> {
+export async function findVm(context: Context, node: Inputs): Promise<FoundMemberVm | undefined> {
   const { host, machineId, name } = node;
   if (node.vm === undefined) return undefined;
   const facts = await context.pool.get(host).read(context);
-  requireMachine(facts, host, machineId);
+  requireMachineId(facts, host, machineId);
   const text = facts.records.get(`vms/${name}`);
-  refuseOthers(stackOwnership(text, context), `${host}: VM ${name}`);
+  refuseOtherOwners(stackOwnership(text, context), `${host}: VM ${name}`);
   const record = parseRecord(text);
   if (record === undefined) return undefined;
   const target = facts.vms.get(name)?.memoryTargetMiB ?? 0;
-  const wanted = vmOf(node, target > 0 ? target : undefined);
-  const state = wanted && stateOf(facts, wanted, { urn: record.urn });
+  const wanted = memberVmInputs(node, target > 0 ? target : undefined);
+  const state = wanted && microVmState(facts, wanted, { urn: record.urn });
   if (wanted === undefined || state === undefined) return undefined;
-  const own = node.imported ? asFound(wanted, state) : wanted;
+  const own = node.imported ? importedVmInputs(wanted, state) : wanted;
   const found = { wanted: own, facts, state, owner: record.urn };
   if (context.isRestart !== true) return found;
   // A restart does not record that the VM has joined.
-  return { ...found, wanted: { ...asRestarted(own, state), member: state.member || undefined } };
+  return { ...found, wanted: { ...restartInputs(own, state), member: state.member || undefined } };
 }
 
 /**
@@ -52,15 +52,15 @@ export async function findVm(context: Context, node: Inputs): Promise<FoundVm | 
  * changes it. `finish`: complete an interrupted change. `install`: install a system without
  * disturbing the running one. Empty: no change.
  */
-export type Pending = "" | "record" | "finish" | "install" | "live" | "restart" | "start" | "stop";
+export type VmChange = "" | "record" | "finish" | "install" | "live" | "restart" | "start" | "stop";
 
-export function pendingOf({ wanted, state }: Pick<FoundVm, "wanted" | "state">): Pending {
+export function pendingOf({ wanted, state }: Pick<FoundMemberVm, "wanted" | "state">): VmChange {
   if (wanted.restartsNow === true) return state.running ? "restart" : "start";
   if (state.member !== wanted.member) return state.running ? "record" : "";
   // An imported VM does not change. If it does not run, it may be booting.
   if (wanted.keepsSystem === true) return "";
   if (state.status !== "ready") return "finish";
-  const { effect } = decide(wanted, state);
+  const { effect } = decideVmEffect(wanted, state);
   switch (effect) {
     case "live":
     case "restart":
@@ -73,11 +73,11 @@ export function pendingOf({ wanted, state }: Pick<FoundVm, "wanted" | "state">):
 }
 
 /** Whether `K0sNode` must change the VM. Until the VM has joined, `MicroVm` changes it. */
-export function hasChange(found: FoundVm | undefined): found is FoundVm {
+export function hasChange(found: FoundMemberVm | undefined): found is FoundMemberVm {
   return found !== undefined && !["", "record"].includes(pendingOf(found));
 }
 
-function isInstalled(wanted: VmInputs, state: VmState): boolean {
+function isInstalled(wanted: VmSpec, state: VmState): boolean {
   return (
     state.runner === wanted.runner &&
     state.toplevel === wanted.toplevel &&
@@ -87,12 +87,12 @@ function isInstalled(wanted: VmInputs, state: VmState): boolean {
 }
 
 /** How the change disturbs the member. `before`: the inputs of the last change that succeeded. */
-export function effectOf(
-  { wanted, state }: Pick<FoundVm, "wanted" | "state">,
+export function vmChangeEffect(
+  { wanted, state }: Pick<FoundMemberVm, "wanted" | "state">,
   node: Inputs,
   before: Inputs | undefined,
 ): DisruptionEffect {
-  const { effect } = decide(wanted, state);
+  const { effect } = decideVmEffect(wanted, state);
   if (effect === "stop" || effect === "start" || effect === "restart") return effect;
   if (["starting", "switching"].includes(state.status)) return "start";
   return restartsK0s(state, node, before) ? "restart" : "live";
@@ -108,13 +108,13 @@ function restartsK0s({ system }: VmState, node: Inputs, before: Inputs | undefin
 }
 
 export function isDrainedFirst(
-  found: Pick<FoundVm, "wanted" | "state">,
+  found: Pick<FoundMemberVm, "wanted" | "state">,
   node: Inputs,
   before: Inputs | undefined,
 ): boolean {
   const hasNode = isWorker(node.role) || losesNode(node, before);
   if (!hasNode || pendingOf(found) === "install") return false;
-  return ["restart", "stop"].includes(effectOf(found, node, before));
+  return ["restart", "stop"].includes(vmChangeEffect(found, node, before));
 }
 
 /** What a change does to the member beside its effect on the VM. */
@@ -127,13 +127,13 @@ interface MemberEffect {
 
 /** Says whether k0s restarts, whether the node is drained first, and whether it leaves. */
 export function effectOnMember(
-  found: Pick<FoundVm, "wanted" | "state">,
+  found: Pick<FoundMemberVm, "wanted" | "state">,
   node: Inputs,
   before: Inputs | undefined,
 ): MemberEffect {
   if (pendingOf(found) === "install") return { restartsOnlyK0s: false, text: "" };
-  const effect = effectOf(found, node, before);
-  const restartsVm = decide(found.wanted, found.state).effect === "restart";
+  const effect = vmChangeEffect(found, node, before);
+  const restartsVm = decideVmEffect(found.wanted, found.state).effect === "restart";
   const isK0sOnly = effect === "restart" && !restartsVm;
   const parts = [
     ...(isK0sOnly ? ["k0s restarts"] : []),
@@ -155,7 +155,7 @@ export function secondsOf({ workSeconds }: Context, { vm }: Inputs): number {
 export async function changeVm(
   context: Context,
   node: Inputs,
-  { wanted, facts, state, owner }: FoundVm,
+  { wanted, facts, state, owner }: FoundMemberVm,
   requireAllowed?: () => Promise<void>,
 ): Promise<void> {
   const own = { ...context, urn: owner, workSeconds: secondsOf(context, node) };
@@ -173,14 +173,14 @@ export async function changeVm(
  * changed its address. The node needs no drain: it is down, or not in the cluster. For the same
  * reason, `updatePolicy` does not postpone the restart.
  */
-export async function changeUnreachable(context: Context, node: Inputs): Promise<void> {
+export async function changeUnreachableVm(context: Context, node: Inputs): Promise<void> {
   const found = await findVm(context, node);
   if (found === undefined) return;
   const { running, address } = found.state;
   if (running && ["", node.address].includes(address)) return;
-  const now: FoundVm = { ...found, wanted: { ...found.wanted, updatePolicy: "restart" } };
+  const now: FoundMemberVm = { ...found, wanted: { ...found.wanted, updatePolicy: "restart" } };
   if (!hasChange(now)) return;
-  requireRunner(now.facts, now.wanted, { urn: now.owner });
+  requireRunnerOnHost(now.facts, now.wanted, { urn: now.owner });
   await changeVm(context, node, now);
 }
 

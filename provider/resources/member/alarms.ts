@@ -1,9 +1,9 @@
 /** The alarms of etcd. While it has one, the cluster accepts no changes. */
-import { ProviderError, isSilence } from "../../../base/errors";
+import { ProviderError, isUnanswered } from "../../../base/errors";
 import { within } from "../../../base/wait";
 import type { Call } from "../../../clients/host/operation";
-import type { ClusterAccess } from "../../../clients/k0s/access";
-import { GUEST_SECONDS } from "../../../clients/k0s/identity";
+import type { ClusterClient } from "../../../clients/k0s/access";
+import { CONTROLLER_READ_SECONDS } from "../../../clients/k0s/identity";
 import { DOCS } from "../../../contract/manual";
 
 interface Alarm {
@@ -24,7 +24,7 @@ const ALARMS: Readonly<Record<string, Alarm>> = {
   },
 };
 
-export function describeAlarm(cluster: string, alarm: string): string {
+export function describeEtcdAlarm(cluster: string, alarm: string): string {
   const known = ALARMS[alarm];
   const more = known === undefined ? "see its log" : `${known.meaning}. ${known.remedy}`;
   return `etcd of ${cluster} has the alarm ${alarm}: ${more}`;
@@ -34,9 +34,9 @@ export function describeAlarm(cluster: string, alarm: string): string {
  * Refuses a step that writes to the cluster. Other changes stay possible, because a larger volume
  * of a controller may be what the repair needs. `what`: such as `kw1 cannot join`.
  */
-export async function refuseAlarm(
+export async function refuseEtcdAlarm(
   call: Call,
-  cluster: Pick<ClusterAccess, "survivor" | "config">,
+  cluster: Pick<ClusterClient, "survivor" | "config">,
   what: string,
 ): Promise<void> {
   const [alarm] = await alarmsOf(call, cluster);
@@ -51,14 +51,14 @@ export async function refuseAlarm(
 /** Empty if no controller answers soon. The step itself reports that. */
 async function alarmsOf(
   call: Call,
-  cluster: Pick<ClusterAccess, "survivor">,
+  cluster: Pick<ClusterClient, "survivor">,
 ): Promise<readonly string[]> {
   try {
-    const short = within(call, GUEST_SECONDS);
+    const short = within(call, CONTROLLER_READ_SECONDS);
     const controller = await cluster.survivor(short, "");
     return (await controller.read(short)).etcdAlarms;
   } catch (error) {
-    if (call.signal.aborted || !isSilence(error)) throw error;
+    if (call.signal.aborted || !isUnanswered(error)) throw error;
     return [];
   }
 }

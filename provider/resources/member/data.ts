@@ -3,31 +3,31 @@ import { ProviderError } from "../../../base/errors";
 import type { K0sFacts } from "../../../clients/k0s/k0sGuest";
 
 /** Why `remove` stopped k0s. */
-export const DESTROYED = "the cluster was destroyed";
+export const STOPPED_BY_DESTROY = "the cluster was destroyed";
 
 /** Why `K0sNode` stopped k0s for a restart. An interrupted run does not start it again. */
 export const REGISTERS_AGAIN = "its node is registered again";
 
 /** Why `restore` stopped k0s before it moved any data. */
-export const BEFORE_RESTORE = "a restore was about to begin";
+export const RESTORE_REASON = "a restore was about to begin";
 
 /** Whether `up` resumes a member that was stopped for this reason. */
-export const isResumed = (why: string): boolean =>
-  [DESTROYED, REGISTERS_AGAIN, BEFORE_RESTORE].some((reason) => why.includes(reason));
+export const isResumableK0sStop = (why: string): boolean =>
+  [STOPPED_BY_DESTROY, REGISTERS_AGAIN, RESTORE_REASON].some((reason) => why.includes(reason));
 
 /** Whether our unit has data to resume from, and somebody else has stopped it, or it has failed. */
-export function isIdle(k0s: K0sFacts | undefined): boolean {
+export function isK0sIdle(k0s: K0sFacts | undefined): boolean {
   if (k0s?.hasData !== true || k0s.cluster === "" || k0s.stopped !== undefined) return false;
   return ["inactive", "failed"].includes(k0s.unit);
 }
 
-/** The end of `describeIdle`. */
-export const STARTS_AGAIN = "up starts it again with its data";
+/** The end of `describeIdleK0s`. */
+export const K0S_RESTART_NOTE = "up starts it again with its data";
 
-export const describeIdle = (name: string, { unit }: K0sFacts): string =>
-  `k0s ${unit === "failed" ? "has failed" : "is stopped"} on ${name}: ${STARTS_AGAIN}`;
+export const describeIdleK0s = (name: string, { unit }: K0sFacts): string =>
+  `k0s ${unit === "failed" ? "has failed" : "is stopped"} on ${name}: ${K0S_RESTART_NOTE}`;
 
-export interface ForeignData {
+export interface ForeignClusterData {
   /** The member with the data. */
   name: string;
   /** The fingerprint of the CA in the data. */
@@ -37,7 +37,7 @@ export interface ForeignData {
 }
 
 /** The error for data of another cluster. The provider never moves or removes such data. */
-export function foreignData({ name, found, expected, cluster }: ForeignData): ProviderError {
+export function foreignData({ name, found, expected, cluster }: ForeignClusterData): ProviderError {
   return new ProviderError(
     "foreign",
     `${name} has data of a cluster with the CA ${found ?? "(unreadable)"}, ` +

@@ -1,23 +1,23 @@
 /** Describes the disks of a member that are full, or nearly full. Pure. */
-import type { K0sFacts, Shortage } from "../../../clients/host/facts/k0sFacts";
+import type { K0sFacts, DiskShortage } from "../../../clients/host/facts/k0sFacts";
 import { DOCS } from "../../../contract/manual";
 
 const DISK_GUIDE = `${DOCS}/recovery.md#a-full-disk`;
 
-function inWords({ mountPoint, of, isFull }: Shortage): string {
+function inWords({ mountPoint, of, isFull }: DiskShortage): string {
   if (isFull) return `its disk ${mountPoint} is full: no ${of} left`;
   return `its disk ${mountPoint} is nearly full: it runs out of ${of}`;
 }
 
 /** Names the disks of a member that are full or nearly full. Empty if all have room. */
-export const describeDisks = (k0s: K0sFacts | undefined): string =>
+export const describeFullDisks = (k0s: K0sFacts | undefined): string =>
   (k0s?.shortages ?? []).map(inWords).join("; ");
 
 export const hasFullDisk = (k0s: K0sFacts | undefined): boolean =>
   k0s?.shortages?.some(({ isFull }) => isFull) === true;
 
 /** How to make room. A stopped VM can get a larger volume with any VMM, and starts without API. */
-export function diskRemedy(
+export function fullDiskRemedy(
   { name, host }: { name: string; host: string },
   k0s: K0sFacts | undefined,
 ): string {

@@ -1,18 +1,18 @@
 /** Reports before any change what would stop or delay a drain. Only reads. */
-import { ProviderError, isSilence } from "../../../base/errors";
+import { ProviderError, isUnanswered } from "../../../base/errors";
 import { within } from "../../../base/wait";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import type { Call } from "../../../clients/host/operation";
-import { openWorkers } from "../../../clients/k0s/members";
+import { otherSchedulableNodes } from "../../../clients/k0s/members";
 import { translating } from "../../../clients/kube/failure";
 import type { FaultAndRemedy } from "../../../contract/faults";
 import { withRemedyBelow } from "../../../contract/faults";
 import { list } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
 import { areAllStopped } from "../../lifecycle/stoppedApi";
-import { forecastOf } from "../../rollout/drainForecast";
-import type { Forecast } from "../../rollout/drainForecast";
-import { refuseAlarm } from "./alarms";
+import { forecastDrain } from "../../rollout/drainForecast";
+import type { DrainForecast } from "../../rollout/drainForecast";
+import { refuseEtcdAlarm } from "./alarms";
 
 /** Runs a short check, and skips it if the API does not answer. The change itself reports that. */
 export async function ifClusterAnswers(
@@ -24,7 +24,7 @@ export async function ifClusterAnswers(
   try {
     await translating(who, name, () => work({ ...context, ...within(context, ANSWER_SECONDS) }));
   } catch (error) {
-    if (context.signal.aborted || !isSilence(error)) throw error;
+    if (context.signal.aborted || !isUnanswered(error)) throw error;
   }
 }
 
@@ -43,14 +43,14 @@ export async function checkDrainBeforeRestart(
   const cluster = context.pool.cluster();
   await ifClusterAnswers(context, list(members.map(({ name }) => name)), async (call) => {
     const { nodes } = await cluster.observe(call);
-    const targets = openWorkers(members, await cluster.members(call));
+    const targets = otherSchedulableNodes(members, await cluster.members(call));
     const ready = members.filter(({ hostName }) => nodes.get(hostName)?.isReady === true);
     const leaving = ready.filter(({ isLeaving }) => isLeaving).map(({ hostName }) => hostName);
     if (ready.length === 0) return;
     const names = ready.map(({ name }) => name);
     // A node is cordoned even if no other node takes its pods.
     if (condition === undefined) {
-      await refuseAlarm(call, cluster, `${list(names)} cannot be drained`);
+      await refuseEtcdAlarm(call, cluster, `${list(names)} cannot be drained`);
     }
     if (targets.length + leaving.length === 0) return;
     const api = await cluster.api(call);
@@ -58,22 +58,22 @@ export async function checkDrainBeforeRestart(
     const pods = lists.flat();
     const budgets = pods.length === 0 ? [] : await api.listBudgets();
     const rules = cluster.config.drain;
-    const forecast = forecastOf({
+    const forecast = forecastDrain({
       pods,
       budgets,
       targets,
       rules,
       ...(leaving.length > 0 && { leaving }),
     });
-    reportForecast(context, names, forecast, condition);
+    reportDrainForecast(context, names, forecast, condition);
   });
 }
 
 /** Warns of delays, and throws for refusals. `names`: the members that are drained. */
-export function reportForecast(
+export function reportDrainForecast(
   { log, urn, pool }: Context,
   names: readonly string[],
-  { refusals, delays }: Forecast,
+  { refusals, delays }: DrainForecast,
   condition?: string,
 ): void {
   const who = list(names);

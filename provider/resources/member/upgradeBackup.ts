@@ -3,11 +3,11 @@
  * downgraded.
  */
 import { listOn } from "../../backup/hosts";
-import { backUp } from "../../backup/backups";
+import { backUpCluster } from "../../backup/backups";
 import { minorOf } from "../../../clients/k0s/members";
 import { ProviderError } from "../../../base/errors";
 import type { Context } from "../../lifecycle/resource";
-import { apiReady, openHosts, withData } from "./view";
+import { apiReady, contactableHosts, withData } from "./view";
 import type { ClusterView } from "./view";
 import { DAY_MS } from "../../../base/wait";
 import { list } from "../../../contract/plural";
@@ -18,26 +18,26 @@ import { list } from "../../../contract/plural";
  * day, so that retries do not push out the backups from before the upgrade.
  */
 export async function backUpBeforeUpgrade(context: Context, view: ClusterView): Promise<void> {
-  if (!isBeforeUpgrade(view)) return;
-  await (hasBegun(view) ? backUpDaily(context) : makeBackup(context));
+  if (!isK0sUpgradePending(view)) return;
+  await (hasBegun(view) ? ensureRecentBackup(context) : makeBackup(context));
 }
 
 /** Makes a backup if there is none from the last 24 hours. */
-export async function backUpDaily(context: Context): Promise<void> {
+export async function ensureRecentBackup(context: Context): Promise<void> {
   if (hasBackup(context) && !(await hasBackupOfToday(context))) await makeBackup(context);
 }
 
 async function makeBackup(context: Context): Promise<void> {
   if (!hasBackup(context)) return;
-  const { name, hosts, uncopied } = await backUp(context.pool, context);
+  const { name, hosts, uncopied } = await backUpCluster(context.pool, context);
   for (const [host, reason] of uncopied) {
     const text = `the backup ${name} is on ${list(hosts)}. ${host} was left out: ${reason}`;
     context.log.warning(context.urn, text);
   }
 }
 
-export function warnWithoutBackup(context: Context, view: ClusterView): void {
-  if (!isBeforeUpgrade(view) || hasBackup(context)) return;
+export function warnOfNoUpgradeBackup(context: Context, view: ClusterView): void {
+  if (!isK0sUpgradePending(view) || hasBackup(context)) return;
   context.log.warning(
     context.urn,
     "k0s is upgraded without a backup of the cluster, and cannot be downgraded. " +
@@ -49,10 +49,10 @@ export function warnWithoutBackup(context: Context, view: ClusterView): void {
  * Refuses an upgrade if only imported controllers could make the backup. Without our configuration
  * of k0s, it could not be restored.
  */
-export function refuseImportedBackup(context: Context, view: ClusterView): void {
+export function refuseBackupByImportedVm(context: Context, view: ClusterView): void {
   const ready = view.controllers.filter(({ k0s }) => k0s?.isApiReady === true);
   const canBackUp = ready.length === 0 || ready.some(({ k0s }) => k0s?.cluster !== "");
-  if (canBackUp || !isBeforeUpgrade(view) || !hasBackup(context)) return;
+  if (canBackUp || !isK0sUpgradePending(view) || !hasBackup(context)) return;
   throw new ProviderError(
     "checks",
     "k0s cannot be upgraded yet: all controllers were imported, and none can make the backup " +
@@ -76,7 +76,7 @@ async function hasBackupOfToday(context: Context): Promise<boolean> {
   // The name of a backup begins with its time: 20261218T235800Z.
   const yesterday = new Date(Date.now() - DAY_MS).toISOString().replace(/[-:]|\.\d+/g, "");
   const found = await Promise.all(
-    openHosts(context).map((host) => listOn(context.pool, context, host).catch(() => [])),
+    contactableHosts(context).map((host) => listOn(context.pool, context, host).catch(() => [])),
   );
   return found.flat().some(({ name, isKept }) => isKept && name > yesterday);
 }
@@ -93,7 +93,7 @@ const versionsOf = (view: ClusterView): { has: number; wanted: number }[] =>
  * answers, the result is false: no backup is possible, and the change of a controller may bring the
  * API back.
  */
-export function isBeforeUpgrade(view: ClusterView): boolean {
+export function isK0sUpgradePending(view: ClusterView): boolean {
   const running = versionsOf(view);
   const older = running.filter(({ has, wanted }) => has < wanted);
   return older.length > 0 && (older.length === running.length || apiReady(view) !== undefined);

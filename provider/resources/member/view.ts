@@ -3,24 +3,24 @@ import { isController, isWorker } from "../../../contract/names";
 import { K0sGuest } from "../../../clients/k0s/k0sGuest";
 import type { K0sFacts } from "../../../clients/k0s/k0sGuest";
 import type { ObservedMember } from "../../../clients/k0s/members";
-import { membersOf } from "../../../clients/k0s/observed";
-import { ProviderError, hasReason, messageOf } from "../../../base/errors";
+import { listedMembers } from "../../../clients/k0s/observed";
+import { ProviderError, hasReason, errorText } from "../../../base/errors";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { parseRecord } from "../../../base/record";
-import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { stackOwnership } from "../../../base/ownership";
 import { within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
-import { hostNameOf } from "../../../base/clusterConfig";
+import { vmHostName } from "../../../base/clusterConfig";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
-import { describeIdle, isIdle } from "./data";
-import { describeDisks } from "./disks";
+import { describeIdleK0s, isK0sIdle } from "./data";
+import { describeFullDisks } from "./disks";
 
 /** A preview waits this long for a guest. Its probe takes up to 20 s if k0s hangs. */
 const PREVIEW_SECONDS = 25;
 
 /** The result of contacting a guest. */
-export interface Contact {
+export interface GuestContactResult {
   /** Undefined if the guest could not be read. */
   k0s: K0sFacts | undefined;
   /** The guest's running system. Empty or undefined if it is unknown. */
@@ -35,7 +35,7 @@ export interface Contact {
   isForgotten?: boolean;
 }
 
-export interface ControllerState extends Member, Contact {
+export interface ControllerState extends MemberInputs, GuestContactResult {
   name: string;
 }
 
@@ -59,7 +59,7 @@ export interface ClusterView {
 }
 
 /** Reads the controllers of the site. `more`: those that leave it, or become workers. */
-export async function readControllers(
+export async function readK0sControllers(
   context: Context,
   { name, members }: Inputs,
   more: Inputs["members"] = {},
@@ -68,7 +68,7 @@ export async function readControllers(
     Object.fromEntries(Object.entries(all).filter(([, { role }]) => isController(role)));
   const controllers = Object.entries({ ...controllersIn(more), ...controllersIn(members) });
   const seen = await Promise.all(
-    controllers.map(([vm, member]) => readController(context, vm, member)),
+    controllers.map(([vm, member]) => readK0sMember(context, vm, member)),
   );
   const hosts = new Set(seen.filter(isReadable).map(({ host }) => host));
   const closed = context.pool.names().filter((host) => context.pool.closed(host) !== undefined);
@@ -80,7 +80,7 @@ export async function readControllers(
  * hypervisor may be in maintenance. Ignores hypervisors with `forget: true`, because they do not
  * come back.
  */
-export async function lookForFounder(
+export async function findClusterFounder(
   context: Context,
   { name }: Inputs,
   view: ClusterView,
@@ -96,7 +96,7 @@ function isReadable({ absence }: ControllerState): boolean {
 }
 
 /** The hypervisors that the provider may contact. */
-export function openHosts({ pool }: Context): string[] {
+export function contactableHosts({ pool }: Context): string[] {
   return pool.names().filter((host) => pool.closed(host) === undefined);
 }
 
@@ -104,20 +104,20 @@ export function openHosts({ pool }: Context): string[] {
  * Reads the cluster for a plan. If the cluster exists, this adds the members that the API lists.
  * Otherwise, it adds the founder. `before`: the inputs of the last update.
  */
-export async function readCluster(
+export async function readClusterView(
   context: Context,
   wanted: Inputs,
   before: Inputs | undefined,
 ): Promise<ClusterView> {
-  const view = await readControllers(context, wanted, recordedMembers(wanted, before));
+  const view = await readK0sControllers(context, wanted, membersOfLastUpdate(wanted, before));
   if (before === undefined && withData(view).length === 0) {
-    return lookForFounder(context, wanted, view);
+    return findClusterFounder(context, wanted, view);
   }
   if (apiReady(view) === undefined) return view;
   try {
     const cluster = context.pool.cluster();
     const observed = await cluster.observe(within(context, ANSWER_SECONDS));
-    const workers = membersOf(cluster.config, observed, (host) => context.pool.closed(host));
+    const workers = listedMembers(cluster.config, observed, (host) => context.pool.closed(host));
     return { ...view, workers };
   } catch (error) {
     if (context.signal.aborted) throw error;
@@ -125,13 +125,13 @@ export async function readCluster(
   }
 }
 
-export interface GuestPlace {
+export interface GuestLocation {
   name: string;
   host: string;
   address: string;
 }
 
-export function guestOf(context: Context, { name, host, address }: GuestPlace): K0sGuest {
+export function guestOf(context: Context, { name, host, address }: GuestLocation): K0sGuest {
   return new K0sGuest(context.pool.guest(host, { name, address }));
 }
 
@@ -139,14 +139,14 @@ export function guestOf(context: Context, { name, host, address }: GuestPlace): 
  * Reads a controller. Throws only if the run was cancelled, or for a record of a newer release. If
  * the hypervisor does not answer, the result is `silent`.
  */
-export async function readController(
+export async function readK0sMember(
   context: Context,
   name: string,
-  member: Member,
+  member: MemberInputs,
 ): Promise<ControllerState> {
   const { host, address } = member;
   try {
-    return { ...member, name, ...(await contact(context, { name, host, address })) };
+    return { ...member, name, ...(await contactGuest(context, { name, host, address })) };
   } catch (error) {
     if (context.signal.aborted || hasReason(error, "newer-release")) throw error;
     return { ...member, name, ...absent("silent", error) };
@@ -157,11 +157,11 @@ export async function readController(
  * Reads a guest through its hypervisor. Throws if the hypervisor does not answer. `isAnew`: probe
  * both machines again.
  */
-export async function contact(
+export async function contactGuest(
   context: Context,
-  { name, host, address }: GuestPlace,
+  { name, host, address }: GuestLocation,
   isAnew = false,
-): Promise<Contact> {
+): Promise<GuestContactResult> {
   const closed = context.pool.closed(host);
   if (closed !== undefined) {
     return { ...absent("not contacted"), isForgotten: closed === "forgotten" };
@@ -170,7 +170,7 @@ export async function contact(
   const { vms } = await (isAnew ? hypervisor.readAgain(context) : hypervisor.read(context));
   const vm = vms.get(name);
   if (vm === undefined) return absent("no VM");
-  if (isStopped(vm)) return absent("stopped");
+  if (isVmDown(vm)) return absent("stopped");
   const guest = context.pool.guest(host, { name, address });
   const call = within(context, context.pool.isChanging ? ANSWER_SECONDS : PREVIEW_SECONDS);
   try {
@@ -186,7 +186,7 @@ export async function contact(
   }
 }
 
-function absent(absence: Contact["absence"], error?: unknown): Contact {
+function absent(absence: GuestContactResult["absence"], error?: unknown): GuestContactResult {
   return { k0s: undefined, absence, error };
 }
 
@@ -225,38 +225,38 @@ async function founderOn(
  * Objects of the old members may remain, and kubelets may have to restart. `K0sCluster` finishes
  * this.
  */
-export const INTERRUPTED = "its restore was interrupted";
+export const RESTORE_INTERRUPTED = "its restore was interrupted";
 
-export const NOT_CONTACTED = "its host is not contacted";
+export const HOST_NOT_CONTACTED = "its host is not contacted";
 
-export const NOT_RUNNING = "the VM does not run";
+export const VM_NOT_RUNNING = "the VM does not run";
 
-export const NO_API = "its API does not answer";
+export const NO_API_TEXT = "its API does not answer";
 
 /** Why the API of a controller is unavailable. Undefined if it answers. */
-export function unavailability({ name, k0s, absence, error }: ControllerState): string | undefined {
+export function whyApiIsDown({ name, k0s, absence, error }: ControllerState): string | undefined {
   switch (absence) {
     case "no VM":
       return "the VM does not exist";
     case "stopped":
-      return NOT_RUNNING;
+      return VM_NOT_RUNNING;
     case "no k0s":
       return "its system has no unit k0s";
     case "not contacted":
-      return NOT_CONTACTED;
+      return HOST_NOT_CONTACTED;
     case "silent":
-      return messageOf(error).split("\n")[0] ?? "it does not answer";
+      return errorText(error).split("\n")[0] ?? "it does not answer";
     case undefined:
-      if (k0s?.isRestored === true) return INTERRUPTED;
+      if (k0s?.isRestored === true) return RESTORE_INTERRUPTED;
       if (k0s?.isApiReady === true) return undefined;
       if (k0s?.stopped !== undefined) return `k0s is stopped: ${k0s.stopped}`;
-      return [describeDisks(k0s), describeUnit(name, k0s)].filter(Boolean).join("; ");
+      return [describeFullDisks(k0s), describeUnit(name, k0s)].filter(Boolean).join("; ");
   }
 }
 
 function describeUnit(name: string, k0s: K0sFacts | undefined): string {
-  if (k0s !== undefined && isIdle(k0s)) return describeIdle(name, k0s);
-  return `k0s is ${k0s?.unit ?? "missing"} on ${name}, and ${NO_API}`;
+  if (k0s !== undefined && isK0sIdle(k0s)) return describeIdleK0s(name, k0s);
+  return `k0s is ${k0s?.unit ?? "missing"} on ${name}, and ${NO_API_TEXT}`;
 }
 
 export const withData = ({ controllers }: ClusterView): ControllerState[] =>
@@ -267,35 +267,35 @@ export const apiReady = ({ controllers }: ClusterView): ControllerState | undefi
   controllers.find(({ k0s }) => k0s?.isApiReady === true);
 
 /** The addresses of the etcd members, according to the first controller that lists them. */
-export function peersOf({ controllers }: ClusterView): string[] | undefined {
+export function etcdPeerAddresses({ controllers }: ClusterView): string[] | undefined {
   const listed = controllers.find(({ k0s }) => k0s?.etcdMembers !== undefined)?.k0s?.etcdMembers;
   return listed && Object.values(listed).map((url) => url.replace(/^https:\/\/(.+):\d+$/, "$1"));
 }
 
 /** Nodes that may be down: the site stops their VMs, or closes their hypervisors. */
-export function stoppedNodes({ pool }: Context): Set<string> {
+export function nodesExpectedDown({ pool }: Context): Set<string> {
   const { config } = pool.releases().cluster;
   const workers = Object.entries(config.members).filter(([, { role }]) => isWorker(role));
   const stopped = workers.filter(
     ([, { running, host }]) => running === false || pool.closed(host) !== undefined,
   );
-  return new Set(stopped.map(([vm]) => hostNameOf(config, vm)));
+  return new Set(stopped.map(([vm]) => vmHostName(config, vm)));
 }
 
-export type Member = Inputs["members"][string];
+export type MemberInputs = Inputs["members"][string];
 
 /**
  * The members of the last update, by their present names. A renamed VM keeps its address, and
  * remains the same member. `before`: the inputs of that update.
  */
-export function recordedMembers(
+export function membersOfLastUpdate(
   { members }: Pick<Inputs, "members">,
   before: Pick<Inputs, "members"> | undefined,
 ): Inputs["members"] {
   const recorded = before?.members ?? {};
   const added = Object.entries(members).filter(([vm]) => recorded[vm] === undefined);
   const names = new Map(added.map(([vm, { address }]) => [address, vm]));
-  const nameNow = (vm: string, { address }: Member): string =>
+  const nameNow = (vm: string, { address }: MemberInputs): string =>
     members[vm] === undefined ? (names.get(address) ?? vm) : vm;
   return Object.fromEntries(
     Object.entries(recorded).map(([vm, member]) => [nameNow(vm, member), member]),

@@ -1,45 +1,45 @@
 /** `MicroVm`: a VM in the layout of microvm.nix. Installs it, and starts, stops or restarts it. */
-import { VM_INCIDENTAL } from "../../../contract/resources/vm";
+import { VM_INPUTS_WITHOUT_DIFF } from "../../../contract/resources/vm";
 import { declaration, inputs, outputs } from "../../../contract/resources/microVm";
-import { remedyOf } from "../../../contract/changes/kinds";
+import { remedyForChange } from "../../../contract/changes/kinds";
 import { parseRecord } from "../../../base/record";
 import type { HostFacts, VmFact } from "../../../clients/host/facts/hostFacts";
-import { confirmedRemoval, listedParameters } from "../../lifecycle/confirmed";
-import type { Context, Resource } from "../../lifecycle/resource";
-import { UNKNOWN } from "../../../base/wire";
-import type { Value, ValueMap } from "../../../base/wire";
-import { importable, requireMachine, splitId } from "../shared/fields";
-import { isLeaving, refuseAbandonedVote } from "./leavingMember";
-import { isChangedLater, isMember, ownPart, settledFor } from "./member";
-import { foreseeVm, refuse, requireImportable } from "./refusals";
+import { requireConfirmation, removalParams } from "../../lifecycle/confirmed";
+import type { Context, ResourceDefinition } from "../../lifecycle/resource";
+import { UNKNOWN_VALUE } from "../../../base/wire";
+import type { WireValue, WireMap } from "../../../base/wire";
+import { parseImportedInputs, requireMachineId, splitImportId } from "../shared/fields";
+import { isVmLeaving, refuseAbandonedEtcdVote } from "./leavingMember";
+import { memberGetsNewRunner, isJoinedMemberVm, ownPart, inputsLeftToK0sNode } from "./member";
+import { precheckVm, refuseVmChange, requireImportableVm } from "./refusals";
 import { activate } from "../vm/activation";
-import { hasOtherKey } from "../vm/guestKey";
+import { hasOtherGuestHostKey } from "../vm/guestKey";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
 import { runVmStopScript } from "../vm/start";
-import { RENAMING, nameOnHost, stateOf } from "../vm/state";
-import type { Inputs, State } from "../vm/state";
-import { connectsTap, decide, explain, plan } from "../vm/decision";
+import { RENAMING_STATUS, vmNameOnHost, microVmState } from "../vm/state";
+import type { VmSpec, State } from "../vm/state";
+import { mustReconnectTap, decideVmEffect, explainVmChange, plan } from "../vm/decision";
 import { requireRecords } from "../shared/lostRecords";
-import { isFormerName, isSameMachine } from "../shared/renamed";
-import { renameFirst } from "../vm/rename";
-import type { VmDrift } from "../../../contract/changes/drift";
-import { describeVm } from "../../../contract/sizes";
-import { tapChange } from "../vm/tap";
-import { requireRunner } from "../vm/refusals";
-import { refuseReplacedOfRemoved } from "../shared/replacedImages";
+import { isFormerName, hasSameMachineId } from "../shared/renamed";
+import { renameVmIfPending } from "../vm/rename";
+import type { VmDriftProperty } from "../../../contract/changes/drift";
+import { vmHostAndSizeText } from "../../../contract/sizes";
+import { requiredTapChange } from "../vm/tap";
+import { requireRunnerOnHost } from "../vm/refusals";
+import { refuseRemovalOfOpenImage } from "../shared/replacedImages";
 
 /**
  * Predicts the outputs about the running VM. The system of the guest is unknown until it has
  * started.
  */
-function predictRunning(wanted: Inputs, state: State | undefined): ValueMap {
+function predictRunning(wanted: VmSpec, state: State | undefined): WireMap {
   if (!wanted.running) {
     return { booted: "", system: "", bootedHardware: "", address: "", hostName: "", stale: false };
   }
-  const { effect } = decide(wanted, state);
+  const { effect } = decideVmEffect(wanted, state);
   if (state === undefined || effect === "start" || effect === "restart") {
     const { runner: booted, hardware: bootedHardware } = wanted;
-    const guest = { system: UNKNOWN, address: UNKNOWN, hostName: UNKNOWN };
+    const guest = { system: UNKNOWN_VALUE, address: UNKNOWN_VALUE, hostName: UNKNOWN_VALUE };
     return { booted, bootedHardware, ...guest, stale: false };
   }
   const { booted, system, bootedHardware, address, hostName } = state;
@@ -54,18 +54,18 @@ function predictRunning(wanted: Inputs, state: State | undefined): ValueMap {
 }
 
 /** A VM that starts gets new taps. */
-function tapsAfter(wanted: Inputs, state: State | undefined): Value {
+function tapsAfter(wanted: VmSpec, state: State | undefined): WireValue {
   if (!wanted.running) return [];
-  const { effect } = decide(wanted, state);
+  const { effect } = decideVmEffect(wanted, state);
   const isAsBefore = state !== undefined && !["start", "restart"].includes(effect);
-  return isAsBefore && !connectsTap(wanted, state) ? state.taps : UNKNOWN;
+  return isAsBefore && !mustReconnectTap(wanted, state) ? state.taps : UNKNOWN_VALUE;
 }
 
-function keepsKey(wanted: Inputs, state: State | undefined): state is State {
-  return state !== undefined && state.guestHostKey !== "" && !hasOtherKey(state, wanted);
+function keepsKey(wanted: VmSpec, state: State | undefined): state is State {
+  return state !== undefined && state.guestHostKey !== "" && !hasOtherGuestHostKey(state, wanted);
 }
 
-function predict(wanted: Inputs, state: State | undefined): ValueMap {
+function predict(wanted: VmSpec, state: State | undefined): WireMap {
   return {
     runner: wanted.runner,
     toplevel: wanted.toplevel,
@@ -73,7 +73,7 @@ function predict(wanted: Inputs, state: State | undefined): ValueMap {
     restart: wanted.restart,
     ...predictRunning(wanted, state),
     autostart: wanted.running,
-    guestHostKey: keepsKey(wanted, state) ? state.guestHostKey : UNKNOWN,
+    guestHostKey: keepsKey(wanted, state) ? state.guestHostKey : UNKNOWN_VALUE,
     member: wanted.member ?? "",
     ownership: "owned",
     status: "ready",
@@ -93,7 +93,7 @@ function warnOfMalformed({ log, urn }: Context, host: string, name: string, vm?:
 }
 
 /** Only the state knows the MAC of a VM that states none, so a lost state can change it. */
-function warnOfNewMac({ log, urn }: Context, { records }: HostFacts, wanted: Inputs): void {
+function warnOfNewMac({ log, urn }: Context, { records }: HostFacts, wanted: VmSpec): void {
   const { name, mac } = wanted;
   const recorded = parseRecord(records.get(`vms/${name}`))?.mac?.toLowerCase();
   if (recorded === undefined || mac === "" || recorded === mac.toLowerCase()) return;
@@ -104,26 +104,28 @@ function warnOfNewMac({ log, urn }: Context, { records }: HostFacts, wanted: Inp
 }
 
 /** The state after the change. A guest that starts has the values of its system. */
-function planned(wanted: Inputs, state: State): State {
+function planned(wanted: VmSpec, state: State): State {
   const { toplevel: system, address, hostName } = wanted;
-  const known = Object.entries(predict(wanted, state)).filter(([, value]) => value !== UNKNOWN);
+  const known = Object.entries(predict(wanted, state)).filter(
+    ([, value]) => value !== UNKNOWN_VALUE,
+  );
   return outputs.parse({ ...state, system, address, hostName, ...Object.fromEntries(known) });
 }
 
 async function converge(
   context: Context,
-  wanted: Inputs,
+  wanted: VmSpec,
   recorded: State | undefined,
 ): Promise<State> {
-  const facts = await renameFirst(context, wanted);
-  const observed = stateOf(facts, wanted, context, recorded);
+  const facts = await renameVmIfPending(context, wanted);
+  const observed = microVmState(facts, wanted, context, recorded);
   const found = { facts, observed, isKnown: recorded !== undefined };
   try {
     return await activate(context, ownPart(wanted, observed), found);
   } catch (error) {
     // If a cluster member does not come up on its old system, its K0sNode installs the new one.
-    if (context.signal.aborted || !isChangedLater(wanted, observed)) throw error;
-    const state = stateOf(await context.pool.get(wanted.host).read(context), wanted, context);
+    if (context.signal.aborted || !memberGetsNewRunner(wanted, observed)) throw error;
+    const state = microVmState(await context.pool.get(wanted.host).read(context), wanted, context);
     if (state === undefined) throw error;
     context.status(`${wanted.name} does not come up on its installed system`);
     return state;
@@ -134,21 +136,21 @@ async function converge(
 
 /** These are inputs too: lifecycle.ts compares them. */
 const MIRRORED = ["runner", "toplevel", "running", "restart"] as const;
-type Compared = Exclude<VmDrift, (typeof MIRRORED)[number]>;
+type Compared = Exclude<VmDriftProperty, (typeof MIRRORED)[number]>;
 
 /** The guest will run another system from its next start on. */
-const waits = ({ updatePolicy }: Inputs): boolean => updatePolicy === "onNextBoot";
+const waits = ({ updatePolicy }: VmSpec): boolean => updatePolicy === "onNextBoot";
 
-const IS_DRIFT: Readonly<Record<Compared, (state: State, wanted: Inputs) => boolean>> = {
+const IS_DRIFT: Readonly<Record<Compared, (state: State, wanted: VmSpec) => boolean>> = {
   ownership: ({ ownership }) => ownership !== "owned",
   stale: ({ stale }, wanted) => stale && !waits(wanted),
   system: ({ running, system }, wanted) =>
     running && system !== "" && system !== wanted.toplevel && !waits(wanted),
-  taps: (state, wanted) => tapChange(state, wanted) !== undefined,
+  taps: (state, wanted) => requiredTapChange(state, wanted) !== undefined,
   autostart: ({ autostart }, wanted) => autostart !== wanted.running,
   // The key of a running guest cannot be created: the provider creates it before a start.
   guestHostKey: (state, wanted) =>
-    (state.guestHostKey === "" && !state.running) || hasOtherKey(state, wanted),
+    (state.guestHostKey === "" && !state.running) || hasOtherGuestHostKey(state, wanted),
   status: ({ status }) => status !== "ready",
   memoryTargetMiB: ({ memoryTargetMiB }, wanted) =>
     memoryTargetMiB !== (wanted.memoryTargetMiB ?? 0),
@@ -156,42 +158,42 @@ const IS_DRIFT: Readonly<Record<Compared, (state: State, wanted: Inputs) => bool
 };
 
 /** The same for members of a cluster. K0sNode reports what it applies. */
-const OF_MEMBERS: Readonly<Record<Compared, (state: State, wanted: Inputs) => boolean>> = {
+const OF_MEMBERS: Readonly<Record<Compared, (state: State, wanted: VmSpec) => boolean>> = {
   ...IS_DRIFT,
   stale: () => false,
   system: () => false,
-  taps: (state, wanted) => tapChange(state, wanted) === "tap",
+  taps: (state, wanted) => requiredTapChange(state, wanted) === "tap",
   autostart: ({ autostart }, wanted) => wanted.running && !autostart,
-  status: ({ status }) => status === RENAMING,
+  status: ({ status }) => status === RENAMING_STATUS,
 };
 
-export function microVmDrift(wanted: Inputs, state: State): string[] {
-  return Object.entries(isMember(wanted, state) ? OF_MEMBERS : IS_DRIFT)
+export function microVmDrift(wanted: VmSpec, state: State): string[] {
+  return Object.entries(isJoinedMemberVm(wanted, state) ? OF_MEMBERS : IS_DRIFT)
     .filter(([, isDrift]) => isDrift(state, wanted))
     .map(([property]) => property);
 }
 
-export const microVm: Resource<Inputs, State> = {
+export const microVmResource: ResourceDefinition<VmSpec, State> = {
   ...declaration,
   timeoutSeconds: 600,
   immutable: {
-    host: remedyOf("move"),
+    host: remedyForChange("move"),
     machineId: "This is another machine.",
     name: "If the VM has a new name, set renamedFrom to its old name.",
   },
   mirrored: MIRRORED,
-  incidental: ["renamedFrom", "hostName", "member", "guestKey", ...VM_INCIDENTAL],
+  incidental: ["renamedFrom", "hostName", "member", "guestKey", ...VM_INPUTS_WITHOUT_DIFF],
   formerName: ({ renamedFrom }) => renamedFrom,
   recordedName: ({ name }) => name,
   isRenamed: (property, news, olds) =>
-    property === "host" ? isSameMachine(news, olds) : isFormerName(property, news, olds),
+    property === "host" ? hasSameMachineId(news, olds) : isFormerName(property, news, olds),
   id: (wanted) => `${wanted.host}/${wanted.name}`,
 
   drift: microVmDrift,
 
   async explain(context, { isNew, inputs, observed, before }) {
     if (isNew && observed === undefined) {
-      const vm = describeVm(inputs.host, inputs.address, inputs.hardwareParts);
+      const vm = vmHostAndSizeText(inputs.host, inputs.address, inputs.hardwareParts);
       return vm && `${inputs.name}: a new VM ${vm}`;
     }
     // After the loss of the state, a VM that runs already is new to the stack.
@@ -202,23 +204,23 @@ export const microVm: Resource<Inputs, State> = {
     if (isNew && facts.vms.get(inputs.name)?.current !== undefined) {
       context.log.notice({ kind: "found", urn: context.urn, found: "kept" });
     }
-    const line = explain(own, observed, before);
-    if (line === undefined || isNew || !(await isLeaving(context, inputs, observed))) return line;
+    const line = explainVmChange(own, observed, before);
+    if (line === undefined || isNew || !(await isVmLeaving(context, inputs, observed))) return line;
     return `${line}; it leaves ${observed?.member ?? "the cluster"} first`;
   },
 
   plan: (wanted, observed, before) => plan(ownPart(wanted, observed), observed, before),
 
-  settled: settledFor,
+  settled: inputsLeftToK0sNode,
 
   predict: (wanted, state) => predict(ownPart(wanted, state), state),
 
   async observe(context, wanted, recorded, before) {
     const facts = await context.pool.get(wanted.host).read(context);
-    requireMachine(facts, wanted.host, wanted.machineId);
-    const name = nameOnHost(facts, wanted, context);
+    requireMachineId(facts, wanted.host, wanted.machineId);
+    const name = vmNameOnHost(facts, wanted, context);
     warnOfMalformed(context, wanted.host, name, facts.vms.get(name));
-    const state = stateOf(facts, wanted, context, recorded);
+    const state = microVmState(facts, wanted, context, recorded);
     if (before === undefined && state?.stale === true && waits(wanted)) {
       const stale = "does not run the installed system or hardware until its next start";
       context.log.info(context.urn, `${wanted.name} ${stale}`);
@@ -228,17 +230,17 @@ export const microVm: Resource<Inputs, State> = {
 
   requireRecords,
 
-  refuse,
+  refuse: refuseVmChange,
 
-  foresee: foreseeVm,
+  foresee: precheckVm,
 
   owned: (state) => state.ownership === "owned",
 
   async converge(context, wanted, observed, recorded) {
     const facts = await context.pool.get(wanted.host).read(context);
-    requireRunner(facts, ownPart(wanted, observed), context);
+    requireRunnerOnHost(facts, ownPart(wanted, observed), context);
     const isKnown = observed !== undefined && recorded !== undefined;
-    const leavesFirst = isKnown && (await isLeaving(context, wanted, observed));
+    const leavesFirst = isKnown && (await isVmLeaving(context, wanted, observed));
     if (!leavesFirst) return converge(context, wanted, recorded);
     const { afterLeaving } = context.pool.rollout();
     context.log.info(context.urn, `${wanted.name} changes when it has left ${observed.member}`);
@@ -252,22 +254,22 @@ export const microVm: Resource<Inputs, State> = {
     const { host, machineId } = wanted;
     const facts = await context.pool.get(host).read(context);
     if (wanted.member !== undefined && context.pool.config.cluster !== undefined) {
-      const { member = "" } = stateOf(facts, wanted, context, recorded) ?? {};
-      if (member === "") await refuseAbandonedVote(context, context.pool.cluster(), wanted);
+      const { member = "" } = microVmState(facts, wanted, context, recorded) ?? {};
+      if (member === "") await refuseAbandonedEtcdVote(context, context.pool.cluster(), wanted);
     }
     // An interrupted rename may have moved it.
-    const name = nameOnHost(facts, wanted, context);
-    refuseReplacedOfRemoved(host, facts, context.urn, (vm) => vm === name);
-    const listed = listedParameters(confirmedRemoval(context));
+    const name = vmNameOnHost(facts, wanted, context);
+    refuseRemovalOfOpenImage(host, facts, context.urn, (vm) => vm === name);
+    const listed = removalParams(requireConfirmation(context));
     await runVmStopScript(context, { host, machineId, name }, "microvm-remove", listed);
   },
 
   async find(context, id) {
-    const { host: hostName, rest } = splitId(id, "HYPERVISOR/VM");
+    const { host: hostName, rest } = splitImportId(id, "HYPERVISOR/VM");
     const facts = await context.pool.get(hostName).read(context);
     const vm = facts.vms.get(rest);
     if (vm?.current === undefined) return undefined;
-    requireImportable(vm, id);
+    requireImportableVm(vm, id);
     const found = {
       host: hostName,
       machineId: facts.machineId,
@@ -278,8 +280,8 @@ export const microVm: Resource<Inputs, State> = {
       hardware: vm.currentHardware,
       running: vm.active === "active",
     };
-    const wanted = importable(inputs, found, id);
-    const state = stateOf(facts, wanted, context);
+    const wanted = parseImportedInputs(inputs, found, id);
+    const state = microVmState(facts, wanted, context);
     // Keeps the `restart` text of an earlier import, because another text would restart the VM.
     return state && { inputs: { ...wanted, restart: state.restart }, state };
   },

@@ -3,53 +3,53 @@
  * `K0sNode` has removed it from the cluster, at the end of the run. See
  * docs/design.md#who-restarts-a-member.
  */
-import type { ClusterAccess } from "../../../clients/k0s/access";
-import { memberNames } from "../../../base/clusterConfig";
+import type { ClusterClient } from "../../../clients/k0s/access";
+import { vmNameLookup } from "../../../base/clusterConfig";
 import { translating } from "../../../clients/kube/failure";
-import { hostNameAt } from "../../../clients/k0s/observed";
-import type { Observed } from "../../../clients/k0s/observed";
-import { ProviderError, isSilence } from "../../../base/errors";
+import { hostNameByAddress } from "../../../clients/k0s/observed";
+import type { K0sState } from "../../../clients/k0s/observed";
+import { ProviderError, isUnanswered } from "../../../base/errors";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { within } from "../../../base/wait";
 import type { Limits } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
-import type { Inputs, State } from "../vm/state";
+import type { VmSpec, State } from "../vm/state";
 
 /** The time limit for a VM without a recorded cluster. Most of these VMs never had a role. */
 const GLANCE_SECONDS = 10;
 
-type Cluster = Pick<ClusterAccess, "config" | "observe">;
+type Cluster = Pick<ClusterClient, "config" | "observe">;
 
 /**
  * Whether the VM is still a member. A VM that does not run is already dead for the cluster, so it
  * changes at once.
  */
-export async function isLeaving(
+export async function isVmLeaving(
   context: Context,
-  wanted: Inputs,
+  wanted: VmSpec,
   state: State | undefined,
 ): Promise<boolean> {
   const { pool } = context;
   const isMember = state?.running === true && state.member !== "";
   if (wanted.member !== undefined || !isMember || pool.config.cluster === undefined) return false;
   const address = state.address === "" ? wanted.address : state.address;
-  return mayBeMember(context, { name: wanted.name, address });
+  return mayBeClusterMember(context, { name: wanted.name, address });
 }
 
 /**
  * Whether the cluster lists a member with this address that is not another VM of the site. Also
  * true if no API answers.
  */
-export async function mayBeMember(
+export async function mayBeClusterMember(
   context: Context,
-  { name, address }: Pick<Inputs, "name" | "address">,
+  { name, address }: Pick<VmSpec, "name" | "address">,
 ): Promise<boolean> {
   const cluster = context.pool.cluster();
   const observed = await look(context, cluster, ANSWER_SECONDS);
   if (observed === undefined) return true;
-  const hostName = hostNameAt(address, observed);
+  const hostName = hostNameByAddress(address, observed);
   if (hostName === undefined) return false;
-  const member = memberNames(cluster.config)(hostName);
+  const member = vmNameLookup(cluster.config)(hostName);
   return member === name || cluster.config.members[member] === undefined;
 }
 
@@ -59,10 +59,10 @@ export async function mayBeMember(
  * without it. The only member of a cluster may be removed, because no vote remains. Such a cluster
  * exists if the run was killed while it created the cluster.
  */
-export async function refuseAbandonedVote(
+export async function refuseAbandonedEtcdVote(
   call: Limits,
   cluster: Cluster,
-  { name, address }: Pick<Inputs, "name" | "address">,
+  { name, address }: Pick<VmSpec, "name" | "address">,
 ): Promise<void> {
   if (address === "") return;
   const members = [...((await look(call, cluster, GLANCE_SECONDS))?.etcd.values() ?? [])];
@@ -81,12 +81,12 @@ async function look(
   call: Limits,
   cluster: Cluster,
   seconds: number,
-): Promise<Observed | undefined> {
+): Promise<K0sState | undefined> {
   const { name } = cluster.config;
   try {
     return await translating(name, name, () => cluster.observe(within(call, seconds)));
   } catch (error) {
-    if (call.signal.aborted || !isSilence(error)) throw error;
+    if (call.signal.aborted || !isUnanswered(error)) throw error;
     return undefined;
   }
 }

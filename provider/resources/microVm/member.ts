@@ -5,17 +5,17 @@
  * guest's key.
  * Pure.
  */
-import { keepsVmm } from "../vm/decision";
-import { asInstalled } from "../vm/memberVm";
-import type { Inputs, State } from "../vm/state";
-import { tapChange } from "../vm/tap";
+import { keepsRunningVmm } from "../vm/decision";
+import { withInstalledSystem } from "../vm/memberVm";
+import type { VmSpec, State } from "../vm/state";
+import { requiredTapChange } from "../vm/tap";
 
 /** Inputs that K0sNode applies. */
 const APPLIED_BY_NODE = ["runner", "toplevel", "restart", "address", "hardware"] as const;
 
 /** Whether the VM has joined, and the site still gives it a role. */
-export function isMember(
-  { member }: Pick<Inputs, "member">,
+export function isJoinedMemberVm(
+  { member }: Pick<VmSpec, "member">,
   state: State | undefined,
 ): state is State {
   const isInstalled = state !== undefined && state.runner !== "" && state.toplevel !== "";
@@ -25,8 +25,8 @@ export function isMember(
 /**
  * The inputs that `K0sNode` applies to a member. `MicroVm` only starts a member that has stopped.
  */
-export function settledFor(wanted: Inputs, state: State): (keyof Inputs)[] {
-  if (!isMember(wanted, state)) return [];
+export function inputsLeftToK0sNode(wanted: VmSpec, state: State): (keyof VmSpec)[] {
+  if (!isJoinedMemberVm(wanted, state)) return [];
   const starts = wanted.running && !state.running;
   return [...APPLIED_BY_NODE, ...(starts ? [] : (["running"] as const))];
 }
@@ -35,24 +35,24 @@ export function settledFor(wanted: Inputs, state: State): (keyof Inputs)[] {
  * The part of the inputs that `MicroVm` applies. A member keeps its installed system, and continues
  * to run if it runs.
  */
-export function ownPart(wanted: Inputs, state: State | undefined): Inputs {
+export function ownPart(wanted: VmSpec, state: State | undefined): VmSpec {
   const joined = state?.member || undefined;
   // A rename removes the runner of a member, but the VM remains a member.
-  if (!isMember(wanted, state)) return { ...wanted, member: wanted.member && joined };
+  if (!isJoinedMemberVm(wanted, state)) return { ...wanted, member: wanted.member && joined };
   return {
-    ...asInstalled(wanted, state),
-    getsNewVmm: !keepsVmm(wanted, state),
+    ...withInstalledSystem(wanted, state),
+    getsNewVmm: !keepsRunningVmm(wanted, state),
     member: state.member,
     running: wanted.running || state.running,
     // Its key must not prevent the stop by its `K0sNode`.
     ...(!wanted.running && state.running && { guestKey: undefined }),
     // If the tap is missing, only a restart creates it, and `MicroVm` must not restart a member.
-    bridge: tapChange(state, wanted) === "tapMissing" ? undefined : wanted.bridge,
+    bridge: requiredTapChange(state, wanted) === "tapMissing" ? undefined : wanted.bridge,
     ...(wanted.card && { keepsTap: true }),
   };
 }
 
 /** Whether `K0sNode` will install another system in the member's turn. */
-export function isChangedLater(wanted: Inputs, state: State | undefined): boolean {
-  return isMember(wanted, state) && state.runner !== wanted.runner;
+export function memberGetsNewRunner(wanted: VmSpec, state: State | undefined): boolean {
+  return isJoinedMemberVm(wanted, state) && state.runner !== wanted.runner;
 }

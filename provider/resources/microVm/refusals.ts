@@ -1,95 +1,95 @@
 /** The blockers of a `MicroVm` and of its import. */
-import type { Effect } from "../../../contract/changes/effects";
+import type { VmEffect } from "../../../contract/changes/effects";
 import { VMS_DIRECTORY } from "../../../contract/names";
-import { ProviderError, messageOf } from "../../../base/errors";
+import { ProviderError, errorText } from "../../../base/errors";
 import type { HostFacts, VmFact } from "../../../clients/host/facts/hostFacts";
-import { ANSWER_SECONDS, requireForwarding } from "../../../clients/host/guest";
+import { ANSWER_SECONDS, requireSshForwarding } from "../../../clients/host/guest";
 import {
-  AFTER_STACK_RENAME,
-  ownNameOf,
-  refuseOthers,
+  STACK_RENAME_HINT,
+  ownerNameInStack,
+  refuseOtherOwners,
   stackOwnership,
 } from "../../../base/ownership";
-import type { Change, Context } from "../../lifecycle/resource";
+import type { CreateOrUpdate, Context } from "../../lifecycle/resource";
 import { renameHint } from "../shared/renamed";
-import { refuseTarget } from "../vm/memory";
-import { refuseKeyChange } from "../vm/operatorKeys";
-import { nameOnHost, runsInstalled } from "../vm/state";
-import type { Inputs, State } from "../vm/state";
-import { decide, keepsVmm, vmStateOf } from "../vm/decision";
-import { isLeaving, refuseAbandonedVote } from "./leavingMember";
+import { refuseMemoryTarget } from "../vm/memory";
+import { refuseOperatorKeyLoss } from "../vm/operatorKeys";
+import { vmNameOnHost, runsInstalled } from "../vm/state";
+import type { VmSpec, State } from "../vm/state";
+import { decideVmEffect, keepsRunningVmm, classifyVmState } from "../vm/decision";
+import { isVmLeaving, refuseAbandonedEtcdVote } from "./leavingMember";
 import { ownPart } from "./member";
-import { refuseElsewhere, refuseHalfMoved, refuseRename, refuseUnrecorded } from "../vm/rename";
-import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { refuseElsewhere, refuseHalfMoved, checkVmRename, refuseUnrecordedVm } from "../vm/rename";
+import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { within } from "../../../base/wait";
-import { refuseDeclared, refuseLossOfImage, refuseWithoutShares } from "../vm/refusals";
-import { refuseTaken } from "../vm/beforeStart";
-import { refuseObstacles } from "../shared/obstacles";
-import type { Question } from "../shared/obstacles";
-import { requiredKey } from "../vm/guestKey";
+import { refuseHostDeclaredVm, refuseLossOfImage, refuseMissingShares } from "../vm/refusals";
+import { refuseVmConflicts } from "../vm/beforeStart";
+import { refuseHostObstacles } from "../shared/obstacles";
+import type { ObstacleCheck } from "../shared/obstacles";
+import { requiredGuestHostKey } from "../vm/guestKey";
 
 /** They end when the guest has answered. */
-const AWAITS_GUEST: readonly Effect[] = ["start", "restart", "live"];
+const AWAITS_GUEST: readonly VmEffect[] = ["start", "restart", "live"];
 
 /** Throws if the VM cannot be changed, so that a preview reports it. */
-export async function refuse(
+export async function refuseVmChange(
   context: Context,
-  wanted: Inputs,
+  wanted: VmSpec,
   observed: State | undefined,
   recorded: State | undefined,
-  before?: Inputs,
+  before?: VmSpec,
 ): Promise<void> {
   const own = ownPart(wanted, observed);
   const facts = await context.pool.get(wanted.host).read(context);
   refuseHalfMoved(facts, wanted);
-  refuseRename(facts, wanted, context.urn);
-  const name = nameOnHost(facts, wanted, context);
+  checkVmRename(facts, wanted, context.urn);
+  const name = vmNameOnHost(facts, wanted, context);
   refuseElsewhere(name, wanted);
   refuseShare(context, facts, wanted);
   if (observed !== undefined) {
     refuseForeign(context.urn, wanted, observed, recorded);
-    refuseDeclared(facts, own, observed, name);
+    refuseHostDeclaredVm(facts, own, observed, name);
     refuseLossOfImage(facts, own, observed);
-    if (keepsVmm(wanted, observed)) refuseTarget(wanted, facts.vms.get(wanted.name));
+    if (keepsRunningVmm(wanted, observed)) refuseMemoryTarget(wanted, facts.vms.get(wanted.name));
   } else if (recorded !== undefined) {
-    refuseUnrecorded(facts, wanted, context.urn);
+    refuseUnrecordedVm(facts, wanted, context.urn);
   }
-  await refuseWithoutShares(context, own, observed);
-  await refuseKeyChange(context, own, observed, before?.operatorKeys);
-  const { effect } = decide(own, observed);
+  await refuseMissingShares(context, own, observed);
+  await refuseOperatorKeyLoss(context, own, observed, before?.operatorKeys);
+  const { effect } = decideVmEffect(own, observed);
   if (observed !== undefined && context.pool.config.cluster !== undefined) {
     const isDown = effect === "restart" || effect === "stop";
     if (wanted.member === undefined && isDown)
       await refuseVoter(context, wanted, observed, recorded);
     await refuseUnmanagedMember(context, wanted, observed);
   }
-  await refuseTaken(context, facts, own, observed, recorded);
+  await refuseVmConflicts(context, facts, own, observed, recorded);
   if (AWAITS_GUEST.includes(effect) && own.address !== "") {
-    await requireForwarding(context.pool.get(own.host), context, own);
+    await requireSshForwarding(context.pool.get(own.host), context, own);
   }
 }
 
 async function refuseVoter(
   context: Context,
-  wanted: Inputs,
+  wanted: VmSpec,
   observed: State,
   recorded: State | undefined,
 ): Promise<void> {
-  if (recorded !== undefined && (await isLeaving(context, wanted, observed))) return;
+  if (recorded !== undefined && (await isVmLeaving(context, wanted, observed))) return;
   const { address } = observed;
-  await refuseAbandonedVote(context, context.pool.cluster(), { ...wanted, address });
+  await refuseAbandonedEtcdVote(context, context.pool.cluster(), { ...wanted, address });
 }
 
 function refuseForeign(
   urn: string,
-  wanted: Inputs,
+  wanted: VmSpec,
   observed: State,
   recorded: State | undefined,
 ): void {
   const what = `${wanted.host}: VM ${wanted.name}`;
-  const former = ownNameOf(observed.ownership, urn);
+  const former = ownerNameInStack(observed.ownership, urn);
   const hint = former === undefined ? undefined : renameHint(wanted.name, former);
-  refuseOthers(observed.ownership, what, hint);
+  refuseOtherOwners(observed.ownership, what, hint);
   if (observed.ownership === "missing" && recorded === undefined) {
     throw new ProviderError(
       "foreign",
@@ -100,18 +100,18 @@ function refuseForeign(
 }
 
 /** The /etc share of a removed VM has the SSH host key and the passwords of its guest. */
-function refuseShare(context: Context, { records }: HostFacts, { host, name }: Inputs): void {
+function refuseShare(context: Context, { records }: HostFacts, { host, name }: VmSpec): void {
   if (records.has(`vms/${name}`)) return;
-  refuseOthers(
+  refuseOtherOwners(
     stackOwnership(records.get(`shares/${name}`), context),
     `${host}: ${VMS_DIRECTORY}/${name}/etc of a removed VM`,
     "Give this VM another name. If nobody needs the directory any more, delete it on the host. " +
-      AFTER_STACK_RENAME,
+      STACK_RENAME_HINT,
   );
 }
 
 /** Refuses to import a VM that the next update would have to stop, or whose system is unknown. */
-export function requireImportable(vm: VmFact, id: string): void {
+export function requireImportableVm(vm: VmFact, id: string): void {
   const installed = runsInstalled(vm, vm.current ?? "", vm.toplevel ?? vm.system ?? "");
   if (vm.active === "active" && vm.booted !== vm.current && !installed) {
     throw new ProviderError(
@@ -136,11 +136,11 @@ export function requireImportable(vm: VmFact, id: string): void {
  */
 export async function refuseUnmanagedMember(
   context: Context,
-  wanted: Inputs,
+  wanted: VmSpec,
   state: State,
 ): Promise<void> {
-  const { effect } = decide(wanted, state);
-  const isKnown = state.member !== "" || vmStateOf(state) !== "imported";
+  const { effect } = decideVmEffect(wanted, state);
+  const isKnown = state.member !== "" || classifyVmState(state) !== "imported";
   if (wanted.member === undefined || isKnown || !["restart", "stop"].includes(effect)) return;
   if (!(await runsK0s(context, wanted))) return;
   throw new ProviderError(
@@ -151,14 +151,14 @@ export async function refuseUnmanagedMember(
   );
 }
 
-async function runsK0s(context: Context, { host, name, address }: Inputs): Promise<boolean> {
+async function runsK0s(context: Context, { host, name, address }: VmSpec): Promise<boolean> {
   const guest = context.pool.guest(host, { name, address });
   try {
     const { k0s } = await guest.read(within(context, ANSWER_SECONDS));
-    return k0s?.hasData === true && !isStopped({ active: k0s.unit });
+    return k0s?.hasData === true && !isVmDown({ active: k0s.unit });
   } catch (error) {
     if (context.signal.aborted) throw error;
-    const cause = error instanceof ProviderError ? error.what : messageOf(error);
+    const cause = error instanceof ProviderError ? error.what : errorText(error);
     throw new ProviderError(
       "guest",
       `${name} may run k0s as a member of a cluster, and its guest cannot be read: ${cause}`,
@@ -168,18 +168,18 @@ async function runsK0s(context: Context, { host, name, address }: Inputs): Promi
 }
 
 /** The refusals of microvm-apply.sh that a preview finds with a read of its own. */
-export async function foreseeVm(
+export async function precheckVm(
   context: Context,
-  { isNew, inputs: wanted, observed }: Change<Inputs, State>,
+  { isNew, inputs: wanted, observed }: CreateOrUpdate<VmSpec, State>,
 ): Promise<void> {
   const { host, name } = wanted;
   const facts = await context.pool.get(host).read(context);
-  const { effect } = decide(wanted, observed);
+  const { effect } = decideVmEffect(wanted, observed);
   const kind = isNew && observed === undefined ? "new-vm" : "vm";
-  const present = nameOnHost(facts, wanted, context);
-  const questions: Question[] = [`${kind}:${present}`];
-  const key = requiredKey(wanted);
+  const present = vmNameOnHost(facts, wanted, context);
+  const questions: ObstacleCheck[] = [`${kind}:${present}`];
+  const key = requiredGuestHostKey(wanted);
   if (key !== undefined) questions.push(`host-key:${present}:${key}`);
   if (effect === "start" || effect === "restart") questions.push(`start:${name}`);
-  await refuseObstacles(context, host, `VM ${name}`, questions);
+  await refuseHostObstacles(context, host, `VM ${name}`, questions);
 }

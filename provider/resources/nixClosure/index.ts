@@ -1,18 +1,18 @@
 /** `NixClosure`: store paths that are valid on a host and kept by GC roots. */
-import { UNRECORDED, declaration } from "../../../contract/resources/nixClosure";
+import { UNRECORDED_OWNER, declaration } from "../../../contract/resources/nixClosure";
 import type { Inputs, State } from "../../../contract/resources/nixClosure";
-import { remedyOf } from "../../../contract/changes/kinds";
+import { remedyForChange } from "../../../contract/changes/kinds";
 import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { makeRecord, ownership, refuseOthers } from "../../../base/ownership";
+import { makeOwnershipRecord, checkOwnership, refuseOtherOwners } from "../../../base/ownership";
 import type { Owner } from "../../../base/ownership";
-import { knownChanges, knownPackageChanges } from "../shared/packages";
-import type { Resource } from "../../lifecycle/resource";
-import { bring } from "../shared/closures";
-import { copyInGroup } from "../shared/deliveryGroups";
-import { isFormerName, isSameMachine, keyOnHost } from "../shared/renamed";
+import { packageDiffText, diffPackageVersions } from "../shared/packages";
+import type { ResourceDefinition } from "../../lifecycle/resource";
+import { deliverClosures } from "../shared/closures";
+import { copyClosuresInBatch } from "../shared/deliveryGroups";
+import { isFormerName, hasSameMachineId, recordKeyOnHost } from "../shared/renamed";
 import { withLimit } from "../shared/slots";
-import { requireMachine } from "../shared/fields";
+import { requireMachineId } from "../shared/fields";
 
 /** Time limit for the steps on the host besides the build. */
 const MARGIN_SECONDS = 600;
@@ -24,7 +24,7 @@ function stateOf(
   owner: Owner,
   recorded: State | undefined,
 ): State | undefined {
-  const name = keyOnHost(facts, "closures", wanted.name, wanted.renamedFrom, owner);
+  const name = recordKeyOnHost(facts, "closures", wanted.name, wanted.renamedFrom, owner);
   if (facts.closures === undefined) {
     throw new ProviderError(
       "operation",
@@ -39,8 +39,8 @@ function stateOf(
 }
 
 function ownershipOf(text: string | undefined, owner: Owner, recorded: State | undefined): string {
-  const found = ownership(text, owner);
-  return found === "missing" && recorded?.ownership === UNRECORDED ? UNRECORDED : found;
+  const found = checkOwnership(text, owner);
+  return found === "missing" && recorded?.ownership === UNRECORDED_OWNER ? UNRECORDED_OWNER : found;
 }
 
 /** GC roots that are missing, or have other targets. */
@@ -51,7 +51,7 @@ function differing(state: State | undefined, wanted: Inputs): string[] {
 }
 
 /** The line of a preview: `kw1: packages: ...`. The line of the VM has the effect. */
-export function explainChange(
+export function explainClosureChange(
   wanted: Inputs,
   state: State | undefined,
   before: Inputs | undefined,
@@ -61,25 +61,25 @@ export function explainChange(
   if (keys.every((key) => before?.roots[key]?.outPath === wanted.roots[key]?.outPath)) {
     return `${wanted.name}: its closure is restored on ${wanted.host}`;
   }
-  const packages = knownChanges(before?.packages, wanted.packages);
+  const packages = packageDiffText(before?.packages, wanted.packages);
   return packages && `${wanted.name}: ${packages}`;
 }
 
-export const nixClosure: Resource<Inputs, State> = {
+export const nixClosureResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 14_400,
-  immutable: { host: remedyOf("move"), machineId: "This is another machine." },
+  immutable: { host: remedyForChange("move"), machineId: "This is another machine." },
   formerName: ({ renamedFrom }) => renamedFrom,
   recordedName: ({ name }) => name,
   isRenamed: (property, news, olds) =>
-    property === "host" ? isSameMachine(news, olds) : isFormerName(property, news, olds),
+    property === "host" ? hasSameMachineId(news, olds) : isFormerName(property, news, olds),
   incidental: ["renamedFrom", "packages"],
   mirrored: [],
   id: (wanted) => `${wanted.host}/${wanted.name}`,
 
   drift: (wanted, state) => [
     ...differing(state, wanted).map((key) => `paths.${key}`),
-    ...(["owned", UNRECORDED].includes(state.ownership) ? [] : ["ownership"]),
+    ...(["owned", UNRECORDED_OWNER].includes(state.ownership) ? [] : ["ownership"]),
   ],
 
   predict: (wanted) => ({
@@ -90,25 +90,25 @@ export const nixClosure: Resource<Inputs, State> = {
   }),
 
   explain: (_context, { isNew, inputs, observed, before }) =>
-    isNew ? undefined : explainChange(inputs, observed, before),
+    isNew ? undefined : explainClosureChange(inputs, observed, before),
 
   plan(wanted, state, before) {
     const changes = differing(state, wanted).length > 0;
-    const packages = changes ? knownPackageChanges(before?.packages, wanted.packages) : [];
+    const packages = changes ? diffPackageVersions(before?.packages, wanted.packages) : [];
     return { effect: "nothing", reason: "", packages };
   },
 
   async observe(context, wanted, recorded) {
     const facts = await context.pool.get(wanted.host).read(context);
-    requireMachine(facts, wanted.host, wanted.machineId);
+    requireMachineId(facts, wanted.host, wanted.machineId);
     return stateOf(facts, wanted, context, recorded);
   },
 
   /** Two stacks with the same name would remove each other's GC roots. */
   async refuse(context, wanted) {
     const facts = await context.pool.get(wanted.host).read(context);
-    const owned = ownership(facts.records.get(`closures/${wanted.name}`), context);
-    refuseOthers(owned, `${wanted.host}: closure ${wanted.name}`);
+    const owned = checkOwnership(facts.records.get(`closures/${wanted.name}`), context);
+    refuseOtherOwners(owned, `${wanted.host}: closure ${wanted.name}`);
   },
 
   owned: (state) => state.ownership === "owned",
@@ -125,7 +125,7 @@ export const nixClosure: Resource<Inputs, State> = {
       parameters: {
         name,
         former_name: wanted.renamedFrom ?? "",
-        record: makeRecord(context.urn, {}),
+        record: makeOwnershipRecord(context.urn, {}),
         roots: Object.entries(wanted.roots)
           .map(([key, { outPath }]) => `${key} ${outPath}`)
           .join(" "),
@@ -135,9 +135,10 @@ export const nixClosure: Resource<Inputs, State> = {
       },
     };
     const to = { host, name, build, seconds, machineId: wanted.machineId, key: name };
-    const isCopied = await copyInGroup(context, to, missing);
+    const isCopied = await copyClosuresInBatch(context, to, missing);
     const keep = (): Promise<HostFacts> => context.pool.get(host).operate(context, operation);
-    const apply = (): Promise<HostFacts> => bring(context, { ...to, isCopied }, missing, keep);
+    const apply = (): Promise<HostFacts> =>
+      deliverClosures(context, { ...to, isCopied }, missing, keep);
     const { builds } = context.pool.limitsOf(host);
     const facts = await (build === "host"
       ? withLimit(context, builds, host, name, apply)

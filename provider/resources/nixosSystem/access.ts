@@ -2,14 +2,14 @@
 import type { SystemAccess } from "../../../contract/resources/systemAccess";
 import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { parseLogin } from "../../../clients/host/facts/loginFacts";
-import { ownKeys } from "../../../clients/ssh/ownKeys";
+import { parseSshSessionFacts } from "../../../clients/host/facts/loginFacts";
+import { offeredPublicKeys } from "../../../clients/ssh/ownKeys";
 import type { Context } from "../../lifecycle/resource";
-import { lockOuts } from "./lockOut";
+import { findSshLockOuts } from "./lockOut";
 import type { Inputs } from "./state";
 
 /** Refuses a new system in which the provider could not log in. Only reads. */
-export async function refuseLockOut(
+export async function refuseSshLockOut(
   context: Context,
   { host, toplevel, access }: Inputs,
   facts: HostFacts,
@@ -17,10 +17,10 @@ export async function refuseLockOut(
   if (access === undefined || facts.system.current === toplevel) return;
   refuseLostLan(host, access, facts);
   const { pool, signal } = context;
-  const findings = lockOuts(access, {
-    ...parseLogin(await pool.get(host).ask(context, "system-login", {})),
+  const findings = findSshLockOuts(access, {
+    ...parseSshSessionFacts(await pool.get(host).ask(context, "system-login", {})),
     bridges: facts.bridges ?? new Map(),
-    ownKeys: access.login ? await ownKeys(pool.configOf(host), pool.config, signal) : [],
+    ownKeys: access.login ? await offeredPublicKeys(pool.configOf(host), pool.config, signal) : [],
   });
   if (findings.length === 0) return;
   const lines = findings.map(({ what, remedy }) => `${what}. Remedy: ${remedy}`);

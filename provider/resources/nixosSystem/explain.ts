@@ -1,10 +1,10 @@
 /** Explains a change of a host's system in one line of a preview. Pure. */
-import type { Plan } from "../../../contract/notices";
-import { knownChanges, knownPackageChanges } from "../shared/packages";
+import type { ResourcePlan } from "../../../contract/notices";
+import { packageDiffText, diffPackageVersions } from "../shared/packages";
 import type { Inputs, State } from "./state";
 
 /** `hv1: the system changes; packages: ...; reboots: ...`; undefined without a change. */
-export function explainSystem(
+export function systemChangeText(
   wanted: Inputs,
   state: State | undefined,
   before: Inputs | undefined,
@@ -14,7 +14,7 @@ export function explainSystem(
   const mayReboot = reboots === undefined && wanted.rebootPolicy === "ifRequired";
   const parts = [
     ...(changes ? ["the system changes"] : []),
-    ...(changes ? [knownChanges(before?.packages, wanted.packages) ?? []].flat() : []),
+    ...(changes ? [packageDiffText(before?.packages, wanted.packages) ?? []].flat() : []),
     ...(reboots === true ? [rebootOf(wanted)] : []),
     ...(mayReboot ? ["reboots if the kernel changes; its VMs then stop and start again"] : []),
   ];
@@ -22,13 +22,13 @@ export function explainSystem(
 }
 
 /** The effect of the change and its packages, for the JSON of a preview. */
-export function planSystem(
+export function planSystemChange(
   wanted: Inputs,
   state: State | undefined,
   before: Inputs | undefined,
-): Plan {
+): ResourcePlan {
   const changes = state?.toplevel !== wanted.toplevel;
-  const packages = changes ? knownPackageChanges(before?.packages, wanted.packages) : [];
+  const packages = changes ? diffPackageVersions(before?.packages, wanted.packages) : [];
   const reboots = needsReboot(wanted, state, before);
   if (reboots === true) {
     const effect = wanted.rebootPolicy === "ifRequired" ? "reboot" : changes ? "live" : "nothing";

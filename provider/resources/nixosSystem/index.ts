@@ -3,33 +3,33 @@
  */
 import { declaration } from "../../../contract/resources/nixosSystem";
 import { ProviderError } from "../../../base/errors";
-import { AFTER_STACK_RENAME, ownNameOf, refuseOthers } from "../../../base/ownership";
-import type { Context, Resource } from "../../lifecycle/resource";
-import { UNKNOWN } from "../../../base/wire";
-import type { ValueMap } from "../../../base/wire";
-import { bring, buildHere } from "../shared/closures";
-import { requireMachine } from "../shared/fields";
-import { refuseObstacles } from "../shared/obstacles";
+import { STACK_RENAME_HINT, ownerNameInStack, refuseOtherOwners } from "../../../base/ownership";
+import type { Context, ResourceDefinition } from "../../lifecycle/resource";
+import { UNKNOWN_VALUE } from "../../../base/wire";
+import type { WireMap } from "../../../base/wire";
+import { deliverClosures, buildClosuresLocally } from "../shared/closures";
+import { requireMachineId } from "../shared/fields";
+import { refuseHostObstacles } from "../shared/obstacles";
 import { isFormerName, renameHint } from "../shared/renamed";
-import { refuseOtherClaims } from "../hypervisor/claim";
-import { refuseLockOut } from "./access";
-import { confirmBoot, rebootSystem, settleFailedBoot } from "./boot";
-import { explainSystem, needsReboot, planSystem } from "./explain";
-import { refuseOtherBus, refuseReboot } from "./refusals";
-import { inHostSlot, makeDefault, run, switchSystem } from "./switch";
-import type { SwitchTask } from "./switch";
-import { nextStep, stateOf } from "./state";
+import { refuseOtherStacksHost } from "../hypervisor/claim";
+import { refuseSshLockOut } from "./access";
+import { confirmTrialBoot, rebootToTrial, settleFailedBoot } from "./boot";
+import { systemChangeText, needsReboot, planSystemChange } from "./explain";
+import { refuseDbusChange, refuseUnsafeReboot } from "./refusals";
+import { inHostSlot, makeBootDefault, runSystemScript, switchHostSystem } from "./switch";
+import type { SystemSwitchTask } from "./switch";
+import { nextSystemStep, nixosSystemState } from "./state";
 import type { Inputs, State } from "./state";
 
 /** Runs steps until nothing is left to do. Each step returns the facts of the host after it. */
-async function runSteps(task: SwitchTask): Promise<State> {
+async function runSteps(task: SystemSwitchTask): Promise<State> {
   const { context, wanted, target } = task;
   let facts = await target.read(context);
   let isBuilt = false;
   for (;;) {
-    const state = stateOf(facts, context, wanted);
-    const step = nextStep(facts, wanted, state.ownership === "owned");
-    if (step === "reboot") refuseReboot(context, wanted, facts);
+    const state = nixosSystemState(facts, context, wanted);
+    const step = nextSystemStep(facts, wanted, state.ownership === "owned");
+    if (step === "reboot") refuseUnsafeReboot(context, wanted, facts);
     if (!isBuilt && (step === "switch" || step === "reboot")) {
       await buildVms(task);
       isBuilt = true;
@@ -37,18 +37,18 @@ async function runSteps(task: SwitchTask): Promise<State> {
     switch (step) {
       case "switch":
         if (state.toplevel !== wanted.toplevel) await bringSystem(task);
-        facts = await inHostSlot(task, () => switchSystem(task));
+        facts = await inHostSlot(task, () => switchHostSystem(task));
         break;
       case "reboot":
-        facts = await inHostSlot(task, async () => rebootSystem(task, await target.read(context)));
+        facts = await inHostSlot(task, async () => rebootToTrial(task, await target.read(context)));
         break;
       case "confirm":
-        facts = await confirmBoot(task);
+        facts = await confirmTrialBoot(task);
         break;
       case "settle":
         return settleFailedBoot(task);
       case "default":
-        facts = await makeDefault(task);
+        facts = await makeBootDefault(task);
         break;
       case "done":
         return state;
@@ -57,26 +57,26 @@ async function runSteps(task: SwitchTask): Promise<State> {
 }
 
 /** Builds the VMs first, so that a failing build is found before a reboot. */
-async function buildVms({ context, wanted }: SwitchTask): Promise<void> {
+async function buildVms({ context, wanted }: SystemSwitchTask): Promise<void> {
   if (wanted.build === "host" || wanted.vmDerivations.length === 0) return;
   const { host, buildTimeoutSeconds: seconds } = wanted;
   const to = { host, seconds, name: `the VMs of ${host}` };
-  await buildHere(context, to, wanted.vmDerivations);
+  await buildClosuresLocally(context, to, wanted.vmDerivations);
 }
 
 /**
  * Runs before the host's turn, so that other hosts do not wait for a build or a failed build. Its
  * turn may come hours later, so a GC root keeps the system on the host.
  */
-async function bringSystem(task: SwitchTask): Promise<void> {
+async function bringSystem(task: SystemSwitchTask): Promise<void> {
   const { context, wanted } = task;
   const { host, build, drvPath, toplevel: outPath, buildTimeoutSeconds: seconds } = wanted;
   const name = `the system of ${host}`;
   const to = { host, build, seconds, name, machineId: task.machineId, key: "host.system" };
   const copied = build === "operator" ? outPath : drvPath;
   const parameters = { copied, build_seconds: String(seconds) };
-  await bring(context, to, [{ drvPath, outPath }], () =>
-    run(task, "system-build", parameters, seconds),
+  await deliverClosures(context, to, [{ drvPath, outPath }], () =>
+    runSystemScript(task, "system-build", parameters, seconds),
   );
 }
 
@@ -98,13 +98,13 @@ function tell(context: Context, wanted: Inputs, state: State): void {
 }
 
 /** What a preview knows of the boot after the update. */
-function bootOf({ rebootPolicy, toplevel }: Inputs, state: State | undefined): ValueMap {
+function bootOf({ rebootPolicy, toplevel }: Inputs, state: State | undefined): WireMap {
   if (rebootPolicy === "afterDrain") return { booted: "", rebootRequired: false };
-  const rebootRequired = state?.toplevel === toplevel ? state.rebootRequired : UNKNOWN;
-  return { booted: state?.booted ?? UNKNOWN, rebootRequired };
+  const rebootRequired = state?.toplevel === toplevel ? state.rebootRequired : UNKNOWN_VALUE;
+  return { booted: state?.booted ?? UNKNOWN_VALUE, rebootRequired };
 }
 
-export const nixosSystem: Resource<Inputs, State> = {
+export const nixosSystemResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   // The inputs limit each step.
   timeoutSeconds: 3600,
@@ -141,7 +141,7 @@ export const nixosSystem: Resource<Inputs, State> = {
   },
 
   predict: (wanted, state) => ({
-    machineId: state?.machineId ?? UNKNOWN,
+    machineId: state?.machineId ?? UNKNOWN_VALUE,
     toplevel: wanted.toplevel,
     profile: wanted.toplevel,
     ...bootOf(wanted, state),
@@ -150,32 +150,32 @@ export const nixosSystem: Resource<Inputs, State> = {
     ownership: "owned",
   }),
 
-  explain: (_context, { inputs, observed, before }) => explainSystem(inputs, observed, before),
+  explain: (_context, { inputs, observed, before }) => systemChangeText(inputs, observed, before),
 
-  plan: planSystem,
+  plan: planSystemChange,
 
   async observe(context, wanted, recorded) {
     const facts = await context.pool.get(wanted.host).read(context);
-    if (recorded !== undefined) requireMachine(facts, wanted.host, recorded.machineId);
-    const state = stateOf(facts, context, wanted);
+    if (recorded !== undefined) requireMachineId(facts, wanted.host, recorded.machineId);
+    const state = nixosSystemState(facts, context, wanted);
     tell(context, wanted, state);
     return state;
   },
 
   async refuse(context, wanted, observed, _recorded, before) {
     if (observed === undefined) return;
-    const former = ownNameOf(observed.ownership, context.urn);
-    refuseOthers(
+    const former = ownerNameInStack(observed.ownership, context.urn);
+    refuseOtherOwners(
       observed.ownership,
       `${wanted.host}: its NixOS system`,
       former === undefined
-        ? `Remove \`system\` from the hypervisor in one of the two sites. ${AFTER_STACK_RENAME}`
+        ? `Remove \`system\` from the hypervisor in one of the two sites. ${STACK_RENAME_HINT}`
         : renameHint(wanted.host, former),
     );
     const { pool } = context;
     pool.newSystems.set(pool.nameOf(wanted.host), wanted.toplevel);
     const facts = await pool.get(wanted.host).read(context);
-    refuseOtherClaims(context, wanted, facts);
+    refuseOtherStacksHost(context, wanted, facts);
     if (observed.toplevel === "") {
       throw new ProviderError(
         "foreign",
@@ -184,16 +184,16 @@ export const nixosSystem: Resource<Inputs, State> = {
       );
     }
     if (wanted.rebootPolicy === "ifRequired" && needsReboot(wanted, observed, before) === true) {
-      refuseReboot(context, wanted, facts);
+      refuseUnsafeReboot(context, wanted, facts);
     }
-    refuseOtherBus(wanted, facts);
-    await refuseLockOut(context, wanted, facts);
+    refuseDbusChange(wanted, facts);
+    await refuseSshLockOut(context, wanted, facts);
   },
 
   async foresee(context, { inputs: wanted, observed, before }) {
     if (wanted.rebootPolicy !== "ifRequired" || observed === undefined) return;
     if (needsReboot(wanted, observed, before) !== true) return;
-    await refuseObstacles(context, wanted.host, "its reboot", [`boot:${wanted.toplevel}`]);
+    await refuseHostObstacles(context, wanted.host, "its reboot", [`boot:${wanted.toplevel}`]);
   },
 
   owned: (state) => state.ownership === "owned",

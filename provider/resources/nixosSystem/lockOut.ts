@@ -3,24 +3,24 @@
  * covers the rest. Pure.
  */
 import { isIP, isIPv6 } from "node:net";
-import { contains } from "../../../contract/ip";
+import { cidrHas } from "../../../contract/ip";
 import type {
   SystemAccess,
-  SystemLogin,
+  NixosSshLogins,
   SystemNetwork,
 } from "../../../contract/resources/systemAccess";
-import type { LoginFacts } from "../../../clients/host/facts/loginFacts";
+import type { SshSessionFacts } from "../../../clients/host/facts/loginFacts";
 import { DOCS } from "../../../contract/manual";
-import type { Finding } from "../hypervisor/checks";
+import type { HostFinding } from "../hypervisor/checks";
 
-export interface Session extends LoginFacts {
+export interface Session extends SshSessionFacts {
   /** Bridge -> its ports, as the host has them now. */
   bridges: ReadonlyMap<string, { ports: readonly string[] }>;
   /** The keys that the provider can log in with, in base64. */
   ownKeys: readonly string[];
 }
 
-export function lockOuts({ network, login }: SystemAccess, session: Session): Finding[] {
+export function findSshLockOuts({ network, login }: SystemAccess, session: Session): HostFinding[] {
   return [
     ...(network === undefined
       ? []
@@ -32,7 +32,7 @@ export function lockOuts({ network, login }: SystemAccess, session: Session): Fi
 /** The system configures cards. Other programs configure VPNs, tunnels and the loopback device. */
 const CARD = /^(en|eth|bond|team)/;
 
-function lostAddress(network: SystemNetwork, session: Session): Finding | undefined {
+function lostAddress(network: SystemNetwork, session: Session): HostFinding | undefined {
   const { address = "" } = session.connection ?? {};
   const now = session.addresses.find((one) => one.address === address);
   if (now === undefined || network.addresses.some((one) => isSame(one, address))) return undefined;
@@ -71,7 +71,7 @@ type Address = Session["addresses"][number];
 
 /** An IPv6 address that an interface makes from its MAC. A new bridge has another MAC. */
 const isAutomatic = ({ address, isDynamic }: Address): boolean =>
-  isIPv6(address) && (isDynamic || contains("fe80::/10", address));
+  isIPv6(address) && (isDynamic || cidrHas("fe80::/10", address));
 
 function staysOnBridge(now: Address, network: SystemNetwork, session: Session): boolean {
   if (isAutomatic(now) || (now.isDynamic && network.dhcpOnBridge)) return true;
@@ -81,14 +81,14 @@ function staysOnBridge(now: Address, network: SystemNetwork, session: Session): 
   return network.routes === undefined && network.addresses.every(isThere);
 }
 
-function lostRoute(network: SystemNetwork, session: Session): Finding | undefined {
+function lostRoute(network: SystemNetwork, session: Session): HostFinding | undefined {
   const { connection, route } = session;
   if (connection === undefined || route === undefined || network.routes === undefined) {
     return undefined;
   }
   const { client } = connection;
   const reached = [...network.addresses, ...network.routes, "fe80::/10"];
-  if (route.isAdvertised || reached.some((cidr) => contains(cidr, client))) return undefined;
+  if (route.isAdvertised || reached.some((cidr) => cidrHas(cidr, client))) return undefined;
   const what = `the provider's logins come from ${client}, and the new system has no route there`;
   const configured = network.interfaces?.find(({ name }) => name === route.device);
   if (configured !== undefined) {
@@ -118,7 +118,7 @@ function isBridged(device: string, { bridge, card }: SystemNetwork, { bridges }:
   return device === card || device === bridge || bridges.get(device)?.ports.includes(card) === true;
 }
 
-function lostPort({ listeners }: SystemLogin, { connection }: Session): Finding | undefined {
+function lostPort({ listeners }: NixosSshLogins, { connection }: Session): HostFinding | undefined {
   if (listeners.length === 0) {
     const remedy = "Set services.openssh.enable = true in a module of the hypervisor.";
     return { what: "the new system has no SSH server", remedy };
@@ -147,7 +147,7 @@ const listensAt = (listener: string, address: string): boolean =>
   listener === (isIPv6(address) ? "::" : "0.0.0.0") ||
   isSame(listener, address);
 
-function lostLogin(login: SystemLogin, session: Session): Finding | undefined {
+function lostLogin(login: NixosSshLogins, session: Session): HostFinding | undefined {
   const { user, isDeclared, homeKeys, ownKeys } = session;
   const as = `the provider logs in as ${user}`;
   const declared = login.users.find(({ name }) => name === user);
@@ -189,4 +189,4 @@ const list = (addresses: readonly string[]): string => addresses.join(", ") || "
 
 /** Whether `cidr` has this address, in any spelling. */
 const isSame = (cidr: string, address: string): boolean =>
-  contains(cidr.replace(/\/.*/, ""), address);
+  cidrHas(cidr.replace(/\/.*/, ""), address);

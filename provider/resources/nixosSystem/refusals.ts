@@ -1,13 +1,13 @@
 /** When a host is not rebooted, and when it cannot switch without a reboot. Pure. */
-import { stackPrefix } from "../../../base/urn";
+import { urnStackPrefix } from "../../../base/urn";
 import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../../base/record";
-import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { DOCS } from "../../../contract/manual";
 import type { Context } from "../../lifecycle/resource";
-import { leaseOf } from "../hypervisor/hostRecords";
-import { END_COPIES, describeHolder } from "../hypervisor/reservations";
+import { copyLeaseText } from "../hypervisor/hostRecords";
+import { REMOVE_COPIES_REMEDY, claimHolderText } from "../hypervisor/reservations";
 import { refuseReplaced } from "../shared/replacedImages";
 import type { Inputs } from "./state";
 
@@ -15,9 +15,9 @@ import type { Inputs } from "./state";
 function runningOfOthers(facts: HostFacts, urn: string) {
   return [...facts.vms].flatMap(([name, vm]) => {
     const record = parseRecord(facts.records.get(`vms/${name}`));
-    if (isStopped(vm) || record === undefined) return [];
-    if (stackPrefix(record.urn) === stackPrefix(urn)) return [];
-    return [{ name, urn: record.urn, lease: leaseOf(facts, record.urn) }];
+    if (isVmDown(vm) || record === undefined) return [];
+    if (urnStackPrefix(record.urn) === urnStackPrefix(urn)) return [];
+    return [{ name, urn: record.urn, lease: copyLeaseText(facts, record.urn) }];
   });
 }
 
@@ -25,11 +25,11 @@ function runningOfOthers(facts: HostFacts, urn: string) {
  * Running VMs that are members of a cluster, and not of the site any more: they leave it after all
  * updates, so the reboot would take them down without a drain. `members`: the site's members.
  */
-export function leavingMembers(facts: HostFacts, members: readonly string[]): string[] {
+export function runningLeavingMembers(facts: HostFacts, members: readonly string[]): string[] {
   return [...facts.vms].flatMap(([name, vm]) => {
     const record = parseRecord(facts.records.get(`vms/${name}`));
     const isMember = record?.member !== undefined;
-    return isMember && !isStopped(vm) && !members.includes(name) ? [name] : [];
+    return isMember && !isVmDown(vm) && !members.includes(name) ? [name] : [];
   });
 }
 
@@ -37,7 +37,7 @@ export function leavingMembers(facts: HostFacts, members: readonly string[]): st
  * Refuses a reboot that would stop leaving members or VMs of other stacks, or lose an open image.
  * The host checks the VMs of others again under its lock: scripts/hosts/system-reboot.sh.
  */
-export function refuseReboot(
+export function refuseUnsafeReboot(
   { urn, pool }: Pick<Context, "urn" | "pool">,
   { host, toplevel }: { host: string; toplevel: string },
   facts: HostFacts,
@@ -45,7 +45,7 @@ export function refuseReboot(
   refuseReplaced(host, facts);
   const running = runningOfOthers(facts, urn);
   const members = Object.keys(pool.config.cluster?.members ?? {});
-  const leaving = leavingMembers(facts, [...members, ...running.map(({ name }) => name)]);
+  const leaving = runningLeavingMembers(facts, [...members, ...running.map(({ name }) => name)]);
   if (leaving.length > 0) {
     throw new ProviderError(
       "checks",
@@ -58,15 +58,15 @@ export function refuseReboot(
   throw new ProviderError(
     "owned",
     `${host}: ${toplevel} requires a reboot of the host, and VMs of other stacks run there: ` +
-      running.map((vm) => `VM ${vm.name} of ${describeHolder(vm)}`).join(", "),
+      running.map((vm) => `VM ${vm.name} of ${claimHolderText(vm)}`).join(", "),
     "Stop them in their site first, a whole cluster with cluster.running: false. Or set " +
       "rebootPolicy: never for this hypervisor: the system is then switched without a reboot." +
-      (running.some(({ lease }) => lease !== undefined) ? ` ${END_COPIES}` : ""),
+      (running.some(({ lease }) => lease !== undefined) ? ` ${REMOVE_COPIES_REMEDY}` : ""),
   );
 }
 
 /** Refuses a switch to another D-Bus, which needs a reboot. system-switch.sh checks it again. */
-export function refuseOtherBus(
+export function refuseDbusChange(
   { host, toplevel, bus, rebootPolicy }: Inputs,
   { system }: HostFacts,
 ): void {

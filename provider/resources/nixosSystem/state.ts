@@ -1,8 +1,8 @@
 /** The observed state of `NixosSystem`, and its next step. Pure. */
 import type { Inputs, State } from "../../../contract/resources/nixosSystem";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import type { Trial } from "../../../clients/host/facts/systemFacts";
-import { ownership } from "../../../base/ownership";
+import type { SystemSwitchTrial } from "../../../clients/host/facts/systemFacts";
+import { checkOwnership } from "../../../base/ownership";
 import type { Owner } from "../../../base/ownership";
 
 export type { Inputs, State };
@@ -10,7 +10,7 @@ export type { Inputs, State };
 type Policy = Pick<Inputs, "rebootPolicy">;
 
 /** The outputs of `NixosSystem`. With `afterDrain`, they omit what `HypervisorReboot` changes. */
-export function stateOf(facts: HostFacts, owner: Owner, wanted: Policy): State {
+export function nixosSystemState(facts: HostFacts, owner: Owner, wanted: Policy): State {
   const { current, booted, profile, rebootRequired, rolledBack } = facts.system;
   const isElsewhere = wanted.rebootPolicy === "afterDrain";
   return {
@@ -19,17 +19,17 @@ export function stateOf(facts: HostFacts, owner: Owner, wanted: Policy): State {
     booted: isElsewhere ? "" : booted,
     profile,
     rebootRequired: !isElsewhere && rebootRequired,
-    status: trialOf(facts, wanted)?.phase ?? "ready",
+    status: pendingSystemTrial(facts, wanted)?.phase ?? "ready",
     rolledBack,
-    ownership: ownership(facts.records.get("systems/nixos"), owner),
+    ownership: checkOwnership(facts.records.get("systems/nixos"), owner),
   };
 }
 
 /** The trial that NixosSystem has to end. HypervisorReboot repeats a reboot that has not begun. */
-export function trialOf(
+export function pendingSystemTrial(
   { system: { trial }, bootId }: HostFacts,
   { rebootPolicy }: Policy,
-): Trial | undefined {
+): SystemSwitchTrial | undefined {
   const hasNotBegun = trial?.phase === "booting" && trial.bootId === bootId;
   return rebootPolicy === "afterDrain" && hasNotBegun ? undefined : trial;
 }
@@ -41,7 +41,7 @@ export function trialOf(
  * - settle: its boot has failed
  * - default: make it the default of the next boot, and cancel a boot on trial
  */
-export type Step = "switch" | "reboot" | "confirm" | "settle" | "default" | "done";
+export type SystemSwitchStep = "switch" | "reboot" | "confirm" | "settle" | "default" | "done";
 
 /** Whether the host has rebooted for a trial of `toplevel`, and the trial has not ended. */
 export function hasBootedOnTrial(
@@ -52,12 +52,12 @@ export function hasBootedOnTrial(
 }
 
 /** The next step towards the wanted system. `owned`: the host's record is ours and unchanged. */
-export function nextStep(facts: HostFacts, wanted: Inputs, owned: boolean): Step {
+export function nextSystemStep(facts: HostFacts, wanted: Inputs, owned: boolean): SystemSwitchStep {
   const { current, profile, rebootRequired } = facts.system;
   if (hasBootedOnTrial(facts, wanted.toplevel)) {
     return current === wanted.toplevel ? "confirm" : "settle";
   }
-  const trial = trialOf(facts, wanted);
+  const trial = pendingSystemTrial(facts, wanted);
   if (trial?.phase === "booting" && trial.toplevel === wanted.toplevel) {
     if (wanted.rebootPolicy === "ifRequired") return "reboot";
     // The policy has changed since: the requested boot is cancelled.

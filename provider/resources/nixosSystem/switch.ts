@@ -3,32 +3,32 @@
  * the default of the next boot. The host rolls back on its own; this code only observes and reports
  * that.
  */
-import { stackPrefix } from "../../../base/urn";
-import { ProviderError, hasReason, messageOf } from "../../../base/errors";
+import { urnStackPrefix } from "../../../base/urn";
+import { ProviderError, hasReason, errorText } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import type { Hypervisor } from "../../../clients/host/host";
-import { NotYet, Wait, poll, retry, within } from "../../../base/wait";
-import { makeRecord } from "../../../base/ownership";
+import type { HostClient } from "../../../clients/host/host";
+import { PollAgain, Wait, poll, retry, within } from "../../../base/wait";
+import { makeOwnershipRecord } from "../../../base/ownership";
 import { DOCS } from "../../../contract/manual";
 import type { Context } from "../../lifecycle/resource";
-import { requireMachine } from "../shared/fields";
-import { SLOT_SECONDS, untilInTime } from "../shared/slots";
+import { requireMachineId } from "../shared/fields";
+import { MAX_SLOT_WAIT_SECONDS, retryWhileLate } from "../shared/slots";
 import type { Inputs } from "./state";
 
 /** What each step with a host's system needs. */
-export interface SystemTask {
+export interface HostSystemTask {
   context: Context;
   wanted: Pick<Inputs, "host" | "toplevel" | "switchTimeoutSeconds">;
   machineId: string;
-  target: Hypervisor;
+  target: HostClient;
 }
 
 /** What the steps of one switch need. */
-export interface SwitchTask extends SystemTask {
+export interface SystemSwitchTask extends HostSystemTask {
   wanted: Inputs;
 }
 
-export const LOOK_AGAIN_MS = 1_000;
+export const HOST_POLL_MS = 1_000;
 /** Time limit of one attempt to read or to confirm. The next attempt logs in again. */
 const ATTEMPT_MS = 20_000;
 /** Added to the limits of the host: its timers need time to react. */
@@ -38,19 +38,19 @@ const MARGIN_SECONDS = 60;
  * Activates the system and confirms it over a new connection. Throws if the host rolled back. A
  * system that can only be booted is not activated: the phase of its trial is then `booting`.
  */
-export async function switchSystem(task: SwitchTask): Promise<HostFacts> {
+export async function switchHostSystem(task: SystemSwitchTask): Promise<HostFacts> {
   const { context, wanted } = task;
   let seconds = wanted.confirmTimeoutSeconds;
   try {
     const parameters = {
       step: "switch",
-      record: makeRecord(context.urn, {}),
-      stack: stackPrefix(context.urn),
+      record: makeOwnershipRecord(context.urn, {}),
+      stack: urnStackPrefix(context.urn),
       shared: wanted.shared ? "yes" : "no",
       may_reboot: wanted.rebootPolicy === "ifRequired" ? "yes" : "no",
       confirm_seconds: String(wanted.confirmTimeoutSeconds),
     };
-    const facts = await run(task, "system-switch", parameters);
+    const facts = await runSystemScript(task, "system-switch", parameters);
     const { trial } = facts.system;
     // Nothing to confirm: the system ran already, or it can only be booted.
     if (trial === undefined || trial.phase === "booting") return facts;
@@ -63,7 +63,7 @@ export async function switchSystem(task: SwitchTask): Promise<HostFacts> {
     return await confirm(task, within(context, seconds).deadline);
   } catch (error) {
     if (context.signal.aborted) throw error;
-    return await outcome(task, messageOf(error));
+    return await outcome(task, errorText(error));
   }
 }
 
@@ -72,41 +72,41 @@ export async function switchSystem(task: SwitchTask): Promise<HostFacts> {
  * host, within the same turn.
  */
 export function inHostSlot(
-  { context, wanted }: SystemTask,
+  { context, wanted }: HostSystemTask,
   work: () => Promise<HostFacts>,
 ): Promise<HostFacts> {
-  const wait = new Wait(wanted.host, within(context, SLOT_SECONDS));
-  const inTime = (): Promise<HostFacts> => untilInTime(context, work);
+  const wait = new Wait(wanted.host, within(context, MAX_SLOT_WAIT_SECONDS));
+  const inTime = (): Promise<HostFacts> => retryWhileLate(context, work);
   const options = { name: wanted.host, onQueue: context.status };
   return context.pool.systemChanges.run(wait, inTime, options);
 }
 
 /** Makes the running system the default of the next boot. */
-export function makeDefault(task: SystemTask): Promise<HostFacts> {
-  return run(task, "system-default", {});
+export function makeBootDefault(task: HostSystemTask): Promise<HostFacts> {
+  return runSystemScript(task, "system-default", {});
 }
 
 /** Confirms the trial through a login that began after the switch. Throws the last error. */
-async function confirm(task: SwitchTask, deadline: number): Promise<HostFacts> {
+async function confirm(task: SystemSwitchTask, deadline: number): Promise<HostFacts> {
   const { context, target } = task;
   const call = { ...context, deadline };
   context.status("logging in again");
   const logIn = (): Promise<HostFacts> => {
     target.renew();
-    return run({ ...task, context: call }, "system-confirm", {});
+    return runSystemScript({ ...task, context: call }, "system-confirm", {});
   };
-  return retry({ signal: context.signal, deadline, pauseMs: LOOK_AGAIN_MS }, logIn, isRetryable);
+  return retry({ signal: context.signal, deadline, pauseMs: HOST_POLL_MS }, logIn, isRetryable);
 }
 
 /** Finds the result of an unconfirmed switch as soon as the host answers. Usually throws. */
-async function outcome(task: SwitchTask, cause: string): Promise<HostFacts> {
+async function outcome(task: SystemSwitchTask, cause: string): Promise<HostFacts> {
   const { context, wanted } = task;
   const seconds = 2 * wanted.switchTimeoutSeconds + wanted.confirmTimeoutSeconds + MARGIN_SECONDS;
   const { deadline } = within(context, seconds);
   const what = `${wanted.host}: ${wanted.toplevel} was not confirmed: ${cause}`;
   context.status("not confirmed; waiting for the rollback");
-  return poll({ signal: context.signal, deadline, pauseMs: LOOK_AGAIN_MS }, async () => {
-    const facts = await look(task, deadline).catch((error: unknown) => messageOf(error));
+  return poll({ signal: context.signal, deadline, pauseMs: HOST_POLL_MS }, async () => {
+    const facts = await look(task, deadline).catch((error: unknown) => errorText(error));
     if (typeof facts !== "string" && !isOpen(facts)) {
       // The host was confirmed, and only the response was lost.
       if (facts.system.current === wanted.toplevel) return facts;
@@ -118,7 +118,7 @@ async function outcome(task: SwitchTask, cause: string): Promise<HostFacts> {
       );
     }
     const last = typeof facts === "string" ? facts : "it still rolls back";
-    return new NotYet(
+    return new PollAgain(
       new ProviderError(
         "outcome-unknown",
         `${what}. The result of the rollback is unknown: ${last}`,
@@ -129,12 +129,12 @@ async function outcome(task: SwitchTask, cause: string): Promise<HostFacts> {
 }
 
 /** Reads the facts of the host over a new connection. */
-export async function look(task: SystemTask, deadline: number): Promise<HostFacts> {
+export async function look(task: HostSystemTask, deadline: number): Promise<HostFacts> {
   const { context, wanted, target, machineId } = task;
   target.renew();
   const attempt = Math.min(deadline, Date.now() + ATTEMPT_MS);
   const facts = await target.read({ ...context, deadline: attempt });
-  requireMachine(facts, wanted.host, machineId);
+  requireMachineId(facts, wanted.host, machineId);
   return facts;
 }
 
@@ -146,8 +146,8 @@ const isOpen = ({ system: { trial }, bootId }: HostFacts): boolean =>
  * Runs one step on the host, with a time limit above the host's own, so that the host reports its
  * error. `moreSeconds`: for builds and for VMs that stop.
  */
-export function run(
-  { context, wanted, machineId, target }: SystemTask,
+export function runSystemScript(
+  { context, wanted, machineId, target }: HostSystemTask,
   name: string,
   parameters: Record<string, string>,
   moreSeconds = 0,
@@ -170,7 +170,7 @@ export function mayStillRun(error: unknown): boolean {
 }
 
 /** The host rebooted before it reported the result: scripts/shared/operate.sh. */
-export function hasRebooted(error: unknown): boolean {
+export function isHostRebootedError(error: unknown): boolean {
   return hasReason(error, "stale");
 }
 

@@ -3,43 +3,43 @@
  * reclaim policy Delete. Deleting the object instead would leave the data on the disks.
  */
 import { z } from "zod";
-import { ProviderError, UnconfirmedError } from "../../../base/errors";
-import { NotYet, poll, within } from "../../../base/wait";
+import { ProviderError, UnconfirmedLoss } from "../../../base/errors";
+import { PollAgain, poll, within } from "../../../base/wait";
 import type { Limits } from "../../../base/wait";
 import { isConflict, isNotFound } from "../../../clients/kube/failure";
 import type { ObjectApi } from "../../../clients/kube/objectClient";
 import {
-  FORMER_POLICY,
-  claimText,
-  getClaim,
-  getVolume,
-  isReleased,
-  isReserved,
-  isRetained,
-  listVolumes,
+  FORMER_RECLAIM_LABEL,
+  pvcTitle,
+  getPvc,
+  getPersistentVolume,
+  isVolumeReleased,
+  isPvReserved,
+  hasRetainPolicy,
+  listPersistentVolumes,
   patchObject,
-  volumePath,
+  pvApiPath,
 } from "../../../clients/kube/volumes";
 import type { PersistentVolume } from "../../../clients/kube/volumes";
-import { onlyOne, refuseWithoutNode, volumesNamed } from "./released";
+import { requireOnePv, refuseVolumeWithoutNode, pvsNamed } from "./released";
 
 const PROVISIONED_BY = "pv.kubernetes.io/provisioned-by";
 const ERASE_SECONDS = 300;
 const PAUSE_MS = 500;
 
 /** The released volume that the name means. Undefined if no volume has or had that name. */
-export async function findErasable(
+export async function findErasableVolume(
   objects: ObjectApi,
   name: string,
 ): Promise<PersistentVolume | undefined> {
-  const named = volumesNamed(await listVolumes(objects), name);
+  const named = pvsNamed(await listPersistentVolumes(objects), name);
   const [first] = named;
   if (first === undefined) return undefined;
-  const released = named.filter(isReleased);
+  const released = named.filter(isVolumeReleased);
   if (released.length === 0) throw inUse(first);
-  const volume = onlyOne(released, name);
+  const volume = requireOnePv(released, name);
   const { claimRef } = volume.spec;
-  if ((await getClaim(objects, claimRef))?.metadata.uid === claimRef.uid) throw inUse(volume);
+  if ((await getPvc(objects, claimRef))?.metadata.uid === claimRef.uid) throw inUse(volume);
   refuseWithoutProvisioner(volume);
   await refuseStranded(objects, volume);
   return volume;
@@ -48,12 +48,12 @@ export async function findErasable(
 function inUse(volume: PersistentVolume): ProviderError {
   const { name } = volume.metadata;
   const { claimRef } = volume.spec;
-  if (isReserved(volume)) {
+  if (isPvReserved(volume)) {
     // No claim has this UID, so Kubernetes releases the volume.
     const patch = '{"spec":{"persistentVolumeReclaimPolicy":"Retain","claimRef":{"uid":"none"}}}';
     return new ProviderError(
       "input",
-      `the volume ${name} is reserved for the claim ${claimText(claimRef)}`,
+      `the volume ${name} is reserved for the claim ${pvcTitle(claimRef)}`,
       `To release it, run: kubectl patch pv ${name} -p '${patch}'`,
     );
   }
@@ -61,7 +61,7 @@ function inUse(volume: PersistentVolume): ProviderError {
     const remedy = "pulumi-microvm status lists the released volumes.";
     return new ProviderError("input", `the volume ${name} has no former claim`, remedy);
   }
-  const what = `the volume ${name} is bound to the claim ${claimText(claimRef)}`;
+  const what = `the volume ${name} is bound to the claim ${pvcTitle(claimRef)}`;
   return new ProviderError("input", what, "Delete the claim first.");
 }
 
@@ -81,26 +81,26 @@ async function refuseStranded(objects: ObjectApi, volume: PersistentVolume): Pro
   const remedy =
     "Its data goes with that disk: pulumi-microvm purge --erase VM. To remove the volume from " +
     `the list, run: kubectl delete pv ${volume.metadata.name}`;
-  await refuseWithoutNode(objects, volume, remedy);
+  await refuseVolumeWithoutNode(objects, volume, remedy);
 }
 
 /**
  * Erases the volume as it was listed, and waits until it is gone. The API server refuses the change
  * if the volume has changed since.
  */
-export async function eraseVolume(
+export async function eraseReleasedVolume(
   objects: ObjectApi,
   limits: Limits,
   volume: PersistentVolume,
 ): Promise<void> {
   const { name, resourceVersion, labels } = volume.metadata;
-  const changed = new UnconfirmedError(
+  const changed = new UnconfirmedLoss(
     `the volume ${name} has changed since it was listed; nothing was erased`,
   );
-  if (isRetained(volume)) {
-    await patchObject(objects, volumePath(volume), {
+  if (hasRetainPolicy(volume)) {
+    await patchObject(objects, pvApiPath(volume), {
       // With the label, `status` lists the volume until it is gone.
-      metadata: { resourceVersion, labels: { [FORMER_POLICY]: "Retain", ...labels } },
+      metadata: { resourceVersion, labels: { [FORMER_RECLAIM_LABEL]: "Retain", ...labels } },
       spec: { persistentVolumeReclaimPolicy: "Delete" },
     }).catch((error: unknown) => {
       throw isConflict(error) || isNotFound(error) ? changed : error;
@@ -109,11 +109,11 @@ export async function eraseVolume(
   // The last request needs time too.
   const deadline = Math.min(within(limits, ERASE_SECONDS).deadline, limits.deadline - 2000);
   await poll({ name, signal: limits.signal, deadline, pauseMs: PAUSE_MS }, async () => {
-    const now = await getVolume(objects, name);
+    const now = await getPersistentVolume(objects, name);
     if (now === undefined) return undefined;
     // Somebody has stopped the erasure.
-    if (isRetained(now)) throw changed;
-    return new NotYet(() => notErased(objects, volume));
+    if (hasRetainPolicy(now)) throw changed;
+    return new PollAgain(() => notErased(objects, volume));
   });
 }
 

@@ -2,17 +2,17 @@
  * `VolumeRetention`: the volume of each claim outlives that claim. A new claim is pending work of
  * this resource, so `up` retains its volume even if nothing else changes.
  */
-import { ProviderError, messageOf } from "../../../base/errors";
+import { ProviderError, errorText } from "../../../base/errors";
 import { ApiFailure, translating } from "../../../clients/kube/failure";
-import { listClaims, listVolumes } from "../../../clients/kube/volumes";
+import { listVolumeClaims, listPersistentVolumes } from "../../../clients/kube/volumes";
 import { shortList } from "../../../contract/plural";
 import { declaration } from "../../../contract/resources/volumeRetention";
 import type { Inputs, State } from "../../../contract/resources/volumeRetention";
-import { UNKNOWN } from "../../../base/wire";
-import type { Context, Resource } from "../../lifecycle/resource";
+import { UNKNOWN_VALUE } from "../../../base/wire";
+import type { Context, ResourceDefinition } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { ifClusterAnswers } from "../member/drainCheck";
-import { KEY, claimsOf, coverageOf, readCoverage, retainVolumes, unboundIn } from "./retain";
+import { KEY, pvClaimNames, coverageOf, readCoverage, retainVolumes, unboundIn } from "./retain";
 import type { Coverage } from "./retain";
 
 const MOST = 20;
@@ -36,9 +36,9 @@ async function explain(context: Context, { cluster }: Inputs): Promise<string | 
   const lines: string[] = [];
   await ifClusterAnswers(context, KEY, async (call) => {
     const objects = context.pool.cluster().objects(call);
-    const volumes = await listVolumes(objects);
-    const claims = await listClaims(objects);
-    const uncovered = claimsOf(coverageOf(volumes, claims).uncovered);
+    const volumes = await listPersistentVolumes(objects);
+    const claims = await listVolumeClaims(objects);
+    const uncovered = pvClaimNames(coverageOf(volumes, claims).uncovered);
     const unbound = unboundIn(claims);
     if (uncovered.length > 0) lines.push(`up retains the volumes of ${shortList(MOST, uncovered)}`);
     if (unbound.length > 0) lines.push(`no volume to retain yet: ${shortList(MOST, unbound)}`);
@@ -46,7 +46,7 @@ async function explain(context: Context, { cluster }: Inputs): Promise<string | 
   return lines.length === 0 ? undefined : `${cluster}: ${lines.join("; ")}`;
 }
 
-export const volumeRetention: Resource<Inputs, State> = {
+export const volumeRetentionResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 600,
   immutable: {},
@@ -54,7 +54,7 @@ export const volumeRetention: Resource<Inputs, State> = {
   isInCluster: true,
   id: ({ cluster }) => `${cluster}/retainVolumes`,
   drift: (_wanted, { uncovered }) => (uncovered.length === 0 ? [] : ["uncovered"]),
-  predict: (_wanted, state) => ({ uncovered: [], ephemeral: state?.ephemeral ?? UNKNOWN }),
+  predict: (_wanted, state) => ({ uncovered: [], ephemeral: state?.ephemeral ?? UNKNOWN_VALUE }),
   explain: (context, { inputs }) => explain(context, inputs),
 
   async observe(context, { cluster }, recorded) {
@@ -62,7 +62,7 @@ export const volumeRetention: Resource<Inputs, State> = {
     const { uncovered, ephemeral } = await translating(KEY, cluster, () =>
       readCoverage(context.pool.cluster().objects(context), recorded.ephemeral),
     );
-    return { uncovered: claimsOf(uncovered), ephemeral };
+    return { uncovered: pvClaimNames(uncovered), ephemeral };
   },
 
   converge: async (context) => ({
@@ -78,9 +78,9 @@ export const volumeRetention: Resource<Inputs, State> = {
  * and delete claims. `VolumeRetention` alone would not do: it has no diff for a claim that is newer
  * than the refresh, and Cilium's seed cannot wait for it.
  */
-export function retainingVolumes<I extends object, S extends object>(
-  resource: Resource<I, S>,
-): Resource<I, S> {
+export function withVolumeRetention<I extends object, S extends object>(
+  resource: ResourceDefinition<I, S>,
+): ResourceDefinition<I, S> {
   return {
     ...resource,
     async converge(context, ...rest) {
@@ -90,7 +90,7 @@ export function retainingVolumes<I extends object, S extends object>(
       const state = await resource.converge(context, ...rest);
       // The change is made, so it must be recorded. The next run finds what is left.
       await requireRetained(context).catch((error: unknown) => {
-        context.log.warning(context.urn, `New claims are not covered yet: ${messageOf(error)}`);
+        context.log.warning(context.urn, `New claims are not covered yet: ${errorText(error)}`);
       });
       return state;
     },

@@ -16,36 +16,36 @@
  * the UID that the round has checked, so the API server refuses it for any other object.
  */
 import { z } from "zod";
-import { ProviderError, UnconfirmedError } from "../../../base/errors";
-import { NotYet, poll } from "../../../base/wait";
-import type { Attempt, Limits } from "../../../base/wait";
+import { ProviderError, UnconfirmedLoss } from "../../../base/errors";
+import { PollAgain, poll } from "../../../base/wait";
+import type { RetryAttempt, Limits } from "../../../base/wait";
 import {
   ifNotFound,
   isConflict,
   isNamespaceEnding,
   isNotFound,
 } from "../../../clients/kube/failure";
-import { ObjectClient } from "../../../clients/kube/objectClient";
-import type { KubeRequests } from "../../../clients/kube/objectClient";
+import { KubeRestClient } from "../../../clients/kube/objectClient";
+import type { KubeRequestSender } from "../../../clients/kube/objectClient";
 import {
-  claimPath,
-  claimText,
-  claimsPath,
-  getClaim,
-  getVolume,
-  isReleased,
-  isReserved,
-  isRetained,
-  listVolumes,
+  pvcApiPath,
+  pvcTitle,
+  claimsApiPath,
+  getPvc,
+  getPersistentVolume,
+  isVolumeReleased,
+  isPvReserved,
+  hasRetainPolicy,
+  listPersistentVolumes,
   patchObject,
-  volumePath,
+  pvApiPath,
 } from "../../../clients/kube/volumes";
-import type { Claim, ClaimName, PersistentVolume } from "../../../clients/kube/volumes";
-import { parseAs } from "../../../contract/json";
+import type { KubePvc, PvcName, PersistentVolume } from "../../../clients/kube/volumes";
+import { fromJson } from "../../../contract/json";
 import { OWN_FIELD_MANAGER } from "../../../contract/names";
-import { REATTACHING, REPLACED_BY, isReattaching, isWaiting } from "./released";
-import { onlyOne, refuseWithoutNode, volumesNamed } from "./released";
-import { retain } from "./retain";
+import { PV_REATTACHING, REPLACED_BY, isVolumeReattaching, isReservedByReattach } from "./released";
+import { requireOnePv, refuseVolumeWithoutNode, pvsNamed } from "./released";
+import { setRetainPolicy } from "./retain";
 
 /** Kubernetes sets it on a volume and a claim if it has chosen the one for the other. */
 const BOUND_BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller";
@@ -54,7 +54,7 @@ const OF_BINDING = /^(pv|volume|volume\.beta)\.kubernetes\.io\/(?!storage-class$
 /** Annotates a volume that was given back, and a claim whose `volumeName` we have set. */
 const REATTACHED = "pulumi-microvm/reattached";
 
-const pauseMs = ({ count }: Attempt): number => Math.min(20 * count, 2000);
+const pauseMs = ({ count }: RetryAttempt): number => Math.min(20 * count, 2000);
 /** How long one step may take. A pod can have a long grace period. */
 const STEP_SECONDS = 600;
 
@@ -62,7 +62,7 @@ const REJOIN =
   "No pod could mount it. Add that worker to the site again, with its name and its volumes, and " +
   "run up. Then repeat the command.";
 
-export interface PodOfClaim {
+export interface PodUsingPvc {
   name: string;
   uid: string;
   /** The UID of the controller that makes it again. Undefined: it has none. */
@@ -73,11 +73,11 @@ export interface ReattachRequest {
   /** NAMESPACE/CLAIM, or the name of a volume. */
   name: string;
   /** Called once, before a change that ends pods. Throws to refuse. */
-  confirm: (claim: string, pods: readonly PodOfClaim[]) => Promise<void>;
+  confirm: (claim: string, pods: readonly PodUsingPvc[]) => Promise<void>;
   status: (text: string) => void;
 }
 
-export interface Reattached {
+export interface ReattachResult {
   volume: string;
   size: string;
   claim: string;
@@ -88,28 +88,28 @@ export interface Reattached {
 }
 
 export async function reattachVolume(
-  api: KubeRequests,
+  api: KubeRequestSender,
   limits: Limits,
   request: ReattachRequest,
-): Promise<Reattached> {
-  const volumes = await listVolumes(new ObjectClient(api, limits));
-  return new Reattachment(api, limits, request, choose(volumes, request.name)).run();
+): Promise<ReattachResult> {
+  const volumes = await listPersistentVolumes(new KubeRestClient(api, limits));
+  return new Reattachment(api, limits, request, choosePvToAttach(volumes, request.name)).run();
 }
 
 /**
  * The volume that a name means. A repeated command gets the same one again, and does not give the
  * claim the empty volume that it has just replaced. Pure.
  */
-export function choose(all: readonly PersistentVolume[], name: string): PersistentVolume {
-  const named = volumesNamed(all, name).filter(({ spec }) => spec.claimRef.name !== "");
-  const begun = named.filter((one) => isReattaching(one) && !isReleased(one));
-  if (begun.length > 0) return onlyOne(begun, name);
-  const current = named.find((one) => !isReleased(one));
-  const released = named.filter(isReleased);
-  if (current === undefined) return onlyOne(released, name);
+export function choosePvToAttach(all: readonly PersistentVolume[], name: string): PersistentVolume {
+  const named = pvsNamed(all, name).filter(({ spec }) => spec.claimRef.name !== "");
+  const begun = named.filter((one) => isVolumeReattaching(one) && !isVolumeReleased(one));
+  if (begun.length > 0) return requireOnePv(begun, name);
+  const current = named.find((one) => !isVolumeReleased(one));
+  const released = named.filter(isVolumeReleased);
+  if (current === undefined) return requireOnePv(released, name);
   const { name: own, annotations } = current.metadata;
   const others = released.filter(({ metadata }) => metadata.annotations[REPLACED_BY] !== own);
-  return others.length === 0 && REATTACHED in annotations ? current : onlyOne(others, name);
+  return others.length === 0 && REATTACHED in annotations ? current : requireOnePv(others, name);
 }
 
 const fields = z.record(z.string(), z.unknown());
@@ -121,7 +121,7 @@ const savedClaimSchema = z.object({
 /** What is needed to make a claim again. */
 type SavedClaim = z.infer<typeof savedClaimSchema>;
 
-function toSaved({ metadata, spec }: Claim): SavedClaim {
+function toSaved({ metadata, spec }: KubePvc): SavedClaim {
   const { name, namespace, labels, ownerReferences } = metadata;
   const kept = Object.entries(metadata.annotations).filter(([key]) => !OF_BINDING.test(key));
   const annotations = { ...Object.fromEntries(kept), [REATTACHED]: "true" };
@@ -133,7 +133,7 @@ function toSaved({ metadata, spec }: Claim): SavedClaim {
 }
 
 const savedClaimOf = ({ metadata }: PersistentVolume): SavedClaim | undefined =>
-  parseAs(savedClaimSchema, metadata.annotations[REATTACHING] ?? "{}");
+  fromJson(savedClaimSchema, metadata.annotations[PV_REATTACHING] ?? "{}");
 
 const podSchema = z.object({
   metadata: z.object({
@@ -156,39 +156,39 @@ interface Found {
   volume: PersistentVolume;
   /** The other volumes. */
   others: PersistentVolume[];
-  claim: Claim | undefined;
+  claim: KubePvc | undefined;
 }
 
 /** What the user has agreed to. */
 interface Listed {
   volume: PersistentVolume;
-  claim: Claim;
-  pods: readonly PodOfClaim[];
+  claim: KubePvc;
+  pods: readonly PodUsingPvc[];
 }
 
 /** What the next round waits for. Undefined: nothing is left to do. */
 type Waiting = string | undefined;
 
 class Reattachment {
-  private readonly objects: ObjectClient;
+  private readonly objects: KubeRestClient;
   private readonly name: string;
-  private readonly claimName: ClaimName;
+  private readonly claimName: PvcName;
   private listed: Listed | undefined;
   /** The listed claim is deleted. Its owner may make a successor, with new pods. */
   private isClaimDeleted = false;
 
   constructor(
-    private readonly api: KubeRequests,
+    private readonly api: KubeRequestSender,
     private readonly limits: Limits,
     private readonly request: ReattachRequest,
     { metadata, spec: { claimRef } }: PersistentVolume,
   ) {
-    this.objects = new ObjectClient(api, limits);
+    this.objects = new KubeRestClient(api, limits);
     this.name = metadata.name;
     this.claimName = { namespace: claimRef.namespace, name: claimRef.name };
   }
 
-  async run(): Promise<Reattached> {
+  async run(): Promise<ReattachResult> {
     const { name } = this;
     const pace = { name, signal: this.limits.signal, pauseMs, deadline: 0 };
     let last: Waiting;
@@ -205,12 +205,12 @@ class Reattachment {
       }
       last = waiting;
       const remedy = "No volume is lost. Repeat the command to continue.";
-      return new NotYet(new ProviderError("deadline", `${name}: timed out ${waiting}`, remedy));
+      return new PollAgain(new ProviderError("deadline", `${name}: timed out ${waiting}`, remedy));
     });
     return {
       volume: name,
       size: volume.spec.capacity.storage,
-      claim: claimText(this.claimName),
+      claim: pvcTitle(this.claimName),
       isBound: claim !== undefined,
       replaced: others
         .filter(({ metadata }) => metadata.annotations[REPLACED_BY] === name)
@@ -220,11 +220,11 @@ class Reattachment {
 
   /** Reads the volume first. If it is bound after that, a patch with its version fails. */
   private async read(): Promise<Found> {
-    const all = await listVolumes(this.objects);
-    const claim = await getClaim(this.objects, this.claimName);
-    const named = volumesNamed(all, this.name);
+    const all = await listPersistentVolumes(this.objects);
+    const claim = await getPvc(this.objects, this.claimName);
+    const named = pvsNamed(all, this.name);
     if (this.listed !== undefined && named.length === 0) throw changed(`the volume ${this.name}`);
-    const volume = onlyOne(named, this.name);
+    const volume = requireOnePv(named, this.name);
     return { volume, others: all.filter((one) => one !== volume), claim };
   }
 
@@ -235,8 +235,8 @@ class Reattachment {
     refuseUnfit(found, this.claimName);
     const isReplaced = claim !== undefined && ![this.name, ""].includes(claim.spec.volumeName);
     // Once the claim is deleted, a refusal would only leave its pods without any claim.
-    if (!isReserved(volume) || (isReplaced && claim.metadata.deletionTimestamp === undefined)) {
-      await refuseWithoutNode(this.objects, volume, REJOIN);
+    if (!isPvReserved(volume) || (isReplaced && claim.metadata.deletionTimestamp === undefined)) {
+      await refuseVolumeWithoutNode(this.objects, volume, REJOIN);
     }
     const pods = isReplaced ? await this.listPods() : [];
     if (isReplaced && pods.length > 0 && this.listed === undefined) {
@@ -254,7 +254,7 @@ class Reattachment {
 
   /** Changes nothing, because what this round has read is stale after the answer. */
   private async ask(listed: Listed): Promise<Waiting> {
-    await this.request.confirm(claimText(this.claimName), listed.pods);
+    await this.request.confirm(pvcTitle(this.claimName), listed.pods);
     this.listed = listed;
     this.isClaimDeleted = listed.claim.metadata.deletionTimestamp !== undefined;
     return "reading the claim again";
@@ -267,17 +267,17 @@ class Reattachment {
     const isSameVolume =
       volume.metadata.uid === metadata.uid &&
       volume.metadata.deletionTimestamp === undefined &&
-      isRetained(volume) &&
-      claimText(volume.spec.claimRef) === claimText(spec.claimRef) &&
-      (isReserved(volume) || volume.spec.claimRef.uid === spec.claimRef.uid);
+      hasRetainPolicy(volume) &&
+      pvcTitle(volume.spec.claimRef) === pvcTitle(spec.claimRef) &&
+      (isPvReserved(volume) || volume.spec.claimRef.uid === spec.claimRef.uid);
     if (!isSameVolume) throw changed(`the volume ${this.name}`);
     if (this.isClaimDeleted || claim?.metadata.uid === this.listed.claim.metadata.uid) return;
-    throw changed(`the claim ${claimText(this.claimName)}`);
+    throw changed(`the claim ${pvcTitle(this.claimName)}`);
   }
 
   /** Throws for a pod that was not listed, unless it replaces one that this command has deleted. */
-  private requireListedPods(pods: readonly PodOfClaim[]): void {
-    const isListed = ({ uid, controller }: PodOfClaim): boolean =>
+  private requireListedPods(pods: readonly PodUsingPvc[]): void {
+    const isListed = ({ uid, controller }: PodUsingPvc): boolean =>
       (this.listed?.pods ?? []).some(
         (one) =>
           one.uid === uid ||
@@ -285,14 +285,14 @@ class Reattachment {
       );
     const other = pods.find((one) => !isListed(one));
     if (other === undefined) return;
-    throw new UnconfirmedError(
-      `the pod ${other.name} uses the claim ${claimText(this.claimName)}, but was not listed; ` +
+    throw new UnconfirmedLoss(
+      `the pod ${other.name} uses the claim ${pvcTitle(this.claimName)}, but was not listed; ` +
         "it was not deleted",
     );
   }
 
   /** The pods with a node that use the claim. */
-  private async listPods(): Promise<PodOfClaim[]> {
+  private async listPods(): Promise<PodUsingPvc[]> {
     const { namespace, name } = this.claimName;
     return (await this.objects.list(`/api/v1/namespaces/${namespace}/pods`))
       .map((one) => podSchema.parse(one))
@@ -307,12 +307,12 @@ class Reattachment {
       }));
   }
 
-  private async retainVolumeOf(claim: Claim): Promise<void> {
+  private async retainVolumeOf(claim: KubePvc): Promise<void> {
     // It may be newer than the list of this round.
-    const own = await getVolume(this.objects, claim.spec.volumeName);
+    const own = await getPersistentVolume(this.objects, claim.spec.volumeName);
     if (own === undefined) return;
-    if (isRetained(own) && own.metadata.annotations[REPLACED_BY] === this.name) return;
-    await retain(this.objects, own, { [REPLACED_BY]: this.name });
+    if (hasRetainPolicy(own) && own.metadata.annotations[REPLACED_BY] === this.name) return;
+    await setRetainPolicy(this.objects, own, { [REPLACED_BY]: this.name });
   }
 
   /**
@@ -324,16 +324,16 @@ class Reattachment {
     saved: SavedClaim | undefined,
   ): Promise<boolean> {
     const isRival = (one: PersistentVolume): boolean =>
-      isWaiting(one) && claimText(one.spec.claimRef) === claimText(this.claimName);
+      isReservedByReattach(one) && pvcTitle(one.spec.claimRef) === pvcTitle(this.claimName);
     const rivals = others.filter(isRival);
-    const stored = [volume, ...rivals].filter(isWaiting).map(savedClaimOf).find(Boolean);
+    const stored = [volume, ...rivals].filter(isReservedByReattach).map(savedClaimOf).find(Boolean);
     const text = JSON.stringify(saved ?? stored ?? {});
     const { resourceVersion, annotations } = volume.metadata;
-    const isCurrent = isReserved(volume) && annotations[REATTACHING] === text;
+    const isCurrent = isPvReserved(volume) && annotations[PV_REATTACHING] === text;
     if (!isCurrent) {
       // With BOUND_BY_CONTROLLER, Kubernetes could drop the reservation and offer it to any claim.
-      const marks = { [REATTACHING]: text, [REPLACED_BY]: null, [BOUND_BY_CONTROLLER]: null };
-      await patchObject(this.objects, volumePath(volume), {
+      const marks = { [PV_REATTACHING]: text, [REPLACED_BY]: null, [BOUND_BY_CONTROLLER]: null };
+      await patchObject(this.objects, pvApiPath(volume), {
         metadata: { resourceVersion, annotations: marks },
         spec: { claimRef: { uid: null, resourceVersion: null } },
       });
@@ -342,17 +342,17 @@ class Reattachment {
     // that when a volume refers to a UID that no claim has.
     for (const rival of rivals) {
       const { resourceVersion } = rival.metadata;
-      await patchObject(this.objects, volumePath(rival), {
-        metadata: { resourceVersion, annotations: { [REATTACHING]: null } },
+      await patchObject(this.objects, pvApiPath(rival), {
+        metadata: { resourceVersion, annotations: { [PV_REATTACHING]: null } },
         spec: { claimRef: { uid: "none" } },
       });
     }
     return isCurrent && volume.status.phase === "Available";
   }
 
-  private async deleteClaim({ metadata }: Claim, pods: readonly PodOfClaim[]): Promise<Waiting> {
+  private async deleteClaim({ metadata }: KubePvc, pods: readonly PodUsingPvc[]): Promise<Waiting> {
     if (metadata.deletionTimestamp === undefined) {
-      await this.delete(claimPath(metadata), metadata.uid);
+      await this.delete(pvcApiPath(metadata), metadata.uid);
     }
     this.isClaimDeleted = true;
     // The scheduler gives no node to a pod whose claim is being deleted.
@@ -369,7 +369,7 @@ class Reattachment {
   private async createClaim(volume: PersistentVolume): Promise<Waiting> {
     const saved = savedClaimOf(volume);
     if (saved === undefined) return undefined;
-    const path = `${claimsPath(this.claimName.namespace)}?fieldManager=${OWN_FIELD_MANAGER}`;
+    const path = `${claimsApiPath(this.claimName.namespace)}?fieldManager=${OWN_FIELD_MANAGER}`;
     try {
       const spec = { ...saved.spec, volumeName: this.name };
       await this.send("POST", path, { metadata: saved.metadata, spec });
@@ -381,8 +381,8 @@ class Reattachment {
   }
 
   /** With `volumeName`, Kubernetes binds a reserved volume of any size and class. */
-  private async pointAtVolume({ metadata }: Claim): Promise<void> {
-    await patchObject(this.objects, claimPath(metadata), {
+  private async pointAtVolume({ metadata }: KubePvc): Promise<void> {
+    await patchObject(this.objects, pvcApiPath(metadata), {
       metadata: {
         resourceVersion: metadata.resourceVersion,
         annotations: { [REATTACHED]: "true" },
@@ -391,9 +391,9 @@ class Reattachment {
     });
   }
 
-  private async finish(volume: PersistentVolume, claim: Claim): Promise<Waiting> {
+  private async finish(volume: PersistentVolume, claim: KubePvc): Promise<Waiting> {
     if (claim.status.phase !== "Bound") return "waiting for Kubernetes to bind the claim";
-    if (!isReattaching(volume)) return undefined;
+    if (!isVolumeReattaching(volume)) return undefined;
     // Gives the fields back to their former managers. Otherwise, the next server-side apply of a
     // changed field would conflict with us.
     const managedFields = savedClaimOf(volume)?.managedFields;
@@ -401,10 +401,10 @@ class Reattachment {
       ({ manager }) => manager === OWN_FIELD_MANAGER,
     );
     if (managedFields !== undefined && hasOurFields) {
-      await patchObject(this.objects, claimPath(claim.metadata), { metadata: { managedFields } });
+      await patchObject(this.objects, pvcApiPath(claim.metadata), { metadata: { managedFields } });
     }
-    const annotations = { [REATTACHING]: null, [REATTACHED]: "true" };
-    await patchObject(this.objects, volumePath(volume), { metadata: { annotations } });
+    const annotations = { [PV_REATTACHING]: null, [REATTACHED]: "true" };
+    await patchObject(this.objects, pvApiPath(volume), { metadata: { annotations } });
     return undefined;
   }
 
@@ -425,18 +425,18 @@ class Reattachment {
   }
 }
 
-const changed = (what: string): UnconfirmedError =>
-  new UnconfirmedError(`${what} has changed since the question; no volume is lost`);
+const changed = (what: string): UnconfirmedLoss =>
+  new UnconfirmedLoss(`${what} has changed since the question; no volume is lost`);
 
 /** Throws if the volume cannot become that of the claim. Pure. */
-function refuseUnfit({ volume, claim }: Found, claimName: ClaimName): void {
+function refuseUnfit({ volume, claim }: Found, claimName: PvcName): void {
   const { name, deletionTimestamp } = volume.metadata;
-  const wanted = claimText(claimName);
-  if (claimText(volume.spec.claimRef) !== wanted) {
+  const wanted = pvcTitle(claimName);
+  if (pvcTitle(volume.spec.claimRef) !== wanted) {
     const what = `the volume ${name} no longer belongs to the claim ${wanted}`;
     throw new ProviderError("operation", what, "Check it with: pulumi-microvm status");
   }
-  if (!isRetained(volume) || deletionTimestamp !== undefined) {
+  if (!hasRetainPolicy(volume) || deletionTimestamp !== undefined) {
     const patch = '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}';
     throw new ProviderError(
       "input",

@@ -1,26 +1,26 @@
 /** The volumes that have outlived their claim: which there are, and which one a name means. */
-import { ProviderError, messageOf } from "../../../base/errors";
+import { ProviderError, errorText } from "../../../base/errors";
 import { within } from "../../../base/wait";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { translating } from "../../../clients/kube/failure";
-import type { KubeRequests, ObjectApi } from "../../../clients/kube/objectClient";
+import type { KubeRequestSender, ObjectApi } from "../../../clients/kube/objectClient";
 import {
-  FORMER_POLICY,
+  FORMER_RECLAIM_LABEL,
   allowsNode,
-  claimText,
-  isReleased,
-  isReserved,
-  isRetained,
-  listClaims,
-  listVolumes,
+  pvcTitle,
+  isVolumeReleased,
+  isPvReserved,
+  hasRetainPolicy,
+  listVolumeClaims,
+  listPersistentVolumes,
 } from "../../../clients/kube/volumes";
 import type { PersistentVolume } from "../../../clients/kube/volumes";
 import type { Context } from "../../lifecycle/resource";
-import { cannotChange, isApiStopped } from "../../lifecycle/stoppedApi";
-import { claimsOf, coverageOf, unboundIn } from "./retain";
+import { apiStoppedError, isApiStopped } from "../../lifecycle/stoppedApi";
+import { pvClaimNames, coverageOf, unboundIn } from "./retain";
 
 /** Annotates a volume until `reattach` has bound it. The value is the claim to create, or `{}`. */
-export const REATTACHING = "pulumi-microvm/reattaching";
+export const PV_REATTACHING = "pulumi-microvm/reattaching";
 /** Annotates a volume that `reattach` took from its claim. The value names the other volume. */
 export const REPLACED_BY = "pulumi-microvm/replaced-by";
 
@@ -39,7 +39,7 @@ export interface ReleasedVolume {
   replacedBy?: string;
 }
 
-export interface Retention {
+export interface RetentionStatus {
   released: ReleasedVolume[];
   /** Claims whose volume the next `up` retains. */
   uncovered: string[];
@@ -53,62 +53,62 @@ export interface Retention {
  * Reads the retained volumes for `status`. Undefined if the API is stopped, or if a site without
  * `retainVolumes` has nothing to show.
  */
-export async function observeRetention(context: Context): Promise<Retention | undefined> {
+export async function observeRetention(context: Context): Promise<RetentionStatus | undefined> {
   if (isApiStopped(context)) return undefined;
   const hasKey = context.pool.config.cluster?.retainVolumes === true;
   const objects = context.pool.cluster().objects(within(context, ANSWER_SECONDS));
   const found = await readRetention(objects, hasKey).catch((error: unknown) => {
-    return { released: [], uncovered: [], unbound: [], unread: messageOf(error) };
+    return { released: [], uncovered: [], unbound: [], unread: errorText(error) };
   });
   return hasKey || found.released.length > 0 ? found : undefined;
 }
 
 /** Lists released volumes and unprotected claims. Without the key, only those retained earlier. */
-export async function readRetention(objects: ObjectApi, hasKey: boolean): Promise<Retention> {
-  const volumes = await listVolumes(objects);
-  const claims = hasKey ? await listClaims(objects) : [];
+export async function readRetention(objects: ObjectApi, hasKey: boolean): Promise<RetentionStatus> {
+  const volumes = await listPersistentVolumes(objects);
+  const claims = hasKey ? await listVolumeClaims(objects) : [];
   const isListed = (volume: PersistentVolume): boolean =>
-    (hasKey && isRetained(volume)) || FORMER_POLICY in volume.metadata.labels;
+    (hasKey && hasRetainPolicy(volume)) || FORMER_RECLAIM_LABEL in volume.metadata.labels;
   const released = volumes.filter(
-    (volume) => isWaiting(volume) || (isReleased(volume) && isListed(volume)),
+    (volume) => isReservedByReattach(volume) || (isVolumeReleased(volume) && isListed(volume)),
   );
   return {
     released: released
-      .map(describeVolume)
+      .map(toReleasedVolume)
       .sort((a, b) => (a.claim + a.since < b.claim + b.since ? -1 : 1)),
-    uncovered: claimsOf(coverageOf(volumes, claims).uncovered),
+    uncovered: pvClaimNames(coverageOf(volumes, claims).uncovered),
     unbound: unboundIn(claims),
   };
 }
 
-export const isReattaching = ({ metadata }: PersistentVolume): boolean =>
-  REATTACHING in metadata.annotations;
+export const isVolumeReattaching = ({ metadata }: PersistentVolume): boolean =>
+  PV_REATTACHING in metadata.annotations;
 
 /** `reattach` has reserved it, and no claim has it yet. */
-export const isWaiting = (volume: PersistentVolume): boolean =>
-  isReserved(volume) && isReattaching(volume);
+export const isReservedByReattach = (volume: PersistentVolume): boolean =>
+  isPvReserved(volume) && isVolumeReattaching(volume);
 
-export function describeVolume(volume: PersistentVolume): ReleasedVolume {
+export function toReleasedVolume(volume: PersistentVolume): ReleasedVolume {
   const { metadata, spec, status } = volume;
   const replacedBy = metadata.annotations[REPLACED_BY];
-  const ofReleased = isRetained(volume) ? "released" : "erasing";
+  const ofReleased = hasRetainPolicy(volume) ? "released" : "erasing";
   return {
     name: metadata.name,
-    claim: claimText(spec.claimRef),
+    claim: pvcTitle(spec.claimRef),
     size: spec.capacity.storage,
     created: metadata.creationTimestamp,
     since: status.lastPhaseTransitionTime ?? metadata.creationTimestamp,
-    state: isReserved(volume) ? "reserved" : ofReleased,
+    state: isPvReserved(volume) ? "reserved" : ofReleased,
     ...(replacedBy !== undefined && { replacedBy }),
   };
 }
 
 /** The volume of this name, or those that have or had the claim NAMESPACE/NAME. */
-export const volumesNamed = (all: readonly PersistentVolume[], name: string): PersistentVolume[] =>
-  all.filter(({ metadata, spec }) => [metadata.name, claimText(spec.claimRef)].includes(name));
+export const pvsNamed = (all: readonly PersistentVolume[], name: string): PersistentVolume[] =>
+  all.filter(({ metadata, spec }) => [metadata.name, pvcTitle(spec.claimRef)].includes(name));
 
 /** Throws unless there is exactly one volume. */
-export function onlyOne(volumes: readonly PersistentVolume[], name: string): PersistentVolume {
+export function requireOnePv(volumes: readonly PersistentVolume[], name: string): PersistentVolume {
   const [first, second] = volumes;
   if (first === undefined) {
     const remedy = "pulumi-microvm status lists the released volumes.";
@@ -116,7 +116,7 @@ export function onlyOne(volumes: readonly PersistentVolume[], name: string): Per
   }
   if (second === undefined) return first;
   const all = volumes
-    .map(describeVolume)
+    .map(toReleasedVolume)
     .map((one) => `${one.name} (${one.size}, made ${one.created})`);
   throw new ProviderError(
     "input",
@@ -126,7 +126,7 @@ export function onlyOne(volumes: readonly PersistentVolume[], name: string): Per
 }
 
 /** Throws if the volume is tied to nodes, and the cluster has none of them. */
-export async function refuseWithoutNode(
+export async function refuseVolumeWithoutNode(
   objects: ObjectApi,
   { metadata: { name }, spec: { nodeAffinity } }: PersistentVolume,
   remedy: string,
@@ -142,9 +142,9 @@ export async function refuseWithoutNode(
 export async function withClusterApi<T>(
   context: Context,
   name: string,
-  work: (api: KubeRequests) => Promise<T>,
+  work: (api: KubeRequestSender) => Promise<T>,
 ): Promise<T> {
-  if (isApiStopped(context)) throw cannotChange(context, name);
+  if (isApiStopped(context)) throw apiStoppedError(context, name);
   const cluster = context.pool.cluster();
   return translating(name, cluster.config.name, () => work(cluster));
 }

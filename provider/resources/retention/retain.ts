@@ -2,17 +2,17 @@
 import { ifNotFound } from "../../../clients/kube/failure";
 import type { ObjectApi } from "../../../clients/kube/objectClient";
 import {
-  FORMER_POLICY,
-  claimText,
-  isEphemeral,
-  isReleased,
-  isRetained,
-  listClaims,
-  listVolumes,
+  FORMER_RECLAIM_LABEL,
+  pvcTitle,
+  isEphemeralClaim,
+  isVolumeReleased,
+  hasRetainPolicy,
+  listVolumeClaims,
+  listPersistentVolumes,
   patchObject,
-  volumePath,
+  pvApiPath,
 } from "../../../clients/kube/volumes";
-import type { Claim, PersistentVolume } from "../../../clients/kube/volumes";
+import type { KubePvc, PersistentVolume } from "../../../clients/kube/volumes";
 
 export const KEY = "cluster.retainVolumes";
 
@@ -31,17 +31,17 @@ export async function readCoverage(
   objects: ObjectApi,
   known: readonly string[] = [],
 ): Promise<Coverage> {
-  const volumes = (await listVolumes(objects)).filter(endsWithClaim);
+  const volumes = (await listPersistentVolumes(objects)).filter(endsWithClaim);
   const uids = volumes.map(({ spec }) => spec.claimRef.uid).sort();
   if (uids.every((uid) => known.includes(uid))) return { uncovered: [], ephemeral: uids };
-  return coverageOf(volumes, await listClaims(objects));
+  return coverageOf(volumes, await listVolumeClaims(objects));
 }
 
 const endsWithClaim = (volume: PersistentVolume): boolean =>
-  volume.spec.claimRef.uid !== "" && !isReleased(volume) && !isRetained(volume);
+  volume.spec.claimRef.uid !== "" && !isVolumeReleased(volume) && !hasRetainPolicy(volume);
 
 /** Finds the volumes that would be erased with their claims, and the ephemeral claims. Pure. */
-export function coverageOf(volumes: readonly PersistentVolume[], claims: Claim[]): Coverage {
+export function coverageOf(volumes: readonly PersistentVolume[], claims: KubePvc[]): Coverage {
   const byUid = new Map(claims.map((claim) => [claim.metadata.uid, claim]));
   const coverage: Coverage = { uncovered: [], ephemeral: [] };
   for (const volume of volumes.filter(endsWithClaim)) {
@@ -49,7 +49,7 @@ export function coverageOf(volumes: readonly PersistentVolume[], claims: Claim[]
     // The claim was deleted a moment ago, or it has got another volume.
     if (claim === undefined || ![volume.metadata.name, ""].includes(claim.spec.volumeName))
       continue;
-    if (isEphemeral(claim)) coverage.ephemeral.push(claim.metadata.uid);
+    if (isEphemeralClaim(claim)) coverage.ephemeral.push(claim.metadata.uid);
     else coverage.uncovered.push(volume);
   }
   coverage.ephemeral.sort();
@@ -57,32 +57,32 @@ export function coverageOf(volumes: readonly PersistentVolume[], claims: Claim[]
 }
 
 /** The claims of these volumes, as sorted `NAMESPACE/NAME`. */
-export const claimsOf = (volumes: readonly PersistentVolume[]): string[] =>
-  volumes.map(({ spec }) => claimText(spec.claimRef)).sort();
+export const pvClaimNames = (volumes: readonly PersistentVolume[]): string[] =>
+  volumes.map(({ spec }) => pvcTitle(spec.claimRef)).sort();
 
 /** The claims that have no volume yet, as sorted `NAMESPACE/NAME`. */
-export const unboundIn = (claims: readonly Claim[]): string[] =>
+export const unboundIn = (claims: readonly KubePvc[]): string[] =>
   claims
-    .filter((claim) => claim.spec.volumeName === "" && !isEphemeral(claim))
-    .map(({ metadata }) => claimText(metadata))
+    .filter((claim) => claim.spec.volumeName === "" && !isEphemeralClaim(claim))
+    .map(({ metadata }) => pvcTitle(metadata))
     .sort();
 
 /** Retains the volume of each claim that is not ephemeral. Returns what it found before. */
 export async function retainVolumes(objects: ObjectApi): Promise<Coverage> {
   const coverage = await readCoverage(objects);
-  for (const volume of coverage.uncovered) await retain(objects, volume);
+  for (const volume of coverage.uncovered) await setRetainPolicy(objects, volume);
   return coverage;
 }
 
 /** Retains one volume. A volume that the user has retained does not get our label. */
-export async function retain(
+export async function setRetainPolicy(
   objects: ObjectApi,
   volume: PersistentVolume,
   annotations: Readonly<Record<string, string>> = {},
 ): Promise<void> {
   const policy = volume.spec.persistentVolumeReclaimPolicy;
-  const labels = isRetained(volume) ? {} : { [FORMER_POLICY]: policy };
-  await patchObject(objects, volumePath(volume), {
+  const labels = hasRetainPolicy(volume) ? {} : { [FORMER_RECLAIM_LABEL]: policy };
+  await patchObject(objects, pvApiPath(volume), {
     metadata: { labels, annotations },
     spec: { persistentVolumeReclaimPolicy: "Retain" },
   }).catch(ifNotFound(undefined));

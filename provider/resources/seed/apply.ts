@@ -1,47 +1,47 @@
 /** Installs, upgrades, unlocks and restores the release of a seed, and waits for its gate. */
 import { ApiFailure, isConflict, translating } from "../../../clients/kube/failure";
-import { ProviderError, messageOf } from "../../../base/errors";
+import { ProviderError, errorText } from "../../../base/errors";
 import { Applier } from "../../../clients/kube/apply";
 import { awaitGates } from "../../../clients/readiness/gate";
 import type { Gate } from "../../../clients/readiness/gate";
 import {
-  blockedWrites,
-  cephReady,
-  crdEstablished,
-  defaultStorageClass,
-  nodesReady,
+  whyCephBlocksWrites,
+  cephGate,
+  crdEstablishedGate,
+  storageClassGate,
+  nodesReadyGate,
 } from "../../../clients/readiness/platform";
-import { workloadReady } from "../../../clients/readiness/workloads";
-import { chartText, installArgs, upgradeArgs } from "../../../clients/helm/commands";
-import type { Applying, CommandTarget } from "../../../clients/helm/commands";
-import { reasonOf, secretsIn } from "../../../clients/helm/dryRun";
-import { isDamaged } from "../../../clients/helm/inventory";
-import { leavesOf, refusalCause, refusalRemedy } from "../../../clients/helm/failures";
+import { workloadGate } from "../../../clients/readiness/workloads";
+import { chartText, helmInstallArgs, helmUpgradeArgs } from "../../../clients/helm/commands";
+import type { HelmApplyOptions, HelmTarget } from "../../../clients/helm/commands";
+import { redactedApiReason, secretValuesIn } from "../../../clients/helm/dryRun";
+import { hasObjectsToRestore } from "../../../clients/helm/inventory";
+import { leafStrings, classifyApiRefusal, apiRefusalRemedy } from "../../../clients/helm/failures";
 import type { HelmCommand } from "../../../clients/helm/helm";
-import { leavingOut, leftOutOf } from "../../../clients/helm/leftOut";
-import { asOfRelease, parseManifests } from "../../../clients/helm/manifests";
+import { leavingOut, leftOutKinds } from "../../../clients/helm/leftOut";
+import { withHelmMetadata, parseManifests } from "../../../clients/helm/manifests";
 import type { Manifest, Workload } from "../../../clients/helm/manifests";
-import { recordPath, unlockPatch } from "../../../clients/helm/release";
-import type { Release } from "../../../clients/helm/release";
-import { ownerLabels } from "../../../clients/helm/ownership";
+import { helmRecordPath, helmUnlockPatch } from "../../../clients/helm/release";
+import type { HelmState } from "../../../clients/helm/release";
+import { stackOwnerLabels } from "../../../clients/helm/ownership";
 import { within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
-import { leftOutText, refuseLeavingOut } from "./kinds";
-import { lookAt, stateOf, versionsOf, workloadsOf } from "./look";
+import { leftOutText, refuseOmittingKinds } from "./kinds";
+import { observeSeed, helmSeedState, readWorkloadVersions, workloadsOfRelease } from "./look";
 import {
-  chartOf,
+  seedChart,
   isHandedOver,
   refuseFaults,
-  refuseForeign,
-  stepFor,
+  requireOwnSeed,
+  nextHelmStep,
   withFirstValues,
-  withTrust,
+  skipCrdCheck,
 } from "./state";
-import type { Inputs, Observed, State, Step } from "./state";
+import type { Inputs, SeenSeed, State, HelmSeedStep } from "./state";
 import { withStorageClass } from "./storageClass";
-import { volumeRemedy } from "./giteaVolume";
-import { stoppedNodes } from "../member/view";
-import { restoringText } from "../shared/addOns";
+import { giteaVolumeRemedy } from "./giteaVolume";
+import { nodesExpectedDown } from "../member/view";
+import { describeRestoredObjects } from "../shared/addOns";
 
 /** Helm must time out before the call does. */
 const MARGIN_SECONDS = 10;
@@ -55,41 +55,41 @@ const HELM = "helm";
 const FLUX = "helm-controller";
 
 /** The manager that has the fields between runs. A failed run leaves them with Helm. */
-export const managerOf = ({ owner }: Inputs, release: Release | undefined): string =>
+export const managerOf = ({ owner }: Inputs, release: HelmState | undefined): string =>
   owner === "flux" && release?.status === "deployed" ? FLUX : HELM;
 
 /** Installs or upgrades the release and waits for its gate, within the time limit of the seed. */
-export async function applySeed(
+export async function applySeedRelease(
   caller: Context,
   wanted: Inputs,
   recorded: State | undefined,
 ): Promise<State> {
   const context = limited(caller, wanted);
-  const before = await lookAt(context, wanted, { again: true });
+  const before = await observeSeed(context, wanted, { again: true });
   if (isHandedOver(before, recorded)) return leftToFlux(context, wanted, before, recorded);
   refuseFaults(wanted);
-  if (before.release !== undefined) refuseForeign(context, wanted, before.release);
+  if (before.release !== undefined) requireOwnSeed(context, wanted, before.release);
   const needsWrites = recorded?.ready !== true || (await tookWrites(context, wanted));
   try {
     const whole = withFirstValues(await withStorageClass(context, wanted, before), before.release);
-    const step = stepFor(wanted, before.release, before.hasNewKinds);
-    await take(context, withTrust(whole), step, before.release);
+    const step = nextHelmStep(wanted, before.release, before.hasNewKinds);
+    await take(context, skipCrdCheck(whole), step, before.release);
   } catch (error) {
     const now = await takenMeanwhile(context, wanted, error);
     return leftToFlux(context, wanted, now, recorded);
   }
-  const after = await lookAt(context, wanted, { again: true });
+  const after = await observeSeed(context, wanted, { again: true });
   const { release } = after;
   if (release === undefined) throw notListed(wanted);
   await giveFields(context, wanted, release, { from: HELM, to: FLUX });
   if (before.release !== undefined) await restore(context, wanted, release);
-  const made = await workloadsOf(release, wanted);
+  const made = await workloadsOfRelease(release, wanted);
   // Flux may adopt the release while this waits for the gate.
   const versions = await translating(wanted.releaseName, wanted.cluster, () =>
-    versionsOf(context, made),
+    readWorkloadVersions(context, made),
   );
-  const gates = gatesOf(wanted.gate, made, stoppedNodes(context), needsWrites);
-  await passGates(context, wanted, gates, leftOutOf(release));
+  const gates = seedReadinessGates(wanted.gate, made, nodesExpectedDown(context), needsWrites);
+  await passGates(context, wanted, gates, leftOutKinds(release));
   return { ...(await finished(context, wanted, after, recorded)), ...versions };
 }
 
@@ -97,21 +97,21 @@ export async function applySeed(
  * Restores objects from the record of the release. An upgrade would do more: run hooks, generate
  * new certificates, and install the newest version of a range.
  */
-async function restore(context: Context, wanted: Inputs, release: Release): Promise<void> {
+async function restore(context: Context, wanted: Inputs, release: HelmState): Promise<void> {
   const releases = context.pool.releases();
-  if (!isDamaged(await releases.inspect(context, release))) return;
+  if (!hasObjectsToRestore(await releases.inspect(context, release))) return;
   const damage = await releases.inspect(context, release, parseManifests);
-  const whole = (one: Manifest) => asOfRelease(one, release);
-  context.status(restoringText(damage));
+  const whole = (one: Manifest) => withHelmMetadata(one, release);
+  context.status(describeRestoredObjects(damage));
   try {
     await releases.inventory.restore(context, damage, managerOf(wanted, release), whole);
   } catch (error) {
     if (!(error instanceof ApiFailure)) throw error;
-    const secrets = [...secretsOf(context, wanted), ...secretsIn(damage.missing.map(whole))];
+    const secrets = [...secretsOf(context, wanted), ...secretValuesIn(damage.missing.map(whole))];
     throw new ProviderError(
       "operation",
-      `${wanted.releaseName}: Kubernetes refuses to restore an object: ${reasonOf(error, secrets)}`,
-      refusalRemedy(refusalCause(error.message)),
+      `${wanted.releaseName}: Kubernetes refuses to restore an object: ${redactedApiReason(error, secrets)}`,
+      apiRefusalRemedy(classifyApiRefusal(error.message)),
     );
   }
 }
@@ -125,7 +125,7 @@ async function tookWrites(
   const { namespace, name } = gate.cephCluster;
   const objects = context.pool.releases().cluster.objects(context);
   const unmet = await translating(releaseName, cluster, () =>
-    blockedWrites(objects, namespace, name),
+    whyCephBlocksWrites(objects, namespace, name),
   );
   if (unmet === undefined) return true;
   context.log.warning(context.urn, `${releaseName}: before this change, ${unmet.why}`);
@@ -139,7 +139,7 @@ async function tookWrites(
 async function leftToFlux(
   context: Context,
   wanted: Inputs,
-  observed: Observed,
+  observed: SeenSeed,
   recorded: State | undefined,
 ): Promise<State> {
   if (recorded?.ready !== true) await passGates(context, wanted, cephGates(wanted.gate));
@@ -150,12 +150,12 @@ async function leftToFlux(
  * Continues if Flux has installed the release at the same time. Throws Helm's error if there is no
  * HelmRelease.
  */
-async function takenMeanwhile(context: Context, wanted: Inputs, error: unknown): Promise<Observed> {
-  const now = await lookAt(context, wanted, { again: true }).catch(() => undefined);
+async function takenMeanwhile(context: Context, wanted: Inputs, error: unknown): Promise<SeenSeed> {
+  const now = await observeSeed(context, wanted, { again: true }).catch(() => undefined);
   if (now?.helmRelease === undefined || wanted.owner === "pulumi") throw error;
   context.log.warning(
     context.urn,
-    `${messageOf(error)}\nIts HelmRelease exists now: it is left to Flux.`,
+    `${errorText(error)}\nIts HelmRelease exists now: it is left to Flux.`,
   );
   return now;
 }
@@ -169,10 +169,10 @@ function limited(context: Context, { timeoutSeconds }: Inputs): Context {
 async function finished(
   context: Context,
   wanted: Inputs,
-  observed: Observed,
+  observed: SeenSeed,
   recorded: State | undefined,
 ): Promise<State> {
-  const state = await stateOf(context, wanted, observed, recorded);
+  const state = await helmSeedState(context, wanted, observed, recorded);
   if (state !== undefined) return { ...state, ready: true };
   throw notListed(wanted);
 }
@@ -183,15 +183,15 @@ const notListed = ({ releaseName }: Inputs): ProviderError =>
 async function take(
   context: Context,
   wanted: Inputs,
-  step: Step,
-  release: Release | undefined,
+  step: HelmSeedStep,
+  release: HelmState | undefined,
 ): Promise<void> {
   switch (step) {
     case "install":
     case "install again":
       // A hook with a missing kind leaves a failed release, which the next attempt replaces.
       return runHelm(context, wanted, "installing", (isRetry) =>
-        installArgs(applying(context, wanted), isRetry || step === "install again"),
+        helmInstallArgs(applying(context, wanted), isRetry || step === "install again"),
       );
     case "unlock":
       if (release !== undefined) await unlock(context, wanted, release);
@@ -207,11 +207,11 @@ async function take(
 async function upgrade(
   context: Context,
   wanted: Inputs,
-  release: Release | undefined,
+  release: HelmState | undefined,
 ): Promise<void> {
   if (release) await giveFields(context, wanted, release, { from: FLUX, to: HELM });
   const installed = await parseManifests(release?.manifest ?? "", wanted.namespace);
-  const argsOf = (): string[] => upgradeArgs(applying(context, wanted));
+  const argsOf = (): string[] => helmUpgradeArgs(applying(context, wanted));
   return runHelm(context, wanted, "upgrading", argsOf, installed);
 }
 
@@ -222,7 +222,7 @@ async function upgrade(
 async function giveFields(
   context: Context,
   { owner, releaseName, namespace, cluster }: Inputs,
-  { manifest }: Release,
+  { manifest }: HelmState,
   { from, to }: { from: string; to: string },
 ): Promise<void> {
   if (owner === "pulumi") return;
@@ -235,16 +235,16 @@ async function giveFields(
   });
 }
 
-export function targetOf(wanted: Inputs): CommandTarget {
+export function seedHelmTarget(wanted: Inputs): HelmTarget {
   const { releaseName, namespace, login } = wanted;
-  return { releaseName, namespace, chart: chartOf(wanted), needsLogin: login !== undefined };
+  return { releaseName, namespace, chart: seedChart(wanted), needsLogin: login !== undefined };
 }
 
-function applying(context: Context, wanted: Inputs): Applying {
+function applying(context: Context, wanted: Inputs): HelmApplyOptions {
   const left = Math.floor((context.deadline - Date.now()) / 1000) - MARGIN_SECONDS;
   return {
-    ...targetOf(wanted),
-    labels: ownerLabels(context.urn),
+    ...seedHelmTarget(wanted),
+    labels: stackOwnerLabels(context.urn),
     withoutHooks: wanted.withoutHooks,
     timeoutSeconds: Math.max(1, left),
   };
@@ -258,12 +258,12 @@ async function runHelm(
   argsOf: (isRetry: boolean) => string[],
   installed: readonly Manifest[] = [],
 ): Promise<void> {
-  context.status(`${verb} chart ${chartText(chartOf(wanted))}`);
+  context.status(`${verb} chart ${chartText(seedChart(wanted))}`);
   const releases = context.pool.releases();
   try {
     const { leftOut } = await leavingOut((kinds) => {
-      refuseLeavingOut(wanted, kinds, installed);
-      const command = commandOf(context, wanted, verb, argsOf(kinds.length > 0));
+      refuseOmittingKinds(wanted, kinds, installed);
+      const command = seedHelmCommand(context, wanted, verb, argsOf(kinds.length > 0));
       return releases.helm.run(context, releases.cluster, { ...command, leftOut: kinds });
     });
     if (leftOut.length > 0) context.log.warning(context.urn, leftOutText(wanted, leftOut));
@@ -273,14 +273,14 @@ async function runHelm(
 }
 
 /** The command for Helm, with the seed's values and login. `verb`: as in `installing`. */
-export function commandOf(
+export function seedHelmCommand(
   context: Context,
   wanted: Inputs,
   verb: string,
   args: string[],
 ): HelmCommand {
   const { releaseName, values, login } = wanted;
-  const chart = chartOf(wanted);
+  const chart = seedChart(wanted);
   return {
     args,
     input: values,
@@ -293,17 +293,17 @@ export function commandOf(
 
 /** Values that an error must not contain. If any value is secret, this returns all of them. */
 export function secretsOf({ secretInputs = [] }: Context, { values }: Inputs): string[] {
-  return secretInputs.includes("values") ? leavesOf(JSON.parse(values)) : [];
+  return secretInputs.includes("values") ? leafStrings(JSON.parse(values)) : [];
 }
 
 /** Marks an interrupted operation as failed. Until then, Helm refuses to change the release. */
-async function unlock(context: Context, wanted: Inputs, release: Release): Promise<void> {
+async function unlock(context: Context, wanted: Inputs, release: HelmState): Promise<void> {
   const { namespace, name, revision } = release;
   context.status(`revision ${revision} is ${release.status}: it was interrupted`);
   const objects = context.pool.releases().cluster.objects(context);
-  const path = recordPath(namespace, name, revision);
+  const path = helmRecordPath(namespace, name, revision);
   await translating(wanted.releaseName, wanted.cluster, () =>
-    objects.patch(path, unlockPatch(release)).catch((error: unknown) => {
+    objects.patch(path, helmUnlockPatch(release)).catch((error: unknown) => {
       if (!isConflict(error)) throw error;
       throw new ProviderError(
         "stale",
@@ -322,7 +322,7 @@ async function passGates(
 ): Promise<void> {
   if (gates.length === 0) return;
   const seconds = Math.max(1, Math.floor((context.deadline - Date.now()) / 1000));
-  const ofVolume = volumeRemedy(wanted);
+  const ofVolume = giteaVolumeRemedy(wanted);
   const ofKinds =
     leftOut.length === 0
       ? ""
@@ -340,7 +340,7 @@ async function passGates(
 }
 
 /** The conditions that a release must meet to be ready. `stopped`: nodes that may be down. */
-export function gatesOf(
+export function seedReadinessGates(
   gate: Inputs["gate"],
   made: readonly Workload[],
   stopped: ReadonlySet<string> = new Set(),
@@ -348,15 +348,15 @@ export function gatesOf(
 ): Gate[] {
   const { workloads, nodes, crds, defaultStorageClass: needsClass } = gate;
   return [
-    ...(workloads ? made.map((one) => workloadReady(one, stopped)) : []),
-    ...crds.map(crdEstablished),
-    ...(nodes ? [nodesReady(stopped)] : []),
-    ...(needsClass ? [defaultStorageClass] : []),
+    ...(workloads ? made.map((one) => workloadGate(one, stopped)) : []),
+    ...crds.map(crdEstablishedGate),
+    ...(nodes ? [nodesReadyGate(stopped)] : []),
+    ...(needsClass ? [storageClassGate] : []),
     ...cephGates(gate, needsWrites),
   ];
 }
 
 function cephGates({ cephCluster }: Inputs["gate"], needsWrites = true): Gate[] {
   if (cephCluster === undefined) return [];
-  return [cephReady(cephCluster.namespace, cephCluster.name, cephCluster.osds, needsWrites)];
+  return [cephGate(cephCluster.namespace, cephCluster.name, cephCluster.osds, needsWrites)];
 }

@@ -1,27 +1,30 @@
 /** Says in each refresh what a release lacks and what fails in it, also if Flux manages it. */
-import { noFindings, replicasOf } from "../../../clients/helm/inventory";
-import type { Damage, Findings } from "../../../clients/helm/inventory";
+import { emptyDrift, replicaCount } from "../../../clients/helm/inventory";
+import type { ReleaseDamage, ObjectDrift } from "../../../clients/helm/inventory";
 import { translating } from "../../../clients/kube/failure";
 import type { Unmet } from "../../../clients/readiness/gate";
-import { cephReady, countDown } from "../../../clients/readiness/platform";
+import { cephGate, countDown } from "../../../clients/readiness/platform";
 import type { Context } from "../../lifecycle/resource";
-import { stoppedNodes } from "../member/view";
-import { unreadyOf, warn, warnOfFindings, warnOfUnready } from "../shared/addOns";
-import { volumeRemedy } from "./giteaVolume";
+import { nodesExpectedDown } from "../member/view";
+import { unreadyWorkloads, warnLines, warnOfAddOnDamage, warnOfUnready } from "../shared/addOns";
+import { giteaVolumeRemedy } from "./giteaVolume";
 import { isHandedOver, releaseKey } from "./state";
-import type { Inputs, Observed, State } from "./state";
+import type { Inputs, SeenSeed, State } from "./state";
 
-export async function findingsOf(context: Context, { release }: Observed): Promise<Findings> {
-  return release === undefined ? noFindings() : context.pool.releases().inspect(context, release);
+export async function findReleaseDamage(
+  context: Context,
+  { release }: SeenSeed,
+): Promise<ObjectDrift> {
+  return release === undefined ? emptyDrift() : context.pool.releases().inspect(context, release);
 }
 
 /** Warns if the release is gone, lacks objects, or has workloads that are not ready. */
-export async function warnOfHealth(
+export async function warnOfReleaseHealth(
   context: Context,
   wanted: Inputs,
-  seen: Observed,
+  seen: SeenSeed,
   recorded: State,
-  findings: Findings,
+  findings: ObjectDrift,
 ): Promise<void> {
   const { releaseName, namespace, cluster, adopter } = wanted;
   const isOfFlux = isHandedOver(seen, recorded);
@@ -31,7 +34,7 @@ export async function warnOfHealth(
     return;
   }
   const remedy = isOfFlux ? remedyWithFlux(seen, findings) : ["up restores this."];
-  warnOfFindings(context, releaseName, findings, remedy);
+  warnOfAddOnDamage(context, releaseName, findings, remedy);
   const unready = await translating(releaseName, cluster, () =>
     unreadyIn(context, wanted, findings),
   );
@@ -41,12 +44,12 @@ export async function warnOfHealth(
     unready,
     `Check kubectl -n ${namespace} get pods,events, and the logs. If a change of the release ` +
       `caused this, undo it in ${adopter?.source ?? "the site"}, and run up.` +
-      volumeRemedy(wanted),
+      giteaVolumeRemedy(wanted),
   );
 }
 
 function warnOfAbsence(context: Context, wanted: Inputs, isOfFlux: boolean): void {
-  warn(
+  warnLines(
     context,
     `the Helm release ${releaseKey(wanted)} is no longer installed`,
     isOfFlux
@@ -57,7 +60,7 @@ function warnOfAbsence(context: Context, wanted: Inputs, isOfFlux: boolean): voi
 }
 
 /** Without `driftDetection`, helm-controller restores objects only in an upgrade. */
-function remedyWithFlux({ helmRelease, release }: Observed, damage: Damage): string[] {
+function remedyWithFlux({ helmRelease, release }: SeenSeed, damage: ReleaseDamage): string[] {
   if (helmRelease === undefined) return ["Push its HelmRelease, so that Flux restores this."];
   const { namespace, name, isSuspended } = helmRelease;
   // As `flux reconcile --force`. The value must differ from that of the last request.
@@ -73,22 +76,22 @@ function remedyWithFlux({ helmRelease, release }: Observed, damage: Damage): str
     ...damage.stopped.map(
       (one) =>
         `kubectl -n ${one.namespace} scale ${one.kind.toLowerCase()} ${one.name} ` +
-        `--replicas=${replicasOf(one.content)}`,
+        `--replicas=${replicaCount(one.content)}`,
     ),
     ...(damage.missing.length > 0 ? upgrade : []),
   ];
 }
 
-async function unreadyIn(context: Context, { gate }: Inputs, found: Findings): Promise<Unmet[]> {
+async function unreadyIn(context: Context, { gate }: Inputs, found: ObjectDrift): Promise<Unmet[]> {
   const objects = context.pool.releases().cluster.objects(context);
   const workloads = gate.workloads ? found.workloads : [];
-  const stopped = stoppedNodes(context);
-  const mayBeDown = stopped.size > 0 && unreadyOf(workloads).length > 0;
-  const unready = unreadyOf(workloads, mayBeDown ? await countDown(objects, stopped) : 0);
+  const stopped = nodesExpectedDown(context);
+  const mayBeDown = stopped.size > 0 && unreadyWorkloads(workloads).length > 0;
+  const unready = unreadyWorkloads(workloads, mayBeDown ? await countDown(objects, stopped) : 0);
   if (gate.cephCluster === undefined) return unready;
   if (found.missing.some(({ kind }) => kind === "CephCluster")) return unready;
   const { namespace, name, osds } = gate.cephCluster;
-  const ceph = cephReady(namespace, name, osds);
+  const ceph = cephGate(namespace, name, osds);
   const unmet = await ceph.look(objects);
   if (unmet === undefined) return unready;
   return [...unready, { ...unmet, why: `expected that ${ceph.what}, but ${unmet.why}` }];

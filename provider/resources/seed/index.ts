@@ -3,23 +3,23 @@
  * belongs to Flux as soon as its HelmRelease exists in the cluster. After that, this resource only
  * reports it. Removing the resource does not remove the release.
  */
-import { declaration, fateOfRelease } from "../../../contract/resources/seed";
-import { isSilence, ProviderError } from "../../../base/errors";
-import { isDamaged } from "../../../clients/helm/inventory";
-import { isPending } from "../../../clients/helm/release";
-import type { Context, Resource } from "../../lifecycle/resource";
-import { UNKNOWN } from "../../../base/wire";
-import { applySeed } from "./apply";
-import { findingsOf, warnOfHealth } from "./health";
-import { lookAt, lookIfPossible, stateOf } from "./look";
-import { explainSeed, handedOverText } from "./report";
-import { faultsOf, isHandedOver, refuseFaults, refuseForeign, releaseKey } from "./state";
-import type { Inputs, Observed, State } from "./state";
+import { declaration, releaseRemovalText } from "../../../contract/resources/seed";
+import { isUnanswered, ProviderError } from "../../../base/errors";
+import { hasObjectsToRestore } from "../../../clients/helm/inventory";
+import { isPendingHelmStatus } from "../../../clients/helm/release";
+import type { Context, ResourceDefinition } from "../../lifecycle/resource";
+import { UNKNOWN_VALUE } from "../../../base/wire";
+import { applySeedRelease } from "./apply";
+import { findReleaseDamage, warnOfReleaseHealth } from "./health";
+import { observeSeed, observeSeedIfReachable, helmSeedState } from "./look";
+import { explainSeedChange, handedOverText } from "./report";
+import { checkSeedInputs, isHandedOver, refuseFaults, requireOwnSeed, releaseKey } from "./state";
+import type { Inputs, SeenSeed, State } from "./state";
 
 const ANOTHER = "Add another seed with the new value. Pulumi does not uninstall the old release.";
 
 /** Refuses a release that must stay with Pulumi if a HelmRelease manages it too. */
-function refuseFlux(wanted: Inputs, { helmRelease }: Observed): void {
+function refuseFlux(wanted: Inputs, { helmRelease }: SeenSeed): void {
   if (wanted.owner !== "pulumi" || helmRelease === undefined) return;
   throw new ProviderError(
     "owned",
@@ -55,7 +55,7 @@ async function refuseMove(
   isOwnedByFlux: boolean,
 ): Promise<void> {
   if (before === undefined || before.namespace === wanted.namespace) return;
-  const old = await lookIfPossible(context, before);
+  const old = await observeSeedIfReachable(context, before);
   if (old?.release === undefined || old.release.status === "uninstalled") return;
   // Flux removes the old release together with its HelmRelease.
   if (isOwnedByFlux && old.helmRelease !== undefined) return;
@@ -76,7 +76,7 @@ function warnOfRestarts(context: Context, { releaseName }: Inputs, state: State 
   context.log.warning(context.urn, `${text} ${state.restarted.join(", ")}`);
 }
 
-export const seed: Resource<Inputs, State> = {
+export const helmSeedResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 3600,
   id: (wanted) => `${wanted.cluster}/${releaseKey(wanted)}`,
@@ -93,7 +93,7 @@ export const seed: Resource<Inputs, State> = {
   settled: ({ adopter }, { owner }) =>
     owner === "flux" && adopter !== undefined ? ["chart", "overrides", "values"] : [],
   mirrored: [],
-  check: (wanted) => faultsOf(wanted),
+  check: (wanted) => checkSeedInputs(wanted),
   drift: (_wanted, { status, ready }) => [
     ...(["deployed", "handed over"].includes(status) ? [] : ["status"]),
     ...(ready ? [] : ["ready"]),
@@ -102,37 +102,37 @@ export const seed: Resource<Inputs, State> = {
   predict(_wanted, state) {
     const ready = true;
     if (state?.owner === "flux" || state?.status === "deployed") return { ...state, ready };
-    const versions = { revision: UNKNOWN, generations: UNKNOWN, uids: UNKNOWN };
+    const versions = { revision: UNKNOWN_VALUE, generations: UNKNOWN_VALUE, uids: UNKNOWN_VALUE };
     if (state?.status === "incomplete") return { ...state, ...versions, status: "deployed", ready };
-    const unknown = { ...versions, writers: UNKNOWN };
+    const unknown = { ...versions, writers: UNKNOWN_VALUE };
     const made = { owner: "pulumi", status: "deployed", ready, adopted: false, restarted: [] };
     return { ...made, ...unknown };
   },
 
   explain: (context, { isNew, inputs: wanted, observed }) =>
-    explainSeed(context, wanted, isNew ? undefined : observed),
+    explainSeedChange(context, wanted, isNew ? undefined : observed),
 
   isInCluster: true,
 
   /** Returns undefined for a new seed if the cluster does not answer. */
   async observe(context, wanted, recorded, before) {
     try {
-      const seen = await lookAt(context, wanted);
-      const state = await stateOf(context, wanted, seen, recorded);
+      const seen = await observeSeed(context, wanted);
+      const state = await helmSeedState(context, wanted, seen, recorded);
       if (recorded?.adopted !== true) warnOfRestarts(context, wanted, state);
-      const findings = await findingsOf(context, seen);
+      const findings = await findReleaseDamage(context, seen);
       const isRefresh = recorded !== undefined && before === undefined;
-      if (isRefresh) await warnOfHealth(context, wanted, seen, recorded, findings);
-      const isIncomplete = state?.status === "deployed" && isDamaged(findings);
+      if (isRefresh) await warnOfReleaseHealth(context, wanted, seen, recorded, findings);
+      const isIncomplete = state?.status === "deployed" && hasObjectsToRestore(findings);
       return isIncomplete ? { ...state, status: "incomplete" } : state;
     } catch (error) {
-      if (recorded === undefined && isSilence(error)) return undefined;
+      if (recorded === undefined && isUnanswered(error)) return undefined;
       throw error;
     }
   },
 
   async refuse(context, wanted, _observed, recorded, before) {
-    const seen = await lookIfPossible(context, wanted);
+    const seen = await observeSeedIfReachable(context, wanted);
     if (seen !== undefined) refuseFlux(wanted, seen);
     const isOwnedByFlux =
       seen === undefined ? recorded?.owner === "flux" : isHandedOver(seen, recorded);
@@ -141,23 +141,23 @@ export const seed: Resource<Inputs, State> = {
     if (isOwnedByFlux && wasOwnedByFlux) return;
     refuseSuspended(wanted);
     if (!isOwnedByFlux) refuseFaults(wanted);
-    if (seen?.release !== undefined) refuseForeign(context, wanted, seen.release);
+    if (seen?.release !== undefined) requireOwnSeed(context, wanted, seen.release);
   },
 
   async converge(context, wanted, _observed, recorded) {
-    const state = await applySeed(context, wanted, recorded);
+    const state = await applySeedRelease(context, wanted, recorded);
     if (state.owner === "flux" && recorded !== undefined) {
-      context.log.warning(context.urn, handedOverText(wanted, await lookAt(context, wanted)));
+      context.log.warning(context.urn, handedOverText(wanted, await observeSeed(context, wanted)));
     }
     return state;
   },
 
   /** A failed installation belongs to this resource, and the next run continues it. */
-  owned: ({ owner, status }) => owner === "pulumi" && !isPending(status),
+  owned: ({ owner, status }) => owner === "pulumi" && !isPendingHelmStatus(status),
 
   remove(context, wanted, state) {
     const name = `the Helm release ${releaseKey(wanted)}`;
-    const fate = fateOfRelease(state?.owner, wanted.adopter !== undefined);
+    const fate = releaseRemovalText(state?.owner, wanted.adopter !== undefined);
     context.log.info(context.urn, `${name} left the state; ${fate}`);
     return Promise.resolve();
   },

@@ -1,9 +1,9 @@
 /** Which kinds the cluster has for a seed, now or after the earlier releases of this run. */
 import { z } from "zod";
 import { ProviderError } from "../../../base/errors";
-import { apiVersionOf, kindOf } from "../../../clients/helm/leftOut";
+import { apiVersionOfKind, versionedKind } from "../../../clients/helm/leftOut";
 import type { Manifest } from "../../../clients/helm/manifests";
-import { servedKinds } from "../../../clients/kube/apply";
+import { listServedKinds } from "../../../clients/kube/apply";
 import type { Context } from "../../lifecycle/resource";
 import type { Inputs } from "./state";
 
@@ -26,20 +26,21 @@ const GROUPS = [
 ].map((group) => `${group}.k8s.io`);
 
 /** Whether a new cluster has the kind. Alpha and beta versions are disabled by default. */
-export function isBuiltIn(kind: string): boolean {
-  const [version = "", group = ""] = apiVersionOf(kind).split("/").reverse();
+export function isBuiltInKind(kind: string): boolean {
+  const [version = "", group = ""] = apiVersionOfKind(kind).split("/").reverse();
   return /^v\d+$/.test(version) && (!group.includes(".") || GROUPS.includes(group));
 }
 
 /** Of the API versions of these kinds: each served kind -> whether it has namespaces. */
-export async function scopesOf(
+export async function readKindScopes(
   context: Context,
   kinds: readonly string[],
 ): Promise<Map<string, boolean>> {
   const scopes = new Map<string, boolean>();
-  for (const apiVersion of new Set(kinds.map(apiVersionOf))) {
-    const served = await servedKinds(context.pool.releases().cluster, context, apiVersion);
-    for (const { kind, namespaced } of served) scopes.set(kindOf({ apiVersion, kind }), namespaced);
+  for (const apiVersion of new Set(kinds.map(apiVersionOfKind))) {
+    const served = await listServedKinds(context.pool.releases().cluster, context, apiVersion);
+    for (const { kind, namespaced } of served)
+      scopes.set(versionedKind({ apiVersion, kind }), namespaced);
   }
   return scopes;
 }
@@ -55,19 +56,19 @@ const definition = z.object({
 });
 
 /** Notes the kinds that a previewed release defines, for the previews of later releases. */
-export function foreseeKinds(context: Context, manifests: readonly Manifest[]): void {
+export function rememberPreviewedCrds(context: Context, manifests: readonly Manifest[]): void {
   for (const { content } of manifests) {
     const spec = definition.safeParse(content).data?.spec;
     if (spec === undefined) continue;
     for (const { name } of spec.versions.filter(({ served }) => served)) {
-      const kind = kindOf({ apiVersion: `${spec.group}/${name}`, kind: spec.names.kind });
+      const kind = versionedKind({ apiVersion: `${spec.group}/${name}`, kind: spec.names.kind });
       context.pool.releases().foreseen.set(kind, spec.scope === "Namespaced");
     }
   }
 }
 
 /** Refuses to leave out objects that are required. `installed`: those that an upgrade replaces. */
-export function refuseLeavingOut(
+export function refuseOmittingKinds(
   wanted: Inputs,
   leftOut: readonly string[],
   installed: readonly Manifest[],
@@ -103,7 +104,7 @@ function refuseWithoutRook({ releaseName, gate }: Inputs, leftOut: readonly stri
 }
 
 const namesOf = (kinds: readonly string[]): string =>
-  kinds.map((kind) => `${kind.split("/").pop()} (${apiVersionOf(kind)})`).join(", ");
+  kinds.map((kind) => `${kind.split("/").pop()} (${apiVersionOfKind(kind)})`).join(", ");
 
 /** The warning of the preview and of `up`. */
 export function leftOutText({ releaseName, adopter }: Inputs, kinds: readonly string[]): string {

@@ -1,44 +1,44 @@
 /** Reads the state of a seed: its release, its HelmRelease, and whether Flux has adopted it. */
-import { isSilence } from "../../../base/errors";
+import { isUnanswered } from "../../../base/errors";
 import { translating } from "../../../clients/kube/failure";
 import {
   parseManifests,
-  restartedBetween,
-  objectName,
-  workloadNamed,
-  workloadsIn,
+  restartedWorkloads,
+  kubeTitle,
+  parseWorkloadTitle,
+  workloadsInManifests,
 } from "../../../clients/helm/manifests";
 import type { Workload } from "../../../clients/helm/manifests";
 import type { HelmRelease } from "../../../clients/helm/helmReleases";
-import { leftOutOf } from "../../../clients/helm/leftOut";
-import type { Release } from "../../../clients/helm/release";
-import { KUSTOMIZATIONS, ROOT_KUSTOMIZATION } from "../../../clients/flux/fluxObjects";
-import { releaseWriters } from "../../../clients/flux/writers";
+import { leftOutKinds } from "../../../clients/helm/leftOut";
+import type { HelmState } from "../../../clients/helm/release";
+import { KUSTOMIZATIONS_PATH, ROOT_KUSTOMIZATION_PATH } from "../../../clients/flux/fluxObjects";
+import { helmReleaseWriters } from "../../../clients/flux/writers";
 import type { Context } from "../../lifecycle/resource";
-import { scopesOf } from "./kinds";
-import { helmReleaseFor, isHandedOver, releaseKey, statusOf } from "./state";
-import type { Inputs, Observed, State } from "./state";
+import { readKindScopes } from "./kinds";
+import { findSeedHelmRelease, isHandedOver, releaseKey, seedReleaseStatus } from "./state";
+import type { Inputs, SeenSeed, State } from "./state";
 
 /** The keys are names of workloads. */
 type Versions = Pick<State, "generations" | "uids">;
 
 /** Reads the release and its HelmRelease. `again`: without the observation that seeds share. */
-export async function lookAt(
+export async function observeSeed(
   context: Context,
   wanted: Inputs,
   { again = false } = {},
-): Promise<Observed> {
+): Promise<SeenSeed> {
   const releases = context.pool.releases();
   const { releaseName, storageNamespace } = wanted;
   return translating(wanted.releaseName, wanted.cluster, async () => {
     const seen = await (again ? releases.observeAgain(context) : releases.observe(context));
     const made = seen.made.get(releaseKey(wanted));
     const release = made ?? (await releases.find(context, storageNamespace, releaseName));
-    const helmRelease = helmReleaseFor(wanted, seen);
+    const helmRelease = findSeedHelmRelease(wanted, seen);
     // Flux installs a missing release only if the tree has a HelmRelease for it.
     const isGone = !release && !helmRelease && wanted.adopter !== undefined;
-    const leftOut = release && !helmRelease && !wanted.adopter ? leftOutOf(release) : [];
-    const served = await scopesOf(context, leftOut);
+    const leftOut = release && !helmRelease && !wanted.adopter ? leftOutKinds(release) : [];
+    const served = await readKindScopes(context, leftOut);
     const hasNewKinds = leftOut.some((kind) => served.has(kind));
     return { release, helmRelease, hasFlux: isGone && (await findsFlux(context)), hasNewKinds };
   });
@@ -50,42 +50,42 @@ export async function lookAt(
  */
 async function findsFlux(context: Context): Promise<boolean> {
   const objects = context.pool.releases().cluster.objects(context);
-  if ((await objects.get(ROOT_KUSTOMIZATION)) !== undefined) return true;
+  if ((await objects.get(ROOT_KUSTOMIZATION_PATH)) !== undefined) return true;
   // The tree may give it another name.
-  return (await objects.list(KUSTOMIZATIONS)).length > 0;
+  return (await objects.list(KUSTOMIZATIONS_PATH)).length > 0;
 }
 
 /** Undefined if the cluster does not exist yet or does not answer. */
-export async function lookIfPossible(
+export async function observeSeedIfReachable(
   context: Context,
   wanted: Inputs,
-): Promise<Observed | undefined> {
+): Promise<SeenSeed | undefined> {
   try {
-    return await lookAt(context, wanted);
+    return await observeSeed(context, wanted);
   } catch (error) {
-    if (isSilence(error)) return undefined;
+    if (isUnanswered(error)) return undefined;
     throw error;
   }
 }
 
 /** The outputs of `Seed`. Undefined if no release exists, and Flux does not manage one. */
-export async function stateOf(
+export async function helmSeedState(
   context: Context,
   wanted: Inputs,
-  observed: Observed,
+  observed: SeenSeed,
   recorded: State | undefined,
 ): Promise<State | undefined> {
   const { release, helmRelease } = observed;
   const isOwnedByFlux = isHandedOver(observed, recorded);
   const { revision = 0, generations = {}, uids = {}, ready = false } = recorded ?? {};
-  const writers = releaseWriters(wanted, isOwnedByFlux, helmRelease, release?.status);
+  const writers = helmReleaseWriters(wanted, isOwnedByFlux, helmRelease, release?.status);
   const base = { generations, uids, ready, writers };
   if (isOwnedByFlux) {
     const adoption = await adoptionOf(context, wanted, helmRelease, recorded);
     return { ...base, owner: "flux", status: "handed over", revision, ...adoption };
   }
   if (release === undefined) return undefined;
-  const status = statusOf(wanted, release, observed.hasNewKinds);
+  const status = seedReleaseStatus(wanted, release, observed.hasNewKinds);
   const own = { owner: "pulumi", status, revision: release.revision } as const;
   // A new revision has other workloads, and must pass the gate.
   const fresh = { generations: {}, uids: {}, ready: false, writers };
@@ -123,7 +123,7 @@ async function adoptionOf(
  */
 async function changedSince(context: Context, before: Versions): Promise<string[]> {
   const names = Object.keys(before.generations);
-  const now = await versionsOf(context, names.map(workloadNamed));
+  const now = await readWorkloadVersions(context, names.map(parseWorkloadTitle));
   return names.filter(
     (name) =>
       now.generations[name] !== before.generations[name] ||
@@ -148,18 +148,18 @@ async function restartedByRevision(
     parseManifests(before.manifest, namespace),
     parseManifests(after.manifest, namespace),
   ]);
-  return restartedBetween(old, current);
+  return restartedWorkloads(old, current);
 }
 
-export async function workloadsOf(
-  { manifest }: Release,
+export async function workloadsOfRelease(
+  { manifest }: HelmState,
   { namespace }: Inputs,
 ): Promise<Workload[]> {
-  return workloadsIn(await parseManifests(manifest, namespace));
+  return workloadsInManifests(await parseManifests(manifest, namespace));
 }
 
 /** Reads the generation and the UID of each workload, which show a later restart. */
-export async function versionsOf(
+export async function readWorkloadVersions(
   context: Context,
   workloads: readonly Workload[],
 ): Promise<Versions> {
@@ -167,7 +167,7 @@ export async function versionsOf(
   const found = await Promise.all(
     workloads.map(async (workload) => {
       const object = await objects.get(workload.path);
-      return object === undefined ? [] : [{ name: objectName(workload), is: object.metadata }];
+      return object === undefined ? [] : [{ name: kubeTitle(workload), is: object.metadata }];
     }),
   );
   const all = found.flat();

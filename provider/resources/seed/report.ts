@@ -1,45 +1,45 @@
 /** Explains in a preview what creating or updating a seed does to the cluster. Changes nothing. */
-import { changesOf, linesOf } from "../../../clients/helm/changes";
+import { diffHelmManifests, helmDiffLines } from "../../../clients/helm/changes";
 import { chartText } from "../../../clients/helm/commands";
-import { refusalsOf } from "../../../clients/helm/dryRun";
-import type { Refusal } from "../../../clients/helm/dryRun";
-import { isDamaged } from "../../../clients/helm/inventory";
-import { kindOf } from "../../../clients/helm/leftOut";
+import { dryRunObjects } from "../../../clients/helm/dryRun";
+import type { ApiRefusal } from "../../../clients/helm/dryRun";
+import { hasObjectsToRestore } from "../../../clients/helm/inventory";
+import { versionedKind } from "../../../clients/helm/leftOut";
 import {
-  asOfRelease,
-  isClaim,
-  labelledWith,
+  withHelmMetadata,
+  isVolumeClaim,
+  workloadsWithVersion,
   parseManifests,
 } from "../../../clients/helm/manifests";
 import type { Manifest } from "../../../clients/helm/manifests";
-import { isRange, plainVersion } from "../../../clients/helm/release";
-import type { Release } from "../../../clients/helm/release";
+import { isVersionRange, bareVersion } from "../../../clients/helm/release";
+import type { HelmState } from "../../../clients/helm/release";
 import { translating } from "../../../clients/kube/failure";
 import type { Context } from "../../lifecycle/resource";
-import { reportRefusals, restoringText, warn } from "../shared/addOns";
+import { reportRefusals, describeRestoredObjects, warnLines } from "../shared/addOns";
 import { managerOf, secretsOf } from "./apply";
-import { leftOutText, refuseLeavingOut, scopesOf } from "./kinds";
-import { lookIfPossible } from "./look";
+import { leftOutText, refuseOmittingKinds, readKindScopes } from "./kinds";
+import { observeSeedIfReachable } from "./look";
 import {
   hasUpgradeHook,
-  renderForNewCluster,
-  renderInCluster,
-  restartedByAdoption,
+  renderChartForNewCluster,
+  renderChartInCluster,
+  restartsAtFluxAdoption,
 } from "./render";
-import type { Rendered } from "./render";
-import { chartOf, isHandedOver, stepFor, withFirstValues } from "./state";
-import type { Inputs, Observed, State, Step } from "./state";
+import type { RenderedChart } from "./render";
+import { seedChart, isHandedOver, nextHelmStep, withFirstValues } from "./state";
+import type { Inputs, SeenSeed, State, HelmSeedStep } from "./state";
 import { withStorageClass } from "./storageClass";
-import { LOST_VOLUME, nodeOfVolume, pinnedNode } from "./giteaVolume";
+import { LOST_PV_GUIDE, giteaVolumeNode, nodePinnedInValues } from "./giteaVolume";
 
 /** Says what `up` does to the release. Throws what Helm or the API server would refuse. */
-export async function explainSeed(
+export async function explainSeedChange(
   context: Context,
   wanted: Inputs,
   recorded: State | undefined,
 ): Promise<string | undefined> {
-  const seen = await lookIfPossible(context, wanted);
-  const chart = `chart ${chartText(chartOf(wanted))}`;
+  const seen = await observeSeedIfReachable(context, wanted);
+  const chart = `chart ${chartText(seedChart(wanted))}`;
   if (seen === undefined) {
     const remarks = recorded ? remarksOn(wanted) : await remarksForNewCluster(context, wanted);
     // A cluster that resumes from retained volumes still has its releases.
@@ -47,7 +47,7 @@ export async function explainSeed(
     return [title, ...remarks].join("\n");
   }
   if (isHandedOver(seen, recorded)) return handedOverText(wanted, seen);
-  const step = stepFor(wanted, seen.release, seen.hasNewKinds);
+  const step = nextHelmStep(wanted, seen.release, seen.hasNewKinds);
   if (step === "nothing") {
     const kept = recorded ? undefined : `${chart} is installed already, and does not change`;
     return (seen.release && (await explainRestoring(context, wanted, seen.release))) ?? kept;
@@ -56,9 +56,9 @@ export async function explainSeed(
   warnOfSkippedVersions(context, wanted, seen);
   const whole = withFirstValues(await withStorageClass(context, wanted, seen), seen.release);
   const isUpgrade = step === "upgrade" || step === "unlock";
-  const rendered = await renderInCluster(context, whole, isUpgrade);
+  const rendered = await renderChartInCluster(context, whole, isUpgrade);
   const old = await parseManifests(seen.release?.manifest ?? "", wanted.namespace);
-  refuseLeavingOut(wanted, rendered.leftOut, isUpgrade ? old : []);
+  refuseOmittingKinds(wanted, rendered.leftOut, isUpgrade ? old : []);
   await askCluster(context, whole, seen.release, rendered.manifests);
   if (isUpgrade) warnOfDeletedClaims(context, wanted, old, rendered.manifests);
   const remarks = await remarksOnRendered(context, wanted, whole, rendered);
@@ -69,32 +69,32 @@ export async function explainSeed(
 async function explainRestoring(
   context: Context,
   wanted: Inputs,
-  release: Release,
+  release: HelmState,
 ): Promise<string | undefined> {
   const damage = await context.pool.releases().inspect(context, release, parseManifests);
-  if (!isDamaged(damage)) return undefined;
+  if (!hasObjectsToRestore(damage)) return undefined;
   await askCluster(context, wanted, release, damage.missing);
-  return `${restoringText(damage)} from revision ${release.revision}`;
+  return `${describeRestoredObjects(damage)} from revision ${release.revision}`;
 }
 
 /** Throws what the API server would refuse. It cannot judge kinds that this `up` defines anew. */
 async function askCluster(
   context: Context,
   wanted: Inputs,
-  release: Release | undefined,
+  release: HelmState | undefined,
   manifests: readonly Manifest[],
 ): Promise<void> {
   const { releaseName: name, namespace } = wanted;
   const { cluster, foreseen } = context.pool.releases();
   const objects = manifests
-    .filter((one) => !foreseen.has(kindOf(one)))
-    .map((one) => asOfRelease(one, { name, namespace }));
+    .filter((one) => !foreseen.has(versionedKind(one)))
+    .map((one) => withHelmMetadata(one, { name, namespace }));
   const run = { objects, manager: managerOf(wanted, release), secrets: secretsOf(context, wanted) };
-  const found = await translating(name, wanted.cluster, () => refusalsOf(cluster, context, run));
+  const found = await translating(name, wanted.cluster, () => dryRunObjects(cluster, context, run));
   // A hook may delete such an object first, as that of OpenEBS does.
-  const isImmutable = ({ cause }: Refusal): boolean => cause === "immutable";
+  const isImmutable = ({ cause }: ApiRefusal): boolean => cause === "immutable";
   const mayDelete = found.some(isImmutable) && (await hasUpgradeHook(context, wanted));
-  const judged = (one: Refusal): Refusal =>
+  const judged = (one: ApiRefusal): ApiRefusal =>
     mayDelete && isImmutable(one) ? { ...one, isCertain: false } : one;
   reportRefusals(context, name, found.map(judged));
 }
@@ -105,17 +105,22 @@ function warnOfDeletedClaims(
   before: readonly Manifest[],
   after: readonly Manifest[],
 ): void {
-  const { removed } = changesOf(before.filter(isClaim), after.filter(isClaim));
+  const { removed } = diffHelmManifests(before.filter(isVolumeClaim), after.filter(isVolumeClaim));
   if (removed.length === 0) return;
   const remedy = "To keep one, annotate it with helm.sh/resource-policy=keep before the up.";
-  warn(context, `${releaseName}: the upgrade deletes claims with their data`, ...removed, remedy);
+  warnLines(
+    context,
+    `${releaseName}: the upgrade deletes claims with their data`,
+    ...removed,
+    remedy,
+  );
 }
 
 async function remarksForNewCluster(context: Context, wanted: Inputs): Promise<string[]> {
   const whole = withFirstValues(await withStorageClass(context, wanted, undefined), undefined);
-  const rendered = await renderForNewCluster(context, whole);
+  const rendered = await renderChartForNewCluster(context, whole);
   if (rendered === undefined) return remarksOn(wanted);
-  refuseLeavingOut(wanted, rendered.leftOut, []);
+  refuseOmittingKinds(wanted, rendered.leftOut, []);
   return remarksOnRendered(context, wanted, whole, rendered);
 }
 
@@ -124,13 +129,13 @@ async function remarksOnRendered(
   context: Context,
   wanted: Inputs,
   whole: Inputs,
-  { manifests, leftOut }: Rendered,
+  { manifests, leftOut }: RenderedChart,
 ): Promise<string[]> {
   if (leftOut.length > 0) context.log.warning(context.urn, leftOutText(wanted, leftOut));
   const remarks = remarksOn(wanted, manifests);
   const isAsOfFlux = leftOut.length === 0 && wanted.overrides === undefined;
   if (wanted.adopter === undefined || isAsOfFlux) return remarks;
-  const restarted = await restartedByAdoption(context, whole, wanted, leftOut);
+  const restarted = await restartsAtFluxAdoption(context, whole, wanted, leftOut);
   if (restarted?.length === 0) return remarks;
   const which = restarted ? `restart: ${restarted.join(", ")}` : "may restart";
   return [...remarks, `  Flux renders the chart differently at the adoption, and pods ${which}`];
@@ -143,18 +148,20 @@ async function changeLines(
   before: readonly Manifest[],
   after: readonly Manifest[],
 ): Promise<string[]> {
-  const kinds = [...before, ...after].map(kindOf);
-  const served = await translating(releaseName, cluster, () => scopesOf(context, kinds));
+  const kinds = [...before, ...after].map(versionedKind);
+  const served = await translating(releaseName, cluster, () => readKindScopes(context, kinds));
   const scopes = new Map([...context.pool.releases().foreseen, ...served]);
   const scoped = (one: Manifest): Manifest =>
-    scopes.get(kindOf(one)) === false ? { ...one, namespace: "" } : one;
-  return linesOf(changesOf(before.map(scoped), after.map(scoped))).map((line) => `  ${line}`);
+    scopes.get(versionedKind(one)) === false ? { ...one, namespace: "" } : one;
+  return helmDiffLines(diffHelmManifests(before.map(scoped), after.map(scoped))).map(
+    (line) => `  ${line}`,
+  );
 }
 
-function warnOfSkippedVersions(context: Context, wanted: Inputs, { release }: Observed): void {
+function warnOfSkippedVersions(context: Context, wanted: Inputs, { release }: SeenSeed): void {
   if (release === undefined) return;
   const { version } = wanted.chart;
-  const between = versionsBetween(release.chart, version);
+  const between = rookUpgradeSteps(release.chart, version);
   if (between.length === 0) return;
   context.log.warning(
     context.urn,
@@ -165,14 +172,14 @@ function warnOfSkippedVersions(context: Context, wanted: Inputs, { release }: Ob
 }
 
 /** The claim of a volume stays on its node, so the pod cannot start on another one. */
-function warnOfMove(context: Context, wanted: Inputs, { release }: Observed): void {
-  const from = pinnedNode(release?.values);
-  const to = nodeOfVolume(wanted);
+function warnOfMove(context: Context, wanted: Inputs, { release }: SeenSeed): void {
+  const from = nodePinnedInValues(release?.values);
+  const to = giteaVolumeNode(wanted);
   if (from === undefined || to === undefined || from === to) return;
   context.log.warning(
     context.urn,
     `${wanted.releaseName}: its volume cannot move from the node ${from} to ${to}. The up will ` +
-      `time out, unless you replace the claim: ${LOST_VOLUME}`,
+      `time out, unless you replace the claim: ${LOST_PV_GUIDE}`,
   );
 }
 
@@ -180,9 +187,9 @@ function warnOfMove(context: Context, wanted: Inputs, { release }: Observed): vo
 function remarksOn(wanted: Inputs, manifests?: readonly Manifest[]): string[] {
   const { adopter } = wanted;
   const remarks: string[] = [];
-  const node = nodeOfVolume(wanted);
+  const node = giteaVolumeNode(wanted);
   if (node !== undefined) remarks.push(`  its volume is on the node ${node} only`);
-  if (isRange(chartOf(wanted))) {
+  if (isVersionRange(seedChart(wanted))) {
     remarks.push("  its version is a range: Flux may install a newer version at the adoption");
   }
   if (adopter?.extendsVersion === true) remarks.push(...remarksOnVersion(wanted, manifests));
@@ -193,10 +200,10 @@ function remarksOn(wanted: Inputs, manifests?: readonly Manifest[]): string[] {
 function remarksOnVersion(wanted: Inputs, manifests: readonly Manifest[] | undefined): string[] {
   const remark =
     "  Flux extends the version of the chart: pods labelled with it restart at the adoption";
-  const chart = chartOf(wanted);
+  const chart = seedChart(wanted);
   // For a range, only Helm knows the version.
-  if (manifests === undefined || isRange(chart)) return [remark];
-  const workloads = labelledWith(plainVersion(chart.version), manifests);
+  if (manifests === undefined || isVersionRange(chart)) return [remark];
+  const workloads = workloadsWithVersion(bareVersion(chart.version), manifests);
   return workloads.length === 0 ? [] : [`${remark}: ${workloads.join(", ")}`];
 }
 
@@ -206,7 +213,7 @@ function remarksOnVersion(wanted: Inputs, manifests: readonly Manifest[] | undef
  */
 export function handedOverText(
   { adopter, releaseName }: Inputs,
-  { helmRelease }: Observed,
+  { helmRelease }: SeenSeed,
 ): string {
   if (helmRelease === undefined) {
     return (
@@ -227,7 +234,7 @@ export function handedOverText(
   );
 }
 
-function titleOf(step: Step, chart: string, { release }: Observed): string {
+function titleOf(step: HelmSeedStep, chart: string, { release }: SeenSeed): string {
   switch (step) {
     case "install":
     case "install again":
@@ -246,8 +253,8 @@ const CHARTS = ["rook-ceph", "rook-ceph-cluster"];
 const LEAST_PATCH: Readonly<Record<number, number>> = { 19: 5 };
 
 /** The versions to install before `to`, in order, if the chart cannot upgrade in one step. */
-export function versionsBetween(from: { name: string; version: string }, to: string): string[] {
-  const [old, wanted] = [from.version, to].map((one) => /^1\.(\d+)\.(\d+)/.exec(plainVersion(one)));
+export function rookUpgradeSteps(from: { name: string; version: string }, to: string): string[] {
+  const [old, wanted] = [from.version, to].map((one) => /^1\.(\d+)\.(\d+)/.exec(bareVersion(one)));
   if (!CHARTS.includes(from.name) || !old || !wanted) return [];
   const first = Number(old[1]);
   const patch = Number(old[2]);

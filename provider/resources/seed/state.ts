@@ -2,19 +2,19 @@
 import type { Inputs, State } from "../../../contract/resources/seed";
 import { chartName } from "../../../contract/gitops";
 import type { SeedChart } from "../../../contract/gitops";
-import { isMap, merged, parseJson, parseValues } from "../../../contract/json";
+import { isJsonMap, helmMerge, parseJson, parseValues } from "../../../contract/json";
 import type { HelmRelease } from "../../../clients/helm/helmReleases";
-import type { Release } from "../../../clients/helm/release";
-import { isAsWanted, isPending, sameKeys } from "../../../clients/helm/release";
-import { isOurs, ownerLabels, stackIn } from "../../../clients/helm/ownership";
-import type { Releases } from "../../../clients/helm/releases";
+import type { HelmState } from "../../../clients/helm/release";
+import { isReleaseUpToDate, isPendingHelmStatus, sameKeys } from "../../../clients/helm/release";
+import { isOurs, stackOwnerLabels, ownerStackInLabels } from "../../../clients/helm/ownership";
+import type { ObservedReleases } from "../../../clients/helm/releases";
 import { ProviderError } from "../../../base/errors";
 import type { InputFault } from "../../lifecycle/resource";
 
 export type { Inputs, State };
 
-/** The chart of inputs in which `faultsOf` has found no faults. */
-export function chartOf({ chart }: Inputs): SeedChart {
+/** The chart of inputs in which `checkSeedInputs` has found no faults. */
+export function seedChart({ chart }: Inputs): SeedChart {
   const { kind, url = "", name = "", path = "", version, plainHttp, ca } = chart;
   const charts: Record<SeedChart["kind"], SeedChart> = {
     repository: { kind: "repository", url, name, version, ca },
@@ -24,7 +24,7 @@ export function chartOf({ chart }: Inputs): SeedChart {
   return charts[kind];
 }
 
-export function faultsOf({ chart: given, values, ...wanted }: Inputs): InputFault[] {
+export function checkSeedInputs({ chart: given, values, ...wanted }: Inputs): InputFault[] {
   const needed = { repository: ["url", "name"], oci: ["url"], path: ["path", "name"] } as const;
   const missing = needed[given.kind].filter((key) => (given[key] ?? "") === "");
   const faults = missing.map((key) => {
@@ -35,9 +35,9 @@ export function faultsOf({ chart: given, values, ...wanted }: Inputs): InputFaul
   const isOption = [name, path, given.version].some((text) => text.startsWith("-"));
   if (url !== "" && !isUrl) faults.push({ property: "chart.url", reason: "must be a URL" });
   if (isOption) faults.push({ property: "chart", reason: "must not begin with '-'" });
-  if (!isMap(parseJson(values)))
+  if (!isJsonMap(parseJson(values)))
     faults.push({ property: "values", reason: "must be a JSON object" });
-  if (!isMap(parseJson(wanted.overrides ?? "{}"))) {
+  if (!isJsonMap(parseJson(wanted.overrides ?? "{}"))) {
     faults.push({ property: "overrides", reason: "must be a JSON object" });
   }
   if (wanted.storageNamespace !== wanted.namespace) {
@@ -47,9 +47,9 @@ export function faultsOf({ chart: given, values, ...wanted }: Inputs): InputFaul
   return faults;
 }
 
-export interface Observed {
+export interface SeenSeed {
   /** The latest revision. Undefined: there is none. */
-  release: Release | undefined;
+  release: HelmState | undefined;
   /** The HelmRelease to which the release belongs. */
   helmRelease: HelmRelease | undefined;
   /**
@@ -67,7 +67,7 @@ export interface Observed {
  * time.
  */
 export const isHandedOver = (
-  { release, helmRelease, hasFlux }: Observed,
+  { release, helmRelease, hasFlux }: SeenSeed,
   recorded: State | undefined,
 ): boolean =>
   helmRelease !== undefined || hasFlux || (recorded?.owner === "flux" && release !== undefined);
@@ -76,9 +76,9 @@ export const releaseKey = ({ storageNamespace, releaseName }: Inputs): string =>
   `${storageNamespace}/${releaseName}`;
 
 /** The HelmRelease of the tree, or another one that manages the same release. */
-export function helmReleaseFor(
+export function findSeedHelmRelease(
   wanted: Inputs,
-  { helmReleases }: Pick<Releases, "helmReleases">,
+  { helmReleases }: Pick<ObservedReleases, "helmReleases">,
 ): HelmRelease | undefined {
   const { adopter: one, releaseName, storageNamespace } = wanted;
   return helmReleases.find(
@@ -99,11 +99,11 @@ export function refuseFaults({ adopter }: Inputs): void {
 }
 
 /** Refuses a release with this name that this stack did not create. */
-export function refuseForeign({ urn }: { urn: string }, wanted: Inputs, release: Release): void {
+export function requireOwnSeed({ urn }: { urn: string }, wanted: Inputs, release: HelmState): void {
   if (isOurs(release.labels, urn)) return;
   const name = `the Helm release ${releaseKey(wanted)}`;
-  const stack = stackIn(release.labels);
-  const labels = Object.entries(ownerLabels(urn)).map(([key, value]) => `${key}=${value}`);
+  const stack = ownerStackInLabels(release.labels);
+  const labels = Object.entries(stackOwnerLabels(urn)).map(([key, value]) => `${key}=${value}`);
   const secret = `secret -n ${release.namespace} ${release.secret.metadata.name}`;
   if (stack !== undefined) {
     throw new ProviderError(
@@ -124,44 +124,48 @@ export function refuseForeign({ urn }: { urn: string }, wanted: Inputs, release:
  * Adds `firstValues` and `overrides`. Keys of `firstValues` that are already installed keep their
  * installed values. Pure.
  */
-export function withFirstValues(wanted: Inputs, release: Release | undefined): Inputs {
+export function withFirstValues(wanted: Inputs, release: HelmState | undefined): Inputs {
   if (wanted.firstValues === undefined && wanted.overrides === undefined) return wanted;
   const first = parseValues(wanted.firstValues ?? "{}");
-  const kept = isMap(release?.values) ? sameKeys(release.values, first) : first;
-  const stated = merged(parseValues(wanted.values), parseValues(wanted.overrides ?? "{}"));
-  return { ...wanted, values: JSON.stringify(merged(kept, stated)) };
+  const kept = isJsonMap(release?.values) ? sameKeys(release.values, first) : first;
+  const stated = helmMerge(parseValues(wanted.values), parseValues(wanted.overrides ?? "{}"));
+  return { ...wanted, values: JSON.stringify(helmMerge(kept, stated)) };
 }
 
 /**
  * Disables the check by which Cilium's chart fails if it has a ServiceMonitor and the cluster lacks
  * that kind (templates/validate.yaml). This changes no object. Pure.
  */
-export function withTrust(wanted: Inputs): Inputs {
+export function skipCrdCheck(wanted: Inputs): Inputs {
   const mayCheck =
-    chartName(chartOf(wanted)) === "cilium" && /"serviceMonitor"/.test(wanted.values);
+    chartName(seedChart(wanted)) === "cilium" && /"serviceMonitor"/.test(wanted.values);
   if (!mayCheck) return wanted;
   const trust = { prometheus: { serviceMonitor: { trustCRDsExist: true } } };
-  return { ...wanted, values: JSON.stringify(merged(parseValues(wanted.values), trust)) };
+  return { ...wanted, values: JSON.stringify(helmMerge(parseValues(wanted.values), trust)) };
 }
 
 /** The next step for a release that Pulumi still manages. */
-export type Step = "install" | "install again" | "unlock" | "upgrade" | "nothing";
+export type HelmSeedStep = "install" | "install again" | "unlock" | "upgrade" | "nothing";
 
-export function stepFor(wanted: Inputs, release: Release | undefined, hasNewKinds = false): Step {
+export function nextHelmStep(
+  wanted: Inputs,
+  release: HelmState | undefined,
+  hasNewKinds = false,
+): HelmSeedStep {
   if (release === undefined) return "install";
   if (release.status === "uninstalled") return "install again";
-  if (isPending(release.status) || release.status === "uninstalling") return "unlock";
+  if (isPendingHelmStatus(release.status) || release.status === "uninstalling") return "unlock";
   const whole = withFirstValues(wanted, release);
   const isInstalled = ({ values }: Inputs): boolean =>
-    isAsWanted(release, { chart: chartOf(wanted), values });
+    isReleaseUpToDate(release, { chart: seedChart(wanted), values });
   const isDone =
-    release.status === "deployed" && !hasNewKinds && [whole, withTrust(whole)].some(isInstalled);
+    release.status === "deployed" && !hasNewKinds && [whole, skipCrdCheck(whole)].some(isInstalled);
   return isDone ? "nothing" : "upgrade";
 }
 
 /** The output `status`. */
-export function statusOf(wanted: Inputs, release: Release, hasNewKinds = false): string {
-  switch (stepFor(wanted, release, hasNewKinds)) {
+export function seedReleaseStatus(wanted: Inputs, release: HelmState, hasNewKinds = false): string {
+  switch (nextHelmStep(wanted, release, hasNewKinds)) {
     case "nothing":
       return "deployed";
     case "unlock":

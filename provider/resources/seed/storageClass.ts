@@ -3,13 +3,13 @@
  * manages Ceph and reads from Gitea. The class of a claim cannot change.
  */
 import { z } from "zod";
-import { merged, parseValues } from "../../../contract/json";
+import { helmMerge, parseValues } from "../../../contract/json";
 import { ProviderError } from "../../../base/errors";
 import { translating } from "../../../clients/kube/failure";
-import { findDefaultClass } from "../../../clients/readiness/platform";
+import { findDefaultStorageClass } from "../../../clients/readiness/platform";
 import type { Context } from "../../lifecycle/resource";
 import { withFirstValues } from "./state";
-import type { Inputs, Observed } from "./state";
+import type { Inputs, SeenSeed } from "./state";
 
 /** The values of a chart that creates a claim, with the defaults of Gitea's. */
 const claiming = z.object({
@@ -29,7 +29,7 @@ const claim = z.object({ spec: z.object({ storageClassName: z.string().default("
 export async function withStorageClass(
   context: Context,
   wanted: Inputs,
-  seen: Observed | undefined,
+  seen: SeenSeed | undefined,
 ): Promise<Inputs> {
   const { firstValues, releaseName, namespace, cluster } = wanted;
   if (firstValues === undefined || seen?.release !== undefined) return wanted;
@@ -42,12 +42,12 @@ export async function withStorageClass(
     const existing = await objects?.get(path);
     if (existing !== undefined) return claim.parse(existing).spec.storageClassName;
     if (persistence.storageClass !== "") return persistence.storageClass;
-    const found = objects && (await findDefaultClass(objects));
+    const found = objects && (await findDefaultStorageClass(objects));
     const isCeph = String(found?.["provisioner"]).endsWith(".csi.ceph.com");
     if (isCeph || (found === undefined && wanted.defaultIsCeph === true)) throw onCeph(wanted);
     return found?.metadata.name ?? "";
   });
-  const named = merged(parseValues(firstValues), { persistence: { storageClass } });
+  const named = helmMerge(parseValues(firstValues), { persistence: { storageClass } });
   return { ...wanted, firstValues: JSON.stringify(named) };
 }
 

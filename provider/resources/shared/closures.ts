@@ -1,38 +1,38 @@
 /**
  * Brings closures to a host: built here and copied, or copied as derivations that the host builds.
  */
-import { build, copy } from "../../../clients/host/nix";
+import { buildDerivations, copyClosureToHost } from "../../../clients/host/nix";
 import { ProviderError, hasReason } from "../../../base/errors";
 import { withPrivateDirectory } from "../../../base/privateDirectory";
 import { retry, within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { withLimit } from "./slots";
 
-export interface Closure {
+export interface NixClosurePaths {
   drvPath: string;
   outPath: string;
 }
 
 /** The host, the name for errors, and the time limit of each build and each copy. */
-export interface Target {
+export interface ClosureTarget {
   host: string;
   name: string;
   seconds: number;
 }
 
 /** Builds on this machine, a few at a time. The time limit starts when the build starts. */
-export async function buildHere(
+export async function buildClosuresLocally(
   context: Context,
-  to: Target,
+  to: ClosureTarget,
   derivations: string[],
   roots?: string,
 ): Promise<void> {
   await withLimit(context, context.pool.builds, to.host, to.name, () =>
-    build(within(context, to.seconds), to.name, derivations, roots),
+    buildDerivations(within(context, to.seconds), to.name, derivations, roots),
   );
 }
 
-export interface Delivery extends Target {
+export interface ClosureDelivery extends ClosureTarget {
   build: "operator" | "host";
   machineId: string;
   /** The name of the temporary GC roots on the host: scripts/shared/realise.sh. */
@@ -50,16 +50,16 @@ const isCollected = (error: unknown): error is ProviderError => hasReason(error,
  * Copies what the host does not have yet, and calls `keep`, which sets its GC roots. Running VMs
  * are not affected. If the host collects garbage meanwhile, sets temporary roots and copies again.
  */
-export async function bring<T>(
+export async function deliverClosures<T>(
   context: Context,
-  to: Delivery,
-  closures: Closure[],
+  to: ClosureDelivery,
+  closures: NixClosurePaths[],
   keep: () => Promise<T>,
 ): Promise<T> {
   if (closures.length === 0) return keep();
   let isCopied = to.isCopied === true;
   const attempt = async (): Promise<T> => {
-    if (!isCopied) await copyThere(context, to, closures);
+    if (!isCopied) await copyClosuresToHost(context, to, closures);
     isCopied = false;
     return keep();
   };
@@ -87,22 +87,22 @@ export async function bring<T>(
 }
 
 /** Copies derivations, or builds here and copies the outputs. GC roots keep those until then. */
-export async function copyThere(
+export async function copyClosuresToHost(
   context: Context,
-  to: Delivery,
-  closures: Closure[],
+  to: ClosureDelivery,
+  closures: NixClosurePaths[],
 ): Promise<void> {
   const { pool } = context;
   const target = { name: to.host, hop: pool.configOf(to.host), config: pool.config };
   const send = (paths: string[], what: "outputs" | "derivations"): Promise<void> =>
     withLimit(context, pool.limitsOf(to.host).copies, to.host, to.name, () =>
-      copy(within(context, to.seconds), to.name, target, paths, what),
+      copyClosureToHost(within(context, to.seconds), to.name, target, paths, what),
     );
   const derivations = closures.map(({ drvPath }) => drvPath);
   if (to.build === "host") return send(derivations, "derivations");
   const outputs = closures.map(({ outPath }) => outPath);
   return withPrivateDirectory(async (roots) => {
-    await buildHere(context, to, derivations, roots);
+    await buildClosuresLocally(context, to, derivations, roots);
     await send(outputs, "outputs");
   });
 }

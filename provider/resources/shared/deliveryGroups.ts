@@ -2,17 +2,17 @@
 import { Wait, pause, within } from "../../../base/wait";
 import type { HostLimits } from "../../lifecycle/pool";
 import type { Context } from "../../lifecycle/resource";
-import { copyThere } from "./closures";
-import type { Closure, Delivery } from "./closures";
-import { SLOT_SECONDS } from "./slots";
+import { copyClosuresToHost } from "./closures";
+import type { NixClosurePaths, ClosureDelivery } from "./closures";
+import { MAX_SLOT_WAIT_SECONDS } from "./slots";
 
 /** The engine sends the calls of a pass one by one. A group closes after this time without one. */
 const QUIET_MS = 150;
 
 interface Member {
   context: Context;
-  to: Delivery;
-  closures: Closure[];
+  to: ClosureDelivery;
+  closures: NixClosurePaths[];
 }
 
 interface Group {
@@ -23,17 +23,17 @@ interface Group {
 }
 
 /** The latest group of each host, for each place of the build. */
-const LATEST = new WeakMap<HostLimits, Partial<Record<Delivery["build"], Group>>>();
+const LATEST = new WeakMap<HostLimits, Partial<Record<ClosureDelivery["build"], Group>>>();
 
 /**
  * Copies the closures together with those of other callers. False if there are no others, or if the
  * group has failed. The caller then copies its own, so that an error names one VM and affects no
  * other.
  */
-export async function copyInGroup(
+export async function copyClosuresInBatch(
   context: Context,
-  to: Delivery,
-  closures: Closure[],
+  to: ClosureDelivery,
+  closures: NixClosurePaths[],
 ): Promise<boolean> {
   if (closures.length === 0) return false;
   const limits = context.pool.limitsOf(to.host);
@@ -43,7 +43,7 @@ export async function copyInGroup(
   const group = last?.isOpen === true ? last : begin(member, last);
   LATEST.set(limits, { ...latest, [to.build]: group });
   group.members.push(member);
-  const wait = new Wait(`${to.host}: ${to.name}`, within(context, SLOT_SECONDS));
+  const wait = new Wait(`${to.host}: ${to.name}`, within(context, MAX_SLOT_WAIT_SECONDS));
   wait.doing = () => "building and copying its closure";
   return wait.until(group.copied);
 }
@@ -73,5 +73,5 @@ function copyAll({ context, to }: Member, members: readonly Member[]): Promise<v
     for (const member of members) member.context.status(line);
   };
   const closures = members.flatMap((member) => member.closures);
-  return copyThere({ ...context, status }, { ...to, name, seconds }, closures);
+  return copyClosuresToHost({ ...context, status }, { ...to, name, seconds }, closures);
 }

@@ -1,14 +1,14 @@
 /** Identifies what is on a host: the ids of imports, and the machine itself. */
 import type { z } from "zod";
-import { name } from "../../../contract/resources/fields";
+import { nameField } from "../../../contract/resources/fields";
 import { ProviderError } from "../../../base/errors";
-import { IF_REINSTALLED } from "../../../base/remedies";
+import { REINSTALL_REMEDY } from "../../../base/remedies";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 
 /** Splits the id of an import, `HOST/NAME`. */
-export function splitId(id: string, shape: string): { host: string; rest: string } {
+export function splitImportId(id: string, shape: string): { host: string; rest: string } {
   const [hostName = "", ...rest] = id.split("/");
-  if (name.safeParse(hostName).success && rest.length > 0) {
+  if (nameField.safeParse(hostName).success && rest.length > 0) {
     return { host: hostName, rest: rest.join("/") };
   }
   throw notAnId(id, shape);
@@ -19,7 +19,7 @@ export function notAnId(id: string, shape: string): ProviderError {
 }
 
 /** The inputs of an existing object. Fails if a site cannot describe the object. */
-export function importable<T>(schema: z.ZodType<T>, found: object, id: string): T {
+export function parseImportedInputs<T>(schema: z.ZodType<T>, found: object, id: string): T {
   const parsed = schema.safeParse(found);
   if (parsed.success) return parsed.data;
   const faults = parsed.error.issues.map(({ path, message }) => `${path.join(".")} ${message}`);
@@ -27,12 +27,12 @@ export function importable<T>(schema: z.ZodType<T>, found: object, id: string): 
 }
 
 /** Throws if the host has another machine-id. Its host key can be right all the same. */
-export function requireMachine(facts: HostFacts, hostName: string, expected: string): void {
+export function requireMachineId(facts: HostFacts, hostName: string, expected: string): void {
   if (facts.machineId === expected) return;
   throw new ProviderError(
     "wrong-machine",
     `${hostName}: the machine-id is ${facts.machineId}, not ${expected}: this is another machine`,
-    `${IF_REINSTALLED} ` +
+    `${REINSTALL_REMEDY} ` +
       "If it lost /etc/machine-id at a reboot, restore that file and make it persistent.",
   );
 }

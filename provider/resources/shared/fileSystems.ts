@@ -1,7 +1,7 @@
 import type { FileSystemFact } from "../../../clients/host/facts/hostFacts";
 
 /** The file system of a path: the one with the longest mount point above it. */
-export function fileSystemOf(
+export function fileSystemOfPath(
   fileSystems: readonly FileSystemFact[],
   path: string,
 ): FileSystemFact | undefined {

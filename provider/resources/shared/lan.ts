@@ -1,16 +1,16 @@
 /** Asks the LAN, from a hypervisor, whether another device has an address or a MAC. */
 import { rangeText } from "../../../contract/loadBalancer";
-import type { CheckMode } from "../../../contract/names";
+import type { HostCheckMode } from "../../../contract/names";
 import { ProviderError } from "../../../base/errors";
 import { printable } from "../../../base/printable";
 import { parseRecord } from "../../../base/record";
-import { stackPrefix } from "../../../base/urn";
+import { urnStackPrefix } from "../../../base/urn";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { isStopped } from "../../../clients/host/facts/vmFacts";
-import { askTogether } from "../../../clients/host/rounds";
+import { isVmDown } from "../../../clients/host/facts/vmFacts";
+import { askHostBatched } from "../../../clients/host/rounds";
 import type { Context } from "../../lifecycle/resource";
 
-export interface LanQuestion {
+export interface LanIpQuery {
   host: string;
   /** Who gets the address, and its key in the site: `VM kw1` and `ip`. */
   subject: string;
@@ -18,7 +18,7 @@ export interface LanQuestion {
   address: string;
   /** Empty: not asked. */
   mac: string;
-  mode: CheckMode | undefined;
+  mode: HostCheckMode | undefined;
 }
 
 /** A device that has answered. `who`: its MAC, `host` or `routed`. */
@@ -27,11 +27,11 @@ interface Answer {
   who: string;
 }
 
-export const ROUTED = "routed";
+export const BEHIND_ROUTER = "routed";
 
 /** Asks for addresses and MACs in one round. The result also has those of other callers. */
-export async function askLan(context: Context, host: string, words: readonly string[]) {
-  const rows = await askTogether(context.pool.get(host), context, "address-users", words);
+export async function probeLanAddresses(context: Context, host: string, words: readonly string[]) {
+  const rows = await askHostBatched(context.pool.get(host), context, "address-users", words);
   const of = (kind: string): string[][] => rows.filter(([first]) => first === kind);
   return {
     answers: of("used").map(([, address = "", who = ""]): Answer => ({ address, who })),
@@ -41,11 +41,11 @@ export async function askLan(context: Context, host: string, words: readonly str
 }
 
 /** Throws if a device that is not a VM of this stack has the address or the MAC. */
-export async function refuseUsedAddress(context: Context, question: LanQuestion): Promise<void> {
+export async function refuseUsedLanAddress(context: Context, question: LanIpQuery): Promise<void> {
   const { host, subject, address, mode } = question;
   if (mode === "off") return;
   const mac = question.mac.toLowerCase();
-  const found = await askLan(context, host, mac === "" ? [address] : [address, mac]);
+  const found = await probeLanAddresses(context, host, mac === "" ? [address] : [address, mac]);
   const answers = found.answers.filter((one) => one.address === address || one.who === mac);
   if (answers.length === 0) {
     const port = found.learned.find((one) => one.mac === mac)?.port;
@@ -55,7 +55,7 @@ export async function refuseUsedAddress(context: Context, question: LanQuestion)
     context.log.warning(context.urn, `${host}: ${subject}: ${seen} a moment ago. ${remedy}`);
     return;
   }
-  const ours = await ownAddresses(context);
+  const ours = await runningVmAddresses(context);
   const foreign = answers.find((one) => !ours.has(one.address) && !ours.has(one.who));
   if (foreign === undefined) return;
   if (foreign.address === address) {
@@ -67,11 +67,11 @@ export async function refuseUsedAddress(context: Context, question: LanQuestion)
   report(context, question, what, "Set another mac, or take that device off the LAN.");
 }
 
-type Asker = Omit<LanQuestion, "address" | "mac">;
+type Asker = Omit<LanIpQuery, "address" | "mac">;
 
 const DEVICES: Readonly<Record<string, string>> = {
   host: "the hypervisor itself",
-  [ROUTED]: "another device, behind a router",
+  [BEHIND_ROUTER]: "another device, behind a router",
 };
 
 /** Reports the devices that have addresses of the subject, if there are any. */
@@ -101,7 +101,7 @@ function report({ log, urn }: Context, asker: Asker, conflict: string, remedy: s
  * The addresses and MACs of the running VMs of this stack, which `Hypervisor` checks. Read again:
  * a VM may have started since, for example with its host.
  */
-export async function ownAddresses(context: Context): Promise<Set<string>> {
+export async function runningVmAddresses(context: Context): Promise<Set<string>> {
   const { pool, urn } = context;
   const open = pool.names().filter((name) => pool.closed(name) === undefined);
   const read = await Promise.allSettled(open.map((name) => pool.get(name).readAgain(context)));
@@ -111,8 +111,8 @@ export async function ownAddresses(context: Context): Promise<Set<string>> {
 function ofVms({ vms, records }: HostFacts, urn: string): string[] {
   return [...vms].flatMap(([name, vm]) => {
     const record = parseRecord(records.get(`vms/${name}`));
-    if (record === undefined || isStopped(vm)) return [];
-    if (stackPrefix(record.urn) !== stackPrefix(urn)) return [];
+    if (record === undefined || isVmDown(vm)) return [];
+    if (urnStackPrefix(record.urn) !== urnStackPrefix(urn)) return [];
     return [vm.guestAddress ?? record.address ?? "", record.mac?.toLowerCase() ?? ""];
   });
 }

@@ -2,7 +2,7 @@
  * Detects hosts that answer but have lost all records of a stack. Their disk may not be mounted.
  */
 import { ProviderError } from "../../../base/errors";
-import { IF_REINSTALLED } from "../../../base/remedies";
+import { REINSTALL_REMEDY } from "../../../base/remedies";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { stackOwnership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
@@ -12,18 +12,18 @@ import type { Context } from "../../lifecycle/resource";
  * `NixosSystem` writes its own before `Hypervisor` checks this, even on a host that has lost all
  * others.
  */
-export function hasRecords({ records }: HostFacts, urn: string): boolean {
+export function hostHasStackRecords({ records }: HostFacts, urn: string): boolean {
   return [...records].some(
     ([key, text]) =>
       /^(hosts|vms|volumes)\//.test(key) && stackOwnership(text, { urn }) === "owned",
   );
 }
 
-export function lostRecords(host: string): ProviderError {
+export function lostRecordsError(host: string): ProviderError {
   return new ProviderError(
     "data-loss",
     `${host}: /var/lib/pulumi-microvm has lost all records of this stack; nothing was changed`,
-    `Check whether the disk of /var/lib is mounted. ${IF_REINSTALLED}`,
+    `Check whether the disk of /var/lib is mounted. ${REINSTALL_REMEDY}`,
   );
 }
 
@@ -33,5 +33,5 @@ export function lostRecords(host: string): ProviderError {
  */
 export async function requireRecords(context: Context, { host }: { host: string }): Promise<void> {
   const facts = await context.pool.get(host).read(context);
-  if (!hasRecords(facts, context.urn)) throw lostRecords(host);
+  if (!hostHasStackRecords(facts, context.urn)) throw lostRecordsError(host);
 }

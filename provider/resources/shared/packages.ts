@@ -1,7 +1,7 @@
 /** Describes a change of a closure by its packages, in one line of a preview. Pure. */
 import type { PackageChange } from "../../../contract/notices";
 import { printable } from "../../../base/printable";
-import { atMost } from "../../../contract/plural";
+import { capList } from "../../../contract/plural";
 
 /** Name -> version. Several versions of a package are one string: `1.0, 1.1`. */
 export type Packages = Record<string, string>;
@@ -12,7 +12,7 @@ const MOST_CHANGES = 20;
  * The packages whose version changes, sorted by name. Empty if one side has no packages: they are
  * optional in a flake.
  */
-export function knownPackageChanges(
+export function diffPackageVersions(
   before: Packages | undefined,
   after: Packages,
 ): PackageChange[] {
@@ -30,11 +30,11 @@ export function knownPackageChanges(
  * `packages: hello 2.12 -> 2.13, + jq 1.7, - curl 8.1`, sorted by name. Lists at most 20 changes,
  * then `and N more`. Undefined without a change, or if one side has no packages.
  */
-export function knownChanges(before: Packages | undefined, after: Packages): string | undefined {
-  const all = knownPackageChanges(before, after);
+export function packageDiffText(before: Packages | undefined, after: Packages): string | undefined {
+  const all = diffPackageVersions(before, after);
   if (all.length === 0) return undefined;
   const changes = all.map((change) => printable(changeOf(change)));
-  return `packages: ${atMost(MOST_CHANGES, changes).join(", ")}`;
+  return `packages: ${capList(MOST_CHANGES, changes).join(", ")}`;
 }
 
 function isEmpty(packages: Packages): boolean {

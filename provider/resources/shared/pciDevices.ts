@@ -6,21 +6,21 @@ import { ProviderError } from "../../../base/errors";
 import { stackOwnership } from "../../../base/ownership";
 import { parsePciDevices } from "../../../clients/host/facts/pciFacts";
 import type { PciDevice } from "../../../clients/host/facts/pciFacts";
-import { askTogether } from "../../../clients/host/rounds";
+import { askHostBatched } from "../../../clients/host/rounds";
 import type { FaultAndRemedy } from "../../../contract/faults";
 import type { Context } from "../../lifecycle/resource";
-import { awaitsSystem } from "./obstacles";
+import { hostAwaitsNewSystem } from "./obstacles";
 
-export interface DeviceUser {
+export interface PciDeviceUser {
   name: string;
   renamedFrom?: string | undefined;
   pciDevices?: readonly string[] | undefined;
 }
 
 /** What else the caller knows of the host. */
-export interface Around {
+export interface OtherPciUsers {
   /** The VMs of all sites. `name` may say to which stack one belongs. */
-  users?: readonly DeviceUser[];
+  users?: readonly PciDeviceUser[];
   /** The cards that the site uses. The host may do so only with its next system. */
   nics?: readonly string[];
 }
@@ -34,21 +34,21 @@ interface Fault extends FaultAndRemedy {
 const HARMLESS_DRIVER = /^(pci-stub|pcieport|.*vfio[-_]pci)$/;
 
 /** Refuses the PCI devices that cannot be passed through, all in one error. */
-export async function refuseDevices(
+export async function refusePciDevices(
   context: Context,
   host: string,
-  vms: readonly DeviceUser[],
-  around: Around = {},
+  vms: readonly PciDeviceUser[],
+  around: OtherPciUsers = {},
 ): Promise<void> {
   const asked = vms.flatMap(({ pciDevices = [] }) => pciDevices);
   if (asked.length === 0) return;
   const hypervisor = context.pool.get(host);
   const { records } = await hypervisor.read(context);
-  const devices = parsePciDevices(await askTogether(hypervisor, context, "pci-devices", asked));
+  const devices = parsePciDevices(await askHostBatched(hypervisor, context, "pci-devices", asked));
   // The site decides about the devices of the stack's own VMs, not their installed runners.
   const isForeign = (vm: string): boolean =>
     stackOwnership(records.get(`vms/${vm}`), context) !== "owned";
-  const isEarly = await awaitsSystem(context, host);
+  const isEarly = await hostAwaitsNewSystem(context, host);
   const lines: string[] = [];
   for (const vm of vms) {
     for (const address of vm.pciDevices ?? []) {
@@ -68,7 +68,7 @@ export async function refuseDevices(
   );
 }
 
-interface Seen extends Around {
+interface Seen extends OtherPciUsers {
   devices: readonly PciDevice[];
   isForeign: (vm: string) => boolean;
 }
@@ -77,7 +77,7 @@ const CORRECT = "Correct pciDevices: `lspci -D` on the host lists the addresses.
 const OTHER_SLOT = "A group has one user: move one of the cards to another slot.";
 
 /** The first reason why the VM cannot have the device. */
-function faultOf(address: string, vm: DeviceUser, seen: Seen): Fault | undefined {
+function faultOf(address: string, vm: PciDeviceUser, seen: Seen): Fault | undefined {
   const device = seen.devices.find((one) => one.address === address);
   if (device === undefined) return { what: "does not exist", remedy: CORRECT };
   if (device.isBridge) return { what: "is a bridge between buses", remedy: CORRECT };
@@ -106,14 +106,14 @@ function useByHost({ cards, uses }: PciDevice, { nics = [] }: Seen): string | un
   return nic !== undefined ? `${nic} is its uplink` : uses[0];
 }
 
-const isOther = (name: string | undefined, vm: DeviceUser): boolean =>
+const isOther = (name: string | undefined, vm: PciDeviceUser): boolean =>
   name === undefined || (name !== vm.name && name !== vm.renamedFrom);
 
 /** A VM of no site of this run that takes the device at its start. */
-const foreignUser = ({ runners }: PciDevice, vm: DeviceUser, seen: Seen): string | undefined =>
+const foreignUser = ({ runners }: PciDevice, vm: PciDeviceUser, seen: Seen): string | undefined =>
   runners.find((name) => isOther(name, vm) && seen.isForeign(name));
 
-function otherUser(device: PciDevice, vm: DeviceUser, seen: Seen): Fault | undefined {
+function otherUser(device: PciDevice, vm: PciDeviceUser, seen: Seen): Fault | undefined {
   const holder = device.holders.find((one) => isOther(one.vm, vm));
   const user = holder?.vm ?? foreignUser(device, vm, seen);
   if (user !== undefined) {
@@ -127,7 +127,7 @@ function otherUser(device: PciDevice, vm: DeviceUser, seen: Seen): Fault | undef
 }
 
 /** `other` is in the same IOMMU group, and the VM does not get it. */
-function faultOfNeighbour(other: PciDevice, vm: DeviceUser, seen: Seen): Fault | undefined {
+function faultOfNeighbour(other: PciDevice, vm: PciDeviceUser, seen: Seen): Fault | undefined {
   const { address, group = "", driver } = other;
   const shares = `shares the IOMMU group ${group} with ${address}`;
   const user =

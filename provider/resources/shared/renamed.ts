@@ -1,21 +1,21 @@
 /** Renamed resources: which inputs may change, and under which name a host still has them. Pure. */
-import { withoutParents } from "../../../base/urn";
+import { urnWithoutParents } from "../../../base/urn";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../../base/record";
 import type { Owner } from "../../../base/ownership";
-import type { PlainMap } from "../../../base/wire";
+import type { RevealedMap } from "../../../base/wire";
 
 /**
  * Whether only the name of the hypervisor changes. An object may keep its data if the machine is
  * the same.
  */
-export function isSameMachine(news: PlainMap, olds: PlainMap): boolean {
+export function hasSameMachineId(news: RevealedMap, olds: RevealedMap): boolean {
   return typeof news["machineId"] === "string" && news["machineId"] === olds["machineId"];
 }
 
 /** Whether the previous value of `property` is the name that `renamedFrom` states. */
-export function isFormerName(property: string, news: PlainMap, olds: PlainMap): boolean {
+export function isFormerName(property: string, news: RevealedMap, olds: RevealedMap): boolean {
   return news["renamedFrom"] !== undefined && olds[property] === news["renamedFrom"];
 }
 
@@ -26,7 +26,7 @@ export function renameHint(name: string, former: string): string {
 }
 
 /** The path of a file after the directory of its VM was renamed. Other files do not move. */
-export function pathUnder(path: string, vm: string, name: string): string {
+export function pathAfterRename(path: string, vm: string, name: string): string {
   const directory = `${VMS_DIRECTORY}/${vm}/`;
   if (!path.startsWith(directory)) return path;
   return `${VMS_DIRECTORY}/${name}/${path.slice(directory.length)}`;
@@ -36,7 +36,7 @@ export function pathUnder(path: string, vm: string, name: string): string {
  * The key of our record on the host. This is `key`, or the former key until the host has made the
  * rename. After an interrupted rename, it is the key under which the record of our URN is now.
  */
-export function keyOnHost(
+export function recordKeyOnHost(
   { records }: HostFacts,
   kind: "vms" | "volumes" | "closures",
   key: string,
@@ -46,7 +46,7 @@ export function keyOnHost(
   const isOf = (owner: string | undefined, text: string | undefined): boolean => {
     const record = parseRecord(text);
     if (owner === undefined || record === undefined) return false;
-    return withoutParents(record.urn) === withoutParents(owner);
+    return urnWithoutParents(record.urn) === urnWithoutParents(owner);
   };
   if (records.has(`${kind}/${key}`)) return key;
   if (formerKey !== undefined) {

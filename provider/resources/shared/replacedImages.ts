@@ -5,9 +5,9 @@
 import { posix } from "node:path";
 import { ProviderError } from "../../../base/errors";
 import { parseRecord } from "../../../base/record";
-import { stackPrefix } from "../../../base/urn";
+import { urnStackPrefix } from "../../../base/urn";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import type { ReplacedImage } from "../../../clients/host/facts/openImages";
+import type { ReplacedDiskImage } from "../../../clients/host/facts/openImages";
 
 type Facts = Pick<HostFacts, "replacedImages" | "images" | "records">;
 
@@ -15,7 +15,7 @@ type Facts = Pick<HostFacts, "replacedImages" | "images" | "records">;
 export function refuseReplaced(
   host: string,
   facts: Facts,
-  matters: (image: ReplacedImage) => boolean = () => true,
+  matters: (image: ReplacedDiskImage) => boolean = () => true,
 ): void {
   const found = facts.replacedImages?.find(matters);
   if (found === undefined) return;
@@ -36,7 +36,7 @@ export function refuseReplaced(
 }
 
 /** Refuses to remove a VM that writes to a replaced image, unless that has `onDelete: delete`. */
-export function refuseReplacedOfRemoved(
+export function refuseRemovalOfOpenImage(
   host: string,
   facts: Facts,
   urn: string,
@@ -44,13 +44,13 @@ export function refuseReplacedOfRemoved(
 ): void {
   refuseReplaced(host, facts, ({ key, vm }) => {
     const record = parseRecord(facts.records.get(`volumes/${key}`));
-    if (record === undefined || stackPrefix(record.urn) !== stackPrefix(urn)) return false;
+    if (record === undefined || urnStackPrefix(record.urn) !== urnStackPrefix(urn)) return false;
     return isRemoved(vm) && record.onDelete !== "delete";
   });
 }
 
 /** The file at the path is kept as a numbered backup. */
-function howToKeep({ vm, path, descriptor, name }: ReplacedImage, isThere: boolean): string {
+function howToKeep({ vm, path, descriptor, name }: ReplacedDiskImage, isThere: boolean): string {
   const keep = `To keep what ${vm} has open`;
   if (descriptor.endsWith("/fd")) {
     return `${keep}, move each image back to its path. To find them: \`ls -l ${descriptor}\`.`;

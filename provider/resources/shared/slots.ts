@@ -1,11 +1,11 @@
 /** Waits for a slot of a limiter, and repeats operations that had to wait on the host. */
-import { isLate } from "../../../base/errors";
-import type { Limiter } from "../../../base/limit";
+import { isWaitTimeout } from "../../../base/errors";
+import type { TaskLimiter } from "../../../base/limit";
 import { Wait, retry, within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 
 /** How long a change waits for its slot. Each host or member before it may take hours. */
-export const SLOT_SECONDS = 7 * 24 * 3600;
+export const MAX_SLOT_WAIT_SECONDS = 7 * 24 * 3600;
 
 /**
  * Runs the work when the limiter has room. Waits at most for waitTimeout of the host. The wait does
@@ -13,7 +13,7 @@ export const SLOT_SECONDS = 7 * 24 * 3600;
  */
 export function withLimit<T>(
   context: Context,
-  limiter: Limiter,
+  limiter: TaskLimiter,
   host: string,
   name: string,
   work: () => Promise<T>,
@@ -28,9 +28,9 @@ export function withLimit<T>(
  * Repeats an operation that changed nothing because it had to wait on the host. The host cannot
  * know whether its provider has ended since: `fail_late` in scripts/shared/begin.sh.
  */
-export async function untilInTime<T>(
+export async function retryWhileLate<T>(
   { signal }: Pick<Context, "signal">,
   work: () => Promise<T>,
 ): Promise<T> {
-  return retry({ signal }, work, isLate);
+  return retry({ signal }, work, isWaitTimeout);
 }

@@ -3,22 +3,22 @@
  * restarts or live-switches it. `MicroVm` uses this module, and so does `K0sNode` for cluster
  * members.
  */
-import { addressesOf } from "../../../base/addresses";
-import type { Effect } from "../../../contract/changes/effects";
+import { vmAddresses } from "../../../base/addresses";
+import type { VmEffect } from "../../../contract/changes/effects";
 import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { openRecord } from "../../../base/ownership";
+import { ownershipRecordPrefix } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
-import { untilInTime, withLimit } from "../shared/slots";
-import { connectsTap, decide } from "./decision";
+import { retryWhileLate, withLimit } from "../shared/slots";
+import { mustReconnectTap, decideVmEffect } from "./decision";
 import { guestKeyParameters } from "./guestKey";
-import { switchLive } from "./liveSwitch";
-import { confirmTap, restartSeconds, settle, slotParameters, startDeadline } from "./start";
-import { stateOf } from "./state";
-import type { Inputs, State } from "./state";
+import { switchGuestLive } from "./liveSwitch";
+import { confirmTap, restartSeconds, settleVmStart, slotParameters, startDeadline } from "./start";
+import { microVmState } from "./state";
+import type { VmSpec, State } from "./state";
 
 /** The effect as scripts/machines/microvm-apply.sh calls it. */
-const UPDATE: Readonly<Record<Effect, string>> = {
+const UPDATE: Readonly<Record<VmEffect, string>> = {
   nothing: "nothing",
   recorded: "nothing",
   varies: "nothing",
@@ -34,10 +34,10 @@ const UPDATE: Readonly<Record<Effect, string>> = {
  * A host runs only a few of these effects at a time, because a VM that boots or shuts down uses a
  * lot of CPU time.
  */
-const LOADS_HOST: readonly Effect[] = ["start", "stop", "restart"];
+const LOADS_HOST: readonly VmEffect[] = ["start", "stop", "restart"];
 
 /** The VM before the change. */
-export interface FoundVm {
+export interface VmBefore {
   facts: HostFacts;
   observed: State | undefined;
   /** The stack has the VM in its state. */
@@ -54,17 +54,17 @@ export interface FoundVm {
  * Installs the VM, and starts, stops or switches it. `context.urn` must be the URN of the
  * `MicroVm`, because the host records it as the owner.
  */
-export async function activate(context: Context, wanted: Inputs, found: FoundVm): Promise<State> {
+export async function activate(context: Context, wanted: VmSpec, found: VmBefore): Promise<State> {
   const { requireAllowed } = found;
   const once = (): Promise<State> => installAndSettle(context, wanted, found);
   // Retries happen inside the limiter. Otherwise, a VM that waits for its turn again would keep
   // its slot on the host.
   const work = async (): Promise<State> => {
-    if (requireAllowed === undefined) return untilInTime(context, once);
+    if (requireAllowed === undefined) return retryWhileLate(context, once);
     await requireAllowed();
     return once();
   };
-  if (!LOADS_HOST.includes(decide(wanted, found.observed).effect)) return work();
+  if (!LOADS_HOST.includes(decideVmEffect(wanted, found.observed).effect)) return work();
   const { vms } = context.pool.limitsOf(wanted.host);
   return withLimit(context, vms, wanted.host, wanted.name, work);
 }
@@ -72,11 +72,11 @@ export async function activate(context: Context, wanted: Inputs, found: FoundVm)
 /** Installs the VM, and waits for the end of a start or a live switch. */
 async function installAndSettle(
   context: Context,
-  wanted: Inputs,
-  { facts: before, observed, isKnown }: FoundVm,
+  wanted: VmSpec,
+  { facts: before, observed, isKnown }: VmBefore,
 ): Promise<State> {
-  const { effect } = decide(wanted, observed);
-  const connects = connectsTap(wanted, observed);
+  const { effect } = decideVmEffect(wanted, observed);
+  const connects = mustReconnectTap(wanted, observed);
   const facts = await context.pool.get(wanted.host).operate(context, {
     script: "microvm-apply",
     machineId: wanted.machineId,
@@ -101,26 +101,26 @@ async function installAndSettle(
     },
     seconds: restartSeconds(context),
   });
-  const state = stateOf(facts, wanted, context);
+  const state = microVmState(facts, wanted, context);
   if (state === undefined) {
     throw new ProviderError("operation", `${wanted.host}: VM ${wanted.name} was not installed`);
   }
   // The live switch of a member was interrupted. Its K0sNode finishes it in the member's turn.
   if (state.status === "activating" && wanted.keepsSystem === true) return state;
   if (state.status === "activating" && effect !== "nextStart") {
-    return switchLive(context, wanted, state, observed?.status === "activating");
+    return switchGuestLive(context, wanted, state, observed?.status === "activating");
   }
   if (state.status === "ready") {
     return connects ? confirmTap(context, wanted, state) : state;
   }
-  return settle(context, wanted, state, startDeadline(context, facts, wanted));
+  return settleVmStart(context, wanted, state, startDeadline(context, facts, wanted));
 }
 
 /**
  * The addresses and host names of the guest under its new system and, if known, under the running
  * one.
  */
-function guestParameters(wanted: Inputs, observed: State | undefined): Record<string, string> {
+function guestParameters(wanted: VmSpec, observed: State | undefined): Record<string, string> {
   const line = (toplevel: string, address: string, hostName: string): string =>
     [toplevel, address, hostName].map((word) => (word === "" ? "-" : word)).join(" ");
   const running =
@@ -130,12 +130,12 @@ function guestParameters(wanted: Inputs, observed: State | undefined): Record<st
   return { guest: line(wanted.toplevel, wanted.address, wanted.hostName), running_guest: running };
 }
 
-function recordOf(wanted: Inputs, urn: string): string {
+function recordOf(wanted: VmSpec, urn: string): string {
   const { running, restart, member = "" } = wanted;
-  return openRecord(urn, {
+  return ownershipRecordPrefix(urn, {
     running,
     restart,
-    ...addressesOf(wanted),
+    ...vmAddresses(wanted),
     ...(member !== "" && { member }),
   });
 }

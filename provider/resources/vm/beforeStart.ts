@@ -1,44 +1,44 @@
 /** What a VM takes when it starts must be free: its address, MAC, images and devices. */
-import { addressOf } from "../../../contract/ip";
+import { ipOfCidr } from "../../../contract/ip";
 import { ProviderError } from "../../../base/errors";
 import { printable } from "../../../base/printable";
 import { parseRecord } from "../../../base/record";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { isStopped } from "../../../clients/host/facts/vmFacts";
-import { askTogether } from "../../../clients/host/rounds";
+import { isVmDown } from "../../../clients/host/facts/vmFacts";
+import { askHostBatched } from "../../../clients/host/rounds";
 import type { Context } from "../../lifecycle/resource";
-import { refuseUsedAddress } from "../shared/lan";
-import { refuseDevices } from "../shared/pciDevices";
-import { decide } from "./decision";
-import { RENAMING, nameOnHost } from "./state";
-import type { Inputs, State } from "./state";
+import { refuseUsedLanAddress } from "../shared/lan";
+import { refusePciDevices } from "../shared/pciDevices";
+import { decideVmEffect } from "./decision";
+import { RENAMING_STATUS, vmNameOnHost } from "./state";
+import type { VmSpec, State } from "./state";
 
 /**
  * Refuses a start if the VM's address, MAC, images or devices are in use. `recorded`: the state
  * before this run, in which a rename may have stopped the VM.
  */
-export async function refuseTaken(
+export async function refuseVmConflicts(
   context: Context,
   facts: HostFacts,
-  wanted: Inputs,
+  wanted: VmSpec,
   observed: State | undefined,
   recorded?: State,
 ): Promise<void> {
-  const { effect } = decide(wanted, observed);
-  const name = nameOnHost(facts, wanted, context);
-  const had = observed?.status === RENAMING && !observed.running ? recorded : observed;
-  const isCold = effect === "start" && isStopped(facts.vms.get(name)) && had?.running !== true;
+  const { effect } = decideVmEffect(wanted, observed);
+  const name = vmNameOnHost(facts, wanted, context);
+  const had = observed?.status === RENAMING_STATUS && !observed.running ? recorded : observed;
+  const isCold = effect === "start" && isVmDown(facts.vms.get(name)) && had?.running !== true;
   const isReaddressed =
     ["start", "restart", "live"].includes(effect) &&
     ![undefined, "", wanted.address].includes(had?.address);
-  if (["start", "restart"].includes(effect)) await refuseDevices(context, wanted.host, [wanted]);
+  if (["start", "restart"].includes(effect)) await refusePciDevices(context, wanted.host, [wanted]);
   if (isCold && observed !== undefined) await refuseWriters(context, facts, wanted.host, name);
   // Only VMs of this host are in a nat network, and their claims cover them.
   const isPrivate = wanted.card?.network?.kind === "nat";
   if (wanted.address === "" || isPrivate || !(isCold || isReaddressed)) return;
-  const addresses = wanted.card?.addresses.map(addressOf) ?? [wanted.address];
+  const addresses = wanted.card?.addresses.map(ipOfCidr) ?? [wanted.address];
   const questions = addresses.map((address, index) =>
-    refuseUsedAddress(context, {
+    refuseUsedLanAddress(context, {
       host: wanted.host,
       subject: `VM ${wanted.name}`,
       key: "ip",
@@ -65,11 +65,11 @@ async function refuseWriters(
   });
   if (images.length === 0) return;
   const hypervisor = context.pool.get(host);
-  const rows = await askTogether(hypervisor, context, "image-writers", images);
+  const rows = await askHostBatched(hypervisor, context, "image-writers", images);
   const found = rows.find(([kind, image = ""]) => kind === "writer" && images.includes(image));
   if (found === undefined) return;
   // The writer is the VM itself if its host has started it in the meantime.
-  if (!isStopped((await hypervisor.readAgain(context)).vms.get(vm))) return;
+  if (!isVmDown((await hypervisor.readAgain(context)).vms.get(vm))) return;
   const [, image = "", writer = ""] = found;
   throw new ProviderError(
     "data-loss",

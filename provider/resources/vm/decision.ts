@@ -3,25 +3,25 @@
  * takes the effect of each difference from contract/changes/kinds.ts. Pure: the same in preview and
  * update.
  */
-import type { Plan } from "../../../contract/notices";
-import { LIVE_NEEDS, NOT_LIVE, strongest } from "../../../contract/changes/effects";
-import { effectOn, kindOf, underPolicy } from "../../../contract/changes/kinds";
-import type { Effect, LiveNeed, VmState } from "../../../contract/changes/effects";
+import type { ResourcePlan } from "../../../contract/notices";
+import { LIVE_NEEDS, NOT_LIVE, strongestVmEffect } from "../../../contract/changes/effects";
+import { vmEffect, changeKind, applyUpdatePolicy } from "../../../contract/changes/kinds";
+import type { VmEffect, LiveSwitchBlocker, VmState } from "../../../contract/changes/effects";
 import type { KindName } from "../../../contract/changes/kinds";
 import { printable } from "../../../base/printable";
-import { hardwareText } from "../../../contract/sizes";
-import { RENAMING } from "./state";
-import type { Inputs, State } from "./state";
-import { tapChange } from "./tap";
+import { formatHardwareValue } from "../../../contract/sizes";
+import { RENAMING_STATUS } from "./state";
+import type { VmSpec, State } from "./state";
+import { requiredTapChange } from "./tap";
 
-export interface Decision {
-  effect: Effect;
+export interface VmChangeDecision {
+  effect: VmEffect;
   /** For people. Empty for `nothing`. */
   reason: string;
 }
 
 /** A pending change, its effect, and its text in the preview. */
-interface Pending extends Decision {
+interface Pending extends VmChangeDecision {
   kind: KindName;
 }
 
@@ -29,28 +29,28 @@ interface Pending extends Decision {
 const ASIDE: readonly KindName[] = ["memoryTarget", "tap"];
 
 /** Returns the strongest effect of all changes that are not in ASIDE, and its first reason. */
-export function decide(wanted: Inputs, state: State | undefined): Decision {
+export function decideVmEffect(wanted: VmSpec, state: State | undefined): VmChangeDecision {
   const all = pending(wanted, state).filter(({ kind }) => !ASIDE.includes(kind));
-  const effect = strongest(all.map((one) => one.effect));
+  const effect = strongestVmEffect(all.map((one) => one.effect));
   return { effect, reason: all.find((one) => one.effect === effect)?.reason ?? "" };
 }
 
 /** Whether the tap of the running VM must be connected again. A VM that restarts gets a new tap. */
-export function connectsTap(wanted: Inputs, state: State | undefined): boolean {
+export function mustReconnectTap(wanted: VmSpec, state: State | undefined): boolean {
   return (
     pending(wanted, state).some(({ kind }) => kind === "tap") &&
-    decide(wanted, state).effect !== "restart"
+    decideVmEffect(wanted, state).effect !== "restart"
   );
 }
 
 /** Whether the running VM keeps its VMM. */
-export function keepsVmm(wanted: Inputs, state: State): boolean {
+export function keepsRunningVmm(wanted: VmSpec, state: State): boolean {
   // `K0sNode` may restart a member that `MicroVm` does not restart.
   if (wanted.getsNewVmm === true || !state.running) return false;
-  return ["nothing", "live"].includes(decide(wanted, state).effect);
+  return ["nothing", "live"].includes(decideVmEffect(wanted, state).effect);
 }
 
-export function vmStateOf(state: State | undefined): VmState {
+export function classifyVmState(state: State | undefined): VmState {
   if (state?.running !== true) return "stopped";
   if (["starting", "switching"].includes(state.status)) return "startFailed";
   if (state.bootedHardware === "") return "imported";
@@ -58,27 +58,27 @@ export function vmStateOf(state: State | undefined): VmState {
 }
 
 /** A restart and a start apply all changes, so the first reason is the best one. */
-function pending(wanted: Inputs, state: State | undefined): Pending[] {
+function pending(wanted: VmSpec, state: State | undefined): Pending[] {
   const kinds =
     state?.running === true ? kindsOfRunning(wanted, state) : kindsOfStopped(wanted, state);
   return kinds.map((kind) => ({ kind, ...decisionOf(kind, wanted, state) }));
 }
 
-function kindsOfStopped(wanted: Inputs, state: State | undefined): KindName[] {
+function kindsOfStopped(wanted: VmSpec, state: State | undefined): KindName[] {
   const isInstalled = state?.runner === wanted.runner && state.toplevel === wanted.toplevel;
   return [
     ...(wanted.running ? (["running"] as const) : []),
-    ...(state?.status === RENAMING ? (["name"] as const) : []),
+    ...(state?.status === RENAMING_STATUS ? (["name"] as const) : []),
     ...(isInstalled ? [] : (["system"] as const)),
   ];
 }
 
-function kindsOfRunning(wanted: Inputs, state: State): KindName[] {
+function kindsOfRunning(wanted: VmSpec, state: State): KindName[] {
   if (!wanted.running) return ["running"];
-  const tap = tapChange(state, wanted);
+  const tap = requiredTapChange(state, wanted);
   const restarts = wanted.restartsNow === true || state.restart !== wanted.restart;
   return [
-    ...(state.status === RENAMING ? (["name"] as const) : []),
+    ...(state.status === RENAMING_STATUS ? (["name"] as const) : []),
     ...(restarts ? (["restart"] as const) : []),
     ...(tap === undefined ? [] : [tap]),
     ...(wanted.keepsSystem === true || runsWanted(wanted, state)
@@ -89,7 +89,7 @@ function kindsOfRunning(wanted: Inputs, state: State): KindName[] {
 }
 
 /** The differences of the runner and the system. Unknown values count as equal. */
-function kindsOfClosure(wanted: Inputs, state: State): KindName[] {
+function kindsOfClosure(wanted: VmSpec, state: State): KindName[] {
   const { hardware, address, hostName } = wanted;
   const differs = (old: string, value: string): boolean => old !== "" && old !== value;
   const hasOtherHardware =
@@ -103,7 +103,7 @@ function kindsOfClosure(wanted: Inputs, state: State): KindName[] {
 }
 
 /** Whether the VM runs the wanted system on the wanted hardware. Unknown values count as equal. */
-function runsWanted(wanted: Inputs, state: State): boolean {
+function runsWanted(wanted: VmSpec, state: State): boolean {
   if (state.system !== "" && state.system !== wanted.toplevel) return false;
   if (state.booted === wanted.runner) return true;
   const hasHardware = wanted.hardware !== "" && state.bootedHardware === wanted.hardware;
@@ -112,19 +112,19 @@ function runsWanted(wanted: Inputs, state: State): boolean {
   return system === wanted.toplevel && hasHardware;
 }
 
-function isMemoryAsWanted(wanted: Inputs, state: State): boolean {
+function isMemoryAsWanted(wanted: VmSpec, state: State): boolean {
   return state.memoryTargetMiB === (wanted.memoryTargetMiB ?? 0) && !state.memoryPending;
 }
 
-function decisionOf(kind: KindName, wanted: Inputs, state: State | undefined): Decision {
-  const vm = vmStateOf(state);
+function decisionOf(kind: KindName, wanted: VmSpec, state: State | undefined): VmChangeDecision {
+  const vm = classifyVmState(state);
   if (kind === "running") {
-    return { effect: effectOn(kind, vm), reason: wanted.running ? IDLE : "running is false" };
+    return { effect: vmEffect(kind, vm), reason: wanted.running ? IDLE : "running is false" };
   }
-  if (state === undefined || vm === "stopped") return { effect: effectOn(kind, vm), reason: IDLE };
+  if (state === undefined || vm === "stopped") return { effect: vmEffect(kind, vm), reason: IDLE };
   const able = ability(kind, wanted, state, vm);
-  if (kindOf(kind).byPolicy !== true) return able;
-  const effect = underPolicy(able.effect, wanted.updatePolicy);
+  if (changeKind(kind).byPolicy !== true) return able;
+  const effect = applyUpdatePolicy(able.effect, wanted.updatePolicy);
   return effect === able.effect
     ? able
     : { effect, reason: `updatePolicy is ${wanted.updatePolicy}` };
@@ -133,9 +133,9 @@ function decisionOf(kind: KindName, wanted: Inputs, state: State | undefined): D
 const IDLE = "it does not run";
 
 /** The effect of a change on this VM, before its updatePolicy is applied. */
-function ability(kind: KindName, wanted: Inputs, state: State, vm: VmState): Decision {
-  const { what, otherwise } = kindOf(kind);
-  const effect = effectOn(kind, vm);
+function ability(kind: KindName, wanted: VmSpec, state: State, vm: VmState): VmChangeDecision {
+  const { what, otherwise } = changeKind(kind);
+  const effect = vmEffect(kind, vm);
   if (kind === "address") {
     return { effect, reason: `${what} (${state.address} -> ${printable(wanted.address)})` };
   }
@@ -147,14 +147,14 @@ function ability(kind: KindName, wanted: Inputs, state: State, vm: VmState): Dec
   return { effect: otherwise ?? effect, reason: LIVE_NEEDS[lacking[0]] };
 }
 
-const NEEDS: readonly [LiveNeed, (wanted: Inputs, state: State) => boolean][] = [
+const NEEDS: readonly [LiveSwitchBlocker, (wanted: VmSpec, state: State) => boolean][] = [
   ["flake", ({ liveSwitch, closureInfo }) => liveSwitch && closureInfo !== undefined],
   ["address", ({ address }) => address !== ""],
   ["hostKey", (_, { guestHostKey }) => guestHostKey !== ""],
   ["report", (_, { system }) => system !== ""],
 ];
 
-const WORDS: Readonly<Record<Effect, string>> = {
+const WORDS: Readonly<Record<VmEffect, string>> = {
   nothing: "",
   recorded: "",
   varies: "",
@@ -167,27 +167,27 @@ const WORDS: Readonly<Record<Effect, string>> = {
 };
 
 /** One line for a preview: `kw1: live switch, it keeps running: the system changes, ...`. */
-export function explain(
-  wanted: Inputs,
+export function explainVmChange(
+  wanted: VmSpec,
   state: State | undefined,
-  before?: Inputs,
+  before?: VmSpec,
 ): string | undefined {
-  if (state?.status === RENAMING) return explainRename(wanted, state);
-  const { effect } = decide(wanted, state);
+  if (state?.status === RENAMING_STATUS) return explainRename(wanted, state);
+  const { effect } = decideVmEffect(wanted, state);
   const reason = reasonOf(wanted, state, before);
   if (WORDS[effect] === "") return reason === "" ? undefined : `${wanted.name}: ${reason}`;
   return `${wanted.name}: ${WORDS[effect]}: ${reason}`;
 }
 
 /** The effect of the change and its reason, for the JSON of a preview. */
-export function plan(wanted: Inputs, state: State | undefined, before?: Inputs): Plan {
-  const { effect } = decide(wanted, state);
+export function plan(wanted: VmSpec, state: State | undefined, before?: VmSpec): ResourcePlan {
+  const { effect } = decideVmEffect(wanted, state);
   const waits = effect === "nothing" && explainVhost(wanted, state, before).length > 0;
   const reason = reasonOf(wanted, state, before);
   return { effect: waits ? "nextStart" : PLANNED[effect], reason, packages: [] };
 }
 
-const PLANNED: Readonly<Record<Effect, Plan["effect"]>> = {
+const PLANNED: Readonly<Record<VmEffect, ResourcePlan["effect"]>> = {
   nothing: "nothing",
   recorded: "nothing",
   varies: "nothing",
@@ -200,9 +200,9 @@ const PLANNED: Readonly<Record<Effect, Plan["effect"]>> = {
 };
 
 /** The reason of the decision with its details, and what changes beside it. */
-function reasonOf(wanted: Inputs, state: State | undefined, before: Inputs | undefined): string {
-  const { effect, reason } = decide(wanted, state);
-  const hardware = kindOf("hardware").what;
+function reasonOf(wanted: VmSpec, state: State | undefined, before: VmSpec | undefined): string {
+  const { effect, reason } = decideVmEffect(wanted, state);
+  const hardware = changeKind("hardware").what;
   const sizes = hardwareChanges(wanted, before);
   // A restart for another reason also applies new sizes.
   const also = effect === "restart" && sizes !== "" ? `; ${hardware}${sizes}` : "";
@@ -213,36 +213,36 @@ function reasonOf(wanted: Inputs, state: State | undefined, before: Inputs | und
 }
 
 /** vhost-net is in the runner but not in the hash of the hardware, so it causes no restart. */
-function explainVhost(wanted: Inputs, state?: State, before?: Inputs): string[] {
+function explainVhost(wanted: VmSpec, state?: State, before?: VmSpec): string[] {
   const { vhost = false, keepsSystem = false } = wanted;
   if (before === undefined || state?.running !== true || keepsSystem) return [];
   if (vhost === (before.vhost ?? false) || state.booted === wanted.runner) return [];
-  if (["restart", "stop"].includes(decide(wanted, state).effect)) return [];
+  if (["restart", "stop"].includes(decideVmEffect(wanted, state).effect)) return [];
   return [`vhost-net is ${vhost ? "on" : "off"} from its next start; \`restart\` applies it now`];
 }
 
-function explainAside(wanted: Inputs, state: State | undefined): string[] {
+function explainAside(wanted: VmSpec, state: State | undefined): string[] {
   const { bridge = wanted.card?.network ? "its network" : "its bridge" } = wanted;
   return [
     ...explainTarget(wanted, state),
-    ...(connectsTap(wanted, state)
+    ...(mustReconnectTap(wanted, state)
       ? [`its tap is connected to ${bridge} again, without a restart`]
       : []),
   ];
 }
 
 /** A VM without a balloon may get one with its next start, and then takes the target. */
-function explainTarget(wanted: Inputs, state: State | undefined): string[] {
+function explainTarget(wanted: VmSpec, state: State | undefined): string[] {
   const hasTarget = pending(wanted, state).some(
     ({ kind, effect }) => kind === "memoryTarget" && effect === "live",
   );
   if (state === undefined || !hasTarget) return [];
-  const isLive = keepsVmm(wanted, state);
+  const isLive = keepsRunningVmm(wanted, state);
   return [`memory target, ${isLive ? "without a restart" : "from its next start at the latest"}`];
 }
 
 /** `kw2: renamed from kw1: stops, its directory moves, starts as kw2`. */
-function explainRename({ name, renamedFrom, running }: Inputs, state: State): string {
+function explainRename({ name, renamedFrom, running }: VmSpec, state: State): string {
   const steps = [
     ...(state.running ? ["stops"] : []),
     "its directory moves",
@@ -252,12 +252,12 @@ function explainRename({ name, renamedFrom, running }: Inputs, state: State): st
 }
 
 /** ` (memory 4GiB -> 6GiB)`. Empty if the change is one of the flake, such as a kernel. */
-function hardwareChanges(wanted: Inputs, before: Inputs | undefined): string {
+function hardwareChanges(wanted: VmSpec, before: VmSpec | undefined): string {
   const old = new Map(Object.entries(before?.hardwareParts ?? {}));
   if (old.size === 0) return "";
   const now = new Map(Object.entries(wanted.hardwareParts));
   const names = [...new Set([...old.keys(), ...now.keys()])];
-  const shown = (part = "none"): string => hardwareText(part);
+  const shown = (part = "none"): string => formatHardwareValue(part);
   const changes = names
     .filter((name) => old.get(name) !== now.get(name))
     .map((name) => `${name} ${shown(old.get(name))} -> ${shown(now.get(name))}`);

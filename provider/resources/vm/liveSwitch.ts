@@ -4,19 +4,19 @@ import {
   ProviderError,
   asError,
   hasReason,
-  isLate,
-  messageOf,
+  isWaitTimeout,
+  errorText,
 } from "../../../base/errors";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import type { GuestFacts } from "../../../clients/host/facts/guestFacts";
 import type { GuestAddress } from "../../../clients/host/guest";
-import { readGuest } from "../../../clients/host/guestLogin";
-import type { Host } from "../../../clients/host/host";
-import type { Stage } from "../../../clients/ssh/exec";
-import { withGrace } from "../../../base/wait";
+import { readGuestFacts } from "../../../clients/host/guestLogin";
+import type { MachineClient } from "../../../clients/host/host";
+import type { ScriptStage } from "../../../clients/ssh/exec";
+import { withCancelGrace } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
-import { settled, wentBack, withJournal } from "./start";
-import type { Inputs, State } from "./state";
+import { settleVmStartOnHost, rollBackVm, withJournal } from "./start";
+import type { VmSpec, State } from "./state";
 
 /** Additional time to register the system, and to end a switch that takes too long. */
 const MARGIN_SECONDS = 30;
@@ -34,9 +34,9 @@ const MAX_CONFIRM_SECONDS = 90;
  * A cancelled run finishes a switch that has begun. Otherwise the guest would roll back by itself,
  * and start an older k0s with the data of the newer one.
  */
-export async function switchLive(
+export async function switchGuestLive(
   context: Context,
-  wanted: Inputs,
+  wanted: VmSpec,
   state: State,
   isResumed: boolean,
 ): Promise<State> {
@@ -46,33 +46,33 @@ export async function switchLive(
     await guest.confirm(wanted.toplevel);
   } catch (error) {
     if (context.signal.aborted) throw new PartialFailure(state, asError(error));
-    if (isLate(error)) {
+    if (isWaitTimeout(error)) {
       // The switch may not be allowed any more, and a crash would start the installed runner.
-      if (!isResumed) await settled(context, wanted, "reverted");
+      if (!isResumed) await settleVmStartOnHost(context, wanted, "reverted");
       throw error;
     }
     if (!guest.isTouched) throw await refused(context, wanted, state, asError(error));
     throw await goBack(context, wanted, state, guest, asError(error));
   }
-  return settled(guest.context, wanted, "confirmed");
+  return settleVmStartOnHost(guest.context, wanted, "confirmed");
 }
 
 class SwitchedGuest {
   /** A cancellation takes effect only at the time when the guest would roll back. */
   readonly context: Context;
   private readonly address: GuestAddress;
-  private readonly host: Host<GuestFacts>;
+  private readonly host: MachineClient<GuestFacts>;
   private machineId = "";
-  private stage: Stage | undefined;
+  private stage: ScriptStage | undefined;
 
   constructor(
     context: Context,
-    private readonly wanted: Inputs,
+    private readonly wanted: VmSpec,
     /** Whether a switch may have been sent to the guest. */
     public isTouched: boolean,
   ) {
     const seconds = wanted.switchTimeoutSeconds + MARGIN_SECONDS + MAX_CONFIRM_SECONDS;
-    this.context = withGrace(context, seconds, () => this.hasBegun());
+    this.context = withCancelGrace(context, seconds, () => this.hasBegun());
     this.address = { name: wanted.name, address: wanted.address };
     this.host = context.pool.guest(wanted.host, this.address);
   }
@@ -124,7 +124,7 @@ class SwitchedGuest {
 
   private read(): Promise<GuestFacts> {
     const seconds = Math.min(ANSWER_SECONDS, this.context.workSeconds);
-    return readGuest(this.host, this.address, this.context, seconds);
+    return readGuestFacts(this.host, this.address, this.context, seconds);
   }
 
   /** The switch may restart the guest's network, so the provider waits for it. */
@@ -153,17 +153,17 @@ class SwitchedGuest {
 /** The switch was not sent: the guest runs its previous system, and the host restores it. */
 async function refused(
   context: Context,
-  wanted: Inputs,
+  wanted: VmSpec,
   state: State,
   cause: Error,
 ): Promise<PartialFailure> {
   const what = `${wanted.name}: the live switch was not started, and the guest was not changed`;
   const remedy = `To restart ${wanted.name} instead, change the text of its \`restart\`.`;
   try {
-    const live = await settled(context, wanted, "reverted");
+    const live = await settleVmStartOnHost(context, wanted, "reverted");
     return new PartialFailure(live, new Error(`${what}. ${cause.message}\n  ${remedy}`));
   } catch (error) {
-    const text = `${what}. ${cause.message}\n  The host still has it open: ${messageOf(error)}`;
+    const text = `${what}. ${cause.message}\n  The host still has it open: ${errorText(error)}`;
     return new PartialFailure(state, new Error(text));
   }
 }
@@ -171,7 +171,7 @@ async function refused(
 /** The error of the failed switch, after its rollback. */
 async function goBack(
   context: Context,
-  wanted: Inputs,
+  wanted: VmSpec,
   state: State,
   guest: SwitchedGuest,
   cause: Error,
@@ -179,12 +179,12 @@ async function goBack(
   const before = state.system === wanted.toplevel ? "" : state.system;
   const fault = await guest.goBack(before).then(
     () => undefined,
-    (error: unknown) => messageOf(error),
+    (error: unknown) => errorText(error),
   );
   const what = `${wanted.name}: the live switch to ${wanted.toplevel} failed`;
-  if (fault === undefined) return wentBack(context, wanted, "reverted", state, what, cause);
+  if (fault === undefined) return rollBackVm(context, wanted, "reverted", state, what, cause);
   // Reads the journal before the restart.
   const both = new Error(`${cause.message}\n  The switch back in the guest failed: ${fault}`);
   const told = new Error(await withJournal(context, wanted, both));
-  return wentBack(context, wanted, "failed", state, what, told);
+  return rollBackVm(context, wanted, "failed", state, what, told);
 }

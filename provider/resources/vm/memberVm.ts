@@ -1,13 +1,13 @@
 /** The VM of a cluster member, as `K0sNode` changes it. Has the same inputs as `MicroVm`. */
 import type { Inputs as NodeInputs } from "../../../contract/resources/k0sNode";
 import { inputs } from "../../../contract/resources/microVm";
-import type { Inputs, State } from "./state";
+import type { VmSpec, State } from "./state";
 
 /**
  * The inputs of the member's VM, with the memory target of its `MicroVm`. Undefined if `MicroVm`
  * changes the VM.
  */
-export function vmOf(member: NodeInputs, memoryTargetMiB?: number): Inputs | undefined {
+export function memberVmInputs(member: NodeInputs, memoryTargetMiB?: number): VmSpec | undefined {
   const { host, machineId, name, hostName, address, cluster, closure, vm } = member;
   if (vm === undefined) return undefined;
   const own = { host, machineId, name, hostName, address, toplevel: closure, member: cluster };
@@ -15,7 +15,7 @@ export function vmOf(member: NodeInputs, memoryTargetMiB?: number): Inputs | und
 }
 
 /** The inputs of a VM that keeps its installed system. */
-export function asInstalled(wanted: Inputs, { runner, toplevel, restart }: State): Inputs {
+export function withInstalledSystem(wanted: VmSpec, { runner, toplevel, restart }: State): VmSpec {
   // The hash belongs to the wanted runner, not to the installed one.
   return { ...wanted, runner, toplevel, restart, hardware: "", keepsSystem: true };
 }
@@ -24,18 +24,18 @@ export function asInstalled(wanted: Inputs, { runner, toplevel, restart }: State
  * The inputs of an imported VM, which does not change. They have no bridge, because a new tap could
  * require a restart.
  */
-export function asFound(wanted: Inputs, state: State): Inputs {
-  return { ...asInstalled(wanted, state), running: state.running, bridge: undefined };
+export function importedVmInputs(wanted: VmSpec, state: State): VmSpec {
+  return { ...withInstalledSystem(wanted, state), running: state.running, bridge: undefined };
 }
 
 /**
  * The inputs of a VM that restarts with what its host has installed. After a failed `up`, that can
  * be another system than the recorded one, with another address.
  */
-export function asRestarted(recorded: Inputs, state: State): Inputs {
+export function restartInputs(recorded: VmSpec, state: State): VmSpec {
   const isOther = state.runner !== recorded.runner && state.address !== "";
   return {
-    ...asInstalled(recorded, state),
+    ...withInstalledSystem(recorded, state),
     ...(isOther && { address: state.address, hostName: state.hostName }),
     running: true,
     memoryTargetMiB: state.memoryTargetMiB || undefined,

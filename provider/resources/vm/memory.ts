@@ -1,13 +1,13 @@
 /** The memory target in `MicroVm`. Pure. scripts/machines/memory.sh applies it. */
 import type { State, Inputs } from "../../../contract/resources/microVm";
-import { kindOf, remedyOf } from "../../../contract/changes/kinds";
+import { changeKind, remedyForChange } from "../../../contract/changes/kinds";
 import { ProviderError } from "../../../base/errors";
 import type { VmFact } from "../../../clients/host/facts/hostFacts";
 
 type MemoryState = Pick<State, "memoryTargetMiB" | "memoryPending">;
 
 /** The outputs about the memory target. `isFinal`: no later start can give the VM a balloon. */
-export function memoryState(vm: VmFact | undefined, isFinal: boolean): MemoryState {
+export function memoryTargetState(vm: VmFact | undefined, isFinal: boolean): MemoryState {
   return {
     memoryTargetMiB: vm?.memoryTargetMiB ?? 0,
     memoryPending: vm?.memoryPending === true && (isFinal || takesTarget(vm)),
@@ -19,16 +19,16 @@ function takesTarget(vm: VmFact | undefined): boolean {
 }
 
 /** Refuses a memory target for a running VM that has no balloon or no control socket. */
-export function refuseTarget(
+export function refuseMemoryTarget(
   { host, name, memoryTargetMiB: target }: Inputs,
   vm: VmFact | undefined,
 ): void {
   if (target === undefined || takesTarget(vm)) return;
-  if (kindOf("memoryTarget").otherwise !== "refused") return;
+  if (changeKind("memoryTarget").otherwise !== "refused") return;
   throw new ProviderError(
     "operation",
     `${host}: the memory target of ${name} cannot be applied: ` +
       "the VMM has no balloon or no control socket",
-    remedyOf("memoryTarget"),
+    remedyForChange("memoryTarget"),
   );
 }

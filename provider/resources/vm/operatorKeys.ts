@@ -3,11 +3,11 @@ import { ProviderError, hasReason } from "../../../base/errors";
 import { within } from "../../../base/wait";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { hasOwnKey } from "../../../clients/host/guestKeys";
-import { ownKeys } from "../../../clients/ssh/ownKeys";
+import { offeredPublicKeys } from "../../../clients/ssh/ownKeys";
 import type { HostPool } from "../../lifecycle/pool";
 import type { Context } from "../../lifecycle/resource";
-import { decide } from "./decision";
-import type { Inputs, State } from "./state";
+import { decideVmEffect } from "./decision";
+import type { VmSpec, State } from "./state";
 
 /** All VMs have the same keys, so one warning is enough. */
 const warned = new WeakSet<HostPool>();
@@ -16,9 +16,9 @@ const warned = new WeakSet<HostPool>();
  * Refuses a change that removes the last key with which this run logs in. Other changes pass,
  * because the flake may authorize more keys than the site. `before`: the keys of the last update.
  */
-export async function refuseKeyChange(
+export async function refuseOperatorKeyLoss(
   context: Context,
-  wanted: Inputs,
+  wanted: VmSpec,
   state: State | undefined,
   before: readonly string[] | undefined,
 ): Promise<void> {
@@ -26,7 +26,7 @@ export async function refuseKeyChange(
   const { operatorKeys: keys, name } = wanted;
   if (keys === undefined || wanted.keepsSystem === true) return;
   if (keys.length === 0 && (before ?? []).length === 0) return;
-  const own = await ownKeys(pool.configOf(wanted.host), pool.config, signal);
+  const own = await offeredPublicKeys(pool.configOf(wanted.host), pool.config, signal);
   const hadOwnKey = before !== undefined && hasOwnKey(before, own);
   if (hasOwnKey(keys, own)) {
     if (before !== undefined && !hadOwnKey) await refuseClosedGuest(context, wanted, state);
@@ -54,11 +54,11 @@ export async function refuseKeyChange(
 /** Our key is new in the site. A live switch would bring it, but requires a login first. */
 async function refuseClosedGuest(
   context: Context,
-  wanted: Inputs,
+  wanted: VmSpec,
   state: State | undefined,
 ): Promise<void> {
   const { host, name, address } = wanted;
-  if (address === "" || decide(wanted, state).effect !== "live") return;
+  if (address === "" || decideVmEffect(wanted, state).effect !== "live") return;
   try {
     await context.pool.guest(host, { name, address }).read(within(context, ANSWER_SECONDS));
   } catch (error) {

@@ -1,22 +1,22 @@
 /** Checks that `MicroVm` and `K0sNode` share before they change a VM. */
 import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import type { Inputs, State } from "./state";
-import { nameOnHost } from "./state";
+import type { VmSpec, State } from "./state";
+import { vmNameOnHost } from "./state";
 import type { Owner } from "../../../base/ownership";
-import type { Effect } from "../../../contract/changes/effects";
+import type { VmEffect } from "../../../contract/changes/effects";
 import type { Context } from "../../lifecycle/resource";
-import { awaitsSystem } from "../shared/obstacles";
-import { decide } from "./decision";
+import { hostAwaitsNewSystem } from "../shared/obstacles";
+import { decideVmEffect } from "./decision";
 import { refuseReplaced } from "../shared/replacedImages";
 
 /**
  * Refuses to change a VM in the host's option `microvm.vms`, because the host installs the declared
  * runner again at each boot. `present`: the name of the VM on the host.
  */
-export function refuseDeclared(
+export function refuseHostDeclaredVm(
   { units }: HostFacts,
-  { host, name, runner }: Inputs,
+  { host, name, runner }: VmSpec,
   observed: State | undefined,
   present = name,
 ): void {
@@ -35,11 +35,11 @@ export function refuseDeclared(
  * Throws if the new runner is not on the host, as when `--target` skips the `NixClosure`. The VM
  * would stop, and could not start again.
  */
-export function requireRunner(facts: HostFacts, wanted: Inputs, owner: Owner): void {
+export function requireRunnerOnHost(facts: HostFacts, wanted: VmSpec, owner: Owner): void {
   const { host, name, renamedFrom = name, runner } = wanted;
   const closure = facts.closures?.get(name) ?? facts.closures?.get(renamedFrom);
   const copied = closure?.["runner"];
-  const { current, booted, old } = facts.vms.get(nameOnHost(facts, wanted, owner)) ?? {};
+  const { current, booted, old } = facts.vms.get(vmNameOnHost(facts, wanted, owner)) ?? {};
   if (copied === undefined || [copied, current, booted, old].includes(runner)) return;
   throw new ProviderError(
     "operation",
@@ -51,29 +51,29 @@ export function requireRunner(facts: HostFacts, wanted: Inputs, owner: Owner): v
 /** Throws if the change would stop a VM whose open image is not at its path. */
 export function refuseLossOfImage(
   facts: HostFacts,
-  wanted: Inputs,
+  wanted: VmSpec,
   observed: State | undefined,
 ): void {
-  if (!["restart", "stop"].includes(decide(wanted, observed).effect)) return;
+  if (!["restart", "stop"].includes(decideVmEffect(wanted, observed).effect)) return;
   refuseReplaced(wanted.host, facts, ({ vm }) => vm === wanted.name);
 }
 
-const STARTS: readonly Effect[] = ["start", "restart"];
+const STARTS: readonly VmEffect[] = ["start", "restart"];
 
 /** Refuses a start or a restart if the directory of a share is missing on the host. */
-export async function refuseWithoutShares(
+export async function refuseMissingShares(
   context: Context,
-  wanted: Inputs,
+  wanted: VmSpec,
   observed: State | undefined,
 ): Promise<void> {
-  if (!STARTS.includes(decide(wanted, observed).effect)) return;
+  if (!STARTS.includes(decideVmEffect(wanted, observed).effect)) return;
   const directories = context.pool.faults(wanted.host, "directories");
   const missing = await directories.of(context, wanted.shareSources);
   if (missing.length === 0) return;
   const what =
     `${wanted.host}: VM ${wanted.name} shares ${missing.join(", ")}, ` +
     "and the host has no such directory";
-  if (await awaitsSystem(context, wanted.host)) {
+  if (await hostAwaitsNewSystem(context, wanted.host)) {
     const condition = "The up fails unless the new system of the host creates it";
     context.log.warning(context.urn, `${what}. ${condition}`);
     return;

@@ -3,25 +3,25 @@
  * resources converges. scripts/machines/microvm-rename.sh does this. docs/design.md#vms explains
  * the reasons.
  */
-import { parseUrn, stackPrefix } from "../../../base/urn";
+import { parseUrn, urnStackPrefix } from "../../../base/urn";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { refuseOthers, stackOwnership } from "../../../base/ownership";
+import { refuseOtherOwners, stackOwnership } from "../../../base/ownership";
 import { parseRecord } from "../../../base/record";
-import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import type { Context } from "../../lifecycle/resource";
-import { untilInTime, withLimit } from "../shared/slots";
-import { STOP_SECONDS, slotParameters } from "./start";
-import { RENAMING, type Inputs } from "./state";
+import { retryWhileLate, withLimit } from "../shared/slots";
+import { VM_STOP_SECONDS, slotParameters } from "./start";
+import { RENAMING_STATUS, type VmSpec } from "./state";
 import { refuseReplaced } from "../shared/replacedImages";
 
 /** The names of a VM, and its host. */
-export type NamedVm = Pick<Inputs, "host" | "machineId" | "name" | "renamedFrom">;
+export type RenamableVm = Pick<VmSpec, "host" | "machineId" | "name" | "renamedFrom">;
 
 /** How the owner in each record of the same stack begins. */
-export function stackField(urn: string): string {
-  return `"urn":${JSON.stringify(stackPrefix(urn)).slice(0, -1)}`;
+export function recordUrnPrefix(urn: string): string {
+  return `"urn":${JSON.stringify(urnStackPrefix(urn)).slice(0, -1)}`;
 }
 
 /** The former name, while this stack has records of the VM or its volumes under it. */
@@ -33,13 +33,13 @@ function unmovedName(
   if (renamedFrom === undefined) return undefined;
   const isOfVm = (key: string): boolean =>
     key === `vms/${renamedFrom}` || key.startsWith(`volumes/${renamedFrom}.`);
-  const ours = stackField(urn);
+  const ours = recordUrnPrefix(urn);
   const found = [...facts.records].some(([key, text]) => isOfVm(key) && text.includes(ours));
   return found ? renamedFrom : undefined;
 }
 
 /** Throws if the script would refuse the rename, so that a preview reports it. */
-export function refuseRename(facts: HostFacts, vm: NamedVm, urn: string): void {
+export function checkVmRename(facts: HostFacts, vm: RenamableVm, urn: string): void {
   const from = unmovedName(facts, vm.renamedFrom, urn);
   if (from === undefined) return;
   refuseUnmovable(facts, vm, from, urn);
@@ -60,14 +60,14 @@ export function refuseRename(facts: HostFacts, vm: NamedVm, urn: string): void {
 /** All records of the VM and its volumes move, so each must be ours and complete. */
 function refuseUnmovable(
   { records }: HostFacts,
-  { host }: NamedVm,
+  { host }: RenamableVm,
   from: string,
   urn: string,
 ): void {
   for (const [key, text] of records) {
     if (key !== `vms/${from}` && !key.startsWith(`volumes/${from}.`)) continue;
     const remedy = "Remove it from that stack first.";
-    refuseOthers(stackOwnership(text, { urn }), `${host}: VM ${from}`, remedy);
+    refuseOtherOwners(stackOwnership(text, { urn }), `${host}: VM ${from}`, remedy);
     if (!["trashing", "deleting"].includes(parseRecord(text)?.phase ?? "")) continue;
     throw new ProviderError(
       "operation",
@@ -79,10 +79,10 @@ function refuseUnmovable(
 }
 
 /** A rename stops the VM, and only K0sNode stops a member in the turn of its cluster. */
-function refuseMember(facts: HostFacts, { host, name }: NamedVm, from: string): void {
+function refuseMember(facts: HostFacts, { host, name }: RenamableVm, from: string): void {
   const record = parseRecord(facts.records.get(`vms/${from}`));
   const isMember = record?.member !== undefined;
-  if (!isMember || isStopped(facts.vms.get(from))) return;
+  if (!isMember || isVmDown(facts.vms.get(from))) return;
   throw new ProviderError(
     "operation",
     `${host}: VM ${from} cannot be renamed to ${name} while it runs as a member of a cluster`,
@@ -92,7 +92,7 @@ function refuseMember(facts: HostFacts, { host, name }: NamedVm, from: string): 
 }
 
 /** A mount point moves with the directory, but the next boot mounts its disk at the old path. */
-function refuseMountPoint(facts: HostFacts, { host, name }: NamedVm, from: string): void {
+function refuseMountPoint(facts: HostFacts, { host, name }: RenamableVm, from: string): void {
   const isInside = (path: string): boolean => `${path}/`.startsWith(`${VMS_DIRECTORY}/${from}/`);
   const found = facts.fileSystems.find(({ mountPoint }) => isInside(mountPoint));
   if (found === undefined) return;
@@ -107,9 +107,9 @@ function refuseMountPoint(facts: HostFacts, { host, name }: NamedVm, from: strin
  * Throws if a rename was interrupted after it had moved the directory, and the site has the old
  * name again. The data seems to be missing there.
  */
-export function refuseHalfMoved(facts: HostFacts, { host, name }: NamedVm): void {
+export function refuseHalfMoved(facts: HostFacts, { host, name }: RenamableVm): void {
   const record = parseRecord(facts.records.get(`vms/${name}`));
-  if (record?.phase !== RENAMING) return;
+  if (record?.phase !== RENAMING_STATUS) return;
   // The record of a VM that has moved still has the URN with the former name.
   if (parseUrn(record.urn).name !== name) return;
   const directory = `${VMS_DIRECTORY}/${name}/`;
@@ -128,9 +128,9 @@ export function refuseHalfMoved(facts: HostFacts, { host, name }: NamedVm): void
 }
 
 /** Throws if only the directory has the former name, because its owner is unknown. */
-export function refuseUnrecorded(
+export function refuseUnrecordedVm(
   facts: HostFacts,
-  { host, name, renamedFrom }: NamedVm,
+  { host, name, renamedFrom }: RenamableVm,
   urn: string,
 ): void {
   if (renamedFrom === undefined || unmovedName(facts, renamedFrom, urn) !== undefined) return;
@@ -144,7 +144,7 @@ export function refuseUnrecorded(
 }
 
 /** Throws if an interrupted rename has left the VM under a third name: `found`. */
-export function refuseElsewhere(found: string, { host, name, renamedFrom }: NamedVm): void {
+export function refuseElsewhere(found: string, { host, name, renamedFrom }: RenamableVm): void {
   if (found === name || found === renamedFrom) return;
   throw new ProviderError(
     "operation",
@@ -170,7 +170,7 @@ function hasImages(facts: HostFacts, name: string): boolean {
 }
 
 /** Renames the VM on its host unless that is done, and returns the facts afterwards. */
-export async function renameFirst(context: Context, vm: NamedVm): Promise<HostFacts> {
+export async function renameVmIfPending(context: Context, vm: RenamableVm): Promise<HostFacts> {
   const { host: hostName, machineId, name } = vm;
   const host = context.pool.get(hostName);
   const rename = async (): Promise<HostFacts> => {
@@ -183,15 +183,15 @@ export async function renameFirst(context: Context, vm: NamedVm): Promise<HostFa
       parameters: {
         name,
         from,
-        stack: stackField(context.urn),
+        stack: recordUrnPrefix(context.urn),
         ...slotParameters(context, vm),
       },
-      seconds: STOP_SECONDS,
+      seconds: VM_STOP_SECONDS,
     });
   };
   const facts = await host.read(context);
   if (unmovedName(facts, vm.renamedFrom, context.urn) === undefined) return facts;
   return withLimit(context, context.pool.limitsOf(hostName).vms, hostName, name, () =>
-    untilInTime(context, rename),
+    retryWhileLate(context, rename),
   );
 }

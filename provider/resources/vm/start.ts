@@ -1,28 +1,28 @@
 /** The end of a start: the guest responds, or the VM is rolled back to its previous runner. */
-import { PartialFailure, ProviderError, asError, hasReason, messageOf } from "../../../base/errors";
-import { awaitGuest } from "../../../clients/host/guest";
-import type { WholeWait } from "../../../clients/host/guest";
+import { PartialFailure, ProviderError, asError, hasReason, errorText } from "../../../base/errors";
+import { awaitGuestSsh } from "../../../clients/host/guest";
+import type { GuestWaitContext } from "../../../clients/host/guest";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { journalTail } from "../../../clients/host/reads";
-import { NotYet, poll, within } from "../../../base/wait";
+import { vmJournalTail } from "../../../clients/host/reads";
+import { PollAgain, poll, within } from "../../../base/wait";
 import { printable } from "../../../base/printable";
 import type { Context } from "../../lifecycle/resource";
-import { untilInTime, withLimit } from "../shared/slots";
-import { stateOf } from "./state";
-import type { Inputs, State } from "./state";
+import { retryWhileLate, withLimit } from "../shared/slots";
+import { microVmState } from "./state";
+import type { VmSpec, State } from "./state";
 
 /** Waits for the guest if it has an address. */
 async function seeGuest(
   context: Context,
-  wanted: Inputs,
+  wanted: VmSpec,
   state: State,
   address: string,
-  whole?: WholeWait,
+  whole?: GuestWaitContext,
 ): Promise<void> {
   if (!state.running) throw new ProviderError("guest", `${wanted.name} stopped by itself`);
   if (address === "") return;
   const guest = { name: wanted.name, address, hostKey: state.guestHostKey };
-  await awaitGuest(context.pool.get(wanted.host), context, guest, whole);
+  await awaitGuestSsh(context.pool.get(wanted.host), context, guest, whole);
 }
 
 /**
@@ -32,10 +32,10 @@ async function seeGuest(
  */
 async function requireGuest(
   context: Context,
-  wanted: Inputs,
+  wanted: VmSpec,
   state: State,
   deadline: number,
-  whole: WholeWait,
+  whole: GuestWaitContext,
 ): Promise<void> {
   let until = deadline;
   await poll({ attempts: MAX_LOOKS }, () =>
@@ -47,7 +47,7 @@ async function requireGuest(
           new ProviderError("guest", await withJournal(context, wanted, asError(error)));
         if (Date.now() < until + LATE_MS) throw await silent();
         until = within(context, Math.min(LOOK_SECONDS, context.workSeconds)).deadline;
-        return new NotYet(silent);
+        return new PollAgain(silent);
       },
     ),
   );
@@ -57,15 +57,15 @@ async function requireGuest(
  * An error's message with the last lines of the VM's unit, because the guest cannot be read. The
  * guest wrote them: each is marked, so that none looks like a remedy.
  */
-export async function withJournal(context: Context, wanted: Inputs, error: Error): Promise<string> {
+export async function withJournal(context: Context, wanted: VmSpec, error: Error): Promise<string> {
   const host = context.pool.get(wanted.host);
-  const tail = await journalTail(host, context, wanted.name).catch(() => []);
+  const tail = await vmJournalTail(host, context, wanted.name).catch(() => []);
   const more = tail.length === 0 ? [] : [`  For more lines: pulumi-microvm logs ${wanted.name}`];
-  return [messageOf(error), ...tail.map((line) => `  | ${printable(line)}`), ...more].join("\n");
+  return [errorText(error), ...tail.map((line) => `  | ${printable(line)}`), ...more].join("\n");
 }
 
 /** TimeoutStopSec of the unit limits a stop. After this time the provider only stops waiting. */
-export const STOP_SECONDS = 900;
+export const VM_STOP_SECONDS = 900;
 /** If an earlier run began the start, its time may have passed: try once for a short time. */
 const LOOK_SECONDS = 60;
 /** A hypervisor that was reachable all the time answers within this time after the deadline. */
@@ -75,13 +75,13 @@ const MAX_LOOKS = 3;
 
 /** The time for a restart, and for a restart on the previous runner if the new one fails. */
 export function restartSeconds({ workSeconds }: Context): number {
-  return 2 * (workSeconds + STOP_SECONDS);
+  return 2 * (workSeconds + VM_STOP_SECONDS);
 }
 
 /** The parameters by which a script limits the parallel starts and stops on its host. */
 export function slotParameters(
   context: Context,
-  { host }: Pick<Inputs, "host">,
+  { host }: Pick<VmSpec, "host">,
 ): Record<string, string> {
   return {
     start_seconds: String(Math.ceil(context.workSeconds)),
@@ -92,19 +92,19 @@ export function slotParameters(
 /** Runs a script that stops a VM, within the host's limit of parallel operations on VMs. */
 export async function runVmStopScript(
   context: Context,
-  { host, machineId, name }: Pick<Inputs, "host" | "machineId" | "name">,
+  { host, machineId, name }: Pick<VmSpec, "host" | "machineId" | "name">,
   script: "microvm-stop" | "microvm-remove",
   more: Record<string, string> = {},
 ): Promise<void> {
   const parameters = { name, ...more, ...slotParameters(context, { host }) };
-  const operation = { script, machineId, parameters, seconds: STOP_SECONDS };
+  const operation = { script, machineId, parameters, seconds: VM_STOP_SECONDS };
   await withLimit(context, context.pool.limitsOf(host).vms, host, name, () =>
-    untilInTime(context, () => context.pool.get(host).operate(context, operation)),
+    retryWhileLate(context, () => context.pool.get(host).operate(context, operation)),
   );
 }
 
 /** The deadline for the guest's response. Its time begins when its unit starts. */
-export function startDeadline(context: Context, facts: HostFacts, { name }: Inputs): number {
+export function startDeadline(context: Context, facts: HostFacts, { name }: VmSpec): number {
   const since = facts.vms.get(name)?.startedSeconds ?? facts.clockSeconds;
   const elapsed = Math.max(0, facts.clockSeconds - since);
   const left = Math.max(context.workSeconds - elapsed, Math.min(context.workSeconds, LOOK_SECONDS));
@@ -116,9 +116,9 @@ export function startDeadline(context: Context, facts: HostFacts, { name }: Inpu
  * change, the VM is rolled back to its previous runner, and the change has failed. If the
  * hypervisor does not respond, the guest may be up: the next `up` ends the start.
  */
-export async function settle(
+export async function settleVmStart(
   context: Context,
-  wanted: Inputs,
+  wanted: VmSpec,
   state: State,
   deadline: number,
 ): Promise<State> {
@@ -134,22 +134,22 @@ export async function settle(
     const isDown = hasReason(error, "guest");
     if (context.signal.aborted || !isDown) throw new PartialFailure(state, asError(error));
     const what = `${wanted.name} did not come up with ${state.runner}`;
-    if (canGoBack) throw await wentBack(context, wanted, "failed", state, what, asError(error));
+    if (canGoBack) throw await rollBackVm(context, wanted, "failed", state, what, asError(error));
     throw new PartialFailure(await leaveStarted(context, wanted, state), asError(error));
   }
-  return settled(context, wanted, "confirmed");
+  return settleVmStartOnHost(context, wanted, "confirmed");
 }
 
 /**
  * Ends a first start that has failed, or the start of a rollback. The VM stays started, and its
  * slot is free for other VMs. If that fails, the slot expires.
  */
-function leaveStarted(context: Context, wanted: Inputs, state: State): Promise<State> {
-  return settled(context, wanted, "unanswered").catch(() => state);
+function leaveStarted(context: Context, wanted: VmSpec, state: State): Promise<State> {
+  return settleVmStartOnHost(context, wanted, "unanswered").catch(() => state);
 }
 
 /** After its tap was connected again, the guest must respond. */
-export async function confirmTap(context: Context, wanted: Inputs, state: State): Promise<State> {
+export async function confirmTap(context: Context, wanted: VmSpec, state: State): Promise<State> {
   const { deadline } = within(context, Math.min(LOOK_SECONDS, context.workSeconds));
   try {
     await requireGuest(context, wanted, state, deadline, { since: Date.now() });
@@ -160,9 +160,9 @@ export async function confirmTap(context: Context, wanted: Inputs, state: State)
 }
 
 /** Ends a start on the host: scripts/machines/microvm-settle.sh. */
-export async function settled(
+export async function settleVmStartOnHost(
   context: Context,
-  wanted: Inputs,
+  wanted: VmSpec,
   outcome: "confirmed" | "unanswered" | "failed" | "reverted",
 ): Promise<State> {
   const facts = await context.pool.get(wanted.host).operate(context, {
@@ -177,15 +177,15 @@ export async function settled(
     },
     seconds: restartSeconds(context),
   });
-  const state = stateOf(facts, wanted, context);
+  const state = microVmState(facts, wanted, context);
   if (state !== undefined) return state;
   throw new ProviderError("operation", `${wanted.host}: VM ${wanted.name} is gone`);
 }
 
 /** Rolls back to the previous runner. The error says whether the guest responds again. */
-export async function wentBack(
+export async function rollBackVm(
   context: Context,
-  wanted: Inputs,
+  wanted: VmSpec,
   outcome: "failed" | "reverted",
   failed: State,
   what: string,
@@ -193,9 +193,9 @@ export async function wentBack(
 ): Promise<PartialFailure> {
   let state: State;
   try {
-    state = await settled(context, wanted, outcome);
+    state = await settleVmStartOnHost(context, wanted, outcome);
   } catch (error) {
-    const text = `${what}. The rollback failed: ${messageOf(error)}\n  Before: ${cause.message}`;
+    const text = `${what}. The rollback failed: ${errorText(error)}\n  Before: ${cause.message}`;
     return new PartialFailure(failed, new Error(text));
   }
   const how = outcome === "failed" ? "by a restart" : "without a restart";

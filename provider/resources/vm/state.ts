@@ -1,20 +1,20 @@
 /** The inputs and the observed state of a VM. */
 import type { Inputs as Declared, State } from "../../../contract/resources/microVm";
 import type { HostFacts, VmFact } from "../../../clients/host/facts/hostFacts";
-import { systemOf } from "../../../clients/host/facts/vmFacts";
+import { runningGuestSystem } from "../../../clients/host/facts/vmFacts";
 import { parseRecord } from "../../../base/record";
-import { ownership } from "../../../base/ownership";
+import { checkOwnership } from "../../../base/ownership";
 import type { Owner } from "../../../base/ownership";
-import { keyOnHost } from "../shared/renamed";
-import { memoryState } from "./memory";
-import { tapsOf } from "./tap";
+import { recordKeyOnHost } from "../shared/renamed";
+import { memoryTargetState } from "./memory";
+import { vmTapStates } from "./tap";
 
 export type { State };
 
-export type Inputs = Declared & {
+export type VmSpec = Declared & {
   /** What runs is not compared, and stays: see microVm/member.ts. */
   keepsSystem?: true;
-  /** It restarts although nothing differs: see `asRestarted` in memberVm.ts. */
+  /** It restarts although nothing differs: see `restartInputs` in memberVm.ts. */
   restartsNow?: true;
   /** A missing tap is no reason for a restart: see tap.ts. */
   keepsTap?: boolean;
@@ -23,24 +23,24 @@ export type Inputs = Declared & {
 };
 
 /** A rename: the VM must stop, move, and start under its new name. */
-export const RENAMING = "renaming";
+export const RENAMING_STATUS = "renaming";
 
 /** The name that the VM has on its host, which may still be the former one. */
-export function nameOnHost(facts: HostFacts, wanted: Inputs, owner: Owner): string {
-  return keyOnHost(facts, "vms", wanted.name, wanted.renamedFrom, owner);
+export function vmNameOnHost(facts: HostFacts, wanted: VmSpec, owner: Owner): string {
+  return recordKeyOnHost(facts, "vms", wanted.name, wanted.renamedFrom, owner);
 }
 
 /**
  * The outputs of `MicroVm`, or undefined without a VM. `recorded` supplies what the host lacks: the
  * address of a guest that an older release started, and the contents of a lost record.
  */
-export function stateOf(
+export function microVmState(
   facts: HostFacts,
-  wanted: Inputs,
+  wanted: VmSpec,
   owner: Owner,
   recorded?: State,
 ): State | undefined {
-  const name = nameOnHost(facts, wanted, owner);
+  const name = vmNameOnHost(facts, wanted, owner);
   const text = facts.records.get(`vms/${name}`);
   const vm = facts.vms.get(name);
   const installed = vm?.current !== undefined || vm?.hasFlake === true;
@@ -60,14 +60,14 @@ export function stateOf(
     bootedHardware: running ? (vm.bootedHardware ?? "") : "",
     address: running ? (vm.guestAddress ?? recorded?.address ?? "") : "",
     hostName: running ? (vm.guestHostName ?? recorded?.hostName ?? "") : "",
-    taps: tapsOf(facts, name),
+    taps: vmTapStates(facts, name),
     stale: booted !== "" && !runsInstalled(vm, runner, toplevel),
     autostart: vm?.autostart ?? false,
     guestHostKey: vm?.hostKey ?? "",
     member: (record === undefined ? recorded?.member : record.member) ?? "",
-    ownership: ownership(text, owner),
-    status: name === wanted.name ? (record?.phase ?? "ready") : RENAMING,
-    ...memoryState(vm, wanted.keepsSystem !== true && booted === wanted.runner),
+    ownership: checkOwnership(text, owner),
+    status: name === wanted.name ? (record?.phase ?? "ready") : RENAMING_STATUS,
+    ...memoryTargetState(vm, wanted.keepsSystem !== true && booted === wanted.runner),
   };
 }
 
@@ -77,7 +77,7 @@ export function runsInstalled(vm: VmFact | undefined, runner: string, toplevel: 
   if (vm?.booted === runner) return true;
   return (
     vm !== undefined &&
-    systemOf(vm) === toplevel &&
+    runningGuestSystem(vm) === toplevel &&
     vm.bootedHardware !== undefined &&
     vm.bootedHardware === vm.currentHardware
   );

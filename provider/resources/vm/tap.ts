@@ -1,11 +1,11 @@
 /** The taps of a `MicroVm`. Pure. scripts/machines/tap.sh connects them. */
 import { sha256 } from "../../../base/hash";
-import { ROUTED_GATEWAYS } from "../../../contract/networks";
-import type { Card } from "../../../contract/resources/network";
-import { addressOf, familyOf, ofFamily } from "../../../contract/ip";
+import { ROUTED_VM_GATEWAYS } from "../../../contract/networks";
+import type { VmNic } from "../../../contract/resources/network";
+import { ipOfCidr, ipFamily, familyIp } from "../../../contract/ip";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { TapJoin } from "../../../clients/host/facts/networkFacts";
-import type { TapFact } from "../../../clients/host/facts/vmFacts";
+import type { TapDeviceFact } from "../../../clients/host/facts/vmFacts";
 
 const MISSING = "missing";
 const JOINED = "in ";
@@ -23,12 +23,13 @@ function ownTap(vm: string): string {
  * The bridge of each tap, or `none`, `down`, `missing`. The VM's own tap is the first. In a named
  * network, a tap is compared with how it was connected at the start of its VM.
  */
-export function tapsOf(facts: HostFacts, vmName: string): string[] {
+export function vmTapStates(facts: HostFacts, vmName: string): string[] {
   const { bridges, vms, networks } = facts;
   const vm = vms.get(vmName);
   if (vm?.active !== "active" || bridges === undefined) return [];
   const own = ownTap(vmName);
-  const isOther = ({ name }: TapFact): number => (name.replace(/^vn-/, "vm-") === own ? 0 : 1);
+  const isOther = ({ name }: TapDeviceFact): number =>
+    name.replace(/^vn-/, "vm-") === own ? 0 : 1;
   const taps = [...(vm.taps ?? [])].sort((a, b) => isOther(a) - isOther(b));
   return taps.map(({ name, link }): string => {
     const [bridge] = [...bridges].find(([, { ports }]) => ports.includes(name)) ?? [];
@@ -42,7 +43,7 @@ export function tapsOf(facts: HostFacts, vmName: string): string[] {
 function isRouted({ networks }: HostFacts, tap: string, { bridge, routed }: TapJoin): boolean {
   const onTap = (networks?.addresses ?? []).filter(({ device }) => device === tap);
   const hasGateway = (address: string): boolean =>
-    onTap.some(({ cidr }) => addressOf(cidr) === ofFamily(ROUTED_GATEWAYS, familyOf(address)));
+    onTap.some(({ cidr }) => ipOfCidr(cidr) === familyIp(ROUTED_VM_GATEWAYS, ipFamily(address)));
   return routed.every(
     (address) =>
       networks?.routes.has(`${address} ${bridge ?? tap}`) === true &&
@@ -52,7 +53,7 @@ function isRouted({ networks }: HostFacts, tap: string, { bridge, routed }: TapJ
 
 interface WantedTap {
   bridge?: string | undefined;
-  card?: Card | undefined;
+  card?: VmNic | undefined;
   /** A missing tap of a named network is no reason for a restart. */
   keepsTap?: boolean;
 }
@@ -63,7 +64,7 @@ interface WantedTap {
  * only the VM's own tap is connected, and only a restart creates it again. A running VM never
  * moves into or out of a named network.
  */
-export function tapChange(
+export function requiredTapChange(
   { taps }: { taps: readonly string[] },
   { bridge, card, keepsTap }: WantedTap,
 ): "tap" | "tapMissing" | undefined {

@@ -1,29 +1,29 @@
 /** Binds the loss of an image to what the user has confirmed: contract/confirmation.ts. */
-import { UnconfirmedError } from "../../../base/errors";
+import { UnconfirmedLoss } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { NO_IMAGE } from "../../../contract/confirmation";
-import { confirmedRemoval, listedParameters } from "../../lifecycle/confirmed";
+import { NO_IMAGE_IDENTITY } from "../../../contract/confirmation";
+import { requireConfirmation, removalParams } from "../../lifecycle/confirmed";
 import type { Context } from "../../lifecycle/resource";
-import { isErased } from "./refusals";
-import { keyOf, placeOf } from "./state";
+import { willWipeVolume } from "./refusals";
+import { volumeKey, locateVolume } from "./state";
 import type { Inputs } from "./state";
 
 /** Tells the CLI which file a deletion would take. A preview only reads a volume that leaves. */
-export function reportImage(context: Context, wanted: Inputs, facts: HostFacts): void {
+export function reportImageIdentity(context: Context, wanted: Inputs, facts: HostFacts): void {
   if (wanted.onDelete === "retain") return;
-  const { image } = placeOf(facts, wanted, context);
-  const identity = facts.images.has(image) ? facts.identities?.get(image)?.file : NO_IMAGE;
+  const { image } = locateVolume(facts, wanted, context);
+  const identity = facts.images.has(image) ? facts.identities?.get(image)?.file : NO_IMAGE_IDENTITY;
   if (identity !== undefined) context.log.notice({ kind: "image", urn: context.urn, identity });
 }
 
 /** Throws unless the fate of the image was confirmed. Returns what the host must check. */
-export function confirmedImage(context: Context, wanted: Inputs): Record<string, string> {
-  const removal = confirmedRemoval(context);
+export function confirmedImageRemoval(context: Context, wanted: Inputs): Record<string, string> {
+  const removal = requireConfirmation(context);
   const { host, onDelete } = wanted;
   if (removal === undefined || onDelete === "retain") return {};
-  if (removal.onDelete === onDelete) return listedParameters(removal);
-  throw new UnconfirmedError(
-    `${host}: volume ${keyOf(wanted)} stays: its onDelete has become ${onDelete}`,
+  if (removal.onDelete === onDelete) return removalParams(removal);
+  throw new UnconfirmedLoss(
+    `${host}: volume ${volumeKey(wanted)} stays: its onDelete has become ${onDelete}`,
   );
 }
 
@@ -35,8 +35,8 @@ export async function requireConfirmedWipe(
 ): Promise<void> {
   const { confirmation, urn } = context;
   if (confirmation === undefined || confirmation.wipes[urn] === wanted.wipe) return;
-  if (!(await isErased(context, wanted, facts))) return;
-  throw new UnconfirmedError(
-    `${wanted.host}: volume ${keyOf(wanted)} keeps its data: its erasure was not confirmed`,
+  if (!(await willWipeVolume(context, wanted, facts))) return;
+  throw new UnconfirmedLoss(
+    `${wanted.host}: volume ${volumeKey(wanted)} keeps its data: its erasure was not confirmed`,
   );
 }

@@ -1,7 +1,7 @@
 /** Grows the mounted file system of a volume in its guest. */
-import { ProviderError, messageOf } from "../../../base/errors";
+import { ProviderError, errorText } from "../../../base/errors";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
-import { readGuest } from "../../../clients/host/guestLogin";
+import { readGuestFacts } from "../../../clients/host/guestLogin";
 import { BYTES_PER_MIB } from "../../../contract/sizes";
 import type { Context } from "../../lifecycle/resource";
 import type { Inputs } from "./state";
@@ -11,7 +11,7 @@ import type { Inputs } from "./state";
  * only warns and returns false: an error would keep the VM, which depends on its volumes, from
  * getting the change that repairs its guest.
  */
-export async function growInGuest(context: Context, volume: Inputs): Promise<boolean> {
+export async function growFileSystemInGuest(context: Context, volume: Inputs): Promise<boolean> {
   const { host, vm } = volume;
   try {
     const address = await addressOf(context, volume);
@@ -21,7 +21,7 @@ export async function growInGuest(context: Context, volume: Inputs): Promise<boo
     return true;
   } catch (error) {
     if (context.signal.aborted) throw error;
-    const cause = error instanceof ProviderError ? error.what : messageOf(error);
+    const cause = error instanceof ProviderError ? error.what : errorText(error);
     context.log.warning(
       context.urn,
       `${host}: volume ${vm}.${volume.name} has its new size, ` +
@@ -41,7 +41,7 @@ async function addressOf(context: Context, volume: Inputs): Promise<string | und
 async function grow(context: Context, volume: Inputs, address: string): Promise<void> {
   const guest = { name: volume.vm, address };
   const host = context.pool.guest(volume.host, guest);
-  const { machineId } = await readGuest(host, guest, context, ANSWER_SECONDS);
+  const { machineId } = await readGuestFacts(host, guest, context, ANSWER_SECONDS);
   context.status("growing the file system in the guest");
   await host.operate(context, {
     script: "guest-grow",

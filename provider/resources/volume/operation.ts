@@ -1,28 +1,28 @@
 /** The operations on an image, and their parameters. */
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { openRecord } from "../../../base/ownership";
+import { ownershipRecordPrefix } from "../../../base/ownership";
 import { BYTES_PER_MIB } from "../../../contract/sizes";
 import type { Context } from "../../lifecycle/resource";
-import { untilInTime, withLimit } from "../shared/slots";
-import { confirmedImage } from "./confirmed";
-import { formerVolume, keyOf, lastWipe, placeOf } from "./state";
-import type { FormerVolume, Inputs, State } from "./state";
-import { stackField } from "../vm/rename";
+import { retryWhileLate, withLimit } from "../shared/slots";
+import { confirmedImageRemoval } from "./confirmed";
+import { formerVolume, volumeKey, lastWipe, locateVolume } from "./state";
+import type { FormerVolumeOfImage, Inputs, State } from "./state";
+import { recordUrnPrefix } from "../vm/rename";
 import { parseRecord } from "../../../base/record";
-import { howToPurge } from "../vm/keptVolumes";
+import { purgeVolumeAdvice } from "../vm/keptVolumes";
 
-export function parametersOf(
+export function volumeScriptParameters(
   wanted: Inputs,
   urn: string,
   recorded: State | undefined,
-  { former, wipe }: { former?: FormerVolume | undefined; wipe?: string | undefined } = {},
+  { former, wipe }: { former?: FormerVolumeOfImage | undefined; wipe?: string | undefined } = {},
 ): Record<string, string> {
   const word = wipe !== undefined && { wipe };
   return {
     adopt: former?.key ?? "",
-    stack: stackField(urn),
+    stack: recordUrnPrefix(urn),
     known: recorded === undefined ? "no" : "yes",
-    key: keyOf(wanted),
+    key: volumeKey(wanted),
     vm: wanted.vm,
     image: wanted.image,
     bytes: String(wanted.sizeMiB * BYTES_PER_MIB),
@@ -30,7 +30,7 @@ export function parametersOf(
     label: wanted.label,
     on_delete: wanted.onDelete,
     wipe: wanted.wipe ?? "",
-    record: openRecord(urn, {
+    record: ownershipRecordPrefix(urn, {
       image: wanted.image,
       fsType: wanted.fsType,
       label: wanted.label,
@@ -44,7 +44,7 @@ export function parametersOf(
  * Runs an operation on an image. The number of parallel operations is limited, because they may
  * take hours and are never interrupted.
  */
-export function onImages(
+export function runVolumeScript(
   context: Context,
   wanted: Inputs,
   name: string,
@@ -52,8 +52,8 @@ export function onImages(
 ): Promise<HostFacts> {
   const { host, machineId } = wanted;
   const operation = { script: name, machineId, parameters, seconds: context.workSeconds };
-  return withLimit(context, context.pool.limitsOf(host).volumes, host, keyOf(wanted), () =>
-    untilInTime(context, () => context.pool.get(host).operate(context, operation)),
+  return withLimit(context, context.pool.limitsOf(host).volumes, host, volumeKey(wanted), () =>
+    retryWhileLate(context, () => context.pool.get(host).operate(context, operation)),
   );
 }
 
@@ -65,14 +65,14 @@ export async function removeVolume(
 ): Promise<void> {
   const before = await context.pool.get(wanted.host).read(context);
   // If the VM was renamed in the same run, the image has moved.
-  const { vm, image } = placeOf(before, wanted, context);
+  const { vm, image } = locateVolume(before, wanted, context);
   const there = { ...wanted, vm, image };
   const wipe = lastWipe(before, there, context);
-  const parameters = parametersOf(there, context.urn, recorded, { wipe });
+  const parameters = volumeScriptParameters(there, context.urn, recorded, { wipe });
   const retained = { ...there, onDelete: "retain" } as const;
-  const { record: kept = "" } = parametersOf(retained, context.urn, recorded, { wipe });
-  const all = { ...parameters, ...confirmedImage(context, there), kept_record: kept };
-  const after = await onImages(context, there, "volume-remove", all);
+  const { record: kept = "" } = volumeScriptParameters(retained, context.urn, recorded, { wipe });
+  const all = { ...parameters, ...confirmedImageRemoval(context, there), kept_record: kept };
+  const after = await runVolumeScript(context, there, "volume-remove", all);
   sayWhatIsLeft(context, there, before, after);
 }
 
@@ -80,7 +80,7 @@ const FATE = { retain: "kept", trash: "moved to the trash", delete: "deleted" };
 
 function sayWhatIsLeft(context: Context, there: Inputs, before: HostFacts, after: HostFacts): void {
   const { host, vm, image, onDelete } = there;
-  const key = keyOf(there);
+  const key = volumeKey(there);
   const what = `${host}: the image ${image} of ${key}`;
   const heir = formerVolume(before, there, context);
   const record = parseRecord(after.records.get(`volumes/${key}`));
@@ -90,7 +90,7 @@ function sayWhatIsLeft(context: Context, there: Inputs, before: HostFacts, after
     context.log.info(context.urn, `${what} had not been created yet`);
   } else if (isKept && onDelete !== "retain") {
     const why = `${vm} still runs with it, despite onDelete: ${onDelete}`;
-    const how = howToPurge(vm, key);
+    const how = purgeVolumeAdvice(vm, key);
     context.log.warning(context.urn, `${what} was kept, because ${why}\n  ${how}`);
   } else if (heir !== undefined) {
     context.log.info(context.urn, `${what} is the image of ${heir.key} now`);

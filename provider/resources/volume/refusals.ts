@@ -1,30 +1,30 @@
 /** The blockers of a `Volume`. The script on the host refuses the same. */
-import { effectOn, kindOf, remedyOf } from "../../../contract/changes/kinds";
+import { vmEffect, changeKind, remedyForChange } from "../../../contract/changes/kinds";
 import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../../base/record";
-import { isStopped } from "../../../clients/host/facts/vmFacts";
-import { image as imageOn } from "../../../clients/host/reads";
-import type { ImageContent } from "../../../clients/host/reads";
-import { ownNameOf, refuseOthers, stackOwnership } from "../../../base/ownership";
+import { isVmDown } from "../../../clients/host/facts/vmFacts";
+import { inspectDiskImage } from "../../../clients/host/reads";
+import type { DiskImageContent } from "../../../clients/host/reads";
+import { ownerNameInStack, refuseOtherOwners, stackOwnership } from "../../../base/ownership";
 import type { Owner } from "../../../base/ownership";
-import type { Change, Context } from "../../lifecycle/resource";
+import type { CreateOrUpdate, Context } from "../../lifecycle/resource";
 import { renameHint } from "../shared/renamed";
-import { formerVolume, hasNewWipe, keyOf, parseContent, placeOf } from "./state";
-import type { FormerVolume, Inputs, State } from "./state";
-import { refuseElsewhere, refuseHalfMoved, refuseRename, refuseUnrecorded } from "../vm/rename";
-import type { NamedVm } from "../vm/rename";
-import type { Effect } from "../../../contract/changes/effects";
+import { formerVolume, hasNewWipeRequest, volumeKey, parseContent, locateVolume } from "./state";
+import type { FormerVolumeOfImage, Inputs, State } from "./state";
+import { refuseElsewhere, refuseHalfMoved, checkVmRename, refuseUnrecordedVm } from "../vm/rename";
+import type { RenamableVm } from "../vm/rename";
+import type { VmEffect } from "../../../contract/changes/effects";
 import { DOCS } from "../../../contract/manual";
 import { refuseReplaced } from "../shared/replacedImages";
-import { fileSystemOf } from "../shared/fileSystems";
-import { refuseObstacles } from "../shared/obstacles";
-import type { Question } from "../shared/obstacles";
+import { fileSystemOfPath } from "../shared/fileSystems";
+import { refuseHostObstacles } from "../shared/obstacles";
+import type { ObstacleCheck } from "../shared/obstacles";
 
 /** The states in which an image can grow. In other states, another step comes first. */
 const HAS_IMAGE = ["ready", "unrecorded"];
 
-export const vmOf = ({ host, machineId, vm: name, renamedFrom }: Inputs): NamedVm => ({
+export const vmOfVolume = ({ host, machineId, vm: name, renamedFrom }: Inputs): RenamableVm => ({
   host,
   machineId,
   name,
@@ -32,7 +32,7 @@ export const vmOf = ({ host, machineId, vm: name, renamedFrom }: Inputs): NamedV
 });
 
 /** Throws if the script on the host would refuse, so that a preview reports it. */
-export async function refuse(
+export async function refuseVolumeChange(
   context: Context,
   wanted: Inputs,
   observed: State | undefined,
@@ -40,29 +40,29 @@ export async function refuse(
   before: Inputs | undefined,
 ): Promise<void> {
   const facts = await context.pool.get(wanted.host).read(context);
-  refuseHalfMoved(facts, vmOf(wanted));
-  refuseRename(facts, vmOf(wanted), context.urn);
-  refuseElsewhere(placeOf(facts, wanted, context).vm, vmOf(wanted));
-  const what = `${wanted.host}: volume ${keyOf(wanted)} (${wanted.image})`;
+  refuseHalfMoved(facts, vmOfVolume(wanted));
+  checkVmRename(facts, vmOfVolume(wanted), context.urn);
+  refuseElsewhere(locateVolume(facts, wanted, context).vm, vmOfVolume(wanted));
+  const what = `${wanted.host}: volume ${volumeKey(wanted)} (${wanted.image})`;
   refuseOtherStack(what, facts, wanted, context);
   if (observed === undefined) {
-    if (recorded !== undefined) refuseUnrecorded(facts, vmOf(wanted), context.urn);
+    if (recorded !== undefined) refuseUnrecordedVm(facts, vmOfVolume(wanted), context.urn);
     return;
   }
   const former = formerVolume(facts, wanted, context);
-  refuseOthers(observed.ownership, what, renameHintOf(wanted, observed, context.urn));
+  refuseOtherOwners(observed.ownership, what, renameHintOf(wanted, observed, context.urn));
   if (former !== undefined) refuseTakeover(what, wanted, former);
   refuseOtherImage(what, facts, wanted, context);
-  refuseLink(what, facts, placeOf(facts, wanted, context).image);
-  refuseReplaced(wanted.host, facts, ({ key }) => key === placeOf(facts, wanted, context).key);
+  refuseLink(what, facts, locateVolume(facts, wanted, context).image);
+  refuseReplaced(wanted.host, facts, ({ key }) => key === locateVolume(facts, wanted, context).key);
   refuseMissing(what, wanted, observed);
   if (recorded === undefined) refuseUnowned(what, wanted, observed, facts);
   refuseShrinking(what, wanted, observed);
   refuseContent(what, wanted, observed.content, former, recorded === undefined);
   if (parseContent(observed.content).kind === "no label") refuseLabelling(what, wanted, facts);
-  await refuseWipe(context, wanted, what, facts, hasNewWipe(facts, wanted, before, context));
+  await refuseWipe(context, wanted, what, facts, hasNewWipeRequest(facts, wanted, before, context));
   // A renamed VM stops before its volumes grow.
-  const isMoved = placeOf(facts, wanted, context).vm === wanted.vm;
+  const isMoved = locateVolume(facts, wanted, context).vm === wanted.vm;
   if (isMoved && observed.sizeMiB < wanted.sizeMiB && HAS_IMAGE.includes(observed.status)) {
     refuseGrowth(facts, wanted.vm, what);
   }
@@ -74,7 +74,7 @@ function refuseMissing(what: string, wanted: Inputs, { status }: State): void {
     "data-loss",
     `${what} was created earlier and is missing now`,
     "Restore the image. For a new, empty image, remove " +
-      `/var/lib/pulumi-microvm/volumes/${keyOf(wanted)}.json on the host and run up.`,
+      `/var/lib/pulumi-microvm/volumes/${volumeKey(wanted)}.json on the host and run up.`,
   );
 }
 
@@ -107,7 +107,7 @@ function refuseShrinking(what: string, { sizeMiB }: Inputs, observed: State): vo
 
 /** If the image belongs to the same volume under a former name of its VM. */
 function renameHintOf({ vm, name }: Inputs, { ownership }: State, urn: string): string | undefined {
-  const former = ownNameOf(ownership, urn);
+  const former = ownerNameInStack(ownership, urn);
   const suffix = `-${name}`;
   if (former?.endsWith(suffix) !== true) return undefined;
   return renameHint(vm, former.slice(0, -suffix.length));
@@ -117,7 +117,7 @@ function renameHintOf({ vm, name }: Inputs, { ownership }: State, urn: string): 
  * Whether the next operation erases the image. The site may have got its `wipe` long ago, while the
  * host was in maintenance.
  */
-export async function isErased(
+export async function willWipeVolume(
   context: Context,
   wanted: Inputs,
   facts: HostFacts,
@@ -131,9 +131,9 @@ function presentImage(
   context: Context,
   wanted: Inputs,
   facts: HostFacts,
-): Promise<ImageContent | undefined> {
-  const { image } = placeOf(facts, wanted, context);
-  return imageOn(context.pool.get(wanted.host), context, image);
+): Promise<DiskImageContent | undefined> {
+  const { image } = locateVolume(facts, wanted, context);
+  return inspectDiskImage(context.pool.get(wanted.host), context, image);
 }
 
 /** `wipe` must identify the current image, so that an old value never erases newer data. */
@@ -165,19 +165,19 @@ async function refuseWipe(
       `To erase all of its data, set wipe: "${found.fingerprint}". ${keep}`,
     );
   }
-  if (isStopped(facts.vms.get(placeOf(facts, wanted, context).vm))) return;
-  const remedy = `${remedyOf("wipe")} ${keep}`;
+  if (isVmDown(facts.vms.get(locateVolume(facts, wanted, context).vm))) return;
+  const remedy = `${remedyForChange("wipe")} ${keep}`;
   throw new ProviderError("operation", `${what} cannot be erased while its VM runs`, remedy);
 }
 
 /** Another stack may have kept the image of a volume that left its site. */
 function refuseOtherStack(what: string, facts: HostFacts, wanted: Inputs, owner: Owner): void {
-  const { key, image } = placeOf(facts, wanted, owner);
+  const { key, image } = locateVolume(facts, wanted, owner);
   if (facts.records.has(`volumes/${key}`)) return;
   for (const [path, text] of facts.records) {
     const record = path.startsWith("volumes/") ? parseRecord(text) : undefined;
     if (record?.image !== image) continue;
-    refuseOthers(
+    refuseOtherOwners(
       stackOwnership(text, owner),
       what,
       `Use another image. To take over volumes of a deleted stack, see ${DOCS}/import.md.`,
@@ -187,7 +187,7 @@ function refuseOtherStack(what: string, facts: HostFacts, wanted: Inputs, owner:
 
 /** A volume that left the site was kept with its image, and returns only with that one. */
 function refuseOtherImage(what: string, facts: HostFacts, wanted: Inputs, owner: Owner): void {
-  const { key, image } = placeOf(facts, wanted, owner);
+  const { key, image } = locateVolume(facts, wanted, owner);
   const record = parseRecord(facts.records.get(`volumes/${key}`));
   const kept = record?.image;
   if (kept === undefined || kept === image) return;
@@ -213,7 +213,7 @@ function refuseLink(what: string, { images }: HostFacts, image: string): void {
 }
 
 /** A volume takes over the image of a volume that left the site. */
-function refuseTakeover(what: string, wanted: Inputs, { key, record }: FormerVolume): void {
+function refuseTakeover(what: string, wanted: Inputs, { key, record }: FormerVolumeOfImage): void {
   const { phase = "ready", onDelete = "retain" } = record;
   if (!["ready", "retained"].includes(phase)) {
     throw new ProviderError(
@@ -238,10 +238,10 @@ function refuseContent(
   what: string,
   wanted: Inputs,
   found: string,
-  former: FormerVolume | undefined,
+  former: FormerVolumeOfImage | undefined,
   isNew: boolean,
 ): void {
-  const key = former?.key ?? keyOf(wanted);
+  const key = former?.key ?? volumeKey(wanted);
   const record = `/var/lib/pulumi-microvm/volumes/${key}.json`;
   const { kind, detail } = parseContent(found);
   if (kind === "truncated") {
@@ -284,7 +284,7 @@ function refuseContent(
 
 /** Only an imported image lacks its label. A renamed VM stops before its images are labelled. */
 function refuseLabelling(what: string, { vm, label }: Inputs, { vms }: HostFacts): void {
-  if (isStopped(vms.get(vm))) return;
+  if (isVmDown(vms.get(vm))) return;
   throw new ProviderError(
     "operation",
     `${what} has no label, and cannot be labelled while its VM runs`,
@@ -292,11 +292,11 @@ function refuseLabelling(what: string, { vm, label }: Inputs, { vms }: HostFacts
   );
 }
 
-function growthOf({ vms }: HostFacts, vm: string): Effect {
+function growthOf({ vms }: HostFacts, vm: string): VmEffect {
   const found = vms.get(vm);
-  const effect = effectOn("volumeSize", isStopped(found) ? "stopped" : "running");
+  const effect = vmEffect("volumeSize", isVmDown(found) ? "stopped" : "running");
   return effect === "live" && found?.vmm !== "qemu"
-    ? (kindOf("volumeSize").otherwise ?? effect)
+    ? (changeKind("volumeSize").otherwise ?? effect)
     : effect;
 }
 
@@ -306,44 +306,44 @@ function refuseGrowth(facts: HostFacts, vm: string, what: string): void {
   throw new ProviderError(
     "operation",
     `${what} cannot grow while its VM runs: this takes QEMU and microvm.socket`,
-    remedyOf("volumeSize"),
+    remedyForChange("volumeSize"),
   );
 }
 
 /** The refusals of volume-apply.sh that a preview finds with a read of its own. */
-export async function foreseeVolume(
+export async function previewVolumeObstacles(
   context: Context,
-  { isNew, inputs: wanted, observed }: Change<Inputs, State>,
+  { isNew, inputs: wanted, observed }: CreateOrUpdate<Inputs, State>,
 ): Promise<void> {
   const facts = await context.pool.get(wanted.host).read(context);
-  const { vm, image } = placeOf(facts, wanted, context);
-  const what = `volume ${keyOf(wanted)}`;
+  const { vm, image } = locateVolume(facts, wanted, context);
+  const what = `volume ${volumeKey(wanted)}`;
   if (observed === undefined || observed.sizeMiB === 0) {
     // A volume of the state takes its image back if only the record was lost.
     const kind = isNew || observed?.status === "creating" ? "new-image" : "image";
-    return refuseObstacles(context, wanted.host, what, [`${kind}:${image}`]);
+    return refuseHostObstacles(context, wanted.host, what, [`${kind}:${image}`]);
   }
   const grows = observed.sizeMiB < wanted.sizeMiB;
   const isLabelled = parseContent(observed.content).kind === "no label";
-  const changes = grows || isLabelled || (await isErased(context, wanted, facts));
-  const isOffline = isStopped(facts.vms.get(vm));
+  const changes = grows || isLabelled || (await willWipeVolume(context, wanted, facts));
+  const isOffline = isVmDown(facts.vms.get(vm));
   const isExt4 = wanted.fsType === "ext4";
-  const questions: Question[] = [`image:${image}`];
+  const questions: ObstacleCheck[] = [`image:${image}`];
   if (isExt4 && isOffline) questions.push(`file-system:${image}`);
   if (changes) questions.push(`hold:${vm}`);
   if (changes && isOffline) questions.push(`unused:${image}`);
-  await refuseObstacles(context, wanted.host, what, questions);
+  await refuseHostObstacles(context, wanted.host, what, questions);
   if (grows && isExt4 && isOffline) refuseWithoutRoom(facts, wanted, observed);
 }
 
 /** resize2fs needs room for its tables. The formula is that of `require_room` in the script. */
 function refuseWithoutRoom({ fileSystems }: HostFacts, wanted: Inputs, observed: State): void {
   const neededKiB = Math.floor((wanted.sizeMiB - observed.sizeMiB) * 64) + 4096;
-  const freeKiB = fileSystemOf(fileSystems, wanted.image)?.freeKiB;
+  const freeKiB = fileSystemOfPath(fileSystems, wanted.image)?.freeKiB;
   if (freeKiB === undefined || freeKiB >= neededKiB) return;
   throw new ProviderError(
     "operation",
-    `${wanted.host}: volume ${keyOf(wanted)} cannot grow: it may need ${neededKiB} KiB, ` +
+    `${wanted.host}: volume ${volumeKey(wanted)} cannot grow: it may need ${neededKiB} KiB, ` +
       `${freeKiB} KiB are free`,
     "Free some space on the host, then run up again.",
   );

@@ -1,22 +1,22 @@
 /** The observed state of `Volume`. */
-import { AS_STATED } from "../../../contract/resources/volume";
+import { CONTENT_OK } from "../../../contract/resources/volume";
 import type { Inputs, State } from "../../../contract/resources/volume";
-import { stackPrefix } from "../../../base/urn";
+import { urnStackPrefix } from "../../../base/urn";
 import { PHASES_WITHOUT_IMAGE, parseRecord } from "../../../base/record";
 import type { OwnershipRecord } from "../../../base/record";
-import type { HostFacts, ImageFact } from "../../../clients/host/facts/hostFacts";
-import { isStopped } from "../../../clients/host/facts/vmFacts";
+import type { HostFacts, DiskImageFact } from "../../../clients/host/facts/hostFacts";
+import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { printable } from "../../../base/printable";
-import { ownership } from "../../../base/ownership";
+import { checkOwnership } from "../../../base/ownership";
 import type { Owner } from "../../../base/ownership";
 import { BYTES_PER_MIB } from "../../../contract/sizes";
-import { keyOnHost, pathUnder } from "../shared/renamed";
+import { recordKeyOnHost, pathAfterRename } from "../shared/renamed";
 
 export type { Inputs, State };
 
 /** The verdicts about the content of an image. */
 const CONTENTS = [
-  AS_STATED,
+  CONTENT_OK,
   "no label",
   "no file system",
   "another file system",
@@ -28,29 +28,29 @@ const CONTENTS = [
 type ContentKind = (typeof CONTENTS)[number];
 
 /** The text of the output `content`. Some verdicts have a detail. */
-export type Content = ContentKind | `${ContentKind}: ${string}`;
+export type ImageContentVerdict = ContentKind | `${ContentKind}: ${string}`;
 
 export function parseContent(text: string): { kind: ContentKind | undefined; detail: string } {
   const [head, ...rest] = text.split(": ");
   return { kind: CONTENTS.find((kind) => kind === head), detail: rest.join(": ") };
 }
 
-export const keyOf = (wanted: Inputs): string => `${wanted.vm}.${wanted.name}`;
+export const volumeKey = (wanted: Inputs): string => `${wanted.vm}.${wanted.name}`;
 
 /** Key, VM and image of a volume on a host. */
 type Place = Pick<Inputs, "vm" | "image"> & { key: string };
 
 /** Where the volume is now. In a rename, its VM can still have the former name. */
-export function placeOf(facts: HostFacts, wanted: Inputs, owner: Owner): Place {
+export function locateVolume(facts: HostFacts, wanted: Inputs, owner: Owner): Place {
   const { renamedFrom } = wanted;
   const former = renamedFrom === undefined ? undefined : `${renamedFrom}.${wanted.name}`;
-  const key = keyOnHost(facts, "volumes", keyOf(wanted), former, owner);
+  const key = recordKeyOnHost(facts, "volumes", volumeKey(wanted), former, owner);
   const vm = key.slice(0, key.indexOf("."));
-  return { key, vm, image: pathUnder(wanted.image, wanted.vm, vm) };
+  return { key, vm, image: pathAfterRename(wanted.image, wanted.vm, vm) };
 }
 
 /** A volume that had this image before, under another name. */
-export interface FormerVolume {
+export interface FormerVolumeOfImage {
   key: string;
   record: OwnershipRecord;
   /** Where the image is now: its VM may still have its former name. */
@@ -65,25 +65,25 @@ export function formerVolume(
   facts: HostFacts,
   wanted: Inputs,
   owner: Owner,
-): FormerVolume | undefined {
+): FormerVolumeOfImage | undefined {
   const { vm, image, renamedFrom } = wanted;
-  if (facts.records.has(`volumes/${placeOf(facts, wanted, owner).key}`)) return undefined;
+  if (facts.records.has(`volumes/${locateVolume(facts, wanted, owner).key}`)) return undefined;
   const vms = renamedFrom === undefined ? [vm] : [vm, renamedFrom];
   return vms
     .flatMap((one) => volumesOf(facts, one).map((name) => ({ one, key: `${one}.${name}` })))
-    .flatMap(({ one, key }): FormerVolume[] => {
+    .flatMap(({ one, key }): FormerVolumeOfImage[] => {
       const record = parseRecord(facts.records.get(`volumes/${key}`));
-      const there = pathUnder(image, vm, one);
+      const there = pathAfterRename(image, vm, one);
       if (record?.image !== there) return [];
-      const isOurs = stackPrefix(record.urn) === stackPrefix(owner.urn);
+      const isOurs = urnStackPrefix(record.urn) === urnStackPrefix(owner.urn);
       return isOurs && facts.images.has(there) ? [{ key, record, image: there }] : [];
     })
     .at(0);
 }
 
 /** The outputs of `Volume`. Undefined if the host has neither a record nor an image. */
-export function stateOf(facts: HostFacts, wanted: Inputs, owner: Owner): State | undefined {
-  const { key, vm, image: path } = placeOf(facts, wanted, owner);
+export function volumeState(facts: HostFacts, wanted: Inputs, owner: Owner): State | undefined {
+  const { key, vm, image: path } = locateVolume(facts, wanted, owner);
   const text = facts.records.get(`volumes/${key}`);
   const former = formerVolume(facts, wanted, owner);
   // In a rename the directory moves before the records.
@@ -97,31 +97,31 @@ export function stateOf(facts: HostFacts, wanted: Inputs, owner: Owner): State |
   return {
     sizeMiB: image === undefined ? 0 : image.sizeBytes / BYTES_PER_MIB,
     status: statusOf(phase, image !== undefined, facts.held.has(key)),
-    ownership: former === undefined ? ownership(text, owner) : "renamed",
+    ownership: former === undefined ? checkOwnership(text, owner) : "renamed",
     content: facts.replacedImages?.some((one) => one.key === key)
       ? "replaced: its VM has another file open"
-      : contentOf(image, wanted, record?.bytes, isStopped(facts.vms.get(vm))),
+      : contentOf(image, wanted, record?.bytes, isVmDown(facts.vms.get(vm))),
   };
 }
 
 function contentOf(
-  image: ImageFact | undefined,
+  image: DiskImageFact | undefined,
   wanted: Inputs,
   hadBytes: number | undefined,
   isVmStopped: boolean,
-): Content {
-  if (image === undefined) return AS_STATED;
-  const found = verdict(image, wanted, hadBytes, isVmStopped);
-  return found === AS_STATED && image.isClosed ? "no access: for the user microvm" : found;
+): ImageContentVerdict {
+  if (image === undefined) return CONTENT_OK;
+  const found = judgeImageContent(image, wanted, hadBytes, isVmStopped);
+  return found === CONTENT_OK && image.isClosed ? "no access: for the user microvm" : found;
 }
 
 /** The last text `wipe` that reached the host: an interrupted run may have erased the volume. */
 export function lastWipe(facts: HostFacts, wanted: Inputs, owner: Owner): string | undefined {
-  return parseRecord(facts.records.get(`volumes/${placeOf(facts, wanted, owner).key}`))?.wipe;
+  return parseRecord(facts.records.get(`volumes/${locateVolume(facts, wanted, owner).key}`))?.wipe;
 }
 
 /** Whether `wipe` differs from both the last update and the host's record. */
-export function hasNewWipe(
+export function hasNewWipeRequest(
   facts: HostFacts,
   wanted: Inputs,
   before: Inputs | undefined,
@@ -148,17 +148,17 @@ function statusOf(phase: string, hasImage: boolean, isHeld: boolean): string {
  * Compares the size, file system and label of an image with the inputs. `hadBytes`: the recorded
  * size of the last complete image.
  */
-export function verdict(
-  { sizeBytes, content }: ImageFact,
+export function judgeImageContent(
+  { sizeBytes, content }: DiskImageFact,
   { fsType, label }: Pick<Inputs, "fsType" | "label">,
   hadBytes = 0,
   isStopped = true,
-): Content {
+): ImageContentVerdict {
   if (sizeBytes < hadBytes) return `truncated: it had ${hadBytes / BYTES_PER_MIB} MiB`;
-  if (fsType === "none" || content === undefined) return AS_STATED;
+  if (fsType === "none" || content === undefined) return CONTENT_OK;
   // A guest may be writing its superblock, so nothing is known, and that is not a fault.
-  if (content.fsType === "") return isStopped ? "no file system" : AS_STATED;
+  if (content.fsType === "") return isStopped ? "no file system" : CONTENT_OK;
   if (content.fsType !== fsType) return `another file system: ${content.fsType}`;
-  if (content.label === label) return AS_STATED;
+  if (content.label === label) return CONTENT_OK;
   return content.label === "" ? "no label" : `another label: ${printable(content.label)}`;
 }

@@ -26,7 +26,7 @@ put_token
 retain_restored_volumes
 allow_start
 start_k0s
-# A new controller first waits for its vote: RESTART_OTHERS in k0sNode/etcd.ts.
+# A new controller first waits for its vote: STUCK_ETCD_REMEDY in k0sNode/etcd.ts.
 [ "$k0s_role" = worker ] || await_hint="If etcd lists it, restart k0s on the other controllers, \
 one at a time."
 await_k0s "k0s runs" run_k0s 10 status

@@ -1,5 +1,5 @@
 /** A record that a newer release wrote is refused in the preview: its content may mean anything. */
-import { makeRecord } from "../../../base/ownership";
+import { makeOwnershipRecord } from "../../../base/ownership";
 import { configOf, hypervisor } from "../inputs";
 import { ProviderProcess, failure, urn } from "../providerProcess";
 import { ADDRESSES, cluster, memberOf } from "../scriptedCluster";
@@ -56,7 +56,7 @@ describe.each(Object.entries(OWNERS))("%s", (_, owner) => {
 });
 
 test("a refresh keeps the state, and a removal is refused", async () => {
-  host.facts = withRecord("hosts", makeRecord(OWNERS.ours, {}));
+  host.facts = withRecord("hosts", makeOwnershipRecord(OWNERS.ours, {}));
   const { inputs } = await provider.check("Hypervisor", hypervisor);
   const { properties } = await provider.read("Hypervisor", "hv1", inputs, {});
   host.facts = withRecord("hosts", newer(OWNERS.ours));

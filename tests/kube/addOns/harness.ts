@@ -12,7 +12,7 @@ import { z } from "zod";
 import { run } from "../../../support/command";
 import { freePorts } from "../../../lab/machines/freePorts";
 import { addOnDirectory } from "../../../lab/kubernetes/ensure";
-import { messageOf } from "../../../base/errors";
+import { errorText } from "../../../base/errors";
 import { HostPool } from "../../../provider/lifecycle/pool";
 import type { Context } from "../../../provider/lifecycle/resource";
 import type { Operator } from "../../remedies/follow";
@@ -68,7 +68,7 @@ export async function startHarness() {
   const changes = async (site: Site) => stack.preview(await program(site));
   const operator: Operator<Site> = {
     up: async (site) => stack.up(await program(site)),
-    refusal: (site) => preview(site).then(() => Promise.reject(new Error("accepted")), messageOf),
+    refusal: (site) => preview(site).then(() => Promise.reject(new Error("accepted")), errorText),
     expectEmptyPreview: async (site) => expect(await changes(site)).toEqual([]),
   };
   const previewWithoutCluster = (site: Site): Promise<string> => {

@@ -13,9 +13,9 @@ import { run } from "../../../support/command";
 import { freePorts } from "../../../lab/machines/freePorts";
 import { writeGitOpsTree } from "../../../lab/standIns/gitops";
 import { addOnDirectory, k0sDirectory } from "../../../lab/kubernetes/ensure";
-import { messageOf } from "../../../base/errors";
+import { errorText } from "../../../base/errors";
 import { HostPool } from "../../../provider/lifecycle/pool";
-import { RESOURCES } from "../../../provider/resources";
+import { RESOURCES_BY_TOKEN } from "../../../provider/resources";
 import { read } from "../../documents";
 import type { Operator } from "../../remedies/follow";
 import { Stack } from "../../scripts/stack";
@@ -89,8 +89,8 @@ export async function startPlatform() {
   };
   jest.spyOn(cluster.access, "forward").mockImplementation(forward);
   jest.spyOn(HostPool.prototype, "cluster").mockReturnValue(cluster.access);
-  const resources = new Map([...RESOURCES, ["microvm:index:Object", appliedObject]]);
-  jest.spyOn(RESOURCES, "get").mockImplementation((type) => resources.get(type));
+  const resources = new Map([...RESOURCES_BY_TOKEN, ["microvm:index:Object", appliedObject]]);
+  jest.spyOn(RESOURCES_BY_TOKEN, "get").mockImplementation((type) => resources.get(type));
   // Each worker has a hypervisor of its name.
   for (const host of ["kw1", "kw2"]) {
     const worker = { ...cluster.access.config.members["kc1"], host, role: "worker" };
@@ -120,7 +120,7 @@ export async function startPlatform() {
   const warningsOf = async (site: Site) => (await stack.dryRun(await program(site))).join("\n");
   const operator: Operator<Site> = {
     up,
-    refusal: (site) => up(site).then(() => Promise.reject(new Error("accepted")), messageOf),
+    refusal: (site) => up(site).then(() => Promise.reject(new Error("accepted")), errorText),
     expectEmptyPreview: async (site) =>
       expect(await stack.preview(await program(site))).toEqual([]),
   };

@@ -5,12 +5,12 @@ import { isDeepStrictEqual } from "node:util";
 import * as pulumi from "@pulumi/pulumi";
 import { stringify } from "yaml";
 import { z } from "zod";
-import { GitOps } from "../../../components/gitops/gitOps";
+import { GitOpsComponent } from "../../../components/gitops/gitOps";
 import { readSiteGitOps } from "../../../components/gitops/siteGitOps";
-import { isMap, merged } from "../../../gitops/tree/json";
-import { toMap } from "../../../base/wire";
-import { Applier, kubeObject } from "../../../clients/kube/apply";
-import { bind } from "../../../provider/lifecycle/lifecycle";
+import { isJsonMap, helmMerge } from "../../../gitops/tree/json";
+import { toPropertyMap } from "../../../base/wire";
+import { Applier, applyObjectSchema } from "../../../clients/kube/apply";
+import { withPulumiLifecycle } from "../../../provider/lifecycle/lifecycle";
 import type { Program } from "../../scripts/stack";
 import { parseSite } from "../../siteFiles";
 import { identity } from "../../unit/clients/kube/apiServer";
@@ -43,7 +43,7 @@ export async function programOf(
   const program: Program = {};
   const newResource = ({ type, name, inputs }: pulumi.runtime.MockResourceArgs) => {
     const kind = type.split(":").pop() ?? "";
-    const stated = toMap(z.looseObject({}).parse(JSON.parse(plain(inputs))));
+    const stated = toPropertyMap(z.looseObject({}).parse(JSON.parse(plain(inputs))));
     if (type.startsWith("kubernetes:")) program[`Object ${kind}-${name}`] = { text: plain(inputs) };
     // ClusterApi requires a route to the endpoint.
     if (type.startsWith("microvm:") && kind !== "ClusterApi") program[`${kind} ${name}`] = stated;
@@ -61,14 +61,14 @@ export async function programOf(
   });
   const nodes = new Map(model.vms.map(({ name }) => [name, name]));
   const read = await readSiteGitOps(gitOps, model);
-  const { ownership } = new GitOps({ ...read, cluster, resource, nodes, after: [] });
+  const { ownership } = new GitOpsComponent({ ...read, cluster, resource, nodes, after: [] });
   await new Promise((resolve) => ownership.apply(resolve));
   await pulumi.runtime.disconnect();
   return program;
 }
 
 function objectIn(text: string) {
-  const object = kubeObject.parse(JSON.parse(text));
+  const object = applyObjectSchema.parse(JSON.parse(text));
   const { apiVersion, kind, metadata } = object;
   const group = apiVersion === "v1" ? "/api/v1" : `/apis/${apiVersion}`;
   const scope = metadata.namespace === undefined ? "" : `/namespaces/${metadata.namespace}`;
@@ -77,7 +77,7 @@ function objectIn(text: string) {
 }
 
 /** Stands in for the plugin `kubernetes`, with its server-side apply. */
-export const appliedObject = bind<{ text: string }, { isApplied: boolean }>({
+export const appliedObject = withPulumiLifecycle<{ text: string }, { isApplied: boolean }>({
   type: "Object",
   description: "An object in the cluster.",
   inputs: z.object({ text: z.string() }),
@@ -91,8 +91,8 @@ export const appliedObject = bind<{ text: string }, { isApplied: boolean }>({
   async observe(context, { text }) {
     const found: unknown = await context.pool.cluster().objects(context).get(objectIn(text).path);
     const wanted: unknown = JSON.parse(text);
-    if (!isMap(found) || !isMap(wanted)) return undefined;
-    return { isApplied: isDeepStrictEqual(merged(found, wanted), merged(found, found)) };
+    if (!isJsonMap(found) || !isJsonMap(wanted)) return undefined;
+    return { isApplied: isDeepStrictEqual(helmMerge(found, wanted), helmMerge(found, found)) };
   },
   async converge(context, { text }) {
     const applier = new Applier(context.pool.cluster(), context, "pulumi-microvm");

@@ -1,7 +1,7 @@
 /** Random edits of a tree with claims, and accidents between them. No file may be lost. */
-import { claimText, getClaim } from "../../../clients/kube/volumes";
-import type { ClaimName } from "../../../clients/kube/volumes";
-import { at, textAt } from "../../../gitops/tree/json";
+import { pvcTitle, getPvc } from "../../../clients/kube/volumes";
+import type { PvcName } from "../../../clients/kube/volumes";
+import { dig, textAt } from "../../../gitops/tree/json";
 import { KUSTOMIZATION } from "../../../gitops/forecast/inventory";
 import type { RealFlux } from "../../../lab/realFlux/controllers";
 import { FluxTree } from "../../../lab/realFlux/tree";
@@ -34,7 +34,7 @@ export async function deleteRandomClaims(
   const tree = new FluxTree(flux, namespace);
   const model = new RandomTree(tree, run, (name) => claimOf({ namespace, name }));
   const pushed = { namespace, name: "pushed" };
-  const push = (...fixed: ClaimName[]): Promise<void> => {
+  const push = (...fixed: PvcName[]): Promise<void> => {
     const files = model.files();
     const root = [...(files["root"] ?? []), ...fixed.map((one) => claimOf(one))];
     return tree.edit({ ...files, root }).push();
@@ -44,21 +44,21 @@ export async function deleteRandomClaims(
     { claim: pushed, make: () => push(pushed), happen: () => push() },
   ];
   /** Volume -> its claim. Its file has the name of the volume. */
-  const written = new Map<string, ClaimName>();
-  const expectFile = (volume: string, claim: ClaimName): void => {
+  const written = new Map<string, PvcName>();
+  const expectFile = (volume: string, claim: PvcName): void => {
     if (storage.fileIn(volume) !== volume) throw new Error(`the file of ${claim.name} is gone`);
   };
   /** The name of the claim if only this volume can be meant, as a user would type it. */
-  const shortestName = async (volume: string, claim: ClaimName): Promise<string> => {
+  const shortestName = async (volume: string, claim: PvcName): Promise<string> => {
     const { released } = await readRetention(storage.objects, hasKey);
-    const isOnly = released.filter((one) => one.claim === claimText(claim)).length === 1;
+    const isOnly = released.filter((one) => one.claim === pvcTitle(claim)).length === 1;
     const isReplaced = released.some((one) => one.name === volume && one.replacedBy !== undefined);
-    return isOnly && !isReplaced ? claimText(claim) : volume;
+    return isOnly && !isReplaced ? pvcTitle(claim) : volume;
   };
   const giveBack = async (
     name: string,
     volume: string,
-    claim: ClaimName,
+    claim: PvcName,
     make: () => Promise<unknown>,
   ): Promise<void> => {
     const request = { name, confirm: () => Promise.resolve(), status: () => undefined };
@@ -71,7 +71,7 @@ export async function deleteRandomClaims(
   for (const { make } of accidents) await make();
   for (const round of stepsUpTo(rounds)) {
     const ofTree = (await tree.list(CLAIM)).filter(
-      (one) => !at(one, "metadata", "deletionTimestamp"),
+      (one) => !dig(one, "metadata", "deletionTimestamp"),
     );
     const present = ofTree.map((one) => ({ namespace, name: textAt(one, "metadata", "name") }));
     for (const claim of [...present, ...accidents.map((one) => one.claim)]) {
@@ -99,7 +99,7 @@ export async function deleteRandomClaims(
   }
 
   for (const [volume, claim] of written) {
-    const now = await getClaim(storage.objects, claim);
+    const now = await getPvc(storage.objects, claim);
     if (now?.spec.volumeName === volume && now.metadata.deletionTimestamp === undefined) {
       expectFile(volume, claim);
       continue;

@@ -1,6 +1,6 @@
 /** A tree of nested Kustomizations and ConfigMaps or claims, and its random edits. */
 import fc from "fast-check";
-import { merged } from "../../../gitops/tree/json";
+import { helmMerge } from "../../../gitops/tree/json";
 import type { JsonMap } from "../../../gitops/tree/json";
 import type { FluxTree } from "../../../lab/realFlux/tree";
 
@@ -64,7 +64,7 @@ export class RandomTree {
   files(): Record<string, JsonMap[]> {
     const objectOf = ({ name, path, content, marks = {} }: Item): JsonMap =>
       path === undefined
-        ? merged(this.claim?.(name) ?? this.tree.map(name, content), { metadata: marks })
+        ? helmMerge(this.claim?.(name) ?? this.tree.map(name, content), { metadata: marks })
         : this.tree.kustomization(name, { path, ...content });
     const objectsIn = (directory: string) =>
       this.items.filter((one) => one.directory === directory).map(objectOf);

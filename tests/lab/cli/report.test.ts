@@ -4,7 +4,7 @@
  */
 import { soakTest } from "../../selection";
 import { buildPreview } from "../../../cli/preview/build";
-import type { Preview } from "../../../cli/preview/build";
+import type { PreviewResult } from "../../../cli/preview/build";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -26,7 +26,7 @@ afterAll(async () => {
   flake.remove();
 });
 
-async function preview(name: string): Promise<Preview> {
+async function preview(name: string): Promise<PreviewResult> {
   const recording = await recorded();
   checkRecording(name, recording);
   return buildPreview(recording, "key");

@@ -3,7 +3,7 @@
  * leak while it is founded and a worker joins, and proves that the search works.
  */
 import { gunzipSync } from "node:zlib";
-import { dummyToken } from "../../../clients/k0s/joinToken";
+import { dummyJoinToken } from "../../../clients/k0s/joinToken";
 import { soakTest } from "../../selection";
 import { clusterSite } from "../cluster";
 import { STACK, lab, on, pulumi, start, until } from "../lab";
@@ -32,7 +32,7 @@ const KEEP_TOKENS =
 
 async function tokenOfTheJoin(): Promise<string> {
   const lines = (await on("w1", "systemctl stop keep-tokens; sort -u /root/tokens")).split("\n");
-  const [found = ""] = lines.filter((line) => line !== "" && line !== dummyToken("worker"));
+  const [found = ""] = lines.filter((line) => line !== "" && line !== dummyJoinToken("worker"));
   expect(found).toMatch(/^[A-Za-z0-9+/=]{1000,}$/);
   await on("w1", "rm /root/tokens");
   return found;

@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { readIfPossible } from "../../../base/files";
+import { tryReadFile } from "../../../base/files";
 import { buildPreview } from "../../../cli/preview/build";
 import { temporaryDirectory } from "../../../lab/stack/environment";
 import { readRecording } from "../../previewRecordings";
@@ -408,7 +408,7 @@ test("no run has left the kubeconfig in the directory for temporary files", asyn
   expect(key).not.toBe("");
   const files = readdirSync(temporaryDirectory).filter((name) => name.startsWith("kubeconfig"));
   expect(
-    files.filter((name) => readIfPossible(join(temporaryDirectory, name))?.includes(key)),
+    files.filter((name) => tryReadFile(join(temporaryDirectory, name))?.includes(key)),
   ).toEqual([]);
 });
 

@@ -1,12 +1,12 @@
 /** The commit of the preview that the README shows. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Recording } from "../../../cli/preview/build";
+import type { PulumiRunOutput } from "../../../cli/preview/build";
 import { gitIn } from "../gitOpsSite";
 import { recorded } from "../previewRecording";
 
 /** Previews a commit that removes a Deployment and changes a Helm value, and takes it back. */
-export async function previewOfCommit(tree: string): Promise<Recording> {
+export async function previewOfCommit(tree: string): Promise<PulumiRunOutput> {
   const edit = (file: string, old: RegExp, text: string): void => {
     const path = join(tree, file);
     writeFileSync(path, readFileSync(path, "utf8").replace(old, text));

@@ -1,7 +1,11 @@
 /** What the real kustomize-controller applies from a tree, for the comparison with the reader. */
 import { z } from "zod";
-import { SECRETS, SETTINGS, rootKustomization } from "../../../gitops/tree/pulumiObjects";
-import { messageOf } from "../../../contract/errors";
+import {
+  CLUSTER_SECRETS,
+  SETTINGS_MAP,
+  rootKustomization,
+} from "../../../gitops/tree/pulumiObjects";
+import { errorText } from "../../../contract/errors";
 import { settingsOf } from "../../fixtures/gitops-trees/trees";
 import { kubectl } from "../cluster";
 import { apply, gitRepository } from "../flux";
@@ -62,8 +66,8 @@ export async function reconcileTree(
 ): Promise<void> {
   const { settings = {}, secrets = {} } = settingsOf(tree);
   const objects = [
-    { ...SETTINGS, data: settings },
-    { ...SECRETS, stringData: secrets },
+    { ...SETTINGS_MAP, data: settings },
+    { ...CLUSTER_SECRETS, stringData: secrets },
     ...gitRepository(repository),
   ];
   await apply(controller, objects.map((object) => JSON.stringify(object)).join("\n---\n"));
@@ -104,7 +108,7 @@ export async function awaitObjects(
     return true;
   });
   await applying.catch(async (error: unknown) => {
-    const why = messageOf(error);
+    const why = errorText(error);
     throw new Error(`${why}\n${await readyMessages(controller)}`);
   });
 }

@@ -11,7 +11,7 @@ import { z } from "zod";
 import { run } from "../../../support/command";
 import { debianRoot } from "../../../lab/install/debian";
 import { checkout } from "../../../lab/paths";
-import { siteFiles } from "../../../site/siteJson";
+import { siteFilesForNix } from "../../../site/siteJson";
 import { siteWith } from "../../unit/site/network/site";
 import type { Changes } from "../../unit/site/network/site";
 import { soakTest } from "../../selection";
@@ -72,7 +72,7 @@ const rendered = z.object({
 
 /** Writes the host's files below NAME/etc, its firewall, and those of each VM to NAME/VM. */
 async function writeSystem(name: string, changes: Changes, module = ""): Promise<void> {
-  const files = siteFiles(siteWith({ ...BASE, ...changes }).model);
+  const files = siteFilesForNix(siteWith({ ...BASE, ...changes }).model);
   const expression = `import ${checkout}/tests/nix/rendered.nix {
     site = builtins.fromJSON (builtins.getEnv "SITE");
     hosts = builtins.fromJSON (builtins.getEnv "HOSTS");

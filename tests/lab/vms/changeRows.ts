@@ -1,7 +1,7 @@
 /** The changes of vms/changes.test.ts: one of each key of the site. */
-import type { Effect, VmState } from "../../../contract/changes/effects";
+import type { VmEffect, VmState } from "../../../contract/changes/effects";
 import type { KindName } from "../../../contract/changes/kinds";
-import { SITE_KEYS } from "../../../contract/changes/siteKeys";
+import { CHANGE_KIND_BY_SITE_KEY } from "../../../contract/changes/siteKeys";
 import { labSite } from "../site";
 
 export type Changes = Record<string, unknown>;
@@ -15,7 +15,7 @@ export interface Row {
   given?: Changes;
   change: Changes;
   /** Where the table says `varies`, or kw1 lacks what the effect takes. */
-  expected?: Effect;
+  expected?: VmEffect;
   /** k0s does not go back to an older version. */
   isFinal?: true;
 }
@@ -182,6 +182,6 @@ function settings(kinds: readonly KindName[], change: Changes): Row {
   const [key = "", ...also] = Object.keys(change).map((path) =>
     path.replace(/\.(kw1|hv1)\./, ".*."),
   );
-  for (const one of [key, ...also]) expect(kinds).toContain(SITE_KEYS[one]);
+  for (const one of [key, ...also]) expect(kinds).toContain(CHANGE_KIND_BY_SITE_KEY[one]);
   return { key, also, change };
 }

@@ -5,9 +5,9 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { effectOn, kindOf } from "../../../contract/changes/kinds";
-import type { Effect, VmState } from "../../../contract/changes/effects";
-import { SITE_KEYS } from "../../../contract/changes/siteKeys";
+import { vmEffect, changeKind } from "../../../contract/changes/kinds";
+import type { VmEffect, VmState } from "../../../contract/changes/effects";
+import { CHANGE_KIND_BY_SITE_KEY } from "../../../contract/changes/siteKeys";
 import { checkout } from "../../../lab/paths";
 import { SELECTION, soakDescribe, soakTest } from "../../selection";
 import { journalEnd, mutations } from "../journal";
@@ -117,7 +117,9 @@ test("each key is changed here or in another scenario; keys of profiles are thos
   const here = new Set(ROWS.flatMap(({ key, also = [] }) => [key, ...also]));
   // What runs in the cluster changes no VM: tests/lab/gitops/bootstrap.test.ts, tests/kube.
   const others = /^(profiles\.\*|ssh\.jumpHosts\.\*|gitops(\.|$))/;
-  const left = Object.keys(SITE_KEYS).filter((key) => !here.has(key) && !others.test(key));
+  const left = Object.keys(CHANGE_KIND_BY_SITE_KEY).filter(
+    (key) => !here.has(key) && !others.test(key),
+  );
   expect(left.sort()).toEqual(Object.keys(ELSEWHERE).sort());
   const unnamed = Object.entries(ELSEWHERE).filter(([key, file]) => {
     const last = key.replace(/\.\*$/, "").split(".").pop() ?? key;
@@ -127,7 +129,7 @@ test("each key is changed here or in another scenario; keys of profiles are thos
 });
 
 /** What the preview says happens to kw1. */
-const PREVIEWED: readonly [RegExp, Effect][] = [
+const PREVIEWED: readonly [RegExp, VmEffect][] = [
   [/ kw1: restarts: /, "restart"],
   [/ kw1: starts: /, "start"],
   [/ kw1: stops: /, "stop"],
@@ -135,14 +137,14 @@ const PREVIEWED: readonly [RegExp, Effect][] = [
   [/ kw1: installed, takes effect when it starts/, "nextStart"],
 ];
 
-async function previewedEffect(): Promise<Effect> {
+async function previewedEffect(): Promise<VmEffect> {
   const { code, text } = await pulumi("preview", STACK);
   if (code !== 0) return "refused";
   return PREVIEWED.find(([words]) => words.test(text))?.[1] ?? "nothing";
 }
 
 /** A preview does not tell a record from nothing. */
-const asPreviewed = (effect: Effect): Effect => (effect === "recorded" ? "nothing" : effect);
+const asPreviewed = (effect: VmEffect): VmEffect => (effect === "recorded" ? "nothing" : effect);
 
 /** The boot id of kw1; undefined if it does not run. */
 async function boot(): Promise<string | undefined> {
@@ -155,7 +157,7 @@ const inGuest = (command: string): Promise<string> =>
   until(`kw1 answers: ${command}`, 90, () => on("kw1", command));
 
 async function expectHappened(
-  effect: Effect,
+  effect: VmEffect,
   before: string | undefined,
   address: string,
 ): Promise<void> {
@@ -204,7 +206,7 @@ async function freshlyStarted(base: Changes): Promise<void> {
 }
 
 /** The state that an effect leaves the VM in. */
-function after(vm: VmState, effect: Effect): VmState {
+function after(vm: VmState, effect: VmEffect): VmState {
   if (effect === "restart" || effect === "start") return "running";
   if (effect === "live") return "switchedLive";
   if (effect === "stop") return "stopped";
@@ -212,16 +214,16 @@ function after(vm: VmState, effect: Effect): VmState {
 }
 
 /** By the table, of the change back. */
-function effectBack(key: string, vm: VmState, there: Effect): Effect {
+function effectBack(key: string, vm: VmState, there: VmEffect): VmEffect {
   if (vm === "stopped" && there === "stop") return "start";
   if (there === "start") return "stop";
-  const kind = SITE_KEYS[key] ?? "varies";
-  const effect = effectOn(kind, vm);
+  const kind = CHANGE_KIND_BY_SITE_KEY[key] ?? "varies";
+  const effect = vmEffect(kind, vm);
   return effect === "varies" ? there : effect;
 }
 
 /** One change: the preview shows the expected effect, and that is what happens. */
-async function change(to: Changes, expected: Effect): Promise<void> {
+async function change(to: Changes, expected: VmEffect): Promise<void> {
   const before = await boot();
   converged = undefined;
   await site.set(to);
@@ -281,12 +283,12 @@ soakDescribe("a site with a cluster", () => {
 
 async function changeAndBack(row: Row): Promise<void> {
   const { key, vm = "running", given = {}, isFinal } = row;
-  const kind = SITE_KEYS[key];
+  const kind = CHANGE_KIND_BY_SITE_KEY[key];
   if (kind === undefined) throw new Error(`${key} has no row in the table`);
-  const effect = row.expected ?? effectOn(kind, vm);
+  const effect = row.expected ?? vmEffect(kind, vm);
   if (row.expected !== undefined) {
-    expect([kindOf(kind).vms[vm], kindOf(kind).otherwise]).toEqual(
-      expect.arrayContaining([effectOn(kind, vm) === "varies" ? "varies" : row.expected]),
+    expect([changeKind(kind).vms[vm], changeKind(kind).otherwise]).toEqual(
+      expect.arrayContaining([vmEffect(kind, vm) === "varies" ? "varies" : row.expected]),
     );
   }
   const base = await enter(vm, given);

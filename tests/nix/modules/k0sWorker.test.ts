@@ -4,7 +4,7 @@ import { constants } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
 import { checkout } from "../../../lab/paths";
-import { STOP_SECONDS } from "../../../provider/resources/vm/start";
+import { VM_STOP_SECONDS } from "../../../provider/resources/vm/start";
 import { siteWith } from "../../unit/site/network/site";
 import { evaluate } from "../nix";
 
@@ -51,9 +51,9 @@ describe("a shutdown", () => {
     // A service that hangs, and then a file system.
     expect(delay + 2 * unitSeconds).toBeLessThan(Math.min(host, releasedHostSeconds));
 
-    expect(STOP_SECONDS).toBeGreaterThan(host);
+    expect(VM_STOP_SECONDS).toBeGreaterThan(host);
     const slots = readFileSync(join(checkout, "provider/scripts/machines/slots.sh"), "utf8");
-    expect(slots).toContain(`\nSTOP_SECONDS=${STOP_SECONDS}\n`);
+    expect(slots).toContain(`\nSTOP_SECONDS=${VM_STOP_SECONDS}\n`);
     // It limits the stop of each VM before a reboot of the hypervisor.
     const [hypervisor] = siteWith({ "hypervisors.hv1.system": {} }).model.hypervisors;
     expect(hypervisor?.system?.bootTimeoutSeconds).toBeGreaterThan(host);

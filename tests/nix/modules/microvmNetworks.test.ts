@@ -1,5 +1,5 @@
 /** What microvm-networks refuses and sets. tests/lab/networks runs what it generates. */
-import { siteJson } from "../../../site/siteJson";
+import { renderSiteJson } from "../../../site/siteJson";
 import { siteWith } from "../../unit/site/network/site";
 import { evaluate } from "../nix";
 
@@ -90,6 +90,6 @@ test.each([
 ])("a site with a routed VM at %j sets %j", (ip, expected) => {
   const { model } = siteWith({ "networks.servers": { kind: "routed" }, "vms.web.ip": ip });
   const host = "(t.systems site { hypervisors.hv2 = { }; }).hypervisors.hv2";
-  const found = evaluate(`${host}.boot.kernel.sysctl`, siteJson(model));
+  const found = evaluate(`${host}.boot.kernel.sysctl`, renderSiteJson(model));
   expect([IPV4, IPV6].filter((key) => JSON.stringify(found).includes(key))).toEqual(expected);
 });

@@ -1,4 +1,4 @@
-import { script } from "../../../clients/ssh/script";
+import { assembleScript } from "../../../clients/ssh/script";
 import { evaluate } from "../nix";
 
 /** The text without comments and blank lines. */
@@ -11,6 +11,6 @@ export function withoutComments(text: string): string {
 /** The store path of a script of provider/scripts behind those that it needs, without comments. */
 export function storePathOf(name: string): string {
   // Without the braces that guard what is sent over a link.
-  const text = withoutComments(script(name).slice("{\n".length, -"\n}\n".length));
+  const text = withoutComments(assembleScript(name).slice("{\n".length, -"\n}\n".length));
   return String(evaluate(`builtins.toFile "${name}" site`, JSON.stringify(text)));
 }

@@ -4,19 +4,19 @@
  */
 import { PassThrough } from "node:stream";
 import { z } from "zod";
-import { NotRead, ProviderError, messageOf } from "../../../base/errors";
+import { ResourceReadFailed, ProviderError, errorText } from "../../../base/errors";
 import { parseUrn } from "../../../base/urn";
 import { Wait } from "../../../base/wait";
-import { pick } from "../../../base/wire";
-import type { ValueMap } from "../../../base/wire";
+import { pickProperties } from "../../../base/wire";
+import type { WireMap } from "../../../base/wire";
 import { KubeClient } from "../../../clients/kube/client";
 import { ApiConnection } from "../../../clients/kube/connection";
-import { Transport } from "../../../clients/ssh/transport";
+import { SshTransport } from "../../../clients/ssh/transport";
 import type { HostPool } from "../../../provider/lifecycle/pool";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { isApiStopped } from "../../../provider/lifecycle/stoppedApi";
-import type { ContextMaker, StateResource } from "../../../provider/operations";
-import { checkConfig } from "../../../provider/protocol/configuration";
+import type { ContextMaker, StackResource } from "../../../provider/operations";
+import { checkProviderConfig } from "../../../provider/protocol/configuration";
 import { Stack, checked, resource } from "../../scripts/stack";
 import type { Program } from "../../scripts/stack";
 import type { Operator } from "../follow";
@@ -30,7 +30,11 @@ const ofGuest = z.object({ parameters: z.object({ guest_address: z.string().opti
 function connect(machines: Machines): void {
   const never = new Promise<never>(() => undefined);
   const later = <T>(work: () => T): Promise<T> => Promise.resolve().then(work);
-  jest.spyOn(Transport.prototype, "run").mockImplementation(function (this: Transport, run, doing) {
+  jest.spyOn(SshTransport.prototype, "run").mockImplementation(function (
+    this: SshTransport,
+    run,
+    doing,
+  ) {
     const [, verb, script = ""] =
       /^(reading|running|transferring data) \(?([\w-]+)/.exec(doing) ?? [];
     const parameters = { ...run.parameters, ...parametersIn(run.payload ?? "") };
@@ -40,7 +44,7 @@ function connect(machines: Machines): void {
       return machines.answer(this.name, script, parameters, verb === "reading");
     });
   });
-  jest.spyOn(Transport.prototype, "stream").mockImplementation((_, address, port) =>
+  jest.spyOn(SshTransport.prototype, "stream").mockImplementation((_, address, port) =>
     later(() => {
       if (port === 22 || machines.api.answersAt(address)) return new PassThrough();
       throw new ProviderError("unreachable", "connection refused");
@@ -133,7 +137,7 @@ class ClusterStack extends Stack {
 
   /** Runs a command that works from the recorded resources, with a context for each URN. */
   async withState<T>(
-    work: (contextOf: ContextMaker, resources: StateResource[]) => Promise<T>,
+    work: (contextOf: ContextMaker, resources: StackResource[]) => Promise<T>,
   ): Promise<T | undefined> {
     let result: T | undefined;
     await withoutWaiting(() =>
@@ -184,7 +188,7 @@ class ClusterStack extends Stack {
     key: string,
     program: Program,
     imports: Registered["imports"],
-  ): Promise<ValueMap> {
+  ): Promise<WireMap> {
     const { id, ignored = [] } = imports.get(key) ?? {};
     if (id !== undefined && !this.state.has(key)) {
       const found = await resource(key).read(this.context(pool, key), id, {}, {});
@@ -192,7 +196,10 @@ class ClusterStack extends Stack {
       this.state.set(key, { id, inputs: found.inputs, outputs: found.properties, failed: false });
     }
     const rest = Object.entries(program[key] ?? {}).filter(([name]) => !ignored.includes(name));
-    return { ...Object.fromEntries(rest), ...pick(this.state.get(key)?.inputs ?? {}, ignored) };
+    return {
+      ...Object.fromEntries(rest),
+      ...pickProperties(this.state.get(key)?.inputs ?? {}, ignored),
+    };
   }
 
   protected override context(pool: HostPool, key: string): Context {
@@ -204,7 +211,7 @@ class ClusterStack extends Stack {
   protected override async read(pool: HostPool, key: string): Promise<void> {
     this.unread.delete(key);
     await super.read(pool, key).catch((error: unknown) => {
-      if (!(error instanceof NotRead)) throw error;
+      if (!(error instanceof ResourceReadFailed)) throw error;
       this.unread.add(key);
     });
   }
@@ -213,7 +220,7 @@ class ClusterStack extends Stack {
 export class ClusterOperator implements Operator<Site> {
   readonly machines = new Machines((runner) => STORE.get(runner));
   /** The configuration of the provider: in this pass, and in the state. */
-  private config: { now: ValueMap; recorded?: ValueMap | undefined } = { now: {} };
+  private config: { now: WireMap; recorded?: WireMap | undefined } = { now: {} };
   readonly stack = new ClusterStack("test", () => this.config.now);
   /** The longest wait of a provider in the last pass. The refresh has its own. */
   waitedSeconds = 0;
@@ -248,7 +255,7 @@ export class ClusterOperator implements Operator<Site> {
   }
 
   refusal(site: Site): Promise<string> {
-    return this.up(site).then(() => Promise.reject(new Error("the site is accepted")), messageOf);
+    return this.up(site).then(() => Promise.reject(new Error("the site is accepted")), errorText);
   }
 
   async expectEmptyPreview(site: Site): Promise<void> {
@@ -258,7 +265,7 @@ export class ClusterOperator implements Operator<Site> {
   /** The refresh has the recorded configuration of the provider. */
   private async pass(site: Site, isPreview: boolean): Promise<string[]> {
     const registered = await register(site);
-    const { inputs, faults } = checkConfig(registered.config, this.config.recorded);
+    const { inputs, faults } = checkProviderConfig(registered.config, this.config.recorded);
     if (faults.length > 0) throw new Error(JSON.stringify(faults));
     return withoutWaiting(async () => {
       const started = Date.now();

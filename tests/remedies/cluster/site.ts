@@ -2,12 +2,12 @@
 import { createHash } from "node:crypto";
 import * as pulumi from "@pulumi/pulumi";
 import { Document } from "yaml";
-import { clusterJson, hostsJson } from "../../../components/providerInputs";
+import { clusterJson, providerHostsJson } from "../../../components/providerInputs";
 import type { Machine } from "../../../evaluation/evaluate";
-import { mismatchesWithSite } from "../../../evaluation/output";
+import { flakeSiteMismatches } from "../../../evaluation/output";
 import { isController } from "../../../contract/names";
-import { toMap } from "../../../base/wire";
-import type { ValueMap } from "../../../base/wire";
+import { toPropertyMap } from "../../../base/wire";
+import type { WireMap } from "../../../base/wire";
 import type { SiteModel, VmModel } from "../../../site/model";
 import { MACHINE_ID } from "../../grpc/scriptedHost";
 import type { Program } from "../../scripts/stack";
@@ -97,7 +97,7 @@ function build({ cluster }: SiteModel, vm: VmModel, { flakeK0s, flakeLock }: Sit
 }
 
 export interface Registered {
-  config: ValueMap;
+  config: WireMap;
   program: Program;
   /** For VMs with `import: true`. */
   imports: Map<string, { id: string; ignored: string[] }>;
@@ -130,19 +130,22 @@ async function registerAnew(site: Site): Promise<Registered> {
   const model = parseSite(textOf(site), "/site.yaml");
   const built = model.vms.map((vm) => [vm.name, build(model, vm, site)] as const);
   const machines = Object.fromEntries(built);
-  const [fault] = mismatchesWithSite(
+  const [fault] = flakeSiteMismatches(
     { version: 1, machines, hypervisors: {}, warnings: [] },
     model,
   );
   if (fault !== undefined) throw new Error(fault);
   const requests = await requestsOf(model, machines);
   const cluster = clusterJson(model);
-  const config = { hosts: hostsJson(model.hypervisors), ...(cluster !== undefined && { cluster }) };
+  const config = {
+    hosts: providerHostsJson(model.hypervisors),
+    ...(cluster !== undefined && { cluster }),
+  };
   const registered: Registered = { config, program: {}, imports: new Map() };
   for (const type of ["MicroVm", "K0sCluster", "K0sNode"]) {
     for (const request of requests.filter((one) => one.getType() === `microvm:index:${type}`)) {
       const key = `${type} ${request.getName()}`;
-      const inputs = toMap(request.getObject()?.toJavaScript() ?? {});
+      const inputs = toPropertyMap(request.getObject()?.toJavaScript() ?? {});
       registered.program[key] = { ...inputs, ...("host" in inputs && { machineId: MACHINE_ID }) };
       const [id, ignored] = [request.getImportid(), request.getIgnorechangesList()];
       if (id !== "") registered.imports.set(key, { id, ignored });

@@ -1,16 +1,16 @@
 /** `destroy` and `purge` with the real scripts. The stack of site.ts takes the place of Pulumi. */
 import * as fs from "node:fs";
-import { prefixOf } from "../../../base/urn";
-import { destroy } from "../../../cli/commands/destroy";
-import { purge } from "../../../cli/commands/purge";
-import { exitCodeOf, messageOf } from "../../../cli/errors";
-import { runEngine } from "../../../cli/progress/engine";
-import { confirmName } from "../../../cli/question";
-import { readRecorded, withHosts } from "../../../cli/state/state";
+import { urnPrefixForStack } from "../../../base/urn";
+import { destroyCommand } from "../../../cli/commands/destroy";
+import { purgeCommand } from "../../../cli/commands/purge";
+import { exitCodeForError, errorText } from "../../../cli/errors";
+import { runPulumiWithProgress } from "../../../cli/progress/engine";
+import { confirmByTypingName } from "../../../cli/question";
+import { readRecordedState, withStackHosts } from "../../../cli/state/state";
 import type { StackState } from "../../../cli/state/state";
 import type { Terminal } from "../../../cli/terminal";
 import { NOTHING_CONFIRMED } from "../../../contract/confirmation";
-import { StackHosts, parseConfig } from "../../../provider/operations";
+import { StackHosts, parseProviderConfig } from "../../../provider/operations";
 import { GUARD, THOROUGH, soakTest } from "../../selection";
 import { box, endpointOf, expectData, host, key, newStack, operator } from "./site";
 import { IMAGE, STOPPED, programOf, stack, useStack, withVar } from "./site";
@@ -18,17 +18,20 @@ import type { Site } from "./site";
 
 const mockSite: { vms: object[]; cluster: object } = { vms: [], cluster: { name: "home" } };
 const mockRequireSameState = jest.fn();
-jest.mock("../../../cli/progress/engine", () => ({ runEngine: jest.fn() }));
-jest.mock("../../../cli/question", () => ({ confirmName: jest.fn() }));
-jest.mock("../../../cli/state/state", () => ({ withHosts: jest.fn(), readRecorded: jest.fn() }));
-jest.mock("../../../cli/state/behind", () => ({ refuseIfBehind: jest.fn() }));
+jest.mock("../../../cli/progress/engine", () => ({ runPulumiWithProgress: jest.fn() }));
+jest.mock("../../../cli/question", () => ({ confirmByTypingName: jest.fn() }));
+jest.mock("../../../cli/state/state", () => ({
+  withStackHosts: jest.fn(),
+  readRecordedState: jest.fn(),
+}));
+jest.mock("../../../cli/state/behind", () => ({ refuseOutdatedCheckout: jest.fn() }));
 jest.mock("../../../cli/state/site", () => ({ readSiteQuietly: () => mockSite }));
 jest.mock("../../../cli/state/pulumi", () => ({
   ...jest.requireActual<object>("../../../cli/state/pulumi"),
   watchState: () => mockRequireSameState,
 }));
 
-const realQuestion = jest.requireActual<{ confirmName: typeof confirmName }>(
+const realQuestion = jest.requireActual<{ confirmName: typeof confirmByTypingName }>(
   "../../../cli/question",
 );
 
@@ -47,9 +50,9 @@ const terminal: Terminal = {
 };
 
 function currentState(): StackState {
-  const prefix = prefixOf({ stack: "lab", project: "model" });
+  const prefix = urnPrefixForStack({ stack: "lab", project: "model" });
   const hosts = JSON.stringify({ hv1: endpointOf(host) });
-  const config = parseConfig({ hosts, agent: "false", privateKey: key.privateKey });
+  const config = parseProviderConfig({ hosts, agent: "false", privateKey: key.privateKey });
   const resources = [...stack.state].map(([title, recorded]) => {
     const [kind = "", name = ""] = title.split(" ");
     const type = `microvm:index:${kind}`;
@@ -59,21 +62,23 @@ function currentState(): StackState {
 }
 
 function engineDoes(work: () => Promise<unknown>, code = 0): void {
-  jest.mocked(runEngine).mockImplementation(async (_screen, _shown, _start, confirmation) => {
-    stack.confirmation = work === destroyStack ? confirmation : undefined;
-    try {
-      await work();
-      return { code, signal: null, stdout: "", stderr: "" };
-    } finally {
-      stack.confirmation = undefined;
-    }
-  });
+  jest
+    .mocked(runPulumiWithProgress)
+    .mockImplementation(async (_screen, _shown, _start, confirmation) => {
+      stack.confirmation = work === destroyStack ? confirmation : undefined;
+      try {
+        await work();
+        return { code, signal: null, stdout: "", stderr: "" };
+      } finally {
+        stack.confirmation = undefined;
+      }
+    });
 }
 const destroyStack = (): Promise<void> => stack.destroy();
 
 /** Makes a change between the next question and its answer. */
 function beforeAnswer(change: () => unknown): void {
-  jest.mocked(confirmName).mockImplementationOnce(async () => {
+  jest.mocked(confirmByTypingName).mockImplementationOnce(async () => {
     await change();
   });
 }
@@ -84,9 +89,9 @@ beforeEach(() => {
   mockSite.vms = [];
   stack.confirmation = undefined;
   engineDoes(destroyStack);
-  jest.mocked(confirmName).mockImplementation(realQuestion.confirmName);
-  jest.mocked(readRecorded).mockImplementation(() => Promise.resolve(currentState()));
-  jest.mocked(withHosts).mockImplementation((_terminal, _flags, work) => {
+  jest.mocked(confirmByTypingName).mockImplementation(realQuestion.confirmName);
+  jest.mocked(readRecordedState).mockImplementation(() => Promise.resolve(currentState()));
+  jest.mocked(withStackHosts).mockImplementation((_terminal, _flags, work) => {
     const state = currentState();
     const hosts = new StackHosts(state, new AbortController().signal);
     return work(hosts, state).finally(() => hosts.close());
@@ -96,9 +101,9 @@ beforeEach(() => {
 const has = (path: string): boolean => fs.existsSync(box.path(path));
 const traces = (): string[] => Object.keys(box.contents()).filter((path) => path.includes("kc1"));
 const runDestroy = (erase = true, confirm = "lab") =>
-  destroy(terminal, { directory: ".", stack: "lab", erase, confirm });
+  destroyCommand(terminal, { directory: ".", stack: "lab", erase, confirm });
 const runPurge = (names: string[], erase = true, confirm = names) =>
-  purge(terminal, names, { directory: ".", stack: "lab", erase, confirm });
+  purgeCommand(terminal, names, { directory: ".", stack: "lab", erase, confirm });
 
 /** Returns a function that lists the locks that were exclusive while the image was deleted. */
 function watchLocks(): () => string {
@@ -173,8 +178,8 @@ describe("destroy", () => {
     guardTest(`--erase erases nothing: ${reason}`, async () => {
       prepare();
       const error: unknown = await runDestroy().catch((one: unknown) => one);
-      expect(messageOf(error)).toContain(reason);
-      expect(exitCodeOf(error) === 4).toBe(reason === "is in use by this stack");
+      expect(errorText(error)).toContain(reason);
+      expect(exitCodeForError(error) === 4).toBe(reason === "is in use by this stack");
       expectData();
     });
   }
@@ -283,7 +288,7 @@ describe("the host refuses what the last look at the state has missed", () => {
   guardTest("purge keeps a volume that was taken back, or written to", async () => {
     await operator.up({ vm: null });
     const old = currentState();
-    jest.mocked(readRecorded).mockResolvedValue(old);
+    jest.mocked(readRecordedState).mockResolvedValue(old);
     beforeAnswer(() => operator.up({ vm: STOPPED }));
     await expect(runPurge(["kc1.var"], false)).rejects.toMatchObject(UNCONFIRMED);
     await operator.up({ vm: null });
@@ -297,7 +302,7 @@ describe("the host refuses what the last look at the state has missed", () => {
   guardTest("purge keeps a VM that an up has found again after a lost state", async () => {
     await operator.up({ vm: STOPPED });
     stack.state.clear();
-    jest.mocked(readRecorded).mockResolvedValue(currentState());
+    jest.mocked(readRecordedState).mockResolvedValue(currentState());
     beforeAnswer(() => operator.up({ vm: STOPPED }));
     await expect(runPurge(["kc1"], false)).rejects.toMatchObject(UNCONFIRMED);
     await operator.expectEmptyPreview({ vm: STOPPED });

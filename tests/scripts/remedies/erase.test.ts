@@ -3,13 +3,13 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import * as fs from "node:fs";
 import { dirname } from "node:path";
-import { prefixOf } from "../../../base/urn";
-import type { ValueMap } from "../../../base/wire";
-import { purgeCopy } from "../../../cli/commands/purge";
+import { urnPrefixForStack } from "../../../base/urn";
+import type { WireMap } from "../../../base/wire";
+import { purgeSiteCopy } from "../../../cli/commands/purge";
 import type { Terminal } from "../../../cli/terminal";
-import { StackHosts, parseConfig } from "../../../provider/operations";
-import { sharedName } from "../../../provider/resources/hypervisor/hostRecords";
-import { stackField } from "../../../provider/resources/vm/rename";
+import { StackHosts, parseProviderConfig } from "../../../provider/operations";
+import { sharedClaimName } from "../../../provider/resources/hypervisor/hostRecords";
+import { recordUrnPrefix } from "../../../provider/resources/vm/rename";
 import { followRemedy } from "../../remedies/follow";
 import { GUARD, SOAK, THOROUGH, soakTest, spread } from "../../selection";
 import { stepsUpTo } from "../../sample";
@@ -104,9 +104,9 @@ describe("onDestroy: erase", () => {
 
 describe("a copy", () => {
   const NAME = { stack: "dev-2", project: "model" };
-  const prefix = prefixOf(NAME);
+  const prefix = urnPrefixForStack(NAME);
   const LASTING: Site = { hypervisor: { shared: true } };
-  const site = (more: ValueMap = {}, memoryMiB = 1): Site => ({
+  const site = (more: WireMap = {}, memoryMiB = 1): Site => ({
     name: "dev-2-a",
     hypervisor: {
       ...{ shared: true, copyOf: "dev", cluster: "dev-2" },
@@ -122,7 +122,7 @@ describe("a copy", () => {
 
   async function withHosts<T>(work: (hosts: StackHosts) => Promise<T>): Promise<T> {
     const hosts = JSON.stringify({ hv1: endpointOf(host) });
-    const config = parseConfig({ hosts, agent: "false", privateKey: key.privateKey });
+    const config = parseProviderConfig({ hosts, agent: "false", privateKey: key.privateKey });
     const all = new StackHosts({ config, resources: [], prefix }, new AbortController().signal);
     return work(all).finally(() => all.close());
   }
@@ -148,7 +148,7 @@ describe("a copy", () => {
     put("microvms/dev-2-a/etc/secret");
     const [fresh, holder] = newStack("dev-2");
     const purge = (hosts: StackHosts) =>
-      purgeCopy(terminal, hosts, { resources: [], prefix }, { confirm: "dev-2" });
+      purgeSiteCopy(terminal, hosts, { resources: [], prefix }, { confirm: "dev-2" });
     await followRemedy(holder, {
       refused: site(),
       says: ["of an earlier copy", "pulumi-microvm purge dev-2 --stack dev-2"],
@@ -176,7 +176,7 @@ describe("a copy", () => {
     const most = Math.floor(total / 1024) - 10;
     const holder = newStack("dev-2")[1];
     const lease = 'held by "$(id)\t"urn":"x" until noon';
-    const large = (more: ValueMap): Site => ({ ...site(more, most), vm: null });
+    const large = (more: WireMap): Site => ({ ...site(more, most), vm: null });
     await followRemedy(holder, {
       refused: large({}),
       says: ["this site reserves", "set a lower `reserve`"],
@@ -201,7 +201,7 @@ describe("a copy", () => {
   });
 
   const ERASE = {
-    ...{ stack: stackField(prefix), claim: sharedName(prefix), copy: "yes" },
+    ...{ stack: recordUrnPrefix(prefix), claim: sharedClaimName(prefix), copy: "yes" },
     ...{ vms: "dev-2-a", clusters: "dev-2", spared: "" },
   };
 

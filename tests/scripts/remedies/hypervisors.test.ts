@@ -1,6 +1,6 @@
 /** The remedies for hypervisors. */
 import * as fs from "node:fs";
-import type { ValueMap } from "../../../base/wire";
+import type { WireMap } from "../../../base/wire";
 import { followRemedy } from "../../remedies/follow";
 import { soakTest } from "../../selection";
 import { storePath } from "../operations";
@@ -113,7 +113,7 @@ describe("a hypervisor", () => {
 
   soakTest("that two stacks share has each address once", async () => {
     const [, second] = newStack("second");
-    const wanting = (name: string, ip: string): ValueMap => ({
+    const wanting = (name: string, ip: string): WireMap => ({
       shared: true,
       wants: [{ name, memoryMiB: 1, ip }],
     });
@@ -134,7 +134,7 @@ describe("a hypervisor", () => {
     });
   });
 
-  soakTest.each<[string, ValueMap, string]>([
+  soakTest.each<[string, WireMap, string]>([
     ["there is no bridge br1", { bridge: "br1" }, "correct bridge in the site"],
     ["eno2 is not a port of br0", { nic: "eno2" }, "Correct nic in the site"],
     ["the host has no interface eno3", { nic: "eno3", system: storePath("b") }, "Correct nic in"],

@@ -2,7 +2,7 @@
 import * as fs from "node:fs";
 import { delimiter } from "node:path";
 import { outputOf } from "../../../base/process";
-import type { ValueMap } from "../../../base/wire";
+import type { WireMap } from "../../../base/wire";
 import { storePath } from "../operations";
 import type { Sandbox } from "../sandbox";
 import { box, useStack } from "./site";
@@ -32,7 +32,7 @@ export function make(on: Sandbox, name: string, { kernel = "1", code = 0 } = {})
   return system;
 }
 
-export const systemOf = (name: string, more: ValueMap = {}): ValueMap => ({
+export const systemOf = (name: string, more: WireMap = {}): WireMap => ({
   drvPath: storePath(`${name}.drv`),
   toplevel: storePath(name),
   ...more,

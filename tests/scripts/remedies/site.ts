@@ -3,10 +3,10 @@
  * begins with the running VM kc1 and its volume `var`.
  */
 import * as fs from "node:fs";
-import { CHECK_NAMES } from "../../../contract/names";
-import { messageOf } from "../../../base/errors";
-import { Secret } from "../../../base/wire";
-import type { ValueMap } from "../../../base/wire";
+import { HOST_CHECK_NAMES } from "../../../contract/names";
+import { errorText } from "../../../base/errors";
+import { SecretValue } from "../../../base/wire";
+import type { WireMap } from "../../../base/wire";
 import { MACHINE_ID, keyPair } from "../../grpc/scriptedHost";
 import type { Operator } from "../../remedies/follow";
 import { storePath } from "../operations";
@@ -20,20 +20,20 @@ import type { Program } from "../stack";
 export interface Site {
   /** The provider's configuration of hv1. */
   host?: { maintenance?: true; forget?: true; retired?: true; port?: number; hostKey?: string };
-  hypervisor?: ValueMap;
+  hypervisor?: WireMap;
   /** The inputs of its `NixosSystem`. Default: the site does not manage it. */
-  system?: ValueMap;
+  system?: WireMap;
   /** Further hypervisors: their configuration, and their resources. */
   others?: { hosts: object; program: Program };
   machineId?: string;
   name?: string;
   renamedFrom?: string;
   /** null: the site has no VM. */
-  vm?: ValueMap | null;
-  volumes?: Record<string, ValueMap>;
+  vm?: WireMap | null;
+  volumes?: Record<string, WireMap>;
 }
 
-export const OFF = Object.fromEntries(CHECK_NAMES.map((check) => [check, "off"]));
+export const OFF = Object.fromEntries(HOST_CHECK_NAMES.map((check) => [check, "off"]));
 export const IMAGE = "/var/lib/microvms/kc1/var.img";
 export const STOPPED = { running: false };
 export const key = keyPair();
@@ -74,7 +74,7 @@ export function newStack(name: string): [Stack, Operator<Site>, (site: Site) => 
   let current: Site = {};
   const own = new Stack(name, () => {
     const hosts = { hv1: { ...endpointOf(host), ...current.host }, ...current.others?.hosts };
-    const privateKey = new Secret(key.privateKey);
+    const privateKey = new SecretValue(key.privateKey);
     return { hosts: JSON.stringify(hosts), agent: "false", privateKey };
   });
   const use = (site: Site): Program => programOf((current = site));
@@ -83,7 +83,7 @@ export function newStack(name: string): [Stack, Operator<Site>, (site: Site) => 
     own,
     {
       up,
-      refusal: (site) => up(site).then(() => Promise.reject(new Error("accepted")), messageOf),
+      refusal: (site) => up(site).then(() => Promise.reject(new Error("accepted")), errorText),
       expectEmptyPreview: async (site) => expect(await own.preview(use(site))).toEqual([]),
     },
     use,
@@ -116,7 +116,7 @@ export function useStack(): void {
 export const expectData = (image = IMAGE): void =>
   expect(fs.readFileSync(box.moved(image)).subarray(4096, 4104).toString()).toBe("precious");
 export const remove = (path: string) => (): void => fs.rmSync(box.path(path), { recursive: true });
-export const withVar = (more: ValueMap, vm: ValueMap = {}): Site => ({
+export const withVar = (more: WireMap, vm: WireMap = {}): Site => ({
   vm,
   volumes: { var: more },
 });

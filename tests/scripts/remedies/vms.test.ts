@@ -1,6 +1,6 @@
 /** The remedies for VMs. */
 import * as fs from "node:fs";
-import type { ValueMap } from "../../../base/wire";
+import type { WireMap } from "../../../base/wire";
 import { keyPair, startScriptedHost } from "../../grpc/scriptedHost";
 import type { ScriptedHost } from "../../grpc/scriptedHost";
 import { followProcedure, followRemedy } from "../../remedies/follow";
@@ -118,7 +118,7 @@ describe("a VM", () => {
 soakDescribe("a VM with an address", () => {
   const [ADDRESS, OTHER] = ["198.18.0.21", "198.18.0.22"];
   const [MAC, FOREIGN] = ["02:00:00:00:00:21", "02:00:00:00:00:99"];
-  const at = (more: ValueMap = {}): Site => ({ vm: { address: ADDRESS, mac: MAC, ...more } });
+  const at = (more: WireMap = {}): Site => ({ vm: { address: ADDRESS, mac: MAC, ...more } });
   /** It proves its host key, and refuses each login. */
   let guest: ScriptedHost;
 
@@ -141,7 +141,7 @@ soakDescribe("a VM with an address", () => {
     });
   }
 
-  test.each<[string, string, string, ValueMap]>([
+  test.each<[string, string, string, WireMap]>([
     ["Set another ip", ADDRESS, FOREIGN, { address: OTHER }],
     ["set hypervisors.hv1.checks.address: warn", ADDRESS, FOREIGN, { addressCheck: "warn" }],
     ["Set another mac", OTHER, MAC, { mac: "02:00:00:00:00:22" }],

@@ -1,6 +1,6 @@
 /** The remedies for volumes. */
 import * as fs from "node:fs";
-import type { ValueMap } from "../../../base/wire";
+import type { WireMap } from "../../../base/wire";
 import { followProcedure, followRemedy } from "../../remedies/follow";
 import { soakTest } from "../../selection";
 import { IMAGE, STOPPED, box, expectData, operator, remove, useStack, withVar } from "./site";
@@ -91,7 +91,7 @@ describe("a volume", () => {
   });
 
   soakTest("is erased after its VM has stopped", async () => {
-    const osd = (more: ValueMap, vm: ValueMap = {}): Site => ({
+    const osd = (more: WireMap, vm: WireMap = {}): Site => ({
       vm,
       volumes: { var: {}, osd: { fsType: "none", label: "", ...more } },
     });
@@ -133,7 +133,7 @@ describe("a volume", () => {
 });
 
 soakTest("the disk of an old Ceph cluster is erased, and only once", async () => {
-  const osd = (more: ValueMap, vm: ValueMap = {}): Site => ({
+  const osd = (more: WireMap, vm: WireMap = {}): Site => ({
     vm,
     volumes: { var: {}, osd: { fsType: "none", label: "", ...more } },
   });

@@ -1,15 +1,16 @@
 /** Each command in a message gets its target. */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { OWN_COMMANDS, withMachine, withTarget } from "../../../base/advice";
-import { silentLog, withStack } from "../../../base/log";
-import { makeProgram } from "../../../cli/program";
-import { processTerminal } from "../../../cli/terminal";
-import { valueChange } from "../../../gitops/forecast/values";
+import { PROJECT_COMMANDS, fillSshMachineName, addTargetToCommands } from "../../../base/advice";
+import { silentLog, logWithStackName } from "../../../base/log";
+import { buildCliProgram } from "../../../cli/program";
+import { makeStdioTerminal } from "../../../cli/terminal";
+import { describeValueChange } from "../../../gitops/forecast/values";
 
 const OWN = "npx pulumi-microvm -C '/my site'";
 const PULUMI = "pulumi -C '/my site'";
-const shown = (text: string): string => withTarget(text, { stack: "dev", directory: "/my site" });
+const shown = (text: string): string =>
+  addTargetToCommands(text, { stack: "dev", directory: "/my site" });
 
 test.each([
   ["Erase it: pulumi-microvm purge kw1", `Erase it: ${OWN} --stack=dev purge kw1`],
@@ -45,14 +46,16 @@ test.each([
 ])("prose and data stay: %s", (text) => expect(shown(text)).toBe(text));
 
 test("the CLI adds the directory and the organization to the stack of the provider", () => {
-  const text = withTarget("Run pulumi up, or pulumi-microvm status.", { stack: "dev-2" });
-  expect(withTarget(text, { stack: "acme/site/dev", directory: "/a", program: "/a/cli" })).toBe(
+  const text = addTargetToCommands("Run pulumi up, or pulumi-microvm status.", { stack: "dev-2" });
+  expect(
+    addTargetToCommands(text, { stack: "acme/site/dev", directory: "/a", program: "/a/cli" }),
+  ).toBe(
     "Run pulumi -C /a up --stack=acme/site/dev-2, or /a/cli -C /a --stack=acme/site/dev-2 status.",
   );
 });
 
 test("Pulumi gets the passphrase that only the CLI knows", () => {
-  expect(withTarget("Run pulumi up", { stack: "dev", passphraseFile: "/p" })).toBe(
+  expect(addTargetToCommands("Run pulumi up", { stack: "dev", passphraseFile: "/p" })).toBe(
     "Run PULUMI_CONFIG_PASSPHRASE_FILE=/p pulumi up --stack=dev",
   );
 });
@@ -60,7 +63,7 @@ test("Pulumi gets the passphrase that only the CLI knows", () => {
 test("the provider names the stack of the resource in its log and in its notices", () => {
   const urn = "urn:pulumi:dev::site::microvm:index:MicroVm::kw1";
   const said: unknown[] = [];
-  const log = withStack({
+  const log = logWithStackName({
     ...silentLog,
     warning: (_, text) => void said.push(text),
     notice: (notice) => void said.push(notice),
@@ -74,16 +77,18 @@ test("the provider names the stack of the resource in its log and in its notices
 });
 
 test("the remedy of a script gets the name of its machine", () => {
-  expect(withMachine("Check NAME: pulumi-microvm ssh NAME ls", "hv1")).toBe(
+  expect(fillSshMachineName("Check NAME: pulumi-microvm ssh NAME ls", "hv1")).toBe(
     "Check NAME: pulumi-microvm ssh hv1 ls",
   );
 });
 
 test("it knows each command of the CLI that works on a project", () => {
-  const names = makeProgram(processTerminal(), "0", () => undefined).commands.map((one) =>
+  const names = buildCliProgram(makeStdioTerminal(), "0", () => undefined).commands.map((one) =>
     one.name(),
   );
-  expect([...OWN_COMMANDS, "init", "queue", "completion", "complete"].sort()).toEqual(names.sort());
+  expect([...PROJECT_COMMANDS, "init", "queue", "completion", "complete"].sort()).toEqual(
+    names.sort(),
+  );
 });
 
 test("no message of the product has a command that it misses, or a placeholder for a host", () => {
@@ -104,13 +109,13 @@ test("no message of the product has a command that it misses, or a placeholder f
 
 test("the configuration of a copy is that of its site's stack", () => {
   const text = "Run: pulumi config set a b, then: pulumi-microvm status";
-  expect(withTarget(text, { stack: "dev-1", configStack: "dev" })).toBe(
+  expect(addTargetToCommands(text, { stack: "dev-1", configStack: "dev" })).toBe(
     "Run: pulumi config set --stack=dev a b, then: npx pulumi-microvm --stack=dev-1 status",
   );
 });
 
 test("a command in a changed value is data", () => {
   const script = (last: string): string => `${"echo\n".repeat(20)}make && pulumi ${last}`;
-  const [line = ""] = valueChange("data.run", script("up"), script("refresh"));
+  const [line = ""] = describeValueChange("data.run", script("up"), script("refresh"));
   expect(shown(line)).toBe('data.run changes: "make && pulumi up" -> "make && pulumi refresh"');
 });

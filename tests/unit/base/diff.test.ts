@@ -1,17 +1,19 @@
 import * as fc from "fast-check";
-import { changesBetween, isIgnored, joinPath } from "../../../base/diff";
-import { UNKNOWN, toMap } from "../../../base/wire";
+import { diffProperties, isIgnoredPath, joinPropertyPath } from "../../../base/diff";
+import { UNKNOWN_VALUE, toPropertyMap } from "../../../base/wire";
 
 const json = fc.dictionary(fc.string({ maxLength: 8 }), fc.jsonValue({ maxDepth: 3 }), {
   maxKeys: 5,
   noNullPrototype: true,
 });
 
-describe("changesBetween", () => {
+describe("diffProperties", () => {
   test("is empty for equal values", () => {
     fc.assert(
       fc.property(json, (map) => {
-        expect(changesBetween(toMap(map), toMap(structuredClone(map)), true).size).toBe(0);
+        expect(
+          diffProperties(toPropertyMap(map), toPropertyMap(structuredClone(map)), true).size,
+        ).toBe(0);
       }),
     );
   });
@@ -20,14 +22,14 @@ describe("changesBetween", () => {
     fc.assert(
       fc.property(json, json, (a, b) => {
         const same = JSON.stringify(sorted(a)) === JSON.stringify(sorted(b));
-        expect(changesBetween(toMap(a), toMap(b), true).size === 0).toBe(same);
-        expect(changesBetween(toMap(b), toMap(a), true).size === 0).toBe(same);
+        expect(diffProperties(toPropertyMap(a), toPropertyMap(b), true).size === 0).toBe(same);
+        expect(diffProperties(toPropertyMap(b), toPropertyMap(a), true).size === 0).toBe(same);
       }),
     );
   });
 
   test("names the path and the kind", () => {
-    const changes = changesBetween(
+    const changes = diffProperties(
       { a: { b: 1, gone: 1 }, l: [1] },
       { a: { b: 2, c: 3 }, l: [1, 2] },
       false,
@@ -41,19 +43,19 @@ describe("changesBetween", () => {
   });
 
   test("shows an unknown value as changed", () => {
-    expect([...changesBetween({ a: 1 }, { a: UNKNOWN }, true).keys()]).toEqual(["a"]);
+    expect([...diffProperties({ a: 1 }, { a: UNKNOWN_VALUE }, true).keys()]).toEqual(["a"]);
   });
 });
 
 test("paths are Pulumi's", () => {
-  expect(joinPath("a", "b-c")).toBe("a.b-c");
-  expect(joinPath("a", "b.c")).toBe('a["b.c"]');
+  expect(joinPropertyPath("a", "b-c")).toBe("a.b-c");
+  expect(joinPropertyPath("a", "b.c")).toBe('a["b.c"]');
 });
 
 test("ignoreChanges covers a path and all below it", () => {
-  expect(isIgnored("a.b", ["a"])).toBe(true);
-  expect(isIgnored("ab", ["a"])).toBe(false);
-  expect(isIgnored("x", ["*"])).toBe(true);
+  expect(isIgnoredPath("a.b", ["a"])).toBe(true);
+  expect(isIgnoredPath("ab", ["a"])).toBe(false);
+  expect(isIgnoredPath("x", ["*"])).toBe(true);
 });
 
 function sorted(one: unknown): unknown {

@@ -1,4 +1,4 @@
-import { Limiter } from "../../../base/limit";
+import { TaskLimiter } from "../../../base/limit";
 import { Wait, pause, within } from "../../../base/wait";
 
 const signal = new AbortController().signal;
@@ -6,7 +6,7 @@ const wait = (milliseconds = 5_000): Wait =>
   new Wait("hv1", { deadline: Date.now() + milliseconds, signal });
 
 test("a waiting task reports the limit, the running tasks and its position", async () => {
-  const limiter = new Limiter(2, "a slot for VMs on hv1");
+  const limiter = new TaskLimiter(2, "a slot for VMs on hv1");
   const lines: string[] = [];
   let open = (): void => undefined;
   const gate = new Promise<void>((resolve) => (open = resolve));
@@ -26,7 +26,7 @@ test("a waiting task reports the limit, the running tasks and its position", asy
 });
 
 test("a wait that times out in the queue names its reason, and the task never starts", async () => {
-  const limiter = new Limiter(1, "a slot for VMs on hv1");
+  const limiter = new TaskLimiter(1, "a slot for VMs on hv1");
   let open = (): void => undefined;
   const gate = new Promise<void>((resolve) => (open = resolve));
   const first = limiter.run(wait(), () => gate, { name: "kw1" });
@@ -41,7 +41,7 @@ test("a wait that times out in the queue names its reason, and the task never st
 });
 
 test("as many tasks run at once as the limit allows, also after a failure", async () => {
-  const limiter = new Limiter(2);
+  const limiter = new TaskLimiter(2);
   let running = 0;
   let most = 0;
   const task = async (fails: boolean): Promise<void> => {
@@ -73,7 +73,7 @@ test("the limits of a step do not change those of the call", () => {
 });
 
 test("tasks that arrive together start by their names", async () => {
-  const limiter = new Limiter(1, "a change", 10);
+  const limiter = new TaskLimiter(1, "a change", 10);
   const started: string[] = [];
   const work = async (name: string): Promise<void> => {
     started.push(name);
@@ -89,7 +89,7 @@ describe("with a fake clock", () => {
   afterEach(() => jest.useRealTimers());
 
   test("tasks that arrive together report their places, and each change of them", async () => {
-    const limiter = new Limiter(1, "a change of the workers", 500);
+    const limiter = new TaskLimiter(1, "a change of the workers", 500);
     const lines: string[] = [];
     const run = (name: string): Promise<void> =>
       limiter.run(wait(300_000), () => pause(60_000, signal), {

@@ -1,14 +1,14 @@
 /** Text in the messages of Pulumi's engine. tests/kube/engineText.test.ts has the real engine. */
-import { engineText, fromEngineText } from "../../../base/printable";
+import { toEngineText, unescapeEngineText } from "../../../base/printable";
 import { RunError } from "../../../components/sdk/messages";
 
 test.each(["<{% url 'stop' %}>", "<{%reset%}>", "a <{%", "<{<{%%", "a\n<{%\n%}>", "{{ a }} 5%"])(
   "%j has no colour directive for the engine, and comes back from its events",
   (text) => {
-    const sent = engineText(text);
+    const sent = toEngineText(text);
     expect(sent).not.toContain("<{%");
-    expect(engineText(sent)).toBe(sent);
+    expect(toEngineText(sent)).toBe(sent);
     expect(new RunError(text).message).toBe(sent);
-    expect(fromEngineText(`<{%fg 1%}>${sent}<{%reset%}>`)).toBe(text);
+    expect(unescapeEngineText(`<{%fg 1%}>${sent}<{%reset%}>`)).toBe(text);
   },
 );

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import type os from "node:os";
 import { dirname, join } from "node:path";
-import { privateDirectories, withPrivateDirectory } from "../../../base/privateDirectory";
+import { listPrivateDirectories, withPrivateDirectory } from "../../../base/privateDirectory";
 
 // The object of the module itself, so that the product sees the replacement.
 const actual = jest.requireActual<typeof os>("node:os");
@@ -20,7 +20,7 @@ function parentWith(runtime: string, temporary: string): Promise<string> {
   jest.spyOn(actual, "tmpdir").mockReturnValue(join(root, temporary));
   return withPrivateDirectory((path) => {
     expect(statSync(path).mode & 0o777).toBe(0o700);
-    expect(privateDirectories()).toContainEqual({ path, isLive: true });
+    expect(listPrivateDirectories()).toContainEqual({ path, isLive: true });
     return Promise.resolve(dirname(path));
   });
 }

@@ -9,7 +9,7 @@ import {
   sweepPrivateDirectories,
 } from "../../../base/privateDirectory";
 import { runProgram } from "../../../base/process";
-import { endWithout, interruptible } from "../../../cli/interrupt";
+import { exitOnClosedOutput, runInterruptibly } from "../../../cli/interrupt";
 import { startPulumi } from "../../../cli/state/pulumi";
 import { checkout } from "../../../lab/paths";
 
@@ -63,9 +63,9 @@ test("what Pulumi leaves in TMPDIR goes with it, also if it is killed", async ()
 
 test("a closed output cancels the work, which keeps its directory for the cleanup", async () => {
   const output = new EventEmitter();
-  endWithout(output);
+  exitOnClosedOutput(output);
   const path = makePrivateDirectory(tmpdir());
-  const isCancelled = await interruptible((signal) => {
+  const isCancelled = await runInterruptibly((signal) => {
     output.emit("error");
     return Promise.resolve(signal.aborted);
   });

@@ -1,4 +1,4 @@
-import { isAborted, isNotInstalled, outputOf, runProgram } from "../../../base/process";
+import { isAbortError, isProgramMissing, outputOf, runProgram } from "../../../base/process";
 
 test("any exit code is a result, with the end of the standard error", async () => {
   const script = "cat; printf abcdef >&2; exit 3";
@@ -8,9 +8,9 @@ test("any exit code is a result, with the end of the standard error", async () =
 
 test("a program ends at its time limit, and when it is aborted", async () => {
   await expect(outputOf("sleep", ["600"], { timeoutMs: 1 })).rejects.toThrow("SIGTERM");
-  expect(await runProgram("sleep", ["600"], { signal: AbortSignal.abort() }).catch(isAborted)).toBe(
-    true,
-  );
+  expect(
+    await runProgram("sleep", ["600"], { signal: AbortSignal.abort() }).catch(isAbortError),
+  ).toBe(true);
 });
 
 test("the time limit of a missing program does not keep this process alive", async () => {
@@ -18,5 +18,5 @@ test("the time limit of a missing program does not keep this process alive", asy
   const before = timers();
   const missing = runProgram("no-such-program", [], { timeoutMs: 600_000 });
   expect(timers()).toEqual(before);
-  expect(await missing.catch(isNotInstalled)).toBe(true);
+  expect(await missing.catch(isProgramMissing)).toBe(true);
 });

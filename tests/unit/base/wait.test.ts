@@ -1,7 +1,7 @@
 /** Every wait has an end. */
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { NotYet, Wait, poll, retry } from "../../../base/wait";
+import { PollAgain, Wait, poll, retry } from "../../../base/wait";
 
 function collectGarbage(): void {
   setFlagsFromString("--expose-gc");
@@ -24,8 +24,8 @@ test("a deadline survives a garbage collection", async () => {
 });
 
 describe("poll", () => {
-  const notYet = (count: number, onRetry?: () => void): Promise<NotYet> =>
-    Promise.resolve(new NotYet(new Error(`cause ${count}`), onRetry));
+  const notYet = (count: number, onRetry?: () => void): Promise<PollAgain> =>
+    Promise.resolve(new PollAgain(new Error(`cause ${count}`), onRetry));
 
   test("returns the first result, and reports each retry", async () => {
     const onRetry = jest.fn();

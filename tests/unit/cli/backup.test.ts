@@ -7,21 +7,21 @@ import { delimiter, dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { parse } from "yaml";
 import { openBackup, verifyBackup } from "../../../cli/backup/archive";
-import { timeOf, verifyCommand } from "../../../cli/commands/backup";
-import { restore } from "../../../cli/commands/restore";
-import { exitCodeOf } from "../../../cli/errors";
+import { backupTime, backupCheckHint } from "../../../cli/commands/backup";
+import { restoreCommand } from "../../../cli/commands/restore";
+import { exitCodeForError } from "../../../cli/errors";
 import { ask } from "../../../cli/question";
-import { withCluster } from "../../../cli/state/cluster";
+import { withStackCluster } from "../../../cli/state/cluster";
 import type { Terminal } from "../../../cli/terminal";
-import { planRestore, restoreCluster } from "../../../provider/operations";
+import { planClusterRestore, restoreCluster } from "../../../provider/operations";
 import { contextOf } from "../provider/context";
 import { identity } from "../clients/kube/apiServer";
 import { parseCommandLine } from "./commandLine";
 
 jest.mock("../../../cli/question", () => ({ ask: jest.fn() }));
-jest.mock("../../../cli/state/cluster", () => ({ withCluster: jest.fn() }));
+jest.mock("../../../cli/state/cluster", () => ({ withStackCluster: jest.fn() }));
 jest.mock("../../../provider/resources/k0sCluster/restore", () => ({
-  planRestore: jest.fn(),
+  planClusterRestore: jest.fn(),
   restoreCluster: jest.fn(),
 }));
 
@@ -141,9 +141,9 @@ test("restore changes nothing if the file is replaced while the question is open
   const plan = { target: { ...target, ...unread }, others: [], kubelets: [], answering: [] };
   const context = contextOf("urn:pulumi:prod::site::microvm:index:K0sCluster::cluster");
   jest
-    .mocked(withCluster)
+    .mocked(withStackCluster)
     .mockImplementation((_terminal, _flags, work) => work({ context, caFingerprint: undefined }));
-  jest.mocked(planRestore).mockResolvedValue(plan);
+  jest.mocked(planClusterRestore).mockResolvedValue(plan);
   jest.mocked(ask).mockImplementation(() => {
     backup();
     return Promise.resolve("production");
@@ -155,7 +155,7 @@ test("restore changes nothing if the file is replaced while the question is open
     during: (_what, work) => work(),
   };
   const flags = { directory, stack: "prod", yes: false, force: false };
-  expect(await restore(terminal, made, flags).catch(exitCodeOf)).toBe(4);
+  expect(await restoreCommand(terminal, made, flags).catch(exitCodeForError)).toBe(4);
   expect(jest.mocked(ask).mock.calls[0]?.[0]).toContain("in the stack prod");
   expect(restoreCluster).not.toHaveBeenCalled();
 });
@@ -182,7 +182,10 @@ test.each(["gnu", "pax"])(
 
 test("its age is told", () => {
   const ago = (hours: number): string =>
-    timeOf({ made: new Date(Date.now() - hours * 3_600_000) }).replace(/^[-\d]{10} \d\d:\d\d /, "");
+    backupTime({ made: new Date(Date.now() - hours * 3_600_000) }).replace(
+      /^[-\d]{10} \d\d:\d\d /,
+      "",
+    );
   expect([0, 1, 47, 49, 24 * 30].map(ago)).toEqual([
     "UTC (0 hours ago)",
     "UTC (1 hour ago)",
@@ -246,7 +249,7 @@ test("without age, the remedy is to install it", async () => {
 });
 
 test("the command that `backup fetch` prints next is complete", async () => {
-  const [program, ...words] = verifyCommand("/tmp/cluster.tar.gz.age").split(" ");
+  const [program, ...words] = backupCheckHint("/tmp/cluster.tar.gz.age").split(" ");
   expect(program).toBe("pulumi-microvm");
   await parseCommandLine(words);
   await expect(parseCommandLine(words.slice(0, -2))).rejects.toThrow("--identity");

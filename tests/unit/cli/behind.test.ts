@@ -3,16 +3,16 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { purge } from "../../../cli/commands/purge";
-import { eraseVm } from "../../../cli/destroy/vmData";
+import { purgeCommand } from "../../../cli/commands/purge";
+import { eraseVmData } from "../../../cli/destroy/vmData";
 import { siteFile } from "../../../cli/state/site";
-import { withHosts } from "../../../cli/state/state";
+import { withStackHosts } from "../../../cli/state/state";
 import type { Terminal } from "../../../cli/terminal";
-import { StackHosts, parseConfig } from "../../../provider/operations";
+import { StackHosts, parseProviderConfig } from "../../../provider/operations";
 
-jest.mock("../../../cli/destroy/vmData", () => ({ eraseVm: jest.fn() }));
-jest.mock("../../../cli/state/site", () => ({ siteFile: jest.fn(), readSite: jest.fn() }));
-jest.mock("../../../cli/state/state", () => ({ withHosts: jest.fn() }));
+jest.mock("../../../cli/destroy/vmData", () => ({ eraseVmData: jest.fn() }));
+jest.mock("../../../cli/state/site", () => ({ siteFile: jest.fn(), readSiteModel: jest.fn() }));
+jest.mock("../../../cli/state/state", () => ({ withStackHosts: jest.fn() }));
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-behind-"));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -33,17 +33,20 @@ test("purge refuses until the user has pulled", async () => {
     commit() { git -c user.name=A -c user.email=a@example.org commit --allow-empty -m "$1"; }
     commit older && git branch older && commit newer
     git checkout older && git branch --set-upstream-to=main`);
-  const state = { config: parseConfig({ hosts: "{}" }), resources: [], prefix: "" };
+  const state = { config: parseProviderConfig({ hosts: "{}" }), resources: [], prefix: "" };
   const stackHosts = new StackHosts(state, new AbortController().signal);
-  jest.mocked(withHosts).mockImplementation((_terminal, _flags, work) => work(stackHosts, state));
+  jest
+    .mocked(withStackHosts)
+    .mockImplementation((_terminal, _flags, work) => work(stackHosts, state));
   jest.mocked(siteFile).mockResolvedValue({ file: join(directory, "site.yaml") });
-  const run = (erase: boolean) => purge(terminal, ["web"], { directory, stack: "prod", erase });
+  const run = (erase: boolean) =>
+    purgeCommand(terminal, ["web"], { directory, stack: "prod", erase });
 
   for (const erase of [true, false]) {
     await expect(run(erase)).rejects.toThrow(/is behind: .* may not remove: web$/);
   }
-  expect(eraseVm).not.toHaveBeenCalled();
+  expect(eraseVmData).not.toHaveBeenCalled();
   sh("git pull --ff-only");
   await run(true);
-  expect(eraseVm).toHaveBeenCalled();
+  expect(eraseVmData).toHaveBeenCalled();
 });

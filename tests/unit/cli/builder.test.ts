@@ -1,13 +1,13 @@
 /** `doctor` on a Mac. The stand-in prints the form of `nix config show --json`. */
 import { writeFileSync } from "node:fs";
-import { builderFindings } from "../../../cli/doctor/builder";
+import { checkLinuxBuilder } from "../../../cli/doctor/builder";
 import { plainLabModel } from "../../siteFiles";
 import { place, useStandIns } from "./standIns";
 
 useStandIns();
 
 const findingsOf = (model = plainLabModel(), ofKw2 = "x86_64-linux") =>
-  builderFindings(model, () =>
+  checkLinuxBuilder(model, () =>
     Promise.resolve({
       machines: { kw1: { system: "x86_64-linux" }, kw2: { system: ofKw2 } },
       hypervisors: {},

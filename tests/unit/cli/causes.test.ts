@@ -1,8 +1,8 @@
 /** Each cause once, at its object, in the words of the site file. */
 import { problemsOfUp } from "../../../cli/preview/build";
-import { failureText } from "../../../cli/report/failure";
-import { details, driftTable } from "../../../cli/report/sections";
-import { siteKeyOf, wholeSiteKeyOf } from "../../../contract/changes/siteWords";
+import { formatFailedRun } from "../../../cli/report/failure";
+import { changeDetailsBlock, driftTable } from "../../../cli/report/sections";
+import { siteKeyForProperty, fullSiteKeyForProperty } from "../../../contract/changes/siteWords";
 import { END, build, logOf, plain, planOf, refresh, said, step, urnOf } from "./eventLog";
 
 const WHAT = "hv2 (192.0.2.12:22): cannot be reached: timeout";
@@ -53,7 +53,7 @@ test("a failed up ends with its cause and the remedy, without the secrets of its
     exitCode: 1,
   });
   expect(
-    failureText(problems, (text) => text)
+    formatFailedRun(problems, (text) => text)
       .split("\n")
       .slice(1),
   ).toEqual(["failed MicroVm kw2: hv2: kw2 did not start with [secret]", "  Check it."]);
@@ -73,7 +73,7 @@ test("details and drift have the keys of the site, and the model keeps its paths
     }),
     END,
   ]);
-  const text = details(model).items.join("");
+  const text = changeDetailsBlock(model).items.join("");
   expect(text).toContain("- `vms.kw1.memory`: `192 MiB` → `256 MiB`");
   expect(text).toContain("- `ip`: `a` → `b`");
   expect(driftTable(model.drift, "").items.join("")).toMatch(/size.*64 MiB.*80 MiB/);
@@ -92,6 +92,6 @@ test.each([
   ["K0sCluster", "members.c1.address", "vms.c1.ip", "vms.c1.ip"],
   ["Seed", "values.timeoutSeconds", "values.timeoutSeconds", undefined],
 ])("%s %s is %s", (type, path, key, whole) => {
-  expect(siteKeyOf(type, path)).toBe(key);
-  expect(wholeSiteKeyOf(type, path, { host: "h", name: "a", vm: "b" })).toBe(whole);
+  expect(siteKeyForProperty(type, path)).toBe(key);
+  expect(fullSiteKeyForProperty(type, path, { host: "h", name: "a", vm: "b" })).toBe(whole);
 });

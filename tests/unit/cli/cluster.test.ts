@@ -1,8 +1,8 @@
 /** The plan of the cluster in a preview: in the model, the comment and on a terminal. */
 import type { ClusterPlan, ClusterStep } from "../../../contract/notices";
-import { comment } from "../../../cli/report/comment";
-import { textSummary } from "../../../cli/report/text";
-import { processTerminal } from "../../../cli/terminal";
+import { planComment } from "../../../cli/report/comment";
+import { formatPlanSummary } from "../../../cli/report/text";
+import { makeStdioTerminal } from "../../../cli/terminal";
 import { END, build, refresh, said, step, urnOf } from "./eventLog";
 
 const RUN = {
@@ -14,7 +14,7 @@ const RUN = {
   ignoresSecrets: false,
 };
 const FIRST_LINES = 25;
-const terminal = { ...processTerminal(), paint: (_: string, text: string): string => text };
+const terminal = { ...makeStdioTerminal(), paint: (_: string, text: string): string => text };
 
 const NODES = Array.from({ length: 20 }, (_, index) =>
   step("K0sNode", `kw${index}`, { op: "delete", old: {}, new: null }),
@@ -38,14 +38,14 @@ const blocked: ClusterStep = {
 test("without a cluster that changes, nothing is said of one", () => {
   const model = modelOf(undefined);
   expect(model).not.toHaveProperty("cluster");
-  expect(comment(model, RUN)).not.toMatch(/cluster/i);
+  expect(planComment(model, RUN)).not.toMatch(/cluster/i);
 });
 
 test("what blocks, leaves or interrupts is within the first lines, beside many deletions", () => {
   const interruption = "k0s restarts on kc1, without a quorum meanwhile";
   const unread = "The API does not answer: the plan assumes the recorded workers.";
   const model = modelOf({ steps: [leaves, blocked], interruption, unread }, NODES);
-  const text = comment(model, RUN);
+  const text = planComment(model, RUN);
   const head = text.split("\n").slice(0, FIRST_LINES).join("\n");
   expect(head).toMatch(
     /^## .*1 VM leaves the cluster.*a blocked step of the cluster, an interruption of the API\n/,
@@ -61,7 +61,7 @@ test("what blocks, leaves or interrupts is within the first lines, beside many d
 
 test("a change that is blocked is in the headline", () => {
   const change: ClusterStep = { ...blocked, action: "change", text: "kc3 changes" };
-  const text = comment(modelOf({ steps: [change] }), RUN);
+  const text = planComment(modelOf({ steps: [change] }), RUN);
   expect(text.split("\n")[0]).toContain("a blocked step of the cluster");
 });
 
@@ -73,17 +73,17 @@ test("a live switch that restarts k0s is in the headline", () => {
   const update = step("K0sNode", "kw1", { old: inputs, new: inputs, diff: { closure: "input" } });
   const same = step("MicroVm", "kw1", { op: "same", old: inputs, new: inputs });
   const { model } = build([same, update, END], { notices });
-  const text = comment(model, RUN);
+  const text = planComment(model, RUN);
   expect(text).toMatch(/^## `site\/prod`: k0s restarts on 1 VM\n/);
   expect(text).toContain("- **Members on which k0s restarts (1)**: `kw1`\n");
   expect(text).toContain(`| \`kw1\` on \`hv1\` | **live switch** | \`${reason}\` |`);
-  expect(textSummary(model, RUN, terminal)).toContain(`live switch kw1: ${reason}`);
+  expect(formatPlanSummary(model, RUN, terminal)).toContain(`live switch kw1: ${reason}`);
 });
 
 test("the steps are in the model and on a terminal", () => {
   const model = modelOf({ steps: [leaves, blocked], remark: "A remark." });
   expect(model.cluster?.steps.map(({ text }) => text)).toEqual(["kw1 leaves", "kc3 joins"]);
-  expect(textSummary(model, RUN, terminal)).toContain(
+  expect(formatPlanSummary(model, RUN, terminal)).toContain(
     "cluster prod:\n  1. kw1 leaves\n  2. kc3 joins\n" +
       "     blocked: etcd has no quorum; start the controllers that are down\n" +
       "cluster prod: A remark.",
@@ -93,8 +93,8 @@ test("the steps are in the model and on a terminal", () => {
 test("the hash of a plan, which `apply --hash` takes, is at the end on a terminal", () => {
   const model = modelOf(undefined);
   const hash = "ea7ac5a2a447".repeat(5);
-  expect(textSummary(model, { hash }, terminal).split("\n").at(-1)).toBe(`plan ${hash}`);
-  expect(textSummary(model, { hash: "" }, terminal)).not.toContain("plan");
+  expect(formatPlanSummary(model, { hash }, terminal).split("\n").at(-1)).toBe(`plan ${hash}`);
+  expect(formatPlanSummary(model, { hash: "" }, terminal)).not.toContain("plan");
 });
 
 test("a cluster that does not answer is one problem, not one for each hypervisor", () => {
@@ -116,10 +116,10 @@ test("a cluster that does not answer is one problem, not one for each hypervisor
     { host: "cluster prod", resources: ["K0sNode kw1", "K0sNode kw2"] },
   ]);
   expect(model.warnings).toMatchObject([{ resource: "K0sNode kw1", text: away }]);
-  const text = comment(model, RUN);
+  const text = planComment(model, RUN);
   expect(text).toMatch(/^## `site\/prod`: 2 resources not read, needs attention/);
   expect(text).toContain(`- **Not read: \`cluster prod\`** (\`${what}\`), so the real state`);
-  const summary = textSummary(model, RUN, terminal);
+  const summary = formatPlanSummary(model, RUN, terminal);
   expect(summary).toContain("not read cluster prod: unknown: ");
   expect(summary.split(what)).toHaveLength(2);
 });

@@ -2,10 +2,10 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { CommanderError } from "commander";
-import { status } from "../../../cli/commands/status";
-import { validate } from "../../../cli/commands/validate";
-import { planKey } from "../../../cli/preview/planKey";
-import { processTerminal } from "../../../cli/terminal";
+import { statusCommand } from "../../../cli/commands/status";
+import { validateCommand } from "../../../cli/commands/validate";
+import { derivePlanSigningKey } from "../../../cli/preview/planKey";
+import { makeStdioTerminal } from "../../../cli/terminal";
 import type { Terminal } from "../../../cli/terminal";
 import { StackHosts } from "../../../provider/operations";
 import { documented } from "../../troubleshooting";
@@ -160,9 +160,9 @@ describe("validate", () => {
       writeFileSync(place("site/site.json"), JSON.stringify({ hypervisors }));
       const notes: string[] = [];
       const note = (line: string): void => void notes.push(line);
-      const terminal = { ...processTerminal(), note, print: () => undefined };
+      const terminal = { ...makeStdioTerminal(), note, print: () => undefined };
       const flags = { directory: place(""), site: place("prod.yaml"), flake: false };
-      expect(await validate(terminal, flags)).toBe(0);
+      expect(await validateCommand(terminal, flags)).toBe(0);
       return notes.join("\n");
     };
     const hv1 = { nic: "eno1", bridge: "br0", hostIp: "192.0.2.11/24" };
@@ -250,14 +250,14 @@ test("SIGTERM ends status at once while it reads the state", async () => {
   const before = process.listenerCount("SIGTERM");
   const listeners: [string, number][] = [];
   const terminal: Terminal = {
-    ...processTerminal(),
+    ...makeStdioTerminal(),
     print: () => undefined,
     during: (what, work) => {
       listeners.push([what, process.listenerCount("SIGTERM") - before]);
       return work();
     },
   };
-  await status(terminal, { directory: place(""), stack: "prod", json: true });
+  await statusCommand(terminal, { directory: place(""), stack: "prod", json: true });
   expect(listeners).toEqual([
     ["reading the state", 0],
     ["looking at the hosts", 1],
@@ -284,18 +284,20 @@ describe("the key", () => {
   test("comes from its variable, else from the passphrase or its file", () => {
     writeFileSync(place("passphrase"), "a phrase\n");
     const [key, ofPhrase, ofFile] = [
-      planKey({ PULUMI_MICROVM_PLAN_KEY: KEY, PULUMI_CONFIG_PASSPHRASE: "a phrase" }),
-      planKey({ PULUMI_CONFIG_PASSPHRASE: "a phrase" }),
-      planKey({ PULUMI_CONFIG_PASSPHRASE_FILE: place("passphrase") }),
+      derivePlanSigningKey({ PULUMI_MICROVM_PLAN_KEY: KEY, PULUMI_CONFIG_PASSPHRASE: "a phrase" }),
+      derivePlanSigningKey({ PULUMI_CONFIG_PASSPHRASE: "a phrase" }),
+      derivePlanSigningKey({ PULUMI_CONFIG_PASSPHRASE_FILE: place("passphrase") }),
     ];
     expect(ofPhrase).toMatch(/^[0-9a-f]{64}$/);
     expect(ofFile).toBe(ofPhrase);
     expect(key).not.toBe(ofPhrase);
-    expect(planKey({ PULUMI_CONFIG_PASSPHRASE: "" })).toBeUndefined();
+    expect(derivePlanSigningKey({ PULUMI_CONFIG_PASSPHRASE: "" })).toBeUndefined();
   });
 
   test("must be long", () => {
-    expect(() => planKey({ PULUMI_MICROVM_PLAN_KEY: "short" })).toThrow(/fewer than 32 characters/);
+    expect(() => derivePlanSigningKey({ PULUMI_MICROVM_PLAN_KEY: "short" })).toThrow(
+      /fewer than 32 characters/,
+    );
   });
 });
 

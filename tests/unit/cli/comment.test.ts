@@ -1,9 +1,16 @@
 /** Comments: nothing in them can be taken for Markdown, they fit, and they have no secret. */
 import fc from "fast-check";
 import { buildPreview } from "../../../cli/preview/build";
-import { comment, wholeReport } from "../../../cli/report/comment";
+import { planComment, renderFullPlanReport } from "../../../cli/report/comment";
 import type { RunInfo } from "../../../cli/report/comment";
-import { cell, code, codeBlock, html, link, oneLine } from "../../../cli/report/escape";
+import {
+  mdCell,
+  code,
+  markdownCodeBlock,
+  htmlCodeElement,
+  markdownLink,
+  safeLine,
+} from "../../../cli/report/escape";
 import {
   END,
   componentStep,
@@ -40,7 +47,7 @@ describe("escaping", () => {
       fc.property(hostile, (text) => {
         const span = code(text);
         expect(span).not.toMatch(/[\n\u202e]/);
-        if (oneLine(text) === "") return span === "";
+        if (safeLine(text) === "") return span === "";
         const fence = /^`+/.exec(span)?.[0] ?? "";
         expect(span.endsWith(fence)).toBe(true);
         // The fence is longer than any run of backticks inside of it.
@@ -52,13 +59,13 @@ describe("escaping", () => {
   });
 
   test("a cell has no pipe that could end it", () => {
-    fc.assert(fc.property(hostile, (text) => expect(cell(text)).not.toMatch(/(^|[^\\])\|/)));
+    fc.assert(fc.property(hostile, (text) => expect(mdCell(text)).not.toMatch(/(^|[^\\])\|/)));
   });
 
   test("a block cannot be closed from inside", () => {
     fc.assert(
       fc.property(hostile, (text) => {
-        const lines = codeBlock(text).split("\n");
+        const lines = markdownCodeBlock(text).split("\n");
         const fence = (lines[0] ?? "").replace("text", "");
         expect(lines.at(-1)).toBe(fence);
         for (const line of lines.slice(1, -1)) expect(line).not.toContain(fence);
@@ -67,19 +74,21 @@ describe("escaping", () => {
   });
 
   test("HTML and links", () => {
-    expect(html("<img src=x onerror=alert(1)> @me #1")).not.toMatch(/[<@#](?!\/?code>|\d+;)/);
-    expect(link("job", "javascript:alert(1)")).toBe("job");
-    expect(link("job", "https://x/a b>c")).toBe("[job](<https://x/a%20b%3Ec>)");
+    expect(htmlCodeElement("<img src=x onerror=alert(1)> @me #1")).not.toMatch(
+      /[<@#](?!\/?code>|\d+;)/,
+    );
+    expect(markdownLink("job", "javascript:alert(1)")).toBe("job");
+    expect(markdownLink("job", "https://x/a b>c")).toBe("[job](<https://x/a%20b%3Ec>)");
   });
 
   test("long values are cut", () => {
-    expect(oneLine("x".repeat(400), 10)).toBe(`${"x".repeat(9)}…`);
+    expect(safeLine("x".repeat(400), 10)).toBe(`${"x".repeat(9)}…`);
   });
 });
 
 test("names and messages of a hostile site stay code", () => {
   const name = "`x` | </details> @me <script>";
-  const text = comment(
+  const text = planComment(
     modelOf(
       step("MicroVm", "kw1", { new: { name, host: "hv1" }, diff: { 'a["|"]': "input" } }),
       said("error", `${name}\n\`\`\`\n## Title\n@team`, urnOf("MicroVm", "kw1")),
@@ -101,7 +110,7 @@ describe("what a reviewer reads first", () => {
     const [urn = ""] = hosts;
     const error = "hv1 is not ready:\n  - kvm: no device. Remedy: Enable it.\n  - nix: none";
     const model = modelOf(step("Hypervisor", "hv1", { op: "same" }), said("error", error, urn));
-    const text = comment(model, RUN);
+    const text = planComment(model, RUN);
     expect(text).toContain(
       "- **Blocked (1)**: `Hypervisor hv1: hv1 is not ready: kvm: no device; nix: none`\n",
     );
@@ -110,7 +119,7 @@ describe("what a reviewer reads first", () => {
 
   test("a long line of a problem is folded, so that its end is seen", () => {
     const error = `broken:\n  - ${"word ".repeat(60)}end`;
-    const text = comment(modelOf(said("error", error, hosts[0])), RUN);
+    const text = planComment(modelOf(said("error", error, hosts[0])), RUN);
     const block = /```text\n([^]*?)```/.exec(text)?.[1] ?? "";
     expect(block.replaceAll(/\s+/g, " ")).toContain("word end");
     for (const line of block.split("\n")) expect(line.length).toBeLessThanOrEqual(102);
@@ -118,7 +127,10 @@ describe("what a reviewer reads first", () => {
 
   test("the same warning of two hosts is one, with both names", () => {
     const of = (host: string, urn: string): object => said("warning", `${host}: no KVM`, urn);
-    const text = comment(modelOf(of("hv1", hosts[0] ?? ""), of("hv2", hosts[1] ?? ""), END), RUN);
+    const text = planComment(
+      modelOf(of("hv1", hosts[0] ?? ""), of("hv2", hosts[1] ?? ""), END),
+      RUN,
+    );
     expect(text).toContain("- `Hypervisor hv1`, `Hypervisor hv2`: `no KVM`\n");
   });
 
@@ -127,7 +139,7 @@ describe("what a reviewer reads first", () => {
     const steps = [step("Volume", "a", gone), step("MicroVm", "kw1", gone)];
     const model = modelOf(...steps, componentStep("kw1", gone), END);
     expect(model.counts).toMatchObject({ delete: 2 });
-    const text = comment(model, RUN);
+    const text = planComment(model, RUN);
     expect(text).toContain("Resources: 2 to delete\n\n- **Deleted (2)**:\n  - `Volume a: ");
     expect(text).not.toContain("component");
   });
@@ -138,7 +150,7 @@ test("each volume whose data is lost is named, however many there are", () => {
     const old = { vm: `kw${index}`, name: "var", host: "hv1", image: "/i", onDelete: "delete" };
     return step("Volume", `kw${index}-var`, { op: "delete", old, new: null });
   });
-  const text = comment(modelOf(...steps, END), RUN);
+  const text = planComment(modelOf(...steps, END), RUN);
   const names = steps.map((_, index) => `\`kw${index}.var\``).join(", ");
   expect(text).toContain(`- **Data lost (20)**: ${names}\n`);
 });
@@ -155,7 +167,7 @@ describe("length", () => {
   const model = modelOf(...many, deleted, END);
 
   test("what is least important is left out first, and that is said", () => {
-    const text = comment(model, RUN);
+    const text = planComment(model, RUN);
     expect(text.length).toBeLessThanOrEqual(60_000);
     expect(text.length).toBeGreaterThan(55_000);
     expect(text).toMatch(
@@ -163,18 +175,18 @@ describe("length", () => {
     );
     expect(text).toContain("`Volume important");
     expect(text).toContain("Run it again");
-    expect(wholeReport(model, RUN)).not.toContain("left out");
-    expect(wholeReport(model, RUN)).toContain("update NixClosure kw399");
+    expect(renderFullPlanReport(model, RUN)).not.toContain("left out");
+    expect(renderFullPlanReport(model, RUN)).toContain("update NixClosure kw399");
   });
 
   test("an issue about drift refers to no artifact: its job has none", () => {
-    const text = comment(model, RUN, { kind: "drift" });
+    const text = planComment(model, RUN, { kind: "drift" });
     expect(text).toMatch(/\*\d+ resources left out\.\*/);
     expect(text).not.toContain("artifact");
   });
 
   test.each([0, 500, 1_000, 5_000, 20_000])("a comment fits into %i characters", (longest) => {
-    const text = comment(model, RUN, { longest });
+    const text = planComment(model, RUN, { longest });
     expect(text.length).toBeLessThanOrEqual(Math.max(longest, 120));
   });
 });
@@ -204,7 +216,11 @@ test("secrets never appear: in values, errors, warnings, notices or the end of s
   const notices = `${JSON.stringify(failure)}\n`;
   const recording = { events, notices, plan, stderr: CANARY, exitCode: 1 };
   const { model, hash } = buildPreview(recording, "key");
-  const all = [comment(model, RUN), wholeReport(model, RUN), JSON.stringify({ model, hash })];
+  const all = [
+    planComment(model, RUN),
+    renderFullPlanReport(model, RUN),
+    JSON.stringify({ model, hash }),
+  ];
   for (const text of all) expect(text).not.toContain("canary");
   // The test can fail: the log has them, and the report has their places.
   expect(events).toContain(CANARY);

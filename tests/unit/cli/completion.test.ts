@@ -3,9 +3,9 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { completionScript, completionsOf } from "../../../cli/commands/completion";
-import { makeProgram } from "../../../cli/program";
-import { processTerminal } from "../../../cli/terminal";
+import { shellCompletionScript, listShellCompletions } from "../../../cli/commands/completion";
+import { buildCliProgram } from "../../../cli/program";
+import { makeStdioTerminal } from "../../../cli/terminal";
 import { read } from "../../documents";
 
 const root = mkdtempSync(join(tmpdir(), "pulumi-microvm-completion-"));
@@ -27,8 +27,8 @@ beforeAll(() => {
 });
 
 function offered(line: string, directory = project): string[] {
-  const program = makeProgram(processTerminal(), "0", () => undefined);
-  const lines = completionsOf(program, ["-C", directory, ...line.split(" ")]);
+  const program = buildCliProgram(makeStdioTerminal(), "0", () => undefined);
+  const lines = listShellCompletions(program, ["-C", directory, ...line.split(" ")]);
   return lines.map((one) => one.split(" ")[0] ?? "");
 }
 
@@ -72,7 +72,7 @@ test("bash asks the program of the project, and is silent elsewhere", () => {
   put("node_modules/.bin/pulumi-microvm", '#!/bin/sh\necho "--stack=$#:$3 a description"\n');
   const tab = 'COMP_POINT=${#COMP_LINE}; _pulumi_microvm; echo "${COMPREPLY[*]}"';
   const inBash = (cwd: string) =>
-    spawnSync("bash", ["--norc", "-c", `${completionScript("bash")}\n${tab}`], {
+    spawnSync("bash", ["--norc", "-c", `${shellCompletionScript("bash")}\n${tab}`], {
       cwd,
       env: { PATH: process.env["PATH"], COMP_LINE: "npx pulumi-microvm status --stack=" },
       encoding: "utf8",

@@ -1,5 +1,5 @@
 /** Which losses of a plan its `up` may cause. */
-import { hasRefusedLoss } from "../../../cli/confirmation";
+import { hasUnconfirmedLoss } from "../../../cli/confirmation";
 import { END, build, step, urnOf } from "./eventLog";
 
 const lines = (...notices: object[]): string =>
@@ -46,8 +46,8 @@ test("the basis has the reports of all sites, and what the plan creates", () => 
 });
 
 test("only the cause of a failure tells a refused loss", () => {
-  expect(hasRefusedLoss(lines({ kind: "failure", cause: "unconfirmed" }))).toBe(true);
-  expect(hasRefusedLoss(lines({ kind: "failure", cause: "input", what: "unconfirmed" }))).toBe(
+  expect(hasUnconfirmedLoss(lines({ kind: "failure", cause: "unconfirmed" }))).toBe(true);
+  expect(hasUnconfirmedLoss(lines({ kind: "failure", cause: "input", what: "unconfirmed" }))).toBe(
     false,
   );
 });

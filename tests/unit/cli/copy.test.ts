@@ -3,12 +3,12 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { configSchema } from "../../../base/configSchema";
+import { localConfigSchema } from "../../../base/configSchema";
 import { printable } from "../../../base/printable";
 import { printableShellWord } from "../../../base/shell";
-import { planVisits, withRecordedHosts } from "../../../cli/copy/hosts";
-import { isRewritten, reasonToKeep } from "../../../cli/copy/take";
-import { leaseFieldsOf, leaseOf } from "../../../components/lifetime";
+import { findRemovalHosts, addHostsFromState } from "../../../cli/copy/hosts";
+import { isHistoryRewritten, whyLeftoversMustStay } from "../../../cli/copy/take";
+import { copyLeaseFields, copyLeaseLabel } from "../../../components/lifetime";
 
 test.each(["pr-17", "it's $(echo x) `y` *", "~", "a\nb\u001b[2J\u202e1'é😀"])(
   "the holder %j is printable, and a shell reads it back",
@@ -27,9 +27,9 @@ test.each([
   ['held by "b" until 2001-01-01T00:00:00Z', /^free/],
 ])("a copy on a host, without a stack and with the lease %j: %s", (lease, expected) => {
   const wanted = { stack: "dev-1", number: 1, lease: { holder: "a", expires: "" } };
-  expect(reasonToKeep({ host: "hv1", isCopy: true, paths: [], lease }, wanted) ?? "free").toMatch(
-    expected,
-  );
+  expect(
+    whyLeftoversMustStay({ host: "hv1", isCopy: true, paths: [], lease }, wanted) ?? "free",
+  ).toMatch(expected);
 });
 
 test.each(["x".repeat(201), 'a" until 2001-01-01T00:00:00Z', "a\n\u202e<{%"])(
@@ -39,11 +39,15 @@ test.each(["x".repeat(201), 'a" until 2001-01-01T00:00:00Z', "a\n\u202e<{%"])(
       PULUMI_MICROVM_COPY_HOLDER: holder,
       PULUMI_MICROVM_COPY_EXPIRES: "2999-01-01T00:00:00Z",
     };
-    const { leaseHolderSha256: holderSha256, leaseExpires: expires } = leaseFieldsOf(variables);
-    const lease = leaseOf(variables) ?? "";
+    const { leaseHolderSha256: holderSha256, leaseExpires: expires } = copyLeaseFields(variables);
+    const lease = copyLeaseLabel(variables) ?? "";
     const objects = { host: "hv1", isCopy: true, paths: [], lease, holderSha256, expires };
     const reasonFor = (one: string): string | undefined =>
-      reasonToKeep(objects, { stack: "dev-1", number: 1, lease: { holder: one, expires: "" } });
+      whyLeftoversMustStay(objects, {
+        stack: "dev-1",
+        number: 1,
+        lease: { holder: one, expires: "" },
+      });
     expect(reasonFor(holder)).toBeUndefined();
     expect(reasonFor(holder.slice(0, -1))).toContain("only that holder");
   },
@@ -71,36 +75,36 @@ describe("the hosts of a removal", () => {
 
   test("come from the state, and only those with VMs must answer", () => {
     const expected = { hosts: ["hv1", "hv2"], required: ["hv1"], isCopy: true };
-    expect(planVisits(deployed, undefined)).toMatchObject(expected);
+    expect(findRemovalHosts(deployed, undefined)).toMatchObject(expected);
   });
 
   test("have the names of the site, whose other hosts are not visited", () => {
-    const site = configSchema.parse({ hosts: { moved: host(9, "A"), hv3: host(3, "C") } });
-    const visits = planVisits(deployed, site);
+    const site = localConfigSchema.parse({ hosts: { moved: host(9, "A"), hv3: host(3, "C") } });
+    const visits = findRemovalHosts(deployed, site);
     expect(visits.hosts.sort()).toEqual(["hv2", "moved"]);
     expect(visits.required).toEqual(["moved"]);
   });
 
   test("must answer after an interrupted operation, and for a lasting stack", () => {
     const pending = { resource: claim("hv2", [{ name: "web" }]) };
-    expect(planVisits(state([provider], [pending]), undefined).required).toEqual(["hv2"]);
+    expect(findRemovalHosts(state([provider], [pending]), undefined).required).toEqual(["hv2"]);
     const lasting = resource("microvm:index:Hypervisor", { host: "hv1", wants: [] });
     const expected = { required: ["hv1"], isCopy: false };
-    expect(planVisits(state([provider, lasting]), undefined)).toMatchObject(expected);
+    expect(findRemovalHosts(state([provider, lasting]), undefined)).toMatchObject(expected);
   });
 
   test("need not answer if nothing was deployed", () => {
     const expected = { hosts: ["hv1", "hv2"], required: [] };
-    expect(planVisits(state([]), configSchema.parse({ hosts }))).toMatchObject(expected);
-    expect(planVisits(state([]), undefined).hosts).toEqual([]);
+    expect(findRemovalHosts(state([]), localConfigSchema.parse({ hosts }))).toMatchObject(expected);
+    expect(findRemovalHosts(state([]), undefined).hosts).toEqual([]);
   });
 });
 
 test("a removal knows each machine of the checkout and of the state once", () => {
-  const site = configSchema.parse({ hosts: { hv1: host(1, "A"), hv2: host(2, "B") } });
+  const site = localConfigSchema.parse({ hosts: { hv1: host(1, "A"), hv2: host(2, "B") } });
   const hosts = { hv1: host(1, "rotated"), moved: host(9, "B"), hv2: host(3, "C") };
-  const recorded = configSchema.parse({ hosts, identityFiles: ["/of/a/runner"] });
-  const config = withRecordedHosts(site, recorded);
+  const recorded = localConfigSchema.parse({ hosts, identityFiles: ["/of/a/runner"] });
+  const config = addHostsFromState(site, recorded);
   expect(config.hosts).toEqual({ ...site.hosts, "hv2-of-the-copy": recorded.hosts["hv2"] });
   expect(config.identityFiles).toEqual([]);
 });
@@ -118,14 +122,14 @@ test("a history without the deployed commit is rewritten, unless it is shallow",
     git("init", "--quiet");
     const [first, second, amended] = [commit("1"), commit("2"), commit("3", "--amend")];
     git("clone", "--quiet", "--depth=1", `file://${place}`, "shallow");
-    expect(await isRewritten(place, first, amended)).toBe(false);
-    expect(await isRewritten(place, second, amended)).toBe(true);
-    expect(await isRewritten(place, "1".repeat(40), amended)).toBe(true);
-    expect(await isRewritten(join(place, "shallow"), first, amended)).toBe(false);
+    expect(await isHistoryRewritten(place, first, amended)).toBe(false);
+    expect(await isHistoryRewritten(place, second, amended)).toBe(true);
+    expect(await isHistoryRewritten(place, "1".repeat(40), amended)).toBe(true);
+    expect(await isHistoryRewritten(join(place, "shallow"), first, amended)).toBe(false);
     const object = join(place, ".git/objects", first.slice(0, 2), first.slice(2));
     rmSync(object);
     writeFileSync(object, "damaged");
-    await expect(isRewritten(place, first, amended)).rejects.toThrow("cannot tell whether");
+    await expect(isHistoryRewritten(place, first, amended)).rejects.toThrow("cannot tell whether");
   } finally {
     rmSync(place, { recursive: true });
   }

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { Backend } from "../../../cli/copy/backend";
+import { CopyStackBackend } from "../../../cli/copy/backend";
 
 const PULUMI = `#!/bin/sh
 case "$*" in
@@ -29,9 +29,9 @@ afterEach(() => {
   rmSync(directory, { recursive: true });
 });
 
-function open(variables: NodeJS.ProcessEnv): Promise<Backend> {
+function open(variables: NodeJS.ProcessEnv): Promise<CopyStackBackend> {
   process.env = { PATH: `${directory}${delimiter}${before["PATH"] ?? ""}`, ...variables };
-  return Backend.open({ directory, stack: "org/dev" }, join(directory, "scratch"));
+  return CopyStackBackend.open({ directory, stack: "org/dev" }, join(directory, "scratch"));
 }
 
 test("on Pulumi Cloud, a stack with a running update is not idle", async () => {

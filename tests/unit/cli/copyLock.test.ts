@@ -1,17 +1,21 @@
 /** The lock of a holder, with a backend in memory and a simulated clock. */
 import { hostname } from "node:os";
-import { ENGINE_TAG, Locked } from "../../../cli/copy/backend";
-import { HolderLock } from "../../../cli/copy/lock";
-import { lockOf } from "../../../cli/copy/markers";
-import { CREATING_TAG, cancelLeftUpdate, unfinishedStack } from "../../../cli/copy/recovery";
-import type { Watchdog } from "../../../cli/copy/watchdog";
+import { PULUMI_PROCESS_TAG, Locked } from "../../../cli/copy/backend";
+import { CopyHolderLock } from "../../../cli/copy/lock";
+import { copyLockName } from "../../../cli/copy/markers";
+import {
+  CREATING_STACK_TAG,
+  cancelKilledUpdate,
+  findHalfCreatedStack,
+} from "../../../cli/copy/recovery";
+import type { LockWatchdog } from "../../../cli/copy/watchdog";
 
 const mockExtend = jest.fn();
 jest.mock("../../../cli/copy/watchdog", () => ({
-  Watchdog: jest.fn(() => ({ isRunning: true, extend: mockExtend, stop: () => undefined })),
+  LockWatchdog: jest.fn(() => ({ isRunning: true, extend: mockExtend, stop: () => undefined })),
 }));
 
-const LOCK = lockOf("dev", "a");
+const LOCK = copyLockName("dev", "a");
 const stacks = new Map<string, Record<string, string>>();
 
 /** A command for the holder `a`. After `kill`, its heartbeats no longer reach the backend. */
@@ -19,7 +23,7 @@ function command(recover = jest.fn(() => Promise.resolve())) {
   let isKilled = false;
   const backend = {
     base: "dev",
-    watchdogs: new Set<Watchdog>(),
+    watchdogs: new Set<LockWatchdog>(),
     stacks: () => Promise.resolve([...stacks.keys()]),
     create: (stack: string) => {
       const isNew = !stacks.has(stack);
@@ -39,7 +43,10 @@ function command(recover = jest.fn(() => Promise.resolve())) {
     },
   };
   const terminal = { note: jest.fn(), during: <T>(_: string, work: () => Promise<T>) => work() };
-  const lock = new HolderLock(backend, LOCK, { terminal, signal: new AbortController().signal });
+  const lock = new CopyHolderLock(backend, LOCK, {
+    terminal,
+    signal: new AbortController().signal,
+  });
   const kill = (): void => {
     isKilled = true;
   };
@@ -183,21 +190,21 @@ test.each([
   ["still runs", { ...ENGINE, pid: process.pid }, undefined],
   ["is unknown", "", undefined],
 ])("a takeover if the recorded process %s", async (_, recorded, expected) => {
-  stacks.set(LOCK, { [ENGINE_TAG]: JSON.stringify(recorded) });
+  stacks.set(LOCK, { [PULUMI_PROCESS_TAG]: JSON.stringify(recorded) });
   const backend = { ...command().backend, cancelLockOf: jest.fn() };
-  await cancelLeftUpdate(backend, "dev-1", LOCK);
+  await cancelKilledUpdate(backend, "dev-1", LOCK);
   expect(backend.cancelLockOf.mock.calls).toEqual([["dev-1", expected]]);
 });
 
 test("a stack without a lease is unfinished only if no other command has created it", async () => {
   const { backend } = command();
   const find = (...lacksLease: boolean[]) =>
-    unfinishedStack(backend, LOCK, () => Promise.resolve(lacksLease.shift() ?? true));
+    findHalfCreatedStack(backend, LOCK, () => Promise.resolve(lacksLease.shift() ?? true));
   stacks.set(LOCK, {});
   expect(await find()).toBeUndefined();
-  stacks.set(LOCK, { [CREATING_TAG]: "dev-1" });
+  stacks.set(LOCK, { [CREATING_STACK_TAG]: "dev-1" });
   expect(await find()).toBe("dev-1");
   expect(await find(true, false)).toBeUndefined();
-  stacks.set(lockOf("dev", "b"), { [CREATING_TAG]: "dev-1" });
+  stacks.set(copyLockName("dev", "b"), { [CREATING_STACK_TAG]: "dev-1" });
   expect(await find()).toBeUndefined();
 });

@@ -1,7 +1,7 @@
 /** What `copy up` prints at its end. tests/lab/cli/copies.test.ts has the deployment. */
-import { copyUp } from "../../../cli/commands/copy";
+import { copyUpCommand } from "../../../cli/commands/copy";
 import { tryPulumi } from "../../../cli/state/pulumi";
-import { processTerminal } from "../../../cli/terminal";
+import { makeStdioTerminal } from "../../../cli/terminal";
 
 jest.mock("../../../cli/state/pulumi", () => ({
   ...jest.requireActual<object>("../../../cli/state/pulumi"),
@@ -15,11 +15,11 @@ jest.mock("../../../cli/state/site", () => ({
   readWholeSite: () => ({
     model: { copies: { count: 2, lifetimeSeconds: 60 }, gitOps: { tree: { directory: "." } } },
   }),
-  hostConfig: () => ({}),
+  hostsConfig: () => ({}),
 }));
 jest.mock("../../../cli/copy/backend", () => ({
   ...jest.requireActual<object>("../../../cli/copy/backend"),
-  Backend: {
+  CopyStackBackend: {
     open: () => ({
       base: "dev",
       directory: ".",
@@ -30,23 +30,23 @@ jest.mock("../../../cli/copy/backend", () => ({
 }));
 jest.mock("../../../cli/copy/leases", () => ({
   ...jest.requireActual<object>("../../../cli/copy/leases"),
-  Leases: jest.fn((backend: object) => ({
+  CopyLeases: jest.fn((backend: object) => ({
     backend,
     all: () => [],
     withLock: (_caller: object, _holder: string, _unlocks: boolean, work: () => unknown) => work(),
   })),
 }));
 jest.mock("../../../cli/copy/take", () => ({
-  headOf: () => undefined,
-  describe: () => "",
-  takeFree: () => ({ stack: "dev-2", number: 2, lease: { holder: "pr-17", expires: "" } }),
+  gitHeadCommit: () => undefined,
+  describeCopyHolder: () => "",
+  leaseFreeCopy: () => ({ stack: "dev-2", number: 2, lease: { holder: "pr-17", expires: "" } }),
 }));
 
 async function printed(json: boolean): Promise<string> {
   const lines: string[] = [];
   const print = (text: string): void => void lines.push(text);
-  const terminal = { ...processTerminal(), print, note: () => undefined };
-  await copyUp(terminal, "pr-17", { directory: ".", stack: "org/dev", json });
+  const terminal = { ...makeStdioTerminal(), print, note: () => undefined };
+  await copyUpCommand(terminal, "pr-17", { directory: ".", stack: "org/dev", json });
   return lines.join("\n");
 }
 

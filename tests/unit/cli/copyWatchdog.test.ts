@@ -1,6 +1,6 @@
 /** The watchdog of a lock, with real processes in place of the command and its `pulumi`. */
 import { startProgram } from "../../../base/process";
-import { Watchdog } from "../../../cli/copy/watchdog";
+import { LockWatchdog } from "../../../cli/copy/watchdog";
 
 const sleep = (seconds: number) => startProgram("sleep", [String(seconds)]);
 
@@ -9,7 +9,7 @@ test("it kills a stopped command, and a child that has survived the command", as
   const killed = sleep(30);
   const child = sleep(30);
   const deadline = Date.now() + 1_000;
-  const watchdog = new Watchdog(deadline, killed.child.pid);
+  const watchdog = new LockWatchdog(deadline, killed.child.pid);
   for (const one of [stopped, child]) watchdog.watch(one.child.pid ?? NaN);
   stopped.child.kill("SIGSTOP");
   killed.child.kill("SIGKILL");
@@ -21,7 +21,7 @@ test("it kills a stopped command, and a child that has survived the command", as
 
 test.each(["extend", "stop"] as const)("after %s, the command ends by itself", async (method) => {
   const command = sleep(3);
-  const watchdog = new Watchdog(Date.now() + 1_000, command.child.pid);
+  const watchdog = new LockWatchdog(Date.now() + 1_000, command.child.pid);
   watchdog[method](Date.now() + 60_000);
   expect((await command.finished).code).toBe(0);
   watchdog.stop();

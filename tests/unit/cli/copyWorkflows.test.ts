@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { marker } from "../../../cli/forge/marker";
+import { formatCommentMarker } from "../../../cli/forge/marker";
 import { LABELLED, runWorkflow } from "../../workflowRunner";
 import type { Context } from "../../workflowRunner";
 import { FakeForge } from "./fakeForge";
@@ -112,7 +112,7 @@ describe.each(["github", "gitea"] as const)("%s", (kind) => {
 
   test("the copy is always removed, and one comment beside the preview reports it", async () => {
     const facts = { stack: "site/dev", commit: "", hash: "", entries: {} };
-    const preview = marker({ kind: "preview", ...facts }, undefined);
+    const preview = formatCommentMarker({ kind: "preview", ...facts }, undefined);
     forge.comment(17, forge.login, preview);
     for (const [failing, text] of [
       ["copy up", /dev`: not run\n\n- Create.*failed.*\n- Remove.*passed/],

@@ -5,16 +5,20 @@ import * as grpc from "@grpc/grpc-js";
 import { PluginInfo } from "@pulumi/pulumi/proto/plugin_pb";
 import { ResourceProviderService } from "@pulumi/pulumi/proto/provider_grpc_pb";
 import { parseDocument } from "yaml";
-import { addOnFindings } from "../../../cli/doctor/addOns";
-import { hostFindings } from "../../../cli/doctor/hosts";
-import { proxyFindings } from "../../../cli/doctor/local";
-import { languageHostFindings, pluginFindings, pluginOf } from "../../../cli/doctor/plugins";
-import { optionalPrograms } from "../../../cli/doctor/programs";
-import { processTerminal } from "../../../cli/terminal";
+import { checkAddOnTools } from "../../../cli/doctor/addOns";
+import { checkHostRequirements } from "../../../cli/doctor/hosts";
+import { checkProxySettings } from "../../../cli/doctor/local";
+import {
+  checkLanguageHost,
+  checkPulumiPlugins,
+  requiredPulumiPlugin,
+} from "../../../cli/doctor/plugins";
+import { checkOptionalPrograms } from "../../../cli/doctor/programs";
+import { makeStdioTerminal } from "../../../cli/terminal";
 import { findProgram } from "../../../base/programs";
 import { labSiteFile } from "../../../lab/stack/site";
-import { parseFacts } from "../../../clients/host/facts/hostFacts";
-import { Host } from "../../../clients/host/host";
+import { parseHostFacts } from "../../../clients/host/facts/hostFacts";
+import { MachineClient } from "../../../clients/host/host";
 import type { SiteModel } from "../../../site/model";
 import { healthyFacts } from "../../grpc/scriptedHost";
 import { parseSite, plainLabSite } from "../../siteFiles";
@@ -34,7 +38,7 @@ async function missing(tree?: string): Promise<string[]> {
     seeds: [],
     ...(tree !== undefined && { tree: { directory: tree, path: "." } }),
   };
-  return (await addOnFindings(place(""), "prod", gitOps)).map(({ what }) => what);
+  return (await checkAddOnTools(place(""), "prod", gitOps)).map(({ what }) => what);
 }
 
 test("add-ons need Helm 4", async () => {
@@ -88,19 +92,21 @@ describe("plugins", () => {
   }
 
   test("an older plugin on PATH hides the one in the cache", async () => {
-    const directory = pulumiPrints("both", [{ ...pluginOf("command"), kind: "resource" }]);
+    const directory = pulumiPrints("both", [
+      { ...requiredPulumiPlugin("command"), kind: "resource" },
+    ]);
     await pluginOnPath("both", "v0.11.1");
-    const [finding] = await pluginFindings(directory, undefined);
+    const [finding] = await checkPulumiPlugins(directory, undefined);
     expect(finding?.what).toContain("command on PATH is 0.11.1");
     rmSync(/^Uninstall (\S+),/.exec(finding?.remedy ?? "")?.[1] ?? "");
-    expect(await pluginFindings(directory, undefined)).toEqual([]);
+    expect(await checkPulumiPlugins(directory, undefined)).toEqual([]);
   });
 
   test("only the exact version counts, and the remedy also works without access", async () => {
     const directory = pulumiPrints("old", [
       { name: "command", kind: "resource", version: "0.9.0" },
     ]);
-    const [finding, ...others] = await pluginFindings(directory, undefined);
+    const [finding, ...others] = await checkPulumiPlugins(directory, undefined);
     expect(finding?.remedy).toMatch(/install resource command (\S+) --file \S+-v\1-\S+\.tar\.gz$/);
     expect(others).toEqual([]);
   });
@@ -108,20 +114,20 @@ describe("plugins", () => {
   test("Gitea needs kubernetes; PATH and Pulumi.yaml can provide a plugin", async () => {
     const directory = pulumiPrints("empty", []);
     await pluginOnPath("empty", "v1.10.0");
-    expect((await pluginFindings(directory, lab())).map(({ what }) => what)).toEqual([
+    expect((await checkPulumiPlugins(directory, lab())).map(({ what }) => what)).toEqual([
       expect.stringMatching(/plugin kubernetes 4\.\d+\.\d+ is not installed/),
     ]);
     writeFileSync(place("empty/Pulumi.yaml"), "plugins: { providers: [{ name: kubernetes }] }");
-    expect(await pluginFindings(directory, lab())).toEqual([]);
+    expect(await checkPulumiPlugins(directory, lab())).toEqual([]);
   });
 
   test("the language host, and the programs of the operator", async () => {
     const errors = ["no language plugin pulumi-language-nodejs found"];
     const directory = pulumiPrints("bare", { errors });
-    expect(await languageHostFindings(directory)).toHaveLength(1);
+    expect(await checkLanguageHost(directory)).toHaveLength(1);
     program("bare/pulumi-language-nodejs", "");
-    expect(await languageHostFindings(directory)).toEqual([]);
-    const packages = optionalPrograms(lab()).map(({ remedy }) => /#(.*)'/.exec(remedy)?.[1]);
+    expect(await checkLanguageHost(directory)).toEqual([]);
+    const packages = checkOptionalPrograms(lab()).map(({ remedy }) => /#(.*)'/.exec(remedy)?.[1]);
     expect(packages).toEqual(["kubectl", "age", "fluxcd"]);
   });
 });
@@ -148,7 +154,7 @@ test.each<[NodeJS.ProcessEnv, string[]]>([
   [{ https_proxy: "http://proxy:3128", no_proxy: "127.0.0.0/8" }, []],
   [{ https_proxy: "http://proxy:3128", no_proxy: "x", no_grpc_proxy: "127.0.0.1" }, []],
 ])("Pulumi's own connections must not use a proxy: %j", (environment, names) => {
-  expect(proxyFindings(environment).map(({ what }) => what)).toEqual(
+  expect(checkProxySettings(environment).map(({ what }) => what)).toEqual(
     names.map((name) => `Pulumi connects to itself through the proxy in ${name}, which fails`),
   );
 });
@@ -177,12 +183,12 @@ describe("a hypervisor without the units for VMs", () => {
     const text = lab.replace("    nic: eno1\n", `    nic: eno1\n    ${system}\n`);
     const { hypervisors, ...model } = parseSite(text, "/site/stacks/lab.yaml");
     const lines = healthyFacts().map((line) => line.replace("@.service\tinstalled", "@.service\t"));
-    const facts = parseFacts("hv1", [...more, ...lines], Date.now() / 1000);
-    const read = jest.spyOn(Host.prototype, "read").mockResolvedValue(facts);
+    const facts = parseHostFacts("hv1", [...more, ...lines], Date.now() / 1000);
+    const read = jest.spyOn(MachineClient.prototype, "read").mockResolvedValue(facts);
     const notes: string[] = [];
-    const terminal = { ...processTerminal(), note: (line: string) => void notes.push(line) };
+    const terminal = { ...makeStdioTerminal(), note: (line: string) => void notes.push(line) };
     const site = { ...model, hypervisors: hypervisors.slice(0, 1), vms: [] };
-    const found = await hostFindings(terminal, place(""), "prod", site);
+    const found = await checkHostRequirements(terminal, place(""), "prod", site);
     read.mockRestore();
     expect(notes).toEqual(noted);
     expect(found.map(({ what }) => what)).toEqual(missing);

@@ -1,9 +1,9 @@
 /** `up` says "deployed", and prints the command for an app, only if that is true. */
 import { writeFileSync } from "node:fs";
 import { leavesFluxFailing } from "../../../cli/report/fluxAfterRun";
-import { awaitAddresses, findUnreachableApps } from "../../../cli/state/appAddresses";
+import { awaitServiceAddresses, findUnreachableApps } from "../../../cli/state/appAddresses";
 import { parseKubeObject } from "../../../clients/kube/objectClient";
-import { FLUX_FAULT } from "../../../contract/gitops";
+import { FLUX_WARNING_PREFIX } from "../../../contract/gitops";
 import { logOf, said, step, urnOf } from "./eventLog";
 import { place, run, useStandIns } from "./standIns";
 
@@ -51,7 +51,7 @@ describe("the address of a Service", () => {
       const found = answers.shift();
       return Promise.resolve(found && parseKubeObject(found));
     };
-    return awaitAddresses(() => ({ get }), web, deadline, signal);
+    return awaitServiceAddresses(() => ({ get }), web, deadline, signal);
   }
 
   test.each([
@@ -82,7 +82,7 @@ describe("the address of a Service", () => {
 });
 
 test("Flux still fails after a run, unless the hand-over has looked again", () => {
-  const fault = said("warning", `${FLUX_FAULT}apps fails`, urnOf("FluxHandOver", "flux"));
+  const fault = said("warning", `${FLUX_WARNING_PREFIX}apps fails`, urnOf("FluxHandOver", "flux"));
   const handOver = (op: string): object => step("FluxHandOver", "flux", { op });
   expect(leavesFluxFailing(logOf(fault, handOver("same")))).toBe(true);
   expect(leavesFluxFailing(logOf(fault, handOver("update")))).toBe(false);

@@ -1,9 +1,9 @@
 /** The plan of Flux, and warnings about what runs, in the terminal and in the comment. */
-import type { Preview } from "../../../cli/preview/build";
-import { comment, wholeReport } from "../../../cli/report/comment";
-import { LONGEST_COMMENT } from "../../../cli/report/cut";
-import { textSummary } from "../../../cli/report/text";
-import { processTerminal } from "../../../cli/terminal";
+import type { PreviewResult } from "../../../cli/preview/build";
+import { planComment, renderFullPlanReport } from "../../../cli/report/comment";
+import { MAX_COMMENT_BYTES } from "../../../cli/report/cut";
+import { formatPlanSummary } from "../../../cli/report/text";
+import { makeStdioTerminal } from "../../../cli/terminal";
 import type { FluxAction, FluxChange, FluxPlan } from "../../../contract/fluxPlan";
 import { fluxPlanLines } from "../../../contract/fluxPlanText";
 import { END, build, said, step, urnOf } from "./eventLog";
@@ -12,7 +12,7 @@ const urn = urnOf("GitSeed", "git");
 const SAME = step("GitSeed", "git", { op: "same" });
 const RUN = { stack: "", commit: "", jobUrl: "", command: "c", hash: "", ignoresSecrets: false };
 const terminal = {
-  ...processTerminal(),
+  ...makeStdioTerminal(),
   paint: (style: string, text: string) => `<${style}>${text}`,
 };
 
@@ -33,11 +33,12 @@ const PLAN: FluxPlan = {
   unread: ["f/other: no access"],
 };
 
-function previewOf(plan: Partial<FluxPlan>, ...events: object[]): Preview {
+function previewOf(plan: Partial<FluxPlan>, ...events: object[]): PreviewResult {
   const notices = JSON.stringify({ kind: "flux", urn, ...PLAN, ...plan });
   return build([SAME, ...events, END], { notices });
 }
-const linesOf = ({ model }: Preview): string[] => textSummary(model, RUN, terminal).split("\n");
+const linesOf = ({ model }: PreviewResult): string[] =>
+  formatPlanSummary(model, RUN, terminal).split("\n");
 
 test("the plan shows once, with its losses first, although no resource changes", () => {
   const preview = previewOf({}, said("warning", fluxPlanLines(PLAN).join("\n"), urn));
@@ -58,7 +59,7 @@ test("the plan shows once, with its losses first, although no resource changes",
 });
 
 test("the comment of a refused preview has the plan", () => {
-  const text = comment(previewOf({ isPushed: false }, said("error", "no", urn)).model, RUN);
+  const text = planComment(previewOf({ isPushed: false }, said("error", "no", urn)).model, RUN);
   expect(text).toMatch(/blocked by 1 problem, data lost[^#]*shop\/db[^#]*Namespace shop/);
   expect(text).toContain("when its Git server has the commit");
   expect(text).toContain("| `f/base` | **on hold** |  | `suspended` |");
@@ -74,11 +75,11 @@ test("a long plan is cut, but not its losses, and not in the whole report", () =
   const changes = names(30).map((name) => change("create", `ConfigMap ${name}`));
   const kustomizations = names(100).map((name) => ({ name, held: "", changes }));
   const { model } = previewOf({ losses: names(1000).map(loss), kustomizations });
-  const text = comment(model, RUN);
-  expect(Buffer.byteLength(text)).toBeLessThanOrEqual(LONGEST_COMMENT);
+  const text = planComment(model, RUN);
+  expect(Buffer.byteLength(text)).toBeLessThanOrEqual(MAX_COMMENT_BYTES);
   expect(text.match(/PersistentVolumeClaim/g)).toHaveLength(1000);
   expect(text).toMatch(/left out: 10 to create[^]*\d+ rows left out[^]*no access/);
-  expect(wholeReport(model, RUN).match(/ConfigMap/g)).toHaveLength(3000);
+  expect(renderFullPlanReport(model, RUN).match(/ConfigMap/g)).toHaveLength(3000);
 });
 
 test("other changes make room for deletions", () => {
@@ -90,7 +91,9 @@ test("other changes make room for deletions", () => {
     held: "",
     changes,
   }));
-  expect(comment(previewOf({ kustomizations }).model, RUN).match(/\*\*delete/g)).toHaveLength(60);
+  expect(planComment(previewOf({ kustomizations }).model, RUN).match(/\*\*delete/g)).toHaveLength(
+    60,
+  );
 });
 
 test("names and values stay text", () => {
@@ -100,7 +103,7 @@ test("names and values stay text", () => {
     kustomizations: [{ name: text, held: text, changes: [change("delete", text, text)] }],
     unread: [text],
   });
-  const markdown = comment(preview.model, RUN);
+  const markdown = planComment(preview.model, RUN);
   expect(markdown).not.toMatch(/^\|.*a\|/m);
   expect(markdown.replace(/``a\\?\|`b # @all <img>``/g, "")).not.toContain("@all");
   expect(
@@ -134,14 +137,14 @@ test("a released claim is listed with the way back, and is no lost data", () => 
     expect.stringContaining("pulumi-microvm reattach NAMESPACE/CLAIM"),
     "Flux makes these changes after the push:",
   ]);
-  const text = comment(preview.model, RUN);
+  const text = planComment(preview.model, RUN);
   expect(text).toMatch(/released \(1\)[^#]*shop\/db[^#]*reattach/);
   expect(text + lines.join()).not.toMatch(/lost|warning/i);
 });
 
 test("the advice on lost claims shows once", () => {
   const preview = previewOf({ losses: [loss("a"), loss("b")], advice: "set the key" });
-  for (const text of [linesOf(preview).join(), comment(preview.model, RUN)]) {
+  for (const text of [linesOf(preview).join(), planComment(preview.model, RUN)]) {
     expect(text.match(/set the key/g)).toHaveLength(1);
   }
 });
@@ -160,7 +163,7 @@ test.each(["FluxHandOver", "K0sCluster", "Hypervisor"])(
   (type) => {
     const preview = previewOf(EMPTY, said("warning", "it fails", urnOf(type, "x")));
     expect(linesOf(preview)[0]).toBe("<yellow>site/prod: needs attention (1 warning)");
-    const text = comment(preview.model, RUN);
+    const text = planComment(preview.model, RUN);
     expect(text.match(/^### .*|it fails/gm)).toEqual(["### Needs attention", "it fails"]);
   },
 );

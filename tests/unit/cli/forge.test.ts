@@ -1,12 +1,16 @@
 /** The sticky comment and the issue of drift, on GitHub and on Gitea or Forgejo. */
 import { Forge } from "../../../cli/forge/api";
-import { newestCommit } from "../../../cli/forge/branch";
-import { findComment, pullRequestOf, writeComment } from "../../../cli/forge/comments";
+import { fetchBranchHead } from "../../../cli/forge/branch";
+import {
+  findStackComment,
+  mergedPullRequest,
+  upsertStackComment,
+} from "../../../cli/forge/comments";
 import { writeDriftIssue } from "../../../cli/forge/driftIssue";
-import { forgeOf, workflowOf } from "../../../cli/forge/environment";
-import { marker, readMarker } from "../../../cli/forge/marker";
-import type { MarkerFacts } from "../../../cli/forge/marker";
-import { ForgeError } from "../../../cli/forge/request";
+import { openForge, readCiWorkflowRun } from "../../../cli/forge/environment";
+import { formatCommentMarker, readMarker } from "../../../cli/forge/marker";
+import type { CommentMarkerFields } from "../../../cli/forge/marker";
+import { ForgeApiError } from "../../../cli/forge/request";
 import { FakeForge } from "./fakeForge";
 import type { Kind } from "./fakeForge";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -17,7 +21,7 @@ const KEY = "a key";
 const STACK = "site/prod";
 const SILENT = { note: () => undefined };
 const wait = (): Promise<void> => Promise.resolve();
-const facts = (more: Partial<MarkerFacts> = {}): MarkerFacts => ({
+const facts = (more: Partial<CommentMarkerFields> = {}): CommentMarkerFields => ({
   kind: "preview",
   stack: STACK,
   commit: "c0ffee",
@@ -25,8 +29,11 @@ const facts = (more: Partial<MarkerFacts> = {}): MarkerFacts => ({
   entries: { a: "b" },
   ...more,
 });
-const bodyOf = (text: string, more: Partial<MarkerFacts> = {}, key: string | undefined = KEY) =>
-  `${marker(facts(more), key)}\n${text}`;
+const bodyOf = (
+  text: string,
+  more: Partial<CommentMarkerFields> = {},
+  key: string | undefined = KEY,
+) => `${formatCommentMarker(facts(more), key)}\n${text}`;
 
 describe("the marker", () => {
   test("is read as it was written, and nobody else can write it", () => {
@@ -39,7 +46,7 @@ describe("the marker", () => {
 
   test("is a comment of HTML whatever it holds", () => {
     const hostile = facts({ stack: "a--><img> --!> &", commit: "\n-->" });
-    const [line = "", ...more] = `${marker(hostile, KEY)}\nx`.split("\n");
+    const [line = "", ...more] = `${formatCommentMarker(hostile, KEY)}\nx`.split("\n");
     expect(more).toEqual(["x"]);
     expect(line.slice(4, -3)).not.toMatch(/[<>]|--/);
     expect(readMarker(line, KEY)).toMatchObject({ stack: hostile.stack, commit: hostile.commit });
@@ -72,18 +79,18 @@ describe.each(["github", "gitea"] as const)("%s", (kind: Kind) => {
   });
   beforeEach(async () => {
     server = await FakeForge.start(kind);
-    forge = forgeOf(environment(), undefined, SILENT);
+    forge = openForge(environment(), undefined, SILENT);
   });
   afterEach(() => server.stop());
 
-  const write = (body: string, stack = STACK) => writeComment(forge, 7, stack, body, KEY);
+  const write = (body: string, stack = STACK) => upsertStackComment(forge, 7, stack, body, KEY);
 
   test("one comment for each stack, renewed in place", async () => {
     expect(await write(bodyOf("one"))).toBe("created");
     expect(await write(bodyOf("other", { stack: "site/dev" }), "site/dev")).toBe("created");
     expect(await write(bodyOf("two"))).toBe("updated");
     expect(server.comments.map(({ body }) => body.split("\n")[1])).toEqual(["two", "other"]);
-    expect(await findComment(forge, 8, STACK, KEY)).toBeUndefined();
+    expect(await findStackComment(forge, 8, STACK, KEY)).toBeUndefined();
     expect([...server.authorizations]).toEqual(["Bearer a token"]);
   });
 
@@ -92,7 +99,7 @@ describe.each(["github", "gitea"] as const)("%s", (kind: Kind) => {
     server.comment(7, "mallory", bodyOf("forged", { hash: "evil" }));
     const own = server.comment(7, server.login, bodyOf("mine"));
     for (let index = 0; index < 120; index += 1) server.comment(7, "someone", bodyOf("copy"));
-    expect(await findComment(forge, 7, STACK, KEY)).toMatchObject({
+    expect(await findStackComment(forge, 7, STACK, KEY)).toMatchObject({
       id: own.id,
       marker: { hash: "abc" },
     });
@@ -102,14 +109,14 @@ describe.each(["github", "gitea"] as const)("%s", (kind: Kind) => {
 
   test("--account names another one", async () => {
     server.comment(7, "robot", bodyOf("by the robot"));
-    const named = forgeOf(environment(), "robot", SILENT);
-    expect(await findComment(named, 7, STACK, KEY)).toBeDefined();
+    const named = openForge(environment(), "robot", SILENT);
+    expect(await findStackComment(named, 7, STACK, KEY)).toBeDefined();
     expect(server.requests).not.toContain("GET /user");
   });
 
   test("a server error is tried again, and the user learns why it waits", async () => {
     const notes: string[] = [];
-    forge = forgeOf(environment(), undefined, { note: (text) => void notes.push(text) });
+    forge = openForge(environment(), undefined, { note: (text) => void notes.push(text) });
     server.failures = [0, 502];
     expect(await write(bodyOf("one"))).toBe("created");
     expect(notes).toEqual([expect.stringMatching(/^GET .*\/comments: 502.*; waiting 1 s$/)]);
@@ -118,7 +125,7 @@ describe.each(["github", "gitea"] as const)("%s", (kind: Kind) => {
   test("a refusal names the request and the remedy", async () => {
     server.failures = [0, 403];
     const error: unknown = await write(bodyOf("one")).catch((failure: unknown) => failure);
-    if (!(error instanceof ForgeError)) throw new Error(String(error));
+    if (!(error instanceof ForgeApiError)) throw new Error(String(error));
     expect(error.failure).toEqual({ kind: "refused", status: 403 });
     expect(error.remedy).toContain("pull-requests: write");
   });
@@ -127,14 +134,14 @@ describe.each(["github", "gitea"] as const)("%s", (kind: Kind) => {
     const merged = { merged_at: "2026-01-01T00:00:00Z", merge_commit_sha: "abc" };
     server.pulls["abc"] = [{ number: 12, ...merged }];
     server.pulls["open"] = [{ number: 13, merged_at: null, merge_commit_sha: null }];
-    expect(await pullRequestOf(forge, "abc")).toBe(12);
-    expect(await pullRequestOf(forge, "open")).toBeUndefined();
-    expect(await pullRequestOf(forge, "none")).toBeUndefined();
+    expect(await mergedPullRequest(forge, "abc")).toBe(12);
+    expect(await mergedPullRequest(forge, "open")).toBeUndefined();
+    expect(await mergedPullRequest(forge, "none")).toBeUndefined();
   });
 
   test("the newest commit of a branch", async () => {
     server.heads["sites/prod"] = "abc";
-    expect(await newestCommit(forge, "sites/prod")).toBe("abc");
+    expect(await fetchBranchHead(forge, "sites/prod")).toBe("abc");
   });
 
   test("drift opens one issue, renews it, and closes it", async () => {
@@ -179,7 +186,7 @@ test("the token stays with the API, whatever a header names as the next page", a
   try {
     const options = { apiUrl: server.apiUrl, repository: "me/site", token: "t", wait };
     const forge = new Forge({ ...options, account: "a", fallbackAccount: "" });
-    expect(await findComment(forge, 7, STACK, KEY)).toBeUndefined();
+    expect(await findStackComment(forge, 7, STACK, KEY)).toBeUndefined();
     expect(other.requests).toEqual([]);
     expect(server.requests).toHaveLength(2);
   } finally {
@@ -193,7 +200,7 @@ test("without an answer, the error names Node's settings for a proxy and a CA", 
   const options = { apiUrl: "http://127.0.0.1:1", repository: "me/site", token: "t", wait };
   const forge = new Forge({ ...options, account: "a", fallbackAccount: "" });
   const failed = await forge.post("/x", {}).catch((error: unknown) => error);
-  if (!(failed instanceof ForgeError)) throw new Error("it did not fail");
+  if (!(failed instanceof ForgeApiError)) throw new Error("it did not fail");
   expect(failed.message).toContain("no answer from http://127.0.0.1:1");
   expect(failed.remedy).toMatch(/NODE_USE_ENV_PROXY=1 .* NODE_EXTRA_CA_CERTS /);
 });
@@ -214,13 +221,13 @@ describe("the workflow", () => {
       GITHUB_RUN_NUMBER: "3",
     };
     const jobUrl = "https://github.com/me/site/actions/runs/99";
-    expect(workflowOf(env)).toMatchObject({ commit: "head", pullRequest: 5, jobUrl });
+    expect(readCiWorkflowRun(env)).toMatchObject({ commit: "head", pullRequest: 5, jobUrl });
     const gitea = "https://github.com/me/site/actions/runs/3?by_index=1";
-    expect(workflowOf({ ...env, GITEA_ACTIONS: "true" }).jobUrl).toBe(gitea);
+    expect(readCiWorkflowRun({ ...env, GITEA_ACTIONS: "true" }).jobUrl).toBe(gitea);
   });
 
   test("elsewhere nothing is known, and what is missing is named", () => {
-    expect(workflowOf({})).toMatchObject({ commit: "", jobUrl: "", pullRequest: undefined });
-    expect(() => forgeOf({}, undefined, SILENT)).toThrow("GITHUB_API_URL is not set");
+    expect(readCiWorkflowRun({})).toMatchObject({ commit: "", jobUrl: "", pullRequest: undefined });
+    expect(() => openForge({}, undefined, SILENT)).toThrow("GITHUB_API_URL is not set");
   });
 });

@@ -1,16 +1,16 @@
 /** The forge client with rate limits, broken connections, and pages of a proxy. */
 import { Forge } from "../../../cli/forge/api";
-import { newestCommit } from "../../../cli/forge/branch";
-import { writeComment } from "../../../cli/forge/comments";
+import { fetchBranchHead } from "../../../cli/forge/branch";
+import { upsertStackComment } from "../../../cli/forge/comments";
 import { writeDriftIssue } from "../../../cli/forge/driftIssue";
-import { marker } from "../../../cli/forge/marker";
-import { ForgeError } from "../../../cli/forge/request";
+import { formatCommentMarker } from "../../../cli/forge/marker";
+import { ForgeApiError } from "../../../cli/forge/request";
 import { FakeForge } from "./fakeForge";
 import type { Failure } from "./fakeForge";
 
 const STACK = "site/prod";
 const bodyOf = (kind: "preview" | "drift"): string =>
-  `${marker({ kind, stack: STACK, commit: "c", hash: "h", entries: {} }, "key")}\ntext`;
+  `${formatCommentMarker({ kind, stack: STACK, commit: "c", hash: "h", entries: {} }, "key")}\ntext`;
 
 let server: FakeForge;
 let forge: Forge;
@@ -32,15 +32,15 @@ beforeEach(async () => {
 afterEach(() => server.stop());
 
 /** Its requests: the account, the comments, and the creation or the update. */
-const write = (): Promise<string> => writeComment(forge, 7, STACK, bodyOf("preview"), "key");
+const write = (): Promise<string> => upsertStackComment(forge, 7, STACK, bodyOf("preview"), "key");
 const drift = (body: string | undefined): Promise<string> =>
   writeDriftIssue(forge, STACK, { title: "Drift", body }, "key");
 const posts = (): string[] => server.requests.filter((request) => request.startsWith("POST "));
 
-async function errorOf(work: Promise<unknown>): Promise<ForgeError> {
+async function errorOf(work: Promise<unknown>): Promise<ForgeApiError> {
   const error = await work.catch((failure: unknown) => failure);
-  if (error instanceof ForgeError) return error;
-  throw new Error(`no ForgeError: ${String(error)}`);
+  if (error instanceof ForgeApiError) return error;
+  throw new Error(`no ForgeApiError: ${String(error)}`);
 }
 
 const DATE = "Sun, 01 Mar 2026 10:00:00 GMT";
@@ -122,7 +122,7 @@ describe.each<[string, Failure, RegExp]>([
     server.failures = [0, failure, failure, failure];
     expect((await errorOf(write())).message).toMatch(message);
     server.failures = [failure, failure, failure];
-    expect((await errorOf(newestCommit(forge, "main"))).message).toMatch(message);
+    expect((await errorOf(fetchBranchHead(forge, "main"))).message).toMatch(message);
     expect(posts()).toEqual([]);
   });
 

@@ -5,8 +5,8 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildPreview } from "../../../cli/preview/build";
-import { parseEvents } from "../../../cli/preview/events";
-import type { Preview } from "../../../cli/preview/build";
+import { parseEngineEvents } from "../../../cli/preview/events";
+import type { PreviewResult } from "../../../cli/preview/build";
 import {
   RECORDINGS,
   commentOf,
@@ -18,7 +18,7 @@ import { logOf } from "./eventLog";
 
 const FIRST_LINES = 25;
 
-const previewOf = (name: string): Preview => buildPreview(readRecording(name), "key");
+const previewOf = (name: string): PreviewResult => buildPreview(readRecording(name), "key");
 
 test("there is a recording of each kind", () => {
   const kinds = ["blocked", "cluster", "dead", "drift", "flux", "memory", "packages", "removed"];
@@ -44,7 +44,7 @@ describe.each(recordingNames())("%s", (name) => {
 
   test("the order of the engine's events does not matter", () => {
     const recording = readRecording(name);
-    const reversed = parseEvents(recording.events).reverse();
+    const reversed = parseEngineEvents(recording.events).reverse();
     const events = logOf(...reversed.map((event, sequence) => ({ ...event, sequence })));
     const notices = recording.notices.split("\n").reverse().join("\n");
     expect(buildPreview({ ...recording, events, notices }, "key")).toEqual(previewOf(name));

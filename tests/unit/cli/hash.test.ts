@@ -1,5 +1,5 @@
 /** The hash of a plan: what it covers, and what it does not. */
-import { planDifference } from "../../../cli/preview/hash";
+import { diffReviewedPlan } from "../../../cli/preview/hash";
 import { END, UNKNOWN, build, plain, planOf, refresh, said, secret, step, urnOf } from "./eventLog";
 import { providerStep } from "./eventLog";
 
@@ -133,7 +133,7 @@ describe("the hash", () => {
     const now = build([update(2), step("NixClosure", "c", { op: "create" }), END]).hash;
     if (reviewed === undefined || now === undefined) throw new Error("no hash");
     const known = [urnOf("MicroVm", "kw1"), urnOf("NixClosure", "c"), urnOf("Volume", "v")];
-    expect(planDifference(reviewed.entries, now, known)).toEqual({
+    expect(diffReviewedPlan(reviewed.entries, now, known)).toEqual({
       added: [urnOf("NixClosure", "c")],
       changed: [urnOf("MicroVm", "kw1")],
       removed: [urnOf("Volume", "v")],

@@ -1,11 +1,11 @@
 /** The first line of a plan. golden.test.ts has those of recorded previews. */
-import { headline } from "../../../cli/report/headline";
-import { textSummary } from "../../../cli/report/text";
-import { processTerminal } from "../../../cli/terminal";
-import { NO_CLUSTER_YET } from "../../../contract/fluxPlanText";
+import { planHeadline } from "../../../cli/report/headline";
+import { formatPlanSummary } from "../../../cli/report/text";
+import { makeStdioTerminal } from "../../../cli/terminal";
+import { NO_CLUSTER_YET_NOTE } from "../../../contract/fluxPlanText";
 import { END, build, step, urnOf } from "./eventLog";
 
-const terminal = { ...processTerminal(), paint: (_: string, text: string): string => text };
+const terminal = { ...makeStdioTerminal(), paint: (_: string, text: string): string => text };
 
 const created = (type: string, name: string, inputs: Record<string, unknown> = {}): object =>
   step(type, name, { op: "create", old: null, new: inputs });
@@ -21,7 +21,14 @@ function firstPlan(action: string): string {
   const ofCluster = { name: "c", steps, unread: "", remark: "", interruption: "" };
   const notices = [
     { kind: "cluster", urn: urnOf("K0sCluster", "cluster"), ...ofCluster },
-    { kind: "flux", urn: "", isPushed: true, losses: [], kustomizations, unread: [NO_CLUSTER_YET] },
+    {
+      kind: "flux",
+      urn: "",
+      isPushed: true,
+      losses: [],
+      kustomizations,
+      unread: [NO_CLUSTER_YET_NOTE],
+    },
   ];
   const events = [
     created("Hypervisor", "hv1", { host: "hv1" }),
@@ -35,7 +42,7 @@ function firstPlan(action: string): string {
   const { model } = build(events, {
     notices: notices.map((one) => JSON.stringify(one)).join("\n"),
   });
-  return textSummary(model, { hash: "" }, terminal);
+  return formatPlanSummary(model, { hash: "" }, terminal);
 }
 
 test("a first plan says what is made, and nothing that sounds like a fault", () => {
@@ -81,5 +88,5 @@ test.each([
     ],
   ],
 ])("%s", (expected, events) => {
-  expect(headline(build([...events, END]).model)).toBe(expected);
+  expect(planHeadline(build([...events, END]).model)).toBe(expected);
 });

@@ -1,13 +1,13 @@
 /** Ctrl-C during a command that has to clean up. */
 import { EventEmitter } from "node:events";
-import { endWithout, interruptible } from "../../../cli/interrupt";
+import { exitOnClosedOutput, runInterruptibly } from "../../../cli/interrupt";
 
 afterEach(() => jest.useRealTimers());
 
 test("the SIGINT that npm repeats does not end the cleanup, and a later one does", async () => {
   jest.useFakeTimers();
   const before = process.listenerCount("SIGINT");
-  await interruptible(async (signal) => {
+  await runInterruptibly(async (signal) => {
     process.emit("SIGINT");
     expect(signal.aborted).toBe(true);
     process.emit("SIGINT");
@@ -19,7 +19,7 @@ test("the SIGINT that npm repeats does not end the cleanup, and a later one does
 });
 
 test.each(["SIGTERM", "SIGHUP"] as const)("%s cancels the work too", async (name) => {
-  await interruptible((signal) => {
+  await runInterruptibly((signal) => {
     process.emit(name);
     // Without a listener, Node would end before the cleanup.
     process.emit(name);
@@ -32,7 +32,9 @@ test("after the work, nothing listens", async () => {
   const listeners = (): number[] =>
     (["SIGINT", "SIGTERM", "SIGHUP"] as const).map((name) => process.listenerCount(name));
   const before = listeners();
-  await expect(interruptible(() => Promise.reject(new Error("failed")))).rejects.toThrow("failed");
+  await expect(runInterruptibly(() => Promise.reject(new Error("failed")))).rejects.toThrow(
+    "failed",
+  );
   expect(listeners()).toEqual(before);
 });
 
@@ -41,9 +43,9 @@ test("a closed pipe cancels the work, and ends the program if there is none", as
     throw new Error("exit");
   });
   const output = new EventEmitter();
-  endWithout(output);
+  exitOnClosedOutput(output);
   const write = (): boolean => output.emit("error", new Error("write EPIPE"));
-  await interruptible((signal) => {
+  await runInterruptibly((signal) => {
     write();
     expect(signal.aborted).toBe(true);
     return Promise.resolve();

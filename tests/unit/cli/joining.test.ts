@@ -1,8 +1,8 @@
 /** A colleague's new clone: no selected stack, and perhaps no state. */
 import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { CONFIRMATION_FILE } from "../../../contract/confirmation";
-import { NOTICES_FILE } from "../../../contract/notices";
-import { explain } from "../../../cli/errors";
+import { CONFIRMATION_FILE_ENV } from "../../../contract/confirmation";
+import { NOTICES_FILE_ENV } from "../../../contract/notices";
+import { messageWithRemedy } from "../../../cli/errors";
 import { END, step, urnOf } from "./eventLog";
 import { calls, place, pulumiPreviews, run, ups, useStandIns } from "./standIns";
 
@@ -79,13 +79,13 @@ describe("without a selection", () => {
     backendHas(names);
     if (settings !== undefined) writeFileSync(place(settings), "");
     const { failure } = await run("up", "--yes");
-    expect(explain(failure)).toMatch(/the project has prod and prod-2\n.*--stack NAME/);
+    expect(messageWithRemedy(failure)).toMatch(/the project has prod and prod-2\n.*--stack NAME/);
     expect(usedStacks()).toEqual([]);
   });
 
   test("a backend that fails is not one without a selection", async () => {
     writeFileSync(place("before"), failing("503"));
-    expect(explain((await run("up", "--yes")).failure)).toContain("503");
+    expect(messageWithRemedy((await run("up", "--yes")).failure)).toContain("503");
     expect(usedStacks()).toEqual([]);
   });
 });
@@ -100,7 +100,7 @@ describe("without the state", () => {
     prepare();
     for (const command of ["up", "preview", "status", "kubeconfig", "destroy"]) {
       const { out, failure } = await run(command);
-      const text = failure === undefined ? out : explain(failure);
+      const text = failure === undefined ? out : messageWithRemedy(failure);
       expect(text).toMatch(/Log in to the backend .*pulumi login URL\n.*#let-a-colleague-join/);
     }
   });
@@ -117,7 +117,7 @@ describe("without the state", () => {
 
   test("a missing passphrase names its file", async () => {
     backendHas(["prod"], "passphrase must be set with PULUMI_CONFIG_PASSPHRASE");
-    expect(explain((await run("status")).failure)).toContain("pulumi-microvm/passphrase");
+    expect(messageWithRemedy((await run("status")).failure)).toContain("pulumi-microvm/passphrase");
   });
 });
 
@@ -128,8 +128,8 @@ describe("an empty state beside VMs of its name", () => {
   function hostsHave(vms: string[]): void {
     const notice = JSON.stringify({ kind: "takeover", urn: urnOf("Hypervisor", "hv1"), vms });
     const script = `case $1 in
-      preview) echo '${notice}' >>"$${NOTICES_FILE}" ;;
-      up) cp "$${CONFIRMATION_FILE}" '${place("confirmed")}' ;;
+      preview) echo '${notice}' >>"$${NOTICES_FILE_ENV}" ;;
+      up) cp "$${CONFIRMATION_FILE_ENV}" '${place("confirmed")}' ;;
     esac`;
     writeFileSync(place("before"), script);
   }
@@ -149,7 +149,7 @@ describe("an empty state beside VMs of its name", () => {
   ])("%s changes nothing, and its remedy works", async (line, words) => {
     const { failure } = await run(...line.split(" "));
     expect(failure).toMatchObject({ exitCode: 2, message: expect.stringContaining(words) });
-    expect(explain(failure)).toMatch(/log in to that backend.*\n.* up --take-over$/);
+    expect(messageWithRemedy(failure)).toMatch(/log in to that backend.*\n.* up --take-over$/);
     expect(ups()).toEqual([]);
     expect((await run("up", "--take-over", "--yes")).code).toBe(0);
     expect(isRefusedByProvider()).toBe(false);

@@ -2,20 +2,24 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { layoutOf } from "../../../cli/loss/layout";
-import { lossesOf, worseLosses } from "../../../cli/loss/losses";
-import { plannedLosses } from "../../../cli/preview/losses";
-import { ValueReader } from "../../../cli/preview/values";
-import { lossTable } from "../../../cli/report/sections";
-import { statusOf } from "../../../cli/report/status";
-import { parseState } from "../../../cli/state/state";
-import { processTerminal } from "../../../cli/terminal";
+import { buildClusterLayout } from "../../../cli/loss/layout";
+import { assessHostLosses, worsenedHostLosses } from "../../../cli/loss/losses";
+import { hostLossesOfPlan } from "../../../cli/preview/losses";
+import { SecretHidingReader } from "../../../cli/preview/values";
+import { hostLossTable } from "../../../cli/report/sections";
+import { buildStackStatus } from "../../../cli/report/status";
+import { parseStackExport } from "../../../cli/state/state";
+import { makeStdioTerminal } from "../../../cli/terminal";
 import { checkout } from "../../../lab/paths";
-import type { Declared, Layout, Member } from "../../../cli/loss/layout";
+import type { DeclaredResource, Layout, LayoutMember } from "../../../cli/loss/layout";
 import type { ResourceState } from "../../../cli/preview/events";
 import { statusText } from "../../../cli/report/statusText";
 
-const member = (role: Member["role"], hypervisor: string, more: Partial<Member> = {}): Member => ({
+const member = (
+  role: LayoutMember["role"],
+  hypervisor: string,
+  more: Partial<LayoutMember> = {},
+): LayoutMember => ({
   ...{ role, hypervisor, address: "192.0.2.99", isRunning: true, memoryMiB: 1024 },
   ...{ hasGitea: false, cephZone: undefined, ...more },
 });
@@ -23,11 +27,11 @@ const HOSTS = ["hv1", "hv2", "hv3"];
 const controllers = HOSTS.map((host) => member("controller", host));
 const workers = HOSTS.map((host) => member("worker", host, { cephZone: host }));
 const losses = (changes: Partial<Layout> = {}) =>
-  lossesOf({
+  assessHostLosses({
     ...{ hypervisors: HOSTS, members: [...controllers, ...workers] },
     ...{ endpoint: "192.0.2.20", hasBackups: true, ...changes },
   });
-const withMembers = (...members: Member[]) => losses({ members });
+const withMembers = (...members: LayoutMember[]) => losses({ members });
 
 test("three hypervisors with a virtual IP survive the loss of each", () => {
   expect(losses()).toEqual(
@@ -78,7 +82,7 @@ test("a zone of Ceph remains while one of its hypervisors does", () => {
 
 describe("a change", () => {
   const worse = (before: ReturnType<typeof losses>, after: ReturnType<typeof losses>) =>
-    worseLosses(before, after, (name) => name).map((row) => row.worse);
+    worsenedHostLosses(before, after, (name) => name).map((row) => row.worse);
   const weak = withMembers(member("controller", "hv1"), member("worker", "hv2"));
 
   test("that keeps or improves each row has no table, also if rows are bad", () => {
@@ -97,7 +101,7 @@ describe("a change", () => {
   test("that removes a controller, a zone and the backups marks each of them", () => {
     const members = [...controllers.slice(0, 2), ...workers.slice(0, 2)];
     const after = losses({ members, hasBackups: false });
-    const { head, items } = lossTable(worseLosses(losses(), after, (name) => name));
+    const { head, items } = hostLossTable(worsenedHostLosses(losses(), after, (name) => name));
     expect(head).toContain("| Without | etcd quorum | API endpoint | Last backup | Ceph zones |");
     expect(items).toEqual([
       "| `hv1` | **lost** | kept | **none made** | **1 of 2 left** | 50% left |\n",
@@ -110,12 +114,15 @@ describe("a change", () => {
 describe("the recorded state of the lab", () => {
   const file = join(checkout, "tests", "fixtures", "releases", "b19cacdc", "state.json");
   const text = readFileSync(file, "utf8");
-  const declared = (state: string) => parseState(state)?.declared ?? [];
+  const declared = (state: string) => parseStackExport(state)?.declared ?? [];
 
   test("has its table in status, which does not count as a finding", () => {
-    const status = statusOf({ hosts: [], resources: [] }, lossesOf(layoutOf(declared(text))));
+    const status = buildStackStatus(
+      { hosts: [], resources: [] },
+      assessHostLosses(buildClusterLayout(declared(text))),
+    );
     const cells = (line: string): string => line.replaceAll(/ {2,}/g, "|");
-    expect(statusText(status, processTerminal()).split("\n").slice(1, 4).map(cells)).toEqual([
+    expect(statusText(status, makeStdioTerminal()).split("\n").slice(1, 4).map(cells)).toEqual([
       "IF DOWN|ETCD QUORUM|API ENDPOINT|GITEA VOLUME|LAST BACKUP|CEPH ZONES|WORKER MEMORY",
       "hv1|lost|lost|kept|kept, unless scheduled|1 of 1 left|100% left",
       "hv2|kept|kept|lost|kept|0 of 1 left|0% left, less than half",
@@ -125,13 +132,15 @@ describe("the recorded state of the lab", () => {
 
   test("has no zone of Ceph if the worker has no zone label", () => {
     const racks = text.replaceAll("topology.kubernetes.io/zone", "topology.rook.io/rack");
-    expect(lossesOf(layoutOf(declared(racks))).map((row) => row.cephZones)).toEqual([null, null]);
+    expect(
+      assessHostLosses(buildClusterLayout(declared(racks))).map((row) => row.cephZones),
+    ).toEqual([null, null]);
   });
 
   test("is not worse after the rename of a hypervisor", () => {
-    const stateOf = ({ inputs }: Declared): ResourceState => ({
+    const stateOf = ({ inputs }: DeclaredResource): ResourceState => ({
       ...{ id: "", options: {}, outputs: {}, initErrors: [] },
-      inputs: new ValueReader(undefined).map(z.looseObject({}).parse(inputs)),
+      inputs: new SecretHidingReader(undefined).map(z.looseObject({}).parse(inputs)),
     });
     const created = declared(text.replaceAll('"hv1"', '"hv9"')).map((one) => {
       return { op: "create", urn: one.urn, formerUrn: one.urn, keys: [], after: stateOf(one) };
@@ -139,8 +148,8 @@ describe("the recorded state of the lab", () => {
     const updated = declared(text).flatMap((one, index) =>
       created[index] ? [{ ...created[index], op: "update", before: stateOf(one) }] : [],
     );
-    expect(plannedLosses(updated)).toEqual([]);
-    expect(plannedLosses(created).at(-1)).toMatchObject({
+    expect(hostLossesOfPlan(updated)).toEqual([]);
+    expect(hostLossesOfPlan(created).at(-1)).toMatchObject({
       hypervisor: "hv9",
       quorum: "lost",
     });

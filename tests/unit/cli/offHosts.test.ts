@@ -1,8 +1,8 @@
 /** `up` while a hypervisor is off, and the options after `--`. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { optionsForCommand } from "../../../cli/preview/options";
-import { LEFT_OUT_HOSTS } from "../../../contract/leftOutHosts";
-import { NOTICES_FILE } from "../../../contract/notices";
+import { LEFT_OUT_HOSTS_ENV } from "../../../contract/leftOutHosts";
+import { NOTICES_FILE_ENV } from "../../../contract/notices";
 import { END, logOf, said, step, urnOf } from "./eventLog";
 import type { StepParts } from "./eventLog";
 import { calls, place, pulumiPreviews, run, ups, useStandIns } from "./standIns";
@@ -24,9 +24,9 @@ beforeEach(() => {
   writeFileSync(place("left-out"), "");
   writeFileSync(place("off"), logOf(said("error", WHAT, urnOf("Hypervisor", "hv2"))));
   const script = `case $1 in up | preview)
-    echo "$1:$${LEFT_OUT_HOSTS}" >>'${place("left-out")}'
-    if [ -z "$${LEFT_OUT_HOSTS}" ]; then
-      printf '%s\\n' '${JSON.stringify(SILENCE)}' '${JSON.stringify(FAILURE)}' >>"$${NOTICES_FILE}"
+    echo "$1:$${LEFT_OUT_HOSTS_ENV}" >>'${place("left-out")}'
+    if [ -z "$${LEFT_OUT_HOSTS_ENV}" ]; then
+      printf '%s\\n' '${JSON.stringify(SILENCE)}' '${JSON.stringify(FAILURE)}' >>"$${NOTICES_FILE_ENV}"
       [ ! -e '${place("off")}' ] || { cat '${place("off")}' >"$log"; exit 255; }
     fi
   esac`;

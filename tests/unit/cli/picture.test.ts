@@ -1,15 +1,15 @@
 /** The README's picture: what `up` prints for a recorded preview. UPDATE_COMMENTS=1 draws it. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { up } from "../../../cli/commands/up";
-import { runPreview } from "../../../cli/preview/run";
-import { agrees } from "../../../cli/question";
+import { upCommand } from "../../../cli/commands/up";
+import { runPulumiPreview } from "../../../cli/preview/run";
+import { askYesNo } from "../../../cli/question";
 import type { Terminal } from "../../../cli/terminal";
 import { checkout } from "../../../lab/paths";
 import { readRecording } from "../../previewRecordings";
 
-jest.mock("../../../cli/preview/run", () => ({ runPreview: jest.fn() }));
-jest.mock("../../../cli/question", () => ({ agrees: jest.fn() }));
+jest.mock("../../../cli/preview/run", () => ({ runPulumiPreview: jest.fn() }));
+jest.mock("../../../cli/question", () => ({ askYesNo: jest.fn() }));
 jest.mock("../../../cli/state/pulumi", () => ({ watchState: jest.fn() }));
 
 const COLORS = {
@@ -52,12 +52,12 @@ test("the picture shows what up prints until its question", async () => {
     paint: (style, text) => `«${COLORS[style]} ${text}»`,
     during: (_, work) => work(),
   };
-  jest.mocked(runPreview).mockResolvedValue(readRecording("flux"));
-  jest.mocked(agrees).mockImplementation((question) => {
+  jest.mocked(runPulumiPreview).mockResolvedValue(readRecording("flux"));
+  jest.mocked(askYesNo).mockImplementation((question) => {
     lines.push(`${question} [y/N]`);
     return Promise.resolve(false);
   });
-  await up(terminal, { directory: ".", stack: "prod", yes: false }, []);
+  await upCommand(terminal, { directory: ".", stack: "prod", yes: false }, []);
   const file = join(checkout, "docs", "images", "up.svg");
   if (process.env["UPDATE_COMMENTS"] === "1") writeFileSync(file, svgOf(lines));
   expect(readFileSync(file, "utf8")).toBe(svgOf(lines));

@@ -1,10 +1,10 @@
 /** What a preview's events mean. */
 import { buildPreview } from "../../../cli/preview/build";
-import type { Preview } from "../../../cli/preview/build";
+import type { PreviewResult } from "../../../cli/preview/build";
 import { END, build, logOf, refresh, said, step, urnOf } from "./eventLog";
-import type { Notice, PlanEffect } from "../../../contract/notices";
+import type { ProviderNotice, PlanEffect } from "../../../contract/notices";
 
-const noticesOf = (...notices: Notice[]): string =>
+const noticesOf = (...notices: ProviderNotice[]): string =>
   notices.map((notice) => `${JSON.stringify(notice)}\n`).join("");
 
 const vm = (name: string, host = "hv1"): Record<string, unknown> => ({ name, host });
@@ -53,7 +53,7 @@ describe("what is read", () => {
 });
 
 describe("machines", () => {
-  const effectOf = (preview: Preview, name = "kw1"): unknown => {
+  const effectOf = (preview: PreviewResult, name = "kw1"): unknown => {
     const machine = preview.model.machines.find((one) => one.name === name);
     return machine && { effect: machine.effect, reason: machine.reason };
   };
@@ -88,7 +88,13 @@ describe("machines", () => {
   ])("a new hypervisor, while its NixosSystem plans: %s", (planned, effect) => {
     const created = step("NixosSystem", "hv1", { op: "create", old: null, new: { host: "hv1" } });
     const urn = urnOf("NixosSystem", "hv1");
-    const plan: Notice = { kind: "plan", urn, effect: planned, reason: "because", packages: [] };
+    const plan: ProviderNotice = {
+      kind: "plan",
+      urn,
+      effect: planned,
+      reason: "because",
+      packages: [],
+    };
     const preview = build([created, END], { notices: noticesOf(plan) });
     expect(effectOf(preview, "hv1")).toEqual({ effect, reason: "because" });
   });
@@ -169,7 +175,7 @@ describe("machines", () => {
   });
 
   test("the most disruptive stand first", () => {
-    const plan = (name: string, effect: "restart" | "live"): Notice => {
+    const plan = (name: string, effect: "restart" | "live"): ProviderNotice => {
       return { kind: "plan", urn: urnOf("MicroVm", name), effect, reason: "x", packages: [] };
     };
     const update = (name: string): object =>
@@ -298,7 +304,7 @@ describe("drift", () => {
 });
 
 test("a host that cannot be read names what is unknown, with one problem for all of it", () => {
-  const failure = (type: string): Notice => ({
+  const failure = (type: string): ProviderNotice => ({
     kind: "failure",
     urn: urnOf(type, "x"),
     host: "hv2",

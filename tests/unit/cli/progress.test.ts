@@ -1,11 +1,11 @@
 /** The progress of `apply` on a terminal. */
 import { appendFileSync, writeFileSync } from "node:fs";
-import { runUp } from "../../../cli/preview/run";
+import { runPulumiUp } from "../../../cli/preview/run";
 import { draw } from "../../../cli/progress/display";
-import { progressOn } from "../../../cli/progress/follow";
-import { PlanningProgress } from "../../../cli/progress/planning";
-import { Tracker } from "../../../cli/progress/tracker";
-import { processTerminal } from "../../../cli/terminal";
+import { followProgress } from "../../../cli/progress/follow";
+import { PreviewProgress } from "../../../cli/progress/planning";
+import { ProgressTracker } from "../../../cli/progress/tracker";
+import { makeStdioTerminal } from "../../../cli/terminal";
 import type { Finished } from "../../../base/process";
 import { END, componentStep, logOf, plain, planOf, refresh, said, step, urnOf } from "./eventLog";
 import { place, useStandIns } from "./standIns";
@@ -25,7 +25,7 @@ function screenOf(columns = 80, rows = 24) {
 }
 
 test("many resources take a few lines, and leave none", () => {
-  const tracker = new Tracker(String);
+  const tracker = new ProgressTracker(String);
   const vms = Array.from({ length: 30 }, (_, index) => begun(`kw${index}`));
   const idle = [componentStep("a", { op: "create" }), step("Volume", "a", { op: "same" })];
   const last = [refresh("Volume", "a", {}), refresh("MicroVm", "kw0", { op: "create" })];
@@ -43,7 +43,7 @@ const PLANNED = [urnOf("Hypervisor", "hv1"), KW1, urnOf("MicroVm", "kw2")];
 
 test("the steps are those of the plan, without what stays the same after all", () => {
   const planned = [...PLANNED, "urn:pulumi:prod::site::pulumi:providers:microvm::prod"];
-  const tracker = new Tracker(String, { planned });
+  const tracker = new ProgressTracker(String, { planned });
   const after = (...events: object[]): string => {
     tracker.read(logOf(...events));
     return tracker.headline(5);
@@ -57,7 +57,7 @@ test("the steps are those of the plan, without what stays the same after all", (
 });
 
 test("an add-on has the name of its release", () => {
-  const tracker = new Tracker(String);
+  const tracker = new ProgressTracker(String);
   tracker.read(logOf(step("Seed", "rookCeph-rook-ceph", { op: "create" })));
   expect(tracker.activities()).toEqual(["  add-on rook-ceph: creating"]);
 });
@@ -69,7 +69,7 @@ test("a log gets each finished step, and what a long one waits for", async () =>
   writeFileSync(place("log"), logOf(...first));
   const result = { code: 0, signal: null, stdout: "", stderr: "" };
   const finished = new Promise<Finished>((done) => setTimeout(() => done(result), 100_000));
-  const follow = progressOn((text) => lines.push(text), "", { planned: PLANNED });
+  const follow = followProgress((text) => lines.push(text), "", { planned: PLANNED });
   const shown = follow(place("log"), finished);
   await jest.advanceTimersByTimeAsync(99_000);
   appendFileSync(place("log"), logOf(ended("MicroVm", "kw1")));
@@ -86,7 +86,7 @@ test("a log gets each finished step, and what a long one waits for", async () =>
 
 test("a preview says which of its three steps runs", () => {
   writeFileSync(place("log"), "");
-  const progress = new PlanningProgress();
+  const progress = new PreviewProgress();
   void progress.follow(place("log"), new Promise(() => undefined));
   const after = (...events: object[]): string => {
     appendFileSync(place("log"), logOf(...events));
@@ -104,7 +104,7 @@ test("a preview says which of its three steps runs", () => {
 });
 
 test("each message stays once, wherever the log is cut", () => {
-  const tracker = new Tracker(String);
+  const tracker = new ProgressTracker(String);
   const log = logOf(
     begun("kw1"),
     said("debug", "noise"),
@@ -144,7 +144,10 @@ test.each([
   writeFileSync(place("log"), logOf(...first));
   const result = { code: 1, signal: null, stdout: "plain log", stderr: "panic hunter22" };
   const finished = new Promise<Finished>((done) => setTimeout(() => done(result), 1000));
-  const shown = progressOn(screen, planOf({ a: { b: plain("hunter22") } }))(place("log"), finished);
+  const shown = followProgress(screen, planOf({ a: { b: plain("hunter22") } }))(
+    place("log"),
+    finished,
+  );
   await jest.advanceTimersByTimeAsync(900);
   expect(screen.frames.at(-1)).toContain("kw1: uses [secret]");
   const whole = logOf(...first, said("warning", "late hunter22"), ...end);
@@ -161,7 +164,7 @@ test.each([
   ["--diff", 0],
 ])("an up with %s is followed %i times", async (option, count) => {
   const follow = jest.fn();
-  await runUp({ directory: place(""), stack: undefined, args: [option] }, follow);
+  await runPulumiUp({ directory: place(""), stack: undefined, args: [option] }, follow);
   expect(follow).toHaveBeenCalledTimes(count);
 });
 
@@ -174,7 +177,7 @@ test.each([
   const { stdout, stderr, env } = process;
   const before = [stdout.isTTY, stderr.isTTY] as const;
   [stdout.isTTY, stderr.isTTY, env["TERM"]] = [out, error, term];
-  const { screen } = processTerminal();
+  const { screen } = makeStdioTerminal();
   [stdout.isTTY, stderr.isTTY] = before;
   expect(screen !== undefined).toBe(updates);
 });

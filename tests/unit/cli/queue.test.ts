@@ -1,5 +1,5 @@
 /** `queue`: `apply` and `destroy` run one after the other on a forge without `concurrency`. */
-import { awaitTurn } from "../../../cli/commands/queue";
+import { awaitEarlierCiJobs } from "../../../cli/commands/queue";
 import { Forge } from "../../../cli/forge/api";
 import { FakeForge } from "./fakeForge";
 import type { FakeTask } from "./fakeForge";
@@ -36,7 +36,11 @@ async function waitsOf(number: number, ...ending: FakeTask[]): Promise<string[]>
     return Promise.resolve();
   };
   const options = { apiUrl: server.apiUrl, repository: "me/site", token: "t", wait };
-  await awaitTurn(new Forge({ ...options, account: "", fallbackAccount: "" }), number, WORKFLOWS);
+  await awaitEarlierCiJobs(
+    new Forge({ ...options, account: "", fallbackAccount: "" }),
+    number,
+    WORKFLOWS,
+  );
   return reasons;
 }
 

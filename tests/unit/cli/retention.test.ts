@@ -1,15 +1,15 @@
 /** How previews and `status` show new claims and released volumes. */
-import { hasFindings } from "../../../cli/preview/findings";
-import { wholeReport } from "../../../cli/report/comment";
-import { statusOf } from "../../../cli/report/status";
+import { hasDriftOrFault } from "../../../cli/preview/findings";
+import { renderFullPlanReport } from "../../../cli/report/comment";
+import { buildStackStatus } from "../../../cli/report/status";
 import { statusText } from "../../../cli/report/statusText";
-import { textSummary } from "../../../cli/report/text";
-import { processTerminal } from "../../../cli/terminal";
+import { formatPlanSummary } from "../../../cli/report/text";
+import { makeStdioTerminal } from "../../../cli/terminal";
 import type { ReleasedVolume, ResourceStatus } from "../../../provider/operations";
 import { END, build, refresh, step, urnOf } from "./eventLog";
 
 const TYPE = "VolumeRetention";
-const terminal = { ...processTerminal(), paint: (_: string, text: string): string => text };
+const terminal = { ...makeStdioTerminal(), paint: (_: string, text: string): string => text };
 const RUN = { stack: "prod", commit: "", jobUrl: "", command: "", hash: "", ignoresSecrets: false };
 
 test("a new claim is a line of the preview, but no drift and no other plan", () => {
@@ -20,9 +20,9 @@ test("a new claim is a line of the preview, but no drift and no other plan", () 
     step(TYPE, "volumes", { oldOutputs: found, diff: { uncovered: "output" } }),
     END,
   ]);
-  expect(hasFindings(model)).toBe(false);
+  expect(hasDriftOrFault(model)).toBe(false);
   expect(hash).toEqual(build([END]).hash);
-  for (const text of [textSummary(model, RUN, terminal), wholeReport(model, RUN)]) {
+  for (const text of [formatPlanSummary(model, RUN, terminal), renderFullPlanReport(model, RUN)]) {
     expect(text).toMatch(/the next up retains: `?shop\/data/);
     expect(text).not.toMatch(/drift/i);
   }
@@ -31,7 +31,7 @@ test("a new claim is a line of the preview, but no drift and no other plan", () 
 test("the removal of the key says that the volumes stay", () => {
   const { model } = build([step(TYPE, "volumes", { op: "delete", new: null }), END]);
   expect(model.deletions).toMatchObject([{ losesData: false }]);
-  expect(textSummary(model, RUN, terminal)).toContain("retained volumes stay");
+  expect(formatPlanSummary(model, RUN, terminal)).toContain("retained volumes stay");
 });
 
 describe("status", () => {
@@ -39,7 +39,7 @@ describe("status", () => {
     const names = { urn: urnOf(TYPE, "volumes"), type: `microvm:index:${TYPE}`, id: "production" };
     const resource = { ...names, inputs: {}, outputs: {} };
     const found = { observed: {}, condition, paths: ["uncovered"], reason: "", warnings: [] };
-    return statusOf({ hosts: [], resources: [{ resource, ...found }] });
+    return buildStackStatus({ hosts: [], resources: [{ resource, ...found }] });
   };
   const ago = (hours: number): string => new Date(Date.now() - hours * 3_600_000).toISOString();
 

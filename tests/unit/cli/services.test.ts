@@ -1,16 +1,16 @@
 /** Services in `status`, in the report of a preview, and in the table of losses. */
-import { layoutOf } from "../../../cli/loss/layout";
-import { lossesOf, worseLosses } from "../../../cli/loss/losses";
-import { overview } from "../../../cli/report/overview";
-import { lossTable } from "../../../cli/report/sections";
-import { statusOf } from "../../../cli/report/status";
+import { buildClusterLayout } from "../../../cli/loss/layout";
+import { assessHostLosses, worsenedHostLosses } from "../../../cli/loss/losses";
+import { renderPlanOverview } from "../../../cli/report/overview";
+import { hostLossTable } from "../../../cli/report/sections";
+import { buildStackStatus } from "../../../cli/report/status";
 import { statusText } from "../../../cli/report/statusText";
-import { textSummary } from "../../../cli/report/text";
-import { processTerminal } from "../../../cli/terminal";
+import { formatPlanSummary } from "../../../cli/report/text";
+import { makeStdioTerminal } from "../../../cli/terminal";
 import type { Terminal } from "../../../cli/terminal";
-import { ClusterAccess } from "../../../clients/k0s/access";
+import { ClusterClient } from "../../../clients/k0s/access";
 import { poolOf } from "../../../contract/loadBalancer";
-import { StackHosts, parseConfig } from "../../../provider/operations";
+import { StackHosts, parseProviderConfig } from "../../../provider/operations";
 import type { ResourceStatus } from "../../../provider/operations";
 import { ANNOUNCED, listIn, serviceObject } from "../../serviceObjects";
 import type { Lists } from "../../serviceObjects";
@@ -18,7 +18,7 @@ import { END, build, step, urnOf } from "./eventLog";
 
 afterEach(() => jest.restoreAllMocks());
 
-const terminal: Terminal = { ...processTerminal(), paint: (_, text) => text };
+const terminal: Terminal = { ...makeStdioTerminal(), paint: (_, text) => text };
 const RANGE = ["192.0.2.200", "192.0.2.201"];
 const POOL = poolOf({ range: RANGE, addresses: {} });
 const SERVING = { ...ANNOUNCED, ciliumloadbalancerippools: [POOL] };
@@ -39,16 +39,16 @@ const READY: ResourceStatus = {
 };
 
 async function statusWith(lists: Lists | Error, range: string[] = RANGE, member = READY) {
-  jest.spyOn(ClusterAccess.prototype, "request").mockImplementation((_, { path }) => {
+  jest.spyOn(ClusterClient.prototype, "request").mockImplementation((_, { path }) => {
     if (lists instanceof Error) return Promise.reject(lists);
     const body = JSON.stringify(listIn(lists, path) ?? { items: [] });
     return Promise.resolve({ status: 200, body });
   });
   const cluster = JSON.stringify({ name: "production", members: {}, drain: {} });
-  const config = parseConfig({ hosts: "{}", agent: "false", cluster });
+  const config = parseProviderConfig({ hosts: "{}", agent: "false", cluster });
   const hosts = new StackHosts({ config, resources: [], prefix: "" }, new AbortController().signal);
   const found = { hosts: [], resources: [member] };
-  const status = statusOf(found, [], await hosts.observeServices(found), range);
+  const status = buildStackStatus(found, [], await hosts.observeServices(found), range);
   return { ...status, text: statusText(status, terminal) };
 }
 
@@ -136,9 +136,9 @@ test("a report names a Service once for all steps, and its hash stays", () => {
   const notices =
     notice("K0sCluster", "while kc1 restarts") + notice("HypervisorReboot", "while hv1 reboots");
   const { model, hash } = build(events, { notices });
-  const text = textSummary(model, { hash: "" }, terminal);
+  const text = formatPlanSummary(model, { hash: "" }, terminal);
   expect(text).toContain("an outage of 1 Service");
-  for (const report of [text, overview(model)]) {
+  for (const report of [text, renderPlanOverview(model)]) {
     expect(report.match(/default\/.*restarts/g)).toEqual([
       "default/shop: while hv1 reboots and while kc1 restarts",
     ]);
@@ -160,7 +160,7 @@ describe("the loss of a hypervisor", () => {
       ...HOSTS.map((host) => member(host, "controller")),
       ...workers.map((host) => member(host, "worker")),
     ]);
-    return layoutOf([
+    return buildClusterLayout([
       ...HOSTS.map((host) => ({ urn: urnOf("Hypervisor", host), inputs: { host } })),
       { urn: urnOf("K0sCluster", "a"), inputs: { endpoint: "controller.hv1", members, ...more } },
     ]);
@@ -171,26 +171,28 @@ describe("the loss of a hypervisor", () => {
     ["no range", ["hv2"], {}, [undefined, undefined, undefined]],
     ["one worker", ["hv2"], ranged, ["kept", "lost", "kept"]],
   ])("with %s", (_, workers, more, expected) => {
-    expect(lossesOf(layout(workers, more)).map((row) => row.services?.addresses)).toEqual(expected);
+    expect(assessHostLosses(layout(workers, more)).map((row) => row.services?.addresses)).toEqual(
+      expected,
+    );
   });
 
   test("with the only controller", () => {
     const all = layout(HOSTS, ranged);
     const members = all?.members.filter((one) => one.role === "worker" || one.hypervisor === "hv1");
-    const rows = lossesOf(all && members && { ...all, members });
+    const rows = assessHostLosses(all && members && { ...all, members });
     expect(rows.map((row) => row.services?.addresses)).toEqual(["lost", "kept", "kept"]);
   });
 
   test("names the live Services in status", () => {
-    const losses = lossesOf(layout(["hv2"]), ["default/shop"]);
-    const text = statusText(statusOf({ hosts: [], resources: [] }, losses), terminal);
+    const losses = assessHostLosses(layout(["hv2"]), ["default/shop"]);
+    const text = statusText(buildStackStatus({ hosts: [], resources: [] }, losses), terminal);
     expect(text).toContain("Without hv2, no node announces default/shop.");
   });
 
   test("is worse in a comment if the last worker of another hypervisor leaves", () => {
-    const before = lossesOf(layout(HOSTS, ranged));
-    const after = lossesOf(layout(["hv2"], ranged));
-    const { head, items } = lossTable(worseLosses(before, after, (name) => name));
+    const before = assessHostLosses(layout(HOSTS, ranged));
+    const after = assessHostLosses(layout(["hv2"], ranged));
+    const { head, items } = hostLossTable(worsenedHostLosses(before, after, (name) => name));
     expect(head).toContain("Without hv2, no node announces the addresses of Services.");
     expect(items[1]).toMatch(/\*\*lost\*\* \|\n$/);
   });

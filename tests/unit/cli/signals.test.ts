@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type * as Fs from "node:fs";
-import { passSignals } from "../../../cli/preview/run";
+import { forwardSignals } from "../../../cli/preview/run";
 
 const mockProcess = { hasTerminal: false };
 jest.mock("node:fs", () => {
@@ -22,7 +22,7 @@ test.each([
   mockProcess.hasTerminal = hasTerminal;
   const child = spawn("sleep", ["60"]);
   const kill = jest.spyOn(child, "kill");
-  passSignals(child);
+  forwardSignals(child);
   process.emit("SIGINT");
   process.emit("SIGTERM");
   process.emit("SIGHUP");

@@ -1,8 +1,8 @@
 /** The hosts of a stack, from its state or its site. */
 import { mkdirSync, writeFileSync } from "node:fs";
-import { parseState, readState } from "../../../cli/state/state";
-import type { FromSite } from "../../../cli/state/state";
-import { processTerminal } from "../../../cli/terminal";
+import { parseStackExport, readStackState } from "../../../cli/state/state";
+import type { EmptyStateFallback } from "../../../cli/state/state";
+import { makeStdioTerminal } from "../../../cli/terminal";
 import { SITE } from "../site/cases";
 import { SITE as CLUSTER_SITE } from "../site/cluster/cases";
 import { place, useStandIns } from "./standIns";
@@ -16,7 +16,7 @@ test.each([{ deployment: {} }, { deployment: { resources: [] } }])(
     writeFileSync(place("Pulumi.yaml"), "name: site\n");
     mkdirSync(place("stacks"), { recursive: true });
     writeFileSync(place("stacks/prod.yaml"), SITE);
-    expect(await readState(processTerminal(), place(""), "me/site/prod")).toMatchObject({
+    expect(await readStackState(makeStdioTerminal(), place(""), "me/site/prod")).toMatchObject({
       config: { hosts: { hv1: { address: "10.0.0.1" } } },
       resources: [],
       // Objects on the hosts belong to this stack if their URN begins like this.
@@ -30,8 +30,8 @@ test("an empty state has the cluster of the site only for a caller that asks for
   writeFileSync(place("Pulumi.yaml"), "name: site\n");
   mkdirSync(place("stacks"), { recursive: true });
   writeFileSync(place("stacks/prod.yaml"), CLUSTER_SITE);
-  const clusterWith = async (fromSite?: FromSite) =>
-    (await readState(processTerminal(), place(""), "me/site/prod", fromSite)).config.cluster;
+  const clusterWith = async (fromSite?: EmptyStateFallback) =>
+    (await readStackState(makeStdioTerminal(), place(""), "me/site/prod", fromSite)).config.cluster;
   expect(await clusterWith("hosts and cluster")).toMatchObject({
     members: { kc1: { host: "hv1", role: "controller" } },
   });
@@ -55,7 +55,7 @@ test("a stack with two Sites has the hosts of both, and the cluster of one", () 
     siteOf("a", a, { cluster, identityFiles: '["/a"]', privateKey: "a" }),
     siteOf("b", b, { identityFiles: '["/b"]', privateKey: "b" }),
   ];
-  expect(parseState(JSON.stringify({ deployment: { resources } }))?.config).toMatchObject({
+  expect(parseStackExport(JSON.stringify({ deployment: { resources } }))?.config).toMatchObject({
     hosts: { hv1: { retired: false }, hv2: { retired: false }, hv3: { user: "a" } },
     privateKey: "a",
     cluster: { name: "production" },

@@ -1,21 +1,21 @@
 /** What status, purge and doctor conclude, without hosts. */
-import { choose, refuseRunning } from "../../../cli/commands/purge";
-import { tooOld } from "../../../cli/doctor/local";
-import { statusOf } from "../../../cli/report/status";
-import { clusterOf } from "../../../cli/state/cluster";
-import { parseState } from "../../../cli/state/state";
+import { selectOrphan, refuseRunningOrphan } from "../../../cli/commands/purge";
+import { checkMinVersion } from "../../../cli/doctor/local";
+import { buildStackStatus } from "../../../cli/report/status";
+import { clusterIdentityInState } from "../../../cli/state/cluster";
+import { parseStackExport } from "../../../cli/state/state";
 import type { StackState } from "../../../cli/state/state";
-import { processTerminal } from "../../../cli/terminal";
-import { parseConfig } from "../../../provider/protocol/configuration";
-import { makeRecord } from "../../../base/ownership";
+import { makeStdioTerminal } from "../../../cli/terminal";
+import { parseProviderConfig } from "../../../provider/protocol/configuration";
+import { makeOwnershipRecord } from "../../../base/ownership";
 import { statusText } from "../../../cli/report/statusText";
 import type { Orphan, ResourceStatus } from "../../../provider/operations";
 import { StackHosts } from "../../../provider/operations";
-import { orphansOf } from "../../../provider/resources/hypervisor/orphans";
+import { hostOrphans } from "../../../provider/resources/hypervisor/orphans";
 import { plain, urnOf } from "./eventLog";
 
 const PREFIX = "urn:pulumi:prod::site::";
-const terminal = { ...processTerminal(), paint: (_: string, text: string): string => text };
+const terminal = { ...makeStdioTerminal(), paint: (_: string, text: string): string => text };
 
 describe("the state", () => {
   const provider = {
@@ -31,7 +31,7 @@ describe("the state", () => {
   };
   const vm = { urn: urnOf("MicroVm", "kw1"), type: "microvm:index:MicroVm", id: "hv1/kw1" };
   const stateOf = (...resources: object[]): StackState => {
-    const state = parseState(JSON.stringify({ deployment: { resources } }));
+    const state = parseStackExport(JSON.stringify({ deployment: { resources } }));
     if (state === undefined) throw new Error("the state has no provider");
     return state;
   };
@@ -52,7 +52,7 @@ describe("the state", () => {
     const urn = urnOf("K0sCluster", "cluster");
     const outputs = { caFingerprint: "AB:CD" };
     const recorded = { urn, type: "microvm:index:K0sCluster", outputs };
-    const find = (...resources: object[]) => clusterOf(stateOf(...resources));
+    const find = (...resources: object[]) => clusterIdentityInState(stateOf(...resources));
     expect(find(configured, recorded)).toEqual({ urn, ...outputs });
     expect(find(configured)).toEqual({
       urn: `${PREFIX}microvm:index:K0sCluster::cluster`,
@@ -63,7 +63,8 @@ describe("the state", () => {
 });
 
 describe("orphans", () => {
-  const record = (urn: string, more: Record<string, string> = {}): string => makeRecord(urn, more);
+  const record = (urn: string, more: Record<string, string> = {}): string =>
+    makeOwnershipRecord(urn, more);
   const facts = {
     machineId: "m1",
     records: new Map([
@@ -88,9 +89,9 @@ describe("orphans", () => {
     // kw2 was created again on another host.
     const moved = { ...known, urn: urnOf("MicroVm", "kw2"), inputs: { host: "hv2" } };
     const hop = { address: "192.0.2.1", user: "root", hostKey: "ssh-ed25519 AAAA" };
-    const config = parseConfig({ hosts: JSON.stringify({ hv1: hop, hv2: hop }) });
+    const config = parseProviderConfig({ hosts: JSON.stringify({ hv1: hop, hv2: hop }) });
     const state = { config, resources: [known, moved], prefix: PREFIX };
-    expect(orphansOf("hv1", facts, state)).toEqual([
+    expect(hostOrphans("hv1", facts, state)).toEqual([
       {
         ...{ host: "hv1", kind: "VM", name: "kw2" },
         ...{ urn: urnOf("MicroVm", "kw2"), text: "a running VM" },
@@ -105,12 +106,12 @@ describe("orphans", () => {
   test("are not the VMs of a machine whose old name the state has", () => {
     const hop = { address: "192.0.2.1", user: "root", hostKey: "ssh-ed25519 AAAA" };
     const hosts = { hv1: { ...hop, retired: true }, hv9: hop };
-    const config = parseConfig({ hosts: JSON.stringify(hosts) });
+    const config = parseProviderConfig({ hosts: JSON.stringify(hosts) });
     const resources = ["kw1", "kw2"].map((name) => {
       const inputs = { host: "hv1", machineId: "m1" };
       return { urn: urnOf("MicroVm", name), type: "", id: "", inputs, outputs: {} };
     });
-    const found = orphansOf("hv9", facts, { config, resources, prefix: PREFIX });
+    const found = hostOrphans("hv9", facts, { config, resources, prefix: PREFIX });
     expect(found.map(({ name }) => name)).toEqual(["kw2.var"]);
   });
 
@@ -119,18 +120,22 @@ describe("orphans", () => {
   };
   test("purge takes exactly one", () => {
     const all = [orphan("hv1", "a"), orphan("hv2", "a"), orphan("hv1", "b")];
-    expect(choose(all, "b", undefined, [])).toBe(all[2]);
-    expect(choose(all, "a", "hv2", [])).toBe(all[1]);
-    expect(() => choose(all, "a", undefined, [])).toThrow("a is on several hosts: hv1, hv2");
-    expect(() => choose(all, "c", undefined, ["hv3"])).toThrow(/no host .* c .*not read: hv3/);
-    expect(() => choose(all, "", undefined, [])).toThrow(/no host has/);
+    expect(selectOrphan(all, "b", undefined, [])).toBe(all[2]);
+    expect(selectOrphan(all, "a", "hv2", [])).toBe(all[1]);
+    expect(() => selectOrphan(all, "a", undefined, [])).toThrow("a is on several hosts: hv1, hv2");
+    expect(() => selectOrphan(all, "c", undefined, ["hv3"])).toThrow(
+      /no host .* c .*not read: hv3/,
+    );
+    expect(() => selectOrphan(all, "", undefined, [])).toThrow(/no host has/);
   });
 
   test("purge refuses a VM that runs, and its volumes, if the state is empty", () => {
     for (const name of ["kw2", "kw2.var"]) {
-      expect(() => refuseRunning(orphan("hv1", name), facts)).toThrow("kw2 runs, but the state");
+      expect(() => refuseRunningOrphan(orphan("hv1", name), facts)).toThrow(
+        "kw2 runs, but the state",
+      );
     }
-    expect(() => refuseRunning(orphan("hv1", "kw1.var"), facts)).not.toThrow();
+    expect(() => refuseRunningOrphan(orphan("hv1", "kw1.var"), facts)).not.toThrow();
   });
 });
 
@@ -156,7 +161,7 @@ describe("status", () => {
   });
   const host = { host: "hv1", reason: "", remedy: "", orphans: [] };
   const of = (resources: ResourceStatus[], more: object = {}) =>
-    statusOf({ hosts: [{ ...host, ...more }], resources });
+    buildStackStatus({ hosts: [{ ...host, ...more }], resources });
 
   test("is fine if all is as recorded", () => {
     expect(of([read("MicroVm", "kw1"), read("Volume", "v")]).isFine).toBe(true);
@@ -317,7 +322,7 @@ describe("status", () => {
     [{ forget: true }, "forgotten"],
   ])("a host with %j is not contacted", async (more, closed) => {
     const hop = { address: "192.0.2.1", user: "root", hostKey: "ssh-ed25519 AAAA", ...more };
-    const config = parseConfig({ hosts: JSON.stringify({ hv1: hop }), agent: "false" });
+    const config = parseProviderConfig({ hosts: JSON.stringify({ hv1: hop }), agent: "false" });
     const { resource } = read("MicroVm", "kw1");
     const state = { config, resources: [resource], prefix: PREFIX };
     const stackHosts = new StackHosts(state, new AbortController().signal);
@@ -331,7 +336,7 @@ describe("status", () => {
 });
 
 test("a status line that a wait repeats is shown once", () => {
-  const config = parseConfig({ hosts: "{}", agent: "false" });
+  const config = parseProviderConfig({ hosts: "{}", agent: "false" });
   const state = { config, resources: [], prefix: PREFIX };
   const lines: string[] = [];
   const stackHosts = new StackHosts(state, new AbortController().signal);
@@ -343,7 +348,7 @@ test("a status line that a wait repeats is shown once", () => {
 test("a retired host is contacted only while the state has something on it", async () => {
   const hop = { address: "192.0.2.1", user: "root", hostKey: "ssh-ed25519 AAAA" };
   const hosts = { hv1: { ...hop, maintenance: true }, hv2: { ...hop, retired: true } };
-  const config = parseConfig({ hosts: JSON.stringify(hosts), agent: "false" });
+  const config = parseProviderConfig({ hosts: JSON.stringify(hosts), agent: "false" });
   const vm = { urn: urnOf("MicroVm", "kw2"), type: "microvm:index:MicroVm", id: "hv2/kw2" };
   const left = { ...vm, inputs: { host: "hv2", name: "kw2" }, outputs: {} };
   const contacted = async (...resources: (typeof left)[]): Promise<string[]> => {
@@ -366,11 +371,11 @@ describe("doctor", () => {
     ["4.0", [3, 256], 0],
     ["2.300", [3, 256], 1],
   ])("version %s of at least %j", (version, oldest, findings) => {
-    expect(tooOld("X", version, oldest, "")).toHaveLength(findings);
+    expect(checkMinVersion("X", version, oldest, "")).toHaveLength(findings);
   });
 
   test("a program that is not there", () => {
-    expect(tooOld("X", undefined, [1], "Run: get-x")).toMatchObject([
+    expect(checkMinVersion("X", undefined, [1], "Run: get-x")).toMatchObject([
       { what: "X is not on PATH", remedy: "X 1 or newer is required. Run: get-x" },
     ]);
   });

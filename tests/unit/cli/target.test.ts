@@ -1,8 +1,8 @@
 /** A command resolves its stack once, and gives it to each `pulumi` that it starts. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { configuredValue, ownCommand } from "../../../cli/state/pulumi";
-import { takePlace } from "../../../cli/state/target";
+import { readConfigValue, cliCommandForStack } from "../../../cli/state/pulumi";
+import { extractStackOptions } from "../../../cli/state/target";
 import { StackHosts } from "../../../provider/operations";
 import type { Orphan } from "../../../provider/resources/hypervisor/orphans";
 import { END, said } from "./eventLog";
@@ -105,14 +105,14 @@ describe("options after --", () => {
     ["-m -some --show-sames", undefined, "--message=-some --show-sames"],
     ["-ts -cs=1", undefined, "-ts -cs=1"],
   ])("%s", (line, stack, rest) => {
-    const taken = takePlace({ directory: "." }, line.split(" "));
+    const taken = extractStackOptions({ directory: "." }, line.split(" "));
     expect([taken.place.stack, taken.args.join(" ")]).toEqual([stack, rest]);
   });
 
   test.each(["--cwd inner", "--cwd=inner", "-Cinner"])("%s names the project", (line) => {
     mkdirSync(place("inner"), { recursive: true });
     writeFileSync(place("inner/Pulumi.yaml"), "name: inner\n");
-    const taken = takePlace({ directory: place("") }, line.split(" "));
+    const taken = extractStackOptions({ directory: place("") }, line.split(" "));
     expect(taken).toEqual({ place: { directory: place("inner") }, args: [] });
   });
 });
@@ -149,7 +149,7 @@ describe("advice", () => {
     writeFileSync(file, "");
     const from = (directory: string): string => {
       jest.spyOn(process, "cwd").mockReturnValue(directory);
-      return ownCommand({ directory: place(""), stack: "dev" }, "up");
+      return cliCommandForStack({ directory: place(""), stack: "dev" }, "up");
     };
     const commands = [from(place("")), from(place("stacks")), from("/")];
     jest.restoreAllMocks();
@@ -163,7 +163,7 @@ describe("advice", () => {
 });
 
 describe("the SSH key in the configuration", () => {
-  const key = () => configuredValue({ directory: place(""), stack: "dev" }, "sshPrivateKey");
+  const key = () => readConfigValue({ directory: place(""), stack: "dev" }, "sshPrivateKey");
 
   test("is absent only if the configuration was read", async () => {
     expect(await key()).toBeUndefined();

@@ -1,5 +1,5 @@
 /** Progress is told only of what takes more than a second. */
-import { processTerminal } from "../../../cli/terminal";
+import { makeStdioTerminal } from "../../../cli/terminal";
 
 async function written(milliseconds: number, note?: string): Promise<string> {
   jest.useFakeTimers();
@@ -10,7 +10,7 @@ async function written(milliseconds: number, note?: string): Promise<string> {
   });
   try {
     const work = new Promise((done) => setTimeout(done, milliseconds));
-    const terminal = processTerminal();
+    const terminal = makeStdioTerminal();
     const during = terminal.during("looking", () => work);
     if (note !== undefined) setTimeout(() => terminal.note(note), milliseconds - 100);
     await jest.advanceTimersByTimeAsync(milliseconds);
@@ -51,7 +51,7 @@ test("a result has its colors, and no other control character of the hosts", () 
   });
   try {
     const red = "\u001b[31mred\u001b[39m";
-    processTerminal().print(`${red}\n  \u001b[2J\u001b]0;title\u0007\u009b8m\rtext`);
+    makeStdioTerminal().print(`${red}\n  \u001b[2J\u001b]0;title\u0007\u009b8m\rtext`);
     expect(lines).toEqual([`${red}\n   [2J ]0;title 8m text\n`]);
   } finally {
     spy.mockRestore();

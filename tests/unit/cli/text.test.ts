@@ -1,17 +1,17 @@
 /** The result of a preview on a terminal, which people review before `apply --hash`. */
-import { isInPlan } from "../../../cli/commands/up";
-import { Tracker } from "../../../cli/progress/tracker";
-import { overview } from "../../../cli/report/overview";
-import { textSummary } from "../../../cli/report/text";
-import { processTerminal } from "../../../cli/terminal";
+import { isMessageInPlan } from "../../../cli/commands/up";
+import { ProgressTracker } from "../../../cli/progress/tracker";
+import { renderPlanOverview } from "../../../cli/report/overview";
+import { formatPlanSummary } from "../../../cli/report/text";
+import { makeStdioTerminal } from "../../../cli/terminal";
 import { fluxPlanLines } from "../../../contract/fluxPlanText";
 import { END, build, logOf, said, step, urnOf } from "./eventLog";
 
 const paint = (style: string, text: string): string => `<${style}>${text}`;
-const terminal = { ...processTerminal(), paint };
+const terminal = { ...makeStdioTerminal(), paint };
 
 const linesOf = (...events: object[]): string[] =>
-  textSummary(build([...events, END]).model, { hash: "h" }, terminal).split("\n");
+  formatPlanSummary(build([...events, END]).model, { hash: "h" }, terminal).split("\n");
 
 test("an erased volume is red, also if its VM stays as it is", () => {
   const volume = { vm: "kw1", name: "osd", host: "hv1" };
@@ -70,7 +70,7 @@ test("each new add-on is named, also in the comment", () => {
     "new add-on flux: its controllers in namespace f",
     "new add-on gitea: chart oci://r/gitea 2 in namespace n",
   ]);
-  expect(overview(build([...events, END]).model)).toContain(
+  expect(renderPlanOverview(build([...events, END]).model)).toContain(
     "add-ons (3)**: `cilium`, `flux`, `gitea`",
   );
 });
@@ -86,7 +86,9 @@ test("a new VM has its host, its address and its size", () => {
 test("the run shows only the warnings that the plan lacks", () => {
   const warning = (text: string): object => said("warning", text, urnOf("Hypervisor", "hv1"));
   const { model } = build([warning("old"), END]);
-  const tracker = new Tracker(String, { isKnown: (message) => isInPlan(model, message) });
+  const tracker = new ProgressTracker(String, {
+    isKnown: (message) => isMessageInPlan(model, message),
+  });
   const shown = tracker.read(`${logOf(warning("old"), warning("new"))}\n`);
   expect(shown).toEqual(["warning Hypervisor hv1: new"]);
 });

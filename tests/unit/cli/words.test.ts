@@ -1,12 +1,12 @@
 /** A report names the item of a list that changes, and says what really happens to an object. */
-import { changesBetween, withItems } from "../../../base/diff";
-import { differences } from "../../../cli/preview/differences";
-import type { Value } from "../../../cli/preview/values";
+import { diffProperties, withItems } from "../../../base/diff";
+import { diffPropertyValues } from "../../../cli/preview/differences";
+import type { LogValue } from "../../../cli/preview/values";
 import { END, build, refresh, step, urnOf } from "./eventLog";
 
 const [a, b, c] = [{ name: "a" }, { name: "b" }, { name: "c" }];
 
-test.each<[Value, Value, unknown[][]]>([
+test.each<[LogValue, LogValue, unknown[][]]>([
   [[a, b, c], [a, c], [["l.b", b, undefined]]],
   [
     [b],
@@ -21,7 +21,7 @@ test.each<[Value, Value, unknown[][]]>([
   [[1, 2], [1, 3], [["l[1]", 2, 3]]],
   [[a, a], [a], [["l[1]", a, undefined]]],
 ])("%j -> %j", (was, is, expected) => {
-  const found = differences(was, is, "l");
+  const found = diffPropertyValues(was, is, "l");
   expect(found.map(({ named, before, after }) => [named, before, after])).toEqual(expected);
 });
 
@@ -33,7 +33,7 @@ test("drift names the item that is gone", () => {
 
 test("Pulumi's diff names the removed item, and the plan is that of the whole list", () => {
   const [old, now] = [{ vm: { l: [a, b, c] } }, { vm: { l: [a, c] } }];
-  const changes = withItems(changesBetween(old, now, true), old, now);
+  const changes = withItems(diffProperties(old, now, true), old, now);
   expect([...changes]).toEqual([["vm.l[1]", { inputDiff: true, kind: "delete" }]]);
   const planOf = (path: string) =>
     build([step("K0sNode", "n", { old, new: now, diff: { [path]: "input" } }), END]);
@@ -42,7 +42,7 @@ test("Pulumi's diff names the removed item, and the plan is that of the whole li
 
 test("Pulumi's diff keeps a list whose order changes", () => {
   const [old, now] = [{ l: [a, b] }, { l: [b, a] }];
-  expect([...withItems(changesBetween(old, now, true), old, now).keys()]).toEqual(["l"]);
+  expect([...withItems(diffProperties(old, now, true), old, now).keys()]).toEqual(["l"]);
 });
 
 const VOLUME = { vm: "kw1", name: "var", host: "hv1", image: "/i", sizeMiB: 8, onDelete: "retain" };

@@ -5,17 +5,21 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { stringify } from "yaml";
-import { messageOf } from "../../../base/errors";
-import { findNewerInFlux } from "../../../clients/flux/followed";
-import { ROLL_BACK, findNewerCommit, readCheckout } from "../../../clients/git/behind";
+import { errorText } from "../../../base/errors";
+import { findNewerFluxCommit } from "../../../clients/flux/followed";
+import { ROLL_BACK_VARIABLE, findNewerCommit, readCheckoutHead } from "../../../clients/git/behind";
 import { parseKubeObject } from "../../../clients/kube/objectClient";
 import type { ObjectApi } from "../../../clients/kube/objectClient";
-import { CheckoutGuard } from "../../../components/behind";
+import { StaleCheckoutGuard } from "../../../components/behind";
 import type { SiteGitOps } from "../../../components/gitops/gitOps";
 import { withStackMacs } from "../../../components/macs";
-import { readSite } from "../../../components/project/project";
-import { declare } from "../../../components/sdk/declared";
-import { SECRETS, SETTINGS, rootKustomization } from "../../../gitops/tree/pulumiObjects";
+import { readSiteInProgram } from "../../../components/project/project";
+import { noteResource } from "../../../components/sdk/declared";
+import {
+  CLUSTER_SECRETS,
+  SETTINGS_MAP,
+  rootKustomization,
+} from "../../../gitops/tree/pulumiObjects";
 import { KEY } from "../site/cases";
 
 const environment = process.env;
@@ -42,7 +46,7 @@ function commit(clone: string, ...options: string[]): string {
 
 /** What an `up` in this checkout records. */
 async function deployed(clone: string): Promise<object> {
-  const checkout = await readCheckout(siteIn(clone));
+  const checkout = await readCheckoutHead(siteIn(clone));
   return { type: "pulumi-microvm:components:Site", outputs: { checkout } };
 }
 
@@ -106,7 +110,7 @@ describe("a checkout is behind", () => {
     );
     const api: ObjectApi = { list, listMetadata: list, get: jest.fn(), patch: jest.fn() };
     const find = () =>
-      findNewerInFlux(api, { directory: join(root, "ours"), path: "clusters/prod" });
+      findNewerFluxCommit(api, { directory: join(root, "ours"), path: "clusters/prod" });
     expect((await find())?.source).toMatch(/Flux/);
     list.mockRejectedValueOnce(new Error("no answer"));
     expect(await find()).toBeUndefined();
@@ -169,12 +173,12 @@ describe("the program", () => {
     const outputs = { ...state, [urn("Site", "prod")]: await deployed("theirs") };
     const mocks = { newResource: jest.fn(), call: () => ({ outputs }) };
     await pulumi.runtime.setMocks(mocks, "site", "prod");
-    const guard = new CheckoutGuard(
-      await withStackMacs(readSite({ file: siteIn("ours") })),
+    const guard = new StaleCheckoutGuard(
+      await withStackMacs(readSiteInProgram({ file: siteIn("ours") })),
       gitOps,
     );
-    declare("microvm:index:MicroVm", "kept", { aliases: [{ name: "former" }] });
-    return guard.locally.then(() => "accepted", messageOf);
+    noteResource("microvm:index:MicroVm", "kept", { aliases: [{ name: "former" }] });
+    return guard.locally.then(() => "accepted", errorText);
   }
 
   test("refuses a removal until the user pulls, or names the newest deployed commit", async () => {
@@ -184,8 +188,8 @@ describe("the program", () => {
     expect(text).toMatch(/is behind: .* may not remove: VM web, volume web-var\n/);
     expect(await refusal(resource("MicroVm", "former"))).toBe("accepted");
 
-    const word = new RegExp(`${ROLL_BACK}=(\\w+)`).exec(text)?.[1];
-    process.env = { ...environment, [ROLL_BACK]: word };
+    const word = new RegExp(`${ROLL_BACK_VARIABLE}=(\\w+)`).exec(text)?.[1];
+    process.env = { ...environment, [ROLL_BACK_VARIABLE]: word };
     expect(await refusal(state)).toBe("accepted");
     commit("theirs");
     expect(await refusal(state)).toContain("is behind");
@@ -199,8 +203,8 @@ describe("the program", () => {
     const tree = { ...ofRepository, path: "old", branch: "main", repository: "a/b" };
     const gitOps = { seeds: [], tree, settings: { REGION: "b" }, secrets: {} };
     const state = {
-      ...object(SETTINGS, { data: { REGION: "a", FILES_IP: "192.0.2.9" } }),
-      ...object(SECRETS, { data: { TOKEN: "eA==" } }),
+      ...object(SETTINGS_MAP, { data: { REGION: "a", FILES_IP: "192.0.2.9" } }),
+      ...object(CLUSTER_SECRETS, { data: { TOKEN: "eA==" } }),
       ...object(rootKustomization("new", false)),
     };
     expect(await refusal(state, gitOps)).toContain(

@@ -2,8 +2,8 @@
 import * as pulumi from "@pulumi/pulumi";
 import { clusterJson } from "../../../components/providerInputs";
 import { nodeLabels } from "../../../site/vm/nodeLabels";
-import { outputsOf } from "../../../components/site";
-import { clusterSchema } from "../../../contract/resources/config";
+import { siteOutputs } from "../../../components/site";
+import { clusterConfigSchema } from "../../../contract/resources/config";
 import { parseSite } from "../../siteFiles";
 import type { SiteModel } from "../../../site/model";
 import { propertiesOf, registerSite, until } from "./registrations";
@@ -153,7 +153,7 @@ test("workers wait for all controllers, which wait for no other one", async () =
 
 test("the kubeconfig is a secret output of the stack", async () => {
   const { site: made } = await registerSite(site(THREE));
-  const { kubeconfig, cluster } = outputsOf(made);
+  const { kubeconfig, cluster } = siteOutputs(made);
   if (kubeconfig === undefined || cluster === undefined) throw new Error("no outputs");
   expect(await pulumi.isSecret(kubeconfig)).toBe(true);
   const values = await new Promise((resolve) => {
@@ -168,12 +168,12 @@ test("the kubeconfig is a secret output of the stack", async () => {
 test("a site without a cluster has neither the outputs nor the configuration", async () => {
   const model = site({ kw1: undefined }, false);
   const { site: made } = await registerSite(model);
-  expect(Object.keys(outputsOf(made))).toEqual(["hypervisors", "vms"]);
+  expect(Object.keys(siteOutputs(made))).toEqual(["hypervisors", "vms"]);
   expect(clusterJson(model)).toBeUndefined();
 });
 
 test("the provider's configuration has the members", () => {
-  const config = clusterSchema.parse(JSON.parse(clusterJson(site(THREE)) ?? ""));
+  const config = clusterConfigSchema.parse(JSON.parse(clusterJson(site(THREE)) ?? ""));
   expect(config).toMatchObject({
     name: "production",
     maxUnavailable: 1,
@@ -194,7 +194,7 @@ test("the provider's configuration has the endpoint only if workers use it", () 
   if (cluster === undefined) throw new Error("no cluster");
   const endpoints = [true, false].map((nodeLocalLoadBalancing) => {
     const json = clusterJson({ ...model, cluster: { ...cluster, nodeLocalLoadBalancing } });
-    return clusterSchema.parse(JSON.parse(json ?? "")).endpoint;
+    return clusterConfigSchema.parse(JSON.parse(json ?? "")).endpoint;
   });
   expect(endpoints).toEqual([undefined, "192.0.2.20"]);
 });

@@ -4,19 +4,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { z } from "zod";
-import { hasRefusedLoss, writeConfirmation } from "../../../cli/confirmation";
+import { hasUnconfirmedLoss, writeLossConfirmation } from "../../../cli/confirmation";
 import { confirmationOfPlan } from "../../../cli/preview/confirmation";
-import { bindFluxToPlan, bindToPlan } from "../../../components/confirmed";
-import type { SiteInputs } from "../../../components/confirmed";
-import { CONFIRMATION_FILE } from "../../../contract/confirmation";
-import { NOTICES_FILE } from "../../../contract/notices";
+import { enforceFluxPlan, bindToPlan } from "../../../components/confirmed";
+import type { PlanInputs } from "../../../components/confirmed";
+import { CONFIRMATION_FILE_ENV } from "../../../contract/confirmation";
+import { NOTICES_FILE_ENV } from "../../../contract/notices";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-confirmed-"));
 const notices = join(directory, "notices");
 afterAll(() => {
   rmSync(directory, { recursive: true });
-  process.env[NOTICES_FILE] = "";
-  process.env[CONFIRMATION_FILE] = "";
+  process.env[NOTICES_FILE_ENV] = "";
+  process.env[CONFIRMATION_FILE_ENV] = "";
 });
 
 const urn = (type: string): string => `urn:pulumi:dev::site::${type}::a`;
@@ -38,19 +38,19 @@ async function runProgram(run: Run, isPreview: boolean): Promise<void> {
   await pulumi.runtime.setMocks(mocks, "site", run.stack, isPreview);
   const built = { machines: { a: { runner: { outPath: run.runner } } }, hypervisors: {} };
   const args = { model: { vms: run.vms }, built, gitOps: { tree: { content: run.content } } };
-  const inputs = z.custom<SiteInputs>().parse(args);
+  const inputs = z.custom<PlanInputs>().parse(args);
   await bindToPlan(inputs, run.program);
   await bindToPlan({ ...inputs, model: "a second site" }, run.program, "second.yaml");
-  bindFluxToPlan(run.deletions);
+  enforceFluxPlan(run.deletions);
 }
 
 /** Previews what is planned, and runs its `up` after the change. */
 async function upAfter(change: Partial<Run>): Promise<void> {
   writeFileSync(notices, "");
-  process.env[NOTICES_FILE] = notices;
+  process.env[NOTICES_FILE_ENV] = notices;
   await runProgram(PLANNED, true);
   const confirmation = confirmationOfPlan([], readFileSync(notices, "utf8"));
-  Object.assign(process.env, writeConfirmation(directory, confirmation));
+  Object.assign(process.env, writeLossConfirmation(directory, confirmation));
   await runProgram({ ...PLANNED, ...change }, false);
 }
 
@@ -62,7 +62,7 @@ test.each<[string, Partial<Run>]>([
   ["Flux deletes less", { deletions: [] }],
 ])("it goes on if %s", async (_, change) => {
   await upAfter(change);
-  expect(hasRefusedLoss(readFileSync(notices, "utf8"))).toBe(false);
+  expect(hasUnconfirmedLoss(readFileSync(notices, "utf8"))).toBe(false);
 });
 
 test.each<[string, Partial<Run>]>([
@@ -76,5 +76,5 @@ test.each<[string, Partial<Run>]>([
   [CLAIM.object, { deletions: [{ ...CLAIM, identity: "2 released" }] }],
 ])("it ends, and names %s", async (name, change) => {
   await expect(upAfter(change)).rejects.toThrow(name);
-  expect(hasRefusedLoss(readFileSync(notices, "utf8"))).toBe(true);
+  expect(hasUnconfirmedLoss(readFileSync(notices, "utf8"))).toBe(true);
 });

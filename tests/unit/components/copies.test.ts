@@ -2,12 +2,12 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import * as pulumi from "@pulumi/pulumi";
 import * as settings from "@pulumi/pulumi/runtime/settings";
-import { findMachine } from "../../../cli/state/machines";
-import { processTerminal } from "../../../cli/terminal";
-import { guestKeysOf } from "../../../components/guestKeys";
+import { findMachineByName } from "../../../cli/state/machines";
+import { makeStdioTerminal } from "../../../cli/terminal";
+import { readGuestKeySecrets } from "../../../components/guestKeys";
 import { withStackMacs } from "../../../components/macs";
 import { loadSite } from "../../../components/project/project";
-import { GuestKey } from "../../../contract/guestKey";
+import { GuestHostKey } from "../../../contract/guestKey";
 import { place, run, useStandIns } from "../cli/standIns";
 import { devSite } from "../site/copies/site";
 import type { Edits } from "../site/copies/site";
@@ -45,10 +45,10 @@ async function validated(stack: string): Promise<string> {
 }
 
 test("a copy has its own MACs, and the keys of the VMs in the file", async () => {
-  const key = new GuestKey(Buffer.alloc(32, 1)).privateText("kw2");
+  const key = new GuestHostKey(Buffer.alloc(32, 1)).privateText("kw2");
   const first = await modelOf("dev-1");
   const second = await modelOf("dev-2", { "site:guestKey-kw2": key });
-  expect(Object.keys(guestKeysOf(second))).toEqual(["dev-2-kw2"]);
+  expect(Object.keys(readGuestKeySecrets(second))).toEqual(["dev-2-kw2"]);
   expect(new Set([...first.vms, ...second.vms].map(({ mac }) => mac)).size).toBe(6);
 });
 
@@ -80,7 +80,7 @@ test("a stack with its own file stays a lasting one, and the copies are refused"
 
 test.each(["kw2", "dev-4-kw2"])("commands find %s after count was lowered", async (name) => {
   const flags = { directory: place("."), stack: "dev-4" };
-  const { vm } = await findMachine(processTerminal(), flags, name);
+  const { vm } = await findMachineByName(makeStdioTerminal(), flags, name);
   expect(vm).toMatchObject({ name: "dev-4-kw2", address: "192.0.2.133" });
 });
 

@@ -1,14 +1,14 @@
 /** Which secret of the stack is the SSH host key of which VM. */
 import * as pulumi from "@pulumi/pulumi";
-import { guestKeysOf, warnOfStrayKeys } from "../../../components/guestKeys";
+import { readGuestKeySecrets, warnOfStrayGuestKeys } from "../../../components/guestKeys";
 import { log } from "../../../components/sdk/pulumi";
-import { GuestKey } from "../../../contract/guestKey";
+import { GuestHostKey } from "../../../contract/guestKey";
 import { parseSite } from "../../siteFiles";
 import { SITE } from "../site/cases";
 
 const warn = jest.spyOn(log, "warn").mockResolvedValue();
 const model = parseSite(SITE.replace("vsockCid: 32", "renamedFrom: old"), "x");
-const textOf = (byte: number): string => new GuestKey(Buffer.alloc(32, byte)).privateText("x");
+const textOf = (byte: number): string => new GuestHostKey(Buffer.alloc(32, byte)).privateText("x");
 
 function configure(keys: Record<string, string>): void {
   const entries = Object.entries(keys).map(([vm, text]): [string, string] => [
@@ -20,9 +20,9 @@ function configure(keys: Record<string, string>): void {
 
 test("a VM gets the secret of its name, else that of its former name", async () => {
   const keyOfKw2 = (): Promise<string> =>
-    new Promise((resolve) => void guestKeysOf(model)["kw2"]?.apply(resolve));
+    new Promise((resolve) => void readGuestKeySecrets(model)["kw2"]?.apply(resolve));
   configure({ old: textOf(1) });
-  expect(Object.keys(guestKeysOf(model))).toEqual(["kw2"]);
+  expect(Object.keys(readGuestKeySecrets(model))).toEqual(["kw2"]);
   expect(await keyOfKw2()).toBe(textOf(1));
   configure({ old: textOf(1), kw2: textOf(2) });
   expect(await keyOfKw2()).toBe(textOf(2));
@@ -30,14 +30,14 @@ test("a VM gets the secret of its name, else that of its former name", async () 
 
 test("a secret that is no key is refused, and not shown", () => {
   configure({ kw1: "hunter2" });
-  expect(() => guestKeysOf(model)).toThrow(
+  expect(() => readGuestKeySecrets(model)).toThrow(
     /^the secret guestKey-kw1 of the stack is not (?!.*hunter)/,
   );
 });
 
 test("a secret under a former or an unknown name causes a warning", () => {
   configure({ kw1: textOf(1), old: textOf(2), gone: textOf(3) });
-  warnOfStrayKeys(model);
+  warnOfStrayGuestKeys(model);
   expect(warn.mock.calls.map(([text]) => text)).toEqual([
     expect.stringContaining("run: pulumi-microvm guest-key kw2"),
     expect.stringContaining("the secret guestKey-gone belongs to no VM"),

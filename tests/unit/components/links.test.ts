@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { treesBehindLinks } from "../../../components/project/links";
+import { findLargeLinkedTrees } from "../../../components/project/links";
 
 const root = mkdtempSync(join(tmpdir(), "pulumi-microvm-links-"));
 const project = join(root, "project");
@@ -25,11 +25,11 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true }));
 
-const found = (): string[] => treesBehindLinks(project, BIG).map(({ link: path }) => path);
+const found = (): string[] => findLargeLinkedTrees(project, BIG).map(({ link: path }) => path);
 
 test("a result of Nix is found, with its target", () => {
   link(big, join(project, "result"));
-  expect(treesBehindLinks(project, BIG)).toEqual([{ link: "result", target: big }]);
+  expect(findLargeLinkedTrees(project, BIG)).toEqual([{ link: "result", target: big }]);
 });
 
 test("a link to a link, and one deeper in the project, are found", () => {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { stringify } from "yaml";
 import { withStackMacs } from "../../../components/macs";
-import { readSite } from "../../../components/project/project";
+import { readSiteInProgram } from "../../../components/project/project";
 import type { SiteModel } from "../../../site/model";
 import { KEY } from "../site/cases";
 
@@ -47,7 +47,7 @@ async function modelOf(
   ]);
   const site = { flake: "path:/flake", hypervisors: { hv1 }, vms: Object.fromEntries(entries) };
   writeFileSync(file, stringify(site, { lineWidth: 0 }));
-  return withStackMacs(readSite({ file }));
+  return withStackMacs(readSiteInProgram({ file }));
 }
 
 async function macsOf(...args: Parameters<typeof modelOf>): Promise<Record<string, string>> {

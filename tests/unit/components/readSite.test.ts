@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import * as pulumi from "../../../components/sdk/pulumi";
-import { readSite } from "../../../components/project/project";
+import { readSiteInProgram } from "../../../components/project/project";
 
 const EXAMPLE = readFileSync(resolve(__dirname, "../../../stacks/example-production.yaml"), "utf8");
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-site-"));
@@ -20,7 +20,7 @@ afterAll(() => {
 
 const read = (text: string) => {
   writeFileSync(file, text);
-  return readSite({ file });
+  return readSiteInProgram({ file });
 };
 
 test("a right site is read in silence", () => {

@@ -1,6 +1,6 @@
 /** Compares the resource classes of the program with the schema of the provider. */
 import { z } from "zod";
-import { packageSchema } from "../../../provider/protocol/schema";
+import { pulumiPackageSchema } from "../../../provider/protocol/schema";
 import { parseSite } from "../../siteFiles";
 import { registerAll } from "./registrations";
 
@@ -45,7 +45,7 @@ const schema = z
     provider: z.object({ inputProperties: named }),
     resources: z.record(z.string(), resourceSpec),
   })
-  .parse(JSON.parse(packageSchema("0.0.0")));
+  .parse(JSON.parse(pulumiPackageSchema("0.0.0")));
 
 const TOKENS = Object.keys(schema.resources);
 /** Registered for a site with add-ons in the cluster. */

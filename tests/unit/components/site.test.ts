@@ -1,8 +1,8 @@
 /** A site registers its VMs after the engine has reported the result of all closures. */
 import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
-import { allRegistered } from "../../../components/sdk/registration";
-import { siteFiles } from "../../../site/siteJson";
+import { awaitRegistrations } from "../../../components/sdk/registration";
+import { siteFilesForNix } from "../../../site/siteJson";
 import { plainLabModel } from "../../siteFiles";
 import { propertiesOf, registerAll, registerSite, until } from "./registrations";
 import type { Answer } from "./registrations";
@@ -114,7 +114,7 @@ test("only a shared hypervisor claims the range for Services", async () => {
 test.each([undefined, false, true])("cluster.retainVolumes: %s", async (retainVolumes) => {
   const stated = retainVolumes === undefined ? {} : { retainVolumes };
   const site = { ...model, ...(model.cluster && { cluster: { ...model.cluster, ...stated } }) };
-  expect(siteFiles(site)).toEqual(siteFiles(model));
+  expect(siteFilesForNix(site)).toEqual(siteFilesForNix(model));
   const { requests } = await registerAll(site);
   const withKey = requests.filter((one) =>
     JSON.stringify(one.getObject()?.toJavaScript()).includes("retainVolumes"),
@@ -149,6 +149,6 @@ test.each([false, true])("a failed closure counts as reported (preview: %s)", as
     call: () => ({}),
   };
   await pulumi.runtime.setMocks(failing, "project", "stack", preview);
-  await allRegistered([new Thing("good"), new Thing("bad")]);
+  await awaitRegistrations([new Thing("good"), new Thing("bad")]);
   expect(reported.toSorted()).toEqual(["bad", "good"]);
 });

@@ -1,9 +1,9 @@
 /** The order in which VMs stop before a reboot of their hypervisor. */
-import { stopOrder } from "../../../components/hypervisorHost";
+import { vmStopOrder } from "../../../components/hypervisorHost";
 
 test("workers stop before controllers, VMs without a role with the workers", () => {
   expect(
-    stopOrder([
+    vmStopOrder([
       { name: "kc1", role: "controller" },
       { name: "kcw1", role: "controller+worker" },
       { name: "kw1", role: "worker" },
@@ -14,5 +14,5 @@ test("workers stop before controllers, VMs without a role with the workers", () 
 
 test("a worker with an OSD stops after the workers that may write to it", () => {
   const storage = { name: "kw1", role: "worker", volumes: [{ fsType: "none" }] } as const;
-  expect(stopOrder([storage, { name: "kw2", role: "worker" }])).toEqual(["kw2", "kw1"]);
+  expect(vmStopOrder([storage, { name: "kw2", role: "worker" }])).toEqual(["kw2", "kw1"]);
 });

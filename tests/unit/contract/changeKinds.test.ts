@@ -2,19 +2,19 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
-import { OTHER_DRIFT, VM_DRIFT } from "../../../contract/changes/drift";
-import { EFFECTS, strongest } from "../../../contract/changes/effects";
-import { KINDS, kindOf, remedyOf } from "../../../contract/changes/kinds";
-import type { Effect } from "../../../contract/changes/effects";
+import { NON_VM_DRIFT_FACTS, VM_DRIFT_FACTS } from "../../../contract/changes/drift";
+import { VM_CHANGE_EFFECTS, strongestVmEffect } from "../../../contract/changes/effects";
+import { CHANGE_KINDS, changeKind, remedyForChange } from "../../../contract/changes/kinds";
+import type { VmEffect } from "../../../contract/changes/effects";
 import type { KindName } from "../../../contract/changes/kinds";
-import { SITE_KEYS } from "../../../contract/changes/siteKeys";
+import { CHANGE_KIND_BY_SITE_KEY } from "../../../contract/changes/siteKeys";
 import { changesPage } from "../../../tools/schema/changesPage";
-import { hypervisor } from "../../../provider/resources/hypervisor";
-import { hypervisorReboot } from "../../../provider/resources/hypervisorReboot";
-import { nixosSystem } from "../../../provider/resources/nixosSystem";
-import { microVm } from "../../../provider/resources/microVm";
-import { nixClosure } from "../../../provider/resources/nixClosure";
-import { volume } from "../../../provider/resources/volume";
+import { hypervisorResource } from "../../../provider/resources/hypervisor";
+import { hypervisorRebootResource } from "../../../provider/resources/hypervisorReboot";
+import { nixosSystemResource } from "../../../provider/resources/nixosSystem";
+import { microVmResource } from "../../../provider/resources/microVm";
+import { nixClosureResource } from "../../../provider/resources/nixClosure";
+import { volumeResource } from "../../../provider/resources/volume";
 import { parseSite } from "../../siteFiles";
 import * as values from "../../grpc/inputs";
 import { siteKeys } from "../site/keys";
@@ -33,14 +33,18 @@ vms:
   kw1: { hypervisor: hv1, profile: worker, ip: 192.0.2.31, mac: "02:00:00:00:00:31" }
 `;
 
-const KIND_NAMES = Object.keys(KINDS).filter((name): name is KindName => name in KINDS);
-const EFFECT_NAMES = Object.keys(EFFECTS).filter((name): name is Effect => name in EFFECTS);
+const KIND_NAMES = Object.keys(CHANGE_KINDS).filter(
+  (name): name is KindName => name in CHANGE_KINDS,
+);
+const EFFECT_NAMES = Object.keys(VM_CHANGE_EFFECTS).filter(
+  (name): name is VmEffect => name in VM_CHANGE_EFFECTS,
+);
 
 test("each key of the site file has a row, and each row a key", () => {
   const keys = siteKeys();
   expect(keys.length).toBeGreaterThan(100);
   expect(keys).toEqual(expect.arrayContaining(["vms.*", "vms.*.volumes.*.size", "flake"]));
-  expect([...keys].sort()).toEqual(Object.keys(SITE_KEYS).sort());
+  expect([...keys].sort()).toEqual(Object.keys(CHANGE_KIND_BY_SITE_KEY).sort());
 });
 
 describe("a key of a profile does what the same key of a VM does", () => {
@@ -71,43 +75,47 @@ describe("a key of a profile does what the same key of a VM does", () => {
   });
 
   test("these are all of them, with the same kinds", () => {
-    const ofProfiles = Object.keys(SITE_KEYS).filter((key) => key.startsWith("profiles.*."));
+    const ofProfiles = Object.keys(CHANGE_KIND_BY_SITE_KEY).filter((key) =>
+      key.startsWith("profiles.*."),
+    );
     const tops = new Set(ofProfiles.map((key) => key.split(".")[2]));
     expect([...tops].sort()).toEqual(Object.keys(VALUES).sort());
     for (const key of ofProfiles) {
-      expect(SITE_KEYS[key.replace("profiles", "vms")]).toBe(SITE_KEYS[key]);
+      expect(CHANGE_KIND_BY_SITE_KEY[key.replace("profiles", "vms")]).toBe(
+        CHANGE_KIND_BY_SITE_KEY[key],
+      );
     }
   });
 });
 
 test("each kind of change is that of a key, or of drift", () => {
-  const ofKeys = new Set(Object.values(SITE_KEYS));
+  const ofKeys = new Set(Object.values(CHANGE_KIND_BY_SITE_KEY));
   expect(KIND_NAMES.filter((name) => !ofKeys.has(name))).toEqual(["tap", "tapMissing"]);
 });
 
 test("what is refused has a remedy", () => {
   const refused = KIND_NAMES.filter((name) => {
-    const { vms, otherwise } = kindOf(name);
+    const { vms, otherwise } = changeKind(name);
     return [...Object.values(vms), otherwise].includes("refused");
   });
   expect(refused).not.toEqual([]);
   for (const name of refused) {
-    expect([name, remedyOf(name)]).toEqual([name, expect.stringMatching(/\w.*\.$/)]);
+    expect([name, remedyForChange(name)]).toEqual([name, expect.stringMatching(/\w.*\.$/)]);
   }
 });
 
 test("the strongest effect wins", () => {
-  expect(strongest([])).toBe("nothing");
+  expect(strongestVmEffect([])).toBe("nothing");
   for (const [index, effect] of EFFECT_NAMES.entries()) {
     const weaker = EFFECT_NAMES.slice(0, index);
-    expect(strongest([...weaker, effect, ...weaker])).toBe(effect);
+    expect(strongestVmEffect([...weaker, effect, ...weaker])).toBe(effect);
   }
 });
 
 test("what cannot change is what the resources refuse, with the table's remedy", () => {
-  expect(microVm.immutable.host).toBe(remedyOf("move"));
+  expect(microVmResource.immutable.host).toBe(remedyForChange("move"));
   for (const property of ["image", "fsType", "vm", "name"] as const) {
-    expect(volume.immutable[property]).toBe(remedyOf("volumeFixed"));
+    expect(volumeResource.immutable[property]).toBe(remedyForChange("volumeFixed"));
   }
 });
 
@@ -116,31 +124,31 @@ describe("drift", () => {
   /** A state in which everything drifted, and inputs that want everything else. */
   const all: Readonly<Record<string, [readonly string[], string[]]>> = {
     MicroVm: [
-      microVm.mirrored,
+      microVmResource.mirrored,
       [
         ...vmDrift({ running: true, stale: true, system: values.storePath("c"), taps: ["none"] }),
         ...vmDrift({ running: false, guestHostKey: "" }),
       ],
     ],
     Volume: [
-      volume.mirrored,
-      volume.drift(
-        volume.inputs.parse(values.volume),
-        volume.outputs.parse({ sizeMiB: 1, status: "x", ownership: foreign, content: "x" }),
+      volumeResource.mirrored,
+      volumeResource.drift(
+        volumeResource.inputs.parse(values.volume),
+        volumeResource.outputs.parse({ sizeMiB: 1, status: "x", ownership: foreign, content: "x" }),
       ),
     ],
     NixClosure: [
-      nixClosure.mirrored,
-      nixClosure.drift(
-        nixClosure.inputs.parse(values.closure),
-        nixClosure.outputs.parse({ paths: {}, ownership: foreign }),
+      nixClosureResource.mirrored,
+      nixClosureResource.drift(
+        nixClosureResource.inputs.parse(values.closure),
+        nixClosureResource.outputs.parse({ paths: {}, ownership: foreign }),
       ),
     ],
     Hypervisor: [
-      hypervisor.mirrored,
-      hypervisor.drift(
-        hypervisor.inputs.parse(values.hypervisor),
-        hypervisor.outputs.parse({
+      hypervisorResource.mirrored,
+      hypervisorResource.drift(
+        hypervisorResource.inputs.parse(values.hypervisor),
+        hypervisorResource.outputs.parse({
           machineId: "",
           hostname: "",
           verdicts: { kvm: "failed" },
@@ -150,15 +158,15 @@ describe("drift", () => {
       ),
     ],
     NixosSystem: [
-      nixosSystem.mirrored,
-      nixosSystem.drift(
-        nixosSystem.inputs.parse({
+      nixosSystemResource.mirrored,
+      nixosSystemResource.drift(
+        nixosSystemResource.inputs.parse({
           host: "hv1",
           drvPath: values.storePath("system.drv"),
           toplevel: values.storePath("system"),
           rebootPolicy: "ifRequired",
         }),
-        nixosSystem.outputs.parse({
+        nixosSystemResource.outputs.parse({
           machineId: "",
           toplevel: "",
           booted: "",
@@ -171,16 +179,19 @@ describe("drift", () => {
       ),
     ],
     HypervisorReboot: [
-      hypervisorReboot.mirrored,
-      hypervisorReboot.drift(
-        hypervisorReboot.inputs.parse({ host: "hv1", toplevel: values.storePath("system") }),
+      hypervisorRebootResource.mirrored,
+      hypervisorRebootResource.drift(
+        hypervisorRebootResource.inputs.parse({
+          host: "hv1",
+          toplevel: values.storePath("system"),
+        }),
         { machineId: "", toplevel: "", bootHash: "", rebootRequired: true },
       ),
     ],
   };
 
   function vmDrift(more: object): string[] {
-    const state = microVm.outputs.parse({
+    const state = microVmResource.outputs.parse({
       runner: "",
       toplevel: "",
       restart: "",
@@ -195,10 +206,16 @@ describe("drift", () => {
       memoryPending: true,
       ...more,
     });
-    return microVm.drift(microVm.inputs.parse({ ...values.vm, bridge: "br0" }), state);
+    return microVmResource.drift(
+      microVmResource.inputs.parse({ ...values.vm, bridge: "br0" }),
+      state,
+    );
   }
 
-  const tables: Readonly<Record<string, object>> = { MicroVm: VM_DRIFT, ...OTHER_DRIFT };
+  const tables: Readonly<Record<string, object>> = {
+    MicroVm: VM_DRIFT_FACTS,
+    ...NON_VM_DRIFT_FACTS,
+  };
   test.each(Object.keys(tables))("of a %s is what the table lists, and no more", (type) => {
     const [mirrored = [], compared = []] = all[type] ?? [];
     const named = compared.map((property) =>

@@ -4,8 +4,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inspect } from "node:util";
-import { ageKeyOf, isAgeKey } from "../../../contract/age";
-import { GuestKey } from "../../../contract/guestKey";
+import { ageKeyOf, isAgePublicKey } from "../../../contract/age";
+import { GuestHostKey } from "../../../contract/guestKey";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-key-"));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -14,8 +14,8 @@ const keygen = (...args: string[]): string =>
 
 const SEED = "9d61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60";
 const POINT = "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a";
-const key = new GuestKey(Buffer.from(SEED, "hex"));
-const pointOf = ({ publicKey }: GuestKey): Buffer =>
+const key = new GuestHostKey(Buffer.from(SEED, "hex"));
+const pointOf = ({ publicKey }: GuestHostKey): Buffer =>
   Buffer.from(publicKey.split(" ")[1] ?? "", "base64").subarray(-32);
 
 /** As ssh-to-age, from the public key alone: u = (1 + y) / (1 - y) of RFC 7748. */
@@ -32,8 +32,11 @@ test("the recipient is the public SSH key on the other curve", () => {
   expect(pointOf(key).toString("hex")).toBe(POINT);
   expect(key.recipient).toBe("age1mp0q0mpzkzkcs9fhct6y6e3drg2re7psc4av5sc9mpw84y8kkchq6r9kjp");
   for (let byte = 0; byte < 32; byte += 1) {
-    const one = new GuestKey(Buffer.alloc(32, byte));
-    expect([one.recipient, isAgeKey(one.recipient)]).toEqual([recipientOf(pointOf(one)), true]);
+    const one = new GuestHostKey(Buffer.alloc(32, byte));
+    expect([one.recipient, isAgePublicKey(one.recipient)]).toEqual([
+      recipientOf(pointOf(one)),
+      true,
+    ]);
   }
 });
 
@@ -48,15 +51,15 @@ test("of the keys of ssh-keygen, only Ed25519 without a passphrase is read", () 
     return readFileSync(join(directory, name), "utf8");
   };
   const text = made("plain", "ed25519", "");
-  expect(GuestKey.parse(text.replaceAll("\n", "\r\n"))?.publicKey).toBe(
+  expect(GuestHostKey.parse(text.replaceAll("\n", "\r\n"))?.publicKey).toBe(
     keygen("-y", "-f", "plain"),
   );
   const others = [made("locked", "ed25519", "phrase"), made("other", "ecdsa", "")];
   for (const other of [...others, text.slice(0, 200), key.publicKey, ""]) {
-    expect(GuestKey.parse(other)).toBeUndefined();
+    expect(GuestHostKey.parse(other)).toBeUndefined();
   }
 });
 
 test("a key that is printed shows nothing", () => {
-  expect([inspect(key), JSON.stringify(key)]).toEqual(["GuestKey {}", "{}"]);
+  expect([inspect(key), JSON.stringify(key)]).toEqual(["GuestHostKey {}", "{}"]);
 });

@@ -1,9 +1,9 @@
 /** How systems are divided among Nix processes, and which process gives way. */
 import {
-  MEMORY_VARIABLE,
+  NIX_MEMORY_VARIABLE,
   readNixLimits,
-  splitSystems,
-  batchToStop,
+  batchSystems,
+  pickNixBatchToStop,
 } from "../../../evaluation/batches";
 
 test.each([
@@ -16,17 +16,17 @@ test.each([
   [0, 8192, 16, [0]],
 ])("%i systems with %i MiB and %i cores are split into %j", (count, memoryMiB, cores, sizes) => {
   const systems = Array.from({ length: count }, (_, index) => index);
-  const lists = splitSystems(systems, { memoryMiB, cores });
+  const lists = batchSystems(systems, { memoryMiB, cores });
   expect(lists.map(({ length }) => length)).toEqual(sizes);
   expect(lists.flat()).toEqual(systems);
 });
 
 test("the limit is 3 GiB, unless the variable gives a number", () => {
   expect(readNixLimits({}).memoryMiB).toBe(3072);
-  expect(readNixLimits({ [MEMORY_VARIABLE]: "8192" }).memoryMiB).toBe(8192);
+  expect(readNixLimits({ [NIX_MEMORY_VARIABLE]: "8192" }).memoryMiB).toBe(8192);
   for (const text of ["8GiB", "0", "-1"]) {
-    expect(() => readNixLimits({ [MEMORY_VARIABLE]: text })).toThrow(
-      `${MEMORY_VARIABLE} is "${text}"`,
+    expect(() => readNixLimits({ [NIX_MEMORY_VARIABLE]: text })).toThrow(
+      `${NIX_MEMORY_VARIABLE} is "${text}"`,
     );
   }
 });
@@ -39,5 +39,5 @@ test.each([
   ["not the only one in its first system", [4000], [0], undefined],
 ])("stops %s", (_, sizes, done, expected) => {
   const uses = sizes.map((memoryMiB, id) => ({ batch: { id, done: done[id] ?? 0 }, memoryMiB }));
-  expect(batchToStop(uses, 3072)?.id).toBe(expected);
+  expect(pickNixBatchToStop(uses, 3072)?.id).toBe(expected);
 });

@@ -2,7 +2,7 @@
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { bothOf } from "../../../components/program";
+import { awaitBothJoiningErrors } from "../../../components/program";
 import { evaluateSite } from "../../../components/inputs";
 import type { RunShell } from "../../../evaluation/nix";
 import * as pulumi from "../../../components/sdk/pulumi";
@@ -89,12 +89,19 @@ describe("two readings at once", () => {
   const fault = (text: string): Promise<never> => Promise.reject(new pulumi.RunError(text));
 
   test("return both results, or the faults of both", async () => {
-    expect(await bothOf(Promise.resolve(1), Promise.resolve("a"))).toEqual([1, "a"]);
-    await expect(bothOf(fault("flake"), fault("tree"))).rejects.toThrow("flake\ntree");
+    expect(await awaitBothJoiningErrors(Promise.resolve(1), Promise.resolve("a"))).toEqual([
+      1,
+      "a",
+    ]);
+    await expect(awaitBothJoiningErrors(fault("flake"), fault("tree"))).rejects.toThrow(
+      "flake\ntree",
+    );
   });
 
   test("keep another error with its stack", async () => {
     const ours = new TypeError("ours");
-    await expect(bothOf(Promise.resolve(1), Promise.reject(ours))).rejects.toBe(ours);
+    await expect(awaitBothJoiningErrors(Promise.resolve(1), Promise.reject(ours))).rejects.toBe(
+      ours,
+    );
   });
 });

@@ -1,5 +1,5 @@
 /** Which outputs of `nix flake metadata --json` identify the inputs of a flake. */
-import { lockedInputs } from "../../../evaluation/metadata";
+import { lockedFlakeInputs } from "../../../evaluation/metadata";
 
 function inputs(nixpkgs: object, path = "/srv/.site") {
   const nodes = {
@@ -7,7 +7,7 @@ function inputs(nixpkgs: object, path = "/srv/.site") {
     nixpkgs: { locked: { type: "github", ...nixpkgs } },
     site_2: { locked: { type: "path", path } },
   };
-  return lockedInputs({ url: "", locked: { type: "git" }, locks: { root: "root", nodes } });
+  return lockedFlakeInputs({ url: "", locked: { type: "git" }, locks: { root: "root", nodes } });
 }
 
 test("the inputs do not depend on the directory of the site", () => {

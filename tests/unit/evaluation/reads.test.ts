@@ -1,5 +1,5 @@
 /** Which reads in Nix's messages count for which system. */
-import { ReadCollector } from "../../../evaluation/reads";
+import { NixReadCollector } from "../../../evaluation/reads";
 
 const PROBE = "copied source '«repository»/nix/flake.nix' -> '/nix/store/a-flake.nix'";
 const DERIVATION = "instantiated 'etc' -> '/nix/store/a-etc.drv'";
@@ -8,7 +8,7 @@ const traced = (...read: [string, string, boolean]): string =>
 
 /** The reads of the last system, from the messages of the outline and of each system. */
 function lastReads(...systems: string[][]): string[] | undefined {
-  const collector = new ReadCollector("nix/flake.nix");
+  const collector = new NixReadCollector("nix/flake.nix");
   const all = systems.map((messages) => {
     for (const text of messages) collector.accept(text);
     return collector.finish().reads.map(({ kind, name }) => `${kind} ${name}`);

@@ -1,7 +1,7 @@
 /** Which lines of an evaluation are warnings, and to which machine they belong. */
 import { parseFlakeOutput } from "../../../evaluation/output";
 import type { FlakeOutput } from "../../../evaluation/output";
-import { parseWarnings, redactWarnings, mergeWarnings } from "../../../evaluation/warnings";
+import { parseNixWarnings, redactWarnings, mergeNixWarnings } from "../../../evaluation/warnings";
 
 test.each([
   ["evaluation warning: old option", ["old option"]],
@@ -10,7 +10,7 @@ test.each([
   ["trace: \u001b[1;31mwarning: old option\u001b[0m", ["old option"]],
   ["trace: QEMU hangs with 2 GiB", ["QEMU hangs with 2 GiB"]],
 ])("a warning of Nix code is shown without its prefix: %j", (stderr, warnings) => {
-  expect(parseWarnings(`${stderr}\n`)).toEqual(warnings);
+  expect(parseNixWarnings(`${stderr}\n`)).toEqual(warnings);
 });
 
 test.each([
@@ -20,7 +20,7 @@ test.each([
   "these 2 derivations will be built:\n  /nix/store/a.drv\n  /nix/store/b.drv",
   "",
 ])("a message of Nix about its own work is not shown: %j", (stderr) => {
-  expect(parseWarnings(stderr)).toEqual([]);
+  expect(parseNixWarnings(stderr)).toEqual([]);
 });
 
 test("a warning of several lines remains complete, and is shown once", () => {
@@ -28,7 +28,7 @@ test("a warning of several lines remains complete, and is shown once", () => {
   const other = "trace: warning: last\n";
   const noise = "warning: Git tree '/srv/site' is dirty\n";
   expect(
-    parseWarnings(`${noise}${one}${noise}${one}${other}building '/nix/store/x.drv'...\n`),
+    parseNixWarnings(`${noise}${one}${noise}${one}${other}building '/nix/store/x.drv'...\n`),
   ).toEqual(["The option `a'\n  is now `b'.", "last"]);
 });
 
@@ -42,7 +42,7 @@ function output(extra: object): FlakeOutput {
 }
 
 test("each warning is shown once, with all machines that have it", () => {
-  const shown = mergeWarnings(
+  const shown = mergeNixWarnings(
     output({
       machines: {
         kw1: { ...machine, warnings: ["old\noption", "of kw1"] },
@@ -62,7 +62,7 @@ test("each warning is shown once, with all machines that have it", () => {
 });
 
 test("a flake without warnings is valid", () => {
-  expect(mergeWarnings(output({ machines: { kw1: machine } }))).toEqual([]);
+  expect(mergeNixWarnings(output({ machines: { kw1: machine } }))).toEqual([]);
 });
 
 test("secrets of the stack's configuration are replaced, also single lines of a key", () => {

@@ -4,12 +4,12 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { settingsOf } from "../../../contract/loadBalancer";
-import { readBootstrap } from "../../../gitops/bootstrap/bootstrap";
+import { loadBalancerSettings } from "../../../contract/loadBalancer";
+import { readFluxBootstrap } from "../../../gitops/bootstrap/bootstrap";
 import { withGiteaValues } from "../../../gitops/bootstrap/gitServer";
-import { placeOf, readSubmodules } from "../../../gitops/submodules";
-import { PROGRAMS } from "../../../gitops/tree/commands";
-import { merged } from "../../../gitops/tree/json";
+import { mapSubmoduleToGitea, readSubmodules } from "../../../gitops/submodules";
+import { TREE_PROGRAMS } from "../../../gitops/tree/commands";
+import { helmMerge } from "../../../gitops/tree/json";
 import type { JsonMap } from "../../../gitops/tree/json";
 import type { GitOpsModel } from "../../../site/gitops/model";
 
@@ -31,8 +31,8 @@ const SETTINGS = {
   metadata: { ...metadata, name: "cluster-settings" },
 };
 const USUAL_NAME = { metadata: { name: "flux-system" } };
-const source = (spec: JsonMap): JsonMap[] => [merged(SOURCE, { spec }), ROOT];
-const root = (spec: JsonMap): JsonMap[] => [SOURCE, merged(ROOT, { spec })];
+const source = (spec: JsonMap): JsonMap[] => [helmMerge(SOURCE, { spec }), ROOT];
+const root = (spec: JsonMap): JsonMap[] => [SOURCE, helmMerge(ROOT, { spec })];
 const login = (stringData: JsonMap): JsonMap => {
   return { apiVersion: "v1", kind: "Secret", metadata, stringData };
 };
@@ -51,7 +51,7 @@ function siteOf(settings = {}): GitOpsModel {
 
 function read(objects: readonly object[], site = siteOf()) {
   writeFileSync(join(directory, "start.yaml"), objects.map((one) => stringify(one)).join("---\n"));
-  return readBootstrap(site, { directory, path: "prod" }, {}, PROGRAMS);
+  return readFluxBootstrap(site, { directory, path: "prod" }, {}, TREE_PROGRAMS);
 }
 
 test("the root Kustomization is found by its path, and Gitea gets the URL's port", async () => {
@@ -66,8 +66,9 @@ test("the root Kustomization is found by its path, and Gitea gets the URL's port
 test("templates of kluctl in the path and the URL are filled from the site", async () => {
   const url = "http://gitea-http.git.svc.cluster.local/a/{{ args.name }}.git";
   const path = "./{{ args.path }}";
-  const sync = (await read([merged(SOURCE, { spec: { url } }), merged(ROOT, { spec: { path } })]))
-    ?.sync;
+  const sync = (
+    await read([helmMerge(SOURCE, { spec: { url } }), helmMerge(ROOT, { spec: { path } })])
+  )?.sync;
   expect([sync?.source.object, sync?.root.object]).toEqual([SOURCE, ROOT]);
 });
 
@@ -85,12 +86,12 @@ test.each<[string, object[], RegExp]>([
   ["no source", [ROOT], /does not have its GitRepository flux-system\/ops/],
   [
     "the GitRepository flux-system alone",
-    [merged(SOURCE, USUAL_NAME)],
+    [helmMerge(SOURCE, USUAL_NAME)],
     /GitRepository flux-system\/flux-system: .* not have the root Kustomization/,
   ],
   [
     "a root Kustomization that reads no Git",
-    [merged(ROOT, { ...USUAL_NAME, spec: { sourceRef: { kind: "OCIRepository" } } })],
+    [helmMerge(ROOT, { ...USUAL_NAME, spec: { sourceRef: { kind: "OCIRepository" } } })],
     /Kustomization flux-system\/flux-system: .* write kind: GitRepository/,
   ],
   ["no key", root({ decryption: { secretRef: { name: "key" } } }), /the Secret flux-system\/key/],
@@ -100,7 +101,7 @@ test.each<[string, object[], RegExp]>([
     /cannot start without the Secret flux-system\/vars/,
   ],
   ["an SSH key", [...PRIVATE, login({ identity: "x" })], /ops: it has only an SSH key/],
-  ["an SSH key for Pulumi's source", [merged(login({ identity: "x" }), USUAL_NAME)], /SSH key/],
+  ["an SSH key for Pulumi's source", [helmMerge(login({ identity: "x" }), USUAL_NAME)], /SSH key/],
   ["a GitHub App", [...PRIVATE, login({ githubAppID: "1" })], /no username and password/],
   ["a token of GitHub", [...PRIVATE, login({ username: "git", password: "ghp_x" })], /a token of/],
   ["a cloud's login", source({ provider: "azure" }), /remove spec.provider/],
@@ -126,7 +127,7 @@ test("settings of the site are not lost in silence", async () => {
 });
 
 test("the settings of a range cannot be moved, so they do not refuse own settings", async () => {
-  const site = siteOf(settingsOf({ range: ["192.0.2.200"], addresses: {} }));
+  const site = siteOf(loadBalancerSettings({ range: ["192.0.2.200"], addresses: {} }));
   await expect(read([SETTINGS], site)).resolves.toBeDefined();
   const written = siteOf({ SERVICE_TYPE: "NodePort" });
   await expect(read([SETTINGS], written)).rejects.toThrow("move SERVICE_TYPE from the site");
@@ -143,7 +144,7 @@ test.each([
   ["git@example.org:lib.git", "a/lib", "fault"],
   ["/srv/lib", "a/lib", "fault"],
 ])("the submodule %s belongs to %s", (url, repository, remark) => {
-  const place = placeOf(url, "a/ops", READING);
+  const place = mapSubmoduleToGitea(url, "a/ops", READING);
   expect([place.repository, Object.keys(place)[1]]).toEqual([repository, remark]);
 });
 

@@ -2,9 +2,9 @@
 import { readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { basename, join } from "node:path";
-import { withTree } from "../../../gitops/tree/tree";
-import type { TreeSettings } from "../../../gitops/tree/tree";
-import type { Tree } from "../../../gitops/tree/walk";
+import { withFluxTree } from "../../../gitops/tree/tree";
+import type { FluxTreeOptions } from "../../../gitops/tree/tree";
+import type { FluxTree } from "../../../gitops/tree/walk";
 import { testIf } from "../../machine";
 import { configMap, kustomization, mapsIn, objectOf, yamlOf } from "./layouts";
 import { removeTrees, simplePrograms, treeOf } from "./simpleTree";
@@ -31,7 +31,7 @@ const entries = (): string[] => {
 };
 
 /** The directories that kustomize has built, and all objects. */
-async function pass(root: string, version = "1", settings: TreeSettings = {}) {
+async function pass(root: string, version = "1", settings: FluxTreeOptions = {}) {
   const { command, kustomize: real } = simplePrograms();
   const built: string[] = [];
   const kustomize = (directory: string): Promise<string> => {
@@ -39,8 +39,8 @@ async function pass(root: string, version = "1", settings: TreeSettings = {}) {
     return real(directory);
   };
   kustomize.version = () => Promise.resolve(version);
-  const use = async ({ objects }: Tree) => Promise.all(objects.map(({ read }) => read()));
-  const objects = await withTree(root, "cluster", settings, use, { command, kustomize });
+  const use = async ({ objects }: FluxTree) => Promise.all(objects.map(({ read }) => read()));
+  const objects = await withFluxTree(root, "cluster", settings, use, { command, kustomize });
   return { built: built.sort(), objects: JSON.stringify(objects) };
 }
 

@@ -1,8 +1,8 @@
 /** The template's Ceph on VMs where it cannot work, and the remedies. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { readGitOps } from "../../../gitops/readGitOps";
-import { disksOf } from "../../../gitops/releases/cephDisks";
+import { loadGitOps } from "../../../gitops/readGitOps";
+import { mapDisksByNode } from "../../../gitops/releases/cephDisks";
 import type { DiskOwner } from "../../../gitops/releases/cephDisks";
 import { checkout } from "../../../lab/paths";
 import { STORAGE_WORKER } from "./releaseTree";
@@ -46,7 +46,7 @@ async function check(
   const tree = { directory: treeOf({ "cluster/rook.yaml": text }), path: "cluster" };
   const warnings: string[] = [];
   const model = { tree, branch: "main", settings: {}, seeds };
-  await readGitOps(model, disksOf(all, []), {}, simplePrograms(), {
+  await loadGitOps(model, mapDisksByNode(all, []), {}, simplePrograms(), {
     warn: (warning) => void warnings.push(warning),
     isOffline: true,
     isInstalled: () => Promise.resolve(isInstalled),

@@ -1,5 +1,5 @@
 /** Objects and releases that both the GitOps tree and Pulumi would make. */
-import type { SeedName } from "../../../contract/gitops";
+import type { AddOnName } from "../../../contract/gitops";
 import { RELEASE, REPOSITORY, reading } from "./releaseTree";
 import type { Files, Wanted } from "./releaseTree";
 import { removeTrees, siteTree } from "./simpleTree";
@@ -9,7 +9,7 @@ afterAll(removeTrees);
 const FLUX = { flux: { manifests: "gotk-components.yaml" } };
 
 /** A seed that the site states by itself. */
-const stated = (name: SeedName, namespace: string): Wanted => {
+const stated = (name: AddOnName, namespace: string): Wanted => {
   const chart = { repository: "https://charts.example.com", name, version: "12.4.0" };
   const release = { chart, namespace, releaseName: name, values: {} };
   return { name, helmReleases: [], releases: [release] };

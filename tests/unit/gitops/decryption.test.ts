@@ -1,10 +1,10 @@
 /** What Flux could not decrypt. tests/kube/health.test.ts has files of the real sops. */
 import { ageKeyOf } from "../../../contract/age";
-import { checkDecryption } from "../../../gitops/decryption";
+import { checkFluxCanDecrypt } from "../../../gitops/decryption";
 import type { JsonMap } from "../../../gitops/tree/json";
-import { keyOf } from "../../../gitops/tree/objects";
+import { kubeKey } from "../../../gitops/tree/objects";
 import { rootKustomization } from "../../../gitops/tree/pulumiObjects";
-import { sealOf } from "../../../gitops/tree/sops";
+import { readSopsEncryption } from "../../../gitops/tree/sops";
 
 /** 32 times the byte 0x42. */
 const KEY = "AGE-SECRET-KEY-1GFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPQ4EGAEX";
@@ -15,13 +15,13 @@ const age = (...all: string[]): JsonMap => ({ age: all.map((recipient) => ({ rec
 function check(content: JsonMap, ageKey?: string, secret?: string) {
   const object = { kind: "Secret", metadata: { name: "s" }, ...content };
   const one = {
-    ...keyOf(object),
+    ...kubeKey(object),
     origin: { file: "s.yaml", kustomization: "flux-system/flux-system" },
-    seal: sealOf(object, rootKustomization(".", ageKey !== undefined, secret)),
+    seal: readSopsEncryption(object, rootKustomization(".", ageKey !== undefined, secret)),
     read: () => Promise.reject(new Error("nothing is decrypted")),
   };
   const tree = { objects: [one], locate: () => "s.yaml" };
-  const { faults, warnings } = checkDecryption(tree, { ageKey, bootstrap: undefined });
+  const { faults, warnings } = checkFluxCanDecrypt(tree, { ageKey, bootstrap: undefined });
   return [...faults.map((text) => `refused ${text}`), ...warnings].join("\n");
 }
 const sops = (keys: JsonMap): JsonMap => ({ sops: { mac: "ENC[m]", ...keys } });

@@ -6,7 +6,7 @@ import {
   parseGoYamlDocuments,
   printGoYaml,
 } from "../../../gitops/tree/goYaml";
-import { resolved } from "../../../site/parse/goScalars";
+import { goScalar } from "../../../site/parse/goScalars";
 
 test.each([
   ["yes", true],
@@ -34,7 +34,7 @@ test.each([
   ["10Gi", "10Gi"],
   ["-", "-"],
 ])("the plain scalar %j is %j", (text, expected) => {
-  expect(resolved(text)).toBe(expected);
+  expect(goScalar(text)).toBe(expected);
 });
 
 test("quoted scalars and blocks are text", () => {

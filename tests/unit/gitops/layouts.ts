@@ -1,10 +1,10 @@
 /** Pieces of trees, and what is read from them. */
-import { readGitOps } from "../../../gitops/readGitOps";
-import type { GitOpsSecrets, StatedGitOps } from "../../../gitops/readGitOps";
-import type { Programs } from "../../../gitops/tree/commands";
-import { withTree } from "../../../gitops/tree/tree";
-import type { TreeSettings } from "../../../gitops/tree/tree";
-import type { Tree } from "../../../gitops/tree/walk";
+import { loadGitOps } from "../../../gitops/readGitOps";
+import type { GitOpsSecrets, GitOpsInput } from "../../../gitops/readGitOps";
+import type { TreePrograms } from "../../../gitops/tree/commands";
+import { withFluxTree } from "../../../gitops/tree/tree";
+import type { FluxTreeOptions } from "../../../gitops/tree/tree";
+import type { FluxTree } from "../../../gitops/tree/walk";
 import { simplePrograms } from "./simpleTree";
 
 const GROUPS: Readonly<Record<string, string>> = {
@@ -42,21 +42,21 @@ export function kustomization(
 }
 
 /** The ConfigMaps that the tree in `cluster` applies, as NAME FILE, and why others are unread. */
-export function mapsIn(root: string, settings: TreeSettings = {}, programs = simplePrograms()) {
-  const use = ({ objects, unread }: Tree) => {
+export function mapsIn(root: string, settings: FluxTreeOptions = {}, programs = simplePrograms()) {
+  const use = ({ objects, unread }: FluxTree) => {
     const all = objects.filter(({ kind, origin }) => kind === "ConfigMap" && origin.file !== "");
     const maps = all.map(({ name, origin }) => `${name} ${origin.file}`);
     return Promise.resolve({ maps, unread: unread.map(({ why }) => why) });
   };
-  return withTree(root, "cluster", settings, use, programs);
+  return withFluxTree(root, "cluster", settings, use, programs);
 }
 
 /** The warnings and the error of a site that starts Flux, as `validate` reads it. */
 export async function saidAbout(
   directory: string,
-  more: Partial<StatedGitOps> = {},
+  more: Partial<GitOpsInput> = {},
   secrets: GitOpsSecrets = {},
-  programs: Programs = simplePrograms(),
+  programs: TreePrograms = simplePrograms(),
 ): Promise<{ warnings: string[]; error: string }> {
   const warnings: string[] = [];
   const [tree, flux] = [{ directory, path: "cluster" }, { manifests: "flux.yaml" }];
@@ -70,6 +70,6 @@ export async function saidAbout(
     ...more,
   };
   const reader = { warn: (text: string) => void warnings.push(text), isOffline: true };
-  const read = readGitOps(model, new Map(), secrets, programs, reader);
+  const read = loadGitOps(model, new Map(), secrets, programs, reader);
   return { error: await read.then(() => "", String), warnings };
 }

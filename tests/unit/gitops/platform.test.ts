@@ -1,11 +1,15 @@
 /** Values of charts that do not fit this platform: k0s, and disks that are volumes of the site. */
 import type { SeedChart } from "../../../contract/gitops";
 import { DOCS } from "../../../contract/manual";
-import { disksOf, osdsOf } from "../../../gitops/releases/cephDisks";
+import { mapDisksByNode, expectedOsdCount } from "../../../gitops/releases/cephDisks";
 import type { Disks } from "../../../gitops/releases/cephDisks";
-import { k0sFaults, rookValues, stalePods } from "../../../gitops/releases/k0sValues";
+import {
+  k0sFaults,
+  rookValuesForK0s,
+  ciliumRolloutFaults,
+} from "../../../gitops/releases/k0sValues";
 import { KUBELET_DIRECTORY } from "../../../gitops/releases/foreignValues";
-import { readSeeds } from "../../../gitops/seeds";
+import { readSeedReleases } from "../../../gitops/seeds";
 import type { JsonMap } from "../../../gitops/tree/json";
 import type { TreeObject } from "../../../gitops/tree/objects";
 import { RELEASE, REPOSITORY, STORAGE_WORKER, reading, refusalOf } from "./releaseTree";
@@ -23,7 +27,7 @@ const WORKER = {
     { name: "a-volume-with-a-long-name", fsType: "none" },
   ],
 };
-const DISKS = disksOf([WORKER], []);
+const DISKS = mapDisksByNode([WORKER], []);
 
 const storage = (nodes: string): string => `  values:
     cephClusterSpec:
@@ -82,10 +86,12 @@ test("an OSD of a stopped VM, or of a closed hypervisor, may be down", () => {
     { name: "hv2", maintenance: true, forget: false },
     { name: "hv3", maintenance: false, forget: true },
   ];
-  const count = (disks: Disks) => osdsOf("rook-ceph-cluster", values, disks);
-  expect(count(disksOf(vms, []))).toBe(3);
-  expect(count(disksOf(vms, closed))).toBe(1);
-  expect(count(disksOf([{ ...WORKER, running: false }, ...vms.slice(1)], closed))).toBeUndefined();
+  const count = (disks: Disks) => expectedOsdCount("rook-ceph-cluster", values, disks);
+  expect(count(mapDisksByNode(vms, []))).toBe(3);
+  expect(count(mapDisksByNode(vms, closed))).toBe(1);
+  expect(
+    count(mapDisksByNode([{ ...WORKER, running: false }, ...vms.slice(1)], closed)),
+  ).toBeUndefined();
 });
 
 test.each<[string, JsonMap]>([
@@ -101,13 +107,15 @@ test.each<[string, JsonMap]>([
   ["all nodes", { nodes: [{ name: "a", devices: [{ name: "sdb" }] }] }],
   ["nothing", {}],
 ])("with %s, at least one OSD must be up", (_, values) => {
-  expect(osdsOf("rook-ceph-cluster", { cephClusterSpec: { storage: values } }, DISKS)).toBe(1);
+  expect(
+    expectedOsdCount("rook-ceph-cluster", { cephClusterSpec: { storage: values } }, DISKS),
+  ).toBe(1);
 });
 
 test("a release without OSDs of its own waits for none", () => {
-  expect(osdsOf("rook-ceph", {}, DISKS)).toBeUndefined();
+  expect(expectedOsdCount("rook-ceph", {}, DISKS)).toBeUndefined();
   const external = { cephClusterSpec: { external: { enable: true } } };
-  expect(osdsOf("rook-ceph-cluster", external, DISKS)).toBeUndefined();
+  expect(expectedOsdCount("rook-ceph-cluster", external, DISKS)).toBeUndefined();
 });
 
 test("a CephCluster of the tree that names no disks waits for an OSD", async () => {
@@ -146,7 +154,7 @@ describe("values that k0s needs", () => {
 
   test("changed values of Cilium restart its pods, unless the user decides otherwise", () => {
     const remedies = (values: JsonMap) =>
-      stalePods(chart("cilium"), values).map((one) => one.remedy);
+      ciliumRolloutFaults(chart("cilium"), values).map((one) => one.remedy);
     expect(remedies({}).join()).toMatch(
       "set rollOutCiliumPods: true, operator.rollOutPods: true, envoy.rollOutPods: true",
     );
@@ -218,7 +226,7 @@ describe("values that k0s needs", () => {
       timeoutSeconds: 9,
       network,
     };
-    expect((await readSeeds([seed], undefined, new Map())).warnings).toEqual([
+    expect((await readSeedReleases([seed], undefined, new Map())).warnings).toEqual([
       expect.stringMatching(/^site gitops.seeds.cilium.values.k8sServicePort: .*Talos.*: 7443$/),
     ]);
   });
@@ -242,7 +250,7 @@ describe("values that k0s needs", () => {
   test("the drivers of a stated release have the names that Rook gives them", () => {
     const names = { releaseName: "csi", namespace: "storage", storageNamespace: "storage" };
     const drivers = chart("ceph-csi-drivers");
-    const values = rookValues({ ...names, chart: drivers, values: "{}" });
+    const values = rookValuesForK0s({ ...names, chart: drivers, values: "{}" });
     expect(values).toMatchObject({
       operatorConfig: {
         namespace: "storage",
@@ -251,7 +259,7 @@ describe("values that k0s needs", () => {
       drivers: { cephfs: { enabled: true, name: "storage.cephfs.csi.ceph.com" } },
     });
     expect(says(drivers, values)).toEqual([]);
-    expect(rookValues({ ...names, chart: chart("rook-ceph"), values: "{}" })).toEqual(ofRook);
+    expect(rookValuesForK0s({ ...names, chart: chart("rook-ceph"), values: "{}" })).toEqual(ofRook);
   });
 });
 
@@ -275,7 +283,7 @@ describe("Rook without the chart of its CSI drivers", () => {
     const tree = { objects, excluded: [], unread: [] };
     const context = { tree, objects, root: "/", locate: () => "" };
     const seed = { name: "rookCeph" as const, helmReleases: [], releases, timeoutSeconds: 900 };
-    return (await readSeeds([seed], context, new Map())).warnings;
+    return (await readSeedReleases([seed], context, new Map())).warnings;
   };
 
   test("is a warning since 1.20", async () => {

@@ -1,8 +1,8 @@
 /** A tree with one HelmRelease, edits of it, and what is read from it. */
-import { readGitOps } from "../../../components/gitops/reader";
+import { readGitOpsInProgram } from "../../../components/gitops/reader";
 import type { GitOpsReading } from "../../../gitops/readGitOps";
 import type { DiskOwner, Disks } from "../../../gitops/releases/cephDisks";
-import type { ReadRelease } from "../../../gitops/releases/release";
+import type { ParsedRelease } from "../../../gitops/releases/release";
 import type { GitOpsModel } from "../../../site/gitops/model";
 import { simplePrograms, treeOf } from "./simpleTree";
 
@@ -80,7 +80,12 @@ export async function reading(
 ): Promise<GitOpsReading> {
   root = treeOf(files);
   const secrets = { clusterSecrets: { PASSWORD: "not-a-real-one" } };
-  return readGitOps({ ...modelOf(root, wanted), ...more }, disks, secrets, simplePrograms());
+  return readGitOpsInProgram(
+    { ...modelOf(root, wanted), ...more },
+    disks,
+    secrets,
+    simplePrograms(),
+  );
 }
 
 export const edited = (from: string, to: string): Files => {
@@ -90,7 +95,7 @@ export const edited = (from: string, to: string): Files => {
 export const inSpec = (text: string): Files =>
   edited("spec:\n  interval", `spec:\n${text}  interval`);
 
-export async function onlyRelease(files: Files): Promise<ReadRelease> {
+export async function onlyRelease(files: Files): Promise<ParsedRelease> {
   const { seeds } = await reading(files);
   const [read] = seeds[0]?.releases ?? [];
   if (read === undefined) throw new Error("no release");

@@ -1,7 +1,7 @@
 /** HelmReleases of a tree as the releases that Helm installs before Flux. */
 import { join } from "node:path";
-import { readGitOps } from "../../../components/gitops/reader";
-import { repositoryOf } from "../../../gitops/readGitOps";
+import { readGitOpsInProgram } from "../../../components/gitops/reader";
+import { locateTreeRepository } from "../../../gitops/readGitOps";
 import { checkout } from "../../../lab/paths";
 import type { GitOpsModel } from "../../../site/gitops/model";
 import {
@@ -267,7 +267,7 @@ test("releases that the site states", async () => {
       { name: "gitea", helmReleases: [], releases: [stated], timeoutSeconds: 60, node: "kw1" },
     ],
   };
-  expect(await readGitOps(model, new Map())).toEqual({
+  expect(await readGitOpsInProgram(model, new Map())).toEqual({
     seeds: [
       {
         name: "gitea",
@@ -295,7 +295,7 @@ test("the path of the root Kustomization starts at the root of the repository", 
   const { repository } = await reading(FILES);
   expect(repository).toEqual({ directory: lastRoot(), path: "cluster" });
   const tree = { directory: join(checkout, "templates/site/gitops"), path: "clusters/prod" };
-  expect(repositoryOf(tree)).toEqual({
+  expect(locateTreeRepository(tree)).toEqual({
     directory: checkout,
     path: "templates/site/gitops/clusters/prod",
   });

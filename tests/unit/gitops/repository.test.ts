@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { RunError } from "@pulumi/pulumi/errors";
 import * as log from "@pulumi/pulumi/log";
 import * as settings from "@pulumi/pulumi/runtime/settings";
-import { readRepository } from "../../../components/gitops/reader";
-import { inspectRepository } from "../../../gitops/repository";
+import { readCheckoutToPush } from "../../../components/gitops/reader";
+import { inspectGitCheckout } from "../../../gitops/repository";
 
 const before = process.env;
 let directory: string;
@@ -37,7 +37,7 @@ afterEach(() => {
 
 test("reads commit and content, and has no fault of files outside the tree", async () => {
   write("site.yaml", "x");
-  expect(await inspectRepository(tree)).toEqual({
+  expect(await inspectGitCheckout(tree)).toEqual({
     commit: git("rev-parse", "HEAD"),
     content: git("rev-parse", "HEAD^{tree}"),
     faults: [],
@@ -45,9 +45,9 @@ test("reads commit and content, and has no fault of files outside the tree", asy
 });
 
 test("commits of equal content have the same content", async () => {
-  const { commit, content } = await inspectRepository(tree);
+  const { commit, content } = await inspectGitCheckout(tree);
   git("commit", "--quiet", "--allow-empty", "--message=two");
-  const after = await inspectRepository(tree);
+  const after = await inspectGitCheckout(tree);
   expect(after.content).toBe(content);
   expect(after.commit).not.toBe(commit);
 });
@@ -63,15 +63,15 @@ test.each<[string, () => void, RegExp]>([
   ],
 ])("%s is a fault with its remedy", async (_, make, expected) => {
   make();
-  const { faults } = await inspectRepository(tree);
+  const { faults } = await inspectGitCheckout(tree);
   expect(faults.join()).toMatch(expected);
 });
 
 test("another branch than the one that Flux follows is a fault, also in a worktree", async () => {
-  expect((await inspectRepository(tree, [], "main")).faults).toEqual([]);
+  expect((await inspectGitCheckout(tree, [], "main")).faults).toEqual([]);
   const worktree = join(directory, "worktree");
   git("worktree", "add", "--quiet", "-b", "feature", worktree);
-  const { faults } = await inspectRepository(join(worktree, "gitops"), [], "main");
+  const { faults } = await inspectGitCheckout(join(worktree, "gitops"), [], "main");
   expect(faults).toEqual([expect.stringMatching(/branch feature .* Flux follows main: check out/)]);
 });
 
@@ -106,7 +106,7 @@ describe("of the other paths that were read, outside of the tree", () => {
     "p/p.yaml",
   ])("a change of %s is a fault", async (file) => {
     write(file, "changed: 1\n");
-    const { faults } = await inspectRepository(tree, READ);
+    const { faults } = await inspectGitCheckout(tree, READ);
     expect(faults).toEqual([expect.stringContaining(`${file}): commit them`)]);
   });
 
@@ -114,8 +114,8 @@ describe("of the other paths that were read, outside of the tree", () => {
     for (const file of ["other/kustomization.yaml", "elsewhere/a.yaml", "files/c", "charts/y"]) {
       write(file, "changed: 1\n");
     }
-    expect((await inspectRepository(tree, READ)).faults).toEqual([]);
-    expect((await inspectRepository(tree, [""])).faults).toHaveLength(1);
+    expect((await inspectGitCheckout(tree, READ)).faults).toEqual([]);
+    expect((await inspectGitCheckout(tree, [""])).faults).toHaveLength(1);
   });
 });
 
@@ -123,15 +123,15 @@ test("a shallow clone is a fault with its remedy", async () => {
   git("commit", "--quiet", "--allow-empty", "--message=two");
   const clone = join(directory, "clone");
   git("clone", "--quiet", "--depth=1", `file://${directory}`, clone);
-  const { faults } = await inspectRepository(join(clone, "gitops"));
+  const { faults } = await inspectGitCheckout(join(clone, "gitops"));
   expect(faults.join()).toMatch(/shallow clone: git fetch --unshallow, or fetch-depth: 0/);
 });
 
 test("a directory in no repository, and one without a commit, are one clear error", async () => {
   rmSync(join(directory, ".git"), { recursive: true });
-  await expect(inspectRepository(tree)).rejects.toThrow(/is in no Git repository with a commit/);
+  await expect(inspectGitCheckout(tree)).rejects.toThrow(/is in no Git repository with a commit/);
   git("init", "--quiet", ".");
-  await expect(inspectRepository(tree)).rejects.toThrow(/is in no Git repository with a commit/);
+  await expect(inspectGitCheckout(tree)).rejects.toThrow(/is in no Git repository with a commit/);
 });
 
 test("faults are a warning in a preview, and an error in an up", async () => {
@@ -139,10 +139,10 @@ test("faults are a warning in a preview, and an error in an up", async () => {
   git("checkout", "--quiet", "--detach");
   const warn = jest.spyOn(log, "warn").mockResolvedValue();
   const isDryRun = jest.spyOn(settings, "isDryRun").mockReturnValue(true);
-  expect((await readRepository(tree)).faults).toHaveLength(1);
+  expect((await readCheckoutToPush(tree)).faults).toHaveLength(1);
   expect(warn.mock.calls[0]?.[0]).toMatch(/cannot be pushed.*detached.*An up is refused/);
   isDryRun.mockReturnValue(false);
-  await expect(readRepository(tree)).rejects.toThrow(RunError);
+  await expect(readCheckoutToPush(tree)).rejects.toThrow(RunError);
 });
 
 test.each(["refs/pull/7/merge", "refs/pull/7/head"])(
@@ -152,21 +152,21 @@ test.each(["refs/pull/7/merge", "refs/pull/7/head"])(
     git("checkout", "--quiet", "--detach");
     const warn = jest.spyOn(log, "warn").mockResolvedValue();
     const isDryRun = jest.spyOn(settings, "isDryRun").mockReturnValue(true);
-    await readRepository(tree);
+    await readCheckoutToPush(tree);
     expect(warn).not.toHaveBeenCalled();
     write("gitops/a.yaml", "a: 2\n");
-    await readRepository(tree);
+    await readCheckoutToPush(tree);
     expect(warn).toHaveBeenCalledWith(expect.not.stringContaining("detached"));
     isDryRun.mockReturnValue(false);
-    await expect(readRepository(tree)).rejects.toThrow("check out a branch");
+    await expect(readCheckoutToPush(tree)).rejects.toThrow("check out a branch");
   },
 );
 
 test.each(["--detach", "-bfeature"])("only a copy is deployed after checkout %s", async (how) => {
   git("checkout", "--quiet", how);
   jest.spyOn(settings, "isDryRun").mockReturnValue(false);
-  await expect(readRepository(tree, [], "main")).rejects.toThrow("check out");
-  expect((await readRepository(tree, [], "main", true)).faults).toEqual([]);
+  await expect(readCheckoutToPush(tree, [], "main")).rejects.toThrow("check out");
+  expect((await readCheckoutToPush(tree, [], "main", true)).faults).toEqual([]);
   write("gitops/a.yaml", "a: 2\n");
-  await expect(readRepository(tree, [], "main", true)).rejects.toThrow("uncommitted");
+  await expect(readCheckoutToPush(tree, [], "main", true)).rejects.toThrow("uncommitted");
 });

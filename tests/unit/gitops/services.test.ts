@@ -1,7 +1,7 @@
 /** The warnings of a tree whose Services would get no address, or could not be reached. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ANNOUNCEMENT_VALUES, POLICY } from "../../../contract/loadBalancer";
+import { CILIUM_L2_VALUES, CILIUM_L2_POLICY } from "../../../contract/loadBalancer";
 import { loadSiteWithWarnings } from "../../../site/load";
 import { kustomization, objectOf, saidAbout, yamlOf } from "./layouts";
 import { removeTrees, siteTree, treeOf } from "./simpleTree";
@@ -28,7 +28,7 @@ const named = (kind: string, name: string, spec: object, more: object = {}): obj
 const release = (chart: string, values: object): object =>
   named("HelmRelease", chart, { chart: { spec: { chart } }, values });
 const cilium = (values: object = {}): object =>
-  release("cilium", { kubeProxyReplacement: true, ...ANNOUNCEMENT_VALUES, ...values });
+  release("cilium", { kubeProxyReplacement: true, ...CILIUM_L2_VALUES, ...values });
 const service = (name: string, spec: object = {}, metadata: object = {}): object =>
   named("Service", name, { type: "LoadBalancer", ...spec }, metadata);
 const fixed = (name: string, address: string, more: object = {}): object =>
@@ -39,7 +39,7 @@ const block = (first: number, last: number): object => ({
 const pool = (spec: object = {}, name = "lan"): object =>
   named("CiliumLoadBalancerIPPool", name, { ...block(40, 42), ...spec });
 const policy = (spec: object = {}): object =>
-  named("CiliumL2AnnouncementPolicy", "lan", { ...POLICY.spec, ...spec });
+  named("CiliumL2AnnouncementPolicy", "lan", { ...CILIUM_L2_POLICY.spec, ...spec });
 const gateway = (gatewayClassName: string, spec: object = {}): object =>
   named("Gateway", "web", { gatewayClassName, ...spec });
 const metalLb = (range: string): object => named("IPAddressPool", "lan", { addresses: [range] });

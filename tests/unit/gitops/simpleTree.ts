@@ -4,10 +4,10 @@ import { statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { stringify } from "yaml";
-import { PROGRAMS } from "../../../gitops/tree/commands";
-import type { Command, Programs } from "../../../gitops/tree/commands";
+import { TREE_PROGRAMS } from "../../../gitops/tree/commands";
+import type { CommandRunner, TreePrograms } from "../../../gitops/tree/commands";
 import { parseGoYaml, parseGoYamlDocuments } from "../../../gitops/tree/goYaml";
-import { isMap, mapAt, textsAt } from "../../../gitops/tree/json";
+import { isJsonMap, mapAt, textsAt } from "../../../gitops/tree/json";
 import type { Json, JsonMap } from "../../../gitops/tree/json";
 
 const made: string[] = [];
@@ -42,7 +42,7 @@ export function siteTree(root: string): string {
 }
 
 /** `command` is for programs other than kustomize. */
-export function simplePrograms(command: Command = PROGRAMS.command): Programs {
+export function simplePrograms(command: CommandRunner = TREE_PROGRAMS.command): TreePrograms {
   return { command, kustomize: (directory) => Promise.resolve(built(directory)) };
 }
 
@@ -53,7 +53,7 @@ function built(directory: string, base = "."): string {
     .flatMap((path) => {
       if (statSync(join(directory, path)).isDirectory()) return built(directory, path);
       const documents = parseGoYamlDocuments(readFileSync(join(directory, path), "utf8"));
-      return documents.filter(isMap).map((object) => stringify(annotated(object, path), YAML));
+      return documents.filter(isJsonMap).map((object) => stringify(annotated(object, path), YAML));
     })
     .join("---\n");
 }

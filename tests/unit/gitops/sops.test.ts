@@ -1,10 +1,10 @@
 /** Encrypted objects are decrypted by sops, and only if they are read. */
-import { readGitOps } from "../../../components/gitops/reader";
-import type { Command } from "../../../gitops/tree/commands";
-import { PROGRAMS } from "../../../gitops/tree/commands";
+import { readGitOpsInProgram } from "../../../components/gitops/reader";
+import type { CommandRunner } from "../../../gitops/tree/commands";
+import { TREE_PROGRAMS } from "../../../gitops/tree/commands";
 import { parseGoYaml } from "../../../gitops/tree/goYaml";
-import { isMap, mapAt } from "../../../gitops/tree/json";
-import { decrypt, isEncrypted } from "../../../gitops/tree/sops";
+import { isJsonMap, mapAt } from "../../../gitops/tree/json";
+import { decrypt, isSopsEncrypted } from "../../../gitops/tree/sops";
 import {
   chmodSync,
   existsSync,
@@ -65,12 +65,12 @@ interface Call {
 }
 
 /** Decrypts as sops does: each text that starts with ENC, and no sops map. */
-function fakeSops(calls: Call[]): Command {
+function fakeSops(calls: Call[]): CommandRunner {
   return async (program, args, options = {}) => {
-    if (program !== "sops") return PROGRAMS.command(program, args, options);
+    if (program !== "sops") return TREE_PROGRAMS.command(program, args, options);
     const { environment = {} } = options;
     const object = parseGoYaml(readFileSync(args.at(-1) ?? "", "utf8"));
-    if (!isMap(object)) throw new Error("sops gets no object");
+    if (!isJsonMap(object)) throw new Error("sops gets no object");
     calls.push({ args, environment, name: mapAt(object, "metadata")["name"] });
     delete object["sops"];
     return Promise.resolve(JSON.stringify(object).replaceAll("ENC[v]", `login: ${CANARY}`));
@@ -83,7 +83,7 @@ test("only what is needed is decrypted, with the key in a private file", async (
   const modes: number[] = [];
   const keys: string[] = [];
   const sops = fakeSops(calls);
-  const command: Command = (program, args, options) => {
+  const command: CommandRunner = (program, args, options) => {
     const file = options?.environment?.["SOPS_AGE_KEY_FILE"];
     if (file !== undefined) {
       modes.push(statSync(file).mode & 0o777);
@@ -93,7 +93,7 @@ test("only what is needed is decrypted, with the key in a private file", async (
   };
   const model = { ...MODEL, tree: { directory, path: "cluster" } };
   const secrets = { ageKey: "AGE-SECRET-KEY-1" };
-  const { seeds } = await readGitOps(model, new Map(), secrets, simplePrograms(command));
+  const { seeds } = await readGitOpsInProgram(model, new Map(), secrets, simplePrograms(command));
   const [read] = seeds[0]?.releases ?? [];
   expect(read?.isSecret).toBe(true);
   expect(read?.release.values).toBe(JSON.stringify({ login: CANARY }));
@@ -120,7 +120,7 @@ spec:
   const files = [first + values + MAC, ...rest].join("---\n");
   const directory = treeOf({ "cluster/apps.yaml": apps, "apps/all.yaml": files });
   const model = { ...MODEL, tree: { directory, path: "cluster" } };
-  const { seeds } = await readGitOps(model, new Map(), {}, simplePrograms(fakeSops([])));
+  const { seeds } = await readGitOpsInProgram(model, new Map(), {}, simplePrograms(fakeSops([])));
   expect(JSON.parse(seeds[0]?.releases[0]?.release.values ?? "")).toEqual({
     count: 3,
     greeting: 'say "hello"',
@@ -139,7 +139,12 @@ test("a program can open what it gets, and a user's old directory in TMPDIR stay
   try {
     const directory = treeOf({ "cluster/all.yaml": RELEASE });
     const model = { ...MODEL, tree: { directory, path: "cluster" } };
-    const { seeds } = await readGitOps(model, new Map(), { ageKey: "k" }, simplePrograms());
+    const { seeds } = await readGitOpsInProgram(
+      model,
+      new Map(),
+      { ageKey: "k" },
+      simplePrograms(),
+    );
     expect(seeds[0]?.releases[0]?.release.values).toBe('{"a":1}');
     expect(existsSync(old)).toBe(true);
   } finally {
@@ -151,11 +156,11 @@ test("a program can open what it gets, and a user's old directory in TMPDIR stay
 test("what sops says is in the refusal", async () => {
   const directory = treeOf({ "cluster/all.yaml": RELEASE });
   const model = { ...MODEL, tree: { directory, path: "cluster" } };
-  const command: Command = (program, args, options) =>
+  const command: CommandRunner = (program, args, options) =>
     program === "sops"
       ? Promise.reject(new Error("no key could decrypt the data"))
-      : PROGRAMS.command(program, args, options);
-  const read = readGitOps(model, new Map(), { ageKey: "k" }, simplePrograms(command));
+      : TREE_PROGRAMS.command(program, args, options);
+  const read = readGitOpsInProgram(model, new Map(), { ageKey: "k" }, simplePrograms(command));
   expect(await refusalOf(read)).toMatch(
     /all\.yaml:6 HelmRelease apps\/app: no key could decrypt the data/,
   );
@@ -170,9 +175,9 @@ describe("entries of a generated Secret", () => {
 
   test("are decrypted by their own format", async () => {
     const object = secret("a: ENC[v]\nsops:\n    mac: ENC[m]\n");
-    expect(isEncrypted(object)).toBe(true);
+    expect(isSopsEncrypted(object)).toBe(true);
     const calls: (readonly string[])[] = [];
-    const run: Command = (_, args) => {
+    const run: CommandRunner = (_, args) => {
       calls.push(args);
       return Promise.resolve("a: plain\n");
     };
@@ -204,9 +209,9 @@ describe("entries of a generated Secret", () => {
         sops_version: "3.11.0",
       }),
     };
-    expect(isEncrypted(object)).toBe(true);
+    expect(isSopsEncrypted(object)).toBe(true);
     const calls: string[][] = [];
-    const run: Command = (_, args) => {
+    const run: CommandRunner = (_, args) => {
       calls.push([...args.slice(2, -1), readFileSync(args.at(-1) ?? "", "utf8")]);
       return Promise.resolve("TOKEN=a=b\n");
     };
@@ -225,7 +230,7 @@ describe("entries of a generated Secret", () => {
   test("with the login of a registry stay JSON", async () => {
     const text = Buffer.from('{ "sops": { "mac": "ENC[m]" } }').toString("base64");
     const object = { kind: "Secret", data: { ".dockerconfigjson": text } };
-    const run: Command = (_, args) => Promise.resolve(args.slice(2, -1).join(" "));
+    const run: CommandRunner = (_, args) => Promise.resolve(args.slice(2, -1).join(" "));
     const { data } = await decrypt({ run }, object);
     expect(data).toEqual({
       ".dockerconfigjson": Buffer.from("--input-type json --output-type json").toString("base64"),
@@ -233,9 +238,9 @@ describe("entries of a generated Secret", () => {
   });
 
   test("that are plain, and objects for which it is off, are not encrypted", () => {
-    expect(isEncrypted(secret("a: 1\n"))).toBe(false);
+    expect(isSopsEncrypted(secret("a: 1\n"))).toBe(false);
     const annotations = { "kustomize.toolkit.fluxcd.io/decrypt": "disabled" };
     const off = { ...secret("mac: ENC[m]"), metadata: { name: "s", annotations } };
-    expect(isEncrypted(off)).toBe(false);
+    expect(isSopsEncrypted(off)).toBe(false);
   });
 });

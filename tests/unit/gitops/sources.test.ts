@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { CommandError, NotInstalled, runCommand } from "../../../gitops/tree/commands";
+import { CommandError, MissingProgram, runCommand } from "../../../gitops/tree/commands";
 import { configMap, kustomization, mapsIn, objectOf, saidAbout, yamlOf } from "./layouts";
 import { RELEASE, REPOSITORY } from "./releaseTree";
 import { removeTrees, simplePrograms, treeOf } from "./simpleTree";
@@ -253,7 +253,9 @@ describe("validate", () => {
       "cluster/cilium.yaml": `${REPOSITORY}---\n${RELEASE}`,
     });
     const programs = simplePrograms((program, args) =>
-      program === "sops" ? Promise.reject(new NotInstalled("no sops")) : runCommand(program, args),
+      program === "sops"
+        ? Promise.reject(new MissingProgram("no sops"))
+        : runCommand(program, args),
     );
     const site = { ...CILIUM, flux: { manifests: "flux.yaml", bootstrap: ["key.yaml"] } };
     const { warnings, error } = await saidAbout(root, site, { ageKey: "right" }, programs);

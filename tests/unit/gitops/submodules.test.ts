@@ -2,8 +2,8 @@
 import { execFileSync } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readGitOps } from "../../../components/gitops/reader";
-import { inspectRepository } from "../../../gitops/repository";
+import { readGitOpsInProgram } from "../../../components/gitops/reader";
+import { inspectGitCheckout } from "../../../gitops/repository";
 import { configMap, mapsIn } from "./layouts";
 import { removeTrees, simplePrograms, treeOf } from "./simpleTree";
 
@@ -29,8 +29,8 @@ function repositoryWith(resources: string): string {
 
 async function inspected(directory: string) {
   const site = { tree: { directory, path: "cluster" }, branch: "main", settings: {}, seeds: [] };
-  const { paths } = await readGitOps(site, new Map(), {}, simplePrograms());
-  return inspectRepository(directory, paths);
+  const { paths } = await readGitOpsInProgram(site, new Map(), {}, simplePrograms());
+  return inspectGitCheckout(directory, paths);
 }
 
 test("a submodule is cloned if a build reads it, and its changes must be committed", async () => {

@@ -1,10 +1,10 @@
 /** The expressions of postBuild, and their patterns. */
-import { glob } from "../../../gitops/tree/glob";
-import { substitute } from "../../../gitops/tree/substitute";
+import { globMatcher } from "../../../gitops/tree/glob";
+import { substituteVars } from "../../../gitops/tree/substitute";
 import { REFUSED, RESULTS, VARIABLES } from "../../fixtures/substitutions";
 
 const variables = new Map(Object.entries(VARIABLES));
-const resultOf = (text: string): string => substitute(text, (name) => variables.get(name));
+const resultOf = (text: string): string => substituteVars(text, (name) => variables.get(name));
 
 test.each(RESULTS)("%s", (text, result) => {
   expect(resultOf(text)).toBe(result);
@@ -20,6 +20,6 @@ test("an error of syntax quotes nothing, because the text can be a password", ()
 });
 
 test("a pattern with many stars ends", () => {
-  const matches = glob(`${"*k".repeat(50)}*w`);
+  const matches = globMatcher(`${"*k".repeat(50)}*w`);
   expect(["k".repeat(200), `${"k".repeat(200)}w`].map(matches)).toEqual([false, true]);
 });

@@ -1,10 +1,10 @@
 /** How often the reader of a tree looks up variables. */
-import { SETTINGS, rootKustomization } from "../../../gitops/tree/pulumiObjects";
-import { Checkout } from "../../../gitops/tree/checkout";
-import { Builder } from "../../../gitops/tree/kustomize";
-import { Sources } from "../../../gitops/tree/sources";
-import { keyOf } from "../../../gitops/tree/objects";
-import { walk } from "../../../gitops/tree/walk";
+import { SETTINGS_MAP, rootKustomization } from "../../../gitops/tree/pulumiObjects";
+import { GitCheckout } from "../../../gitops/tree/checkout";
+import { KustomizeBuilder } from "../../../gitops/tree/kustomize";
+import { FluxSourceResolver } from "../../../gitops/tree/sources";
+import { kubeKey } from "../../../gitops/tree/objects";
+import { walkFluxTree } from "../../../gitops/tree/walk";
 import { removeTrees, simplePrograms, treeOf } from "./simpleTree";
 
 afterAll(removeTrees);
@@ -24,19 +24,19 @@ test("known variables are looked up once for each Kustomization", async () => {
     "cluster/apps.yaml": names.map(kustomization).join("---\n"),
     "apps/app.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: { name: app }\n",
   });
-  const object = { ...SETTINGS, data: { REGION: "eu" } };
+  const object = { ...SETTINGS_MAP, data: { REGION: "eu" } };
   const read = jest.fn(() => Promise.resolve({ object, redacted: object }));
-  const settings = { ...keyOf(SETTINGS), origin: { file: "", kustomization: "" }, read };
+  const settings = { ...kubeKey(SETTINGS_MAP), origin: { file: "", kustomization: "" }, read };
   const programs = simplePrograms();
   const root = rootKustomization("cluster", false);
   const scratch = treeOf({});
   const workspace = {
-    sources: new Sources(await Checkout.of(programs.command, copy), root),
-    builder: new Builder(programs.kustomize, scratch),
+    sources: new FluxSourceResolver(await GitCheckout.of(programs.command, copy), root),
+    builder: new KustomizeBuilder(programs.kustomize, scratch),
     secrets: { sops: { run: programs.command }, areUnknown: false },
     isOffline: false,
   };
-  const { objects, unread } = await walk(workspace, root, [settings]);
+  const { objects, unread } = await walkFluxTree(workspace, root, [settings]);
   expect(unread).toEqual([]);
   expect(objects.filter(({ name }) => name === "app")).toHaveLength(names.length);
   expect(read).toHaveBeenCalledTimes(names.length);
@@ -48,12 +48,12 @@ test("a build that one read has given up is run by the next one", async () => {
   });
   const programs = simplePrograms();
   const root = rootKustomization("cluster", false);
-  const sources = new Sources(await Checkout.of(programs.command, copy), root);
+  const sources = new FluxSourceResolver(await GitCheckout.of(programs.command, copy), root);
   const source = await sources.of(root, []);
   if (!("artifact" in source)) throw new Error(source.why);
   const content = { object: root, redacted: root };
   const started = new Map();
-  const newBuilder = () => new Builder(programs.kustomize, treeOf({}), false, started);
+  const newBuilder = () => new KustomizeBuilder(programs.kustomize, treeOf({}), false, started);
 
   const first = newBuilder();
   const givenUp = expect(first.build(source.artifact, content)).rejects.toThrow(

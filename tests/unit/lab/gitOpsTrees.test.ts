@@ -6,9 +6,9 @@ import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { parseAllDocuments } from "yaml";
 import { z } from "zod";
-import { readGitOps } from "../../../components/gitops/reader";
+import { readGitOpsInProgram } from "../../../components/gitops/reader";
 import type { GitOpsSecrets } from "../../../gitops/readGitOps";
-import { disksOf } from "../../../gitops/releases/cephDisks";
+import { mapDisksByNode } from "../../../gitops/releases/cephDisks";
 import { checkout } from "../../../lab/paths";
 import { loadSite } from "../../siteFiles";
 import { STORAGE_WORKER } from "../gitops/releaseTree";
@@ -171,7 +171,7 @@ describe("the template's tree in a repository of its own", () => {
   });
   afterAll(() => rmSync(repository, { recursive: true }));
 
-  const disks = disksOf([STORAGE_WORKER], []);
+  const disks = mapDisksByNode([STORAGE_WORKER], []);
   const read = (secrets: GitOpsSecrets) => {
     const helmReleases = NAMES.map((one) => {
       const [namespace = "", name = ""] = one.split("/");
@@ -185,7 +185,7 @@ describe("the template's tree in a repository of its own", () => {
       flux: { manifests: "clusters/prod/flux-system/gotk-components.yaml" },
       seeds: [seed],
     };
-    return readGitOps(model, disks, secrets, simplePrograms());
+    return readGitOpsInProgram(model, disks, secrets, simplePrograms());
   };
 
   test("has all releases, without a warning", async () => {

@@ -1,19 +1,19 @@
 /** Stand-ins for a guest with k0s, and what tests of the cluster's members share. */
-import { clusterSchema } from "../../../contract/resources/config";
-import type { Registration } from "../../../clients/k0s/registration";
+import { clusterConfigSchema } from "../../../contract/resources/config";
+import type { KubeletRegistration } from "../../../clients/k0s/registration";
 import type { ClusterConfig } from "../../../base/clusterConfig";
-import type { ClusterGuest, K0sFacts } from "../../../clients/k0s/k0sGuest";
-import type { Annotations, KubeApi } from "../../../clients/kube/client";
-import type { EtcdMember, KubeNode, Labels, Pod } from "../../../clients/kube/objects";
+import type { K0sGuestApi, K0sFacts } from "../../../clients/k0s/k0sGuest";
+import type { AnnotationPatch, KubeApi } from "../../../clients/kube/client";
+import type { EtcdMember, KubeNode, KubeLabels, Pod } from "../../../clients/kube/objects";
 import type { ObservedMember } from "../../../clients/k0s/members";
-import type { Observed } from "../../../clients/k0s/observed";
+import type { K0sState } from "../../../clients/k0s/observed";
 import { ProviderError } from "../../../base/errors";
 import type { Limits } from "../../../base/wait";
-import type { NodeCluster } from "../../../provider/rollout/gate";
+import type { MemberAccess } from "../../../provider/rollout/gate";
 import { inputs } from "../../../contract/resources/k0sNode";
 import type { Inputs } from "../../../provider/resources/k0sNode/state";
 import { identity } from "../clients/kube/apiServer";
-import { Rollout } from "../../../provider/rollout/rollout";
+import { MemberRollout } from "../../../provider/rollout/rollout";
 
 export const EMPTY: K0sFacts = {
   role: "worker",
@@ -83,7 +83,7 @@ export function etcdMember(name: string, more: Partial<EtcdMember> = {}): EtcdMe
   };
 }
 
-export function observedOf(nodes: KubeNode[], etcd: EtcdMember[], answering: string[]): Observed {
+export function observedOf(nodes: KubeNode[], etcd: EtcdMember[], answering: string[]): K0sState {
   return {
     nodes: new Map(nodes.map((one) => [one.name, one])),
     etcd: new Map(etcd.map((one) => [one.name, one])),
@@ -92,7 +92,7 @@ export function observedOf(nodes: KubeNode[], etcd: EtcdMember[], answering: str
   };
 }
 
-export class GuestStandIn implements ClusterGuest {
+export class GuestStandIn implements K0sGuestApi {
   /** What was done, in order. */
   readonly done: string[] = [];
   reads = 0;
@@ -135,7 +135,7 @@ export class GuestStandIn implements ClusterGuest {
   async ensureIdentity() {
     await this.step("ensure identity");
   }
-  async ensureRegistration(_call: object, wanted: Registration) {
+  async ensureRegistration(_call: object, wanted: KubeletRegistration) {
     for (const list of ["taints", "labels"] as const) {
       if (wanted[list] === (this.facts[list] ?? "")) continue;
       this.facts = { ...this.facts, [list]: wanted[list] };
@@ -183,7 +183,7 @@ export class GuestStandIn implements ClusterGuest {
 }
 
 /** As a merge patch does it. */
-function merged(before: Labels, change: Annotations = {}): Labels {
+function merged(before: KubeLabels, change: AnnotationPatch = {}): KubeLabels {
   const all = Object.entries({ ...before, ...change });
   return Object.fromEntries(
     all.flatMap(([key, value]) => (value === null ? [] : [[key, value] as const])),
@@ -197,14 +197,14 @@ function verbOf(unschedulable: boolean | undefined): string {
 }
 
 /** A cluster that tests change by hand. `done`: the calls that change something. */
-export class ClusterStandIn implements NodeCluster {
+export class ClusterStandIn implements MemberAccess {
   readonly done: string[] = [];
-  readonly config: ClusterConfig = clusterSchema.parse({
+  readonly config: ClusterConfig = clusterConfigSchema.parse({
     name: "production",
     members: {},
     drain: {},
   });
-  readonly rollout = new Rollout(this.config, 0);
+  readonly rollout = new MemberRollout(this.config, 0);
   pods: Pod[] = [];
   /** Of the leases of kubelets. */
   renewals = 0;
@@ -212,7 +212,7 @@ export class ClusterStandIn implements NodeCluster {
   after: (call: string) => void = () => undefined;
 
   constructor(
-    public observed: Observed,
+    public observed: K0sState,
     public healthy: ObservedMember[],
     readonly controller: GuestStandIn,
   ) {}

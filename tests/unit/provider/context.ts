@@ -1,18 +1,18 @@
 /** The context that lifecycle.ts passes to a resource, and its pool of hosts. */
-import { configSchema } from "../../../base/configSchema";
+import { localConfigSchema } from "../../../base/configSchema";
 import { HostPool } from "../../../provider/lifecycle/pool";
 import { silentLog } from "../../../base/log";
-import type { Log } from "../../../base/log";
+import type { EngineLog } from "../../../base/log";
 import type { Context } from "../../../provider/lifecycle/resource";
 import type { ScriptedHost } from "../../grpc/scriptedHost";
 
 /** A pool whose hypervisor `h` is this host. `privateKey`: the key that the host accepts. */
 export function poolOf({ port, hostKey }: ScriptedHost, privateKey: string): HostPool {
   const h = { address: "127.0.0.1", port, user: "root", hostKey };
-  return new HostPool({ ...configSchema.parse({ hosts: { h }, agent: false }), privateKey });
+  return new HostPool({ ...localConfigSchema.parse({ hosts: { h }, agent: false }), privateKey });
 }
 
-export function contextOf(urn: string, log: Partial<Log> = {}, maintenance = false): Context {
+export function contextOf(urn: string, log: Partial<EngineLog> = {}, maintenance = false): Context {
   const h = {
     address: "192.0.2.1",
     port: 22,
@@ -26,7 +26,7 @@ export function contextOf(urn: string, log: Partial<Log> = {}, maintenance = fal
     workSeconds: 30,
     signal: new AbortController().signal,
     status: () => undefined,
-    pool: new HostPool(configSchema.parse({ hosts: { h }, agent: false })),
+    pool: new HostPool(localConfigSchema.parse({ hosts: { h }, agent: false })),
     log: { ...silentLog, ...log },
   };
 }

@@ -1,5 +1,5 @@
 /** The state of an older release lacks what later releases add. That is not drift. */
-import { RESOURCES } from "../../../provider/resources";
+import { RESOURCES_BY_TOKEN } from "../../../provider/resources";
 import { volume } from "../../grpc/inputs";
 import { END, build, refresh, step } from "../cli/eventLog";
 
@@ -42,7 +42,7 @@ test("a changed value, a new element and a lost property are drift", () => {
 });
 
 test("without a refresh, the provider compares only the outputs that the state has", () => {
-  const resource = RESOURCES.get("microvm:index:Volume");
+  const resource = RESOURCES_BY_TOKEN.get("microvm:index:Volume");
   const { inputs = {} } = resource?.check(volume, undefined) ?? {};
   const changed = (state: { sizeMiB?: number }): unknown[] => [
     ...(resource?.diff(state, inputs, inputs, []).keys() ?? []),

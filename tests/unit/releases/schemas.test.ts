@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { z } from "zod";
 import { checkout } from "../../../lab/paths";
 import { undescribed } from "../../../lab/release/offers";
-import { packageSchema } from "../../../provider/protocol/schema";
+import { pulumiPackageSchema } from "../../../provider/protocol/schema";
 import { breaksOf, releasesWith } from "../../releases";
 
 const PROVIDER = "offers/provider-schema.json";
@@ -12,7 +12,7 @@ const SITE = "offers/site-schema.json";
 
 test.each(releasesWith(PROVIDER))("the provider's schema of %s", (_, recording) => {
   const released = recording.readJson(PROVIDER, z.looseObject({ version: z.string() }));
-  expect(breaksOf(released, undescribed(packageSchema(released.version)))).toEqual([]);
+  expect(breaksOf(released, undescribed(pulumiPackageSchema(released.version)))).toEqual([]);
 });
 
 test.each(releasesWith(SITE))("the site keys of %s", (_, recording) => {

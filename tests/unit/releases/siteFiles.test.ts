@@ -2,9 +2,9 @@
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { mismatchesWithSite, parseFlakeOutput } from "../../../evaluation/output";
+import { flakeSiteMismatches, parseFlakeOutput } from "../../../evaluation/output";
 import { loadSiteWithWarnings } from "../../../site/load";
-import { siteJson } from "../../../site/siteJson";
+import { renderSiteJson } from "../../../site/siteJson";
 import { releasesWith } from "../../releases";
 import { parseSite } from "../../siteFiles";
 
@@ -40,11 +40,11 @@ describe.each(releasesWith("site.yaml"))("the site of %s", (_, recording) => {
   const model = parseSite(recording.read("site.yaml"), join(project, "site.yaml"));
 
   test("gives its flake the same site.json, so no system changes", () => {
-    expect(siteJson(model)).toBe(recording.read("site.json"));
+    expect(renderSiteJson(model)).toBe(recording.read("site.json"));
   });
 
   test("is satisfied with the output of its flake", () => {
     const output = parseFlakeOutput(JSON.parse(recording.read("flake-output.json")));
-    expect("fault" in output ? [output.fault] : mismatchesWithSite(output, model)).toEqual([]);
+    expect("fault" in output ? [output.fault] : flakeSiteMismatches(output, model)).toEqual([]);
   });
 });

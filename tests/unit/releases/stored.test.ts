@@ -5,16 +5,16 @@ import { delimiter, join } from "node:path";
 import { z } from "zod";
 import { verifyBackup } from "../../../cli/backup/archive";
 import { Forge } from "../../../cli/forge/api";
-import { findComment } from "../../../cli/forge/comments";
-import { planKey } from "../../../cli/preview/planKey";
+import { findStackComment } from "../../../cli/forge/comments";
+import { derivePlanSigningKey } from "../../../cli/preview/planKey";
 import { machineFiles } from "../../../lab/release/machineFiles";
-import { ownership } from "../../../base/ownership";
+import { checkOwnership } from "../../../base/ownership";
 import { parseRecord } from "../../../base/record";
-import { toMap } from "../../../base/wire";
+import { toPropertyMap } from "../../../base/wire";
 import { isOurs } from "../../../clients/helm/ownership";
-import { checkConfig } from "../../../provider/protocol/configuration";
-import { RESOURCES } from "../../../provider/resources";
-import { MANAGED } from "../../../provider/resources/k0sNode/labelsAndTaints";
+import { checkProviderConfig } from "../../../provider/protocol/configuration";
+import { RESOURCES_BY_TOKEN } from "../../../provider/resources";
+import { MANAGED_NODE_ANNOTATION } from "../../../provider/resources/k0sNode/labelsAndTaints";
 import { releasesWith, stateOf } from "../../releases";
 import { FakeForge } from "../cli/fakeForge";
 import { decrypted } from "./age";
@@ -40,9 +40,9 @@ describe.each(releasesWith("state.json"))("%s", (_, recording) => {
   test.each(ours)("the state of $type $id is read, and causes no change", (recorded) => {
     // The certificate in the kubeconfig lasts a year.
     jest.spyOn(Date, "now").mockReturnValue(Date.parse(recorded.modified));
-    const resource = RESOURCES.get(recorded.type);
+    const resource = RESOURCES_BY_TOKEN.get(recorded.type);
     if (resource === undefined) throw new Error(`there is no resource ${recorded.type}`);
-    const [inputs, outputs] = [toMap(recorded.inputs), toMap(recorded.outputs)];
+    const [inputs, outputs] = [toPropertyMap(recorded.inputs), toPropertyMap(recorded.outputs)];
     expect(resource.outputs.safeParse(outputs).error).toBeUndefined();
     const checked = resource.check(inputs, inputs);
     expect(checked.faults).toEqual([]);
@@ -51,8 +51,8 @@ describe.each(releasesWith("state.json"))("%s", (_, recording) => {
 
   test("the configuration of its provider is valid", () => {
     const provider = state.find(({ type }) => type === "pulumi:providers:microvm");
-    const inputs = toMap(provider?.inputs ?? {});
-    expect(checkConfig(inputs, inputs)).toMatchObject({ faults: [] });
+    const inputs = toPropertyMap(provider?.inputs ?? {});
+    expect(checkProviderConfig(inputs, inputs)).toMatchObject({ faults: [] });
   });
 
   test("each record on a host or a guest is unchanged, and belongs to its resource", () => {
@@ -77,7 +77,7 @@ describe.each(releasesWith("state.json"))("%s", (_, recording) => {
       const urn = parseRecord(text)?.urn ?? "";
       const found = {
         path,
-        is: ownership(text, { urn }),
+        is: checkOwnership(text, { urn }),
         isKnown: ours.some((r) => r.urn === urn),
       };
       expect(found).toEqual({ path, is: "owned", isKnown: kind !== "trash" });
@@ -91,7 +91,7 @@ describe.each(releasesWith("state.json"))("%s", (_, recording) => {
     const releases = all.filter(({ labels }) => labels["owner"] === "helm");
     const owned = releases.map(({ labels }) => isOurs(labels, cluster?.urn ?? ""));
     expect(new Set(owned)).toEqual(new Set([true]));
-    expect(all.filter(({ annotations }) => MANAGED in annotations)).toHaveLength(1);
+    expect(all.filter(({ annotations }) => MANAGED_NODE_ANNOTATION in annotations)).toHaveLength(1);
   });
 
   test("its comment is found, with its signature and the hash of its plan", async () => {
@@ -103,8 +103,8 @@ describe.each(releasesWith("state.json"))("%s", (_, recording) => {
       const options = { apiUrl: server.apiUrl, repository: "me/site", token: "t" };
       const wait = (): Promise<void> => Promise.resolve();
       const forge = new Forge({ ...options, account: "robot", fallbackAccount: "", wait });
-      const key = planKey({ PULUMI_CONFIG_PASSPHRASE: "lab" });
-      const found = await findComment(forge, 7, stack, key);
+      const key = derivePlanSigningKey({ PULUMI_CONFIG_PASSPHRASE: "lab" });
+      const found = await findStackComment(forge, 7, stack, key);
       expect(found).toMatchObject({ id, marker: { hash, isSigned: true } });
     } finally {
       await server.stop();

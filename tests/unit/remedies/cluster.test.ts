@@ -1,6 +1,6 @@
 /** The remedies for a whole cluster, each followed to an empty preview. */
-import { backUp } from "../../../provider/backup/backups";
-import { messageOf } from "../../../base/errors";
+import { backUpCluster } from "../../../provider/backup/backups";
+import { errorText } from "../../../base/errors";
 import { fingerprint } from "../../grpc/scriptedCluster";
 import { ONE, RECIPIENT, THREE, each, operatorOf } from "../../remedies/cluster/common";
 import { BALANCER } from "../../k0s/machines";
@@ -106,8 +106,8 @@ describe("a cluster", () => {
 
   test("without a key for backups gets one", async () => {
     const operator = await operatorOf(ONE);
-    const backup = (): Promise<unknown> => operator.stack.command(backUp);
-    expect(await backup().catch(messageOf)).toContain("cluster.backup.recipients: [age1...]");
+    const backup = (): Promise<unknown> => operator.stack.command(backUpCluster);
+    expect(await backup().catch(errorText)).toContain("cluster.backup.recipients: [age1...]");
     const site = { ...ONE, "cluster.backup.recipients": [RECIPIENT] };
     await followProcedure(operator, [site, backup]);
     expect(operator.machines.backups).toEqual(["hv1"]);

@@ -1,5 +1,5 @@
 /** `restart` on the machines in memory: its order, its gates, and what it leaves alone. */
-import { messageOf } from "../../../base/errors";
+import { errorText } from "../../../base/errors";
 import { KubeClient } from "../../../clients/kube/client";
 import { planRestart, restartVms } from "../../../provider/operations";
 import { Api } from "../../k0s/api";
@@ -26,7 +26,7 @@ async function restart(operator: ClusterOperator, ...names: string[]) {
   const result = await operator.stack.withState(async (contextOf, resources) => {
     const plan = await planRestart(contextOf, resources, names);
     const errors = await restartVms(contextOf, plan, () => undefined);
-    return { plan, errors: errors.map(messageOf) };
+    return { plan, errors: errors.map(errorText) };
   });
   return { ...result, events };
 }

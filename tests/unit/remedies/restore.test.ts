@@ -1,7 +1,7 @@
 /** The remedies of `restore` that require an `up` while the cluster has no data or no quorum. */
 import { Readable } from "node:stream";
-import { messageOf } from "../../../base/errors";
-import { planRestore, restoreCluster } from "../../../provider/resources/k0sCluster/restore";
+import { errorText } from "../../../base/errors";
+import { planClusterRestore, restoreCluster } from "../../../provider/resources/k0sCluster/restore";
 import { fingerprint } from "../../grpc/scriptedCluster";
 import { ONE, THREE, foreign, importing, operatorOf } from "../../remedies/cluster/common";
 import type { ClusterOperator } from "../../remedies/cluster/operator";
@@ -16,7 +16,7 @@ afterEach(() => jest.restoreAllMocks());
 const restore = (operator: ClusterOperator, maker: string): Promise<void> =>
   operator.stack.command(async (_, context) => {
     const origin = { cluster: "production", address: ipOf(maker), caFingerprint: fingerprint };
-    const plan = await planRestore(context, origin, fingerprint);
+    const plan = await planClusterRestore(context, origin, fingerprint);
     await restoreCluster(context, plan, () => Readable.from(["archive"]));
   });
 
@@ -28,7 +28,7 @@ const steps = (
   maker = "kc1",
 ): Step<Site>[] => [
   async () => {
-    expect(await restore(operator, maker).catch(messageOf)).toContain(says);
+    expect(await restore(operator, maker).catch(errorText)).toContain(says);
     await operator.preview(site);
     expect(await operator.refusal(site)).toMatch(/no controller (has data|of the cluster answers)/);
   },

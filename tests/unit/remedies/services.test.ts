@@ -1,5 +1,5 @@
 /** The Services that a preview names as unreachable. */
-import { POLICY } from "../../../contract/loadBalancer";
+import { CILIUM_L2_POLICY } from "../../../contract/loadBalancer";
 import { operatorOf } from "../../remedies/cluster/common";
 import { members } from "../../remedies/cluster/site";
 import type { Site } from "../../remedies/cluster/site";
@@ -47,7 +47,7 @@ test.each<[string, Site, Site]>([
 
 test("a worker that the policy does not select takes no address", async () => {
   const nodeSelector = { matchLabels: { "kubernetes.io/hostname": "kw1" } };
-  const policies = [{ ...POLICY, spec: { ...POLICY.spec, nodeSelector } }];
+  const policies = [{ ...CILIUM_L2_POLICY, spec: { ...CILIUM_L2_POLICY.spec, nodeSelector } }];
   const lists = { ...ANNOUNCED, ciliuml2announcementpolicies: policies };
   expect((await previewOf(TWO, restart("kw1"), lists)).named).toHaveLength(1);
 });

@@ -1,5 +1,5 @@
 /** A right site file, and faults that single edits of it cause. */
-import { SiteError, formatIssue } from "../../../site/parse/issues";
+import { SiteError, formatSiteIssue } from "../../../site/parse/issues";
 import type { LocatedIssue } from "../../../site/parse/issues";
 import { parseSite } from "../../siteFiles";
 
@@ -51,7 +51,7 @@ export function issuesOf(text: string): readonly LocatedIssue[] {
 }
 
 /** The issues as a user sees them. */
-export const faultsOf = (text: string): string[] => issuesOf(text).map(formatIssue);
+export const faultsOf = (text: string): string[] => issuesOf(text).map(formatSiteIssue);
 
 /** A title, an edit of the right site, and a part of the fault that the edit causes. */
 export type Case = [string, (site: string) => string, string];

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { absoluteFlake, decodePath, encodePath } from "../../../site/flakePath";
+import { absoluteFlakeRef, decodeFlakePath, encodeNixPath } from "../../../site/flakePath";
 import { parseSite } from "../../siteFiles";
 import { SITE } from "./cases";
 
@@ -16,14 +16,14 @@ test.each([
   ["path:/srv/a@b+c", "path:/srv/a@b+c"],
   ["github:me/site", "github:me/site"],
 ])("%s", (reference, expected) => {
-  expect(absoluteFlake(reference, "/srv/my site/stacks")).toBe(expected);
+  expect(absoluteFlakeRef(reference, "/srv/my site/stacks")).toBe(expected);
 });
 
 test("an encoded path is a part of a URL without parameters, and can be decoded", () => {
   const path = "/srv/100% für #1?/.site";
-  expect(encodePath(path)).toBe("/srv/100%25%20f%C3%BCr%20%231%3F/.site");
-  expect(decodePath(encodePath(path))).toBe(path);
-  expect(decodePath("/srv/100%")).toBe("/srv/100%");
+  expect(encodeNixPath(path)).toBe("/srv/100%25%20f%C3%BCr%20%231%3F/.site");
+  expect(decodeFlakePath(encodeNixPath(path))).toBe(path);
+  expect(decodeFlakePath("/srv/100%")).toBe("/srv/100%");
 });
 
 describe("a directory beside the site file", () => {

@@ -7,9 +7,9 @@ import { checkout } from "../../../lab/paths";
 import { jsonSchema } from "../../../tools/schema/jsonSchema";
 import { siteFilePage } from "../../../tools/schema/siteFilePage";
 import { parseSite, plainLabSite } from "../../siteFiles";
-import { ipOfNumber, isHostOf, numberOf } from "../../../contract/ip";
+import { intToIpv4, isUsableIp, ipv4ToInt } from "../../../contract/ip";
 import { formatSize } from "../../../contract/sizes";
-import { siteJson } from "../../../site/siteJson";
+import { renderSiteJson } from "../../../site/siteJson";
 import { parseDuration, parseSize } from "../../../site/parse/units";
 
 const LAB = plainLabSite().toString();
@@ -60,11 +60,11 @@ test("the first and the last address of a network are not host addresses", () =>
   fc.assert(
     fc.property(fc.nat(2 ** 32 - 1), fc.integer({ min: 1, max: 30 }), (ip, prefix) => {
       const dotted = [24, 16, 8, 0].map((shift) => Math.floor(ip / 2 ** shift) % 256).join(".");
-      expect([numberOf(dotted), ipOfNumber(ip)]).toEqual([ip, dotted]);
+      expect([ipv4ToInt(dotted), intToIpv4(ip)]).toEqual([ip, dotted]);
       const size = 2 ** (32 - prefix);
       const first = ip - (ip % size);
       const isHost = (offset: number) =>
-        isHostOf(`${dotted}/${prefix}`, ipOfNumber(first + offset));
+        isUsableIp(`${dotted}/${prefix}`, intToIpv4(first + offset));
       expect([0, 1, size - 2, size - 1].map(isHost)).toEqual([false, true, true, false]);
     }),
   );
@@ -210,7 +210,7 @@ describe("site.json", () => {
   };
 
   test("an edit for one VM changes no slice of another", () => {
-    const before = slices(siteJson(lab()));
+    const before = slices(renderSiteJson(lab()));
     fc.assert(
       fc.property(
         fc.constantFrom("kc1", "kw1", "kw2"),
@@ -223,7 +223,7 @@ describe("site.json", () => {
         ),
         (name, line) => {
           const after = slices(
-            siteJson(
+            renderSiteJson(
               parseSite(
                 LAB.replace(`  ${name}:\n`, `  ${name}:\n${line}\n`),
                 "/site/stacks/lab.yaml",
@@ -243,15 +243,15 @@ describe("site.json", () => {
       "    profile: worker\n    restart: again\n",
     );
     expect(edited).not.toBe(LAB);
-    expect(siteJson(parseSite(edited, "/site/stacks/lab.yaml"))).toBe(siteJson(lab()));
+    expect(renderSiteJson(parseSite(edited, "/site/stacks/lab.yaml"))).toBe(renderSiteJson(lab()));
     const smaller = LAB.replace(
       'mac: "02:00:00:00:00:31"',
       'mac: "02:00:00:00:00:31"\n    memoryTarget: 128MiB',
     );
     const target = parseSite(smaller, "/site/stacks/lab.yaml");
     expect(target.vms.find((vm) => vm.name === "kw1")?.memoryTargetMiB).toBe(128);
-    expect(siteJson(target)).toBe(siteJson(lab()));
-    expect(siteJson(lab())).not.toMatch(/hostKey|onDelete|"port"|running/);
+    expect(renderSiteJson(target)).toBe(renderSiteJson(lab()));
+    expect(renderSiteJson(lab())).not.toMatch(/hostKey|onDelete|"port"|running/);
   });
 });
 

@@ -1,5 +1,5 @@
 /** What the site file and the state protect. */
-import { findProtection, protectsVolume } from "../../../site/protection";
+import { findDeleteProtection, protectsVolume } from "../../../site/protection";
 import { parseSite, plainLabSite } from "../../siteFiles";
 
 function protectionWith(changes: Record<string, unknown>) {
@@ -7,7 +7,7 @@ function protectionWith(changes: Record<string, unknown>) {
   for (const [path, value] of Object.entries(changes)) {
     site.setIn(["vms", "kw2", ...path.split(".")], site.createNode(value));
   }
-  return findProtection(parseSite(site.toString(), "lab.yaml").vms);
+  return findDeleteProtection(parseSite(site.toString(), "lab.yaml").vms);
 }
 
 test("an ordinary site protects nothing", () => {
@@ -38,7 +38,7 @@ test("the state counts without the site", () => {
   const resource = (type: string, inputs: object, protect = false) => {
     return { urn: type, type: `microvm:index:${type}`, inputs, protect };
   };
-  const protection = findProtection(
+  const protection = findDeleteProtection(
     [],
     [
       resource("Hypervisor", { erase: { spared: ["a"] } }),

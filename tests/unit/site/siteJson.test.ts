@@ -1,6 +1,6 @@
 /** site.json for Nix: the content of a slice decides which closures an edit changes. */
 import { parseSite } from "../../siteFiles";
-import { siteFiles, siteJson } from "../../../site/siteJson";
+import { siteFilesForNix, renderSiteJson } from "../../../site/siteJson";
 import { SITE } from "./cases";
 
 const KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIK1BP2FxcZgl/MDbgbNVrmHOgZKU28m9OepzjxrxIP6q";
@@ -14,7 +14,7 @@ vms:
   kw1: { hypervisor: hv1, profile: big, ip: 192.0.2.31, mac: "02:00:00:00:00:31" }
   kw2: { hypervisor: hv1, vcpu: 1, memory: 512MiB, ip: 192.0.2.32, mac: "02:00:00:00:00:32" }
 `;
-const jsonOf = (text: string): string => siteJson(parseSite(text, "/site.yaml"));
+const jsonOf = (text: string): string => renderSiteJson(parseSite(text, "/site.yaml"));
 
 test("a slice contains the name of its profile, and a new name changes only that", () => {
   const was = jsonOf(yaml).split("\n");
@@ -46,7 +46,7 @@ test.each([
   ["missing", "gateway: null", null],
 ])("the gateway of a hypervisor, if that of the site is %s", (_, keys, gateway) => {
   const more = `network: { ${keys}, nameservers: [192.0.2.53] }\nssh: { operatorKeys: [${KEY}] }`;
-  const files = siteFiles(parseSite(yaml + more, "/site.yaml"));
+  const files = siteFilesForNix(parseSite(yaml + more, "/site.yaml"));
   expect(JSON.parse(files["hosts.json"] ?? "")).toEqual({
     hv1: { gateway, nameservers: ["192.0.2.53"], operatorKeys: [KEY] },
   });
@@ -54,7 +54,7 @@ test.each([
 
 describe("the version of site.json, which keeps older modules from ignoring a key", () => {
   const versionOf = (text: string): unknown =>
-    Reflect.get(Object(JSON.parse(siteJson(parseSite(text, "stacks/x.yaml")))), "version");
+    Reflect.get(Object(JSON.parse(renderSiteJson(parseSite(text, "stacks/x.yaml")))), "version");
 
   test("is 1 without such keys, also if they are off", () => {
     expect(versionOf(SITE)).toBe(1);

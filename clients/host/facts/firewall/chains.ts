@@ -2,7 +2,7 @@
  * Follows the first packet of a TCP connection over IPv4 through a firewall. Only its interfaces
  * are known. A rule that depends on more may or may not apply, and both cases are followed. Pure.
  */
-import { addressOf, contains, isCidr, isIp, prefixOf } from "../../../../contract/ip";
+import { ipOfCidr, cidrHas, isCidr, isIp, cidrBits } from "../../../../contract/ip";
 
 export interface Packet {
   /** Interfaces. A name that ends with `*` stands for several. */
@@ -15,16 +15,16 @@ export interface Packet {
 }
 
 /** Undefined: it cannot be told. */
-export type Answer = boolean | undefined;
-export type Condition = (packet: Packet) => Answer;
+export type MaybeBoolean = boolean | undefined;
+export type PacketTest = (packet: Packet) => MaybeBoolean;
 
 type Outcome = "accept" | "drop" | "return";
 /** An action that is not understood counts as `accept`. */
-export type Action = Outcome | "next" | { chain: string; returns: boolean };
+export type RuleAction = Outcome | "next" | { chain: string; returns: boolean };
 
-export interface Rule {
-  conditions: Condition[];
-  action: Action;
+export interface FirewallRule {
+  conditions: PacketTest[];
+  action: RuleAction;
 }
 
 export interface Chain {
@@ -35,37 +35,37 @@ export interface Chain {
   /** In lower case. Undefined if only other chains call it. */
   hook: string | undefined;
   dropsByDefault: boolean;
-  rules: Rule[];
+  rules: FirewallRule[];
 }
 
-export const UNKNOWN: Condition = () => undefined;
+export const UNKNOWN_MATCH: PacketTest = () => undefined;
 
 export const not =
-  (condition: Condition): Condition =>
+  (condition: PacketTest): PacketTest =>
   (packet) => {
     const answer = condition(packet);
     return answer === undefined ? undefined : !answer;
   };
 
-export function some(answers: readonly Answer[]): Answer {
+export function anyMaybeTrue(answers: readonly MaybeBoolean[]): MaybeBoolean {
   if (answers.includes(true)) return true;
   return answers.includes(undefined) ? undefined : false;
 }
 
-export const applies = ({ conditions }: Rule): Condition =>
-  not((packet) => some(conditions.map((one) => not(one)(packet))));
+export const ruleCondition = ({ conditions }: FirewallRule): PacketTest =>
+  not((packet) => anyMaybeTrue(conditions.map((one) => not(one)(packet))));
 
-export const hasReversePath: Condition = (packet) => (packet.failsReversePath ? false : undefined);
+export const hasReversePath: PacketTest = (packet) => (packet.failsReversePath ? false : undefined);
 
 /** Whether the packet's sender or receiver is in the range. Only a mismatch can be known. */
-export function hasAddressIn({ elsewhere = [] }: Packet, range: string): Answer {
+export function hasAddressIn({ elsewhere = [] }: Packet, range: string): MaybeBoolean {
   if (!isIp(range) && !isCidr(range)) return undefined;
   const covers = (one: string): boolean =>
-    prefixOf(one) <= prefixOf(range) && contains(one, addressOf(range));
+    cidrBits(one) <= cidrBits(range) && cidrHas(one, ipOfCidr(range));
   return elsewhere.some(covers) ? false : undefined;
 }
 
-export function isNamed(name: string, pattern: string): Answer {
+export function isNamed(name: string, pattern: string): MaybeBoolean {
   const covers = (glob: string, text: string): boolean =>
     glob.endsWith("*") ? text.startsWith(glob.slice(0, -1)) : text === glob;
   if (covers(pattern, name)) return true;
@@ -73,21 +73,21 @@ export function isNamed(name: string, pattern: string): Answer {
 }
 
 /** Whether `start` drops the packet in every case. */
-export function drops(chains: readonly Chain[], start: Chain, packet: Packet): boolean {
+export function chainDropsPacket(chains: readonly Chain[], start: Chain, packet: Packet): boolean {
   const ofTable = new Map(
     chains.filter(({ table }) => table === start.table).map((one) => [one.name, one.rules]),
   );
   const known = new Map<string, Outcome[]>();
 
-  const outcomesOfAction = (action: Action): (Outcome | "next")[] =>
+  const outcomesOfAction = (action: RuleAction): (Outcome | "next")[] =>
     typeof action === "string"
       ? [action]
       : outcomesOf(action.chain).map((one) => (one === "return" && action.returns ? "next" : one));
 
-  const follow = (rules: readonly Rule[]): Outcome[] => {
+  const follow = (rules: readonly FirewallRule[]): Outcome[] => {
     const found = new Set<Outcome>();
     for (const rule of rules) {
-      const answer = applies(rule)(packet);
+      const answer = ruleCondition(rule)(packet);
       if (answer === false) continue;
       const outcomes = outcomesOfAction(rule.action);
       for (const one of outcomes) if (one !== "next") found.add(one);

@@ -1,15 +1,15 @@
 /** The facts that scripts/hosts/probe-firewall.sh prints. Pure. */
-import type { Family } from "../../../../contract/ip";
-import { ANY } from "../vmFacts";
-import type { Rows } from "../vmFacts";
+import type { IpFamily } from "../../../../contract/ip";
+import { ANY_TEXT } from "../vmFacts";
+import type { ProbeRows } from "../vmFacts";
 import type { Chain } from "./chains";
 import { parseIptables } from "./iptables";
 import { parseNftables } from "./nftables";
 
-export interface Listener {
+export interface ListeningSocket {
   protocol: string;
   port: number;
-  families: Family[];
+  families: IpFamily[];
   program: string | undefined;
 }
 
@@ -20,18 +20,18 @@ export interface FirewallFacts {
   waysOut: string[];
   chains: Chain[];
   /** Without those on a loopback address. */
-  listeners: Listener[];
+  listeners: ListeningSocket[];
 }
 
-export const FIREWALL_SHAPES: readonly [string, readonly RegExp[]][] = [
-  ["bridge-filter", [ANY]],
-  ["way-out", [ANY]],
-  ["iptables", [ANY]],
-  ["nftables", [ANY]],
-  ["listener", [/^[46]$/, ANY]],
+export const FIREWALL_ROW_PATTERNS: readonly [string, readonly RegExp[]][] = [
+  ["bridge-filter", [ANY_TEXT]],
+  ["way-out", [ANY_TEXT]],
+  ["iptables", [ANY_TEXT]],
+  ["nftables", [ANY_TEXT]],
+  ["listener", [/^[46]$/, ANY_TEXT]],
 ];
 
-export const parseFirewall = (of: Rows): FirewallFacts => ({
+export const parseFirewall = (of: ProbeRows): FirewallFacts => ({
   filtersBridges: of("bridge-filter")[0]?.[0] === "1",
   waysOut: of("way-out").map(([words = ""]) => words.replace(" dev ", "")),
   chains: [...parseIptables(of("iptables").flat()), ...parseNftables(of("nftables").join(""))],
@@ -39,10 +39,10 @@ export const parseFirewall = (of: Rows): FirewallFacts => ({
 });
 
 /** A line of ss: `tcp LISTEN 0 511 0.0.0.0:80 0.0.0.0:* users:(("nginx",pid=7,fd=6))`. */
-function listenerOf([family, line = ""]: string[]): Listener[] {
+function listenerOf([family, line = ""]: string[]): ListeningSocket[] {
   const [protocol = "", , , , local = ""] = line.split(/ +/);
   if (/^(127\.|\[::1\]|\[::ffff:127\.)/.test(local)) return [];
-  const ofSocket: Family = family === "4" || local.startsWith("[::ffff:") ? 4 : 6;
+  const ofSocket: IpFamily = family === "4" || local.startsWith("[::ffff:") ? 4 : 6;
   return [
     {
       protocol,

@@ -1,17 +1,20 @@
 /** Reads the output of iptables-save, which has no JSON. Pure. */
-import { UNKNOWN, applies, hasAddressIn, hasReversePath, isNamed, not } from "./chains";
-import type { Action, Chain, Condition, Rule } from "./chains";
+import { UNKNOWN_MATCH, ruleCondition, hasAddressIn, hasReversePath, isNamed, not } from "./chains";
+import type { RuleAction, Chain, PacketTest, FirewallRule } from "./chains";
 
-const TARGETS = new Map<string, Action>([
+const TARGETS = new Map<string, RuleAction>([
   ["ACCEPT", "accept"],
   ["DROP", "drop"],
   ["REJECT", "drop"],
   ["RETURN", "return"],
-  ...["LOG", "NFLOG", "MARK", "CONNMARK", "TCPMSS"].map((one): [string, Action] => [one, "next"]),
+  ...["LOG", "NFLOG", "MARK", "CONNMARK", "TCPMSS"].map((one): [string, RuleAction] => [
+    one,
+    "next",
+  ]),
 ]);
 
 /** Mark -> the rules that set it. Tailscale accepts what it has marked. */
-type Markers = Map<string, Rule[]>;
+type Markers = Map<string, FirewallRule[]>;
 
 /** Parses the chains of all tables. A table without its last line was cut off, and is left out. */
 export function parseIptables(lines: readonly string[]): Chain[] {
@@ -35,7 +38,7 @@ export function parseIptables(lines: readonly string[]): Chain[] {
   return complete;
 }
 
-function ruleOf(words: readonly string[], markers: Markers): Rule {
+function ruleOf(words: readonly string[], markers: Markers): FirewallRule {
   const end = words.findIndex((word) => word === "-j" || word === "-g");
   if (end < 0) return { conditions: [], action: "next" };
   const [verb, chain = "", , mark = ""] = words.slice(end);
@@ -54,11 +57,11 @@ function ruleOf(words: readonly string[], markers: Markers): Rule {
 }
 
 const hasMark =
-  (mark: string, markers: Markers): Condition =>
+  (mark: string, markers: Markers): PacketTest =>
   (packet) =>
-    markers.get(mark)?.every((rule) => applies(rule)(packet) === false) ? false : undefined;
+    markers.get(mark)?.every((rule) => ruleCondition(rule)(packet) === false) ? false : undefined;
 
-function conditionOf(option: string, value: string, words: readonly string[]): Condition {
+function conditionOf(option: string, value: string, words: readonly string[]): PacketTest {
   switch (option) {
     case "-i":
     case "-o":
@@ -70,17 +73,17 @@ function conditionOf(option: string, value: string, words: readonly string[]): C
       return () => ["tcp", "6"].includes(value);
     case "--state":
     case "--ctstate":
-      return value.includes("UNTRACKED") ? UNKNOWN : () => value.split(",").includes("NEW");
+      return value.includes("UNTRACKED") ? UNKNOWN_MATCH : () => value.split(",").includes("NEW");
     case "-m":
       if (value === "rpfilter" && !words.includes("--loose")) {
         return words.includes("--invert") ? not(hasReversePath) : hasReversePath;
       }
-      return ["comment", "conntrack", "state"].includes(value) ? () => true : UNKNOWN;
+      return ["comment", "conntrack", "state"].includes(value) ? () => true : UNKNOWN_MATCH;
     case "--comment":
     case "--invert":
     case "--validmark":
       return () => true;
     default:
-      return UNKNOWN;
+      return UNKNOWN_MATCH;
   }
 }

@@ -1,8 +1,8 @@
 /** Reads the output of `nft --json list ruleset`: libnftables-json(5). Pure. */
 import { z } from "zod";
-import { isMap, parseJson } from "../../../../contract/json";
-import { UNKNOWN, hasAddressIn, hasReversePath, isNamed, not, some } from "./chains";
-import type { Action, Answer, Chain, Condition, Packet, Rule } from "./chains";
+import { isJsonMap, parseJson } from "../../../../contract/json";
+import { UNKNOWN_MATCH, hasAddressIn, hasReversePath, isNamed, not, anyMaybeTrue } from "./chains";
+import type { RuleAction, MaybeBoolean, Chain, PacketTest, Packet, FirewallRule } from "./chains";
 
 const text = z.string();
 const prefix = z.object({ addr: text, len: z.number() });
@@ -20,7 +20,7 @@ const ruleset = z.object({
 });
 
 const at = (value: unknown, ...path: string[]): unknown =>
-  path.reduce((outer, key) => (isMap(outer) ? outer[key] : undefined), value);
+  path.reduce((outer, key) => (isJsonMap(outer) ? outer[key] : undefined), value);
 const listOf = (value: unknown): unknown[] => (Array.isArray(value) ? value : [value]);
 
 const objectsOf = (json: string) => ruleset.safeParse(parseJson(json)).data?.nftables ?? [];
@@ -52,7 +52,7 @@ export function parseNftables(json: string): Chain[] {
 }
 
 /** A verdict map becomes one rule for each of its entries. */
-function rulesOf(statements: readonly unknown[]): Rule[] {
+function rulesOf(statements: readonly unknown[]): FirewallRule[] {
   const conditions = statements.slice(0, -1).map(conditionOf);
   const last = statements.at(-1);
   const entries = at(last, "vmap", "data", "set");
@@ -70,7 +70,7 @@ const isOneOf = (statement: unknown, ...kinds: string[]): boolean =>
 const goesOn = (statement: unknown): boolean =>
   isOneOf(statement, "counter", "log", "mangle", "continue");
 
-function actionOf(statement: unknown): Action {
+function actionOf(statement: unknown): RuleAction {
   const chain = at(statement, "jump", "target") ?? at(statement, "goto", "target");
   if (typeof chain === "string") return { chain, returns: isOneOf(statement, "jump") };
   if (isOneOf(statement, "drop", "reject")) return "drop";
@@ -78,22 +78,23 @@ function actionOf(statement: unknown): Action {
   return goesOn(statement) ? "next" : "accept";
 }
 
-function conditionOf(statement: unknown): Condition {
+function conditionOf(statement: unknown): PacketTest {
   if (goesOn(statement)) return () => true;
   const match = at(statement, "match");
   return comparison(at(match, "left"), at(match, "op"), at(match, "right"));
 }
 
-function comparison(left: unknown, operator: unknown, right: unknown): Condition {
+function comparison(left: unknown, operator: unknown, right: unknown): PacketTest {
   const protocols = listOf(at(left, "concat") ?? left).map((one) => at(one, "payload", "protocol"));
   if (["udp", "icmp", "icmpv6", "ip6"].some((one) => protocols.includes(one))) return () => false;
   const values = listOf(at(right, "set") ?? right);
-  const isAmong: Condition = (packet) => some(values.map((one) => equals(left, one, packet)));
+  const isAmong: PacketTest = (packet) =>
+    anyMaybeTrue(values.map((one) => equals(left, one, packet)));
   if (operator === "!=") return not(isAmong);
-  return operator === "==" || operator === "in" ? isAmong : UNKNOWN;
+  return operator === "==" || operator === "in" ? isAmong : UNKNOWN_MATCH;
 }
 
-function equals(left: unknown, value: unknown, packet: Packet): Answer {
+function equals(left: unknown, value: unknown, packet: Packet): MaybeBoolean {
   const flags = listOf(at(left, "fib", "flags"));
   if (flags.includes("saddr") && flags.includes("iif") && typeof value === "boolean") {
     return (value ? hasReversePath : not(hasReversePath))(packet);

@@ -1,4 +1,8 @@
-import { parseAnswer, parseFacts, parseNeighbours } from "../../../../cli/init/facts";
+import {
+  parseSurveyAnswer,
+  parseSurveyFacts,
+  parseArpNeighbours,
+} from "../../../../cli/init/facts";
 import {
   answerOf,
   link,
@@ -7,10 +11,10 @@ import {
   type Changes,
 } from "../../../../lab/contract/nixos/surveys";
 
-const factsWith = (changes: Changes) => parseFacts(answerOf(1, changes));
+const factsWith = (changes: Changes) => parseSurveyFacts(answerOf(1, changes));
 
 test("lines of a shell's start-up files are no facts", () => {
-  const answer = parseAnswer(
+  const answer = parseSurveyAnswer(
     "Welcome\nname motd\nn0 name hv1\r\nn0 hardware   {\nn0 hardware \nn0 done\n",
     "n0",
   );
@@ -18,7 +22,7 @@ test("lines of a shell's start-up files are no facts", () => {
 });
 
 test("a host without the programs has no facts, and causes no exception", () => {
-  expect(parseFacts(new Map([["links", ["ip: not found"]]]))).toMatchObject({
+  expect(parseSurveyFacts(new Map([["links", ["ip: not found"]]]))).toMatchObject({
     ...{ isNixos: false, links: [], routes: [], memoryMiB: 0 },
     ...{ volumes: undefined, bootLoader: undefined, hardware: undefined },
   });
@@ -97,8 +101,8 @@ test("a neighbour counts if it has answered ARP, also long ago", () => {
     { dst: "192.0.2.200", lladdr: "02:00:00:00:00:01", state: ["STALE"] },
     { dst: "192.0.2.201", state: ["FAILED"] },
   ];
-  expect(parseNeighbours(new Map([["neighbours", [JSON.stringify(table)]]]))).toEqual([
+  expect(parseArpNeighbours(new Map([["neighbours", [JSON.stringify(table)]]]))).toEqual([
     "192.0.2.200",
   ]);
-  expect(parseNeighbours(new Map())).toBeUndefined();
+  expect(parseArpNeighbours(new Map())).toBeUndefined();
 });

@@ -14,9 +14,9 @@ import {
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { parseAllDocuments, parseDocument } from "yaml";
-import type { Answer } from "../../../../cli/init/facts";
+import type { SurveyAnswer } from "../../../../cli/init/facts";
 import type { Hop } from "../../../../cli/init/ssh";
-import { wantsOf } from "../../../../components/vmInputs";
+import { vmHostWants } from "../../../../components/vmInputs";
 import {
   OPERATOR_KEY,
   WIFI,
@@ -30,8 +30,8 @@ import {
 } from "../../../../lab/contract/nixos/surveys";
 import { rangeText } from "../../../../contract/loadBalancer";
 import type { SiteModel } from "../../../../site/model";
-import { makeRecord } from "../../../../base/ownership";
-import { conflicts } from "../../../../provider/resources/hypervisor/reservations";
+import { makeOwnershipRecord } from "../../../../base/ownership";
+import { findClaimConflicts } from "../../../../provider/resources/hypervisor/reservations";
 import { loadSiteWithWarnings } from "../../../../site/load";
 import { LOCK } from "../../../setUpPrograms";
 import { parseCommandLine } from "../commandLine";
@@ -49,12 +49,12 @@ const world: {
 };
 
 jest.mock("../../../../cli/init/ssh", () => ({
-  forSsh: (destination: string) => destination,
+  toSshDestination: (destination: string) => destination,
   resolveHop: (destination: string) =>
     Promise.resolve(
       destination === "localhost" ? hopOf(1, { address: destination }) : hopOf(Number(destination)),
     ),
-  survey({ address }: Hop, { ask }: { ask: string }): Promise<Answer> {
+  runSurvey({ address }: Hop, { ask }: { ask: string }): Promise<SurveyAnswer> {
     const table = ask
       .split(" ")
       .map((dst) => ({ dst, ...(PEERS.includes(dst) && { lladdr: "x" }) }));
@@ -63,7 +63,7 @@ jest.mock("../../../../cli/init/ssh", () => ({
   },
 }));
 jest.mock("../../../../cli/question", () => ({
-  agrees(question: string, _: string, byDefault: boolean): Promise<boolean> {
+  askYesNo(question: string, _: string, byDefault: boolean): Promise<boolean> {
     world.questions.push(question);
     if (question.includes("Ceph")) return Promise.resolve(world.wantsCeph ?? byDefault);
     return Promise.resolve((question.includes("Flux") ? world.wantsFlux : undefined) ?? byDefault);
@@ -444,13 +444,15 @@ describe("a second stack on the same hosts", () => {
   const edit = (from: RegExp, to: string): void =>
     put("site/stacks/prod.yaml", read("site/stacks/prod.yaml").replace(from, to));
   const URN = "urn:pulumi:prod::site::microvm:index:Hypervisor::hv1";
-  const record = (key: string, fields: Parameters<typeof makeRecord>[1]): string =>
-    `/var/lib/pulumi-microvm/${key}.json:${makeRecord(URN, fields)}`;
+  const record = (key: string, fields: Parameters<typeof makeOwnershipRecord>[1]): string =>
+    `/var/lib/pulumi-microvm/${key}.json:${makeOwnershipRecord(URN, fields)}`;
 
   function expectNoConflict(first = site()): void {
     const second = site("staging");
-    const others = [{ urn: URN, vms: first.vms.map(wantsOf), cluster: first.cluster?.name }];
-    expect(conflicts(second.vms.map(wantsOf), others, second.cluster?.name)).toEqual([]);
+    const others = [{ urn: URN, vms: first.vms.map(vmHostWants), cluster: first.cluster?.name }];
+    expect(findClaimConflicts(second.vms.map(vmHostWants), others, second.cluster?.name)).toEqual(
+      [],
+    );
     expect(second.vms.map(({ role }) => role)).toContain("worker");
     expect([...first.hypervisors, ...second.hypervisors].filter((one) => !one.shared)).toEqual([]);
     for (const { name, memoryMiB = 0 } of first.hypervisors) {
@@ -491,7 +493,7 @@ describe("a second stack on the same hosts", () => {
     const first = site();
     const stopped = {
       ...world.facts,
-      records: record("hosts/shared-1", { wants: first.vms.map(wantsOf), cluster: "site" }),
+      records: record("hosts/shared-1", { wants: first.vms.map(vmHostWants), cluster: "site" }),
       "virtual-ips": "  - virtualIPs:\n    - 192.0.2.202/24\n    virtualRouterID: 202",
     };
     const running = {

@@ -5,7 +5,7 @@ import { delimiter, dirname } from "node:path";
 import { rootCertificates } from "node:tls";
 import { X509Certificate } from "node:crypto";
 import { parse } from "yaml";
-import { parseAnswer, type Answer } from "../../../../cli/init/facts";
+import { parseSurveyAnswer, type SurveyAnswer } from "../../../../cli/init/facts";
 import type { Hop } from "../../../../cli/init/ssh";
 import { OPERATOR_KEY, answerOf, hopOf } from "../../../../lab/contract/nixos/surveys";
 import { link, network, type Changes } from "../../../../lab/contract/nixos/surveys";
@@ -21,10 +21,10 @@ let refusesLogin = false;
 let facts: Changes = {};
 
 jest.mock("../../../../cli/init/ssh", () => ({
-  forSsh: (destination: string) => destination,
+  toSshDestination: (destination: string) => destination,
   resolveHop: (destination: string) => Promise.resolve(hopOf(1, { destination })),
-  behind: (hop: Hop) => hop,
-  survey(_: Hop, parameters: Record<string, string>, name = "survey"): Promise<Answer> {
+  sshHopToGuest: (hop: Hop) => hop,
+  runSurvey(_: Hop, parameters: Record<string, string>, name = "survey"): Promise<SurveyAnswer> {
     if (name === "survey") return Promise.resolve(answerOf(1, facts));
     if (name === "survey-cluster") {
       if (refusesLogin) return Promise.reject(new Error("Permission denied"));
@@ -32,7 +32,7 @@ jest.mock("../../../../cli/init/ssh", () => ({
     }
     const images = box.moved(parameters["images"] ?? "");
     const output = box.ask([name], { ...parameters, images });
-    return Promise.resolve(parseAnswer(box.movedBack(output), NONCE));
+    return Promise.resolve(parseSurveyAnswer(box.movedBack(output), NONCE));
   },
 }));
 

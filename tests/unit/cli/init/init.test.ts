@@ -12,8 +12,8 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
-import type { Answer } from "../../../../cli/init/facts";
-import type { Hop, Trust } from "../../../../cli/init/ssh";
+import type { SurveyAnswer } from "../../../../cli/init/facts";
+import type { Hop, HostKeyTrust } from "../../../../cli/init/ssh";
 import {
   OPERATOR_KEY,
   answerOf,
@@ -21,7 +21,7 @@ import {
   memory,
   type Changes,
 } from "../../../../lab/contract/nixos/surveys";
-import { fingerprint, keyBlob } from "../../../../clients/ssh/hostKey";
+import { sshFingerprint, sshKeyBlob } from "../../../../clients/ssh/hostKey";
 import { loadSiteWithWarnings } from "../../../../site/load";
 import { LOCK } from "../../../setUpPrograms";
 import { run } from "../standIns";
@@ -31,13 +31,13 @@ const PEERS = ["192.0.2.11", "192.0.2.12", "192.0.2.13", "192.0.2.14"];
 const world: { answering: string[]; facts: Changes } = { answering: [], facts: {} };
 
 jest.mock("../../../../cli/init/ssh", () => ({
-  forSsh: (destination: string) => destination,
-  async resolveHop(destination: string, { confirm }: Trust): Promise<Hop> {
+  toSshDestination: (destination: string) => destination,
+  async resolveHop(destination: string, { confirm }: HostKeyTrust): Promise<Hop> {
     const hop = hopOf(Number(destination));
     if (destination === "4") await confirm(destination, hop.hostKey);
     return hop;
   },
-  survey({ address }: Hop, { ask }: { ask: string }): Promise<Answer> {
+  runSurvey({ address }: Hop, { ask }: { ask: string }): Promise<SurveyAnswer> {
     const table = ask
       .split(" ")
       .map((dst) => ({ dst, ...(world.answering.includes(dst) && { lladdr: "x" }) }));
@@ -163,7 +163,7 @@ test("a second run resumes after a failed step, and --add extends the site", asy
   expect(read("calls")).toMatch(/stack init\nstack select\n$/);
 
   expect(String((await init("4", "--yes", "--add")).failure)).toMatch(/4: known_hosts lacks/);
-  const trust = ["--host-key", fingerprint(keyBlob(hopOf(4).hostKey))];
+  const trust = ["--host-key", sshFingerprint(sshKeyBlob(hopOf(4).hostKey))];
   expect(String((await init("4", "--yes", ...trust)).failure)).toMatch(/prod.yaml already exists/);
   const calls = read("calls");
   rmSync(place("site/package-lock.json"));

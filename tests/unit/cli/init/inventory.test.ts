@@ -2,8 +2,12 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { machinesOf, seenFromHypervisor } from "../../../../cli/init/inventory/machines";
-import { listWithAnsible, readFiles, readInventory } from "../../../../cli/init/inventory/read";
+import { listInventoryVms, withoutPortForward } from "../../../../cli/init/inventory/machines";
+import {
+  listWithAnsible,
+  readInventoryFiles,
+  readInventory,
+} from "../../../../cli/init/inventory/read";
 import { Ansible } from "../../../../bench/ansible";
 import { soakTest } from "../../../selection";
 
@@ -22,7 +26,7 @@ function write(tree: Tree): string {
   return join(directory, Object.keys(tree)[0]?.split("/")[0] ?? "");
 }
 
-const listed = (path: string) => machinesOf(readFiles(path), path);
+const listed = (path: string) => listInventoryVms(readInventoryFiles(path), path);
 const linesOf = ({ vms }: ReturnType<typeof listed>): string[] =>
   vms.map((vm) =>
     [vm.name, vm.destination, `${vm.user}@${vm.address ?? ""}:${vm.port}`, vm.role ?? "-"].join(
@@ -202,7 +206,7 @@ describe.each(CASES)("%s", (_, tree, expected) => {
       });
       const path = write(tree);
       expect(await listWithAnsible(path)).toBeDefined();
-      expect(linesOf(machinesOf(await readInventory(path), path))).toEqual(expected);
+      expect(linesOf(listInventoryVms(await readInventory(path), path))).toEqual(expected);
     },
     600_000,
   );
@@ -256,7 +260,7 @@ test("a VM behind a port gets no note, and its hypervisor does not use that port
   for (const h of [VM_BEHIND_PORT, MEMBER_BEHIND_PORT])
     expect(listed(write({ h })).notes).toEqual([]);
   const found = listed(write({ h: `${VM_BEHIND_PORT} ansible_port=23` }));
-  expect(found.vms.map(seenFromHypervisor)).toMatchObject([
+  expect(found.vms.map(withoutPortForward)).toMatchObject([
     { name: "db", address: "10.0.0.32", port: 23 },
     { name: "web", address: undefined, port: 22 },
   ]);
@@ -371,7 +375,7 @@ test("with ansible-inventory, the limits and the source of a variable still coun
   try {
     await expect(readInventory(write({ h: MANY_RANGES }))).rejects.toThrow(/20000 hosts/);
     const found = await readInventory(write({ h: HEIR }));
-    expect(linesOf(machinesOf(found, "h"))).toEqual(["vm 192.0.2.11:2222 root@:22 -"]);
+    expect(linesOf(listInventoryVms(found, "h"))).toEqual(["vm 192.0.2.11:2222 root@:22 -"]);
   } finally {
     process.env = before;
   }
@@ -398,7 +402,7 @@ test("the answer of ansible-inventory counts, and the files count if it fails", 
     const PATH = write({ "bin/ansible-inventory": `#!/bin/sh\n${text}` });
     process.env = { PATH };
     const found = await readInventory(path).finally(() => (process.env = before));
-    return linesOf(machinesOf(found, path));
+    return linesOf(listInventoryVms(found, path));
   };
   expect(await withProgram(`echo '${JSON.stringify(answer)}'`)).toEqual([
     "a root@y root@:22 worker",

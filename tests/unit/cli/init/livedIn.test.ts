@@ -3,12 +3,12 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { parseAnswer, parseFacts } from "../../../../cli/init/facts";
-import { requireManageable, warningsOf } from "../../../../cli/init/hosts";
-import { systemModule } from "../../../../cli/init/nixText";
+import { parseSurveyAnswer, parseSurveyFacts } from "../../../../cli/init/facts";
+import { requireManageableHost, hostSetupWarnings } from "../../../../cli/init/hosts";
+import { managedHostNixModule } from "../../../../cli/init/nixText";
 import { roomOf } from "../../../../cli/init/proposal";
 import { hostOf, memory, network } from "../../../../lab/contract/nixos/surveys";
-import { COMMAND, encodeStdin, script } from "../../../../clients/ssh/script";
+import { SCRIPT_LOADER, encodeScriptStdin, assembleScript } from "../../../../clients/ssh/script";
 import { NONCE, Sandbox } from "../../../scripts/sandbox";
 
 test.each([
@@ -28,12 +28,12 @@ test.each([
       writeFileSync(join(directory, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
     writeFileSync(authorities, "ssh-ed25519 BBBB\n");
     const parameters = { nonce: "n0", user: "nobody", interface: "", ask: "" };
-    const output = execFileSync("sh", ["-c", COMMAND], {
-      input: encodeStdin(script("survey"), parameters),
+    const output = execFileSync("sh", ["-c", SCRIPT_LOADER], {
+      input: encodeScriptStdin(assembleScript("survey"), parameters),
       env: { PATH: `${directory}:${process.env["PATH"]}` },
       encoding: "utf8",
     });
-    expect(parseFacts(parseAnswer(output, "n0")).login).toMatchObject({
+    expect(parseSurveyFacts(parseSurveyAnswer(output, "n0")).login).toMatchObject({
       ports: [2222],
       allowsForwarding: false,
       hostKeys: [{ path: key, type: "ed25519" }],
@@ -62,7 +62,7 @@ test.each([
   const card = { ifname: "eno1", link_type: "ether", mtu: 1500, addr_info: [own] };
   const host = hostOf(1, { ...network([]), links: JSON.stringify([card]) }, { address });
   const warning = /name hv1\. .* its address in the site to 192\.0\.2\.11/;
-  expect(warningsOf(host).some((text) => warning.test(text))).toBe(isWarned);
+  expect(hostSetupWarnings(host).some((text) => warning.test(text))).toBe(isWarned);
 });
 
 describe("a host with LUKS", () => {
@@ -82,24 +82,26 @@ describe("a host with LUKS", () => {
     [{ "initrd-secrets": secret("/boot/crypto_keyfile.bin") }, /GRUB or a key file/],
     [{ console: "KEYMAP=/nix/store/0000-xkb-console-keymap" }, /keyboard layout/],
   ])("keeps its own configuration with %j", (changes, cause) => {
-    expect(() => requireManageable(hostOf(1, { ...LUKS, ...changes }))).toThrow(cause);
-    expect(() => requireManageable(hostOf(1, changes))).not.toThrow();
+    expect(() => requireManageableHost(hostOf(1, { ...LUKS, ...changes }))).toThrow(cause);
+    expect(() => requireManageableHost(hostOf(1, changes))).not.toThrow();
   });
 
   test("with only a passphrase keeps its keyboard layout, and gets a warning", () => {
     const ssh = secret("/etc/secrets/ssh_host_ed25519_key");
     const host = hostOf(1, { ...LUKS, console: "KEYMAP=de-latin1", "initrd-secrets": ssh });
-    expect(() => requireManageable(host)).not.toThrow();
+    expect(() => requireManageableHost(host)).not.toThrow();
     const inherited = { gateway: undefined, nameservers: [], operatorKeys: [] };
-    expect(systemModule(host, inherited)).toContain('console.keyMap = "de-latin1";');
-    expect(warningsOf(host)).toEqual([expect.stringMatching(/reboot .* passphrase/)]);
+    expect(managedHostNixModule(host, inherited)).toContain('console.keyMap = "de-latin1";');
+    expect(hostSetupWarnings(host)).toEqual([expect.stringMatching(/reboot .* passphrase/)]);
   });
 });
 
 test("a keyboard layout that a managed system loses is named", () => {
   const host = hostOf(1, { console: "KEYMAP=/nix/store/0000-xkb-console-keymap" });
-  expect(warningsOf(host)).toEqual([]);
-  expect(warningsOf(host, { managesSystem: true })).toEqual([expect.stringContaining("keyboard")]);
+  expect(hostSetupWarnings(host)).toEqual([]);
+  expect(hostSetupWarnings(host, { managesSystem: true })).toEqual([
+    expect.stringContaining("keyboard"),
+  ]);
 });
 
 test("the survey reads records, sparse images, and the crypttab behind the microcode", () => {
@@ -120,7 +122,7 @@ test("the survey reads records, sparse images, and the crypttab behind the micro
     box.stub("lsblk", "echo crypt");
     box.stub("systemctl", `echo ${process.pid}`);
     const output = box.ask(["survey"], { user: "nobody", interface: "", ask: "" });
-    const facts = parseFacts(parseAnswer(output, NONCE));
+    const facts = parseSurveyFacts(parseSurveyAnswer(output, NONCE));
     expect([...facts.records.keys()]).toEqual(["vms/kw1", "volumes/kw1.var"]);
     expect(facts.allocatedMiB.get(image)).toBeLessThan(1);
     expect(facts.residentMiB.get("kw1")).toBeGreaterThan(1);

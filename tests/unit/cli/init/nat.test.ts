@@ -1,10 +1,10 @@
 /** What init proposes for a host without a LAN. */
 import { parseDocument } from "yaml";
-import { requireManageable, warningsOf } from "../../../../cli/init/hosts";
-import { connect } from "../../../../cli/init/lan";
-import { hostLines, systemModule } from "../../../../cli/init/nixText";
-import { cluster, oneEach, propose } from "../../../../cli/init/proposal";
-import { extendedSite, newSite } from "../../../../cli/init/siteText";
+import { requireManageableHost, hostSetupWarnings } from "../../../../cli/init/hosts";
+import { assignUplinks } from "../../../../cli/init/lan";
+import { hostLines, managedHostNixModule } from "../../../../cli/init/nixText";
+import { cluster, oneEach, buildSiteProposal } from "../../../../cli/init/proposal";
+import { extendSiteText, renderNewSite } from "../../../../cli/init/siteText";
 import {
   WIFI,
   hopOf,
@@ -14,21 +14,24 @@ import {
   surveyed,
 } from "../../../../lab/contract/nixos/surveys";
 import { parseSiteWithWarnings } from "../../../../site/load";
-import { parseFacts } from "../../../../clients/host/facts/hostFacts";
-import { linksOf, wantsOf } from "../../../../components/vmInputs";
-import { checkHost } from "../../../../provider/operations";
+import { parseHostFacts } from "../../../../clients/host/facts/hostFacts";
+import { hostLinks, vmHostWants } from "../../../../components/vmInputs";
+import { runHostCheck } from "../../../../provider/operations";
 import { healthyFacts } from "../../../grpc/scriptedHost";
 import { read } from "../../../documents";
-import type { Host } from "../../../../cli/init/hosts";
+import type { NewHost } from "../../../../cli/init/hosts";
 
 const CHOICES = { managesSystem: false, platform: "x86_64-linux" };
 const rented = (...addresses: string[]) => network([link("eno1", addresses)], "eno1", "11.0.0.1");
 const load = (text: string) => parseSiteWithWarnings(text, "/site/stacks/prod.yaml");
 
-function siteOf(hosts: Host[], free: string[] = []) {
+function siteOf(hosts: NewHost[], free: string[] = []) {
   const template = read("templates/site/stacks/prod.yaml");
   const site = { ...CHOICES, project: "shop", operatorKeys: [hopOf(1).hostKey], template };
-  return newSite(propose(hosts, cluster(hosts) ?? [], free, []), { ...site, stack: "prod" });
+  return renderNewSite(buildSiteProposal(hosts, cluster(hosts) ?? [], free, []), {
+    ...site,
+    stack: "prod",
+  });
 }
 
 test.each(["11.0.0.7/26", "11.0.0.7/32"])("a host with %s gets a cluster behind NAT", (address) => {
@@ -47,7 +50,11 @@ test("its modules declare the network, and put no card into a bridge", () => {
   const host = hostOf(1, rented("11.0.0.7/32", "11.0.0.8/32"));
   const { networks } = load(siteOf([host])).model.hypervisors[0] ?? {};
   const kept = hostLines({ ...host, networks }, "./microvm", undefined);
-  const managed = systemModule(host, { gateway: undefined, nameservers: [], operatorKeys: [] });
+  const managed = managedHostNixModule(host, {
+    gateway: undefined,
+    nameservers: [],
+    operatorKeys: [],
+  });
   expect(kept).toContain('microvm-networks.networks."private" = { kind = "nat";');
   expect(managed).toContain('"10-eno1".address = [ "11.0.0.8/32" ]');
   expect(kept + managed).not.toContain("microvm-bridge");
@@ -61,7 +68,7 @@ test("the network avoids those that the host has", () => {
 
 test("only one of several such hosts has members", () => {
   const both = [surveyed(1, rented("11.0.0.7/32")), surveyed(2, rented("11.0.0.8/32"))];
-  const { vms } = load(siteOf(connect(both, undefined))).model;
+  const { vms } = load(siteOf(assignUplinks(both, undefined))).model;
   expect(vms.map(({ name, card }) => `${name} ${card?.network?.name}`)).toEqual([
     "kc1 private",
     "kw1 private",
@@ -71,15 +78,15 @@ test("only one of several such hosts has members", () => {
 
 test("--add gives it a network of its own", () => {
   const text = siteOf([hostOf(1, rented("11.0.0.7/32"))]);
-  const hosts = connect([surveyed(2, rented("11.0.0.8/32"))], undefined, text);
-  const proposal = propose(hosts, oneEach(hosts, "vm"), [], []);
-  const { model } = load(extendedSite({ text, model: load(text).model }, proposal, CHOICES));
+  const hosts = assignUplinks([surveyed(2, rented("11.0.0.8/32"))], undefined, text);
+  const proposal = buildSiteProposal(hosts, oneEach(hosts, "vm"), [], []);
+  const { model } = load(extendSiteText({ text, model: load(text).model }, proposal, CHOICES));
   expect(model.vms.at(-1)).toMatchObject({ hypervisor: "hv2", ip: "10.0.1.21" });
 });
 
 test("with only the resolver of Tailscale, the key of the warning sets the name servers", () => {
   const host = hostOf(1, { ...rented("11.0.0.7/32"), resolvers: "nameserver 100.100.100.100" });
-  expect(warningsOf(host).join()).toContain("network.nameservers");
+  expect(hostSetupWarnings(host).join()).toContain("network.nameservers");
   const document = parseDocument(siteOf([host]));
   document.setIn(["network", "nameservers"], ["192.0.2.53"]);
   const { vms } = load(document.toString()).model;
@@ -109,9 +116,14 @@ describe("a workstation on Wi-Fi", () => {
           ...["interfaces\t lo wlp2s0", "address\twlp2s0\t10.0.0.7/24"],
           `networks\t${JSON.stringify(isSwitched ? host.networks : [])}`,
         ];
-        const facts = parseFacts("hv1", [...lines, ...healthyFacts()], 1);
-        const required = { ...linksOf(host), shared: true, own: vms.map(wantsOf), others: [] };
-        return checkHost("bridge", facts, { ...required, host: "hv1" }, false);
+        const facts = parseHostFacts("hv1", [...lines, ...healthyFacts()], 1);
+        const required = {
+          ...hostLinks(host),
+          shared: true,
+          own: vms.map(vmHostWants),
+          others: [],
+        };
+        return runHostCheck("bridge", facts, { ...required, host: "hv1" }, false);
       });
     expect(findings(false)).toMatchObject([{ what: "the host has no network private" }]);
     expect(findings(true)).toEqual([]);
@@ -131,9 +143,9 @@ describe("a workstation on Wi-Fi", () => {
 
   test("is refused beside other hosts, behind a jump host, and with --manage-system", () => {
     const host = surveyed(1, WIFI, own);
-    expect(() => connect([host, surveyed(2)], undefined)).toThrow("Wi-Fi");
-    expect(() => connect([host], undefined, "flake: ..")).toThrow("Wi-Fi");
+    expect(() => assignUplinks([host, surveyed(2)], undefined)).toThrow("Wi-Fi");
+    expect(() => assignUplinks([host], undefined, "flake: ..")).toThrow("Wi-Fi");
     expect(() => hostOf(1, WIFI, { ...own, jump: hopOf(2) })).toThrow("Wi-Fi");
-    expect(() => requireManageable(hostOf(1, WIFI, own))).toThrow("Wi-Fi");
+    expect(() => requireManageableHost(hostOf(1, WIFI, own))).toThrow("Wi-Fi");
   });
 });

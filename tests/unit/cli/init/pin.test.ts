@@ -2,9 +2,9 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { hostLines, microvmSource } from "../../../../cli/init/nixText";
-import { gitPinOf, packageRoot, parseGitPin, tarballOf } from "../../../../cli/init/pin";
-import { projectFiles, workflowFiles, writeFiles } from "../../../../cli/init/repository";
+import { hostLines, microvmNixFetcher } from "../../../../cli/init/nixText";
+import { installedGitPin, packageRoot, parseGitPin, packSelf } from "../../../../cli/init/pin";
+import { projectFiles, ciWorkflowFiles, writeMissingFiles } from "../../../../cli/init/repository";
 import { hostOf } from "../../../../lab/contract/nixos/surveys";
 
 const REV = "0123456789abcdef0123456789abcdef01234567";
@@ -31,17 +31,20 @@ test("an installed package has the pin of its lock file, or is packed as it is",
   const root = join(project, "node_modules", "pulumi-microvm");
   const lock = (file: string, resolved: string): void => {
     const content = JSON.stringify({ packages: { "node_modules/pulumi-microvm": { resolved } } });
-    writeFiles(project, new Map([[file, { content }]]));
+    writeMissingFiles(project, new Map([[file, { content }]]));
   };
   try {
     lock("package-lock.json", "file:../pulumi-microvm-0.1.0.tgz");
-    expect(gitPinOf(root)).toBeUndefined();
+    expect(installedGitPin(root)).toBeUndefined();
     lock("node_modules/.package-lock.json", `git+${PIN.url}#${REV}`);
-    expect(gitPinOf(root)).toEqual(PIN);
+    expect(installedGitPin(root)).toEqual(PIN);
 
     const files = ["bin/run", "node_modules/other/index.js"];
-    writeFiles(root, new Map(files.map((file) => [file, { content: "x", isExecutable: true }])));
-    const listed = execFileSync("tar", ["-tvzf", "-"], { input: await tarballOf(root, project) });
+    writeMissingFiles(
+      root,
+      new Map(files.map((file) => [file, { content: "x", isExecutable: true }])),
+    );
+    const listed = execFileSync("tar", ["-tvzf", "-"], { input: await packSelf(root, project) });
     expect(String(listed)).toMatch(/^-rwxr-xr-x .* package\/bin\/run\n$/);
   } finally {
     rmSync(project, { recursive: true });
@@ -53,7 +56,7 @@ test("the flake and a host get the commit, and npm the compiled package", () => 
   const project = { name: "My.Site", stack: "1.10", hosts, hasWorkers: false };
   const files = new Map([
     ...projectFiles({ ...project, root: packageRoot(), pin: PIN }),
-    ...workflowFiles(packageRoot(), "1.10", false),
+    ...ciWorkflowFiles(packageRoot(), "1.10", false),
   ]);
   const text = (path: string): string => String(files.get(path)?.content);
   expect(text("package.json")).toContain('"pulumi-microvm": "file:vendor/pulumi-microvm.tgz"');
@@ -78,7 +81,7 @@ test("a host gets the microvm.nix of flake.lock", () => {
     lastModified: 1,
   };
   const nodes = { root: { inputs: { microvm: "microvm_2" } }, microvm_2: { locked } };
-  expect(microvmSource(JSON.stringify({ root: "root", nodes }))).toMatch(
+  expect(microvmNixFetcher(JSON.stringify({ root: "root", nodes }))).toMatch(
     new RegExp(`url = "https://github.com/o/r/archive/${REV}.tar.gz";\\s+sha256 = "sha256-x";`),
   );
 });

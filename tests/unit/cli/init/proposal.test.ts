@@ -1,13 +1,13 @@
 import fc from "fast-check";
 import {
-  nameOf,
-  requireHypervisor,
-  requireManageable,
-  warningsOf,
-  zfsCommands,
+  chooseHostName,
+  requireUsableHost,
+  requireManageableHost,
+  hostSetupWarnings,
+  zfsAclCommands,
 } from "../../../../cli/init/hosts";
-import { candidates, connect, parseRange } from "../../../../cli/init/lan";
-import { cluster, oneEach, propose, roomOf } from "../../../../cli/init/proposal";
+import { candidateAddresses, assignUplinks, parseIPv4Range } from "../../../../cli/init/lan";
+import { cluster, oneEach, buildSiteProposal, roomOf } from "../../../../cli/init/proposal";
 import {
   hostOf,
   link,
@@ -82,29 +82,29 @@ describe("the uplink", () => {
   });
 
   test("is public if the user names addresses there", () => {
-    const range = parseRange("11.0.0.61-11.0.0.63");
-    const found = connect([surveyed(1, PUBLIC)], range).map(({ uplink }) =>
-      candidates(uplink, range),
+    const range = parseIPv4Range("11.0.0.61-11.0.0.63");
+    const found = assignUplinks([surveyed(1, PUBLIC)], range).map(({ uplink }) =>
+      candidateAddresses(uplink, range),
     );
     expect(found).toEqual([["11.0.0.61", "11.0.0.62"]]);
-    expect(() => connect([surveyed(1)], range)).toThrow(/not in the network of --addresses/);
+    expect(() => assignUplinks([surveyed(1)], range)).toThrow(/not in the network of --addresses/);
   });
 
   test("is in the LAN that all hosts have", () => {
     const both = surveyed(1, network([link("eno1", LAN), link("eno2", ["10.0.0.1/24"])]));
     const other = surveyed(2, network([link("eno1", ["10.0.0.2/24"])], "eno1", "10.0.0.1"));
-    expect(connect([both, other], undefined).map(({ uplink }) => uplink.nic.name)).toEqual([
+    expect(assignUplinks([both, other], undefined).map(({ uplink }) => uplink.nic.name)).toEqual([
       "eno2",
       "eno1",
     ]);
-    expect(() => connect([surveyed(1), other], undefined)).toThrow(
+    expect(() => assignUplinks([surveyed(1), other], undefined)).toThrow(
       /hv1 is in 192.0.2.0\/24, hv2 is in 10.0.0.0\/24/,
     );
   });
 
   test("has candidates near the host, also in a large network", () => {
     const { uplink } = hostOf(1, network([link("eno1", ["10.1.7.5/8"])], "eno1", "10.0.0.1"));
-    expect(candidates(uplink, undefined).slice(0, 2)).toEqual(["10.1.7.200", "10.1.7.201"]);
+    expect(candidateAddresses(uplink, undefined).slice(0, 2)).toEqual(["10.1.7.200", "10.1.7.201"]);
   });
 });
 
@@ -115,7 +115,7 @@ test.each([
   ["10", "hv2"],
   ["new-hardware", "hv2"],
 ])("the host %s gets the name %s", (hostName, name) => {
-  expect(nameOf(hostName, ["nas", "hv1"])).toBe(name);
+  expect(chooseHostName(hostName, ["nas", "hv1"])).toBe(name);
 });
 
 test.each<[Changes, RegExp]>([
@@ -125,7 +125,7 @@ test.each<[Changes, RegExp]>([
   [{ sshd: "allowtcpforwarding no" }, /forwards no connections/],
 ])("%j is no hypervisor", (changes, reason) => {
   const { hop, facts } = surveyed(1, changes);
-  expect(() => requireHypervisor(hop, facts)).toThrow(reason);
+  expect(() => requireUsableHost(hop, facts)).toThrow(reason);
 });
 
 test.each<[Changes, RegExp]>([
@@ -148,7 +148,7 @@ test.each<[Changes, RegExp]>([
     /depends on tailscale0/,
   ],
 ])("a system that would not boot or would lock us out is refused: %#", (changes, reason) => {
-  expect(() => requireManageable(hostOf(1, changes))).toThrow(reason);
+  expect(() => requireManageableHost(hostOf(1, changes))).toThrow(reason);
 });
 
 test("a system keeps its disks, also encrypted ones, but not the mounts of containers", () => {
@@ -174,21 +174,21 @@ test("a system keeps its disks, also encrypted ones, but not the mounts of conta
     devices: "crypt root ext4\ncrypt paging swap",
   });
   expect(host.facts.hardware).toBe(`${file(disks)}\n`);
-  expect(() => requireManageable(host)).not.toThrow();
+  expect(() => requireManageableHost(host)).not.toThrow();
 });
 
 test("a plain host has no warnings; DHCP, missing KVM and ZFS without ACLs have one each", () => {
-  expect(warningsOf(hostOf(1))).toEqual([]);
+  expect(hostSetupWarnings(hostOf(1))).toEqual([]);
   const host = hostOf(1, {
     ...network([link("eno1", LAN, { isDynamic: true })]),
     ...{ kvm: undefined, store: mount(9, "zfs", "tank/n x", "ro,noacl") },
     volumes: mount(99, "zfs", "tank/var", "rw,posixacl"),
   });
-  expect(warningsOf(host)).toEqual([
+  expect(hostSetupWarnings(host)).toEqual([
     expect.stringContaining("no KVM"),
     expect.stringContaining("from DHCP"),
   ]);
-  expect(zfsCommands(host.facts)).toEqual(["zfs set acltype=posixacl xattr=sa 'tank/n x'"]);
+  expect(zfsAclCommands(host.facts)).toEqual(["zfs set acltype=posixacl xattr=sa 'tank/n x'"]);
 });
 
 describe("the cluster", () => {
@@ -197,7 +197,7 @@ describe("the cluster", () => {
     const vms = cluster(hosts);
     return (
       vms &&
-      propose(hosts, vms, [], [])
+      buildSiteProposal(hosts, vms, [], [])
         .vms.map(({ name, host }) => `${name}@${host.name}`)
         .join(" ")
     );
@@ -254,8 +254,8 @@ describe("the cluster", () => {
 
 test("VMs take no name that a host or the site has, and a full disk is refused", () => {
   const hosts = [hostOf(1, { vms: "vm1" })];
-  expect(propose(hosts, oneEach(hosts, "vm"), ["192.0.2.200"], ["vm2"]).vms).toMatchObject([
-    { name: "vm3", ip: "192.0.2.200" },
-  ]);
+  expect(
+    buildSiteProposal(hosts, oneEach(hosts, "vm"), ["192.0.2.200"], ["vm2"]).vms,
+  ).toMatchObject([{ name: "vm3", ip: "192.0.2.200" }]);
   expect(() => oneEach([hostOf(1, { volumes: mount(5) })], "vm")).toThrow(/hv1 can spare .* 0 GiB/);
 });

@@ -1,9 +1,9 @@
-import { addressesOfRange } from "../../../../site/cluster/range";
-import { serviceRange } from "../../../../cli/init/serviceRange";
+import { expandIpRange } from "../../../../site/cluster/range";
+import { chooseServiceRange } from "../../../../cli/init/serviceRange";
 
 /** `200-203 7` stands for these addresses of one network, in this order. */
 const ips = (text: string): string[] =>
-  (text.match(/\S+/g) ?? []).flatMap((run) => addressesOfRange(run.replace(/\d+/g, "192.0.2.$&")));
+  (text.match(/\S+/g) ?? []).flatMap((run) => expandIpRange(run.replace(/\d+/g, "192.0.2.$&")));
 
 test.each([
   ["room", "202-254", "202-211"],
@@ -15,5 +15,5 @@ test.each([
   ["one address", "5", "5"],
   ["no address", "", ""],
 ])("the range with %s", (_, free, expected) => {
-  expect(serviceRange(ips(free), 10)).toEqual(ips(expected));
+  expect(chooseServiceRange(ips(free), 10)).toEqual(ips(expected));
 });

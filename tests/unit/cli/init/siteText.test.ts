@@ -1,5 +1,5 @@
-import { oneEach, propose } from "../../../../cli/init/proposal";
-import { extendedSite } from "../../../../cli/init/siteText";
+import { oneEach, buildSiteProposal } from "../../../../cli/init/proposal";
+import { extendSiteText } from "../../../../cli/init/siteText";
 import { hopOf, hostOf, link, network } from "../../../../lab/contract/nixos/surveys";
 import { parseSiteWithWarnings } from "../../../../site/load";
 
@@ -10,9 +10,9 @@ const HEAD = "# ours\nflake: 'github:a/b'   # pinned\nnetwork: { gateway: 192.0.
 const VM = "{hypervisor: hv1, vcpu: 1, memory: 1GiB, ip: 192.0.2.21}";
 
 function extended(text: string, host = hostOf(2), ip = "192.0.2.200"): string {
-  const proposal = propose([host], oneEach([host], "vm"), [ip], []);
+  const proposal = buildSiteProposal([host], oneEach([host], "vm"), [ip], []);
   const choices = { managesSystem: false, platform: "x86_64-linux" };
-  return extendedSite({ text, model: modelOf(text) }, proposal, choices);
+  return extendSiteText({ text, model: modelOf(text) }, proposal, choices);
 }
 
 const BLOCK = `${HEAD}hypervisors:\n  # first\n  hv1: ${HV1} # old\n\n# VMs\nvms:\n  a: ${VM}\n`;

@@ -1,15 +1,15 @@
 /** States that last only for moments. tests/kube/health.test.ts has the real controllers. */
-import { fluxObject } from "../../../../clients/flux/fluxObjects";
-import { stoppedControllers, troublesIn } from "../../../../clients/flux/health";
-import { viewOf } from "../../../../clients/flux/view";
-import type { Kind, Part } from "../../../../clients/flux/view";
+import { fluxObjectSchema } from "../../../../clients/flux/fluxObjects";
+import { downFluxControllers, fluxTroubles } from "../../../../clients/flux/health";
+import { indexFluxObjects } from "../../../../clients/flux/view";
+import type { FluxKind, Part } from "../../../../clients/flux/view";
 import { parseKubeObject } from "../../../../clients/kube/objectClient";
 
 const [OLD, NEW] = ["main@sha1:old", "main@sha1:new"];
 
-function part(kind: Kind, name: string, status: object = {}, dependsOn: object[] = []): Part {
+function part(kind: FluxKind, name: string, status: object = {}, dependsOn: object[] = []): Part {
   const revisions = { lastAppliedRevision: NEW, lastAttemptedRevision: NEW };
-  const object = fluxObject.parse({
+  const object = fluxObjectSchema.parse({
     metadata: { namespace: "n", name, generation: 2 },
     spec: { sourceRef: { kind: "GitRepository", name: "git" }, dependsOn },
     status: { observedGeneration: 2, ...revisions, ...ready("True", "Succeeded"), ...status },
@@ -23,7 +23,7 @@ function ready(status: string, reason: string, observedGeneration = 2): object {
 
 const source = part("GitRepository", "git", { artifact: { revision: NEW } });
 const statesOf = (parts: Part[], equal: string[] = []): string[] =>
-  troublesIn(viewOf([source, ...parts]), new Set(equal)).map(({ state }) => state);
+  fluxTroubles(indexFluxObjects([source, ...parts]), new Set(equal)).map(({ state }) => state);
 
 const BUSY = ready("Unknown", "Progressing");
 const WAITS = ready("False", "DependencyNotReady");
@@ -48,7 +48,7 @@ test("a step between commits with the same tree is no trouble", () => {
   expect(statesOf([part("Kustomization", "a", BEHIND)], ["old", "new"])).toEqual([]);
 });
 
-test.each<Kind>(["Kustomization", "HelmRelease"])(
+test.each<FluxKind>(["Kustomization", "HelmRelease"])(
   "a %s that has met the periodic reconciliation of its dependency is fine",
   (kind) => {
     const status = { ...WAITS, lastAttemptedGeneration: 2, history: [{ status: "deployed" }] };
@@ -72,9 +72,9 @@ test("a controller counts only if it has objects, and a rollout is no outage", (
   const deployment = (name: string, readyReplicas: number) =>
     parseKubeObject({ metadata: { name }, spec: { replicas: 2 }, status: { readyReplicas } });
   const all = [deployment("source-controller", 1), deployment("helm-controller", 0)];
-  expect(stoppedControllers(viewOf([source]), all)).toEqual([]);
-  const view = viewOf([part("HelmRelease", "a"), part("Kustomization", "a")]);
-  expect(stoppedControllers(view, all).map(({ title, what }) => `${title} ${what}`)).toEqual([
+  expect(downFluxControllers(indexFluxObjects([source]), all)).toEqual([]);
+  const view = indexFluxObjects([part("HelmRelease", "a"), part("Kustomization", "a")]);
+  expect(downFluxControllers(view, all).map(({ title, what }) => `${title} ${what}`)).toEqual([
     expect.stringMatching("^helm-controller has no ready pod"),
     expect.stringMatching("^kustomize-controller does not exist"),
   ]);

@@ -1,5 +1,5 @@
 /** Who changes an object in the cluster. */
-import { fluxWriterIn, releaseWriters, writersOf } from "../../../../clients/flux/writers";
+import { fluxWriterIn, helmReleaseWriters, writersOf } from "../../../../clients/flux/writers";
 
 test.each([
   ["kustomize.toolkit.fluxcd.io", "kustomize-controller: Kustomization flux-system/apps"],
@@ -23,8 +23,8 @@ describe("a Helm release", () => {
   const release = "Helm release kube-system/cilium";
 
   test("is Pulumi's, with the end of that where the tree has a HelmRelease", () => {
-    expect(releaseWriters(stated, false, undefined)).toEqual({ [release]: "pulumi" });
-    expect(releaseWriters({ ...stated, adopter }, false, undefined)).toEqual({
+    expect(helmReleaseWriters(stated, false, undefined)).toEqual({ [release]: "pulumi" });
+    expect(helmReleaseWriters({ ...stated, adopter }, false, undefined)).toEqual({
       [release]: "pulumi, until HelmRelease kube-system/cilium exists",
     });
   });
@@ -32,17 +32,17 @@ describe("a Helm release", () => {
   test("is of helm-controller from when its HelmRelease exists", () => {
     const writer = "kustomize-controller: Kustomization flux-system/infrastructure";
     const found = { ...adopter, writer, isSuspended: false };
-    expect(releaseWriters({ ...stated, adopter }, true, found)).toEqual({
+    expect(helmReleaseWriters({ ...stated, adopter }, true, found)).toEqual({
       [release]: "helm-controller: HelmRelease kube-system/cilium",
       "HelmRelease kube-system/cilium": writer,
     });
-    expect(releaseWriters(stated, true, { ...found, isSuspended: true })).toMatchObject({
+    expect(helmReleaseWriters(stated, true, { ...found, isSuspended: true })).toMatchObject({
       [release]: "helm-controller: HelmRelease kube-system/cilium (suspended)",
     });
   });
 
   test("is nobody's after the hand-over to Flux, until its HelmRelease exists", () => {
-    expect(releaseWriters({ ...stated, adopter }, true, undefined)).toEqual({
+    expect(helmReleaseWriters({ ...stated, adopter }, true, undefined)).toEqual({
       [release]: "nobody, until HelmRelease kube-system/cilium exists",
     });
   });

@@ -6,18 +6,18 @@ import { Duplex } from "node:stream";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { GiteaStandIn } from "../../../../lab/gitea/server";
-import type { ApiAnswer, ApiRequest } from "../../../../clients/kube/connection";
-import { ObjectClient } from "../../../../clients/kube/objectClient";
+import type { HttpAnswer, KubeApiRequest } from "../../../../clients/kube/connection";
+import { KubeRestClient } from "../../../../clients/kube/objectClient";
 import type { ObjectApi } from "../../../../clients/kube/objectClient";
 import type { PodPort } from "../../../../clients/kube/portForward";
-import { failureOf } from "../../../../clients/kube/failure";
+import { parseKubeApiError } from "../../../../clients/kube/failure";
 import { DRAINED } from "../../../../clients/k0s/observed";
 import { ProviderError } from "../../../../base/errors";
-import type { Cause } from "../../../../base/errors";
-import { ROOT_KUSTOMIZATION, gitRepositoryPath } from "../../../../clients/flux/fluxObjects";
+import type { ErrorReason } from "../../../../base/errors";
+import { ROOT_KUSTOMIZATION_PATH, gitRepositoryPath } from "../../../../clients/flux/fluxObjects";
 import type { Context } from "../../../../provider/lifecycle/resource";
 import type { Limits } from "../../../../base/wait";
-import type { Log } from "../../../../base/log";
+import type { EngineLog } from "../../../../base/log";
 import { contextOf } from "../../provider/context";
 
 const ROOT_SOURCE = gitRepositoryPath("flux-system", "flux-system");
@@ -110,18 +110,18 @@ export class ClusterStandIn {
   readonly others = new Map<string, object>();
   /** konnectivity has no agent for so many forwards. */
   refusals = 0;
-  refusal: Cause = "unreachable";
+  refusal: ErrorReason = "unreachable";
 
   constructor(private readonly port: number) {}
 
   objects(call: Limits): ObjectApi {
-    return new ObjectClient(this, call);
+    return new KubeRestClient(this, call);
   }
 
-  async request(_call: object, { method, path }: ApiRequest): Promise<ApiAnswer> {
+  async request(_call: object, { method, path }: KubeApiRequest): Promise<HttpAnswer> {
     await Promise.resolve();
     this.requests.push(`${method} ${path}`);
-    const answer = (body: object): ApiAnswer => ({
+    const answer = (body: object): HttpAnswer => ({
       status: 200,
       body: JSON.stringify(body),
     });
@@ -133,7 +133,7 @@ export class ClusterStandIn {
       return answer({ metadata: { annotations: { [DRAINED]: "hv1" } } });
     }
     const revision = `main@sha1:${this.applied ?? ""}`;
-    if (path === ROOT_KUSTOMIZATION && this.applied !== undefined) {
+    if (path === ROOT_KUSTOMIZATION_PATH && this.applied !== undefined) {
       const spec = { sourceRef: { kind: this.sourceKind }, suspend: this.isSuspended };
       return answer({ spec, status: { lastAppliedRevision: revision } });
     }
@@ -142,7 +142,7 @@ export class ClusterStandIn {
     }
     const other = this.others.get(path);
     if (other !== undefined) return answer(other);
-    throw failureOf(404, JSON.stringify({ reason: "NotFound" }));
+    throw parseKubeApiError(404, JSON.stringify({ reason: "NotFound" }));
   }
 
   async forward(_call: object, target: PodPort): Promise<Duplex> {
@@ -193,7 +193,7 @@ export const URN = "urn:pulumi:lab::microvm::microvm:index:GitSeed::gitea";
 
 /** What the resource logs is in `said`. */
 export function contextWith(cluster: object, said: string[] = []): Context {
-  const log: Partial<Log> = {
+  const log: Partial<EngineLog> = {
     warning: (_urn, message) => void said.push(`warning: ${message}`),
     info: (_urn, message) => void said.push(message),
   };

@@ -1,22 +1,26 @@
 /** What the provider reads of Helm, and makes of it, without Helm. */
-import { changesOf, linesOf } from "../../../../clients/helm/changes";
+import { diffHelmManifests, helmDiffLines } from "../../../../clients/helm/changes";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { z } from "zod";
 import { chartName } from "../../../../contract/gitops";
 import { parseKubeObject } from "../../../../clients/kube/objectClient";
 import type { KubeObject } from "../../../../clients/kube/objectClient";
-import { installArgs, renderArgs, upgradeArgs } from "../../../../clients/helm/commands";
-import { helmFailure, leavesOf, withoutSecrets } from "../../../../clients/helm/failures";
-import { parseManifests, restartedBetween } from "../../../../clients/helm/manifests";
 import {
-  encodeRelease,
-  isAsWanted,
-  latest,
-  releaseOf,
-  unlockPatch,
+  helmInstallArgs,
+  helmTemplateArgs,
+  helmUpgradeArgs,
+} from "../../../../clients/helm/commands";
+import { helmFailure, leafStrings, redactSecrets } from "../../../../clients/helm/failures";
+import { parseManifests, restartedWorkloads } from "../../../../clients/helm/manifests";
+import {
+  encodeHelmRecord,
+  isReleaseUpToDate,
+  latestHelmSecret,
+  parseHelmRecord,
+  helmUnlockPatch,
 } from "../../../../clients/helm/release";
-import { isOurs, ownerLabels, stackIn } from "../../../../clients/helm/ownership";
-import { helmReleaseOf } from "../../../../clients/helm/helmReleases";
+import { isOurs, stackOwnerLabels, ownerStackInLabels } from "../../../../clients/helm/ownership";
+import { parseHelmRelease } from "../../../../clients/helm/helmReleases";
 import { inputs } from "../../../../contract/resources/seed";
 import { withFirstValues } from "../../../../provider/resources/seed/state";
 import type { Inputs } from "../../../../provider/resources/seed/state";
@@ -38,7 +42,7 @@ function secretOf(record: object, labels: Record<string, string> = {}): KubeObje
       resourceVersion: "7",
       labels: { name: "demo", owner: "helm", version: "2", ...labels },
     },
-    data: { release: encodeRelease(record) },
+    data: { release: encodeHelmRecord(record) },
   });
 }
 
@@ -56,35 +60,35 @@ const broken = (): string =>
 describe("a record of Helm", () => {
   test("is read, packed or not", () => {
     const read = { name: "demo", namespace: "apps", revision: 2, status: "deployed" };
-    expect(releaseOf(secretOf(RECORD))).toMatchObject({ ...read, values: RECORD.config });
+    expect(parseHelmRecord(secretOf(RECORD))).toMatchObject({ ...read, values: RECORD.config });
     const plain = Buffer.from(JSON.stringify(RECORD)).toString("base64");
     const unpacked = {
       ...secretOf(RECORD),
       data: { release: Buffer.from(plain).toString("base64") },
     };
-    expect(releaseOf(unpacked)).toMatchObject(read);
+    expect(parseHelmRecord(unpacked)).toMatchObject(read);
   });
 
   test.each([
     ["no data", {}],
     ["no base64 of JSON", { data: { release: "AAAA" } }],
-    ["half a record", { data: { release: encodeRelease({ info: {} }) } }],
+    ["half a record", { data: { release: encodeHelmRecord({ info: {} }) } }],
     ["a broken archive", { data: { release: broken() } }],
-    ["more than Helm stores", { data: { release: encodeRelease({ ...RECORD, bomb: BOMB }) } }],
+    ["more than Helm stores", { data: { release: encodeHelmRecord({ ...RECORD, bomb: BOMB }) } }],
   ])("cannot be read with %s", (_what, more) => {
-    expect(releaseOf({ ...secretOf(RECORD), data: undefined, ...more })).toBeUndefined();
+    expect(parseHelmRecord({ ...secretOf(RECORD), data: undefined, ...more })).toBeUndefined();
   });
 
   test("of the latest revision counts, and ten is later than nine", () => {
     const revisions = ["9", "10", "2"].map((version) => secretOf(RECORD, { version }));
-    expect(latest(revisions)?.metadata.labels["version"]).toBe("10");
+    expect(latestHelmSecret(revisions)?.metadata.labels["version"]).toBe("10");
   });
 
   test("is unlocked as helm-controller does it, and nothing else of it changes", () => {
     const pending = { ...RECORD, info: { ...RECORD.info, status: "pending-upgrade" } };
-    const release = releaseOf(secretOf(pending));
+    const release = parseHelmRecord(secretOf(pending));
     if (release === undefined) throw new Error("no release");
-    const patch = parseKubeObject(unlockPatch(release, 5_000));
+    const patch = parseKubeObject(helmUnlockPatch(release, 5_000));
     expect(patch.metadata).toMatchObject({
       resourceVersion: "7",
       labels: { status: "failed", modifiedAt: "5" },
@@ -105,9 +109,9 @@ test.each([
   [{ greeting: "hello", more: null }, "1.0.0", false],
 ])("a release with values %j and version %s is as wanted: %s", (values, version, expected) => {
   const chart = { kind: "repository", url: "https://x", name: "demo", version } as const;
-  const release = releaseOf(secretOf(RECORD));
+  const release = parseHelmRecord(secretOf(RECORD));
   const wanted = { chart, values: JSON.stringify(values) };
-  expect(release && isAsWanted(release, wanted)).toBe(expected);
+  expect(release && isReleaseUpToDate(release, wanted)).toBe(expected);
 });
 
 test("a release keeps its first values, unless the others override them", () => {
@@ -122,7 +126,7 @@ test("a release keeps its first values, unless the others override them", () => 
     });
   const enabled = { persistence: { enabled: true } };
   const valuesFor = (values: object, installed?: object): unknown => {
-    const release = installed && releaseOf(secretOf({ ...RECORD, config: installed }));
+    const release = installed && parseHelmRecord(secretOf({ ...RECORD, config: installed }));
     return JSON.parse(withFirstValues(wantedOf(values), release).values);
   };
   const made = { persistence: { enabled: true, storageClass: "local" } };
@@ -141,30 +145,30 @@ describe("the commands", () => {
 
   test("have the values at standard input, and never wait for workloads", () => {
     const all = [
-      installArgs(applying),
-      installArgs(applying, true),
-      upgradeArgs(applying),
-      renderArgs({ ...target, chart: oci }, { by: "server", isUpgrade: true }),
+      helmInstallArgs(applying),
+      helmInstallArgs(applying, true),
+      helmUpgradeArgs(applying),
+      helmTemplateArgs({ ...target, chart: oci }, { by: "server", isUpgrade: true }),
     ];
     for (const args of all) {
       expect(args).toContain("--values=-");
       expect(args.filter((one) => /^--(wait|atomic|rollback|set|uninstall)/.test(one))).toEqual([]);
     }
-    expect(installArgs(applying)).toContain("--labels=a/b=c,d=e");
-    expect(installArgs(applying)).toContain("--create-namespace");
-    expect(upgradeArgs(applying)).toContain("--reset-values");
+    expect(helmInstallArgs(applying)).toContain("--labels=a/b=c,d=e");
+    expect(helmInstallArgs(applying)).toContain("--create-namespace");
+    expect(helmUpgradeArgs(applying)).toContain("--reset-values");
   });
 
   test("run the hooks of the chart, unless the HelmRelease disables them", () => {
     const hookless = { ...applying, withoutHooks: ["upgrade"] as const };
-    expect(upgradeArgs(hookless)).toContain("--no-hooks");
-    expect(installArgs(hookless)).not.toContain("--no-hooks");
-    expect(upgradeArgs(applying)).not.toContain("--no-hooks");
+    expect(helmUpgradeArgs(hookless)).toContain("--no-hooks");
+    expect(helmInstallArgs(hookless)).not.toContain("--no-hooks");
+    expect(helmUpgradeArgs(applying)).not.toContain("--no-hooks");
   });
 
   test("find a chart of a private repository in Helm's configuration", () => {
     const chart = { kind: "repository", url: "https://x", name: "demo", version: "1.0.0" } as const;
-    const args = installArgs({ ...applying, chart, needsLogin: true });
+    const args = helmInstallArgs({ ...applying, chart, needsLogin: true });
     expect(args.slice(1, 4)).toEqual(["demo", "source/demo", "--version=1.0.0"]);
   });
 
@@ -177,7 +181,7 @@ describe("the commands", () => {
     ],
     [{ kind: "path", path: "/t/demo", name: "demo", version: "1" } as const, ["/t/demo"], "demo"],
   ])("name the chart: %j", (chart, expected, name) => {
-    expect(upgradeArgs({ ...applying, chart })).toEqual(expect.arrayContaining(expected));
+    expect(helmUpgradeArgs({ ...applying, chart })).toEqual(expect.arrayContaining(expected));
     expect(chartName(chart)).toBe(name);
   });
 });
@@ -202,9 +206,9 @@ describe("an error of Helm", () => {
   });
 
   test("hides all leaves of the values, and lines of them", () => {
-    const leaves = leavesOf({ a: ["secret-1"], b: { c: "key\nline-2" }, d: 123456, e: null });
+    const leaves = leafStrings({ a: ["secret-1"], b: { c: "key\nline-2" }, d: 123456, e: null });
     const text = "secret-1 line-2 123456 key";
-    expect(withoutSecrets(text, leaves)).toBe("(hidden) (hidden) (hidden) key");
+    expect(redactSecrets(text, leaves)).toBe("(hidden) (hidden) (hidden) key");
   });
 });
 
@@ -230,7 +234,7 @@ ${more}`;
 
   test("that differ are shown by the paths of fields, and not by their values", async () => {
     const lines = async (before: string, after: string): Promise<string[]> =>
-      linesOf(changesOf(await parsed(before), await parsed(after)));
+      helmDiffLines(diffHelmManifests(await parsed(before), await parsed(after)));
     expect(await lines(render("a:1", EXTRA), render("a:2"))).toEqual([
       "~ DaemonSet apps/agent: spec.template.spec.containers[0].image (its pods restart)",
       "- ConfigMap apps/c",
@@ -248,11 +252,11 @@ ${more}`;
   });
 
   test("of two revisions tell which workloads restarted", async () => {
-    expect(restartedBetween(await parsed(render("a:1")), await parsed(render("a:2")))).toEqual([
+    expect(restartedWorkloads(await parsed(render("a:1")), await parsed(render("a:2")))).toEqual([
       "DaemonSet apps/agent",
     ]);
     expect(
-      restartedBetween(await parsed(render("a:1")), await parsed(render("a:1", EXTRA))),
+      restartedWorkloads(await parsed(render("a:1")), await parsed(render("a:1", EXTRA))),
     ).toEqual([]);
   });
 });
@@ -261,18 +265,21 @@ describe("the owner of a release", () => {
   const urn = "urn:pulumi:prod::project::microvm:index:Seed::cilium";
 
   test("is the stack, in labels", () => {
-    const labels = ownerLabels(urn);
+    const labels = stackOwnerLabels(urn);
     expect(labels).toEqual({ "pulumi-microvm/stack": "prod", "pulumi-microvm/project": "project" });
     expect(isOurs(labels, urn.replace("cilium", "other"))).toBe(true);
     expect(isOurs(labels, urn.replace("prod", "dev"))).toBe(false);
     expect(isOurs({}, urn)).toBe(false);
-    expect([stackIn(labels), stackIn({})]).toEqual(["project/prod", undefined]);
+    expect([ownerStackInLabels(labels), ownerStackInLabels({})]).toEqual([
+      "project/prod",
+      undefined,
+    ]);
   });
 
   test.each(["x".repeat(100), "-leading", "trailing.", "with space"])(
     "is a valid label also for %j",
     (stack) => {
-      const value = ownerLabels(`urn:pulumi:${stack}::p::t::n`)["pulumi-microvm/stack"] ?? "";
+      const value = stackOwnerLabels(`urn:pulumi:${stack}::p::t::n`)["pulumi-microvm/stack"] ?? "";
       expect(value).toMatch(/^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/);
     },
   );
@@ -284,12 +291,12 @@ test.each([
   [{ releaseName: "x", storageNamespace: "default" }, "x", "default"],
 ])("a HelmRelease with %j names the release as helm-controller does", (spec, name, storage) => {
   const object = parseKubeObject({ metadata: { namespace: "apps", name: "demo" }, spec });
-  expect(helmReleaseOf(object)).toMatchObject({ releaseName: name, storageNamespace: storage });
+  expect(parseHelmRelease(object)).toMatchObject({ releaseName: name, storageNamespace: storage });
 });
 
 test("a HelmRelease with a long name gets a hash, as helm-controller makes it", () => {
   const spec = { targetNamespace: "n".repeat(60) };
   const object = parseKubeObject({ metadata: { namespace: "apps", name: "demo" }, spec });
-  const releaseName = helmReleaseOf(object)?.releaseName;
+  const releaseName = parseHelmRelease(object)?.releaseName;
   expect(releaseName).toMatch(/^n{40}-[0-9a-f]{12}$/);
 });

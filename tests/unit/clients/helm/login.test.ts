@@ -3,10 +3,10 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { SeedChart } from "../../../../contract/gitops";
-import { showArgs } from "../../../../clients/helm/commands";
-import { Helm, writeLogin } from "../../../../clients/helm/helm";
-import { commandOf } from "../../../../provider/resources/seed/apply";
-import { chartOf } from "../../../../provider/resources/seed/state";
+import { helmShowChartArgs } from "../../../../clients/helm/commands";
+import { HelmRunner, writeHelmLogin } from "../../../../clients/helm/helm";
+import { seedHelmCommand } from "../../../../provider/resources/seed/apply";
+import { seedChart } from "../../../../provider/resources/seed/state";
 import { inputs } from "../../../../contract/resources/seed";
 import { contextOf } from "../../provider/context";
 
@@ -31,14 +31,14 @@ test.each([
   ["registry-1.docker.io", "https://index.docker.io/v1/"],
 ])("a registry: %s", (host, key) => {
   const chart: SeedChart = { kind: "oci", url: `oci://${host}/charts/a`, version: "1.0.0" };
-  writeLogin(directory, { ...LOGIN, chart });
+  writeHelmLogin(directory, { ...LOGIN, chart });
   expect(written("registry/config.json")).toEqual({ auths: { [key]: { auth } } });
 });
 
 test.each([[true], [false]])("a repository, with passCredentials: %s", (passCredentials) => {
   const url = "https://charts.example.com";
   const chart: SeedChart = { kind: "repository", url, name: "a", version: "1.0.0" };
-  writeLogin(directory, { ...LOGIN, chart, ...(passCredentials && { passCredentials }) });
+  writeHelmLogin(directory, { ...LOGIN, chart, ...(passCredentials && { passCredentials }) });
   expect(written("repositories.yaml")).toEqual({
     repositories: [{ name: "source", url, ...LOGIN, pass_credentials_all: passCredentials }],
   });
@@ -47,7 +47,7 @@ test.each([[true], [false]])("a repository, with passCredentials: %s", (passCred
 test("a private repository with its own CA", () => {
   const url = "https://charts.example.com";
   const chart: SeedChart = { kind: "repository", url, name: "a", version: "1.0.0", ca: "PEM" };
-  writeLogin(directory, { ...LOGIN, chart });
+  writeHelmLogin(directory, { ...LOGIN, chart });
   expect(written("repositories.yaml")).toMatchObject({ repositories: [{ caFile: "ca.crt" }] });
 });
 
@@ -65,7 +65,7 @@ done
   writeFileSync(program, script, { mode: 0o755 });
   const names = { cluster: "c", releaseName: "a", namespace: "a", storageNamespace: "a" };
   const wanted = inputs.parse({ ...names, chart, values: "{}" });
-  const args = showArgs({ chart: chartOf(wanted) });
-  const command = commandOf(contextOf("urn"), wanted, "reading", args);
-  expect(await new Helm(program).runAlone(contextOf("urn"), command)).toBe("PEM");
+  const args = helmShowChartArgs({ chart: seedChart(wanted) });
+  const command = seedHelmCommand(contextOf("urn"), wanted, "reading", args);
+  expect(await new HelmRunner(program).runAlone(contextOf("urn"), command)).toBe("PEM");
 });

@@ -1,4 +1,4 @@
-import { parseFacts } from "../../../../clients/host/facts/hostFacts";
+import { parseHostFacts } from "../../../../clients/host/facts/hostFacts";
 
 const lines = [
   "machine-id\t0123456789abcdef0123456789abcdef",
@@ -28,7 +28,7 @@ const lines = [
 
 describe("parseFacts", () => {
   test("parses the output of the probe", () => {
-    const facts = parseFacts("hv1", lines, 1001);
+    const facts = parseHostFacts("hv1", lines, 1001);
     expect(facts.bridges?.get("br0")).toEqual({ up: true, ports: ["eno1", "tap1"] });
     expect(facts.vms.get("kc1")).toEqual({
       current: "/nix/store/a",
@@ -48,11 +48,11 @@ describe("parseFacts", () => {
   });
 
   test("are undefined, not empty, if the host did not respond", () => {
-    const facts = parseFacts("hv1", lines, 0);
+    const facts = parseHostFacts("hv1", lines, 0);
     expect(facts.libvirtdActive).toBe("active");
     expect(facts.units?.get("microvm@.service")).toBe("installed");
     const silent = ["libvirtd", "units", "bridges", "closures"].map((what) => `silent\t${what}`);
-    expect(parseFacts("hv1", [...silent, ...lines], 0)).toMatchObject({
+    expect(parseHostFacts("hv1", [...silent, ...lines], 0)).toMatchObject({
       libvirtdActive: undefined,
       units: undefined,
       bridges: undefined,
@@ -62,7 +62,7 @@ describe("parseFacts", () => {
 
   test("list file systems, also with a space in the mount point", () => {
     const more = "file-system\t/dev/sdb1\t/data/a b\t5";
-    expect(parseFacts("hv1", [more, ...lines], 0).fileSystems).toEqual([
+    expect(parseHostFacts("hv1", [more, ...lines], 0).fileSystems).toEqual([
       { device: "/dev/sdb1", mountPoint: "/data/a b", freeKiB: 5 },
       { device: "/dev/sda1", mountPoint: "/", freeKiB: 1048576 },
     ]);
@@ -71,7 +71,7 @@ describe("parseFacts", () => {
   test("contain what blkid found in an image, if it could read it", () => {
     const path = "/var/lib/microvms/kc1/var.img";
     const of = (...more: string[]): unknown =>
-      parseFacts("hv1", [...more, ...lines], 0).images.get(path)?.content;
+      parseHostFacts("hv1", [...more, ...lines], 0).images.get(path)?.content;
     expect(of()).toBeUndefined();
     expect(of("blkid\tlooked")).toEqual({ fsType: "", label: "" });
     expect(of("blkid\tlooked", `content\t${path}\text4\tkc1-var`)).toEqual({
@@ -81,7 +81,7 @@ describe("parseFacts", () => {
   });
 
   test("omit a link that vanished during the probe", () => {
-    const gone = parseFacts("hv1", ["link\tkc1/old\t", ...lines], 0);
+    const gone = parseHostFacts("hv1", ["link\tkc1/old\t", ...lines], 0);
     expect(gone.vms.get("kc1")).not.toHaveProperty("old");
   });
 
@@ -98,14 +98,14 @@ describe("parseFacts", () => {
       `started\tmicrovm@kc1.service\t${started}`,
     ];
     const others = lines.map((line) => line.replace(/(service\t)active/, `$1${state}`));
-    const { vms } = parseFacts("hv1", [...times, ...others], 0);
+    const { vms } = parseHostFacts("hv1", [...times, ...others], 0);
     expect(vms.get("kc1")?.booted).toBe(`/nix/store/${runner}`);
   });
 
   describe("a memory target", () => {
     const target = "memory-target\tkc1\t192";
     const pending = (...more: string[]): boolean | undefined =>
-      parseFacts("hv1", [...more, "invocation\tmicrovm@kc1.service\tabc", ...lines], 0).vms.get(
+      parseHostFacts("hv1", [...more, "invocation\tmicrovm@kc1.service\tabc", ...lines], 0).vms.get(
         "kc1",
       )?.memoryPending;
 
@@ -127,13 +127,14 @@ describe("parseFacts", () => {
       const stopped = lines.map((line) =>
         line.replace("kc1.service\tactive", "kc1.service\tinactive"),
       );
-      const vm = parseFacts("hv1", [target, ...stopped], 0).vms.get("kc1");
+      const vm = parseHostFacts("hv1", [target, ...stopped], 0).vms.get("kc1");
       expect(vm).toMatchObject({ memoryTargetMiB: 192, memoryPending: false });
     });
   });
 
   describe("the system of a running VM", () => {
-    const runs = (...more: string[]) => parseFacts("hv1", [...more, ...lines], 0).vms.get("kc1");
+    const runs = (...more: string[]) =>
+      parseHostFacts("hv1", [...more, ...lines], 0).vms.get("kc1");
     const said = "guest-system\tkc1\t500\t/nix/store/system";
 
     test("is the one that the guest reported since its start", () => {
@@ -175,7 +176,8 @@ describe("parseFacts", () => {
   });
 
   test("a malformed fact of a guest affects only its VM", () => {
-    const said = (...more: string[]) => parseFacts("hv1", [...lines, ...more], 0).vms.get("kc1");
+    const said = (...more: string[]) =>
+      parseHostFacts("hv1", [...lines, ...more], 0).vms.get("kc1");
     const early = "guest-system\tkc1\t-5\t/nix/store/system";
     expect(said("hostkey\tkc1\tssh-ed25519 ", early)).toMatchObject({
       hostKey: "ssh-ed25519 AAAA",
@@ -188,7 +190,7 @@ describe("parseFacts", () => {
 
   test("a truncated answer is an error, never an empty host", () => {
     for (let length = 0; length < lines.length; length++) {
-      expect(() => parseFacts("hv1", lines.slice(0, length), 0)).toThrow("incomplete");
+      expect(() => parseHostFacts("hv1", lines.slice(0, length), 0)).toThrow("incomplete");
     }
   });
 });

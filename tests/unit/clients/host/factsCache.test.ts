@@ -1,11 +1,11 @@
 /** If probes overlap, the cache keeps the facts that were read last. */
 import { ProviderError } from "../../../../base/errors";
 import { FactsCache } from "../../../../clients/host/facts/cache";
-import type { Taken } from "../../../../clients/host/facts/cache";
-import { Transport } from "../../../../clients/ssh/transport";
+import type { ProbeTimestamp } from "../../../../clients/host/facts/cache";
+import { SshTransport } from "../../../../clients/ssh/transport";
 import { Wait } from "../../../../base/wait";
 
-interface Facts extends Taken {
+interface Facts extends ProbeTimestamp {
   name: string;
 }
 
@@ -20,7 +20,7 @@ function cache(answer?: string): {
   read(): Promise<string>;
   forget(): void;
 } {
-  const transport = new Transport("hv1", () => Promise.reject(new Error("no host here")));
+  const transport = new SshTransport("hv1", () => Promise.reject(new Error("no host here")));
   if (answer !== undefined) jest.spyOn(transport, "run").mockResolvedValue([answer]);
   const facts = new FactsCache<Facts>(transport, { script: "probe", parse });
   const limits = { deadline: Date.now() + 5_000, signal: new AbortController().signal };
@@ -64,7 +64,7 @@ test("removed facts are read again", async () => {
 
 test("reads share the error of an unreachable host for a while", async () => {
   jest.useFakeTimers();
-  const transport = new Transport("hv1", () => Promise.reject(new Error("not used")));
+  const transport = new SshTransport("hv1", () => Promise.reject(new Error("not used")));
   const lost = new ProviderError("unreachable", "hv1: cannot be reached");
   const run = jest.spyOn(transport, "run").mockRejectedValue(lost);
   const facts = new FactsCache<Facts>(transport, { script: "probe", parse }, undefined, 60);

@@ -1,5 +1,5 @@
 /** VMs of one pass that ask a host for directories need few runs, independent of their number. */
-import { Faults } from "../../../../clients/host/faults";
+import { HostPathChecker } from "../../../../clients/host/faults";
 import type { Call } from "../../../../clients/host/operation";
 
 const call = (signal = new AbortController().signal): Call => ({
@@ -11,7 +11,7 @@ const call = (signal = new AbortController().signal): Call => ({
 
 /** A host that has the directories. `runs`: the paths of each run. */
 function hostWith(has: string[]): {
-  directories: Faults;
+  directories: HostPathChecker;
   runs: string[][];
   most: () => number;
 } {
@@ -29,7 +29,11 @@ function hostWith(has: string[]): {
     now -= 1;
     return paths.filter((path) => !has.includes(path));
   };
-  return { directories: new Faults({ name: "hv1", ask }, "directories"), runs, most: () => most };
+  return {
+    directories: new HostPathChecker({ name: "hv1", ask }, "directories"),
+    runs,
+    most: () => most,
+  };
 }
 
 const VMS = Array.from({ length: 30 }, (_, index) => `/srv/vm${index}`);
@@ -81,7 +85,7 @@ test("a cancelled call and a run that failed do not harm later ones", async () =
   expect(await directories.of(call(), ["/srv/a"])).toEqual([]);
 
   let fails = true;
-  const broken = new Faults(
+  const broken = new HostPathChecker(
     {
       name: "hv1",
       ask: () => (fails ? Promise.reject(new Error("no link")) : Promise.resolve([])),

@@ -1,6 +1,6 @@
 /** The parser of a guest's probe: an incomplete answer is an error that names the missing fact. */
 import { parseGuestFacts } from "../../../../clients/host/facts/guestFacts";
-import { parsePeers } from "../../../../clients/host/facts/k0sFacts";
+import { parseEtcdPeers } from "../../../../clients/host/facts/k0sFacts";
 
 const SYSTEM = `/nix/store/${"0".repeat(32)}-system`;
 const LINES = [
@@ -78,7 +78,7 @@ describe("a controller that answers anything", () => {
   ])("puts no command into messages: %j", (url) => {
     const members = { kc1: "https://192.0.2.21:2380", kc2: url };
     expect(factsOf("members", JSON.stringify({ members }))?.etcdMembers).toBeUndefined();
-    expect(parsePeers(JSON.stringify([{ peerURLs: [url] }]))).toBeUndefined();
+    expect(parseEtcdPeers(JSON.stringify([{ peerURLs: [url] }]))).toBeUndefined();
   });
 
   test("lists members with an address of IPv6 too", () => {

@@ -1,15 +1,15 @@
 /** Re-attachment to an operation after a lost connection, and the limits of a silent operation. */
 import { ProviderError } from "../../../../base/errors";
-import { operate } from "../../../../clients/host/operation";
-import type { Operation } from "../../../../clients/host/operation";
-import type { Run, Stage } from "../../../../clients/ssh/exec";
+import { runScriptOperation } from "../../../../clients/host/operation";
+import type { ScriptOperation } from "../../../../clients/host/operation";
+import type { ScriptRun, ScriptStage } from "../../../../clients/ssh/exec";
 
 const WAIT_SECONDS = 3_600;
 const WORK_SECONDS = 10;
 /** The time that the provider adds for the operation's report and its probe. */
 const REPORT_SECONDS = 60;
 
-type Attempt = (run: Run) => Promise<string[]>;
+type Attempt = (run: ScriptRun) => Promise<string[]>;
 
 beforeEach(() => jest.useFakeTimers());
 afterEach(() => jest.useRealTimers());
@@ -18,7 +18,7 @@ const fails = (reason: "outcome-unknown" | "unreachable") => (): Promise<string[
   Promise.reject(new ProviderError(reason, `kw1: ${reason}`));
 const lost = fails("outcome-unknown");
 const unreachable = fails("unreachable");
-const hangs = (...stages: Stage[]): Attempt => {
+const hangs = (...stages: ScriptStage[]): Attempt => {
   return ({ wait, onSent, onStage }) => {
     onSent?.();
     for (const stage of stages) onStage?.(stage);
@@ -37,14 +37,14 @@ interface Result {
 /** Runs an operation, and measures how long it takes. */
 async function run(
   attempts: Attempt[],
-  more: Partial<Operation> = {},
+  more: Partial<ScriptOperation> = {},
   signal = new AbortController().signal,
 ): Promise<Result> {
   const sent: (string | undefined)[] = [];
   const boots: (string | undefined)[] = [];
   const transport = {
     name: "kw1",
-    run: (one: Run) => {
+    run: (one: ScriptRun) => {
       sent.push(one.parameters["operation"]);
       boots.push(one.parameters["boot"]);
       const attempt = attempts[Math.min(sent.length, attempts.length) - 1] ?? lost;
@@ -67,7 +67,7 @@ async function run(
   const operator = { transport, probe: "guest-probe", waitSeconds: WAIT_SECONDS, bootId: "b1" };
   const started = Date.now();
   let seconds = 0;
-  const result = operate(operator, call, operation)
+  const result = runScriptOperation(operator, call, operation)
     .catch((error: unknown) => {
       if (error instanceof ProviderError) return error;
       throw error;
@@ -87,7 +87,7 @@ test("after a lost connection, the provider attaches with the same id", async ()
 });
 
 test("work that has begun is not begun again in another boot", async () => {
-  const lostAt = (...stages: Stage[]): Attempt => {
+  const lostAt = (...stages: ScriptStage[]): Attempt => {
     return (one) => {
       for (const stage of stages) one.onStage?.(stage);
       return lost();
@@ -161,7 +161,7 @@ test("an operation that reports no stage ends long before the limit of waits", a
   expect((await run([hangs()], { seconds: 10 })).seconds).toBe(10);
 });
 
-test.each<[Stage[], number]>([
+test.each<[ScriptStage[], number]>([
   [["waiting"], WAIT_SECONDS + REPORT_SECONDS],
   [["working"], WORK_SECONDS + REPORT_SECONDS],
   [["waiting", "working"], WORK_SECONDS + REPORT_SECONDS],

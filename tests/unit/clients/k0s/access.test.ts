@@ -1,11 +1,11 @@
 /** The cluster seen through its controllers: what is read how often, and through whom. */
 import { X509Certificate } from "node:crypto";
-import { ClusterAccess } from "../../../../clients/k0s/access";
-import { clusterSchema } from "../../../../contract/resources/config";
+import { ClusterClient } from "../../../../clients/k0s/access";
+import { clusterConfigSchema } from "../../../../contract/resources/config";
 import type { K0sFacts } from "../../../../clients/k0s/k0sGuest";
 import type { KubeApi } from "../../../../clients/kube/client";
-import { quorumOf } from "../../../../clients/k0s/members";
-import { k0sNode } from "../../../../provider/resources/k0sNode";
+import { countEtcdVoters } from "../../../../clients/k0s/members";
+import { k0sNodeResource } from "../../../../provider/resources/k0sNode";
 import type { State } from "../../../../provider/resources/k0sNode/state";
 import { CA as OTHER_CA } from "../../../scripts/fakeK0s";
 import { contextOf } from "../../provider/context";
@@ -24,7 +24,7 @@ const CONTROLLER: K0sFacts = {
 const ADDRESSES = ["198.18.0.21", "198.18.0.22"];
 const call = () => contextOf("urn");
 
-const config = clusterSchema.parse({
+const config = clusterConfigSchema.parse({
   name: "production",
   members: {
     kc1: { host: "hv1", address: ADDRESSES[0], role: "controller" },
@@ -37,7 +37,7 @@ const config = clusterSchema.parse({
 
 let servers: Map<string, ApiServer>;
 let guests: Map<string, GuestStandIn>;
-let access: ClusterAccess;
+let access: ClusterClient;
 /** `HOST ADDRESS` of each stream. */
 let streams: string[];
 /** Addresses that nothing answers. */
@@ -87,7 +87,7 @@ beforeEach(async () => {
   closed = "";
   etcd = [joined("kc1", "198.18.0.21"), joined("kc2", "198.18.0.22")];
   nodes.set("worker-1", "True");
-  access = new ClusterAccess(
+  access = new ClusterClient(
     {
       guest: (name) => guests.get(name) ?? new GuestStandIn(name, EMPTY),
       stream(limits, { host, address }, port) {
@@ -143,8 +143,8 @@ test("a pass over 100 nodes makes two list calls and contacts no guest of a work
       const context = call();
       jest.spyOn(context.pool, "cluster").mockReturnValue(access);
       const wanted = wantedOf(name);
-      await k0sNode.refuse?.(context, wanted, undefined, undefined, undefined);
-      return k0sNode.observe(context, wanted, undefined);
+      await k0sNodeResource.refuse?.(context, wanted, undefined, undefined, undefined);
+      return k0sNodeResource.observe(context, wanted, undefined);
     }),
   );
   for (const name of names) nodes.delete(name);
@@ -158,7 +158,7 @@ test("a new member with the host name of another machine is refused", async () =
   const context = call();
   jest.spyOn(context.pool, "cluster").mockReturnValue(access);
   const refuse = async (recorded?: State): Promise<void> =>
-    k0sNode.refuse?.(context, wanted, undefined, recorded, undefined);
+    k0sNodeResource.refuse?.(context, wanted, undefined, recorded, undefined);
   await expect(refuse()).rejects.toThrow(
     "kc2: its host name kc2 is already used by 198.18.0.22 in the cluster",
   );
@@ -198,7 +198,7 @@ test("members have the names of their VMs, and a verdict of their own", async ()
     { ...facts, name: "kw1", role: "worker", kubelet: "", isHealthy: false },
     { ...facts, name: "kw2", role: "worker", kubelet: "", isHealthy: true },
   ]);
-  expect(quorumOf(members)).toEqual({ voters: 2, healthy: 1 });
+  expect(countEtcdVoters(members)).toEqual({ voters: 2, healthy: 1 });
   // Each step of a member asks for them, so no guest is contacted for those that are down.
   expect([...guests.values()].map(({ reads }) => reads)).toEqual([1, 0, 0, 0]);
 });

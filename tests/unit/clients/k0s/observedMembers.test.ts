@@ -1,9 +1,9 @@
 /** The members of the site and others, by what the cluster lists: their names, roles and votes. */
-import { clusterSchema } from "../../../../contract/resources/config";
+import { clusterConfigSchema } from "../../../../contract/resources/config";
 import { gateAll } from "../../../../provider/rollout/gate";
-import { quorumOf } from "../../../../clients/k0s/members";
-import { membersOf } from "../../../../clients/k0s/observed";
-import type { Observed } from "../../../../clients/k0s/observed";
+import { countEtcdVoters } from "../../../../clients/k0s/members";
+import { listedMembers } from "../../../../clients/k0s/observed";
+import type { K0sState } from "../../../../clients/k0s/observed";
 import { leaveCluster } from "../../../../provider/resources/k0sNode/leave";
 import { contextOf } from "../../provider/context";
 import {
@@ -18,12 +18,12 @@ import {
 
 const place = { host: "hv1", address: "198.18.0.21" };
 const configOf = (members: object) =>
-  clusterSchema.parse({ name: "production", members, drain: {} });
+  clusterConfigSchema.parse({ name: "production", members, drain: {} });
 
-function clusterOf(members: object, observed: Observed): ClusterStandIn {
+function clusterOf(members: object, observed: K0sState): ClusterStandIn {
   const config = configOf(members);
   const kc1 = new GuestStandIn("kc1", { ...EMPTY, etcdMembers: {} });
-  const cluster = new ClusterStandIn(observed, membersOf(config, observed), kc1);
+  const cluster = new ClusterStandIn(observed, listedMembers(config, observed), kc1);
   return Object.assign(cluster, { config });
 }
 
@@ -34,7 +34,7 @@ describe("a new VM with the name of a member that has left the site", () => {
   const observed = observedOf([], etcd, ["kc1", "kc1b", "kc2"]);
 
   test("is another member", () => {
-    const names = membersOf(configOf(members), observed).map(({ name }) => name);
+    const names = listedMembers(configOf(members), observed).map(({ name }) => name);
     expect(names).toEqual(["kc1 (not in the site)", "kc1", "kc2"]);
   });
 
@@ -65,8 +65,8 @@ describe("a new VM with the name of a member that has left the site", () => {
 test("the vote of a controller that came back as a worker is a dead one", () => {
   const members = { kc1: { ...place, role: "controller" }, kc2: { ...place, role: "worker" } };
   const both = [etcdMember("kc1"), etcdMember("kc2")];
-  const seen = membersOf(configOf(members), observedOf([node("kc2")], both, ["kc1"]));
-  expect(quorumOf(seen)).toEqual({ voters: 2, healthy: 1 });
+  const seen = listedMembers(configOf(members), observedOf([node("kc2")], both, ["kc1"]));
+  expect(countEtcdVoters(seen)).toEqual({ voters: 2, healthy: 1 });
 });
 
 test("controllers that are to run workloads too do not block each other", async () => {

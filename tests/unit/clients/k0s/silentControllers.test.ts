@@ -2,16 +2,16 @@
 import { PassThrough } from "node:stream";
 import { Client } from "../../../../clients/ssh/client";
 import { ProviderError } from "../../../../base/errors";
-import { parseFacts } from "../../../../clients/host/facts/hostFacts";
+import { parseHostFacts } from "../../../../clients/host/facts/hostFacts";
 import type { HostFacts } from "../../../../clients/host/facts/hostFacts";
 import { GuestLogin } from "../../../../clients/host/guestLogin";
-import type { Hypervisor } from "../../../../clients/host/host";
+import type { HostClient } from "../../../../clients/host/host";
 import { HostPool } from "../../../../provider/lifecycle/pool";
-import { configSchema } from "../../../../base/configSchema";
+import { localConfigSchema } from "../../../../base/configSchema";
 import { login } from "../../../../clients/ssh/connection";
 import { Wait, within } from "../../../../base/wait";
 import type { Context } from "../../../../provider/lifecycle/resource";
-import { k0sNode } from "../../../../provider/resources/k0sNode";
+import { k0sNodeResource } from "../../../../provider/resources/k0sNode";
 import { vmsFacts } from "../../../grpc/vmFacts";
 import { contextOf } from "../../provider/context";
 import { wantedOf } from "../../provider/clusterStandIns";
@@ -25,14 +25,14 @@ const members = {
 };
 
 let context: Context;
-let hypervisor: Hypervisor;
+let hypervisor: HostClient;
 /** The address of each login that was tried. */
 let logins: string[];
 
 beforeEach(() => {
   const h = { address: "192.0.2.1", user: "root", hostKey };
   const cluster = { name: "production", members, drain: {} };
-  const pool = new HostPool(configSchema.parse({ hosts: { h }, agent: false, cluster }));
+  const pool = new HostPool(localConfigSchema.parse({ hosts: { h }, agent: false, cluster }));
   context = { ...contextOf("urn"), pool, deadline: Date.now() + 5_000 };
   hypervisor = pool.get("h");
   logins = [];
@@ -48,13 +48,13 @@ afterEach(() => jest.useRealTimers());
 
 /** The host has no VM kc2. */
 const factsOf = (active: "active" | "inactive"): HostFacts =>
-  parseFacts("h", vmsFacts([{ name: "kc1", phase: "ready", active, hostKey }]), 1);
+  parseHostFacts("h", vmsFacts([{ name: "kc1", phase: "ready", active, hostKey }]), 1);
 
 test("no resource logs in to controllers whose VMs do not run", async () => {
   jest.spyOn(hypervisor, "read").mockResolvedValue(factsOf("inactive"));
   for (const wanted of [wantedOf("kw1"), wantedOf("kw2")]) {
-    expect(await k0sNode.observe(context, wanted, undefined)).toBeUndefined();
-    await k0sNode.refuse?.(context, wanted, undefined, undefined, undefined);
+    expect(await k0sNodeResource.observe(context, wanted, undefined)).toBeUndefined();
+    await k0sNodeResource.refuse?.(context, wanted, undefined, undefined, undefined);
   }
   await expect(context.pool.cluster().observe(context)).rejects.toMatchObject({
     reason: "unreachable",

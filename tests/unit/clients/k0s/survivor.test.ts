@@ -3,7 +3,7 @@ import { documented } from "../../../troubleshooting";
 import { contextOf } from "../../provider/context";
 import { RUNNING } from "../../provider/resources/k0sCluster/clusterViews";
 import { GuestStandIn } from "../../provider/clusterStandIns";
-import { survivorOf } from "../../../../clients/k0s/identity";
+import { findLiveController } from "../../../../clients/k0s/identity";
 
 const STARTING = { ...RUNNING, isApiReady: false };
 const call = contextOf("urn");
@@ -12,17 +12,17 @@ const cluster = { name: "production", caFingerprint: RUNNING.caFingerprint };
 test("one that was read while it started is read again, if no other one answers", async () => {
   const kc1 = new GuestStandIn("kc1", STARTING);
   const kc2 = new GuestStandIn("kc2", RUNNING);
-  expect(await survivorOf(call, cluster, [kc1, kc2])).toBe(kc2);
+  expect(await findLiveController(call, cluster, [kc1, kc2])).toBe(kc2);
   expect(kc1.reads).toBe(1);
   kc1.readAgain = () => Promise.resolve(RUNNING);
-  expect(await survivorOf(call, cluster, [kc1])).toBe(kc1);
+  expect(await findLiveController(call, cluster, [kc1])).toBe(kc1);
 });
 
 test("without one, the error names each controller and its cause", async () => {
   const away = new GuestStandIn("kc2", RUNNING);
   away.isSilent = true;
   const controllers = [new GuestStandIn("kc1", STARTING), away];
-  const failure = survivorOf(call, cluster, controllers);
+  const failure = findLiveController(call, cluster, controllers);
   await expect(failure).rejects.toThrow(documented("lost quorum", 1));
   await expect(failure).rejects.toThrow(/^production: no controller.*kc2: no answer; kc1: its API/);
 });

@@ -3,7 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { parseGuestFacts } from "../../../../clients/host/facts/guestFacts";
 import { parseK0sFacts } from "../../../../clients/host/facts/k0sFacts";
 import type { K0sFacts } from "../../../../clients/host/facts/k0sFacts";
-import { hasIdentity } from "../../../../clients/k0s/identity";
+import { hasApiIdentity } from "../../../../clients/k0s/identity";
 import { K0sGuest } from "../../../../clients/k0s/k0sGuest";
 import { kubeconfigStatus, makeKubeconfig } from "../../../../clients/k0s/kubeconfig";
 import { CA, CA_FINGERPRINT } from "../../../scripts/fakeK0s";
@@ -39,7 +39,7 @@ test.each([
   "%d ms after its begin, an identity counts: %s, and a kubeconfig is %s",
   (ms, counts, status) => {
     setClock(ms);
-    expect(hasIdentity(factsWith("identity"))).toBe(counts);
+    expect(hasApiIdentity(factsWith("identity"))).toBe(counts);
     const server = "https://192.0.2.1:6443";
     const text = makeKubeconfig("k", server, { ca: CA, cert: CA, key: "k", expires: begins });
     expect(kubeconfigStatus(text, { server, caFingerprint: CA_FINGERPRINT })).toBe(status);

@@ -1,6 +1,6 @@
 /** Waits for a state of the cluster, on a machine that sleeps in the meantime. */
-import type { Observed } from "../../../../clients/k0s/observed";
-import { awaitCluster } from "../../../../clients/k0s/waiting";
+import type { K0sState } from "../../../../clients/k0s/observed";
+import { awaitClusterState } from "../../../../clients/k0s/waiting";
 import { contextOf } from "../../provider/context";
 import { node, observedOf } from "../../provider/clusterStandIns";
 
@@ -14,10 +14,10 @@ beforeEach(() => {
 afterEach(() => jest.restoreAllMocks());
 
 /** The machine sleeps for an hour during the first look. Each later look takes 20 s. */
-function awaitReady(isReadyAfterwards: boolean): Promise<Observed> {
+function awaitReady(isReadyAfterwards: boolean): Promise<K0sState> {
   let looks = 0;
   const cluster = {
-    observeAgain: (): Promise<Observed> => {
+    observeAgain: (): Promise<K0sState> => {
       looks += 1;
       now += looks === 1 ? HOUR_MS : 20_000;
       const isReady = looks > 1 && isReadyAfterwards;
@@ -25,7 +25,7 @@ function awaitReady(isReadyAfterwards: boolean): Promise<Observed> {
     },
   };
   const call = { ...contextOf("urn"), deadline: now + 24 * HOUR_MS };
-  return awaitCluster(call, cluster, {
+  return awaitClusterState(call, cluster, {
     name: "kw1",
     what: "its node is Ready again",
     seconds: 600,

@@ -8,7 +8,7 @@ import type { Server } from "node:https";
 import { connect } from "node:net";
 import { resolve } from "node:path";
 import { TLSSocket } from "node:tls";
-import type { Endpoint } from "../../../../clients/kube/connection";
+import type { KubeApiEndpoint } from "../../../../clients/kube/connection";
 
 const fixture = (file: string): string =>
   readFileSync(resolve(__dirname, "..", "..", "..", "fixtures", "api", file), "utf8");
@@ -42,7 +42,7 @@ export interface ApiServer {
   /** So many requests get no answer: their connection is closed. */
   broken: number;
   answer: (request: Request) => Answer | Promise<Answer>;
-  endpoint: Endpoint;
+  endpoint: KubeApiEndpoint;
   stop: () => Promise<void>;
 }
 

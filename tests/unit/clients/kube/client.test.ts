@@ -1,10 +1,14 @@
 /** The client against real HTTPS servers: certificates, controllers that are down, limits. */
 import { Duplex } from "node:stream";
 import { ApiConnection } from "../../../../clients/kube/connection";
-import type { Endpoint } from "../../../../clients/kube/connection";
+import type { KubeApiEndpoint } from "../../../../clients/kube/connection";
 import { KubeClient } from "../../../../clients/kube/client";
-import { Controllers } from "../../../../clients/kube/controllers";
-import { hasSeveralBudgets, isConflict, isTooManyRequests } from "../../../../clients/kube/failure";
+import { KubeApiFailover } from "../../../../clients/kube/controllers";
+import {
+  isMultiplePdbError,
+  isConflict,
+  isTooManyRequests,
+} from "../../../../clients/kube/failure";
 import { listEtcdMembers } from "../../../../clients/kube/lists";
 import type { Limits } from "../../../../base/wait";
 import { identity, startApiServer } from "./apiServer";
@@ -12,7 +16,7 @@ import type { ApiServer } from "./apiServer";
 import { pod } from "../../provider/clusterStandIns";
 
 const servers: ApiServer[] = [];
-const opened: Controllers[] = [];
+const opened: KubeApiFailover[] = [];
 afterEach(async () => {
   for (const controllers of opened.splice(0)) controllers.close();
   for (const server of servers.splice(0)) await server.stop();
@@ -29,14 +33,14 @@ const limits = (seconds = 20): Limits => ({
   signal: new AbortController().signal,
 });
 
-function controllersOf(endpoints: Endpoint[]): Controllers {
+function controllersOf(endpoints: KubeApiEndpoint[]): KubeApiFailover {
   const connections = endpoints.map((one) => new ApiConnection(one, identity, 2));
-  const controllers = new Controllers("production", connections);
+  const controllers = new KubeApiFailover("production", connections);
   opened.push(controllers);
   return controllers;
 }
 
-const clientOf = (endpoints: Endpoint[], within = limits()): KubeClient =>
+const clientOf = (endpoints: KubeApiEndpoint[], within = limits()): KubeClient =>
   new KubeClient(controllersOf(endpoints), within);
 
 const node = (name: string, more: object = {}): object => ({
@@ -53,7 +57,7 @@ const node = (name: string, more: object = {}): object => ({
   ...more,
 });
 
-const isDown: Endpoint = {
+const isDown: KubeApiEndpoint = {
   name: "kc9",
   address: "198.18.0.29",
   open: () => Promise.reject(new Error("connect: no route to host")),
@@ -198,7 +202,7 @@ test("Kubernetes sends the refusal of a pod with two budgets as a success", asyn
   const refusal = { kind: "Status", apiVersion: "v1", status: "Failure", message, code: 500 };
   api.answer = () => [201, refusal];
   const failed: unknown = await client.evict(web).catch((error: unknown) => error);
-  expect(hasSeveralBudgets(failed)).toBe(true);
+  expect(isMultiplePdbError(failed)).toBe(true);
   expect(failed).toMatchObject({ message });
   api.answer = () => [201, { kind: "Status", apiVersion: "v1", status: "Success", code: 201 }];
   await client.evict(web);
@@ -259,7 +263,7 @@ test.each([
 
 test("a server that never answers the handshake ends at the limit of a connection", async () => {
   const hole = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => done() });
-  const silent: Endpoint = { ...isDown, open: () => Promise.resolve(hole) };
+  const silent: KubeApiEndpoint = { ...isDown, open: () => Promise.resolve(hole) };
   await expect(clientOf([silent]).listNodes()).rejects.toThrow(
     "kc9: timed out while connecting to the API at 198.18.0.29:6443",
   );
@@ -282,7 +286,7 @@ test("a connection that breaks is opened again", async () => {
   const api = await server("kc1", "198.18.0.21");
   api.answer = () => [200, { items: [], metadata: {} }];
   const streams: { destroy(): void }[] = [];
-  const open: Endpoint["open"] = async (within, port) => {
+  const open: KubeApiEndpoint["open"] = async (within, port) => {
     const stream = await api.endpoint.open(within, port);
     streams.push(stream);
     return stream;

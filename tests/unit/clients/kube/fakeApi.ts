@@ -1,7 +1,7 @@
 /** The API of a cluster in memory: objects by path, merge patches, applies, lists by label. */
-import type { ApiAnswer, ApiRequest } from "../../../../clients/kube/connection";
-import { failureOf } from "../../../../clients/kube/failure";
-import { ObjectClient } from "../../../../clients/kube/objectClient";
+import type { HttpAnswer, KubeApiRequest } from "../../../../clients/kube/connection";
+import { parseKubeApiError } from "../../../../clients/kube/failure";
+import { KubeRestClient } from "../../../../clients/kube/objectClient";
 import type { ObjectApi } from "../../../../clients/kube/objectClient";
 import type { Limits } from "../../../../base/wait";
 import { identity } from "./apiServer";
@@ -13,17 +13,17 @@ export class FakeApi {
   readonly requests: string[] = [];
   readonly bodies: unknown[] = [];
   /** Called before each answer, to change the objects. */
-  before: (request: ApiRequest) => void = () => undefined;
+  before: (request: KubeApiRequest) => void = () => undefined;
 
   objects(call: Limits): ObjectApi {
-    return new ObjectClient(this, call);
+    return new KubeRestClient(this, call);
   }
 
   set(path: string, object: object): void {
     this.objects_.set(path, object);
   }
 
-  async request(_call: object, request: ApiRequest): Promise<ApiAnswer> {
+  async request(_call: object, request: KubeApiRequest): Promise<HttpAnswer> {
     await Promise.resolve();
     const [path = ""] = request.path.split("?");
     this.requests.push(`${request.method} ${request.path}`);
@@ -37,11 +37,14 @@ export class FakeApi {
     if (/\/v\d+$/.test(path)) return answerOf({ resources: [] });
     const inside = [...this.objects_].filter(([one]) => one.startsWith(`${path}/`));
     if (inside.length > 0) return answerOf({ items: inside.map(([, object]) => object) });
-    throw failureOf(404, JSON.stringify({ reason: "NotFound", message: `${path} not found` }));
+    throw parseKubeApiError(
+      404,
+      JSON.stringify({ reason: "NotFound", message: `${path} not found` }),
+    );
   }
 }
 
-const answerOf = (body: object): ApiAnswer => ({
+const answerOf = (body: object): HttpAnswer => ({
   status: 200,
   body: JSON.stringify(body),
 });

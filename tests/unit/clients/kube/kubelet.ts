@@ -9,13 +9,13 @@ import type { Socket } from "node:net";
 import { connect } from "node:net";
 import { resolve } from "node:path";
 import type { Duplex } from "node:stream";
-import type { Endpoint } from "../../../../clients/kube/connection";
+import type { KubeApiEndpoint } from "../../../../clients/kube/connection";
 
 const fixture = (file: string): string =>
   readFileSync(resolve(__dirname, "..", "..", "..", "fixtures", "api", file), "utf8");
 
 export interface Kubelet {
-  endpoint: Endpoint;
+  endpoint: KubeApiEndpoint;
   /** What was asked for. */
   paths: string[];
   /** What the kubelet says instead of a connection. */

@@ -1,8 +1,8 @@
 /** If no controller answers, the remedy depends on why. */
 import { ProviderError } from "../../../../base/errors";
-import { noAnswer } from "../../../../clients/kube/failure";
+import { noControllerError } from "../../../../clients/kube/failure";
 
-const remedyOf = (...errors: unknown[]) => noAnswer("prod", ["c1: closed"], errors).remedy;
+const remedyOf = (...errors: unknown[]) => noControllerError("prod", ["c1: closed"], errors).remedy;
 
 test("a refused login comes before other causes, and is no reason for a restore", () => {
   const down = new ProviderError("unreachable", "hv1: no route", "Check the network.");
@@ -24,6 +24,10 @@ test.each([
 
 test("the remedy names the controller that has the fault", () => {
   const wrongName = Object.assign(new Error("TLS"), { code: "ERR_TLS_CERT_ALTNAME_INVALID" });
-  const { remedy } = noAnswer("prod", ["c1: closed", "c2: TLS"], [new Error("closed"), wrongName]);
+  const { remedy } = noControllerError(
+    "prod",
+    ["c1: closed", "c2: TLS"],
+    [new Error("closed"), wrongName],
+  );
   expect(remedy).toContain("pulumi-microvm ssh c2 systemctl restart k0s");
 });

@@ -6,7 +6,7 @@ import { connect } from "node:net";
 import { Duplex } from "node:stream";
 import { text } from "node:stream/consumers";
 import { ApiConnection } from "../../../../clients/kube/connection";
-import { Controllers } from "../../../../clients/kube/controllers";
+import { KubeApiFailover } from "../../../../clients/kube/controllers";
 import { withLocalPort } from "../../../../clients/kube/localPort";
 import { startKubelet } from "./kubelet";
 import type { Kubelet } from "./kubelet";
@@ -19,7 +19,7 @@ const limits = (seconds = 20) => ({
 const TARGET = { namespace: "gitea", pod: "gitea-0", port: 3000 };
 
 let kubelet: Kubelet;
-let controllers: Controllers;
+let controllers: KubeApiFailover;
 /** What the pod listens with. */
 let pod: Server;
 let onPod: (socket: Socket) => void;
@@ -30,7 +30,9 @@ beforeEach(async () => {
   const address = pod.address();
   const port = typeof address === "object" && address !== null ? address.port : 0;
   kubelet = await startKubelet(() => connect(port, "127.0.0.1"));
-  controllers = new Controllers("production", [new ApiConnection(kubelet.endpoint, identity, 5)]);
+  controllers = new KubeApiFailover("production", [
+    new ApiConnection(kubelet.endpoint, identity, 5),
+  ]);
 });
 afterEach(async () => {
   controllers.close();
@@ -86,7 +88,7 @@ test("a server that has no way to the node is unreachable", async () => {
 test("a controller that refuses the connection is unreachable", async () => {
   const open = (): Promise<Duplex> => Promise.reject(new Error("connection refused"));
   const connection = new ApiConnection({ ...kubelet.endpoint, open }, identity, 5);
-  const failed = new Controllers("production", [connection]).forward(limits(), TARGET);
+  const failed = new KubeApiFailover("production", [connection]).forward(limits(), TARGET);
   await expect(failed).rejects.toMatchObject({ reason: "unreachable" });
   await expect(failed).rejects.toThrow(/kc1: connection refused/);
 });

@@ -1,9 +1,9 @@
 /** YAML streams, such as the manifests of Flux and of charts. */
-import { yamlDocuments } from "../../../../clients/kube/yamlDocuments";
+import { parseYamlStream } from "../../../../clients/kube/yamlDocuments";
 
 test("reads all documents, and other work continues in the meantime", async () => {
   const order: string[] = [];
-  const reading = yamlDocuments("---\na: 1\n---\n# nothing\n---\n- b\n").then((documents) => {
+  const reading = parseYamlStream("---\na: 1\n---\n# nothing\n---\n- b\n").then((documents) => {
     order.push("read");
     return documents;
   });
@@ -13,5 +13,5 @@ test("reads all documents, and other work continues in the meantime", async () =
 });
 
 test("an empty stream has no documents", async () => {
-  expect(await yamlDocuments("")).toEqual([]);
+  expect(await parseYamlStream("")).toEqual([]);
 });

@@ -6,12 +6,12 @@ import { ProviderError } from "../../../../base/errors";
 import { awaitGates } from "../../../../clients/readiness/gate";
 import type { Gate } from "../../../../clients/readiness/gate";
 import {
-  cephReady,
-  crdEstablished,
-  defaultStorageClass,
-  nodesReady,
+  cephGate,
+  crdEstablishedGate,
+  storageClassGate,
+  nodesReadyGate,
 } from "../../../../clients/readiness/platform";
-import { unmetBy, workloadReady } from "../../../../clients/readiness/workloads";
+import { whyWorkloadNotReady, workloadGate } from "../../../../clients/readiness/workloads";
 import { contextOf } from "../../provider/context";
 
 /** Path -> what the API has there. */
@@ -55,14 +55,14 @@ test.each([
 ])("%s with %j and %j: %s", (kind, spec, status, expected) => {
   const metadata = { name: "x", namespace: "apps", generation: 4 };
   const object = { kind, metadata, spec, status: { observedGeneration: 4, ...status } };
-  expect(unmetBy(parseKubeObject(object))?.why).toBe(expected);
+  expect(whyWorkloadNotReady(parseKubeObject(object))?.why).toBe(expected);
 });
 
 test("a DaemonSet does not wait for the pod of a node that may be down, while it is", async () => {
   const path = "/apis/apps/v1/namespaces/apps/daemonsets/x";
   const status = { desiredNumberScheduled: 3, numberReady: 2, updatedNumberScheduled: 2 };
   const wanted = { kind: "DaemonSet", namespace: "apps", name: "x", path };
-  const gate = workloadReady(wanted, new Set(["a"]));
+  const gate = workloadGate(wanted, new Set(["a"]));
   const objects = (readiness: string) => ({
     [path]: { spec: {}, status },
     "/api/v1/nodes": [{ metadata: { name: "a" }, ...ready("Ready", readiness) }],
@@ -77,17 +77,17 @@ test("nodes, CRDs and storage classes", async () => {
     ...ready("Ready", status),
   });
   const nodes = "/api/v1/nodes";
-  expect(await why(nodesReady(new Set()), {})).toBe("the cluster has no nodes");
+  expect(await why(nodesReadyGate(new Set()), {})).toBe("the cluster has no nodes");
   expect(
-    await why(nodesReady(new Set()), { [nodes]: [node("a", "True"), node("b", "Unknown")] }),
+    await why(nodesReadyGate(new Set()), { [nodes]: [node("a", "True"), node("b", "Unknown")] }),
   ).toBe("not Ready: b");
-  expect(await why(nodesReady(new Set()), { [nodes]: [node("a", "True")] })).toBeUndefined();
+  expect(await why(nodesReadyGate(new Set()), { [nodes]: [node("a", "True")] })).toBeUndefined();
 
-  const stopped = nodesReady(new Set(["b"]));
+  const stopped = nodesReadyGate(new Set(["b"]));
   const both = { [nodes]: [node("a", "True"), node("b", "Unknown")] };
   expect(await why(stopped, both)).toBeUndefined();
 
-  const crd = crdEstablished("x.example.com");
+  const crd = crdEstablishedGate("x.example.com");
   const crdPath = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/x.example.com";
   expect(await why(crd, {})).toBe("it does not exist");
   expect(await why(crd, { [crdPath]: ready("Established", "False") })).toMatch(/does not serve/);
@@ -95,15 +95,15 @@ test("nodes, CRDs and storage classes", async () => {
 
   const classes = "/apis/storage.k8s.io/v1/storageclasses";
   const annotations = { "storageclass.kubernetes.io/is-default-class": "true" };
-  expect(await why(defaultStorageClass, { [classes]: [{ metadata: { name: "slow" } }] })).toBe(
+  expect(await why(storageClassGate, { [classes]: [{ metadata: { name: "slow" } }] })).toBe(
     "the cluster has only slow",
   );
   const found = [{ metadata: { name: "fast", annotations } }];
-  expect(await why(defaultStorageClass, { [classes]: found })).toBeUndefined();
+  expect(await why(storageClassGate, { [classes]: found })).toBeUndefined();
 });
 
 test("a CephCluster that is Ready needs its OSDs too", async () => {
-  const gate = cephReady("rook-ceph", "ceph", 2);
+  const gate = cephGate("rook-ceph", "ceph", 2);
   const path = "/apis/ceph.rook.io/v1/namespaces/rook-ceph/cephclusters/ceph";
   const osds = "/apis/apps/v1/namespaces/rook-ceph/deployments";
   const cluster = (phase: string) => ({ [path]: { status: { phase } } });
@@ -125,7 +125,7 @@ test("a CephCluster that is Ready needs its OSDs too", async () => {
 test("the pools of a CephCluster must take a write", async () => {
   const rook = "/apis/ceph.rook.io/v1/namespaces/r";
   const look = (status: object, details = {}, needsWrites = true) =>
-    why(cephReady("r", "c", 1, needsWrites), {
+    why(cephGate("r", "c", 1, needsWrites), {
       [`${rook}/cephclusters/c`]: { status: { phase: "Ready", ceph: { details } } },
       [`${rook}/cephblockpools`]: { metadata: { name: "p", generation: 2 }, status },
       "/apis/apps/v1/namespaces/r/deployments": ready("Available"),
@@ -169,7 +169,7 @@ describe("a wait for gates", () => {
         return Promise.resolve(unmet);
       },
     };
-    const gates = [workloadReady({ kind: "DaemonSet", ...metadata, path }), nodes];
+    const gates = [workloadGate({ kind: "DaemonSet", ...metadata, path }), nodes];
     const work = awaitGates(contextOf("urn"), { objects }, { ...waiting, seconds: 2, gates });
     await expect(work).rejects.toThrow("0 of 2 pods are ready");
   });
@@ -186,7 +186,7 @@ describe("a wait for gates", () => {
         status: { phase: "Bound" },
       },
     });
-    const gates = [workloadReady({ kind: "Deployment", ...metadata, path })];
+    const gates = [workloadGate({ kind: "Deployment", ...metadata, path })];
     const error = awaitGates(contextOf("urn"), { objects: () => objects }, { ...waiting, gates });
     await expect(error).rejects.toThrow(/\n {2}volume claim gitea\/data: Bound to pvc-1$/);
   });
@@ -208,7 +208,7 @@ describe("a wait for gates", () => {
       ],
     });
     const status = jest.fn();
-    const gates = [workloadReady({ kind: "Deployment", ...metadata, path })];
+    const gates = [workloadGate({ kind: "Deployment", ...metadata, path })];
     const wait = { name: "demo", seconds: 20, pollMs: 6000, gates };
     const call = { ...contextOf("urn"), deadline: Infinity, status };
     const work = awaitGates(call, { objects: () => objects }, wait).catch(String);

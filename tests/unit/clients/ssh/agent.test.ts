@@ -5,12 +5,12 @@ import type { Server, Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Client } from "../../../../clients/ssh/client";
-import { parseConfig } from "../../../../provider/protocol/configuration";
+import { parseProviderConfig } from "../../../../provider/protocol/configuration";
 import type { SshHop } from "../../../../contract/resources/config";
-import { connect } from "../../../../clients/ssh/connection";
-import { sshFiles } from "../../../../clients/ssh/sshConfig";
+import { connectSsh } from "../../../../clients/ssh/connection";
+import { sshConfigFiles } from "../../../../clients/ssh/sshConfig";
 import { Wait } from "../../../../base/wait";
-import { Secret } from "../../../../base/wire";
+import { SecretValue } from "../../../../base/wire";
 import { keyPair, startScriptedHost } from "../../../grpc/scriptedHost";
 import type { ScriptedHost } from "../../../grpc/scriptedHost";
 import { documented } from "../../../troubleshooting";
@@ -72,9 +72,9 @@ const hop = (): SshHop => {
 };
 
 function login(hv1 = hop(), more = {}): Promise<Client> {
-  const config = parseConfig({ hosts: JSON.stringify({ hv1 }), ...more });
+  const config = parseProviderConfig({ hosts: JSON.stringify({ hv1 }), ...more });
   const limits = { deadline: Date.now() + 20_000, signal: new AbortController().signal };
-  return connect("hv1", hv1, config, new Wait("hv1", limits));
+  return connectSsh("hv1", hv1, config, new Wait("hv1", limits));
 }
 
 const securityKey = Buffer.concat([
@@ -120,10 +120,10 @@ test("a host that accepts the secret key needs no key of the agent, also for cop
   const { privateKey, publicKey } = keyPair();
   host.accepted = publicKey;
   const hv1 = hop();
-  const target = { hop: hv1, config: parseConfig({ hosts: "{}" }) };
-  expect(sshFiles("/run", target).get("config")).not.toContain("IdentityAgent none");
-  (await login(hv1, { privateKey: new Secret(privateKey) })).end();
-  expect(sshFiles("/run", target).get("config")).toContain("IdentityAgent none");
+  const target = { hop: hv1, config: parseProviderConfig({ hosts: "{}" }) };
+  expect(sshConfigFiles("/run", target).get("config")).not.toContain("IdentityAgent none");
+  (await login(hv1, { privateKey: new SecretValue(privateKey) })).end();
+  expect(sshConfigFiles("/run", target).get("config")).toContain("IdentityAgent none");
 });
 
 test("a jump host refuses a key once, however many hosts are behind it", async () => {
@@ -134,14 +134,14 @@ test("a jump host refuses a key once, however many hosts are behind it", async (
   writeFileSync(file, right.privateKey);
   const inner = await startScriptedHost(wrong.publicKey);
   host.tunnels.set("192.0.2.11:22", inner.port);
-  const config = parseConfig({
+  const config = parseProviderConfig({
     ...{ hosts: "{}", identityFiles: JSON.stringify([file]) },
-    privateKey: new Secret(wrong.privateKey),
+    privateKey: new SecretValue(wrong.privateKey),
   });
   const limits = { deadline: Date.now() + 60_000, signal: new AbortController().signal };
   const behind = { address: "192.0.2.11", port: 22, user: "root", hostKey: inner.hostKey };
   const logins = ["hv1", "hv2", "hv3"].map(async (name) =>
-    (await connect(name, { ...behind, jump: hop() }, config, new Wait(name, limits))).end(),
+    (await connectSsh(name, { ...behind, jump: hop() }, config, new Wait(name, limits))).end(),
   );
   await Promise.all(logins).finally(inner.stop);
   expect(host.offered.filter((key) => wrong.publicKey.endsWith(key))).toHaveLength(1);
@@ -152,12 +152,12 @@ test("an agent has 30 s to sign, because it may wait for a PIN or a touch", asyn
   host.accepted = publicKey;
   await agentHas(Buffer.from(publicKey.split(" ")[1] ?? "", "base64"));
   const asked = new Promise<Socket>((resolve) => (onSign = resolve));
-  const config = parseConfig({ hosts: JSON.stringify({ hv1: hop() }) });
+  const config = parseProviderConfig({ hosts: JSON.stringify({ hv1: hop() }) });
   const run = new AbortController();
   jest.useFakeTimers({ doNotFake: ["nextTick", "queueMicrotask", "setImmediate"] });
   try {
     const wait = new Wait("hv1", { deadline: Date.now() + 600_000, signal: run.signal });
-    const failed = expect(connect("hv1", hop(), config, wait)).rejects.toThrow("PIN or a touch");
+    const failed = expect(connectSsh("hv1", hop(), config, wait)).rejects.toThrow("PIN or a touch");
     const socket = await asked;
     await jest.advanceTimersByTimeAsync(29_000);
     expect([wait.cause, socket.closed]).toEqual(["", false]);

@@ -1,7 +1,7 @@
 /** What an error of a login means. */
 import { HOST_ADVICE, loginError } from "../../../../clients/ssh/loginErrors";
-import { progressIn } from "../../../../clients/ssh/loginLog";
-import { shellError } from "../../../../clients/ssh/shellErrors";
+import { parseSshLoginLog } from "../../../../clients/ssh/loginLog";
+import { loginShellError } from "../../../../clients/ssh/shellErrors";
 
 const hop = { user: "root", hostKey: "ssh-ed25519 AAAA" };
 const KEYS = { skipped: ["/id has a passphrase"], count: 7, usesAgent: false };
@@ -12,7 +12,7 @@ const AT = "192.0.2.11 port 22";
 
 /** The error for what `ssh -v` has printed. */
 function errorOf(lines: string[], timedOutWhile?: string, keys = {}) {
-  const failure = { ...progressIn(`${lines.join("\r\n")}\r\n`), timedOutWhile };
+  const failure = { ...parseSshLoginLog(`${lines.join("\r\n")}\r\n`), timedOutWhile };
   return loginError("hv1", hop, failure, { ...KEYS, agentError: undefined, ...keys }, HOST_ADVICE);
 }
 
@@ -65,5 +65,5 @@ test.each([
   ["head: write error: No space left on device", "a file system is full"],
   ["WARNING: Your password has expired.", "has expired"],
 ])("a script that ends with %j", (line, cause) => {
-  expect(shellError("hv1", `welcome\n  ${line}`)?.what).toContain(`${cause}: ${line}`);
+  expect(loginShellError("hv1", `welcome\n  ${line}`)?.what).toContain(`${cause}: ${line}`);
 });

@@ -1,17 +1,22 @@
 import { execFileSync } from "node:child_process";
 import * as fc from "fast-check";
-import { COMMAND, encodeParameters, encodeStdin, script } from "../../../../clients/ssh/script";
+import {
+  SCRIPT_LOADER,
+  encodeScriptParameters,
+  encodeScriptStdin,
+  assembleScript,
+} from "../../../../clients/ssh/script";
 
 const nonce = "n0nce";
 
 /** Runs a script exactly as a host does: the constant command, and everything else on stdin. */
 function onHost(text: string, parameters: Record<string, string>, payload = ""): string {
-  const stdin = encodeStdin(text, { ...parameters, nonce }, payload);
-  return execFileSync("/bin/sh", ["-c", COMMAND], { input: stdin, encoding: "utf8" });
+  const stdin = encodeScriptStdin(text, { ...parameters, nonce }, payload);
+  return execFileSync("/bin/sh", ["-c", SCRIPT_LOADER], { input: stdin, encoding: "utf8" });
 }
 
 describe("scripts on a host", () => {
-  const echo = `${script("lib")}\nread_parameters\nprintf '%s' "$p_value"\n`;
+  const echo = `${assembleScript("lib")}\nread_parameters\nprintf '%s' "$p_value"\n`;
 
   test("a value reaches the script unchanged and is never executed", () => {
     const nasty = fc
@@ -42,23 +47,25 @@ describe("scripts on a host", () => {
 
   test("a line break in a value is rejected", () => {
     for (const value of ["a\nb", "a\0b", "a\rb", "\u001b[2J"]) {
-      expect(() => encodeParameters({ value })).toThrow("control characters");
+      expect(() => encodeScriptParameters({ value })).toThrow("control characters");
     }
   });
 
   test("the payload after the parameters is left to the script", () => {
-    expect(onHost(`${script("lib")}\nread_parameters\ncat\n`, { value: "x" }, "a\n\0b\n")).toBe(
-      "a\n\0b\n",
-    );
+    expect(
+      onHost(`${assembleScript("lib")}\nread_parameters\ncat\n`, { value: "x" }, "a\n\0b\n"),
+    ).toBe("a\n\0b\n");
   });
 
   test("finish prints the nonce", () => {
-    expect(onHost(`${script("lib")}\nread_parameters\nfinish\n`, {})).toBe(`${nonce} done\n`);
+    expect(onHost(`${assembleScript("lib")}\nread_parameters\nfinish\n`, {})).toBe(
+      `${nonce} done\n`,
+    );
   });
 
   /** What `fail` prints of a text, for example lines of a journal or of a build log. */
   function failed(text: string, remedy: string): string[] {
-    const fail = `${script("lib")}\nread_parameters\n(fail operation "$(cat)" ${remedy}) || :\n`;
+    const fail = `${assembleScript("lib")}\nread_parameters\n(fail operation "$(cat)" ${remedy}) || :\n`;
     return onHost(fail, {}, text).split("\t");
   }
 

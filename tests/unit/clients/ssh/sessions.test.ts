@@ -1,9 +1,9 @@
 /** How runs share the SSH sessions of a machine. */
-import { Transport } from "../../../../clients/ssh/transport";
+import { SshTransport } from "../../../../clients/ssh/transport";
 import { Wait } from "../../../../base/wait";
 
 test("a read finds a session while operations use all others, maybe for hours", async () => {
-  const transport = new Transport("hv1", () => new Promise(() => undefined));
+  const transport = new SshTransport("hv1", () => new Promise(() => undefined));
   const end = new AbortController();
   const withSession: string[] = [];
   const begin = (name: string, isBrief: boolean): Promise<unknown> => {

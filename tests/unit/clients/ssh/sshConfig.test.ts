@@ -1,8 +1,8 @@
 /** Copies use OpenSSH with the same pins. Every line that ensures this must remain. */
 import { homedir } from "node:os";
 import * as fc from "fast-check";
-import { configSchema } from "../../../../base/configSchema";
-import { sshFiles } from "../../../../clients/ssh/sshConfig";
+import { localConfigSchema } from "../../../../base/configSchema";
+import { sshConfigFiles } from "../../../../clients/ssh/sshConfig";
 
 const key = (name: string): string => `ssh-ed25519 ${Buffer.from(name).toString("base64")}`;
 const hop = (address: string, user: string, port = 22) => ({
@@ -40,7 +40,7 @@ const PINNED = [
 ];
 
 test("each hop is checked strictly against its own pin, under a unique name", () => {
-  const files = sshFiles("/run/private", { hop: jumped, config });
+  const files = sshConfigFiles("/run/private", { hop: jumped, config });
   expect(files.get("known_hosts")).toBe(
     `pulumi-microvm-host ${key("hv1.example")}\n` +
       `pulumi-microvm-jump1 ${key("192.0.2.2")}\n` +
@@ -71,7 +71,7 @@ test("each hop is checked strictly against its own pin, under a unique name", ()
 });
 
 test("without the agent, only the configured keys are offered, the secret first", () => {
-  const files = sshFiles("/run/private", {
+  const files = sshConfigFiles("/run/private", {
     hop: hop("192.0.2.1", "root"),
     config: { ...config, identityFiles: ["/home/a b/100%"], privateKey: "\nSECRET\n\n" },
   });
@@ -87,7 +87,7 @@ test("without the agent, only the configured keys are offered, the secret first"
 });
 
 test("with the agent, its keys are offered too; without a secret, no file is named for it", () => {
-  const files = sshFiles("/run/private", {
+  const files = sshConfigFiles("/run/private", {
     hop: hop("192.0.2.1", "root"),
     config: { ...config, agent: true },
   });
@@ -122,10 +122,10 @@ test("any address, user or file name is refused or appears unchanged on one line
     identityFiles: files,
   });
   const config = (given: unknown): string[] | undefined => {
-    const { data } = configSchema.safeParse(given);
+    const { data } = localConfigSchema.safeParse(given);
     const hv1 = data?.hosts["hv1"];
     if (data === undefined || hv1 === undefined) return undefined;
-    return (sshFiles("/run/private", { hop: hv1, config: data }).get("config") ?? "")
+    return (sshConfigFiles("/run/private", { hop: hv1, config: data }).get("config") ?? "")
       .split("\n")
       .map((line) => line.trim());
   };

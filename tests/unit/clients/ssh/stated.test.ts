@@ -2,9 +2,12 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
-import { hostsJson } from "../../../../components/providerInputs";
+import { providerHostsJson } from "../../../../components/providerInputs";
 import { checkout } from "../../../../lab/paths";
-import { diffConfig, parseConfig } from "../../../../provider/protocol/configuration";
+import {
+  diffProviderConfig,
+  parseProviderConfig,
+} from "../../../../provider/protocol/configuration";
 import { parseSite } from "../../../siteFiles";
 
 function configWith(ssh: object): { hosts: string } {
@@ -12,14 +15,14 @@ function configWith(ssh: object): { hosts: string } {
   const document = parseDocument(readFileSync(file, "utf8"));
   document.delete("gitops");
   for (const [key, value] of Object.entries(ssh)) document.setIn(["ssh", key], value);
-  return { hosts: hostsJson(parseSite(document.toString(), file).hypervisors) };
+  return { hosts: providerHostsJson(parseSite(document.toString(), file).hypervisors) };
 }
 
 test("a stated default reaches the provider, and is no change", () => {
   const [silent, stated] = [configWith({}), configWith({ user: "root", port: 22 })];
   expect(silent.hosts).not.toContain("Stated");
   const marks = { isUserStated: true, isPortStated: true };
-  expect(parseConfig(stated).hosts["hv1"]).toMatchObject(marks);
-  expect([...diffConfig(silent, stated).keys()]).toEqual([]);
-  expect([...diffConfig(silent, configWith({ user: "ops" })).keys()]).toEqual(["hosts"]);
+  expect(parseProviderConfig(stated).hosts["hv1"]).toMatchObject(marks);
+  expect([...diffProviderConfig(silent, stated).keys()]).toEqual([]);
+  expect([...diffProviderConfig(silent, configWith({ user: "ops" })).keys()]).toEqual(["hosts"]);
 });

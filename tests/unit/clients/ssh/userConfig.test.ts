@@ -1,6 +1,6 @@
 /** What `ssh -G` prints is not always valid configuration. */
 import { outputOf } from "../../../../base/process";
-import { settingsOf } from "../../../../clients/ssh/userConfig";
+import { effectiveSshSettings } from "../../../../clients/ssh/userConfig";
 
 jest.mock("../../../../base/process");
 
@@ -14,5 +14,5 @@ test.each([
   ["securitykeyprovider /My Keys/sk.so", ['securitykeyprovider "/My Keys/sk.so"']],
 ])("%s is passed on as %j", async (printed, options) => {
   jest.mocked(outputOf).mockResolvedValue(`hostname hv1\n${printed}\n`);
-  expect((await settingsOf({ host: "hv1" }))?.options).toEqual(options);
+  expect((await effectiveSshSettings({ host: "hv1" }))?.options).toEqual(options);
 });

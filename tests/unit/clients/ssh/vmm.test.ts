@@ -1,6 +1,6 @@
 /** What the scripts read from a VMM's command line, with the arguments of microvm.nix's runners. */
 import { execFileSync } from "node:child_process";
-import { script } from "../../../../clients/ssh/script";
+import { assembleScript } from "../../../../clients/ssh/script";
 
 const QEMU = [
   ...["microvm@kq1", "-name", "kq1", "-M", "microvm,accel=kvm:tcg,acpi=on", "-m", "256"],
@@ -18,7 +18,7 @@ const CLOUD_HYPERVISOR = [
 function withVmm(words: string[], code: string): string {
   const quoted = words.map((word) => `'${word}'`).join(" ");
   const stubs = `systemctl() { echo 7; }; vmm_words() { printf '%s\\n' ${quoted}; }`;
-  const text = `p_nonce=n; ${script("vmm")}\n${stubs}\nfind_vmm kq1\n${code}\n`;
+  const text = `p_nonce=n; ${assembleScript("vmm")}\n${stubs}\nfind_vmm kq1\n${code}\n`;
   return execFileSync("/bin/sh", { input: text, encoding: "utf8" }).trim();
 }
 

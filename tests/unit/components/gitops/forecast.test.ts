@@ -1,12 +1,16 @@
 /** When the program asks the cluster for a forecast, and what it does without an answer. */
 import * as pulumi from "@pulumi/pulumi";
-import { Secret, reveal } from "../../../../base/wire";
-import { forecasterOf } from "../../../../components/gitops/forecast";
+import { SecretValue, revealSecrets } from "../../../../base/wire";
+import { fluxForecaster } from "../../../../components/gitops/forecast";
 import { Provider } from "../../../../components/resources";
-import { ASK_CLUSTER } from "../../../../contract/askCluster";
-import { PROGRAMS } from "../../../../gitops/tree/commands";
-import { SECRETS, SETTINGS, rootKustomization } from "../../../../gitops/tree/pulumiObjects";
-import { askCluster } from "../../../../provider/protocol/askCluster";
+import { ASK_CLUSTER_TOKEN } from "../../../../contract/askCluster";
+import { TREE_PROGRAMS } from "../../../../gitops/tree/commands";
+import {
+  CLUSTER_SECRETS,
+  SETTINGS_MAP,
+  rootKustomization,
+} from "../../../../gitops/tree/pulumiObjects";
+import { proxyKubeDryRun } from "../../../../provider/protocol/askCluster";
 
 const SAME = { commit: "c", path: "prod", region: "east", token: "t", status: "seeded" };
 
@@ -16,13 +20,13 @@ async function requestsWith(change: object, isPreview: boolean, isPushed = true)
   const type = "kubernetes:core/v1:Object";
   const outputs = {
     seed: { type: "microvm:index:GitSeed", outputs: { commit: "c", status } },
-    settings: { type, outputs: { ...SETTINGS, data: { region: "east" } } },
-    secrets: { type, outputs: { ...SECRETS, data: pulumi.secret({ token: btoa("t") }) } },
+    settings: { type, outputs: { ...SETTINGS_MAP, data: { region: "east" } } },
+    secrets: { type, outputs: { ...CLUSTER_SECRETS, data: pulumi.secret({ token: btoa("t") }) } },
     root: { type, outputs: rootKustomization("prod", false) },
   };
   let requests = 0;
   const call = ({ token: name }: pulumi.runtime.MockCallArgs) => {
-    if (name !== ASK_CLUSTER) return { outputs };
+    if (name !== ASK_CLUSTER_TOKEN) return { outputs };
     requests++;
     return { answer: JSON.stringify({ silence: "no controller answers" }) };
   };
@@ -32,9 +36,9 @@ async function requestsWith(change: object, isPreview: boolean, isPushed = true)
   const parent = new pulumi.ComponentResource("a:b:C", "gitops", {}, { providers: { microvm } });
   const settings = { settings: { region }, secrets: { token } };
   const tree = { objects: [], excluded: [], unread: [] };
-  const reading = { directory: "", path, settings, tree, programs: PROGRAMS };
+  const reading = { directory: "", path, settings, tree, programs: TREE_PROGRAMS };
   const push = isPushed ? { commit, faults: [] } : undefined;
-  await forecasterOf(reading, push, isPushed)(parent, pulumi.output("AB"), []);
+  await fluxForecaster(reading, push, isPushed)(parent, pulumi.output("AB"), []);
   return requests;
 }
 
@@ -58,14 +62,14 @@ test("with another Git server, an up needs no answer", async () => {
 test("the provider sends only reads and dry runs, and its answer is secret", async () => {
   const ask = (method: string) => {
     const question = JSON.stringify({ method, path: "/api/v1/namespaces/a", headers: {} });
-    return askCluster(
+    return proxyKubeDryRun(
       { request: (_, { path }) => Promise.resolve({ status: 200, body: path }) },
       new AbortController().signal,
       { question },
     );
   };
   const result = await ask("PATCH");
-  expect(result["answer"]).toBeInstanceOf(Secret);
-  expect(reveal(result)["answer"]).toContain("/a?dryRun=All");
+  expect(result["answer"]).toBeInstanceOf(SecretValue);
+  expect(revealSecrets(result)["answer"]).toContain("/a?dryRun=All");
   await expect(ask("DELETE")).rejects.toThrow(/method/);
 });

@@ -6,11 +6,11 @@ import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { MockMonitor } from "@pulumi/pulumi/runtime/mocks";
-import { CHECKOUT_INPUTS } from "../../../../contract/checkouts";
-import { objectsOfPulumi } from "../../../../gitops/conflicts";
-import { keyOf, shown } from "../../../../gitops/tree/objects";
-import { rookValues } from "../../../../gitops/releases/k0sValues";
-import { at, isMap, merged } from "../../../../gitops/tree/json";
+import { CHECKOUT_SPECIFIC_INPUTS } from "../../../../contract/checkouts";
+import { pulumiOwnedKeys } from "../../../../gitops/conflicts";
+import { kubeKey, shown } from "../../../../gitops/tree/objects";
+import { rookValuesForK0s } from "../../../../gitops/releases/k0sValues";
+import { dig, isJsonMap, helmMerge } from "../../../../gitops/tree/json";
 import type { SiteGitOps } from "../../../../components/gitops/gitOps";
 import { releasesWith, stateOf } from "../../../releases";
 import { parseSite } from "../../../siteFiles";
@@ -235,8 +235,8 @@ test("the reader of the tree knows each object that the program creates", async 
   const { requests } = await complete();
   const { secrets, seeds } = gitOps();
   const objects = requests.filter((one) => one.getType().startsWith("kubernetes:")).map(inputsOf);
-  const keys = objects.filter(isMap).map(keyOf);
-  expect(objectsOfPulumi(true, secrets, seeds).map(shown).sort()).toEqual(keys.map(shown).sort());
+  const keys = objects.filter(isJsonMap).map(kubeKey);
+  expect(pulumiOwnedKeys(true, secrets, seeds).map(shown).sort()).toEqual(keys.map(shown).sort());
 });
 
 test("the hash of a plan omits each input with the path or the commit of a checkout", async () => {
@@ -247,7 +247,9 @@ test("the hash of a plan omits each input with the path or the commit of a check
       .map(([key]) => [one.getType(), key] as const),
   );
   expect(found).not.toEqual([]);
-  expect(found.filter(([type, key]) => CHECKOUT_INPUTS[type]?.includes(key) !== true)).toEqual([]);
+  expect(
+    found.filter(([type, key]) => CHECKOUT_SPECIFIC_INPUTS[type]?.includes(key) !== true),
+  ).toEqual([]);
 });
 
 test("Flux gets its source, its path, and what was pushed", async () => {
@@ -371,7 +373,7 @@ describe("the volume of Gitea", () => {
     const { find } = await registered(undefined, false, () => ({ ...more, seeds: all }));
     await until(() => find("Seed gitea-gitea") !== undefined);
     const first: unknown = JSON.parse(String(inputsOf(find("Seed gitea-gitea"))["firstValues"]));
-    return isMap(first) ? at(first, "persistence", "storageClass") : undefined;
+    return isJsonMap(first) ? dig(first, "persistence", "storageClass") : undefined;
   };
   const openEbs = (hostpathClass: object) => ({ "localpv-provisioner": { hostpathClass } });
 
@@ -397,7 +399,7 @@ test("OpenEBS sends no analytics, and the job of Rook requests little", async ()
   await until(() => find("Seed gitea-gitea") !== undefined);
   const values: unknown = JSON.parse(String(inputsOf(find("Seed openebs-openebs"))["values"]));
   expect(values).toHaveProperty("localpv-provisioner.analytics.enabled", false);
-  const rook = rookValues(release("rook-ceph-cluster", "rook-ceph").release);
+  const rook = rookValuesForK0s(release("rook-ceph-cluster", "rook-ceph").release);
   expect(rook).toHaveProperty("cephClusterSpec.resources.cmd-reporter.requests.cpu", "50m");
 });
 
@@ -564,5 +566,5 @@ test.each(releasesWith("state.json"))("the plugin gets what %s gave it", async (
 
 test("stated values override defaults key by key, and lists as a whole", () => {
   const below = { a: { b: 1, c: [1, 2] }, d: { e: 1 } };
-  expect(merged(below, { a: { c: [3] }, d: null })).toEqual({ a: { b: 1, c: [3] }, d: null });
+  expect(helmMerge(below, { a: { c: [3] }, d: null })).toEqual({ a: { b: 1, c: [3] }, d: null });
 });

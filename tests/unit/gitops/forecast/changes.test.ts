@@ -1,8 +1,8 @@
 /** What a reviewer sees of a changed object. */
-import { differences } from "../../../../gitops/forecast/details";
-import { ignoredPaths } from "../../../../gitops/forecast/ignored";
+import { fieldDifferences } from "../../../../gitops/forecast/details";
+import { fluxIgnoredPaths } from "../../../../gitops/forecast/ignored";
 import { parseGoYaml } from "../../../../gitops/tree/goYaml";
-import { merged } from "../../../../gitops/tree/json";
+import { helmMerge } from "../../../../gitops/tree/json";
 import type { Json, JsonMap } from "../../../../gitops/tree/json";
 import { removeTrees } from "../simpleTree";
 import {
@@ -62,7 +62,7 @@ test.each<[string, Json, Json, string[]]>([
   ["a replaced item", ["x", "y"], ["x", "z"], ["a[1]: y -> z"]],
   ["a new order", ["x", "y"], ["y", "x"], ["a changes its order"]],
 ])("%s", (_, before, after, lines) => {
-  expect(differences(open(before), open(after))).toEqual(lines);
+  expect(fieldDifferences(open(before), open(after))).toEqual(lines);
 });
 
 describe("a value with a secret", () => {
@@ -72,7 +72,7 @@ describe("a value with a secret", () => {
   };
 
   test("shows the versions around it", () => {
-    expect(differences(hiding("zq1/app:1.0"), hiding("zq2/app:1.1"))).toEqual([
+    expect(fieldDifferences(hiding("zq1/app:1.0"), hiding("zq2/app:1.1"))).toEqual([
       "a: [secret]/app:1.0 -> [secret]/app:1.1",
     ]);
   });
@@ -84,7 +84,7 @@ describe("a value with a secret", () => {
     [[{ name: "zq1", value: "a" }], [{ name: "zq1", value: "b" }]],
     [["a"], ["zq1", "a"]],
   ])("stays hidden: %#", (before, after) => {
-    const lines = differences(hiding(before), hiding(after));
+    const lines = fieldDifferences(hiding(before), hiding(after));
     expect(lines).not.toEqual([]);
     expect(lines.join()).not.toMatch(/zq|plain/);
   });
@@ -123,9 +123,12 @@ test.each([
   ["k8s/root", "cluster", "./root"],
 ])("%s is built for the root %s, which reads an OCI artifact", async (path, name, inArtifact) => {
   const ofArtifact = (one: string, inner: string): JsonMap =>
-    merged(kustomization(one, { path: inner, sourceRef: { kind: "OCIRepository", name: "all" } }), {
-      metadata: { namespace: "flux-system" },
-    });
+    helmMerge(
+      kustomization(one, { path: inner, sourceRef: { kind: "OCIRepository", name: "all" } }),
+      {
+        metadata: { namespace: "flux-system" },
+      },
+    );
   const { text } = await forecastOf(
     { [path]: [ofArtifact("app", "app")], "k8s/app": [map("a", { colour: "red" })] },
     { "k8s/app": [map("a", { colour: "blue" })] },
@@ -167,8 +170,10 @@ describe("spec.ignore", () => {
     [{ labelSelector: "tier!=front" }, false],
     [{ annotationSelector: "tier" }, false],
   ])("with the target %j selects a Deployment: %s", (target, isSelected) => {
-    const web = merged(workload("Deployment", "web"), { metadata: { labels: { tier: "front" } } });
+    const web = helmMerge(workload("Deployment", "web"), {
+      metadata: { labels: { tier: "front" } },
+    });
     const rules = kustomization("app", { ignore: [{ paths: ["/a"], target }] });
-    expect(ignoredPaths(rules, web)).toEqual(isSelected ? ["/a"] : []);
+    expect(fluxIgnoredPaths(rules, web)).toEqual(isSelected ? ["/a"] : []);
   });
 });

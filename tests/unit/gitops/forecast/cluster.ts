@@ -5,30 +5,30 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { encodeRelease } from "../../../../clients/helm/release";
+import { encodeHelmRecord } from "../../../../clients/helm/release";
 import { ApiFailure } from "../../../../clients/kube/failure";
-import type { KubeRequests } from "../../../../clients/kube/objectClient";
+import type { KubeRequestSender } from "../../../../clients/kube/objectClient";
 import { fluxPlanLines } from "../../../../contract/fluxPlanText";
-import { forecast } from "../../../../gitops/forecast/forecast";
-import type { Forecast } from "../../../../gitops/forecast/forecast";
+import { forecastFluxChanges } from "../../../../gitops/forecast/forecast";
+import type { FluxForecast } from "../../../../gitops/forecast/forecast";
 import {
-  CLAIM,
+  PVC_KIND,
   HELM_RELEASE,
   KUSTOMIZATION,
   KUSTOMIZE,
-  MANAGER,
+  KUSTOMIZE_CONTROLLER,
 } from "../../../../gitops/forecast/inventory";
-import type { Kind } from "../../../../gitops/forecast/inventory";
-import type { Delivery, Reading } from "../../../../gitops/forecast/versions";
+import type { KubeKind } from "../../../../gitops/forecast/inventory";
+import type { GitDelivery, FluxTreeReading } from "../../../../gitops/forecast/versions";
 import type { Build } from "../../../../gitops/tree/build";
-import { merged, textAt } from "../../../../gitops/tree/json";
+import { helmMerge, textAt } from "../../../../gitops/tree/json";
 import type { JsonMap } from "../../../../gitops/tree/json";
-import { asTreeObject, keyOf, labelOf } from "../../../../gitops/tree/objects";
-import { withTree } from "../../../../gitops/tree/tree";
+import { asTreeObject, kubeKey, labelOf } from "../../../../gitops/tree/objects";
+import { withFluxTree } from "../../../../gitops/tree/tree";
 import { simplePrograms, treeOf } from "../simpleTree";
 
-export function object({ apiVersion, kind }: Kind, name: string, more: JsonMap = {}): JsonMap {
-  return merged({ apiVersion, kind, metadata: { namespace: "demo", name } }, more);
+export function object({ apiVersion, kind }: KubeKind, name: string, more: JsonMap = {}): JsonMap {
+  return helmMerge({ apiVersion, kind, metadata: { namespace: "demo", name } }, more);
 }
 
 const GIT = { kind: "GitRepository", name: "git" };
@@ -38,7 +38,7 @@ export const SOURCES = "source.toolkit.fluxcd.io/v1";
 export const kustomization = (name: string, spec: JsonMap = {}): JsonMap =>
   object(KUSTOMIZATION, name, { spec: { path: name, prune: true, sourceRef: GIT, ...spec } });
 
-export const claim = (name: string, more: JsonMap = {}): JsonMap => object(CLAIM, name, more);
+export const claim = (name: string, more: JsonMap = {}): JsonMap => object(PVC_KIND, name, more);
 
 export const map = (name: string, data: JsonMap = {}): JsonMap =>
   object({ apiVersion: "v1", kind: "ConfigMap" }, name, { data });
@@ -55,7 +55,7 @@ export const workload = (kind: string, name: string, spec: JsonMap = {}): JsonMa
   object({ apiVersion: "apps/v1", kind }, name, { spec });
 
 export function ownedBy(...owners: JsonMap[]): JsonMap {
-  const ownerReferences = owners.map(keyOf).map(({ apiVersion, kind, name }, index) => {
+  const ownerReferences = owners.map(kubeKey).map(({ apiVersion, kind, name }, index) => {
     return { apiVersion, kind, name, controller: index === 0 };
   });
   return { metadata: { ownerReferences } };
@@ -71,12 +71,12 @@ export interface Setting {
   releases?: Record<string, JsonMap[]>;
   /** The answer of the API server to each dry run. Default: the object. */
   refusal?: ApiFailure;
-  delivery?: Partial<Delivery>;
+  delivery?: Partial<GitDelivery>;
   /** Others have installed Flux with this root, and the tree has this path. */
   foreign?: { root: JsonMap; path: string };
 }
 
-export interface Said extends Forecast {
+export interface Said extends FluxForecast {
   /** The plan, the warnings and the refusal. */
   text: string;
   lost: string[];
@@ -105,13 +105,15 @@ export class Cluster {
     const all = [foreign?.root ?? ROOT, ...cluster];
     for (const [index, { kustomization: stated, objects }] of [...builds.values()].entries()) {
       // The reader has only assumed the name of a foreign root.
-      const { namespace, name } = keyOf((index === 0 ? foreign?.root : undefined) ?? stated.object);
+      const { namespace, name } = kubeKey(
+        (index === 0 ? foreign?.root : undefined) ?? stated.object,
+      );
       const labels = { [`${KUSTOMIZE}/name`]: name, [`${KUSTOMIZE}/namespace`]: namespace };
-      const metadata = { labels, managedFields: [{ manager: MANAGER }] };
-      const applied = objects.map((one) => merged(one.object, { metadata }));
+      const metadata = { labels, managedFields: [{ manager: KUSTOMIZE_CONTROLLER }] };
+      const applied = objects.map((one) => helmMerge(one.object, { metadata }));
       const entries = applied.map((one) => ({
         id: entryOf(one),
-        v: basename(keyOf(one).apiVersion),
+        v: basename(kubeKey(one).apiVersion),
       }));
       const status = {
         inventory: { entries },
@@ -122,7 +124,8 @@ export class Cluster {
     }
     all.push(...all.filter(({ kind }) => kind === "HelmRelease").flatMap(this.installed));
     const byEntry = new Map<string, JsonMap>();
-    for (const one of all) byEntry.set(entryOf(one), merged(byEntry.get(entryOf(one)) ?? {}, one));
+    for (const one of all)
+      byEntry.set(entryOf(one), helmMerge(byEntry.get(entryOf(one)) ?? {}, one));
     this.objects = [...byEntry.values()];
     return this;
   }
@@ -133,7 +136,7 @@ export class Cluster {
     this.edit(edits);
     const isOwn = foreign === undefined;
     const usual = { isPushed: isOwn, isFirstPush: false, managesFlux: isOwn };
-    const found = await forecast(await this.read(), this.api, { ...usual, ...delivery });
+    const found = await forecastFluxChanges(await this.read(), this.api, { ...usual, ...delivery });
     this.git("reset", "-q", "--hard");
     this.git("clean", "-qfd");
     const { plan, warnings, refusal = [] } = found;
@@ -145,7 +148,7 @@ export class Cluster {
     };
   }
 
-  async read(given: readonly JsonMap[] = []): Promise<Reading> {
+  async read(given: readonly JsonMap[] = []): Promise<FluxTreeReading> {
     const { directory } = this;
     const { foreign } = this.setting;
     const path = foreign?.path ?? "root";
@@ -155,7 +158,13 @@ export class Cluster {
       kept: { builds: new Map() },
     };
     const programs = simplePrograms();
-    const tree = await withTree(directory, path, settings, (one) => Promise.resolve(one), programs);
+    const tree = await withFluxTree(
+      directory,
+      path,
+      settings,
+      (one) => Promise.resolve(one),
+      programs,
+    );
     return { directory, path, settings, tree, programs };
   }
 
@@ -184,13 +193,13 @@ export class Cluster {
 
   /** The status of a HelmRelease, Helm's record, and the objects of the release. */
   private readonly installed = (one: JsonMap): JsonMap[] => {
-    const { namespace, name } = keyOf(one);
+    const { namespace, name } = kubeKey(one);
     const made = this.setting.releases?.[name] ?? [];
     const chartName = textAt(one, "spec", "chartRef", "name") || "generic";
     const history = [{ namespace, name, version: 1, chartName }];
     const manifest = made.map((it) => `---\n${JSON.stringify(it)}\n`).join("");
     const record = { info: { status: "deployed" }, chart: { metadata: {} }, manifest };
-    const data = { release: encodeRelease(record) };
+    const data = { release: encodeHelmRecord(record) };
     return [
       { ...one, status: { storageNamespace: namespace, history } },
       { ...secret(`sh.helm.release.v1.${name}.v1`, {}), data },
@@ -199,7 +208,7 @@ export class Cluster {
   };
 
   /** Serves each kind that it has an object of. A dry run changes nothing in the object. */
-  private readonly api: KubeRequests = {
+  private readonly api: KubeRequestSender = {
     request: (_, { method, path, body }) => {
       const { refusal } = this.setting;
       if (method === "PATCH" && refusal !== undefined) return Promise.reject(refusal);
@@ -213,10 +222,10 @@ export class Cluster {
   private answer(path: string): JsonMap | undefined {
     const [, group = "", namespace = "", plural, name] = API_PATH.exec(path) ?? [];
     const some = this.objects.filter((one) => apiGroupOf(one) === group);
-    const pluralOf = (one: JsonMap): string => `${keyOf(one).kind.toLowerCase()}s`;
+    const pluralOf = (one: JsonMap): string => `${kubeKey(one).kind.toLowerCase()}s`;
     if (plural === undefined) {
       const resources = some.map((one) => {
-        const { kind, namespace: scope } = keyOf(one);
+        const { kind, namespace: scope } = kubeKey(one);
         return { name: pluralOf(one), kind, namespaced: scope !== "" };
       });
       return { resources };
@@ -230,10 +239,10 @@ export class Cluster {
 const API_PATH =
   /^\/(?:api|apis\/([^/]+))\/\w+(?:\/namespaces\/([^/]+)(?=\/))?(?:\/(\w+))?(?:\/([^/?]+))?/;
 
-const apiGroupOf = (one: JsonMap): string => keyOf(one).apiVersion.replace(/\/?[^/]*$/, "");
+const apiGroupOf = (one: JsonMap): string => kubeKey(one).apiVersion.replace(/\/?[^/]*$/, "");
 
 function entryOf(one: JsonMap): string {
-  const { namespace, name, kind } = keyOf(one);
+  const { namespace, name, kind } = kubeKey(one);
   return [namespace, name, apiGroupOf(one), kind].join("_");
 }
 

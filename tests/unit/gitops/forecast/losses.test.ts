@@ -1,6 +1,6 @@
 /** Which data a commit deletes, whether it stays, and which deletions are accidents. */
-import { KUSTOMIZE, NAMESPACE, VOLUME } from "../../../../gitops/forecast/inventory";
-import { merged } from "../../../../gitops/tree/json";
+import { KUSTOMIZE, NAMESPACE_KIND, PV_KIND } from "../../../../gitops/forecast/inventory";
+import { helmMerge } from "../../../../gitops/tree/json";
 import type { JsonMap } from "../../../../gitops/tree/json";
 import { removeTrees } from "../simpleTree";
 import {
@@ -46,7 +46,7 @@ describe("a variable with a new name", () => {
     expect(lost).toEqual([DATA]);
     expect(refusal).toContain(`prune: disabled to ${DATA}`);
     const safe = { lost: [], refusal: undefined };
-    await cluster.apply({ app: named("A").map((one) => merged(one, KEEP)) });
+    await cluster.apply({ app: named("A").map((one) => helmMerge(one, KEEP)) });
     expect(await cluster.forecast(renamed)).toMatchObject(safe);
     await cluster.apply({ root: rootWith({ A: "data", B: "data" }), app: named("A") });
     expect(await cluster.forecast(renamed)).toMatchObject(safe);
@@ -85,7 +85,7 @@ test("variables that only the cluster has are read at any depth", async () => {
 
 describe("owners", () => {
   const database = object({ apiVersion: "example.org/v1", kind: "Database" }, "db");
-  const set = merged(workload("StatefulSet", "db"), ownedBy(database));
+  const set = helmMerge(workload("StatefulSet", "db"), ownedBy(database));
 
   test("are followed at any depth", async () => {
     const { lost, refusal } = await forecastOf(
@@ -180,7 +180,7 @@ describe("a claim that leaves the tree", () => {
 
   test("is no accident if the name is in another namespace or a disabled section", async () => {
     const others = [
-      merged(web, { metadata: { namespace: "other" } }),
+      helmMerge(web, { metadata: { namespace: "other" } }),
       release("off", { persistence: { enabled: false, existingClaim: "data" } }),
     ];
     const found = await forecastOf({ root, app: [claim("data"), ...others] }, { app: others });
@@ -240,7 +240,7 @@ describe("the volume of a deleted claim", () => {
     ceph("CephBlockPool", "c"),
   ];
   const volumeWith = (persistentVolumeReclaimPolicy: string): JsonMap => ({
-    ...VOLUME,
+    ...PV_KIND,
     metadata: { name: "pv" },
     spec: {
       persistentVolumeReclaimPolicy,
@@ -287,7 +287,7 @@ describe("the volume of a deleted claim", () => {
 
   test("is lost if it is missing or being deleted, because nothing can give it back", async () => {
     const metadata = { deletionTimestamp: "2026-01-01T00:00:00Z" };
-    for (const cluster of [[bound], [bound, merged(volumeWith("Retain"), { metadata })]]) {
+    for (const cluster of [[bound], [bound, helmMerge(volumeWith("Retain"), { metadata })]]) {
       const found = await forecastOf(before, { app: storage }, { cluster, delivery: KEY });
       expect(found).toMatchObject({ lost: [DATA], released: [] });
     }
@@ -295,8 +295,8 @@ describe("the volume of a deleted claim", () => {
 
   test("is not covered by the key if it is ephemeral or not bound", async () => {
     const pod = object({ apiVersion: "v1", kind: "Pod" }, "web");
-    const cluster = [merged(bound, ownedBy(pod)), volumeWith("Delete"), claim("pending")];
-    const app = [{ ...NAMESPACE, metadata: { name: "demo" } }];
+    const cluster = [helmMerge(bound, ownedBy(pod)), volumeWith("Delete"), claim("pending")];
+    const app = [{ ...NAMESPACE_KIND, metadata: { name: "demo" } }];
     const found = await forecastOf({ root, app }, { app: [] }, { cluster, delivery: KEY });
     expect(found.lost).toEqual([DATA, "PersistentVolumeClaim demo/pending"]);
     expect(found.plan.advice).toBeUndefined();

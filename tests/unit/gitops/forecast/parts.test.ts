@@ -1,16 +1,16 @@
 /** Releases, inventories and earlier commits, as the forecast reads them. */
 import { execFileSync } from "node:child_process";
-import { inventoryOf } from "../../../../gitops/forecast/inventory";
-import { releaseDifferences, whyReinstalled } from "../../../../gitops/forecast/releases";
-import type { Release } from "../../../../gitops/forecast/releases";
-import { Checkout } from "../../../../gitops/tree/checkout";
+import { fluxInventory } from "../../../../gitops/forecast/inventory";
+import { helmReleaseChanges, whyHelmReinstalls } from "../../../../gitops/forecast/releases";
+import type { GitRelease } from "../../../../gitops/forecast/releases";
+import { GitCheckout } from "../../../../gitops/tree/checkout";
 import { runCommand } from "../../../../gitops/tree/commands";
 import type { JsonMap } from "../../../../gitops/tree/json";
 import { removeTrees, treeOf } from "../simpleTree";
 
 afterAll(removeTrees);
 
-function release(chart: string, tag: string, password: string, more: JsonMap = {}): Release {
+function release(chart: string, tag: string, password: string, more: JsonMap = {}): GitRelease {
   const open = (object: JsonMap) => ({ object, redacted: object });
   const [metadata, name] = [{ namespace: "a", name: "db" }, "db"];
   const references = {
@@ -31,7 +31,7 @@ function release(chart: string, tag: string, password: string, more: JsonMap = {
 const RUNNING = release("one/db", "1.0.0", "old");
 
 test("a release changes through its chartRef and a Secret", async () => {
-  expect(await releaseDifferences(RUNNING, release("one/db", "2.0.0", "new"))).toEqual([
+  expect(await helmReleaseChanges(RUNNING, release("one/db", "2.0.0", "new"))).toEqual([
     "chart: 1.0.0 -> 2.0.0",
     "secret values change",
   ]);
@@ -43,12 +43,12 @@ test.each([
   ["one/other", "InPlaceUpdate", undefined],
 ])("the chart %s with %s reinstalls for: %s", (chart, chartNameChangeStrategy, why) => {
   const wanted = release(chart, "1.0.0", "old", { upgrade: { chartNameChangeStrategy } });
-  expect(whyReinstalled(RUNNING, wanted)).toBe(why);
+  expect(whyHelmReinstalls(RUNNING, wanted)).toBe(why);
 });
 
 test("a name in an inventory can have colons and underscores", () => {
   const entries = [{ id: "_system__a_b_rbac.authorization.k8s.io_ClusterRole", v: "v1" }];
-  expect(inventoryOf({ status: { inventory: { entries } } })).toMatchObject([
+  expect(fluxInventory({ status: { inventory: { entries } } })).toMatchObject([
     { kind: "ClusterRole", namespace: "", name: "system:a_b" },
   ]);
 });
@@ -62,7 +62,7 @@ test("the files of an earlier commit are read, also in a submodule", async () =>
     echo new | tee edited added inner/edited && rm removed && (cd inner && commit) && commit
     touch untracked inner/untracked`;
   execFileSync("sh", ["-ec", script], { cwd, stdio: "pipe" });
-  const earlier = await (await Checkout.of(runCommand, cwd)).at("HEAD^");
+  const earlier = await (await GitCheckout.of(runCommand, cwd)).at("HEAD^");
   const read = [...earlier.artifact({}).files].map(([path, one]) => [path, one.read().toString()]);
   expect(Object.fromEntries(read)).toEqual(files);
 });

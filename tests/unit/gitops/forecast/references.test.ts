@@ -1,6 +1,6 @@
 /** References that lead nowhere, in a preview and in `validate`. */
-import { forecast } from "../../../../gitops/forecast/forecast";
-import { readGitOps } from "../../../../gitops/readGitOps";
+import { forecastFluxChanges } from "../../../../gitops/forecast/forecast";
+import { loadGitOps } from "../../../../gitops/readGitOps";
 import type { JsonMap } from "../../../../gitops/tree/json";
 import { saidAbout } from "../layouts";
 import { removeTrees, simplePrograms } from "../simpleTree";
@@ -139,7 +139,7 @@ describe("the reader", () => {
   ])("and the forecast together name %s once, with its place", async (_, one) => {
     const directory = treeWith(one);
     const warnings: string[] = [];
-    const { reading } = await readGitOps(
+    const { reading } = await loadGitOps(
       {
         tree: { directory, path: "cluster" },
         flux: { manifests: "flux.yaml" },
@@ -153,7 +153,7 @@ describe("the reader", () => {
       { warn: (text) => void warnings.push(text), isOffline: false },
     );
     const delivery = { isPushed: true, isFirstPush: true, managesFlux: true };
-    const found = reading && (await forecast(reading, undefined, delivery));
+    const found = reading && (await forecastFluxChanges(reading, undefined, delivery));
     const validated = await saidAbout(directory);
     for (const all of [[...warnings, ...(found?.warnings ?? [])], validated.warnings]) {
       expect(all).toEqual([expect.stringContaining(" demo/x")]);

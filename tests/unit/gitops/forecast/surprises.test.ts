@@ -1,6 +1,6 @@
 /** Commits that Flux cannot apply, and claims that start without their former data. */
 import { ApiFailure } from "../../../../clients/kube/failure";
-import { VOLUME } from "../../../../gitops/forecast/inventory";
+import { PV_KIND } from "../../../../gitops/forecast/inventory";
 import type { JsonMap } from "../../../../gitops/tree/json";
 import { removeTrees } from "../simpleTree";
 import { claim, forecastOf, kustomization, map, object, release, workload } from "./cluster";
@@ -29,7 +29,7 @@ describe("an object that the API server refuses", () => {
 
 describe("a new claim with the name of a released volume", () => {
   const volume = (name: string, claimName: string, uid = "1"): JsonMap => ({
-    ...VOLUME,
+    ...PV_KIND,
     metadata: { name },
     spec: {
       persistentVolumeReclaimPolicy: "Retain",

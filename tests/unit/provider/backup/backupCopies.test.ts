@@ -1,7 +1,7 @@
 /** A backup on request also copies earlier ones, which the controllers have made by a schedule. */
-import { backUp } from "../../../../provider/backup/backups";
+import { backUpCluster } from "../../../../provider/backup/backups";
 import type { BackupHost, BackupHosts } from "../../../../provider/backup/hosts";
-import { clusterSchema } from "../../../../contract/resources/config";
+import { clusterConfigSchema } from "../../../../contract/resources/config";
 import { contextOf } from "../context";
 import { EMPTY, GuestStandIn } from "../clusterStandIns";
 
@@ -57,7 +57,7 @@ async function backUpOn(disks: Record<string, Disk>, keep: number): Promise<Resu
   const controllers = ["1", "2", "3"].map(
     (n) => [`kc${n}`, { host: `hv${n}`, address: `192.0.2.2${n}`, role: "controller" }] as const,
   );
-  const config = clusterSchema.parse({
+  const config = clusterConfigSchema.parse({
     name: "production",
     drain: {},
     members: Object.fromEntries(controllers),
@@ -71,7 +71,7 @@ async function backUpOn(disks: Record<string, Disk>, keep: number): Promise<Resu
     names: () => ["hv1", "hv2", "hv3", "hv4"],
     closed: () => undefined,
   };
-  const { hosts, uncopied } = await backUp(pool, contextOf("urn"));
+  const { hosts, uncopied } = await backUpCluster(pool, contextOf("urn"));
   const days = Object.entries(disks).map(([name, { kept }]) => [name, kept] as const);
   return { hosts, uncopied: [...uncopied], kept: Object.fromEntries(days) };
 }

@@ -1,8 +1,8 @@
 /** A backup on request: only a new one counts. */
-import { backUp, listBackups } from "../../../../provider/backup/backups";
+import { backUpCluster, listBackups } from "../../../../provider/backup/backups";
 import { listOn } from "../../../../provider/backup/hosts";
 import type { BackupHosts } from "../../../../provider/backup/hosts";
-import { clusterSchema } from "../../../../contract/resources/config";
+import { clusterConfigSchema } from "../../../../contract/resources/config";
 import { K0sGuest } from "../../../../clients/k0s/k0sGuest";
 import { parseGuestFacts } from "../../../../clients/host/facts/guestFacts";
 import { guestFacts } from "../../../grpc/vmFacts";
@@ -10,7 +10,7 @@ import { contextOf } from "../context";
 import { EMPTY, GuestStandIn } from "../clusterStandIns";
 
 const nameOf = (day: number): string => `202612${day}T000000Z.tar.gz.age`;
-const config = clusterSchema.parse({
+const config = clusterConfigSchema.parse({
   name: "production",
   drain: {},
   members: { kc1: { host: "hv1", address: "192.0.2.21", role: "controller" } },
@@ -64,7 +64,7 @@ test("a hypervisor in maintenance may have more backups, unlike a forgotten one"
 });
 
 test("the new backup is reported", async () => {
-  const made = await backUp(poolOf(10, 12, [11]), contextOf("urn"));
+  const made = await backUpCluster(poolOf(10, 12, [11]), contextOf("urn"));
   expect(made).toMatchObject({ name: nameOf(12), hosts: ["hv1"] });
 });
 
@@ -72,7 +72,7 @@ test.each([
   ["a kept one", poolOf(10, 9)],
   ["a scheduled one that is collected with it", poolOf(10, 9, [11])],
 ])("%s is not reported as the new one, whose VM has a wrong clock", async (_, pool) => {
-  await expect(backUp(pool, contextOf("urn"))).rejects.toThrow(
+  await expect(backUpCluster(pool, contextOf("urn"))).rejects.toThrow(
     /hv1 has not kept the backup that kc1 has made\n +Compare their clocks/,
   );
 });

@@ -1,6 +1,6 @@
 /** Root in a guest cannot lead the provider's SSH connection to another machine. */
 import { spawnSync } from "node:child_process";
-import { COMMAND, encodeStdin, script } from "../../../../clients/ssh/script";
+import { SCRIPT_LOADER, encodeScriptStdin, assembleScript } from "../../../../clients/ssh/script";
 import type { Parameters } from "../../../../clients/ssh/script";
 import type { HostPool } from "../../../../provider/lifecycle/pool";
 import { keyPair, startScriptedHost } from "../../../grpc/scriptedHost";
@@ -15,7 +15,8 @@ const FORWARDED = `${GUEST} forwards SSH connections to ${OTHER}; nothing was ch
 /** What a script prints on a machine whose sshd accepted the connection at this address. */
 function printedAt(address: string, stdin: string): string {
   const env = { ...process.env, SSH_CONNECTION: `198.18.0.1 40000 ${address} 22` };
-  return spawnSync("/bin/sh", ["-c", COMMAND], { input: stdin, env, encoding: "utf8" }).stdout;
+  return spawnSync("/bin/sh", ["-c", SCRIPT_LOADER], { input: stdin, env, encoding: "utf8" })
+    .stdout;
 }
 
 test.each<[string, Parameters, string, string]>([
@@ -23,8 +24,8 @@ test.each<[string, Parameters, string, string]>([
   ["runs on a hypervisor behind NAT", {}, OTHER, "n0nce done"],
   ["ends on another machine", { guest_address: GUEST }, OTHER, `wrong-machine\t${FORWARDED}\t`],
 ])("a script %s", (_, parameters, address, printed) => {
-  const text = `${script("lib")}\nread_parameters\nfinish\n`;
-  const stdin = encodeStdin(text, { ...parameters, nonce: "n0nce" });
+  const text = `${assembleScript("lib")}\nread_parameters\nfinish\n`;
+  const stdin = encodeScriptStdin(text, { ...parameters, nonce: "n0nce" });
   expect(printedAt(address, stdin)).toContain(printed);
 });
 

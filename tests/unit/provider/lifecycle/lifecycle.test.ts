@@ -2,10 +2,14 @@
 import { z } from "zod";
 import { HostPool } from "../../../../provider/lifecycle/pool";
 import { ProviderError } from "../../../../base/errors";
-import { bind } from "../../../../provider/lifecycle/lifecycle";
-import { configSchema } from "../../../../base/configSchema";
+import { withPulumiLifecycle } from "../../../../provider/lifecycle/lifecycle";
+import { localConfigSchema } from "../../../../base/configSchema";
 import { silentLog } from "../../../../base/log";
-import type { BoundResource, Context, Resource } from "../../../../provider/lifecycle/resource";
+import type {
+  ResourceHandler,
+  Context,
+  ResourceDefinition,
+} from "../../../../provider/lifecycle/resource";
 import { contextOf } from "../context";
 
 const inputs = z.object({ host: z.string(), size: z.number(), note: z.string().default("") });
@@ -13,7 +17,7 @@ const outputs = z.object({ live: z.number() });
 type Inputs = z.infer<typeof inputs>;
 type State = z.infer<typeof outputs>;
 
-const thing: Resource<Inputs, State> = {
+const thing: ResourceDefinition<Inputs, State> = {
   type: "Thing",
   description: "",
   inputs,
@@ -41,7 +45,7 @@ const old = { host: "h", size: 1, note: "a" };
 
 describe("an incidental input", () => {
   const changed = (news: object, of: object = old, ignored: string[] = []): string[] => [
-    ...bind(thing)
+    ...withPulumiLifecycle(thing)
       .diff(state, { ...of }, { ...old, ...news }, ignored)
       .keys(),
   ];
@@ -61,7 +65,7 @@ describe("an incidental input", () => {
 describe("an output that differs from the inputs", () => {
   const changed = (live: number, news: object, ignored: string[] = []): string[] =>
     [
-      ...bind(thing)
+      ...withPulumiLifecycle(thing)
         .diff({ ...state, live }, old, { ...old, ...news }, ignored)
         .keys(),
     ].sort();
@@ -97,7 +101,7 @@ describe("explain", () => {
 
   async function said(preview: boolean, news: object, before: object = old): Promise<string[]> {
     lines = [];
-    await bind(thing).update(
+    await withPulumiLifecycle(thing).update(
       logging(),
       { state, inputs: { ...before } },
       { ...old, ...news },
@@ -107,8 +111,8 @@ describe("explain", () => {
   }
 
   test("is logged by the preview of a creation, which knows that it is one", async () => {
-    await bind(thing).create(logging(), old, true);
-    await bind(thing).create(logging(), old, false);
+    await withPulumiLifecycle(thing).create(logging(), old, true);
+    await withPulumiLifecycle(thing).create(logging(), old, false);
     expect(lines).toEqual(["urn: new 1 (1)"]);
   });
 
@@ -126,7 +130,7 @@ describe("explain", () => {
 describe("a cluster that does not answer", () => {
   const silent = () =>
     Promise.reject(new ProviderError("unreachable", "prod: no controller answers", "Look."));
-  const inCluster = bind({ ...thing, isInCluster: true, observe: silent });
+  const inCluster = withPulumiLifecycle({ ...thing, isInCluster: true, observe: silent });
   const said: string[] = [];
   const log = { warning: (_urn: string, text: string) => said.push(text) };
   const context = contextOf("a::b::c::one", log);
@@ -142,7 +146,7 @@ describe("a cluster that does not answer", () => {
 
   test("is an error in an up, and for resources of a host", async () => {
     await expect(inCluster.update(context, before, news, false)).rejects.toThrow("prod");
-    const onHost = bind({ ...thing, observe: silent });
+    const onHost = withPulumiLifecycle({ ...thing, observe: silent });
     await expect(onHost.update(context, before, news, true)).rejects.toThrow("prod");
   });
 });
@@ -156,7 +160,12 @@ test("the state after a failed update keeps what only the recorded one has", asy
   };
   const before = { state: { ...state, live: 7 }, inputs: { ...old } };
   const update = (resource: typeof thing): Promise<unknown> =>
-    bind(resource).update(contextOf("a::b::c::one"), before, { ...old, size: 2 }, false);
+    withPulumiLifecycle(resource).update(
+      contextOf("a::b::c::one"),
+      before,
+      { ...old, size: 2 },
+      false,
+    );
   await expect(update(failing)).rejects.toMatchObject({
     properties: { live: 7 },
     reasons: ["no space"],
@@ -167,7 +176,7 @@ test("the state after a failed update keeps what only the recorded one has", asy
 
 test("a cancelled creation is recorded; a cancelled update leaves the recorded state", async () => {
   /** The run is cancelled while the host makes the change. */
-  const cancelled = (work: (bound: BoundResource, context: Context) => Promise<unknown>) => {
+  const cancelled = (work: (bound: ResourceHandler, context: Context) => Promise<unknown>) => {
     const run = new AbortController();
     const resource: typeof thing = {
       ...thing,
@@ -179,7 +188,10 @@ test("a cancelled creation is recorded; a cancelled update leaves the recorded s
       },
       owned: () => true,
     };
-    return work(bind(resource), { ...contextOf("a::b::c::one"), signal: run.signal });
+    return work(withPulumiLifecycle(resource), {
+      ...contextOf("a::b::c::one"),
+      signal: run.signal,
+    });
   };
   const creation = cancelled((bound, context) => bound.create(context, old, false));
   await expect(creation).rejects.toMatchObject({ properties: { live: 7 }, reasons: ["cancelled"] });
@@ -190,7 +202,7 @@ test("a cancelled creation is recorded; a cancelled update leaves the recorded s
 
 describe("the removal of an object on a forgotten host", () => {
   const h = { address: "192.0.2.1", user: "root", hostKey: "ssh-ed25519 AAAA", forget: true };
-  const pool = new HostPool(configSchema.parse({ hosts: { h }, agent: false }));
+  const pool = new HostPool(localConfigSchema.parse({ hosts: { h }, agent: false }));
   const refused = (): Promise<never> => Promise.reject(new Error("the host was contacted"));
 
   test("removes what other machines have of it", async () => {
@@ -202,14 +214,18 @@ describe("the removal of an object on a forgotten host", () => {
     };
     const log = { info: (_urn: string, text: string) => said.push(text) };
     const context = { ...contextOf("a::b::c::thing", log), pool };
-    await bind({ ...thing, remove: refused, forget }).remove(context, old, state);
+    await withPulumiLifecycle({ ...thing, remove: refused, forget }).remove(context, old, state);
     expect(forgotten).toEqual([old]);
     expect(said).toEqual([expect.stringContaining("h: Thing thing left the state")]);
   });
 
   test("fails if that fails, so that the next run does it", async () => {
     const forget = (): Promise<void> => Promise.reject(new Error("the cluster does not answer"));
-    const removing = bind({ ...thing, forget }).remove({ ...contextOf("u"), pool }, old, state);
+    const removing = withPulumiLifecycle({ ...thing, forget }).remove(
+      { ...contextOf("u"), pool },
+      old,
+      state,
+    );
     await expect(removing).rejects.toThrow("the cluster does not answer");
   });
 });

@@ -3,15 +3,15 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import type { Notice } from "../../../../contract/notices";
+import type { ProviderNotice } from "../../../../contract/notices";
 import { ProviderError } from "../../../../base/errors";
-import { bind } from "../../../../provider/lifecycle/lifecycle";
-import { silentLog, withNotices } from "../../../../base/log";
-import type { Resource } from "../../../../provider/lifecycle/resource";
-import { nixClosure } from "../../../../provider/resources/nixClosure";
+import { withPulumiLifecycle } from "../../../../provider/lifecycle/lifecycle";
+import { silentLog, logWithNoticeFile } from "../../../../base/log";
+import type { ResourceDefinition } from "../../../../provider/lifecycle/resource";
+import { nixClosureResource } from "../../../../provider/resources/nixClosure";
 import { inputs, outputs } from "../../../../contract/resources/microVm";
 import { plan } from "../../../../provider/resources/vm/decision";
-import { planSystem } from "../../../../provider/resources/nixosSystem/explain";
+import { planSystemChange } from "../../../../provider/resources/nixosSystem/explain";
 import {
   inputs as systemInputs,
   outputs as systemOutputs,
@@ -23,7 +23,7 @@ const path = (name: string): string => `/nix/store/${"0".repeat(32)}-${name}`;
 describe("lifecycle", () => {
   const shape = z.object({ host: z.string(), size: z.number() });
   type Inputs = z.infer<typeof shape>;
-  const thing: Resource<Inputs, { live: number }> = {
+  const thing: ResourceDefinition<Inputs, { live: number }> = {
     type: "Thing",
     description: "",
     inputs: shape,
@@ -48,16 +48,20 @@ describe("lifecycle", () => {
   async function noticesOf(
     work: (call: ReturnType<typeof contextOf>) => Promise<unknown>,
     maintenance = false,
-  ): Promise<Notice[]> {
-    const notices: Notice[] = [];
+  ): Promise<ProviderNotice[]> {
+    const notices: ProviderNotice[] = [];
     const context = contextOf("urn", { notice: (one) => notices.push(one) }, maintenance);
     await work(context).catch(() => undefined);
     return notices;
   }
-  const update = (size: number, preview: boolean, maintenance = false): Promise<Notice[]> => {
+  const update = (
+    size: number,
+    preview: boolean,
+    maintenance = false,
+  ): Promise<ProviderNotice[]> => {
     const before = { state: { host: "h", size: 1, live: 1 }, inputs: { host: "h", size: 1 } };
     return noticesOf(
-      (context) => bind(thing).update(context, before, { host: "h", size }, preview),
+      (context) => withPulumiLifecycle(thing).update(context, before, { host: "h", size }, preview),
       maintenance,
     );
   };
@@ -67,7 +71,7 @@ describe("lifecycle", () => {
     expect(await update(2, true)).toEqual([{ ...planned, reason: "1 to 2" }]);
     expect(await update(2, false)).toEqual([]);
     const create = (context: ReturnType<typeof contextOf>) =>
-      bind(thing).create(context, { host: "h", size: 3 }, true);
+      withPulumiLifecycle(thing).create(context, { host: "h", size: 3 }, true);
     expect(await noticesOf(create)).toEqual([{ ...planned, reason: "1 to 3" }]);
   });
 
@@ -82,7 +86,7 @@ describe("lifecycle", () => {
     const refused = { cause: "data-loss", what: "h: too large", remedy: "Take less." };
     expect(await update(10, true)).toEqual([{ ...failure, ...refused }]);
     const removal = await noticesOf((context) =>
-      bind(thing).remove(context, { host: "h", size: 1 }, {}),
+      withPulumiLifecycle(thing).remove(context, { host: "h", size: 1 }, {}),
     );
     expect(removal).toEqual([{ ...failure, cause: "unreachable", what: "h: away" }]);
   });
@@ -93,7 +97,7 @@ describe("lifecycle", () => {
       observe: () => Promise.reject(new ProviderError("host-key", "h: another key")),
     };
     const read = await noticesOf((context) =>
-      bind(away).read(context, "h", { host: "h", size: 1 }, { live: 1 }),
+      withPulumiLifecycle(away).read(context, "h", { host: "h", size: 1 }, { live: 1 }),
     );
     expect(read).toEqual([
       { kind: "failure", urn: "urn", host: "h", cause: "host-key", what: "h: another key" },
@@ -129,19 +133,19 @@ test("the plan of a VM", () => {
 
 test("the plan of a closure is its packages", () => {
   const root = (name: string) => ({ drvPath: path(`${name}.drv`), outPath: path(name) });
-  const wanted = nixClosure.inputs.parse({
+  const wanted = nixClosureResource.inputs.parse({
     ...{ host: "hv1", machineId: "0".repeat(32), name: "kw1", roots: { runner: root("b") } },
     packages: { hello: "2", jq: "1" },
   });
   const before = { ...wanted, packages: { hello: "1", curl: "8" } };
   const state = { paths: { runner: path("a") }, ownership: "owned" };
-  expect(nixClosure.plan?.(wanted, state, before).packages).toEqual([
+  expect(nixClosureResource.plan?.(wanted, state, before).packages).toEqual([
     { name: "curl", from: "8" },
     { name: "hello", from: "1", to: "2" },
     { name: "jq", to: "1" },
   ]);
   const there = { paths: { runner: path("b") }, ownership: "owned" };
-  expect(nixClosure.plan?.(wanted, there, before).packages).toEqual([]);
+  expect(nixClosureResource.plan?.(wanted, there, before).packages).toEqual([]);
 });
 
 describe("the plan of a host's system", () => {
@@ -163,15 +167,15 @@ describe("the plan of a host's system", () => {
     ["the kernel is not known", { bootHash: "" }, "live", /it reboots if the kernel does/],
     ["nothing changes", { toplevel: path("a") }, "nothing", /^$/],
   ])("%s", (_, more, effect, reason) => {
-    const found = planSystem(wanted(more), state, before);
+    const found = planSystemChange(wanted(more), state, before);
     expect(found.effect).toBe(effect);
     expect(found.reason).toMatch(reason);
   });
 
   test("with its packages", () => {
     const packages = [{ name: "linux", from: "6", to: "7" }];
-    expect(planSystem(wanted({}), state, before).packages).toEqual(packages);
-    expect(planSystem(wanted({ toplevel: path("a") }), state, before).packages).toEqual([]);
+    expect(planSystemChange(wanted({}), state, before).packages).toEqual(packages);
+    expect(planSystemChange(wanted({ toplevel: path("a") }), state, before).packages).toEqual([]);
   });
 });
 
@@ -181,14 +185,20 @@ test("notices are lines of the file; a file that cannot be written is a warning"
     const file = join(directory, "notices");
     const warnings: string[] = [];
     const log = { ...silentLog, warning: (_: string, text: string) => warnings.push(text) };
-    const notice: Notice = { kind: "failure", urn: "u", host: "h", cause: "busy", what: "a\nb" };
-    withNotices(log, file).notice(notice);
-    withNotices(log, file).notice(notice);
+    const notice: ProviderNotice = {
+      kind: "failure",
+      urn: "u",
+      host: "h",
+      cause: "busy",
+      what: "a\nb",
+    };
+    logWithNoticeFile(log, file).notice(notice);
+    logWithNoticeFile(log, file).notice(notice);
     const lines = readFileSync(file, "utf8").trimEnd().split("\n");
     expect(lines.map((line): unknown => JSON.parse(line))).toEqual([notice, notice]);
-    withNotices(log, join(directory, "no", "place")).notice(notice);
+    logWithNoticeFile(log, join(directory, "no", "place")).notice(notice);
     expect(warnings).toHaveLength(1);
-    expect(withNotices(log, undefined)).toBe(log);
+    expect(logWithNoticeFile(log, undefined)).toBe(log);
   } finally {
     rmSync(directory, { recursive: true });
   }

@@ -1,7 +1,7 @@
 /** The pure part of a resource for any state: no change if and only if everything is as wanted. */
 import * as fc from "fast-check";
-import { RESOURCES } from "../../../../provider/resources";
-import { toMap } from "../../../../base/wire";
+import { RESOURCES_BY_TOKEN } from "../../../../provider/resources";
+import { toPropertyMap } from "../../../../base/wire";
 
 const path = (name: string): string => `/nix/store/${"0".repeat(32)}-${name}`;
 const runner = fc.constantFrom(path("a"), path("b"));
@@ -45,7 +45,7 @@ function fail(): never {
 }
 
 function resource(type: string) {
-  const found = RESOURCES.get(`microvm:index:${type}`);
+  const found = RESOURCES_BY_TOKEN.get(`microvm:index:${type}`);
   if (found === undefined) throw new Error(type);
   return found;
 }
@@ -69,8 +69,8 @@ describe("MicroVm", () => {
           found.ownership === "owned" &&
           found.memoryTargetMiB === wanted.memoryTargetMiB &&
           !found.memoryPending;
-        const news = toMap(wanted);
-        const changes = microVm.diff({ ...news, ...toMap(found) }, news, news, []);
+        const news = toPropertyMap(wanted);
+        const changes = microVm.diff({ ...news, ...toPropertyMap(found) }, news, news, []);
         expect(changes.size === 0).toBe(asWanted);
         for (const change of changes.values()) expect(change.inputDiff).toBe(false);
       }),
@@ -81,9 +81,9 @@ describe("MicroVm", () => {
     fc.assert(
       fc.property(inputs, inputs, observed, (before, after, found) => {
         const changes = microVm.diff(
-          { ...toMap(before), ...toMap(found) },
-          toMap(before),
-          toMap(after),
+          { ...toPropertyMap(before), ...toPropertyMap(found) },
+          toPropertyMap(before),
+          toPropertyMap(after),
           [],
         );
         for (const key of ["runner", "running", "restart"] as const) {
@@ -97,8 +97,8 @@ describe("MicroVm", () => {
     const { memoryTargetMiB: given, ...wanted } = fc.sample(inputs, 1)[0] ?? fail();
     expect(given).toBeGreaterThan(0);
     const found = { memoryTargetMiB: 128, memoryPending: false };
-    const news = toMap(wanted);
-    const state = { ...news, ...toMap({ ...asWanted(wanted), ...found }) };
+    const news = toPropertyMap(wanted);
+    const state = { ...news, ...toPropertyMap({ ...asWanted(wanted), ...found }) };
     expect([...microVm.diff(state, news, news, []).keys()]).toEqual(["memoryTargetMiB"]);
     const all = { ...state, memoryTargetMiB: 0 };
     expect(microVm.diff(all, news, news, []).size).toBe(0);
@@ -107,8 +107,8 @@ describe("MicroVm", () => {
   test("ignoreChanges hides a property, and no other", () => {
     fc.assert(
       fc.property(inputs, observed, (wanted, found) => {
-        const news = toMap(wanted);
-        const state = { ...news, ...toMap(found) };
+        const news = toPropertyMap(wanted);
+        const state = { ...news, ...toPropertyMap(found) };
         const all = [...microVm.diff(state, news, news, []).keys()];
         const some = [...microVm.diff(state, news, news, ["runner"]).keys()];
         expect(some).toEqual(all.filter((key) => key !== "runner"));
@@ -135,8 +135,8 @@ describe("Volume", () => {
     fc.assert(
       fc.property(label, label, (before, after) => {
         const checked = volume.check(
-          toMap({ ...base, sizeMiB: 1, label: after }),
-          toMap({ ...base, sizeMiB: 1, label: before }),
+          toPropertyMap({ ...base, sizeMiB: 1, label: after }),
+          toPropertyMap({ ...base, sizeMiB: 1, label: before }),
         );
         expect(checked.faults.length === 0).toBe(before === "" || after === before);
       }),
@@ -145,15 +145,15 @@ describe("Volume", () => {
 
   test("a default label that a rename would change is refused, with the label to set", () => {
     const checked = volume.check(
-      toMap({ ...base, sizeMiB: 1, label: "kw7-var" }),
-      toMap({ ...base, sizeMiB: 1, label: "kw1-var" }),
+      toPropertyMap({ ...base, sizeMiB: 1, label: "kw7-var" }),
+      toPropertyMap({ ...base, sizeMiB: 1, label: "kw1-var" }),
     );
     expect(JSON.stringify(checked.faults)).toContain("in the site: label: kw1-var");
   });
 
   test("the label of a raw volume may change, because nothing reads it", () => {
     const raw = { ...base, sizeMiB: 1, fsType: "none" };
-    const news = toMap({ ...raw, label: "kw7-osd" });
-    expect(volume.check(news, toMap({ ...raw, label: "kw1-osd" })).faults).toEqual([]);
+    const news = toPropertyMap({ ...raw, label: "kw7-osd" });
+    expect(volume.check(news, toPropertyMap({ ...raw, label: "kw1-osd" })).faults).toEqual([]);
   });
 });

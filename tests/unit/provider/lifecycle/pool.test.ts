@@ -2,13 +2,13 @@
  * Each host receives one copy at a time, because closures share paths. Copies to several hosts run
  * in parallel.
  */
-import { configSchema } from "../../../../base/configSchema";
+import { localConfigSchema } from "../../../../base/configSchema";
 import { HostPool } from "../../../../provider/lifecycle/pool";
 import { Wait } from "../../../../base/wait";
 
 test("one copy at a time runs to a host, and copies to several hosts run in parallel", async () => {
   const hop = { address: "192.0.2.1", user: "root", hostKey: "ssh-ed25519 AAAA" };
-  const pool = new HostPool(configSchema.parse({ hosts: { hv1: hop, hv2: hop } }));
+  const pool = new HostPool(localConfigSchema.parse({ hosts: { hv1: hop, hv2: hop } }));
   const running = new Map<string, number>();
   let mostOfOne = 0;
   let mostOfAll = 0;
@@ -36,7 +36,7 @@ test("one copy at a time runs to a host, and copies to several hosts run in para
 test("a renamed host is one host under both names", () => {
   const hop = { address: "192.0.2.1", user: "root", hostKey: "ssh-ed25519 AAAA" };
   const hosts = { hv9: { ...hop, renamedFrom: "hv1", maintenance: true }, hv2: hop };
-  const pool = new HostPool(configSchema.parse({ hosts }));
+  const pool = new HostPool(localConfigSchema.parse({ hosts }));
   expect(pool.get("hv1")).toBe(pool.get("hv9"));
   expect(pool.get("hv1").name).toBe("hv9");
   expect(pool.limitsOf("hv1")).toBe(pool.limitsOf("hv9"));
@@ -50,7 +50,7 @@ test("a renamed host is one host under both names", () => {
 test("a retired host is reached for what is left of it, and is not a host of the site", () => {
   const hop = { address: "192.0.2.1", user: "root", hostKey: "ssh-ed25519 AAAA" };
   const hosts = { hv1: hop, hv2: { ...hop, retired: true } };
-  const pool = new HostPool(configSchema.parse({ hosts }));
+  const pool = new HostPool(localConfigSchema.parse({ hosts }));
   expect(pool.names()).toEqual(["hv1"]);
   expect(pool.get("hv2").name).toBe("hv2");
 });

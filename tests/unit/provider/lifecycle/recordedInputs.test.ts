@@ -2,12 +2,12 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { bind } from "../../../../provider/lifecycle/lifecycle";
-import { RESOURCES } from "../../../../provider/resources";
-import type { Resource } from "../../../../provider/lifecycle/resource";
-import { Secret, toMap } from "../../../../base/wire";
-import type { ValueMap } from "../../../../base/wire";
-import { RecordedInputs } from "../../../../provider/lifecycle/resourceValues";
+import { withPulumiLifecycle } from "../../../../provider/lifecycle/lifecycle";
+import { RESOURCES_BY_TOKEN } from "../../../../provider/resources";
+import type { ResourceDefinition } from "../../../../provider/lifecycle/resource";
+import { SecretValue, toPropertyMap } from "../../../../base/wire";
+import type { WireMap } from "../../../../base/wire";
+import { RecordedInputsParser } from "../../../../provider/lifecycle/resourceValues";
 import { contextOf } from "../context";
 
 const inputs = z.object({
@@ -20,7 +20,7 @@ const outputs = z.object({ live: z.number() });
 type Inputs = z.infer<typeof inputs>;
 
 const removed: Inputs[] = [];
-const thing: Resource<Inputs, z.infer<typeof outputs>> = {
+const thing: ResourceDefinition<Inputs, z.infer<typeof outputs>> = {
   type: "Thing",
   description: "",
   inputs,
@@ -38,13 +38,13 @@ const thing: Resource<Inputs, z.infer<typeof outputs>> = {
     return Promise.resolve();
   },
 };
-const bound = bind(thing);
+const bound = withPulumiLifecycle(thing);
 
 const URN = "urn:pulumi:prod::site::microvm:index:Thing::kw1";
 const context = contextOf(URN);
 /** Inputs of a version that had `colour` and `room`, and no `mode`. */
-const older: ValueMap = { host: "h", size: 1, colour: "red", place: { rack: 2, room: "b" } };
-const today: ValueMap = { host: "h", size: 1, mode: "new", place: { rack: 2 } };
+const older: WireMap = { host: "h", size: 1, colour: "red", place: { rack: 2, room: "b" } };
+const today: WireMap = { host: "h", size: 1, mode: "new", place: { rack: 2 } };
 const state = { ...older, live: 1 };
 
 describe("inputs with unknown properties and without newer ones", () => {
@@ -68,7 +68,7 @@ describe("inputs with unknown properties and without newer ones", () => {
 });
 
 describe("inputs that are invalid today", () => {
-  const invalid: ValueMap = { ...older, mode: new Secret("hunter2"), size: "hunter2" };
+  const invalid: WireMap = { ...older, mode: new SecretValue("hunter2"), size: "hunter2" };
   const fault =
     "Thing kw1: this version cannot read the recorded inputs: size: Invalid input: " +
     'expected number, received string; mode: Invalid option: expected one of "new"|"newer"';
@@ -105,18 +105,18 @@ describe("the recorded state of the first version", () => {
   const { resources } = fixture.parse(JSON.parse(readFileSync(file, "utf8")));
 
   test.each(Object.entries(resources))("%s can be read, compared and removed", (type, recorded) => {
-    const resource = RESOURCES.get(`microvm:index:${type}`);
+    const resource = RESOURCES_BY_TOKEN.get(`microvm:index:${type}`);
     if (resource === undefined) throw new Error(`no resource ${type}`);
-    const old = toMap({ ...recorded.inputs, retired: { by: "a later version" } });
+    const old = toPropertyMap({ ...recorded.inputs, retired: { by: "a later version" } });
     // `wants` of Hypervisor replaced these inputs.
     const { memoryMiB, diskMiB, images, ...program } = recorded.program;
     expect([memoryMiB, diskMiB, images].some((one) => one !== undefined)).toBe(
       type === "Hypervisor",
     );
-    const { inputs: news, faults } = resource.check(toMap(program), old);
+    const { inputs: news, faults } = resource.check(toPropertyMap(program), old);
     expect(faults).toEqual([]);
-    expect([...resource.diff(toMap(recorded.outputs), old, news, []).keys()]).toEqual([]);
-    const parser = new RecordedInputs(type, resource.inputs);
+    expect([...resource.diff(toPropertyMap(recorded.outputs), old, news, []).keys()]).toEqual([]);
+    const parser = new RecordedInputsParser(type, resource.inputs);
     expect(parser.parse(URN, old)).toMatchObject({ host: "hv1" });
   });
 });

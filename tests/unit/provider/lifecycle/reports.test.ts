@@ -1,21 +1,21 @@
 /** Messages that a pass reports once: failures of a whole host, and log lines. */
 import { ProviderError } from "../../../../base/errors";
-import { parseFacts } from "../../../../clients/host/facts/hostFacts";
-import { HostFailures } from "../../../../clients/host/failures";
-import { onceEach, silentLog } from "../../../../base/log";
-import { makeRecord, openRecord } from "../../../../base/ownership";
-import { nixClosure } from "../../../../provider/resources/nixClosure";
-import { volume } from "../../../../provider/resources/volume";
-import { bind } from "../../../../provider/lifecycle/lifecycle";
+import { parseHostFacts } from "../../../../clients/host/facts/hostFacts";
+import { ReportedHostFailures } from "../../../../clients/host/failures";
+import { deduplicateLog, silentLog } from "../../../../base/log";
+import { makeOwnershipRecord, ownershipRecordPrefix } from "../../../../base/ownership";
+import { nixClosureResource } from "../../../../provider/resources/nixClosure";
+import { volumeResource } from "../../../../provider/resources/volume";
+import { withPulumiLifecycle } from "../../../../provider/lifecycle/lifecycle";
 import { contextOf } from "../context";
 
 const LINES = ["hostname\th", "clock\t1", "memory-kib\t1", "disk-free-kib\t1", "probed"];
-const FACTS = parseFacts("h", [`machine-id\t${"0".repeat(32)}`, ...LINES], 1);
+const FACTS = parseHostFacts("h", [`machine-id\t${"0".repeat(32)}`, ...LINES], 1);
 const urn = (type: string, name: string): string =>
   `urn:pulumi:s::p::a:b:C$microvm:index:${type}::${name}`;
 
 test("an unreachable host is reported once in full, and the other errors refer to it", () => {
-  const failures = new HostFailures();
+  const failures = new ReportedHostFailures();
   const make = (host: string) =>
     new ProviderError(
       "unreachable",
@@ -35,7 +35,7 @@ test("an unreachable host is reported once in full, and the other errors refer t
 });
 
 test("an error of one resource is always reported in full", () => {
-  const failures = new HostFailures();
+  const failures = new ReportedHostFailures();
   for (const name of ["kw1", "kw2"]) {
     const error = new ProviderError("operation", "hv1: doing: no space");
     expect(failures.shorten(urn("MicroVm", name), error)).toBe(error);
@@ -60,20 +60,22 @@ test("all calls of one process share the report, also a refresh and a removal", 
     sizeMiB: 1,
     label: "l",
   };
-  const read = bind(nixClosure).read(context, "h/kw1", closure, {});
+  const read = withPulumiLifecycle(nixClosureResource).read(context, "h/kw1", closure, {});
   await expect(read).rejects.toMatchObject({ reasons: [what] });
   const other = { ...context, urn: urn("Volume", "kw1-var") };
-  await expect(bind(volume).read(other, "h/kw1.var", image, {})).rejects.toMatchObject({
+  await expect(
+    withPulumiLifecycle(volumeResource).read(other, "h/kw1.var", image, {}),
+  ).rejects.toMatchObject({
     reasons: ["h cannot be reached: see the error of NixClosure kw1"],
   });
-  await expect(bind(volume).remove(other, image, {})).rejects.toThrow(
+  await expect(withPulumiLifecycle(volumeResource).remove(other, image, {})).rejects.toThrow(
     "see the error of NixClosure",
   );
 });
 
 test("a line is logged once for each resource", () => {
   const lines: string[] = [];
-  const log = onceEach({
+  const log = deduplicateLog({
     ...silentLog,
     warning: (of, text) => lines.push(`warning ${of} ${text}`),
     info: (of, text) => lines.push(`info ${of} ${text}`),
@@ -97,18 +99,27 @@ test.each([
     const lines: string[] = [];
     const keep = (_: string, text: string): void => void lines.push(text);
     const context = contextOf("u", { info: keep, warning: keep });
-    const record = openRecord("u", { image: "/i", fsType: "ext4", label: "l", onDelete });
+    const record = ownershipRecordPrefix("u", {
+      image: "/i",
+      fsType: "ext4",
+      label: "l",
+      onDelete,
+    });
     const texts = {
       has: `${record}ready"}`,
       "has as never created": `${record}creating","bytes":0}`,
     };
     const text = Object.entries(texts).find(([key]) => key === has)?.[1];
-    const records = new Map([["hosts/host", makeRecord("u", {})]]);
+    const records = new Map([["hosts/host", makeOwnershipRecord("u", {})]]);
     if (text !== undefined) records.set("volumes/kw1.var", text);
     jest.spyOn(context.pool.get("h"), "read").mockResolvedValue({ ...FACTS, records });
     jest.spyOn(context.pool.get("h"), "operate").mockResolvedValue(FACTS);
     const inputs = { host: "h", machineId: "0".repeat(32), vm: "kw1", name: "var", image: "/i" };
-    await bind(volume).remove(context, { ...inputs, sizeMiB: 1, label: "l", onDelete }, {});
+    await withPulumiLifecycle(volumeResource).remove(
+      context,
+      { ...inputs, sizeMiB: 1, label: "l", onDelete },
+      {},
+    );
     expect(lines.join()).toContain(`h: the image /i of kw1.var ${fate}`);
   },
 );
@@ -116,14 +127,19 @@ test.each([
 test("a destroy does not call an image kept, because the hypervisor may erase it", async () => {
   const lines: string[] = [];
   const context = contextOf("u", { info: (_, text) => void lines.push(text) });
-  const record = openRecord("u", { image: "/i", fsType: "ext4", label: "l", onDelete: "retain" });
+  const record = ownershipRecordPrefix("u", {
+    image: "/i",
+    fsType: "ext4",
+    label: "l",
+    onDelete: "retain",
+  });
   const records = new Map([["volumes/kw1.var", `${record}ready"}`]]);
-  records.set("hosts/host", makeRecord("u", {}));
+  records.set("hosts/host", makeOwnershipRecord("u", {}));
   jest.spyOn(context.pool.get("h"), "read").mockResolvedValue({ ...FACTS, records });
   jest.spyOn(context.pool.get("h"), "operate").mockResolvedValue(FACTS);
   const inputs = { host: "h", machineId: "0".repeat(32), vm: "kw1", name: "var", image: "/i" };
   const image = { ...inputs, sizeMiB: 1, label: "l", onDelete: "retain" };
-  await bind(volume).remove({ ...context, hasProgram: false }, image, {});
+  await withPulumiLifecycle(volumeResource).remove({ ...context, hasProgram: false }, image, {});
   expect(lines).toEqual([
     expect.stringMatching(/kw1\.var stays \(onDelete: retain\), unless .* onDestroy: erase/),
   ]);

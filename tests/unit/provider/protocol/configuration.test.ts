@@ -1,17 +1,21 @@
 /** The check of the provider's configuration, for a site with roles and without `cluster`. */
 import { providerArgs } from "../../../../components/site";
-import { checkConfig, diffConfig, parseConfig } from "../../../../provider/protocol/configuration";
-import type { ValueMap } from "../../../../base/wire";
+import {
+  checkProviderConfig,
+  diffProviderConfig,
+  parseProviderConfig,
+} from "../../../../provider/protocol/configuration";
+import type { WireMap } from "../../../../base/wire";
 import { parseSite } from "../../../siteFiles";
 import { SITE } from "../../site/cluster/cases";
 
 const ROLES_ALONE = SITE.replace(/cluster:\n(?: {2}.*\n)+/, "");
 const PLAIN = ROLES_ALONE.replaceAll(/ {4}role: .*\n/g, "");
 
-function check(site: string, olds?: ValueMap) {
+function check(site: string, olds?: WireMap) {
   const { hosts, cluster } = providerArgs({ model: parseSite(site, "x.yaml") });
   if (typeof hosts !== "string") throw new Error("hosts is not JSON");
-  return checkConfig({ hosts, ...(typeof cluster === "string" && { cluster }) }, olds);
+  return checkProviderConfig({ hosts, ...(typeof cluster === "string" && { cluster }) }, olds);
 }
 
 test("a stack without a cluster accepts roles, and its configuration does not change", () => {
@@ -19,8 +23,8 @@ test("a stack without a cluster accepts roles, and its configuration does not ch
   for (const olds of [undefined, before]) {
     const { inputs, faults } = check(ROLES_ALONE, olds);
     expect(faults).toEqual([]);
-    expect(diffConfig(before, inputs)).toEqual(diffConfig(before, before));
-    expect(parseConfig(inputs).cluster).toBeUndefined();
+    expect(diffProviderConfig(before, inputs)).toEqual(diffProviderConfig(before, before));
+    expect(parseProviderConfig(inputs).cluster).toBeUndefined();
   }
 });
 

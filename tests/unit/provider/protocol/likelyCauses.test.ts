@@ -1,14 +1,17 @@
 /** After a new address of a host or a new name of the stack, the remedy names that cause. */
-import { NotRead, ProviderError } from "../../../../base/errors";
-import { parseFacts } from "../../../../clients/host/facts/hostFacts";
-import { namingForget } from "../../../../provider/lifecycle/closedHosts";
-import { bind } from "../../../../provider/lifecycle/lifecycle";
+import { ResourceReadFailed, ProviderError } from "../../../../base/errors";
+import { parseHostFacts } from "../../../../clients/host/facts/hostFacts";
+import { withForgetRemedy } from "../../../../provider/lifecycle/closedHosts";
+import { withPulumiLifecycle } from "../../../../provider/lifecycle/lifecycle";
 import { RegisteredResources } from "../../../../provider/protocol/registeredResources";
 import { UnreadResources } from "../../../../provider/protocol/unreadResources";
-import { refuseClaimed } from "../../../../provider/resources/hypervisor/claim";
-import { sharedName, sharedRecord } from "../../../../provider/resources/hypervisor/hostRecords";
-import { nixClosure } from "../../../../provider/resources/nixClosure";
-import { vmWants } from "../../../../contract/resources/vm";
+import { refuseClaimedHost } from "../../../../provider/resources/hypervisor/claim";
+import {
+  sharedClaimName,
+  makeSharedClaim,
+} from "../../../../provider/resources/hypervisor/hostRecords";
+import { nixClosureResource } from "../../../../provider/resources/nixClosure";
+import { vmReservationSchema } from "../../../../contract/resources/vm";
 import { contextOf } from "../context";
 
 const machineId = "0".repeat(32);
@@ -21,10 +24,10 @@ test("a refresh says that it uses the recorded address", () => {
   const warning = (_: string, text: string): void => void warnings.push(text);
   const context = contextOf(urnOf("dev", "NixClosure"), { warning });
   const inputs = { host: "h", machineId, name: "web", roots: {} };
-  const error = new NotRead({ id: "h/web", inputs, properties: {} }, "", unreachable);
+  const error = new ResourceReadFailed({ id: "h/web", inputs, properties: {} }, "", unreachable);
   const run = new RegisteredResources("likely-causes");
   try {
-    new UnreadResources(run).recordedAfter(context, bind(nixClosure), error);
+    new UnreadResources(run).recordedAfter(context, withPulumiLifecycle(nixClosureResource), error);
   } finally {
     run.clear();
   }
@@ -32,7 +35,7 @@ test("a refresh says that it uses the recorded address", () => {
 });
 
 test("a removal says so too, before it offers to forget the host", async () => {
-  const removal = namingForget({ host: "h" }, () => Promise.reject(unreachable));
+  const removal = withForgetRemedy({ host: "h" }, () => Promise.reject(unreachable));
   await expect(removal).rejects.toThrow(/address .* of the last up.*\n.*forget: true/);
 });
 
@@ -40,13 +43,17 @@ test.each([true, false])(
   "the claim of a renamed stack leads to the guide (shared: %s)",
   (shared) => {
     const lines = ["hostname\th", "clock\t1", "memory-kib\t1", "disk-free-kib\t1", "probed"];
-    const empty = parseFacts("h", [`machine-id\t${machineId}`, ...lines], 1);
+    const empty = parseHostFacts("h", [`machine-id\t${machineId}`, ...lines], 1);
     const before = urnOf("dev", "Hypervisor");
-    const wanted = { host: "h", shared, wants: [vmWants.parse({ name: "web", memoryMiB: 1 })] };
-    const record = sharedRecord(empty, before, wanted.wants, undefined, {}, {});
-    const facts = { ...empty, records: new Map([[`hosts/${sharedName(before)}`, record]]) };
+    const wanted = {
+      host: "h",
+      shared,
+      wants: [vmReservationSchema.parse({ name: "web", memoryMiB: 1 })],
+    };
+    const record = makeSharedClaim(empty, before, wanted.wants, undefined, {}, {});
+    const facts = { ...empty, records: new Map([[`hosts/${sharedClaimName(before)}`, record]]) };
     const context = contextOf(urnOf("prod", "Hypervisor"));
-    expect(() => refuseClaimed(context, wanted, facts, undefined)).toThrow(
+    expect(() => refuseClaimedHost(context, wanted, facts, undefined)).toThrow(
       /stack dev of project p[^]*docs\/import\.md#a-renamed-stack/,
     );
   },

@@ -1,8 +1,8 @@
 /** The package schema, from which Pulumi makes SDKs of other languages. */
 import { z } from "zod";
-import { bind } from "../../../../provider/lifecycle/lifecycle";
-import { packageSchema, resourceSchema } from "../../../../provider/protocol/schema";
-import { volume } from "../../../../provider/resources/volume";
+import { withPulumiLifecycle } from "../../../../provider/lifecycle/lifecycle";
+import { pulumiPackageSchema, pulumiResourceSchema } from "../../../../provider/protocol/schema";
+import { volumeResource } from "../../../../provider/resources/volume";
 
 const spec = z.looseObject({
   types: z.record(
@@ -10,7 +10,7 @@ const spec = z.looseObject({
     z.looseObject({ enum: z.array(z.object({ value: z.string() })).optional() }),
   ),
 });
-const text = packageSchema("1.2.3");
+const text = pulumiPackageSchema("1.2.3");
 const { types } = spec.parse(JSON.parse(text));
 
 test("no property is of any type, and every type that one refers to exists", () => {
@@ -76,7 +76,7 @@ test.each([
   ["an object", z.object({ a: z.string() })],
   ["a union", z.union([z.string(), z.number()])],
 ])("%s without a name is an error, not any type", (_, wrong) => {
-  const inputs = volume.inputs.extend({ wrong });
-  const bound = { ...bind(volume), inputs };
-  expect(() => resourceSchema(bound)).toThrow("Volume.wrong: ");
+  const inputs = volumeResource.inputs.extend({ wrong });
+  const bound = { ...withPulumiLifecycle(volumeResource), inputs };
+  expect(() => pulumiResourceSchema(bound)).toThrow("Volume.wrong: ");
 });

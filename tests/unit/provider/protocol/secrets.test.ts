@@ -1,12 +1,12 @@
 /** What a resource declares secret is secret on every path, and the schema says so. */
 import { z } from "zod";
 import { InitFailed, PartialFailure } from "../../../../base/errors";
-import { bind } from "../../../../provider/lifecycle/lifecycle";
-import { RESOURCES } from "../../../../provider/resources";
-import type { Resource } from "../../../../provider/lifecycle/resource";
-import { packageSchema, resourceSchema } from "../../../../provider/protocol/schema";
-import { Secret, UNKNOWN } from "../../../../base/wire";
-import type { Value, ValueMap } from "../../../../base/wire";
+import { withPulumiLifecycle } from "../../../../provider/lifecycle/lifecycle";
+import { RESOURCES_BY_TOKEN } from "../../../../provider/resources";
+import type { ResourceDefinition } from "../../../../provider/lifecycle/resource";
+import { pulumiPackageSchema, pulumiResourceSchema } from "../../../../provider/protocol/schema";
+import { SecretValue, UNKNOWN_VALUE } from "../../../../base/wire";
+import type { WireValue, WireMap } from "../../../../base/wire";
 import { contextOf } from "../context";
 
 const inputs = z.object({ host: z.string(), size: z.number() });
@@ -15,7 +15,7 @@ type State = z.infer<typeof outputs>;
 
 let failure: "none" | "read" | "partial" | "left" = "none";
 const found: State = { kubeconfig: "hunter2", live: 1 };
-const cluster: Resource<z.infer<typeof inputs>, State> = {
+const cluster: ResourceDefinition<z.infer<typeof inputs>, State> = {
   type: "Cluster",
   description: "",
   inputs,
@@ -26,7 +26,10 @@ const cluster: Resource<z.infer<typeof inputs>, State> = {
   mirrored: [],
   id: ({ host }) => host,
   drift: (_wanted, { kubeconfig }) => (kubeconfig === "hunter2" ? [] : ["kubeconfig"]),
-  predict: (_inputs, state) => ({ kubeconfig: state?.kubeconfig ?? UNKNOWN, live: UNKNOWN }),
+  predict: (_inputs, state) => ({
+    kubeconfig: state?.kubeconfig ?? UNKNOWN_VALUE,
+    live: UNKNOWN_VALUE,
+  }),
   observe: () =>
     failure === "read" ? Promise.reject(new Error("unreachable")) : Promise.resolve(found),
   converge: () => {
@@ -38,15 +41,15 @@ const cluster: Resource<z.infer<typeof inputs>, State> = {
   remove: () => Promise.resolve(),
   find: () => Promise.resolve({ inputs: { host: "h", size: 1 }, state: found }),
 };
-const bound = bind(cluster);
+const bound = withPulumiLifecycle(cluster);
 const context = contextOf("urn:pulumi:s::p::microvm:index:Cluster::c");
-const news: ValueMap = { host: "h", size: 1 };
+const news: WireMap = { host: "h", size: 1 };
 /** The state as an older version recorded it, to which the output was not secret. */
-const open: ValueMap = { ...news, ...found };
-const secret = new Secret("hunter2");
+const open: WireMap = { ...news, ...found };
+const secret = new SecretValue("hunter2");
 
 /** The properties that the engine receives with an error. */
-async function propertiesOf(failed: Promise<unknown>): Promise<ValueMap> {
+async function propertiesOf(failed: Promise<unknown>): Promise<WireMap> {
   const error: unknown = await failed.catch((one: unknown) => one);
   if (!(error instanceof InitFailed)) throw new Error("did not fail");
   return error.properties;
@@ -71,12 +74,12 @@ describe("a secret output is marked", () => {
   test("in a preview, whether known or unknown", async () => {
     const before = { state: open, inputs: news };
     expect(await bound.update(context, before, news, true)).toMatchObject({ kubeconfig: secret });
-    const unknown = { host: "h", size: UNKNOWN };
+    const unknown = { host: "h", size: UNKNOWN_VALUE };
     for (const properties of [
       (await bound.create(context, unknown, true)).properties,
       await bound.update(context, before, unknown, true),
     ]) {
-      expect(properties["kubeconfig"]).toEqual(new Secret(UNKNOWN));
+      expect(properties["kubeconfig"]).toEqual(new SecretValue(UNKNOWN_VALUE));
     }
   });
 
@@ -114,45 +117,48 @@ describe("a secret output is marked", () => {
 });
 
 test("a diff names a secret output without its value", () => {
-  const diff = bound.diff({ ...open, kubeconfig: new Secret("other") }, news, news, []);
+  const diff = bound.diff({ ...open, kubeconfig: new SecretValue("other") }, news, news, []);
   expect([...diff]).toEqual([["kubeconfig", { inputDiff: false, kind: "update" }]]);
 });
 
-test.each<[string, string, Value]>([
+test.each<[string, string, WireValue]>([
   ["Seed", "login", { username: "ops", password: "hunter2" }],
   ["GitSeed", "password", "hunter2"],
 ])("Check and the schema mark the secret input of a %s: %s", (type, name, value) => {
-  const resource = RESOURCES.get(`microvm:index:${type}`);
+  const resource = RESOURCES_BY_TOKEN.get(`microvm:index:${type}`);
   if (resource === undefined) throw new Error(`there is no resource ${type}`);
-  const checked = (stated: Value): Value | undefined =>
+  const checked = (stated: WireValue): WireValue | undefined =>
     resource.check({ [name]: stated }, undefined).inputs[name];
-  expect(checked(value)).toEqual(new Secret(value));
-  expect(checked(new Secret(value))).toEqual(new Secret(value));
-  expect(checked(UNKNOWN)).toEqual(new Secret(UNKNOWN));
+  expect(checked(value)).toEqual(new SecretValue(value));
+  expect(checked(new SecretValue(value))).toEqual(new SecretValue(value));
+  expect(checked(UNKNOWN_VALUE)).toEqual(new SecretValue(UNKNOWN_VALUE));
   const properties = { [name]: { secret: true } };
-  expect(resourceSchema(resource).spec).toMatchObject({ inputProperties: properties, properties });
+  expect(pulumiResourceSchema(resource).spec).toMatchObject({
+    inputProperties: properties,
+    properties,
+  });
 });
 
 test("an imported secret input is marked", async () => {
   const sized: typeof cluster = { ...cluster, secretInputs: ["size"] };
-  const imported = await bind(sized).read(context, "h", {}, {});
-  expect(imported?.inputs).toEqual({ host: "h", size: new Secret(1) });
-  expect(imported?.properties["size"]).toEqual(new Secret(1));
+  const imported = await withPulumiLifecycle(sized).read(context, "h", {}, {});
+  expect(imported?.inputs).toEqual({ host: "h", size: new SecretValue(1) });
+  expect(imported?.properties["size"]).toEqual(new SecretValue(1));
 });
 
 test("the schema marks a secret output", () => {
-  expect(resourceSchema(bound).spec).toMatchObject({
+  expect(pulumiResourceSchema(bound).spec).toMatchObject({
     properties: { kubeconfig: { type: "string", description: "For kubectl.", secret: true } },
   });
-  expect(packageSchema("1.0.0")).toContain('"secret":true');
+  expect(pulumiPackageSchema("1.0.0")).toContain('"secret":true');
 });
 
 test("no message of Check contains the value of an input", () => {
-  for (const resource of RESOURCES.values()) {
+  for (const resource of RESOURCES_BY_TOKEN.values()) {
     for (const wrong of ["hunter2 \n", 4711.5, ["hunter2"], { hunter2: "hunter2" }, true]) {
       const names = Object.keys(resource.inputs.shape);
       const { faults } = resource.check(
-        Object.fromEntries(names.map((name) => [name, new Secret(wrong)])),
+        Object.fromEntries(names.map((name) => [name, new SecretValue(wrong)])),
         undefined,
       );
       const reasons = faults.map(({ reason }) => reason).join("\n");

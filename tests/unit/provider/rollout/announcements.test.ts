@@ -2,10 +2,10 @@
 import type { ObservedMember } from "../../../../clients/k0s/members";
 import { DRAINED } from "../../../../clients/k0s/observed";
 import type { KubeNode } from "../../../../clients/kube/objects";
-import type { BalancedService } from "../../../../clients/kube/services";
+import type { LoadBalancerService } from "../../../../clients/kube/services";
 import { STOPPING } from "../../../../contract/loadBalancer";
-import { moveAddresses } from "../../../../provider/rollout/announcements";
-import { disrupt } from "../../../../provider/rollout/disruption";
+import { moveServiceAddresses } from "../../../../provider/rollout/announcements";
+import { disruptMembers } from "../../../../provider/rollout/disruption";
 import type { DisruptionEffect } from "../../../../provider/rollout/disruption";
 import { drainHost, undrainHost } from "../../../../provider/rollout/hostDrain";
 import { ClusterStandIn, EMPTY, GuestStandIn, member, node, observedOf } from "../clusterStandIns";
@@ -14,7 +14,7 @@ import { contextOf } from "../context";
 const w1 = { name: "w1", hostName: "w1", role: "worker" as const };
 
 /** w1 announces default/shop. Like Cilium, it releases the lease before another node takes it. */
-function clusterOf(nodes: KubeNode[], more: Partial<BalancedService> = {}) {
+function clusterOf(nodes: KubeNode[], more: Partial<LoadBalancerService> = {}) {
   const workers = nodes.map(({ name }): ObservedMember => {
     return { name, role: "worker", isHealthy: true, hasLostData: false, runs: undefined };
   });
@@ -51,7 +51,7 @@ function clusterOf(nodes: KubeNode[], more: Partial<BalancedService> = {}) {
   const call = { ...contextOf("K0sNode"), workSeconds: 5, warn: warnings.push.bind(warnings) };
   const common = { call, cluster, rollout: cluster.rollout, members: [w1], pollMs: 1 };
   const change = (effect: DisruptionEffect = "restart", work = () => void done.push("change")) =>
-    disrupt({ ...common, action: "change", effect }, () => Promise.resolve().then(work));
+    disruptMembers({ ...common, action: "change", effect }, () => Promise.resolve().then(work));
   return { ...common, kube, done, cilium, warnings, change, nodeOf };
 }
 
@@ -96,7 +96,7 @@ test.each([
   ["is the only one that may announce", [node("w2", { labels: { [STOPPING]: "true" } })]],
 ])("a node that %s keeps its addresses", async (_, others) => {
   const { call, kube, done } = clusterOf([node("w1"), ...others]);
-  await moveAddresses(call, kube, [node("w1")]);
+  await moveServiceAddresses(call, kube, [node("w1")]);
   expect(done).toEqual([]);
 });
 
@@ -110,7 +110,7 @@ test("a cluster whose policies do not read the label gets none", async () => {
 test("if no node takes the address, the change goes on with a warning", async () => {
   const { call, kube, cilium, warnings } = clusterOf(BOTH);
   cilium.holders = ["w1", undefined];
-  await moveAddresses(call, kube, [node("w1")], 1);
+  await moveServiceAddresses(call, kube, [node("w1")], 1);
   expect(warnings).toEqual([
     expect.stringContaining("w1: no other node has taken the addresses of default/shop"),
   ]);
@@ -119,7 +119,7 @@ test("if no node takes the address, the change goes on with a warning", async ()
 test("a Service with only local traffic need not find another node", async () => {
   const { call, kube, cilium, warnings } = clusterOf(BOTH, { isLocal: true });
   cilium.holders = ["w1", undefined];
-  await moveAddresses(call, kube, [node("w1")]);
+  await moveServiceAddresses(call, kube, [node("w1")]);
   expect(warnings).toEqual([]);
 });
 

@@ -1,6 +1,6 @@
 /** Members that go down for a change: gate, drain, change, Ready, schedulable. */
-import { disrupt } from "../../../../provider/rollout/disruption";
-import type { Disruption } from "../../../../provider/rollout/disruption";
+import { disruptMembers } from "../../../../provider/rollout/disruption";
+import type { MemberDisruption } from "../../../../provider/rollout/disruption";
 import type { ObservedMember } from "../../../../clients/k0s/members";
 import { pause } from "../../../../base/wait";
 import { contextOf } from "../context";
@@ -34,7 +34,7 @@ function clusterOf(healthy: ObservedMember[]): ClusterStandIn {
   return cluster;
 }
 
-function disruptionOf(cluster: ClusterStandIn, ...names: string[]): Disruption {
+function disruptionOf(cluster: ClusterStandIn, ...names: string[]): MemberDisruption {
   const members = names.map((name) => ({ name, hostName: name, role: "worker" as const }));
   const call = { ...contextOf("K0sNode"), workSeconds: 5 };
   return { call, cluster, rollout: cluster.rollout, members, action: "change", pollMs: 1 };
@@ -47,14 +47,16 @@ test("a node is drained before the change, and schedulable after it", async () =
     cluster.done.push("change");
     return "changed";
   };
-  await expect(disrupt(disruptionOf(cluster, "w1"), change)).resolves.toBe("changed");
+  await expect(disruptMembers(disruptionOf(cluster, "w1"), change)).resolves.toBe("changed");
   expect(cluster.done).toEqual(["cordon w1", "evict web-1", "change", "uncordon w1"]);
 });
 
 test("a node is schedulable again after a change that fails", async () => {
   const cluster = clusterOf([member("c1"), worker("w1")]);
   const fails = (): Promise<void> => Promise.reject(new Error("it did not start"));
-  await expect(disrupt(disruptionOf(cluster, "w1"), fails)).rejects.toThrow("it did not start");
+  await expect(disruptMembers(disruptionOf(cluster, "w1"), fails)).rejects.toThrow(
+    "it did not start",
+  );
   expect(cluster.done.at(-1)).toBe("uncordon w1");
 });
 
@@ -67,14 +69,14 @@ test("a node stays cordoned if the run is cancelled during the change", async ()
     run.abort();
     return Promise.reject(new Error("cancelled"));
   };
-  await expect(disrupt(disruption, change)).rejects.toThrow("cancelled");
+  await expect(disruptMembers(disruption, change)).rejects.toThrow("cancelled");
   expect(cluster.done).toEqual(["cordon w1", "evict web-1"]);
 });
 
 test("all nodes that go down together are cordoned before the first eviction", async () => {
   const cluster = clusterOf([member("c1"), worker("w1"), worker("w2"), worker("w3")]);
   cluster.config.maxUnavailable = 2;
-  await disrupt(disruptionOf(cluster, "w1", "w2"), () => Promise.resolve());
+  await disruptMembers(disruptionOf(cluster, "w1", "w2"), () => Promise.resolve());
   expect(cluster.done.slice(0, 3)).toEqual(["cordon w1", "cordon w2", "evict web-1"]);
 });
 
@@ -85,11 +87,11 @@ test.each(["reboot", "change"] as const)(
     const cluster = clusterOf([member("c1"), worker("w1"), worker("w2")]);
     cluster.config.maxUnavailable = 2;
     const disruption = { ...disruptionOf(cluster, "w1", "w2"), action };
-    await disrupt(disruption, () => Promise.resolve());
+    await disruptMembers(disruption, () => Promise.resolve());
     expect(cluster.done).toEqual(["cordon w1", "cordon w2", "uncordon w1", "uncordon w2"]);
     cluster.done.length = 0;
     cluster.healthy.push(worker("w3"));
-    await disrupt(disruption, () => Promise.resolve());
+    await disruptMembers(disruption, () => Promise.resolve());
     expect(cluster.done).toContain("evict web-1");
   },
 );
@@ -97,7 +99,9 @@ test.each(["reboot", "change"] as const)(
 test("nothing changes while another member is down", async () => {
   const cluster = clusterOf([member("c1"), worker("w1"), worker("w2", false)]);
   const disruption = disruptionOf(cluster, "w1");
-  await expect(disrupt(disruption, () => Promise.resolve())).rejects.toThrow(/w1: w2 is down/);
+  await expect(disruptMembers(disruption, () => Promise.resolve())).rejects.toThrow(
+    /w1: w2 is down/,
+  );
   expect(cluster.done).toEqual([]);
 });
 
@@ -105,7 +109,7 @@ test("a dead worker that has left the site holds nobody", async () => {
   const cluster = clusterOf([member("c1"), worker("w1"), worker("w2", false)]);
   delete cluster.config.members["w2"];
   const change = (): Promise<string> => Promise.resolve("changed");
-  await expect(disrupt(disruptionOf(cluster, "w1"), change)).resolves.toBe("changed");
+  await expect(disruptMembers(disruptionOf(cluster, "w1"), change)).resolves.toBe("changed");
 });
 
 describe("a controller gets another minor version", () => {
@@ -117,7 +121,7 @@ describe("a controller gets another minor version", () => {
     const disruption = { ...disruptionOf(cluster), members: [own], effect: "live" as const };
     const change = (): Promise<string> => Promise.resolve("changed");
     cluster.observed = { ...cluster.observed, etcd: new Map([["c1", etcdMember("c1")]]) };
-    return disrupt(disruption, change);
+    return disruptMembers(disruption, change);
   };
 
   test("only if the kubelet of no worker is too old for it", async () => {
@@ -145,9 +149,9 @@ test("a controller that fails during the drain keeps the next one running", asyn
   };
   const own = { name: "c2", hostName: "c2", role: "controller+worker" as const };
   const change = (): Promise<unknown> => Promise.resolve(cluster.done.push("change"));
-  await expect(disrupt({ ...disruptionOf(cluster), members: [own] }, change)).rejects.toThrow(
-    /c2: other controllers are not healthy: c3/,
-  );
+  await expect(
+    disruptMembers({ ...disruptionOf(cluster), members: [own] }, change),
+  ).rejects.toThrow(/c2: other controllers are not healthy: c3/);
   expect(cluster.done).toEqual(["cordon c2", "evict web-1", "uncordon c2"]);
   expect(cluster.rollout.goingDown.size).toBe(0);
 });
@@ -159,7 +163,9 @@ test("a worker that fails during the drain counts for maxUnavailable", async () 
     if (call === "evict web-1") cluster.healthy = [...others, worker("w2", false)];
   };
   const change = (): Promise<unknown> => Promise.resolve(cluster.done.push("change"));
-  await expect(disrupt(disruptionOf(cluster, "w1"), change)).rejects.toThrow(/w1: w2 is down/);
+  await expect(disruptMembers(disruptionOf(cluster, "w1"), change)).rejects.toThrow(
+    /w1: w2 is down/,
+  );
   expect(cluster.done).toEqual(["cordon w1", "evict web-1", "uncordon w1"]);
 });
 
@@ -171,7 +177,7 @@ test("a change that has waited begins again if another member has failed", async
     cluster.healthy = [...all, worker("w2", false)];
     await requireAllowed();
   };
-  const changed = disrupt(disruptionOf(cluster, "w1"), change);
+  const changed = disruptMembers(disruptionOf(cluster, "w1"), change);
   await expect(changed).rejects.toMatchObject({ reason: "late" });
   expect(cluster.done).toEqual(["cordon w1", "evict web-1", "uncordon w1"]);
 });
@@ -179,7 +185,7 @@ test("a change that has waited begins again if another member has failed", async
 test("a change that has waited goes on when another member has joined", async () => {
   const all = [member("c1"), worker("w1")];
   const cluster = clusterOf([...all, worker("w2")]);
-  await disrupt(disruptionOf(cluster, "w1"), async (requireAllowed) => {
+  await disruptMembers(disruptionOf(cluster, "w1"), async (requireAllowed) => {
     cluster.rollout.joining.add("w2");
     cluster.healthy = [...all, worker("w2", false)];
     setTimeout(() => {
@@ -200,7 +206,7 @@ test.each([
   cluster.kube.kubeletRenewal = () => Promise.resolve(reads++ === 0 ? "12:00" : later);
   const disruption = disruptionOf(cluster, "w1");
   disruption.call.workSeconds = 0.05;
-  await expect(disrupt(disruption, () => Promise.resolve())).rejects.toThrow(
+  await expect(disruptMembers(disruption, () => Promise.resolve())).rejects.toThrow(
     /w1: timed out after .* waiting until its node is Ready again/,
   );
   expect(cluster.done.at(-1)).toBe("uncordon w1");
@@ -214,7 +220,7 @@ test.each([
   const cluster = clusterOf([member("c1"), worker("w1"), worker("w2")]);
   // A stopped kubelet renews nothing, and one that keeps running must not do so first.
   cluster.kube.kubeletRenewal = () => Promise.resolve("12:00");
-  await disrupt({ ...disruptionOf(cluster, "w1"), effect }, () => {
+  await disruptMembers({ ...disruptionOf(cluster, "w1"), effect }, () => {
     cluster.done.push("change");
     return Promise.resolve();
   });
@@ -223,7 +229,9 @@ test.each([
 
 test("a member that starts is not drained, and is down for the gate at once", async () => {
   const cluster = clusterOf([member("c1"), worker("w1"), worker("w2", false)]);
-  await disrupt({ ...disruptionOf(cluster, "w1"), effect: "start" }, () => Promise.resolve());
+  await disruptMembers({ ...disruptionOf(cluster, "w1"), effect: "start" }, () =>
+    Promise.resolve(),
+  );
   expect(cluster.done).toEqual([]);
 });
 
@@ -232,13 +240,13 @@ test("a controller that is not healthy may have a vote that the others need", as
   const cluster = clusterOf([member("c1"), ...(c2 && c3 ? [c2, c3] : [])]);
   const own = { name: "c2", hostName: "c2", role: "controller" as const };
   const disruption = { ...disruptionOf(cluster), members: [own] };
-  await expect(disrupt(disruption, () => Promise.resolve())).rejects.toThrow(
+  await expect(disruptMembers(disruption, () => Promise.resolve())).rejects.toThrow(
     /c2: other controllers are not healthy: c3/,
   );
   // Its VM does not run, so its vote is lost already.
   const start = { ...disruption, effect: "start" as const, call: { ...disruption.call } };
   start.call.workSeconds = 0.05;
-  await expect(disrupt(start, () => Promise.resolve())).rejects.toThrow(/c2: timed out/);
+  await expect(disruptMembers(start, () => Promise.resolve())).rejects.toThrow(/c2: timed out/);
 });
 
 test("nobody waits for a member that the site stops", async () => {
@@ -246,7 +254,7 @@ test("nobody waits for a member that the site stops", async () => {
   cluster.kube.kubeletRenewal = () => Promise.resolve("12:00");
   const w2 = { name: "w2", hostName: "w2", role: "worker" as const, isStopped: true };
   const disruption = { ...disruptionOf(cluster), members: [w2], action: "reboot" as const };
-  await expect(disrupt(disruption, () => Promise.resolve("done"))).resolves.toBe("done");
+  await expect(disruptMembers(disruption, () => Promise.resolve("done"))).resolves.toBe("done");
 });
 
 /** Longer than the attempts of the gate. */
@@ -255,7 +263,7 @@ const LONG_MS = 100;
 test("a member waits for another one that goes down at the same time", async () => {
   const cluster = clusterOf([member("c1"), worker("w1"), worker("w2")]);
   const change = (name: string): Promise<void> =>
-    disrupt(disruptionOf(cluster, name), async () => {
+    disruptMembers(disruptionOf(cluster, name), async () => {
       cluster.done.push(`${name} begins`);
       await pause(LONG_MS, new AbortController().signal);
       cluster.done.push(`${name} ends`);
@@ -277,7 +285,7 @@ test("a change waits for a member that joins, until its join ends", async () => 
     }, LONG_MS);
   };
   const change = (): Promise<string> =>
-    disrupt(disruptionOf(cluster, "w1"), () => Promise.resolve("changed"));
+    disruptMembers(disruptionOf(cluster, "w1"), () => Promise.resolve("changed"));
   endJoin(cluster.healthy);
   await expect(change()).rejects.toThrow(/w1: w2 is down/);
   endJoin([...all, worker("w2")]);

@@ -1,20 +1,20 @@
 /** Draining a node: which pods go, what holds them, and what is left after a failure. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { DrainConfig } from "../../../../contract/resources/config";
-import { CORDONED, drain } from "../../../../provider/rollout/drain";
+import { CORDON_ANNOTATION, cordonAndDrainNode } from "../../../../provider/rollout/drain";
 import type { Drain } from "../../../../provider/rollout/drain";
-import { refusalOf, verdictOf } from "../../../../provider/rollout/podRules";
+import { drainRefusal, podVerdict } from "../../../../provider/rollout/podRules";
 import type { DrainRules } from "../../../../provider/rollout/podRules";
 import type { NodePatch } from "../../../../clients/kube/client";
 import { ApiFailure } from "../../../../clients/kube/failure";
-import { podOf } from "../../../../clients/kube/objects";
-import type { Budget, KubeNode, Pod } from "../../../../clients/kube/objects";
+import { parsePod } from "../../../../clients/kube/objects";
+import type { DisruptionBudget, KubeNode, Pod } from "../../../../clients/kube/objects";
 import { ProviderError } from "../../../../base/errors";
 import { documented } from "../../../troubleshooting";
 import { contextOf } from "../context";
 import { node, pod } from "../clusterStandIns";
 
-const budget: Budget = {
+const budget: DisruptionBudget = {
   namespace: "default",
   name: "web",
   selector: { matchLabels: { app: "web" }, matchExpressions: [] },
@@ -33,7 +33,7 @@ const strict: DrainConfig = {
 class Cluster {
   readonly patches: NodePatch[] = [];
   readonly evicted: string[] = [];
-  budgets: Budget[] = [];
+  budgets: DisruptionBudget[] = [];
   /** Pods that a budget holds, and how often. */
   readonly held = new Map<string, number>();
   refusal = new ApiFailure(429, "TooManyRequests", "it would violate the pod's disruption budget");
@@ -46,7 +46,7 @@ class Cluster {
     return Promise.resolve(node("kw1"));
   };
   listPods = (): Promise<Pod[]> => Promise.resolve(this.pods);
-  listBudgets = (): Promise<Budget[]> => Promise.resolve(this.budgets);
+  listBudgets = (): Promise<DisruptionBudget[]> => Promise.resolve(this.budgets);
   evict = async ({ name }: Pod): Promise<void> => {
     await Promise.resolve();
     this.onEvict();
@@ -61,7 +61,7 @@ class Cluster {
 
   drain(rules: Partial<DrainConfig> = {}, of: KubeNode = node("kw1")): Promise<void> {
     const api = (): Promise<this> => Promise.resolve(this);
-    return drain(contextOf("urn"), {
+    return cordonAndDrainNode(contextOf("urn"), {
       api,
       node: of,
       rules: { ...strict, ...rules },
@@ -71,8 +71,8 @@ class Cluster {
   }
 }
 
-const CORDON = { unschedulable: true, annotations: { [CORDONED]: "draining" } };
-const UNCORDON = { unschedulable: false, annotations: { [CORDONED]: null } };
+const CORDON = { unschedulable: true, annotations: { [CORDON_ANNOTATION]: "draining" } };
+const UNCORDON = { unschedulable: false, annotations: { [CORDON_ANNOTATION]: null } };
 
 const deleting: DrainRules = { localStorage: "delete", unmanagedPods: "delete" };
 
@@ -90,8 +90,8 @@ test.each<[string, Partial<Pod>, string, string]>([
   ["with local storage", { emptyDirs: ["x"] }, "local-storage", "evict"],
   ["that nothing creates again", { controller: undefined }, "unmanaged", "evict"],
 ])("a pod %s", (_, more, refusing, allowed) => {
-  expect(verdictOf(pod("a", more), strict)).toBe(refusing);
-  expect(verdictOf(pod("a", more), deleting)).toBe(allowed);
+  expect(podVerdict(pod("a", more), strict)).toBe(refusing);
+  expect(podVerdict(pod("a", more), deleting)).toBe(allowed);
 });
 
 test("a refusal names the pods and the keys of the site", () => {
@@ -99,7 +99,7 @@ test("a refusal names the pods and the keys of the site", () => {
     pod("a", { emptyDirs: ["x"] }),
     pod("b", { controller: undefined, emptyDirs: ["x"] }),
   ];
-  expect(refusalOf(pods, strict)).toEqual({
+  expect(drainRefusal(pods, strict)).toEqual({
     what:
       "pods with data in an emptyDir volume: default/a; " +
       "pods that no controller creates again: default/b",
@@ -108,10 +108,10 @@ test("a refusal names the pods and the keys of the site", () => {
       "cluster.drain.unmanagedPods: delete in the site.",
   });
   const lenient: DrainRules = { localStorage: "refuse", unmanagedPods: "delete" };
-  expect(refusalOf(pods, lenient)?.what).toBe(
+  expect(drainRefusal(pods, lenient)?.what).toBe(
     "pods with data in an emptyDir volume: default/a, default/b",
   );
-  expect(refusalOf(pods, deleting)).toBeUndefined();
+  expect(drainRefusal(pods, deleting)).toBeUndefined();
 });
 
 test("the node is cordoned, and the pods that must go are evicted", async () => {
@@ -136,7 +136,7 @@ test.each([
   ["system-cluster-critical", 2_000_000_000, true],
   ["system-node-critical", 2_000_001_000, true],
 ])("a pod with %s", (_, priority, isSystemCritical) => {
-  expect(podOf({ spec: { containers: [], priority } })).toMatchObject({ isSystemCritical });
+  expect(parsePod({ spec: { containers: [], priority } })).toMatchObject({ isSystemCritical });
 });
 
 test("a refused drain changes nothing", async () => {
@@ -208,7 +208,7 @@ test("the error names the budget also if the limit ends during a request", async
     return Promise.resolve({ patchNode, listPods, listBudgets, evict });
   };
   const wanted = { api: slowApi, node: node("kw1"), rules: strict, targets: [{}] };
-  const failure = drain(contextOf("urn"), wanted);
+  const failure = cordonAndDrainNode(contextOf("urn"), wanted);
   await expect(failure).rejects.toThrow("did not end in 1 s: default/a: PodDisruptionBudget");
 });
 
@@ -244,7 +244,7 @@ test.each<[string, Partial<KubeNode>, object[]]>([
   ["people have cordoned stays cordoned", { isUnschedulable: true }, []],
   [
     "an interrupted drain has cordoned is schedulable again",
-    { isUnschedulable: true, annotations: { [CORDONED]: "draining" } },
+    { isUnschedulable: true, annotations: { [CORDON_ANNOTATION]: "draining" } },
     [UNCORDON],
   ],
 ])("after a failure, a node that %s", async (_, more, patches) => {
@@ -266,11 +266,11 @@ test("a cancelled drain makes the node schedulable again", async () => {
   const call = { ...contextOf("urn"), signal: cancelled.signal };
   const api = (): Promise<Cluster> => Promise.resolve(cluster);
   const rules = { ...strict, timeoutSeconds: 60 };
-  await expect(drain(call, { api, node: node("kw1"), rules, targets: [{}] })).rejects.toMatchObject(
-    {
-      reason: "cancelled",
-    },
-  );
+  await expect(
+    cordonAndDrainNode(call, { api, node: node("kw1"), rules, targets: [{}] }),
+  ).rejects.toMatchObject({
+    reason: "cancelled",
+  });
   expect(cluster.patches).toEqual([CORDON, UNCORDON]);
 });
 

@@ -1,11 +1,11 @@
 /** What a preview can tell about a drain: what lasts, and what a drain waits for. */
-import { budgetOf, parseTaint, podOf } from "../../../../clients/kube/objects";
-import type { Budget } from "../../../../clients/kube/objects";
-import { forecastOf } from "../../../../provider/rollout/drainForecast";
+import { parseDisruptionBudget, parseNodeTaint, parsePod } from "../../../../clients/kube/objects";
+import type { DisruptionBudget } from "../../../../clients/kube/objects";
+import { forecastDrain } from "../../../../provider/rollout/drainForecast";
 import type { PlannedDrain } from "../../../../provider/rollout/drainForecast";
 import { pod } from "../clusterStandIns";
 
-const budget = (more: Partial<Budget> = {}): Budget => ({
+const budget = (more: Partial<DisruptionBudget> = {}): DisruptionBudget => ({
   namespace: "default",
   name: "web",
   selector: { matchLabels: { app: "web" }, matchExpressions: [] },
@@ -14,13 +14,13 @@ const budget = (more: Partial<Budget> = {}): Budget => ({
 });
 const ROOMY = budget({ allowed: 1, needed: 1 });
 const RULES = { localStorage: "delete", unmanagedPods: "refuse" } as const;
-const TAINTED = [{ barriers: [parseTaint("gpu:NoSchedule")] }];
+const TAINTED = [{ barriers: [parseNodeTaint("gpu:NoSchedule")] }];
 const bare = pod("debug", { controller: undefined });
 const two = [pod("web-1"), pod("web-2")];
 
 type Changes = Partial<PlannedDrain>;
 const forecast = (more: Changes) =>
-  forecastOf({ pods: [pod("web-1")], budgets: [], rules: RULES, targets: [{}], ...more });
+  forecastDrain({ pods: [pod("web-1")], budgets: [], rules: RULES, targets: [{}], ...more });
 
 test.each<[string, Changes, RegExp, Changes]>([
   [
@@ -65,8 +65,8 @@ test.each<[string, Changes, RegExp, Changes]>([
   expect(forecast({ ...drain, ...remedy })).toEqual({ refusals: [], delays: [] });
 });
 
-const read = (metadata: object): Budget =>
-  budgetOf({
+const read = (metadata: object): DisruptionBudget =>
+  parseDisruptionBudget({
     metadata: { namespace: "default", name: "web", generation: 1, ...metadata },
     spec: { selector: {} },
     status: {
@@ -86,7 +86,7 @@ test.each<[string, Changes]>([
   ["a budget of an operator", { budgets: [read({ ownerReferences: [{ kind: "CephCluster" }] })] }],
   ["a budget that has just changed", { budgets: [read({ generation: 2 })] }],
   ["a pod that crashes under a budget", { pods: unready, budgets: [SHORT] }],
-  ["a finalizer", { pods: [podOf({ metadata: { name: "web", finalizers: ["a.org/b"] } })] }],
+  ["a finalizer", { pods: [parsePod({ metadata: { name: "web", finalizers: ["a.org/b"] } })] }],
 ])("the drain waits for %s", (_, drain) => {
   const rules = { ...RULES, unmanagedPods: "delete" } as const;
   const { refusals, delays } = forecast({ rules, ...drain });

@@ -1,14 +1,14 @@
 /** A restarted worker is back when its pod network and its daemons of Ceph work in this boot. */
 import { z } from "zod";
-import { membersOf } from "../../../../clients/k0s/observed";
+import { listedMembers } from "../../../../clients/k0s/observed";
 import { KubeClient } from "../../../../clients/kube/client";
-import { Controllers } from "../../../../clients/kube/controllers";
-import { DUTIES } from "../../../../clients/kube/duties";
-import { failureOf } from "../../../../clients/kube/failure";
+import { KubeApiFailover } from "../../../../clients/kube/controllers";
+import { DUTIES_KEY } from "../../../../clients/kube/duties";
+import { parseKubeApiError } from "../../../../clients/kube/failure";
 import { inputs } from "../../../../contract/resources/k0sNode";
-import { finishReturn } from "../../../../provider/resources/k0sNode/change";
-import { stateOf } from "../../../../provider/resources/k0sNode/state";
-import { disrupt } from "../../../../provider/rollout/disruption";
+import { waitNodeBack } from "../../../../provider/resources/k0sNode/change";
+import { k0sNodeState } from "../../../../provider/resources/k0sNode/state";
+import { disruptMembers } from "../../../../provider/rollout/disruption";
 import type { DisruptionEffect } from "../../../../provider/rollout/disruption";
 import {
   ClusterStandIn,
@@ -71,7 +71,7 @@ function world(workloads = ALL) {
     const last = pathname.split("/").pop() ?? "";
     if (pathname.endsWith("/nodes")) return { items: nodes };
     if (pathname.includes("/leases/")) return { spec: { renewTime: String(renewals++) } };
-    if (method === "POST" && network.refusesPods) throw failureOf(403, "{}");
+    if (method === "POST" && network.refusesPods) throw parseKubeApiError(403, "{}");
     if (["POST", "DELETE"].includes(method)) {
       network.isProbed = method === "POST";
       return {};
@@ -87,7 +87,7 @@ function world(workloads = ALL) {
     }
     if (pods.has(last)) return { spec: { selector: { matchLabels: LABELS[last] } } };
     const node = nodes.find(({ metadata }) => metadata.name === last);
-    if (node === undefined) throw failureOf(404, JSON.stringify({ reason: "NotFound" }));
+    if (node === undefined) throw parseKubeApiError(404, JSON.stringify({ reason: "NotFound" }));
     const { metadata, spec } = patch.parse(JSON.parse(body));
     for (const [key, value] of Object.entries(metadata.annotations)) {
       node.metadata.annotations[key] = value ?? undefined;
@@ -96,7 +96,7 @@ function world(workloads = ALL) {
     return node;
   }
 
-  const controllers = new Controllers("production", []);
+  const controllers = new KubeApiFailover("production", []);
   controllers.request = (_, { method, path, body }) =>
     Promise.resolve().then(() => ({
       status: 200,
@@ -111,7 +111,7 @@ function world(workloads = ALL) {
   cluster.api = () => Promise.resolve(api);
   cluster.observe = async () => observedOf(await api.listNodes(), [etcdMember("c1")], ["c1"]);
   cluster.observeAgain = cluster.observe;
-  cluster.members = async () => membersOf(cluster.config, await cluster.observe());
+  cluster.members = async () => listedMembers(cluster.config, await cluster.observe());
 
   const start = (...names: string[]) => {
     for (const name of names)
@@ -127,7 +127,9 @@ function world(workloads = ALL) {
     const call = { ...contextOf("K0sNode"), workSeconds: 30 };
     const { rollout } = cluster;
     const options = { call, cluster, rollout, members, effect, pollMs: 1000 };
-    const ended = disrupt({ ...options, action: "change" }, () => Promise.resolve(work())).then(
+    const ended = disruptMembers({ ...options, action: "change" }, () =>
+      Promise.resolve(work()),
+    ).then(
       () => "back",
       (error: unknown) => String(error),
     );
@@ -153,7 +155,7 @@ test.each([
   expect(await change("w1", () => reboot(...allBut(name)))).toContain(`not ready: ${duty}\n`);
   expect(await change("w2", nothing)).toContain(`repair ${duty} on w1 first`);
   expect(await change("w1", () => reboot(...ALL))).toBe("back");
-  expect(w1.metadata.annotations[DUTIES]).toBeUndefined();
+  expect(w1.metadata.annotations[DUTIES_KEY]).toBeUndefined();
   expect(await change("w2", nothing)).toBe("back");
 });
 
@@ -217,7 +219,7 @@ test("a stopped worker starts with its pod network, and does not wait for Ceph",
 test("removing the annotation lets the others change", async () => {
   const { w1, reboot, change } = world();
   expect(await change("w1", reboot)).toContain("timed out");
-  w1.metadata.annotations[DUTIES] = undefined;
+  w1.metadata.annotations[DUTIES_KEY] = undefined;
   expect(await change("w2", nothing)).toBe("back");
 });
 
@@ -225,10 +227,10 @@ describe("the next up", () => {
   async function next(cluster: ClusterStandIn): Promise<string> {
     const wanted = inputs.parse({ ...wantedOf("w1"), role: "worker" });
     const observed = await cluster.observe();
-    const said = [stateOf(wanted, observed)?.status];
+    const said = [k0sNodeState(wanted, observed)?.status];
     const context = contextOf("K0sNode", { warning: (_, text) => void said.push(text) });
     Object.assign(context.pool, { cluster: () => cluster, rollout: () => cluster.rollout });
-    const ended = finishReturn(context, wanted, observed).then(() => "ends", String);
+    const ended = waitNodeBack(context, wanted, observed).then(() => "ends", String);
     await jest.advanceTimersByTimeAsync(100_000);
     return [...said, await ended].join("; ");
   }
@@ -240,7 +242,7 @@ describe("the next up", () => {
     expect(await next(cluster)).toMatch(/^not ready; .*not ready: the network of pod/s);
     network.works = true;
     expect(await next(cluster)).toBe("ready; ends");
-    expect(w1.metadata.annotations[DUTIES]).toBeUndefined();
+    expect(w1.metadata.annotations[DUTIES_KEY]).toBeUndefined();
   });
 
   test("tests the network if a run has ended before that", async () => {

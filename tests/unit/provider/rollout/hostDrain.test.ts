@@ -3,11 +3,11 @@ import type { K0sRole } from "../../../../contract/names";
 import { drainHost, undrainHost } from "../../../../provider/rollout/hostDrain";
 import type { HostDrain } from "../../../../provider/rollout/hostDrain";
 import { gate } from "../../../../provider/rollout/gate";
-import { CORDONED, cordon, uncordon } from "../../../../provider/rollout/drain";
+import { CORDON_ANNOTATION, cordonNode, uncordonNode } from "../../../../provider/rollout/drain";
 import type { KubeNode } from "../../../../clients/kube/objects";
-import { DRAINED, DRAINING, membersOf } from "../../../../clients/k0s/observed";
-import { k0sNode } from "../../../../provider/resources/k0sNode";
-import { stateOf } from "../../../../provider/resources/k0sNode/state";
+import { DRAINED, DRAINING_KEY, listedMembers } from "../../../../clients/k0s/observed";
+import { k0sNodeResource } from "../../../../provider/resources/k0sNode";
+import { k0sNodeState } from "../../../../provider/resources/k0sNode/state";
 import { contextOf } from "../context";
 import {
   ClusterStandIn,
@@ -43,7 +43,7 @@ function clusterOf(...own: KubeNode[]): ClusterStandIn {
     const host = ["c1", "c3", "w3"].includes(name) ? "hv1" : "hv2";
     cluster.config.members[name] = { host, address: "192.0.2.1", role };
   }
-  cluster.members = () => Promise.resolve(membersOf(cluster.config, cluster.observed));
+  cluster.members = () => Promise.resolve(listedMembers(cluster.config, cluster.observed));
   const patch = cluster.kube.patchNode.bind(cluster.kube);
   cluster.kube.patchNode = async (name, change) => {
     const patched = await patch(name, change);
@@ -84,7 +84,9 @@ test("a host that only has a controller is marked too, though it has no node", a
   const wanted = { ...drainOf(cluster), host: "hv3", members };
   expect(await drainHost(wanted)).toEqual(["c3"]);
   expect(await drainedIn(cluster)).toEqual(["c3"]);
-  expect(stateOf(wantedOf("c3", { role: "controller" }), cluster.observed)?.status).toBe("drained");
+  expect(k0sNodeState(wantedOf("c3", { role: "controller" }), cluster.observed)?.status).toBe(
+    "drained",
+  );
   const change = {
     call: contextOf("c1"),
     cluster,
@@ -136,8 +138,8 @@ test("pods stay where there is no other node for them", async () => {
 
 /** As `status` shows them. */
 const statesOf = ({ observed }: ClusterStandIn): unknown[] => [
-  stateOf(wantedOf("c2", { role: "controller" }), observed)?.status,
-  ...["w1", "w2"].map((name) => stateOf(wantedOf(name), observed)?.status),
+  k0sNodeState(wantedOf("c2", { role: "controller" }), observed)?.status,
+  ...["w1", "w2"].map((name) => k0sNodeState(wantedOf(name), observed)?.status),
 ];
 
 test("the members are drained only after the last eviction", async () => {
@@ -152,7 +154,7 @@ test("the members are drained only after the last eviction", async () => {
 });
 
 test("a killed drain can be repeated, and undone by a drain that fails", async () => {
-  const annotations = { [DRAINED]: "hv2", [DRAINING]: "true" };
+  const annotations = { [DRAINED]: "hv2", [DRAINING_KEY]: "true" };
   const killed = { isUnschedulable: true, annotations };
   const cluster = clusterOf(node("w1", killed), node("w2", killed));
   const etcd = new Map(cluster.observed.etcd).set("c2", etcdMember("c2", { annotations }));
@@ -190,7 +192,10 @@ test("a drain fails after an undrain, and does not cordon the nodes again", asyn
 
 test("a node that people have cordoned stays so; one of an interrupted drain is ours", async () => {
   const theirs = node("w1", { isUnschedulable: true });
-  const left = node("w2", { isUnschedulable: true, annotations: { [CORDONED]: "draining" } });
+  const left = node("w2", {
+    isUnschedulable: true,
+    annotations: { [CORDON_ANNOTATION]: "draining" },
+  });
   const cluster = clusterOf(theirs, left);
   await drainHost(drainOf(cluster));
   await undrainHost(drainOf(cluster));
@@ -212,9 +217,9 @@ test("a drain that is refused leaves the nodes as they were", async () => {
 
 test("a node is drained by people while an `up` drains it: it stays drained", async () => {
   const cluster = clusterOf(node("w1"), node("w2"));
-  await cordon(cluster.kube, node("w1"));
+  await cordonNode(cluster.kube, node("w1"));
   await drainHost(drainOf(cluster));
-  await uncordon(cluster.kube, "w1");
+  await uncordonNode(cluster.kube, "w1");
   expect(marksOf(cluster)).toEqual([
     [true, "hv2"],
     [true, "hv2"],
@@ -223,14 +228,14 @@ test("a node is drained by people while an `up` drains it: it stays drained", as
 
 test("a drain that fails leaves a node cordoned that an `up` drains", async () => {
   const cluster = clusterOf(node("w1"), node("w2"));
-  await cordon(cluster.kube, node("w1"));
+  await cordonNode(cluster.kube, node("w1"));
   cluster.pods = [pod("web-1", { controller: undefined })];
   await expect(drainHost(drainOf(cluster))).rejects.toThrow(/w1: the node is not drained/);
   expect(marksOf(cluster)).toEqual([
     [true, undefined],
     [false, undefined],
   ]);
-  expect(cluster.observed.nodes.get("w1")?.annotations[CORDONED]).toBe("draining");
+  expect(cluster.observed.nodes.get("w1")?.annotations[CORDON_ANNOTATION]).toBe("draining");
 });
 
 test("another member fails during the drain: the nodes are schedulable again", async () => {
@@ -266,9 +271,9 @@ test("nothing is changed while another member is down", async () => {
 test("`up` keeps a drained node drained, and no other member may go down meanwhile", async () => {
   const cluster = clusterOf(node("w1"), node("w2"));
   await drainHost(drainOf(cluster));
-  const state = stateOf(wantedOf("w1"), cluster.observed);
+  const state = k0sNodeState(wantedOf("w1"), cluster.observed);
   expect(state?.status).toBe("drained");
-  expect(state && k0sNode.drift(wantedOf("w1"), state)).toEqual([]);
+  expect(state && k0sNodeResource.drift(wantedOf("w1"), state)).toEqual([]);
   const change = {
     call: contextOf("c3"),
     cluster,

@@ -1,15 +1,15 @@
 /** What a reboot of a hypervisor does to the cluster: in words, and when it is refused. */
 import type { K0sRole } from "../../../../contract/names";
-import { clusterSchema } from "../../../../contract/resources/config";
+import { clusterConfigSchema } from "../../../../contract/resources/config";
 import type { ClusterConfig } from "../../../../base/clusterConfig";
 import {
-  describeReboot,
-  membersOn,
-  refusalsOfLayout,
+  describeHostReboot,
+  membersOnHost,
+  rebootQuorumRefusals,
 } from "../../../../provider/rollout/hostReboot";
 import type { ObservedMember } from "../../../../clients/k0s/members";
-import { blockersOf } from "../../../../provider/rollout/planBlockers";
-import { sentence } from "../../../../provider/rollout/planText";
+import { findStepBlockers } from "../../../../provider/rollout/planBlockers";
+import { describeBlocker } from "../../../../provider/rollout/planText";
 import { member } from "../clusterStandIns";
 
 const roleOf = (name: string): K0sRole => (name.startsWith("c") ? "controller" : "worker");
@@ -21,7 +21,11 @@ function configOf(hosts: Record<string, string>): ClusterConfig {
       .split(" ")
       .map((name) => [name, { host, address: "192.0.2.1", role: roleOf(name) }] as const),
   );
-  return clusterSchema.parse({ name: "lab", members: Object.fromEntries(members), drain: {} });
+  return clusterConfigSchema.parse({
+    name: "lab",
+    members: Object.fromEntries(members),
+    drain: {},
+  });
 }
 
 /** `w1-` is down. */
@@ -35,8 +39,8 @@ const observed = (names: string): ObservedMember[] =>
 const SPREAD = configOf({ hv1: "c1 c4 w3", hv2: "w2 c2 w1", hv3: "c3 c5" });
 
 test("the members of a host are those of the site, by name", () => {
-  expect(membersOn(SPREAD, "hv2").map(({ name }) => name)).toEqual(["c2", "w1", "w2"]);
-  expect(membersOn(SPREAD, "hv9")).toEqual([]);
+  expect(membersOnHost(SPREAD, "hv2").map(({ name }) => name)).toEqual(["c2", "w1", "w2"]);
+  expect(membersOnHost(SPREAD, "hv9")).toEqual([]);
 });
 
 describe("the preview names who is drained, and the controllers that remain", () => {
@@ -49,7 +53,7 @@ describe("the preview names who is drained, and the controllers that remain", ()
     ["hv2", "c1 c2 c3 w1 w2 w3-", /-> 2 of 3; blocked now: w3 is down; repair them first/],
     ["hv2", "c1 c2 c3- w1 w2 w3", /blocked now: c3 is down/],
   ])("%s with %s", (host, names, text) => {
-    expect(describeReboot(THREE, host, observed(names))).toMatch(text);
+    expect(describeHostReboot(THREE, host, observed(names))).toMatch(text);
   });
 
   test("a drained hypervisor counts as down", () => {
@@ -57,10 +61,10 @@ describe("the preview names who is drained, and the controllers that remain", ()
       ...one,
       ...(one.name === "w3" && { drainedHost: "hv3" }),
     }));
-    expect(describeReboot(THREE, "hv2", members)).toMatch(
+    expect(describeHostReboot(THREE, "hv2", members)).toMatch(
       /blocked now: w3 is down; undrain the hypervisor of w3 first: pulumi-microvm undrain/,
     );
-    expect(describeReboot(THREE, "hv1", members)).not.toContain("blocked");
+    expect(describeHostReboot(THREE, "hv1", members)).not.toContain("blocked");
   });
 
   test("a drained controller is not a reason to restore a backup", () => {
@@ -68,7 +72,7 @@ describe("the preview names who is drained, and the controllers that remain", ()
       ...one,
       ...(one.name === "c3" && { drainedHost: "hv3" }),
     }));
-    expect(describeReboot(THREE, "hv1", members)).toMatch(
+    expect(describeHostReboot(THREE, "hv1", members)).toMatch(
       /no quorum: 1 of 3 .*; undrain the hypervisor of c3 first/,
     );
   });
@@ -76,18 +80,18 @@ describe("the preview names who is drained, and the controllers that remain", ()
   test("pods stay where there is no other node for them", () => {
     const one = configOf({ hv1: "c1", hv2: "w1 w2" });
     const kept = "w1 and w2 are only cordoned (no other node takes their pods)";
-    expect(describeReboot(one, "hv2", observed("c1 w1 w2"))).toBe(kept);
-    expect(describeReboot(one, "hv1", observed("c1 w1 w2"))).toMatch(/^c1 is drained first/);
+    expect(describeHostReboot(one, "hv2", observed("c1 w1 w2"))).toBe(kept);
+    expect(describeHostReboot(one, "hv1", observed("c1 w1 w2"))).toMatch(/^c1 is drained first/);
   });
 
   test("a cluster of one controller may reboot, without its API meanwhile", () => {
     const one = configOf({ hv1: "c1 w1", hv2: "w2" });
-    expect(refusalsOfLayout(one, "hv1")).toEqual([]);
-    expect(describeReboot(one, "hv1", observed("c1 w1 w2"))).toBe(
+    expect(rebootQuorumRefusals(one, "hv1")).toEqual([]);
+    expect(describeHostReboot(one, "hv1", observed("c1 w1 w2"))).toBe(
       "c1 and w1 are drained first, healthy controllers 1 -> 0 of 1; " +
         "the API is unavailable meanwhile",
     );
-    expect(describeReboot(one, "hv2", undefined)).toBe(
+    expect(describeHostReboot(one, "hv2", undefined)).toBe(
       "w2 is drained first; the API does not answer now",
     );
   });
@@ -96,14 +100,14 @@ describe("the preview names who is drained, and the controllers that remain", ()
 test("a worker that the site stops is neither drained nor missed", () => {
   const { members, ...rest } = configOf({ hv1: "c1 w1", hv2: "w2" });
   const stopped = { ...members, w2: { ...members["w2"], running: false } };
-  const config = clusterSchema.parse({ ...rest, members: stopped });
+  const config = clusterConfigSchema.parse({ ...rest, members: stopped });
   const [c1, w1, w2] = observed("c1 w1 w2-");
   const all = [c1, w1, w2 && { ...w2, isStopped: true }].flatMap((one) => one ?? []);
-  expect(membersOn(config, "hv2")).toEqual([
+  expect(membersOnHost(config, "hv2")).toEqual([
     { name: "w2", hostName: "w2", role: "worker", isStopped: true },
   ]);
-  expect(describeReboot(config, "hv2", all)).toBe("its members are stopped");
-  expect(describeReboot(config, "hv1", all)).not.toContain("blocked");
+  expect(describeHostReboot(config, "hv2", all)).toBe("its members are stopped");
+  expect(describeHostReboot(config, "hv1", all)).not.toContain("blocked");
 });
 
 describe("a layout that costs the quorum is refused", () => {
@@ -117,12 +121,12 @@ describe("a layout that costs the quorum is refused", () => {
     ["three of three", { hv1: "c1 c2 c3" }, true],
     ["workers only", { hv1: "w1 w2", hv2: "c1 c2 c3" }, false],
   ])("%s", (_, hosts, isRefused) => {
-    expect(refusalsOfLayout(configOf(hosts), "hv1")).toHaveLength(isRefused ? 1 : 0);
+    expect(rebootQuorumRefusals(configOf(hosts), "hv1")).toHaveLength(isRefused ? 1 : 0);
   });
 
   test("the message names the controllers and the remedy", () => {
-    const [reason] = refusalsOfLayout(configOf({ hv1: "c1 c2 w1", hv2: "c3" }), "hv1");
-    expect(reason && sentence(reason)).toBe(
+    const [reason] = rebootQuorumRefusals(configOf({ hv1: "c1 c2 w1", hv2: "c3" }), "hv1");
+    expect(reason && describeBlocker(reason)).toBe(
       "the cluster would lose its quorum: c1 and c2 are 2 of its 3 controllers, and 2 must run; " +
         "set rebootPolicy: never for this hypervisor, " +
         "or replace a controller by one on another hypervisor, or set `cluster.running: false`",
@@ -132,9 +136,12 @@ describe("a layout that costs the quorum is refused", () => {
 
 describe("the gate of a reboot", () => {
   const codes = (names: string, own: string, maxUnavailable = 1): string[] =>
-    blockersOf({ members: [], maxUnavailable }, observed(names), "reboot", own.split(" ")).map(
-      ({ code }) => code,
-    );
+    findStepBlockers(
+      { members: [], maxUnavailable },
+      observed(names),
+      "reboot",
+      own.split(" "),
+    ).map(({ code }) => code);
 
   test.each([
     ["the host's own members may be more than maxUnavailable", "c1 c2 c3 w1 w2", "c2 w1 w2", []],

@@ -1,9 +1,9 @@
 /** The steps of a cluster: their order, their quorum, and what blocks them. */
 import type { K0sRole } from "../../../../contract/names";
 import type { ObservedMember, Runs, WantedMember } from "../../../../clients/k0s/members";
-import { needingApi, planOf } from "../../../../provider/rollout/plan";
+import { membersNeedingApi, planRollout } from "../../../../provider/rollout/plan";
 import type { DesiredCluster } from "../../../../provider/rollout/planBlockers";
-import { describePlan } from "../../../../provider/rollout/planText";
+import { describeRolloutPlan } from "../../../../provider/rollout/planText";
 import { documented } from "../../../troubleshooting";
 
 const OLD: Runs = { closure: "old", k0s: "k-old", version: "1.36.2+k0s.0" };
@@ -41,9 +41,9 @@ const observed = (names: string, runs = OLD): ObservedMember[] =>
   });
 
 const lines = (site: DesiredCluster, members?: ObservedMember[]): string[] =>
-  describePlan(planOf(site, members));
+  describeRolloutPlan(planRollout(site, members));
 const moves = (site: DesiredCluster, members?: ObservedMember[]): string[] =>
-  planOf(site, members).steps.map(({ action, names }) => `${action} ${names.join(" ")}`);
+  planRollout(site, members).steps.map(({ action, names }) => `${action} ${names.join(" ")}`);
 
 test("nothing to do: the plan has no steps", () => {
   expect(lines(wish("kc1 kc2 kc3 kw1"), observed("kc1 kc2 kc3 kw1"))).toEqual([]);
@@ -68,7 +68,9 @@ describe("founding", () => {
       "refused: kc9 was selected to create the cluster, but is no longer a controller; add " +
         "kc9 as a controller again until the cluster exists",
     ]);
-    expect(planOf(wish("kc1 kw9", OLD, { founder: "kw9" }), undefined).refusals).toHaveLength(1);
+    expect(planRollout(wish("kc1 kw9", OLD, { founder: "kw9" }), undefined).refusals).toHaveLength(
+      1,
+    );
   });
 
   test("does not happen where a cluster has no voter left", () => {
@@ -94,7 +96,7 @@ describe("members that come", () => {
   });
 
   test("the only controller, with its disk lost, founds no second cluster", () => {
-    const plan = planOf(wish("kc1 kw1"), observed("kc1! kw1"));
+    const plan = planRollout(wish("kc1 kw1"), observed("kc1! kw1"));
     expect(plan.steps).toEqual([]);
     expect(plan.blocked).toMatchObject({
       step: { action: "remove", names: ["kc1"] },
@@ -167,7 +169,7 @@ describe("members that go", () => {
         "run up, and remove the old ones in a second change",
     ]);
     const refused = (names: string, members: string) =>
-      planOf(wish(names), observed(members)).refusals;
+      planRollout(wish(names), observed(members)).refusals;
     const both = [{ code: "none-stays", controllers: ["kc1", "kc2"] }];
     expect(refused("kc3 kc4 kc5", "kc1 kc2")).toEqual(both);
     expect(refused("kc3 kc4 kc5", "kc1 kc2 kc3-")).toEqual(both);
@@ -224,9 +226,9 @@ describe("members that change", () => {
       `1. kc1 changes ${WHY}: healthy controllers 1 -> 0 -> 1 of 1, quorum 1 -> 1; ` +
         "the API can be unavailable meanwhile: 1 of 1 controllers healthy, and 1 needed",
     ]);
-    const two = planOf(wish("kc1 kc2", NEW), observed("kc1 kc2"));
+    const two = planRollout(wish("kc1 kc2", NEW), observed("kc1 kc2"));
     expect(two.steps.map(({ interruptsApi }) => interruptsApi)).toEqual([true, true]);
-    const three = planOf(wish("kc1 kc2 kc3", NEW), observed("kc1 kc2 kc3"));
+    const three = planRollout(wish("kc1 kc2 kc3", NEW), observed("kc1 kc2 kc3"));
     expect(three.steps.map(({ interruptsApi }) => interruptsApi)).toEqual([false, false, false]);
   });
 
@@ -244,7 +246,7 @@ describe("members that change", () => {
   });
 
   test("a worker that is down gets no newer minor version than the controllers", () => {
-    const plan = planOf(wish("kc1 kw1", at("1.37.0")), observed("kc1 kw1-"));
+    const plan = planRollout(wish("kc1 kw1", at("1.37.0")), observed("kc1 kw1-"));
     expect(plan.steps).toEqual([]);
     expect(plan.blocked).toMatchObject({
       step: { names: ["kc1"] },
@@ -256,7 +258,7 @@ describe("members that change", () => {
     const members = observed("kc1 kc2- kc3").map((member) =>
       member.name === "kc2" ? { ...member, runs: NEW } : member,
     );
-    expect(planOf(wish("kc1 kc2 kc3", NEW), members).blocked?.reasons).toEqual([
+    expect(planRollout(wish("kc1 kc2 kc3", NEW), members).blocked?.reasons).toEqual([
       { code: "unhealthy", down: ["kc2"] },
     ]);
   });
@@ -285,7 +287,7 @@ describe("members that change", () => {
     const changed = wish("kc1 kc2 kc3 kw1", NEW, { maxUnavailable: 9 });
     const gone = wish("kc1 kc2 kc3", NEW, { maxUnavailable: 9 });
     for (const site of [changed, gone]) {
-      const plan = planOf(site, members);
+      const plan = planRollout(site, members);
       expect(plan.steps).toEqual([]);
       expect(plan.blocked?.reasons).toEqual([
         { code: "no-quorum", voters: 3, healthy: 1, needed: 2, down: ["kc2", "kc3"] },
@@ -318,7 +320,7 @@ describe("members that change", () => {
   });
 
   test("a system that k0s keeps running with takes no controller away", () => {
-    const plan = planOf(wish("kc1", { ...OLD, closure: "new" }), observed("kc1"));
+    const plan = planRollout(wish("kc1", { ...OLD, closure: "new" }), observed("kc1"));
     expect(plan.steps).toMatchObject([{ reasons: ["system"], interruptsApi: false }]);
   });
 });
@@ -348,15 +350,15 @@ describe("members that the site stops", () => {
       "refused: kc1 and kc2 would be stopped: 2 of 3 controllers, whose quorum is 2; remove " +
         "`running: false` of a controller, or stop all with `cluster.running: false`",
     ]);
-    expect(planOf(stopping("kc1 kc2", "kc2"), observed("kc1")).refusals).toMatchObject([
+    expect(planRollout(stopping("kc1 kc2", "kc2"), observed("kc1")).refusals).toMatchObject([
       { code: "too-many-stop" },
     ]);
   });
 
   test.each(["kc1", "kc1 kc2", "kc1 kc2 kc3 kw1"])("may be all of %s", (all) => {
     const site = stopping(all, ...all.split(" "));
-    expect(planOf(site, observed(all)).refusals).toEqual([]);
-    expect(needingApi(site, observed(all))).toEqual([]);
+    expect(planRollout(site, observed(all)).refusals).toEqual([]);
+    expect(membersNeedingApi(site, observed(all))).toEqual([]);
   });
 
   test.each([
@@ -364,7 +366,7 @@ describe("members that the site stops", () => {
     ["leaves", "kc1", "kc1 kw1", "kw1"],
     ["leaves as a controller", "kc1 kc2", "kc1 kc2 kc3", "kc3"],
   ])("do not stop the API while a member %s", (_, site, members, name) => {
-    expect(needingApi(stopping(site, "kc1"), observed(members))).toEqual([name]);
+    expect(membersNeedingApi(stopping(site, "kc1"), observed(members))).toEqual([name]);
   });
 
   test("do not join", () => {
@@ -421,7 +423,7 @@ describe("versions", () => {
     const [older, newer] = [at("1.36.3"), at("1.37.1")];
     const members = [...observed("kc1 kc2", newer), ...observed("kc3", older)];
     const site = wish("kc1 kc2", at("1.38.0"));
-    const { blocked } = planOf(
+    const { blocked } = planRollout(
       { ...site, members: [...site.members, ...wanted("kc3", older)] },
       members,
     );
@@ -432,10 +434,10 @@ describe("versions", () => {
   test("no worker becomes newer than a controller, for example an imported one", () => {
     const [older, newer] = [at("1.36.3"), at("1.37.1")];
     const site = wish("kc1", older);
-    const { blocked } = planOf({ ...site, members: [...site.members, ...wanted("kw1", newer)] }, [
-      ...observed("kc1", older),
-      ...observed("kw1", older),
-    ]);
+    const { blocked } = planRollout(
+      { ...site, members: [...site.members, ...wanted("kw1", newer)] },
+      [...observed("kc1", older), ...observed("kw1", older)],
+    );
     const reason = { code: "controllers-older", to: "1.37.1", older: [{ name: "kc1" }] };
     expect(blocked).toMatchObject({ step: { names: ["kw1"] }, reasons: [reason] });
   });
@@ -444,7 +446,7 @@ describe("versions", () => {
     const site = wish("kc1", at("1.36.3"));
     const reasonsFor = (name: string, version: string) => {
       const members = [...site.members, ...wanted(name, at(version))];
-      return planOf({ ...site, members }, observed("kc1", at("1.36.3"))).blocked?.reasons;
+      return planRollout({ ...site, members }, observed("kc1", at("1.36.3"))).blocked?.reasons;
     };
     const older = [{ name: "kc1", version: "1.36.3" }];
     expect(reasonsFor("kw9", "1.37.1")).toEqual([
@@ -491,7 +493,7 @@ describe("roles", () => {
     roles.filter((to) => to !== from).map((to): [K0sRole, K0sRole] => [from, to]),
   );
   test.each(pairs)("%s -> %s", (from, to) => {
-    const plan = planOf(as(to, wish("kc1 kc2 kc3 kx")), was(from));
+    const plan = planRollout(as(to, wish("kc1 kc2 kc3 kx")), was(from));
     const isPossible = from !== "worker" && to !== "worker";
     expect(plan.steps.map(({ action, names }) => [action, ...names])).toEqual(
       isPossible ? [["change", "kx"]] : [],

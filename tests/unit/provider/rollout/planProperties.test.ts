@@ -3,9 +3,9 @@ import * as fc from "fast-check";
 import { isController } from "../../../../contract/names";
 import type { K0sRole } from "../../../../contract/names";
 import type { ObservedMember, Runs, WantedMember } from "../../../../clients/k0s/members";
-import { planOf } from "../../../../provider/rollout/plan";
-import type { Plan, Step } from "../../../../provider/rollout/plan";
-import { describePlan } from "../../../../provider/rollout/planText";
+import { planRollout } from "../../../../provider/rollout/plan";
+import type { RolloutPlan, RolloutStep } from "../../../../provider/rollout/plan";
+import { describeRolloutPlan } from "../../../../provider/rollout/planText";
 import { SOAK } from "../../../selection";
 
 if (SOAK) jest.setTimeout(600_000);
@@ -99,7 +99,7 @@ class Model {
     return this.healthy(except) > this.voters() / 2;
   }
 
-  take({ action, names, interruptsApi, before, after }: Step): void {
+  take({ action, names, interruptsApi, before, after }: RolloutStep): void {
     const known = names.flatMap((name) => this.members.get(name) ?? []);
     const roles = names.flatMap((name) => this.roleOf(name));
     expect(roles.some(isController) ? names : names.slice(0, 1)).toHaveLength(1);
@@ -143,12 +143,12 @@ class Model {
   }
 }
 
-function check(each: (plan: Plan, world: World) => void): void {
+function check(each: (plan: RolloutPlan, world: World) => void): void {
   fc.assert(
     fc.property(world, (given) => {
       const { wanted, observed } = membersOf(given);
       const desired = { members: wanted, maxUnavailable: given.maxUnavailable };
-      each(planOf(desired, given.exists ? observed : undefined), given);
+      each(planRollout(desired, given.exists ? observed : undefined), given);
     }),
     { numRuns: SOAK ? 20_000 : 500 },
   );
@@ -197,7 +197,7 @@ test("a plan that nothing blocks ends with what the site wants, and is then empt
       const etcd = isController(role) && { etcd: "voter" as const };
       return { name, role, runs, isHealthy: true, hasLostData: false, ...etcd };
     });
-    const again = planOf({ members: wanted, maxUnavailable: given.maxUnavailable }, end);
+    const again = planRollout({ members: wanted, maxUnavailable: given.maxUnavailable }, end);
     expect(again.steps).toEqual([]);
     expect(again.blocked).toBeUndefined();
   });
@@ -207,7 +207,7 @@ test("a plan that nothing blocks ends with what the site wants, and is then empt
 test("a refused change has no steps, and a refusal or a block always has words", () => {
   check((plan) => {
     if (plan.refusals.length > 0) expect(plan.steps).toEqual([]);
-    for (const line of describePlan(plan)) {
+    for (const line of describeRolloutPlan(plan)) {
       expect(line).toMatch(/^(refused: |\d+\. | {3})\S.*/);
       expect(line).not.toMatch(/undefined|NaN|\[object/);
     }
@@ -219,7 +219,7 @@ test("the order of the members in the site and in the cluster changes nothing", 
   check((plan, given) => {
     const { wanted, observed } = membersOf(given);
     const desired = { members: [...wanted].reverse(), maxUnavailable: given.maxUnavailable };
-    const reversed = planOf(desired, given.exists ? [...observed].reverse() : undefined);
+    const reversed = planRollout(desired, given.exists ? [...observed].reverse() : undefined);
     expect(reversed.steps).toEqual(plan.steps);
     expect(reversed.blocked?.step).toEqual(plan.blocked?.step);
   });

@@ -1,13 +1,13 @@
 /** Hosts switch their systems one at a time, and no further host after a failure. */
 import { RolloutQueue } from "../../../../provider/rollout/rollout";
 import { ProviderError } from "../../../../base/errors";
-import { Limiter } from "../../../../base/limit";
+import { TaskLimiter } from "../../../../base/limit";
 import { Wait } from "../../../../base/wait";
 
 const wait = (): Wait =>
   new Wait("hv", { deadline: Date.now() + 5_000, signal: new AbortController().signal });
 const newQueue = (): RolloutQueue =>
-  new RolloutQueue(new Limiter(1), {
+  new RolloutQueue(new TaskLimiter(1), {
     what: "the switch",
     remedy: (failed) => `Fix ${failed} first.`,
   });
@@ -41,7 +41,7 @@ test("no host after a failure, and the error names the failed host", async () =>
 });
 
 test("a change that waits within its turn does not begin after a failure", async () => {
-  const queue = new RolloutQueue(new Limiter(2), { what: "the change", remedy: () => "" });
+  const queue = new RolloutQueue(new TaskLimiter(2), { what: "the change", remedy: () => "" });
   const first = queue.run(wait(), () => Promise.reject(new Error("it went back")), { name: "w1" });
   const waiting = async (): Promise<void> => {
     await tick();
@@ -62,7 +62,10 @@ test("a failure that has changed nothing does not stop the others", async () => 
 });
 
 test("the lowest rank starts first, then names", async () => {
-  const queue = new RolloutQueue(new Limiter(1, "its turn", 10), { what: "", remedy: () => "" });
+  const queue = new RolloutQueue(new TaskLimiter(1, "its turn", 10), {
+    what: "",
+    remedy: () => "",
+  });
   const order: string[] = [];
   const run = (name: string, rank: number): Promise<number> =>
     queue.run(wait(), () => Promise.resolve(order.push(name)), { name, rank });

@@ -1,11 +1,11 @@
 /** Drains beside workers with taints: k0s runs two pods of CoreDNS, and its budget needs one. */
-import { disrupt } from "../../../../provider/rollout/disruption";
+import { disruptMembers } from "../../../../provider/rollout/disruption";
 import { drainHost } from "../../../../provider/rollout/hostDrain";
-import { describeReboot } from "../../../../provider/rollout/hostReboot";
+import { describeHostReboot } from "../../../../provider/rollout/hostReboot";
 import { ApiFailure } from "../../../../clients/kube/failure";
-import { parseTaint, podOf } from "../../../../clients/kube/objects";
-import type { Budget, Pod } from "../../../../clients/kube/objects";
-import { membersOf } from "../../../../clients/k0s/observed";
+import { parseNodeTaint, parsePod } from "../../../../clients/kube/objects";
+import type { DisruptionBudget, Pod } from "../../../../clients/kube/objects";
+import { listedMembers } from "../../../../clients/k0s/observed";
 import { leaveCluster } from "../../../../provider/resources/k0sNode/leave";
 import { contextOf } from "../context";
 import {
@@ -21,7 +21,7 @@ import {
 
 const DNS = { "k8s-app": "kube-dns" };
 const coreDns = pod("coredns-1", { namespace: "kube-system", labels: DNS, isSystemCritical: true });
-const BUDGET: Budget = {
+const BUDGET: DisruptionBudget = {
   namespace: "kube-system",
   name: "coredns",
   selector: { matchLabels: DNS, matchExpressions: [] },
@@ -36,14 +36,14 @@ const call = () => ({ ...contextOf("urn"), workSeconds: 5 });
 
 /** w1 has the pods. w2 has these taints. */
 function clusterOf(pods: Pod[], ...taints: string[]): ClusterStandIn {
-  const nodes = [node("w1"), node("w2", { taints: taints.map(parseTaint) })];
+  const nodes = [node("w1"), node("w2", { taints: taints.map(parseNodeTaint) })];
   const observed = observedOf(nodes, [etcdMember("c1")], ["c1"]);
   const cluster = new ClusterStandIn(observed, [], new GuestStandIn("c1", EMPTY));
   const { config, kube } = cluster;
   config.members["c1"] = { host: "hv2", address: "192.0.2.1", role: "controller" };
   config.members["w1"] = { host: "hv1", address: "192.0.2.2", role: "worker" };
   config.members["w2"] = { host: "hv2", address: "192.0.2.3", role: "worker" };
-  cluster.healthy = membersOf(config, observed);
+  cluster.healthy = listedMembers(config, observed);
   cluster.pods = pods;
   const evict = kube.evict.bind(kube);
   const patchNode = kube.patchNode.bind(kube);
@@ -66,13 +66,13 @@ const evicted = ({ done }: ClusterStandIn): string[] =>
   done.filter((one) => one.startsWith("evict ")).map((one) => one.replace("evict ", ""));
 
 const disrupted = (action: "change" | "reboot") => (cluster: ClusterStandIn) =>
-  disrupt(
+  disruptMembers(
     { call: call(), cluster, rollout: cluster.rollout, members: [W1], action, pollMs: 1 },
     () => Promise.resolve(),
   );
 
 function tolerating(name: string, toleration: object): Pod {
-  const { tolerations } = podOf({ spec: { containers: [], tolerations: [toleration] } });
+  const { tolerations } = parsePod({ spec: { containers: [], tolerations: [toleration] } });
   return pod(name, { tolerations });
 }
 
@@ -135,7 +135,7 @@ test.each([
 
 test("the preview of a reboot says which pods move", () => {
   const { config, healthy } = clusterOf([], GPU);
-  expect(describeReboot(config, "hv1", healthy)).toBe(
+  expect(describeHostReboot(config, "hv1", healthy)).toBe(
     "w1 is drained first (only pods that tolerate the taints of w2 move)",
   );
 });

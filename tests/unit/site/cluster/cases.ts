@@ -1,5 +1,5 @@
 /** A right site with a cluster, and edits of it. */
-import { SiteError, formatIssue } from "../../../../site/parse/issues";
+import { SiteError, formatSiteIssue } from "../../../../site/parse/issues";
 import { parseSiteWithWarnings } from "../../../../site/load";
 import { parseSite } from "../../../siteFiles";
 import { KEY } from "../cases";
@@ -33,7 +33,7 @@ export function faultsOf(text: string): string[] {
     parseSite(text, "x.yaml");
     return [];
   } catch (error) {
-    if (error instanceof SiteError) return error.issues.map(formatIssue);
+    if (error instanceof SiteError) return error.issues.map(formatSiteIssue);
     throw error;
   }
 }
@@ -42,7 +42,7 @@ export const POD_NETWORK = "gitops: { seeds: { cilium: { skip: true } } }\n";
 /** Its VMs have one. The end of a site file. */
 export const GATEWAY = "network: { gateway: 192.0.2.1 }\n";
 export const warningsOf = (text: string): string[] =>
-  parseSiteWithWarnings(text + POD_NETWORK + GATEWAY, "x.yaml").warnings.map(formatIssue);
+  parseSiteWithWarnings(text + POD_NETWORK + GATEWAY, "x.yaml").warnings.map(formatSiteIssue);
 
 export const without = (name: string, text = SITE): string =>
   text.replace(new RegExp(`  ${name}:\\n(    .*\\n)+`), "");

@@ -1,7 +1,7 @@
 /** `cluster.loadBalancer`: the forms of its range, its rules, and its copies. */
-import { firstClash } from "../../../../site/copies/neighbours";
+import { findCopyConflict } from "../../../../site/copies/neighbours";
 import { parseSiteWithWarnings } from "../../../../site/load";
-import { siteFiles } from "../../../../site/siteJson";
+import { siteFilesForNix } from "../../../../site/siteJson";
 import { parseSite } from "../../../siteFiles";
 import { devSite } from "../copies/site";
 import type { Edits } from "../copies/site";
@@ -113,7 +113,7 @@ describe("the range", () => {
 
   test("changes nothing that Nix gets", () => {
     const without = parseSite(SITE + CILIUM + GATEWAY, "x.yaml");
-    expect(siteFiles(load("192.0.2.200-209").model)).toEqual(siteFiles(without));
+    expect(siteFilesForNix(load("192.0.2.200-209").model)).toEqual(siteFilesForNix(without));
   });
 });
 
@@ -247,7 +247,7 @@ describe("copies", () => {
 
   test("are compared with the range and the VMs of another site", () => {
     const copies = copiesOf(textOf("192.0.2.200-203"));
-    const clashWith = (text: string) => firstClash(copies, [parseSite(text, "x.yaml")]);
+    const clashWith = (text: string) => findCopyConflict(copies, [parseSite(text, "x.yaml")]);
     expect(clashWith(withRange("192.0.2.204-209"))).toBeUndefined();
     expect(clashWith(withRange("192.0.2.213-215"))).toBe("copy 2 gets the address 192.0.2.213");
     expect(clashWith(withRange("192.0.2.121"))).toBe("copy 3 gets the address 192.0.2.121");

@@ -1,7 +1,7 @@
 /** The defaults of a cluster, and what Nix is given of it. */
 import { z } from "zod";
 import { parseSite } from "../../../siteFiles";
-import { siteJson } from "../../../../site/siteJson";
+import { renderSiteJson } from "../../../../site/siteJson";
 import { KEY } from "../cases";
 import { AGE_KEY, SITE, inCluster, inVm, noEndpoint, without } from "./cases";
 
@@ -63,7 +63,7 @@ describe("site.json", () => {
   const slices = (text: string): Record<string, unknown> =>
     z
       .object({ machines: z.record(z.string(), z.looseObject({})) })
-      .parse(JSON.parse(siteJson(parseSite(text, "/x.yaml")))).machines;
+      .parse(JSON.parse(renderSiteJson(parseSite(text, "/x.yaml")))).machines;
 
   test("backups are in the systems of controllers only if these make them by themselves", () => {
     const withBackup = (more: string): string =>

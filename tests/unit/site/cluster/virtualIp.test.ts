@@ -1,6 +1,6 @@
 /** `cluster.api.virtualIp`: what the controllers get, and its rules. */
 import { z } from "zod";
-import { siteJson } from "../../../../site/siteJson";
+import { renderSiteJson } from "../../../../site/siteJson";
 import { parseSite } from "../../../siteFiles";
 import { GATEWAY, SITE, faultsOf, inCluster, inVm, warningsOf } from "./cases";
 
@@ -10,7 +10,7 @@ const VIRTUAL = withApi("virtualIp: 192.0.2.20");
 
 const json = z.object({ machines: z.record(z.string(), z.object({ cluster: z.looseObject({}) })) });
 const sliceOf = (text: string, vm = "kc1") =>
-  json.parse(JSON.parse(siteJson(parseSite(text, "x.yaml")))).machines[vm]?.cluster;
+  json.parse(JSON.parse(renderSiteJson(parseSite(text, "x.yaml")))).machines[vm]?.cluster;
 
 test("it is the endpoint, and all controllers get the same VRRP settings", () => {
   const text = VIRTUAL + GATEWAY;

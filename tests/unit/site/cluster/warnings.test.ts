@@ -1,7 +1,7 @@
 /** Warnings about a cluster. */
-import { formatIssue } from "../../../../site/parse/issues";
+import { formatSiteIssue } from "../../../../site/parse/issues";
 import { parseSiteWithWarnings } from "../../../../site/load";
-import { siteJson } from "../../../../site/siteJson";
+import { renderSiteJson } from "../../../../site/siteJson";
 import {
   GATEWAY,
   POD_NETWORK,
@@ -98,7 +98,7 @@ describe("warnings", () => {
     const chart = "{ repository: https://charts, name: cilium, version: 1.19.3 }";
     const addOns = `gitops: { seeds: { cilium: { chart: ${chart} } } }\n${GATEWAY}`;
     const warnings = (text: string): string[] =>
-      parseSiteWithWarnings(text + addOns, "x.yaml").warnings.map(formatIssue);
+      parseSiteWithWarnings(text + addOns, "x.yaml").warnings.map(formatSiteIssue);
     expect(warnings(SITE)).toEqual([]);
     expect(warnings(without("kw1", without("kw2")))).toEqual([
       expect.stringMatching(/ gitops\.seeds: no add-on can start, because no VM is a worker; set /),
@@ -122,9 +122,9 @@ describe("warnings", () => {
 test("roles without a cluster are a warning, and Nix gets the roles and no cluster", () => {
   const text = SITE.replace(/cluster:\n(?: {2}.*\n)+/, "");
   const { model, warnings } = parseSiteWithWarnings(text, "x.yaml");
-  expect(warnings.map(formatIssue)).toEqual([
+  expect(warnings.map(formatSiteIssue)).toEqual([
     expect.stringMatching(/^x.yaml:9:11 vms.kc1.role: .* no cluster.* kc1, kc2, kc3, kw1, kw2; /),
   ]);
-  expect(siteJson(model)).toContain('"role": "controller"');
-  expect(siteJson(model)).not.toContain('"cluster"');
+  expect(renderSiteJson(model)).toContain('"role": "controller"');
+  expect(renderSiteJson(model)).not.toContain('"cluster"');
 });

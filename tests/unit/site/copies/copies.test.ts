@@ -1,6 +1,6 @@
 /** The model of a copy, and what a site with copies cannot have. */
 import { parseSiteWithWarnings } from "../../../../site/load";
-import { siteJson } from "../../../../site/siteJson";
+import { renderSiteJson } from "../../../../site/siteJson";
 import { faultsOf } from "../cases";
 import { devSite } from "./site";
 import type { Edits } from "./site";
@@ -32,9 +32,9 @@ test("names and addresses follow from the number", () => {
 });
 
 test("the count and the lifetime change no system", () => {
-  const json = siteJson(copyOf(2));
+  const json = renderSiteJson(copyOf(2));
   expect(JSON.parse(json)).toMatchObject({ version: 3 });
-  expect(siteJson(copyOf(2, { "copies.count": 1, "copies.lifetime": "1h" }))).toBe(json);
+  expect(renderSiteJson(copyOf(2, { "copies.count": 1, "copies.lifetime": "1h" }))).toBe(json);
 });
 
 const nat = { kind: "nat", cidr: "10.0.0.0/24", forward: [{ port: 80, to: "10.0.0.2" }] };

@@ -1,7 +1,7 @@
 /** `gitops`: its faults with file and line, and its model. */
 import { join } from "node:path";
 import { checkout } from "../../../../lab/paths";
-import { SiteError, formatIssue } from "../../../../site/parse/issues";
+import { SiteError, formatSiteIssue } from "../../../../site/parse/issues";
 import { parseSite } from "../../../siteFiles";
 import { SITE as CLUSTER } from "../cluster/cases";
 
@@ -30,7 +30,7 @@ function faultsOf(text: string): string[] {
     parseSite(text, FILE);
     return [];
   } catch (error) {
-    if (error instanceof SiteError) return error.issues.map(formatIssue);
+    if (error instanceof SiteError) return error.issues.map(formatSiteIssue);
     throw error;
   }
 }

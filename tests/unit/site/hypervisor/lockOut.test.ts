@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { checkout } from "../../../../lab/paths";
 import { parseSiteWithWarnings } from "../../../../site/load";
-import { formatIssue } from "../../../../site/parse/issues";
+import { formatSiteIssue } from "../../../../site/parse/issues";
 import { PAGES, read } from "../../../documents";
 import { KEY, SITE } from "../cases";
 
@@ -12,7 +12,7 @@ const load = (text: string) => parseSiteWithWarnings(text, "stacks/x.yaml");
 describe("example keys", () => {
   test("are named with their positions, until they are replaced", () => {
     const template = readFileSync(join(checkout, "templates/site/stacks/prod.yaml"), "utf8");
-    expect(load(template).examples.map(formatIssue)).toEqual([
+    expect(load(template).examples.map(formatSiteIssue)).toEqual([
       expect.stringMatching(/^stacks\/x.yaml:\d+:7 ssh.operatorKeys.*example key.*your public key/),
       expect.stringMatching(/^stacks\/x.yaml:\d+:16 hypervisors.hv1.ssh.hostKey: is an example/),
     ]);
@@ -34,7 +34,7 @@ describe("example keys", () => {
 describe("an address beside hostIp", () => {
   const warnings = (address: string, more = ""): string[] =>
     load(SITE.replace("address: 10.0.0.1", `address: "${address}"${more}`)).lockOuts.map(
-      formatIssue,
+      formatSiteIssue,
     );
 
   test.each(["203.0.113.7", "2001:db8::7", "192.0.2.12"])("causes a warning: %s", (address) => {

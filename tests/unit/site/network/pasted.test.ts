@@ -1,7 +1,7 @@
 /** Values for the network and PCI keys, as the usual tools print them. */
 import * as fc from "fast-check";
 import { overlap } from "../../../../contract/ip";
-import { overlapSearch } from "../../../../site/network/overlaps";
+import { createCidrOverlapSearch } from "../../../../site/network/overlaps";
 import { faultsOf } from "../cases";
 import { siteWith, testOneFault, textWith } from "./site";
 import type { Changes } from "./site";
@@ -132,7 +132,9 @@ test("the search for overlaps finds what a comparison of each pair finds", () =>
       is6 ? `a0${part % 10}::/${length}` : `10.${part}.0.0/${length}`,
     );
   const property = fc.property(fc.array(cidr), cidr, (all, one) => {
-    expect(overlapSearch(all, (own) => [own])(one)).toBe(all.find((own) => overlap(own, one)));
+    expect(createCidrOverlapSearch(all, (own) => [own])(one)).toBe(
+      all.find((own) => overlap(own, one)),
+    );
   });
   fc.assert(property);
 });

@@ -1,6 +1,6 @@
 /** Cards and the networks of hosts in the model, and in the files for Nix. */
 import { setups } from "../../../../lab/contract/nixos/sites";
-import { siteFiles } from "../../../../site/siteJson";
+import { siteFilesForNix } from "../../../../site/siteJson";
 import { siteWith } from "./site";
 import type { Changes } from "./site";
 
@@ -115,7 +115,7 @@ test("allowFrom takes one address, and everyone", () => {
 
 test("a new VM in a network changes no host and no other VM", () => {
   const files = (changes: Changes): unknown =>
-    JSON.parse(siteFiles(siteWith(changes).model)["site.json"] ?? "");
+    JSON.parse(siteFilesForNix(siteWith(changes).model)["site.json"] ?? "");
   const added = { hypervisor: "hv2", profile: "small", network: "servers", ip: "198.51.100.31" };
   expect(files({ "vms.new": added })).toMatchObject(Object(files({})));
 });

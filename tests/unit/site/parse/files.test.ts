@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkout } from "../../../../lab/paths";
 import { loadSiteWithWarnings, parseSiteWithWarnings } from "../../../../site/load";
-import { SiteError, formatIssue } from "../../../../site/parse/issues";
+import { SiteError, formatSiteIssue } from "../../../../site/parse/issues";
 import { loadSite, parseSite } from "../../../siteFiles";
 import { faultsOf } from "../cases";
 
@@ -26,7 +26,7 @@ function faultsIn(file: string): string[] {
     loadSiteWithWarnings(file);
     return [];
   } catch (error) {
-    if (error instanceof SiteError) return error.issues.map(formatIssue);
+    if (error instanceof SiteError) return error.issues.map(formatSiteIssue);
     throw error;
   }
 }

@@ -1,13 +1,13 @@
 /** One declaration of a key gives its check, its default, and its name and type in the model. */
 import { z } from "zod";
-import { checkSchema } from "../../../../site/parse/checkSchema";
-import { duration, flag, key, read, section, size } from "../../../../site/parse/keys";
-import { checkRequired, modelOf } from "../../../../site/parse/value";
+import { checkSiteSchema } from "../../../../site/parse/checkSchema";
+import { durationKey, flag, key, read, section, sizeKey } from "../../../../site/parse/keys";
+import { checkRequiredKeys, draftToModel } from "../../../../site/parse/value";
 
 const KEYS = {
   name: key(z.string(), "A name.").required(),
-  cache: size("A size."),
-  timeout: duration("2m", "A duration."),
+  cache: sizeKey("A size."),
+  timeout: durationKey("2m", "A duration."),
   fast: flag(true),
   cores: key(z.int(), "A number.").requiredByRule(),
   notes: key(z.record(z.string(), z.string()), "A map."),
@@ -15,16 +15,19 @@ const KEYS = {
 const SCHEMA = section({ own: section(KEYS).optional(), base: section(KEYS).optional() });
 
 function draftOf(own: object, base: object = {}) {
-  const { file, issues } = checkSchema(SCHEMA, { own, base }, []);
+  const { file, issues } = checkSiteSchema(SCHEMA, { own, base }, []);
   if (file === undefined) throw new Error("the value is not a map");
   const draft = read(KEYS, file.at("own"), file.at("base"));
-  const faults = [...issues, ...checkRequired(draft)];
+  const faults = [...issues, ...checkRequiredKeys(draft)];
   return { draft, faults: faults.map(({ path, code }) => `${path.join(".")} ${code}`) };
 }
 
 test("the model has own values, then inherited ones, then defaults, each with its unit", () => {
   const { draft, faults } = draftOf({ name: "a", cores: 1 }, { name: "b", cache: "1GiB" });
-  const model: { cacheMiB?: number; timeoutSeconds: number } = modelOf({ ...draft, origin: 1 });
+  const model: { cacheMiB?: number; timeoutSeconds: number } = draftToModel({
+    ...draft,
+    origin: 1,
+  });
   expect(faults).toEqual([]);
   expect(model).toStrictEqual({
     name: "a",
@@ -37,7 +40,7 @@ test("the model has own values, then inherited ones, then defaults, each with it
 
 test("a map of the user keeps keys that have a meaning in a draft", () => {
   const notes = { origin: "a", statedAt: "b" };
-  expect(modelOf(draftOf({ name: "a", cores: 1, notes }).draft).notes).toEqual(notes);
+  expect(draftToModel(draftOf({ name: "a", cores: 1, notes }).draft).notes).toEqual(notes);
 });
 
 test("a faulty value has one issue, and no inherited value or default replaces it", () => {
@@ -48,5 +51,5 @@ test("a faulty value has one issue, and no inherited value or default replaces i
 
 test("a missing key is an issue, and never reaches the model", () => {
   expect(draftOf({}).faults).toEqual(["base.name missing"]);
-  expect(() => modelOf(draftOf({ name: "a" }).draft)).toThrow("own.cores has no value");
+  expect(() => draftToModel(draftOf({ name: "a" }).draft)).toThrow("own.cores has no value");
 });

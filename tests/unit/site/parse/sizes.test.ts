@@ -1,7 +1,7 @@
 /** Lists and texts that are far too long, or wrong as a whole. */
 import { parseSiteWithWarnings } from "../../../../site/load";
 import { LIMITS } from "../../../../site/parse/limits";
-import { messageOf } from "../../../../contract/errors";
+import { errorText } from "../../../../contract/errors";
 import { SITE, faultsOf } from "../cases";
 
 const items = (length: number, item: (index: number) => string): string =>
@@ -14,7 +14,7 @@ function messageFor(text: string): string {
     parseSiteWithWarnings(text, "stacks/x.yaml");
     return "";
   } catch (error) {
-    return messageOf(error);
+    return errorText(error);
   }
 }
 

@@ -1,13 +1,13 @@
 /** A root volume, a writable store, PCI devices and vhost-net in the site file. */
 import { z } from "zod";
-import { siteJson } from "../../../../site/siteJson";
+import { renderSiteJson } from "../../../../site/siteJson";
 import { parseSite } from "../../../siteFiles";
 import { SITE, faultsOf } from "../cases";
 
 const PLAIN = SITE.replace("    memoryTarget: 512MiB\n", "");
 const withKeys = (keys: string, text = PLAIN): string =>
   text.replace("vsockCid: 32", keys.replaceAll("\n", "\n    "));
-const jsonOf = (text: string): string => siteJson(parseSite(text, "x"));
+const jsonOf = (text: string): string => renderSiteJson(parseSite(text, "x"));
 const sliceOf = (text: string): unknown =>
   z.object({ machines: z.object({ kw2: z.unknown() }) }).parse(JSON.parse(jsonOf(text))).machines
     .kw2;

@@ -2,9 +2,9 @@
 import { X509Certificate } from "node:crypto";
 import type * as Net from "node:net";
 import { ProviderError } from "../../../../../base/errors";
-import { Secret } from "../../../../../base/wire";
-import { bind } from "../../../../../provider/lifecycle/lifecycle";
-import { clusterApi } from "../../../../../provider/resources/clusterApi/clusterApi";
+import { SecretValue } from "../../../../../base/wire";
+import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
+import { clusterApiResource } from "../../../../../provider/resources/clusterApi/clusterApi";
 import { identity, startApiServer } from "../../../clients/kube/apiServer";
 import type { ApiServer } from "../../../clients/kube/apiServer";
 import { contextWith } from "../../../clients/git/gitServers";
@@ -45,7 +45,7 @@ afterEach(() => api.stop());
 const withoutRoute = (): void => void (mockRoute.port = 1);
 
 test("asks the API at its endpoint once, with our identity", async () => {
-  expect(await clusterApi.observe(context(), wanted, READY)).toEqual(READY);
+  expect(await clusterApiResource.observe(context(), wanted, READY)).toEqual(READY);
   expect(api.requests.map(({ path, user }) => [path, user])).toEqual([
     ["/readyz", "pulumi-microvm"],
   ]);
@@ -53,12 +53,12 @@ test("asks the API at its endpoint once, with our identity", async () => {
 
 test("an API without a route is drift, said once, and an up fails", async () => {
   withoutRoute();
-  expect(await clusterApi.observe(context(), wanted, undefined)).toBeUndefined();
-  const seen = await clusterApi.observe(context(), wanted, READY);
+  expect(await clusterApiResource.observe(context(), wanted, undefined)).toBeUndefined();
+  const seen = await clusterApiResource.observe(context(), wanted, READY);
   expect(seen).toEqual({ status: "unreachable" });
-  expect(seen && clusterApi.drift(wanted, seen)).toEqual(["status"]);
+  expect(seen && clusterApiResource.drift(wanted, seen)).toEqual(["status"]);
   expect(said.join()).toMatch(/production: this machine cannot reach the API at 198.18.0.21:6443/);
-  await expect(clusterApi.converge(context(1), wanted, seen, READY)).rejects.toThrow(
+  await expect(clusterApiResource.converge(context(1), wanted, seen, READY)).rejects.toThrow(
     /timed out while waiting for the API at 198.18.0.21:6443; last error: .*ECONNREFUSED/,
   );
 });
@@ -67,12 +67,12 @@ test("a proxy that the plugin would use is an error, also for what is recorded",
   const proxy = { HTTPS_PROXY: "http://192.0.2.1:3128", NO_PROXY: "localhost" };
   const replaced = jest.replaceProperty(process, "env", { ...process.env, ...proxy });
   try {
-    await expect(clusterApi.observe(context(), wanted, READY)).rejects.toThrow(
+    await expect(clusterApiResource.observe(context(), wanted, READY)).rejects.toThrow(
       /through the proxy in HTTPS_PROXY\n.*Add 198.18.0.21 to NO_PROXY/,
     );
     expect(api.requests).toEqual([]);
     process.env["NO_PROXY"] = ENDPOINT;
-    expect(await clusterApi.observe(context(), wanted, READY)).toEqual(READY);
+    expect(await clusterApiResource.observe(context(), wanted, READY)).toEqual(READY);
   } finally {
     replaced.restore();
   }
@@ -81,7 +81,12 @@ test("a proxy that the plugin would use is an error, also for what is recorded",
 test("a preview without a route succeeds, and says what it shows", async () => {
   withoutRoute();
   const before = { inputs: wanted, state: { ...wanted, ...READY } };
-  const outputs = await bind(clusterApi).update(context(), before, wanted, true);
+  const outputs = await withPulumiLifecycle(clusterApiResource).update(
+    context(),
+    before,
+    wanted,
+    true,
+  );
   expect(outputs).toMatchObject(READY);
   expect(said.join()).toContain(
     "this preview shows the recorded state of the objects in the cluster",
@@ -91,13 +96,15 @@ test("a preview without a route succeeds, and says what it shows", async () => {
 test("controllers that drop packets are like an API without a route", async () => {
   const identity = () => Promise.reject(new ProviderError("deadline", "production: timed out"));
   const silent = contextWith({ identity }, said);
-  expect(await clusterApi.observe(silent, wanted, READY)).toEqual({ status: "unreachable" });
+  expect(await clusterApiResource.observe(silent, wanted, READY)).toEqual({
+    status: "unreachable",
+  });
 });
 
 test("waits for an API that starts", async () => {
   let asked = 0;
   api.answer = () => [++asked < 2 ? 500 : 200, "ok"];
-  expect(await clusterApi.converge(context(), wanted, undefined, undefined)).toEqual(READY);
+  expect(await clusterApiResource.converge(context(), wanted, undefined, undefined)).toEqual(READY);
   expect(asked).toBe(2);
 });
 
@@ -105,30 +112,34 @@ test.each(["unreachable", "stopped"])(
   "an API that was %s gets a new connection",
   async (status) => {
     const away = { status, connection: "old" };
-    expect(clusterApi.predict(wanted, away)).toEqual({ ...away, ...READY });
-    const back = await clusterApi.converge(context(), wanted, READY, away);
+    expect(clusterApiResource.predict(wanted, away)).toEqual({ ...away, ...READY });
+    const back = await clusterApiResource.converge(context(), wanted, READY, away);
     expect(back).toEqual({ ...READY, connection: expect.stringMatching(/^[\w-]{36}$/) });
-    expect(await clusterApi.observe(context(), wanted, back)).toEqual(back);
-    expect(await clusterApi.converge(context(), wanted, back, back)).toEqual(back);
+    expect(await clusterApiResource.observe(context(), wanted, back)).toEqual(back);
+    expect(await clusterApiResource.converge(context(), wanted, back, back)).toEqual(back);
   },
 );
 
 test("an API without etcd explains the errors of the plugin", async () => {
   api.answer = () => [500, "[+]ping ok\n[-]etcd failed: reason withheld"];
-  expect(await clusterApi.observe(context(), wanted, READY)).toEqual({ status: "unreachable" });
+  expect(await clusterApiResource.observe(context(), wanted, READY)).toEqual({
+    status: "unreachable",
+  });
   expect(said.join()).toMatch(/etcd is down or has no quorum\n.*pulumi-microvm up -- --exclude/);
 });
 
 test("after the site has started the API again, the next refresh asks it", async () => {
   const recorded = { ...wanted, stopped: true };
-  expect(await clusterApi.observe(context(), recorded, { status: "stopped" })).toEqual(READY);
+  expect(await clusterApiResource.observe(context(), recorded, { status: "stopped" })).toEqual(
+    READY,
+  );
 });
 
 describe("changed settings", () => {
-  const bound = bind(clusterApi);
+  const bound = withPulumiLifecycle(clusterApiResource);
   const STOPPED = { stopped: true };
   const first = { digests: { "gitops.settings": "1", ageKey: "1" } };
-  const changed = { ...wanted, digests: new Secret({ "gitops.settings": "2", ageKey: "1" }) };
+  const changed = { ...wanted, digests: new SecretValue({ "gitops.settings": "2", ageKey: "1" }) };
 
   test.each([
     ["is stopped", STOPPED, "stopped"],
@@ -166,7 +177,7 @@ describe("changed settings", () => {
 
 test("another CA at the endpoint is an error also for what is recorded", async () => {
   const other = { ...wanted, caFingerprint: "AB:CD" };
-  await expect(clusterApi.observe(context(), other, READY)).rejects.toThrow(
+  await expect(clusterApiResource.observe(context(), other, READY)).rejects.toThrow(
     /its CA is .* not AB:CD: this is another cluster/,
   );
 });

@@ -1,5 +1,5 @@
 /** The rules by which programs in Go use a proxy. */
-import { usesProxy } from "../../../../../provider/resources/clusterApi/proxy";
+import { usesHttpsProxy } from "../../../../../provider/resources/clusterApi/proxy";
 
 const HTTPS_PROXY = "http://proxy.example.org:3128";
 
@@ -21,11 +21,11 @@ test.each([
   ["localhost", "", false],
   ["127.0.0.2", "", false],
 ])("%s with NO_PROXY=%j: %j", (endpoint, NO_PROXY, expected) => {
-  expect(usesProxy({ HTTPS_PROXY, NO_PROXY }, endpoint, 6443)).toBe(expected);
+  expect(usesHttpsProxy({ HTTPS_PROXY, NO_PROXY }, endpoint, 6443)).toBe(expected);
   const lower = { HTTPS_PROXY: "", https_proxy: HTTPS_PROXY, no_proxy: NO_PROXY };
-  expect(usesProxy(lower, endpoint, 6443)).toBe(expected);
+  expect(usesHttpsProxy(lower, endpoint, 6443)).toBe(expected);
 });
 
 test("without HTTPS_PROXY there is no proxy", () => {
-  expect(usesProxy({ HTTP_PROXY: HTTPS_PROXY }, "192.0.2.20", 6443)).toBe(false);
+  expect(usesHttpsProxy({ HTTP_PROXY: HTTPS_PROXY }, "192.0.2.20", 6443)).toBe(false);
 });

@@ -3,19 +3,19 @@ import { X509Certificate, createHash } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fluxControllers } from "../../../../../provider/resources/flux/controllers";
-import { ownerLabels } from "../../../../../clients/helm/ownership";
-import { yamlDocuments } from "../../../../../clients/kube/yamlDocuments";
+import { fluxControllersResource } from "../../../../../provider/resources/flux/controllers";
+import { stackOwnerLabels } from "../../../../../clients/helm/ownership";
+import { parseYamlStream } from "../../../../../clients/kube/yamlDocuments";
 import type * as Yaml from "../../../../../clients/kube/yamlDocuments";
-import { bind } from "../../../../../provider/lifecycle/lifecycle";
-import { fluxHandOver } from "../../../../../provider/resources/flux/handOver";
+import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
+import { fluxHandOverResource } from "../../../../../provider/resources/flux/handOver";
 import { identity } from "../../../clients/kube/apiServer";
 import { FakeApi } from "../../../clients/kube/fakeApi";
 import { URN, contextWith } from "../../../clients/git/gitServers";
 
 jest.mock("../../../../../clients/kube/yamlDocuments", () => {
   const actual = jest.requireActual<typeof Yaml>("../../../../../clients/kube/yamlDocuments");
-  return { yamlDocuments: jest.fn(actual.yamlDocuments) };
+  return { parseYamlStream: jest.fn(actual.parseYamlStream) };
 });
 
 const COMMIT = "a".repeat(40);
@@ -83,7 +83,7 @@ describe("FluxHandOver", () => {
 
   test("requests a reconciliation of the source first, and waits for both", async () => {
     reconciles();
-    const state = await fluxHandOver.converge(context(), wanted, undefined, undefined);
+    const state = await fluxHandOverResource.converge(context(), wanted, undefined, undefined);
     expect(state).toEqual({ status: "ready", revision: COMMIT, writers: WRITERS });
     const patches = api.requests.filter((one) => one.startsWith("PATCH"));
     expect(patches).toEqual([`PATCH ${REPOSITORY}`, `PATCH ${KUSTOMIZATION}`]);
@@ -97,7 +97,7 @@ describe("FluxHandOver", () => {
       // Both objects are Ready then, and have handled the other request.
       if (request.method === "PATCH" && request.path === KUSTOMIZATION) reconciles();
     };
-    const state = await fluxHandOver.converge(context(), wanted, undefined, undefined);
+    const state = await fluxHandOverResource.converge(context(), wanted, undefined, undefined);
     expect(state.status).toBe("ready");
     const patches = api.requests.filter((one) => one.startsWith("PATCH"));
     const both = [`PATCH ${REPOSITORY}`, `PATCH ${KUSTOMIZATION}`];
@@ -108,14 +108,17 @@ describe("FluxHandOver", () => {
     reconciles();
     api.set(KUSTOMIZATION, shown({ ready: "False", message: "later" }));
     const recorded = { status: "ready", revision: COMMIT, writers: WRITERS };
-    expect(await fluxHandOver.observe(context(), wanted, recorded)).toEqual(recorded);
+    expect(await fluxHandOverResource.observe(context(), wanted, recorded)).toEqual(recorded);
     expect(api.requests).toHaveLength(9);
   });
 
   test("a refresh keeps a resource whose state comes from an older version", async () => {
     reconciles();
     const recorded = { status: "ready", revision: COMMIT };
-    const found = await bind(fluxHandOver).read(context(), "", wanted, { ...wanted, ...recorded });
+    const found = await withPulumiLifecycle(fluxHandOverResource).read(context(), "", wanted, {
+      ...wanted,
+      ...recorded,
+    });
     expect(found?.properties).toMatchObject({ ...recorded, writers: WRITERS });
   });
 
@@ -127,7 +130,7 @@ describe("FluxHandOver", () => {
     api.set(REPOSITORY, shown({}));
     api.set(KUSTOMIZATION, { ...shown({}), metadata: { generation: 1, labels } });
     const recorded = { status: "ready", revision: COMMIT, writers: {} };
-    expect((await fluxHandOver.observe(context(), wanted, recorded))?.writers).toEqual({
+    expect((await fluxHandOverResource.observe(context(), wanted, recorded))?.writers).toEqual({
       ...WRITERS,
       "Kustomization flux-system/flux-system":
         "pulumi, and kustomize-controller: Kustomization flux-system/root",
@@ -138,9 +141,9 @@ describe("FluxHandOver", () => {
     reconciles();
     api.objects_.delete(KUSTOMIZATION);
     const recorded = { status: "ready", revision: COMMIT, writers: WRITERS };
-    const seen = await fluxHandOver.observe(context(), wanted, recorded);
+    const seen = await fluxHandOverResource.observe(context(), wanted, recorded);
     expect(seen).toMatchObject({ status: "absent", revision: COMMIT });
-    expect(seen && fluxHandOver.drift(wanted, seen)).toEqual(["status"]);
+    expect(seen && fluxHandOverResource.drift(wanted, seen)).toEqual(["status"]);
   });
 
   test("a time-out names the object, Flux's reason, and why pods do not run", async () => {
@@ -152,7 +155,7 @@ describe("FluxHandOver", () => {
     });
     // Time for three looks, also on a busy machine.
     const late = { ...context(), workSeconds: 10 };
-    await expect(fluxHandOver.converge(late, wanted, undefined, undefined)).rejects.toThrow(
+    await expect(fluxHandOverResource.converge(late, wanted, undefined, undefined)).rejects.toThrow(
       "  Flux has applied aaaaaaaaaaaa: " +
         "Kustomization flux-system/flux-system: Reason: kustomize build failed\n" +
         "  pod kube-system/coredns: Unschedulable: no node",
@@ -190,7 +193,7 @@ describe("FluxHandOver", () => {
         api.set(KUSTOMIZATIONS, { items: [root, ...children()] });
       };
       const call = { ...context(), workSeconds };
-      const state = await fluxHandOver.converge(call, wanted, undefined, undefined);
+      const state = await fluxHandOverResource.converge(call, wanted, undefined, undefined);
       expect(state).toMatchObject({ status: "ready", revision: COMMIT });
       return said.filter((text) => text.startsWith("warning")).join("\n");
     }
@@ -220,9 +223,13 @@ describe("FluxHandOver", () => {
       reconciles();
       const call = context();
       api.set(KUSTOMIZATIONS, { items: [kustomization("infrastructure", "False", "BuildFailed")] });
-      await fluxHandOver.observe(call, wanted, { status: "ready", revision: COMMIT, writers: {} });
+      await fluxHandOverResource.observe(call, wanted, {
+        status: "ready",
+        revision: COMMIT,
+        writers: {},
+      });
       api.set(KUSTOMIZATIONS, { items: [ready] });
-      await fluxHandOver.converge(call, wanted, undefined, undefined);
+      await fluxHandOverResource.converge(call, wanted, undefined, undefined);
       expect(said.at(-1)).toMatch("solved during this run: Kustomization flux-system/infra");
     });
 
@@ -259,7 +266,7 @@ describe("FluxHandOver", () => {
     const other = { lastAppliedRevision: `main@sha1:${"b".repeat(40)}` };
     reconciles({ status: other });
     artifact.artifact.revision = other.lastAppliedRevision;
-    await fluxHandOver.converge(context(), wanted, undefined, undefined);
+    await fluxHandOverResource.converge(context(), wanted, undefined, undefined);
     artifact.artifact.revision = `main@sha1:${COMMIT}`;
     expect(said.join()).toContain(`warning: Flux has applied ${"b".repeat(40)}, not ${COMMIT}`);
   });
@@ -268,7 +275,9 @@ describe("FluxHandOver", () => {
     reconciles();
     api.set(KUSTOMIZATION, shown({ spec: { suspend: true } }));
     await expect(
-      Promise.resolve(fluxHandOver.refuse?.(context(), wanted, undefined, undefined, undefined)),
+      Promise.resolve(
+        fluxHandOverResource.refuse?.(context(), wanted, undefined, undefined, undefined),
+      ),
     ).rejects.toThrow(/suspended[^]*Run flux resume kustomization flux-system/);
   });
 });
@@ -308,7 +317,7 @@ metadata: { name: flux-system }
       name: more.name ?? "source-controller",
       generation: 1,
       namespace: "flux-system",
-      labels: more.labels ?? ownerLabels(URN),
+      labels: more.labels ?? stackOwnerLabels(URN),
     },
     spec: { replicas: 1 },
     status: {
@@ -333,7 +342,12 @@ metadata: { name: flux-system }
     api.before = ({ method, path }) => {
       if (method === "PATCH" && path.startsWith(PATH)) api.set(PATH, deployment());
     };
-    const state = await fluxControllers.converge(context(), wantedOf(), undefined, undefined);
+    const state = await fluxControllersResource.converge(
+      context(),
+      wantedOf(),
+      undefined,
+      undefined,
+    );
     const writers = { "Deployment flux-system/source-controller": "pulumi" };
     expect(state).toEqual({ status: "ready", owner: "pulumi", writers });
     expect(api.requests.filter((one) => one.startsWith("PATCH"))).toEqual([
@@ -343,7 +357,7 @@ metadata: { name: flux-system }
       `PATCH ${PATH}?fieldManager=kubectl&force=true`,
     ]);
     expect(api.bodies[2]).toMatchObject({
-      metadata: { annotations: { a: "b" }, labels: ownerLabels(URN) },
+      metadata: { annotations: { a: "b" }, labels: stackOwnerLabels(URN) },
     });
   });
 
@@ -351,20 +365,20 @@ metadata: { name: flux-system }
     discovery();
     api.set(PATH, deployment());
     const wanted = wantedOf(`${MANIFESTS}# once`);
-    jest.mocked(yamlDocuments).mockClear();
-    await fluxControllers.refuse?.(context(), wanted, undefined, undefined, undefined);
-    await fluxControllers.converge(context(), wanted, undefined, undefined);
-    expect(yamlDocuments).toHaveBeenCalledTimes(1);
+    jest.mocked(parseYamlStream).mockClear();
+    await fluxControllersResource.refuse?.(context(), wanted, undefined, undefined, undefined);
+    await fluxControllersResource.converge(context(), wanted, undefined, undefined);
+    expect(parseYamlStream).toHaveBeenCalledTimes(1);
   });
 
   test("what Flux applies itself is only reported", async () => {
     const labels = { "kustomize.toolkit.fluxcd.io/name": "flux-system" };
     api.set(PATH, deployment({ labels, available: 0 }));
     const wanted = wantedOf("changed: true");
-    const seen = await fluxControllers.observe(context(), wanted, undefined);
+    const seen = await fluxControllersResource.observe(context(), wanted, undefined);
     expect(seen).toMatchObject({ status: "not ready", owner: "flux" });
-    expect(seen && fluxControllers.drift(wanted, seen)).toEqual([]);
-    expect(await fluxControllers.converge(context(), wanted, seen, seen)).toEqual(seen);
+    expect(seen && fluxControllersResource.drift(wanted, seen)).toEqual([]);
+    expect(await fluxControllersResource.converge(context(), wanted, seen, seen)).toEqual(seen);
     expect(api.requests.some((one) => one.startsWith("PATCH"))).toBe(false);
   });
 
@@ -381,7 +395,7 @@ metadata: { name: flux-system }
     });
 
     test.each<[string, string, object]>([
-      ["pulumi", "pulumi", ownerLabels(URN)],
+      ["pulumi", "pulumi", stackOwnerLabels(URN)],
       ["flux", BY_FLUX, fluxLabels],
     ])("that Flux needs is applied again (owner: %s)", async (owner, writer, labels) => {
       discovery();
@@ -389,15 +403,15 @@ metadata: { name: flux-system }
       api.set(helm, deployment({ name: "helm-controller", labels }));
       const wanted = wantedOf();
       const recorded = recordedBy(owner, writer);
-      const seen = await fluxControllers.observe(context(), wanted, recorded);
+      const seen = await fluxControllersResource.observe(context(), wanted, recorded);
       expect(seen).toEqual({ ...recorded, status: "incomplete" });
-      expect(seen && fluxControllers.drift(wanted, seen)).toEqual(["status"]);
+      expect(seen && fluxControllersResource.drift(wanted, seen)).toEqual(["status"]);
       // A refresh has recorded it.
-      expect(await fluxControllers.observe(context(), wanted, seen)).toEqual(seen);
+      expect(await fluxControllersResource.observe(context(), wanted, seen)).toEqual(seen);
       api.before = ({ method, path }) => {
         if (method === "PATCH" && path.startsWith(PATH)) api.set(PATH, deployment());
       };
-      const state = await fluxControllers.converge(context(), wanted, seen, seen);
+      const state = await fluxControllersResource.converge(context(), wanted, seen, seen);
       expect(state).toMatchObject({ status: "ready", owner });
     });
 
@@ -407,16 +421,20 @@ metadata: { name: flux-system }
     ])("that Flux restores or prunes is no drift (recorded owner: %s)", async (owner, writer) => {
       api.set(PATH, deployment({ labels: fluxLabels }));
       const wanted = wantedOf();
-      const seen = await fluxControllers.observe(context(), wanted, recordedBy(owner, writer));
+      const seen = await fluxControllersResource.observe(
+        context(),
+        wanted,
+        recordedBy(owner, writer),
+      );
       expect(seen).toMatchObject({ status: "ready", owner: "flux" });
-      expect(seen && fluxControllers.drift(wanted, seen)).toEqual([]);
+      expect(seen && fluxControllersResource.drift(wanted, seen)).toEqual([]);
     });
 
     test("that Flux needs is drift, also if it was recorded before the hand-over", async () => {
       const helm = deployment({ name: "helm-controller", labels: fluxLabels });
       api.set(PATH.replace("source", "helm"), helm);
       const recorded = recordedBy("pulumi", "pulumi");
-      const seen = await fluxControllers.observe(context(), wantedOf(), recorded);
+      const seen = await fluxControllersResource.observe(context(), wantedOf(), recorded);
       expect(seen).toMatchObject({ status: "incomplete", owner: "flux" });
     });
   });
@@ -430,7 +448,7 @@ metadata: { name: flux-system }
       const refuse = async (annotations: object): Promise<void> => {
         api.set(root, { metadata: { name: "flux-system", labels, annotations } });
         const seen = { status: "ready", owner: "flux", writers: {} };
-        await fluxControllers.refuse?.(context(), wantedOf(), seen, undefined, undefined);
+        await fluxControllersResource.refuse?.(context(), wantedOf(), seen, undefined, undefined);
       };
       const lacking = `lacks the annotation ${group}/prune: disabled: Flux would delete it`;
       await expect(refuse({})).rejects.toThrow(lacking);
@@ -448,7 +466,7 @@ metadata: { name: flux-system }
     const metadata = { name: "flux-system", deletionTimestamp: "2026-01-01T00:00:00Z" };
     api.set(path, { metadata, status: { phase: "Terminating", conditions } });
     const refuse = () =>
-      fluxControllers.refuse?.(context(), wantedOf(), undefined, undefined, undefined);
+      fluxControllersResource.refuse?.(context(), wantedOf(), undefined, undefined, undefined);
     await expect(refuse()).rejects.toThrow(`flux-system is Terminating. ${message}\n`);
     await expect(refuse()).rejects.toThrow("docs/gitops.md#a-namespace-that-stays-terminating");
     api.objects_.delete(path);
@@ -460,8 +478,10 @@ metadata: { name: flux-system }
     api.set(PATH, deployment({ labels }));
     const other = { ...wantedOf(), caFingerprint: CA.replace(/^../, "00") };
     const refused = /Flux runs in production: its CA is .*: this is another cluster/;
-    await expect(fluxControllers.observe(context(), other, undefined)).rejects.toThrow(refused);
-    const created = fluxControllers.converge(context(), other, undefined, undefined);
+    await expect(fluxControllersResource.observe(context(), other, undefined)).rejects.toThrow(
+      refused,
+    );
+    const created = fluxControllersResource.converge(context(), other, undefined, undefined);
     await expect(created).rejects.toThrow(refused);
     expect(api.requests.some((one) => one.startsWith("PATCH"))).toBe(false);
   });
@@ -469,32 +489,32 @@ metadata: { name: flux-system }
   test("a Flux that others installed is refused", async () => {
     api.set(PATH, deployment({ labels: {} }));
     const wanted = wantedOf();
-    const seen = await fluxControllers.observe(context(), wanted, undefined);
+    const seen = await fluxControllersResource.observe(context(), wanted, undefined);
     expect(seen?.owner).toBe("foreign");
     await expect(
-      fluxControllers.refuse?.(context(), wanted, seen, undefined, undefined),
+      fluxControllersResource.refuse?.(context(), wanted, seen, undefined, undefined),
     ).rejects.toThrow(/Flux runs in flux-system already/);
-    await expect(fluxControllers.converge(context(), wanted, seen, undefined)).rejects.toThrow(
-      /already/,
-    );
+    await expect(
+      fluxControllersResource.converge(context(), wanted, seen, undefined),
+    ).rejects.toThrow(/already/);
   });
 
   test("a time-out names the controllers that are not available", async () => {
     discovery();
     api.set(PATH, deployment({ available: 0 }));
     const late = { ...context(), workSeconds: 1 };
-    await expect(fluxControllers.converge(late, wantedOf(), undefined, undefined)).rejects.toThrow(
-      /source-controller is ready: 0 of 1 pods are ready[^]*Available.*no node/,
-    );
+    await expect(
+      fluxControllersResource.converge(late, wantedOf(), undefined, undefined),
+    ).rejects.toThrow(/source-controller is ready: 0 of 1 pods are ready[^]*Available.*no node/);
   });
 
   test("refuses a file that is not a manifest, or that has changed meanwhile", async () => {
     const other = { ...wantedOf(), digest: "0".repeat(64) };
-    await expect(fluxControllers.converge(context(), other, undefined, undefined)).rejects.toThrow(
-      /has changed during this run/,
-    );
     await expect(
-      fluxControllers.converge(context(), wantedOf("a: b"), undefined, undefined),
+      fluxControllersResource.converge(context(), other, undefined, undefined),
+    ).rejects.toThrow(/has changed during this run/);
+    await expect(
+      fluxControllersResource.converge(context(), wantedOf("a: b"), undefined, undefined),
     ).rejects.toThrow(/document 1 is not a Kubernetes object/);
   });
 });

@@ -2,7 +2,7 @@
  * What Flux would delete: GitSeed lets it follow no branch that lacks the commit that it runs, and
  * pushes no commit that lacks Flux itself.
  */
-import { gitSeed } from "../../../../../provider/resources/gitSeed";
+import { gitSeedResource } from "../../../../../provider/resources/gitSeed";
 import type { Inputs, State } from "../../../../../contract/resources/gitSeed";
 import { documented } from "../../../../troubleshooting";
 import { contextWith, startBench } from "../../../clients/git/gitServers";
@@ -18,9 +18,9 @@ afterEach(() => bench.close());
 
 const context = () => contextWith(bench.cluster, said);
 const converge = (wanted: Inputs, state?: State): Promise<State> =>
-  gitSeed.converge(context(), wanted, state, state);
+  gitSeedResource.converge(context(), wanted, state, state);
 const explained = (inputs: Inputs, observed?: State) =>
-  gitSeed.explain?.(context(), { isNew: false, inputs, observed, before: undefined });
+  gitSeedResource.explain?.(context(), { isNew: false, inputs, observed, before: undefined });
 
 test("a lost branch gets no older commit than Flux has applied, unless by hand", async () => {
   const commit = bench.user.commit("one");
@@ -29,7 +29,7 @@ test("a lost branch gets no older commit than Flux has applied, unless by hand",
   const theirs = bench.pushByOthers("theirs");
   bench.cluster.applied = theirs;
   bench.gitea.lose();
-  const seen = await gitSeed.observe(context(), wanted, state);
+  const seen = await gitSeedResource.observe(context(), wanted, state);
   expect(await explained(wanted, seen)).toBe("platform/cluster: nothing is pushed");
   expect(said.join("\n")).toContain("warning: the up will fail: platform/cluster: Flux runs");
   const failure = await converge(wanted, state).catch(String);

@@ -2,12 +2,12 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync, chmodSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { bind } from "../../../../../provider/lifecycle/lifecycle";
-import { gitSeed } from "../../../../../provider/resources/gitSeed";
+import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
+import { gitSeedResource } from "../../../../../provider/resources/gitSeed";
 import type { Inputs, State } from "../../../../../contract/resources/gitSeed";
-import { Secret, UNKNOWN } from "../../../../../base/wire";
-import type { ValueMap } from "../../../../../base/wire";
-import { branch } from "../../../../../site/gitops/schema";
+import { SecretValue, UNKNOWN_VALUE } from "../../../../../base/wire";
+import type { WireMap } from "../../../../../base/wire";
+import { gitBranchSchema } from "../../../../../site/gitops/schema";
 import { documented } from "../../../../troubleshooting";
 import { PASSWORD, contextWith, startBench } from "../../../clients/git/gitServers";
 import type { Bench } from "../../../clients/git/gitServers";
@@ -21,14 +21,15 @@ beforeEach(async () => {
 afterEach(() => bench.close());
 
 const context = () => contextWith(bench.cluster, said);
-const observe = (wanted: Inputs, recorded?: State) => gitSeed.observe(context(), wanted, recorded);
+const observe = (wanted: Inputs, recorded?: State) =>
+  gitSeedResource.observe(context(), wanted, recorded);
 const converge = async (wanted: Inputs, recorded?: State): Promise<State> => {
   const observed = await observe(wanted, recorded);
-  await gitSeed.refuse?.(context(), wanted, observed, recorded, undefined);
-  return gitSeed.converge(context(), wanted, observed, recorded);
+  await gitSeedResource.refuse?.(context(), wanted, observed, recorded, undefined);
+  return gitSeedResource.converge(context(), wanted, observed, recorded);
 };
 const explained = (inputs: Inputs, observed?: State) =>
-  gitSeed.explain?.(context(), { isNew: true, inputs, observed, before: undefined });
+  gitSeedResource.explain?.(context(), { isNew: true, inputs, observed, before: undefined });
 const headOf = (branch = "main"): string =>
   execFileSync("git", ["-C", bench.gitea.pathOf("platform/cluster"), "rev-parse", branch], {
     encoding: "utf8",
@@ -44,7 +45,7 @@ test("makes owner and repository, pushes, and then has nothing to do", async () 
   bench.gitea.requests.length = 0;
   bench.cluster.requests.length = 0;
   expect(await observe(wanted, state)).toEqual(state);
-  expect(gitSeed.drift(wanted, state)).toEqual([]);
+  expect(gitSeedResource.drift(wanted, state)).toEqual([]);
   // A pass without changes: one list of heads, over one forward.
   expect(bench.gitea.requests).toEqual(["GET /platform/cluster.git/info/refs"]);
   expect(bench.cluster.requests).toHaveLength(2);
@@ -65,7 +66,7 @@ test("a public repository becomes private when Flux gets a login", async () => {
   const before = bench.user.inputs({ isPublic: true });
   const state = await converge(before);
   expect([...bench.gitea.publicRepositories]).toEqual(["platform/cluster"]);
-  await gitSeed.converge(context(), bench.user.inputs(), state, state, before);
+  await gitSeedResource.converge(context(), bench.user.inputs(), state, state, before);
   expect([...bench.gitea.publicRepositories]).toEqual([]);
 });
 
@@ -165,7 +166,12 @@ test("a push of others at the same moment is never overwritten", async () => {
   const status = (text: string): void => {
     if (text.startsWith("pushing")) theirs = bench.pushByOthers("theirs");
   };
-  const work = gitSeed.converge({ ...context(), status }, bench.user.inputs(), state, state);
+  const work = gitSeedResource.converge(
+    { ...context(), status },
+    bench.user.inputs(),
+    state,
+    state,
+  );
   await expect(work).rejects.toThrow(/somebody has pushed meanwhile[^]*Run up again/);
   expect(headOf()).toBe(theirs);
 });
@@ -187,7 +193,9 @@ test("a server that does not answer is waited for, and then named", async () => 
   bench.user.commit("one");
   await bench.gitea.close();
   const late = { ...context(), workSeconds: 1 };
-  await expect(gitSeed.converge(late, bench.user.inputs(), undefined, undefined)).rejects.toThrow(
+  await expect(
+    gitSeedResource.converge(late, bench.user.inputs(), undefined, undefined),
+  ).rejects.toThrow(
     /timed out while waiting for the Git server gitea\/gitea-http; last error: .*does not answer/,
   );
 });
@@ -224,7 +232,7 @@ test("a server that has lost its volume is seeded again", async () => {
   bench.gitea.lose();
   const seen = await observe(wanted, state);
   expect(seen).toMatchObject({ status: "absent" });
-  expect(seen && gitSeed.drift(wanted, seen)).toEqual(["status"]);
+  expect(seen && gitSeedResource.drift(wanted, seen)).toEqual(["status"]);
   expect(await converge(wanted, seen)).toMatchObject({ seeded: commit, status: "seeded" });
 });
 
@@ -254,7 +262,7 @@ test("an up changes a changed password in the server, and its preview does not",
   const wanted = { ...inputs, password: "another-canary" };
   const before = { state: { ...inputs, ...state }, inputs: { ...inputs } };
   const update = (preview: boolean) =>
-    bind(gitSeed).update(context(), before, { ...wanted }, preview);
+    withPulumiLifecycle(gitSeedResource).update(context(), before, { ...wanted }, preview);
   await update(true);
   expect(await observe(inputs, state)).toEqual(state);
   expect(await update(false)).toMatchObject({ status: "seeded", seeded: commit });
@@ -270,7 +278,7 @@ test.each(["unreachable", "deadline"] as const)(
     const commit = bench.user.commit("one");
     Object.assign(bench.cluster, { refusals: 2, refusal });
     expect(
-      await gitSeed.converge(context(), bench.user.inputs(), undefined, undefined),
+      await gitSeedResource.converge(context(), bench.user.inputs(), undefined, undefined),
     ).toMatchObject({ seeded: commit });
     expect(said).toContain("status: waiting for the Git server gitea/gitea-http");
   },
@@ -291,25 +299,32 @@ describe("an update while the server's pod is not ready, as after a restart of i
     const status = (text: string): void => {
       if (text.startsWith("waiting for the Git server")) bench.cluster.isReady = true;
     };
-    const properties = await bind(gitSeed).update({ ...context(), status }, before, news, false);
+    const properties = await withPulumiLifecycle(gitSeedResource).update(
+      { ...context(), status },
+      before,
+      news,
+      false,
+    );
     expect(properties).toMatchObject({ status: "seeded", seeded: commit });
   });
 
   test("names the volume claim if it does not become ready", async () => {
     const { before, news } = await changed();
     const late = { ...context(), workSeconds: 1 };
-    await expect(bind(gitSeed).update(late, before, news, false)).rejects.toThrow(
+    await expect(
+      withPulumiLifecycle(gitSeedResource).update(late, before, news, false),
+    ).rejects.toThrow(
       /timed out .*none of its pods is ready\n.* lost, replace the claim gitea-data: \S+docs/,
     );
   });
 
   test("is shown by a preview as it is recorded, and a refresh fails", async () => {
     const { before, news } = await changed();
-    const shown = await bind(gitSeed).update(context(), before, news, true);
+    const shown = await withPulumiLifecycle(gitSeedResource).update(context(), before, news, true);
     expect(shown).toMatchObject({ status: "seeded" });
     expect(said.join()).toContain("This preview shows the recorded state");
     await expect(
-      bind(gitSeed).read(context(), "id", before.inputs, before.state),
+      withPulumiLifecycle(gitSeedResource).read(context(), "id", before.inputs, before.state),
     ).rejects.toMatchObject({ reasons: [expect.stringContaining("none of its pods is ready")] });
   });
 });
@@ -355,16 +370,16 @@ test("says what a push leaves out", async () => {
 });
 
 describe("the lifecycle", () => {
-  const bound = bind(gitSeed);
-  const values = (more: object = {}): ValueMap => ({
+  const bound = withPulumiLifecycle(gitSeedResource);
+  const values = (more: object = {}): WireMap => ({
     ...bench.user.inputs(more),
-    password: new Secret(PASSWORD),
+    password: new SecretValue(PASSWORD),
   });
 
   test("another commit of equal content, or another checkout, is not a change", async () => {
     bench.user.commit("one");
     const news = values();
-    const state: ValueMap = { ...news, status: "seeded", seeded: "a" };
+    const state: WireMap = { ...news, status: "seeded", seeded: "a" };
     const moved = { ...news, commit: "b".repeat(40), directory: "/elsewhere" };
     expect([...bound.diff(state, news, moved, []).keys()]).toEqual([]);
     const changed = { ...moved, content: "c".repeat(40) };
@@ -393,8 +408,8 @@ describe("the lifecycle", () => {
   test("a preview does not know the head, and makes nothing", async () => {
     bench.user.commit("one");
     const { properties } = await bound.create(context(), values(), true);
-    expect(properties["seeded"]).toBe(UNKNOWN);
-    expect(properties["password"]).toEqual(new Secret(PASSWORD));
+    expect(properties["seeded"]).toBe(UNKNOWN_VALUE);
+    expect(properties["password"]).toEqual(new SecretValue(PASSWORD));
     expect(bench.gitea.requests.filter((one) => !one.startsWith("GET"))).toEqual([]);
   });
 
@@ -405,15 +420,17 @@ describe("the lifecycle", () => {
     await converge(bench.user.inputs());
     expect(headOf()).toBe(commit);
     const old = { state: before.properties, inputs: before.properties };
-    expect((await bound.update(context(), old, values(), true))["seeded"]).toBe(UNKNOWN);
-    expect((await bound.create(context(), values(), true)).properties["seeded"]).toBe(UNKNOWN);
+    expect((await bound.update(context(), old, values(), true))["seeded"]).toBe(UNKNOWN_VALUE);
+    expect((await bound.create(context(), values(), true)).properties["seeded"]).toBe(
+      UNKNOWN_VALUE,
+    );
   });
 
   test("accepts the same names of branches as the site file", () => {
     bench.user.commit("one");
     const isAccepted = (name: string): boolean[] => [
       bound.check(values({ branch: name }), undefined).faults.length === 0,
-      branch.safeParse(name).success,
+      gitBranchSchema.safeParse(name).success,
     ];
     for (const name of ["main", "release/1.x", "a_b/-c"]) {
       expect([name, ...isAccepted(name)]).toEqual([name, true, true]);

@@ -1,7 +1,7 @@
 /** GitSeed while the node of the Git server is stopped or drained. */
-import { bind } from "../../../../../provider/lifecycle/lifecycle";
+import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
 import type { Context } from "../../../../../provider/lifecycle/resource";
-import { gitSeed } from "../../../../../provider/resources/gitSeed";
+import { gitSeedResource } from "../../../../../provider/resources/gitSeed";
 import { contextWith, startBench } from "../../../clients/git/gitServers";
 import type { Bench } from "../../../clients/git/gitServers";
 
@@ -19,7 +19,7 @@ function context(): Context {
   return made;
 }
 
-const bound = bind(gitSeed);
+const bound = withPulumiLifecycle(gitSeedResource);
 const NODE = { node: "worker-1" };
 const members = { "worker-1": { host: "h", role: "worker", running: false } };
 const DOWN: [string, object][] = [
@@ -31,7 +31,7 @@ const WARNING = /^warning: platform\/cluster: nothing is pushed, because the nod
 async function seeded() {
   const commit = bench.user.commit("one");
   const inputs = bench.user.inputs(NODE);
-  const state = await gitSeed.converge(context(), inputs, undefined, undefined);
+  const state = await gitSeedResource.converge(context(), inputs, undefined, undefined);
   return { commit, before: { inputs, state: { ...inputs, ...state } } };
 }
 
@@ -86,7 +86,7 @@ describe("a server that has moved to another node, with an empty volume", () => 
 
     bench.cluster.isReady = true;
     await bound.update(context(), { state, inputs: before.inputs }, news, false);
-    const pushed = await gitSeed.observe(context(), news, undefined);
+    const pushed = await gitSeedResource.observe(context(), news, undefined);
     expect(pushed).toMatchObject({ status: "seeded" });
   });
 

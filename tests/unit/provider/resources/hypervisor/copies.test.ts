@@ -1,20 +1,20 @@
 /** What the claims of copies and of lasting stacks mean for each other. */
-import { makeRecord } from "../../../../../base/ownership";
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import { makeOwnershipRecord } from "../../../../../base/ownership";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
 import type { HostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { leaseOf } from "../../../../../components/lifetime";
+import { copyLeaseLabel } from "../../../../../components/lifetime";
 import { inputs } from "../../../../../contract/resources/hypervisor";
 import { HostPool } from "../../../../../provider/lifecycle/pool";
-import { parseConfig } from "../../../../../provider/protocol/configuration";
-import { memoryShortage } from "../../../../../provider/resources/hypervisor/capacity";
-import { refuseBlocking } from "../../../../../provider/resources/hypervisor/copies";
-import { sharedName } from "../../../../../provider/resources/hypervisor/hostRecords";
+import { parseProviderConfig } from "../../../../../provider/protocol/configuration";
+import { findMemoryShortage } from "../../../../../provider/resources/hypervisor/capacity";
+import { refuseCopyBlockingStack } from "../../../../../provider/resources/hypervisor/copies";
+import { sharedClaimName } from "../../../../../provider/resources/hypervisor/hostRecords";
 import {
-  demandOf,
-  roomLeft,
+  collectHostDemand,
+  freeHostCapacity,
   shortageAtStart,
 } from "../../../../../provider/resources/hypervisor/demand";
-import { refuseReboot } from "../../../../../provider/resources/nixosSystem/refusals";
+import { refuseUnsafeReboot } from "../../../../../provider/resources/nixosSystem/refusals";
 import { vmFacts } from "../../../../grpc/vmFacts";
 
 const urn = (stack: string): string => `urn:pulumi:${stack}::site::microvm:index:Hypervisor::hv1`;
@@ -26,10 +26,13 @@ const wants = (gib: number, more = {}) => ({
 /** A host of 48 GiB with these claims, on which a member of dev-1 runs. */
 function host(claims: Record<string, object>): HostFacts {
   const vm = { name: "w1", phase: "ready", active: "active", hostKey: "ssh-ed25519 AAAA" } as const;
-  const facts = parseFacts("hv1", vmFacts({ ...vm, urn: urn("dev-1"), member: "dev-1" }), 1);
+  const facts = parseHostFacts("hv1", vmFacts({ ...vm, urn: urn("dev-1"), member: "dev-1" }), 1);
   const records = new Map([...facts.records].filter(([key]) => key.startsWith("vms/")));
   for (const [stack, claim] of Object.entries(claims)) {
-    records.set(`hosts/${sharedName(urn(stack))}`, makeRecord(urn(stack), { wants: [], ...claim }));
+    records.set(
+      `hosts/${sharedClaimName(urn(stack))}`,
+      makeOwnershipRecord(urn(stack), { wants: [], ...claim }),
+    );
   }
   return { ...facts, memoryKiB: 48 * GIB * 1024, records };
 }
@@ -51,14 +54,17 @@ describe("the memory of a shared host", () => {
   ])("%s", (_, site, claims, expected) => {
     const wanted = inputs.parse({ host: "hv1", bridge: "br0", nic: "e", shared: true, ...site });
     const facts = host(claims);
-    expect(memoryShortage(facts, demandOf(facts, wanted, urn("own"))) ?? "fits").toMatch(expected);
+    expect(
+      findMemoryShortage(facts, collectHostDemand(facts, wanted, urn("own"))) ?? "fits",
+    ).toMatch(expected);
   });
 });
 
 test("the memory that is left respects the limit, other stacks and the reserve", () => {
   const site = { ...wants(20), memoryLimitMiB: 24 * GIB, shared: true };
   const wanted = inputs.parse({ host: "hv1", bridge: "br0", nic: "e", ...site });
-  const beside = (gib: number) => roomLeft(host({ b: wants(gib) }), wanted, urn("own")).memoryMiB;
+  const beside = (gib: number) =>
+    freeHostCapacity(host({ b: wants(gib) }), wanted, urn("own")).memoryMiB;
   expect([1, 15, 20].map(beside)).toEqual([4 * GIB, GIB, 0]);
 });
 
@@ -72,25 +78,25 @@ test("a stop warns if the start would meet the reserve", () => {
 
 test("a copy writes no record that a lasting stack cannot read", () => {
   const check = (claims: Record<string, object>) => () =>
-    refuseBlocking(urn("dev-1"), "hv1", host(claims), 2);
+    refuseCopyBlockingStack(urn("dev-1"), "hv1", host(claims), 2);
   expect(check({ prod: {} })).toThrow("stack prod of project site may not read the records");
   expect(check({ prod: { version: 2 }, "dev-2": { copy: {} } })).not.toThrow();
 });
 
 test("a copy stays away from VMs without a claim", () => {
-  expect(() => refuseBlocking(urn("dev-2"), "hv1", host({}))).toThrow(/dev-1.*no claim/);
-  expect(() => refuseBlocking(urn("dev-2"), "hv1", host({ "dev-1": {} }))).not.toThrow();
+  expect(() => refuseCopyBlockingStack(urn("dev-2"), "hv1", host({}))).toThrow(/dev-1.*no claim/);
+  expect(() => refuseCopyBlockingStack(urn("dev-2"), "hv1", host({ "dev-1": {} }))).not.toThrow();
 });
 
 test("the refusal of a reboot names holder and expiry, as text", () => {
-  const text = leaseOf({
+  const text = copyLeaseLabel({
     PULUMI_MICROVM_COPY_HOLDER: 'a"\n\u001b[2J<{%reset%}>',
     PULUMI_MICROVM_COPY_EXPIRES: "2030-01-01T00:00:00Z",
   });
   const lease = Buffer.from(text ?? "").toString("base64");
   const facts = host({ "dev-1": { copy: { of: "dev", clusters: [], lease } } });
-  const context = { urn: urn("prod"), pool: new HostPool(parseConfig({ hosts: "{}" })) };
-  expect(() => refuseReboot(context, { host: "hv1", toplevel: "new" }, facts)).toThrow(
+  const context = { urn: urn("prod"), pool: new HostPool(parseProviderConfig({ hosts: "{}" })) };
+  expect(() => refuseUnsafeReboot(context, { host: "hv1", toplevel: "new" }, facts)).toThrow(
     "VM w1 of stack dev-1 of project site (a copy, held by " +
       String.raw`"a\"\n\u001b[2J\u003c{%reset%}>" until 2030-01-01T00:00:00Z)`,
   );

@@ -1,8 +1,8 @@
 /** What the hypervisor says about VMs and volumes that its site does not have. */
 import { inputs } from "../../../../../contract/resources/hypervisor";
-import { makeRecord } from "../../../../../base/ownership";
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
-import { hypervisor } from "../../../../../provider/resources/hypervisor";
+import { makeOwnershipRecord } from "../../../../../base/ownership";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
+import { hypervisorResource } from "../../../../../provider/resources/hypervisor";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { MACHINE_ID, healthyFacts } from "../../../../grpc/scriptedHost";
@@ -18,21 +18,22 @@ const before = inputs.parse({
 });
 const empty = inputs.parse(host);
 
-const vm = (owner = urn("MicroVm")): string => `record\tvms\tkc1\t${makeRecord(owner, {})}`;
+const vm = (owner = urn("MicroVm")): string =>
+  `record\tvms\tkc1\t${makeOwnershipRecord(owner, {})}`;
 const volume = (onDelete: string): string =>
-  `record\tvolumes\tkc1.var\t${makeRecord(urn("Volume"), { image: IMAGE, onDelete })}`;
+  `record\tvolumes\tkc1.var\t${makeOwnershipRecord(urn("Volume"), { image: IMAGE, onDelete })}`;
 const PRESENT = `image\t${IMAGE}\t1048576\t8`;
 
 function contextWith(lines: string[], said: string[] = []) {
   const say = (_: string, text: string): void => void said.push(text);
   const context = contextOf(urn("Hypervisor"), { warning: say, info: say });
-  const facts = parseFacts("h", [...healthyFacts(), ...lines], Date.now() / 1000);
+  const facts = parseHostFacts("h", [...healthyFacts(), ...lines], Date.now() / 1000);
   jest.spyOn(context.pool.get("h"), "read").mockResolvedValue(facts);
   return context;
 }
 
 const preview = async (lines: string[], wanted = empty, said: string[] = []): Promise<unknown> =>
-  hypervisor.foresee?.(contextWith(lines, said), {
+  hypervisorResource.foresee?.(contextWith(lines, said), {
     isNew: false,
     inputs: wanted,
     observed: undefined,
@@ -71,10 +72,10 @@ test("a refresh names what the stack has on the host besides the site", async ()
   const said: string[] = [];
   const context = contextWith([vm(), volume("retain")], said);
   const recorded = { machineId: MACHINE_ID, hostname: "h", verdicts: {}, ownership: "owned" };
-  await hypervisor.observe(context, before, recorded);
-  await hypervisor.observe(context, empty, recorded, before);
+  await hypervisorResource.observe(context, before, recorded);
+  await hypervisorResource.observe(context, empty, recorded, before);
   expect(said).toEqual([]);
-  await hypervisor.observe(context, empty, recorded);
+  await hypervisorResource.observe(context, empty, recorded);
   expect(said).toEqual([
     expect.stringContaining("does not assign to it: kc1"),
     expect.stringContaining("have left the site: kc1.var"),

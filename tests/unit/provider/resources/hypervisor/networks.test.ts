@@ -1,19 +1,19 @@
 /** The checks, the drift and the conflicts of named networks, from the lines of a probe. */
-import { hostNetwork } from "../../../../../contract/resources/network";
-import type { Card, HostNetwork } from "../../../../../contract/resources/network";
-import { commonAddresses } from "../../../../../base/addresses";
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
-import { beforeSwitch } from "../../../../../provider/resources/hypervisor/checks";
+import { hostNetworkSchema } from "../../../../../contract/resources/network";
+import type { VmNic, HostNetwork } from "../../../../../contract/resources/network";
+import { addressConflicts } from "../../../../../base/addresses";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
+import { checkLinksBeforeSwitch } from "../../../../../provider/resources/hypervisor/checks";
 import {
-  faultsOf,
-  undeclared,
-  withoutIPv6,
+  findNetworkFaults,
+  findUndeclaredNetwork,
+  findDisabledIPv6Routing,
 } from "../../../../../provider/resources/hypervisor/networks";
-import { tapChange, tapsOf } from "../../../../../provider/resources/vm/tap";
+import { requiredTapChange, vmTapStates } from "../../../../../provider/resources/vm/tap";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 
 const networkOf = (keys: object): HostNetwork =>
-  hostNetwork.parse({
+  hostNetworkSchema.parse({
     ...{ addresses: [], gateways: [], forward: [], allowFrom: [], advertise: false },
     ...keys,
   });
@@ -25,7 +25,7 @@ const VLAN = networkOf({
 const API = { protocol: "tcp", port: 6443, to: "10.0.0.21", toPort: 6443 } as const;
 
 const factsOf = (declared: HostNetwork[], ...lines: string[]) =>
-  parseFacts(
+  parseHostFacts(
     "hv1",
     [
       ...["interfaces\t lo eno1 eno2 br0", "address\tbr0\t192.0.2.11/24"],
@@ -37,7 +37,7 @@ const whats = (findings: { what: string }[]): string[] => findings.map(({ what }
 
 describe("the check", () => {
   test("prints the definition that the host lacks", () => {
-    expect(undeclared(factsOf([]), { ...NAT, forward: [API] }, false)).toEqual([
+    expect(findUndeclaredNetwork(factsOf([]), { ...NAT, forward: [API] }, false)).toEqual([
       {
         what: "the host has no network own",
         remedy: expect.stringContaining(
@@ -55,8 +55,8 @@ describe("the check", () => {
     ["forward", NAT, { ...NAT, forward: [API] }],
     ["allowFrom", { ...NAT, allowFrom: ["other"] }, NAT],
   ])("finds another %s", (key, declared, wanted) => {
-    expect(undeclared(factsOf([wanted]), wanted, false)).toEqual([]);
-    expect(whats(undeclared(factsOf([declared]), wanted, false))).toEqual([
+    expect(findUndeclaredNetwork(factsOf([wanted]), wanted, false)).toEqual([]);
+    expect(whats(findUndeclaredNetwork(factsOf([declared]), wanted, false))).toEqual([
       `the network ${wanted.name} of the host has another ${key}`,
     ]);
   });
@@ -64,7 +64,7 @@ describe("the check", () => {
   test("finds a routed VM whose IPv6 the host does not forward", () => {
     const network = { name: "r", kind: "routed" } as const;
     const found = (address: string, ...lines: string[]) =>
-      withoutIPv6(factsOf([networkOf(network)], ...lines), [
+      findDisabledIPv6Routing(factsOf([networkOf(network)], ...lines), [
         { addresses: [address], gateways: [], network },
       ]);
     const [off, ipv6] = ["ipv6-forwarding\t0", "2001:db8::2/128"];
@@ -76,21 +76,23 @@ describe("the check", () => {
 
   test("accepts the forwarded port of another stack only on a shared host", () => {
     const facts = factsOf([{ ...NAT, forward: [API] }]);
-    expect(undeclared(facts, NAT, true)).toEqual([]);
-    expect(undeclared(facts, NAT, false)).toHaveLength(1);
+    expect(findUndeclaredNetwork(facts, NAT, true)).toEqual([]);
+    expect(findUndeclaredNetwork(facts, NAT, false)).toHaveLength(1);
   });
 
   test("accepts a bridge of the host's own configuration, if it has an address", () => {
     const wanted = networkOf({ name: "b", kind: "bridge", bridge: "br1", nic: "eno2" });
     const bridge = "bridge\tbr1\tup\t eno2";
-    expect(undeclared(factsOf([], bridge, "address\tbr1\t10.1.0.1/24"), wanted, false)).toEqual([]);
-    expect(undeclared(factsOf([], bridge), wanted, false)).toHaveLength(1);
+    expect(
+      findUndeclaredNetwork(factsOf([], bridge, "address\tbr1\t10.1.0.1/24"), wanted, false),
+    ).toEqual([]);
+    expect(findUndeclaredNetwork(factsOf([], bridge), wanted, false)).toHaveLength(1);
   });
 
   test("finds a missing card, and addresses in use, before a switch", () => {
     const facts = factsOf([], "address\tdocker0\t10.0.0.1/16");
     const links = { nic: "bond0", bonds: { bond0: ["eno1", "eno9"] }, networks: [NAT] };
-    expect(whats(beforeSwitch(facts, { ...links, bridge: "br0" }))).toEqual([
+    expect(whats(checkLinksBeforeSwitch(facts, { ...links, bridge: "br0" }))).toEqual([
       "the host has no interface eno9",
       "the network own overlaps 10.0.0.0/16 on docker0",
     ]);
@@ -109,11 +111,11 @@ test.each<[string[], string[]]>([
     ["network-lost\trules"],
   ],
 ])("the drift %j is found", (faults, lines) => {
-  expect(faultsOf(factsOf([VLAN], ...lines), [VLAN]).all).toEqual(faults);
+  expect(findNetworkFaults(factsOf([VLAN], ...lines), [VLAN]).all).toEqual(faults);
 });
 
 describe("the tap of a routed VM", () => {
-  const card: Card = {
+  const card: VmNic = {
     ...{ addresses: ["198.51.100.30/32"], gateways: ["169.254.0.1"] },
     network: { name: "public", kind: "routed" },
   };
@@ -133,9 +135,9 @@ describe("the tap of a routed VM", () => {
   ])("%s", (_, changes, change) => {
     const lines = Object.values({ ...LINES, ...changes }).flat();
     const vm = ["booted-toplevel\tweb", "active\tmicrovm@web.service\tactive"];
-    const taps = tapsOf(factsOf([], ...vm, ...lines), "web");
+    const taps = vmTapStates(factsOf([], ...vm, ...lines), "web");
     expect(taps).toHaveLength(1);
-    expect(tapChange({ taps }, { card })).toBe(change);
+    expect(requiredTapChange({ taps }, { card })).toBe(change);
   });
 });
 
@@ -148,12 +150,12 @@ describe("VMs of two stacks", () => {
     const [own, theirs] = ["10.0.0.2/24", "10.0.0.3/24"].map((ipv4) =>
       inNetwork("vlan", ipv4, "2001:db8::2/64"),
     );
-    expect(commonAddresses({ ...own }, { ...theirs }, false)).toEqual(["address 2001:db8::2"]);
+    expect(addressConflicts({ ...own }, { ...theirs }, false)).toEqual(["address 2001:db8::2"]);
   });
 
   test("can share an address behind NAT, but not on one host", () => {
     const vm = inNetwork("nat", "10.0.0.2/24");
-    expect(commonAddresses(vm, vm, false)).toEqual([]);
-    expect(commonAddresses(vm, vm, true)).toEqual(["address 10.0.0.2"]);
+    expect(addressConflicts(vm, vm, false)).toEqual([]);
+    expect(addressConflicts(vm, vm, true)).toEqual(["address 10.0.0.2"]);
   });
 });

@@ -1,43 +1,43 @@
 /** The wants of several stacks on a host: capacity, conflicts, and the record. */
-import type { HostFacts, ImageFact } from "../../../../../clients/host/facts/hostFacts";
-import { makeRecord } from "../../../../../base/ownership";
+import type { HostFacts, DiskImageFact } from "../../../../../clients/host/facts/hostFacts";
+import { makeOwnershipRecord } from "../../../../../base/ownership";
 import {
-  diskLeft,
-  diskShortages,
-  memoryPeak,
-  memoryShortage,
+  unclaimedDiskMiB,
+  findDiskShortages,
+  memoryPeakWarning,
+  findMemoryShortage,
 } from "../../../../../provider/resources/hypervisor/capacity";
-import { fileSystemOf } from "../../../../../provider/resources/shared/fileSystems";
+import { fileSystemOfPath } from "../../../../../provider/resources/shared/fileSystems";
 import {
-  claimsDigest,
-  coversCluster,
-  otherStacks,
-  sharedName,
-  sharedRecord,
-  states,
+  hostClaimsDigest,
+  claimCoversCluster,
+  otherClaims,
+  sharedClaimName,
+  makeSharedClaim,
+  claimMatchesWants,
 } from "../../../../../provider/resources/hypervisor/hostRecords";
 import {
-  conflicts,
+  findClaimConflicts,
   describeStack,
-  withPresentImages,
+  withCurrentImagePaths,
 } from "../../../../../provider/resources/hypervisor/reservations";
-import { vmWants } from "../../../../../contract/resources/vm";
+import { vmReservationSchema } from "../../../../../contract/resources/vm";
 import type { StackReservations } from "../../../../../provider/resources/hypervisor/reservations";
 import type { VmWants } from "../../../../../contract/resources/vm";
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
 
 const LAB = "urn:pulumi:lab::site::microvm:index:Hypervisor::hv1";
 const PROD = "urn:pulumi:prod::site::microvm:index:Hypervisor::hv1";
 const GIB = 1024;
 
 const vm = (name: string, more: object = {}): VmWants =>
-  vmWants.parse({ name, memoryMiB: GIB, ...more });
+  vmReservationSchema.parse({ name, memoryMiB: GIB, ...more });
 const disk = (image: string, sizeMiB: number): object => ({ volumes: [{ image, sizeMiB }] });
 const prod = (...vms: VmWants[]): StackReservations[] => [{ urn: PROD, vms }];
 
 function facts(...lines: string[]): HostFacts {
   const always = ["machine-id\t0123456789abcdef0123456789abcdef", "hostname\thv1", "clock\t1"];
-  return parseFacts("hv1", [...always, "memory-kib\t4194304", ...lines, "probed"], 1);
+  return parseHostFacts("hv1", [...always, "memory-kib\t4194304", ...lines, "probed"], 1);
 }
 
 const fileSystem = (device: string, place: string, freeMiB: number): string =>
@@ -49,15 +49,15 @@ const record = (key: string, text: string): string => `record\t${key.replace("/"
 describe("memory", () => {
   test("is sufficient up to the memory of the host", () => {
     const own = ["a", "b", "c", "d"].map((name) => vm(name));
-    expect(memoryShortage(facts(), { own, others: [] })).toBeUndefined();
-    expect(memoryShortage(facts(), { own: [...own, vm("e")], others: [] })).toBe(
+    expect(findMemoryShortage(facts(), { own, others: [] })).toBeUndefined();
+    expect(findMemoryShortage(facts(), { own: [...own, vm("e")], others: [] })).toBe(
       "the VMs need 5120 MiB of memory, the host has 4096 MiB",
     );
   });
 
   test("of other stacks is named with stack and VM", () => {
     const others = prod(vm("x", { memoryMiB: 2048 }), vm("y", { memoryMiB: 2048 }));
-    expect(memoryShortage(facts(), { own: [vm("a")], others })).toBe(
+    expect(findMemoryShortage(facts(), { own: [vm("a")], others })).toBe(
       "the VMs need 5120 MiB of memory (1024 for this stack; " +
         "4096 for stack prod of project site: x 2048, y 2048), the host has 4096 MiB",
     );
@@ -65,7 +65,7 @@ describe("memory", () => {
 
   test("that only other stacks require is not an error of this stack", () => {
     expect(
-      memoryShortage(facts(), { own: [], others: prod(vm("x", { memoryMiB: 9e6 })) }),
+      findMemoryShortage(facts(), { own: [], others: prod(vm("x", { memoryMiB: 9e6 })) }),
     ).toBeUndefined();
   });
 });
@@ -87,11 +87,11 @@ describe("the file system of a path", () => {
     ["/var/lib/microvms/kc10/x.img", "/dev/b"],
     ["/tmp/x.img", "/dev/e"],
   ])("%s is %s", (path, device) => {
-    expect(fileSystemOf(fileSystems, path)?.device).toBe(device);
+    expect(fileSystemOfPath(fileSystems, path)?.device).toBe(device);
   });
 
   test("is unknown without file systems", () => {
-    expect(fileSystemOf([], "/x")).toBeUndefined();
+    expect(fileSystemOfPath([], "/x")).toBeUndefined();
   });
 });
 
@@ -101,9 +101,9 @@ describe("disk", () => {
 
   test("is summed for each file system", () => {
     const both = { own: [vm("kc1", disk(here, 100)), vm("kc2", disk("/data/a.img", 1000))] };
-    expect(diskShortages(facts(...roots), { ...both, others: [] })).toEqual([]);
+    expect(findDiskShortages(facts(...roots), { ...both, others: [] })).toEqual([]);
     const more = { own: [vm("kc1", disk(here, 101)), vm("kc2", disk("/data/a.img", 1001))] };
-    expect(diskShortages(facts(...roots), { ...more, others: [] })).toEqual([
+    expect(findDiskShortages(facts(...roots), { ...more, others: [] })).toEqual([
       "the volumes need 101 MiB on the file system at /, which has room for 100 MiB",
       "the volumes need 1001 MiB on the file system at /data, which has room for 1000 MiB",
     ]);
@@ -111,78 +111,78 @@ describe("disk", () => {
 
   test("that an image has allocated counts as available, on its own file system only", () => {
     const own = [vm("kc1", disk(here, 150))];
-    expect(diskShortages(facts(...roots, image(here, 50)), { own, others: [] })).toEqual([]);
+    expect(findDiskShortages(facts(...roots, image(here, 50)), { own, others: [] })).toEqual([]);
     expect(
-      diskShortages(facts(...roots, image("/data/a.img", 50)), { own, others: [] }),
+      findDiskShortages(facts(...roots, image("/data/a.img", 50)), { own, others: [] }),
     ).toHaveLength(1);
   });
 
   test("that a renamed VM has allocated counts, although its images have not moved", () => {
     const own = [vm("kc9", disk("/var/lib/microvms/kc9/a.img", 500)), vm("kc2", disk("/b", 100))];
     const full = facts(...roots, image(here, 500));
-    const present = withPresentImages(own, { kc9: "kc1" }, full);
-    expect(diskShortages(full, { own: present, others: [] })).toEqual([]);
-    expect(diskShortages(full, { own, others: [] })).toHaveLength(1);
+    const present = withCurrentImagePaths(own, { kc9: "kc1" }, full);
+    expect(findDiskShortages(full, { own: present, others: [] })).toEqual([]);
+    expect(findDiskShortages(full, { own, others: [] })).toHaveLength(1);
     const moved = facts(image("/var/lib/microvms/kc9/a.img", 500));
-    expect(withPresentImages(own, { kc9: "kc1" }, moved)).toEqual(own);
+    expect(withCurrentImagePaths(own, { kc9: "kc1" }, moved)).toEqual(own);
   });
 
   test("that is left excludes what the images there can still take", () => {
     const vms = [vm("kc1", disk(here, 80)), vm("kc2", disk("/data/a.img", 500))];
-    expect(diskLeft(facts(...roots, image(here, 50)), vms, "/var/lib/microvms")).toBe(70);
+    expect(unclaimedDiskMiB(facts(...roots, image(here, 50)), vms, "/var/lib/microvms")).toBe(70);
   });
 
   test("matters only if a volume is new or grows", () => {
     const demand = { own: [vm("kc1", disk(here, 500))], others: [] };
-    expect(diskShortages(facts(...roots, image(here, 0, 500)), demand)).toEqual([]);
-    expect(diskShortages(facts(...roots, image(here, 0, 499)), demand)).toHaveLength(1);
+    expect(findDiskShortages(facts(...roots, image(here, 0, 500)), demand)).toEqual([]);
+    expect(findDiskShortages(facts(...roots, image(here, 0, 499)), demand)).toHaveLength(1);
   });
 
   test("of one device is counted once, wherever it is mounted", () => {
     const mounts = [...roots, fileSystem("/dev/b", "/var/lib/microvms", 1000)];
     const own = [vm("kc1", disk(here, 600)), vm("kc2", disk("/data/a.img", 600))];
-    expect(diskShortages(facts(...mounts), { own, others: [] })).toHaveLength(1);
+    expect(findDiskShortages(facts(...mounts), { own, others: [] })).toHaveLength(1);
     const apart = mounts.map((line) => line.replace("/dev/b", "tmpfs"));
-    expect(diskShortages(facts(...apart), { own, others: [] })).toEqual([]);
+    expect(findDiskShortages(facts(...apart), { own, others: [] })).toEqual([]);
   });
 
   test("of a remote file system is not known, and counts for no other one", () => {
     const mounts = [...roots, "file-system\tnas:/export\t/mnt\t"];
     const own = [vm("kc1", disk("/mnt/a.img", 5000)), vm("kc2", disk(here, 50))];
-    expect(diskShortages(facts(...mounts), { own, others: [] })).toEqual([]);
+    expect(findDiskShortages(facts(...mounts), { own, others: [] })).toEqual([]);
   });
 
   test("of other stacks is named, if it is on the same file system", () => {
     const own = [vm("kc1", disk("/data/a.img", 600))];
     const others = prod(vm("x", disk("/data/x.img", 600)), vm("y", disk(here, 5000)));
-    expect(diskShortages(facts(...roots), { own, others })).toEqual([
+    expect(findDiskShortages(facts(...roots), { own, others })).toEqual([
       "the volumes need 1200 MiB on the file system at /data " +
         "(600 for this stack; 600 for stack prod of project site: x 600), " +
         "which has room for 1000 MiB",
     ]);
-    const theirs: [string, ImageFact][] = [...facts(image("/data/x.img", 300)).images];
+    const theirs: [string, DiskImageFact][] = [...facts(image("/data/x.img", 300)).images];
     const grown = { ...facts(...roots), images: new Map(theirs) };
-    expect(diskShortages(grown, { own, others })).toEqual([]);
+    expect(findDiskShortages(grown, { own, others })).toEqual([]);
   });
 });
 
 test("VMs without addresses, MACs and vsock CIDs do not conflict", () => {
-  expect(conflicts([vm("a"), vm("b")], prod(vm("c"), vm("d")))).toEqual([]);
+  expect(findClaimConflicts([vm("a"), vm("b")], prod(vm("c"), vm("d")))).toEqual([]);
 });
 
 test("each conflict is one line", () => {
   const more = { ip: "198.18.0.1", mac: "02:00:00:00:00:01", vsockCid: 3, ...disk("/a", 1) };
-  expect(conflicts([vm("a", more)], prod(vm("a", more)))).toHaveLength(5);
+  expect(findClaimConflicts([vm("a", more)], prod(vm("a", more)))).toHaveLength(5);
 });
 
 test("clusters conflict only by name, and not with a stack without one", () => {
   const others = (cluster?: string): StackReservations[] => [{ urn: PROD, vms: [], cluster }];
-  expect(conflicts([], others("production"), "production")).toEqual([
+  expect(findClaimConflicts([], others("production"), "production")).toEqual([
     "cluster production: its name is used by stack prod of project site",
   ]);
-  expect(conflicts([], others("production"), "staging")).toEqual([]);
-  expect(conflicts([], others(), "production")).toEqual([]);
-  expect(conflicts([], others())).toEqual([]);
+  expect(findClaimConflicts([], others("production"), "staging")).toEqual([]);
+  expect(findClaimConflicts([], others(), "production")).toEqual([]);
+  expect(findClaimConflicts([], others())).toEqual([]);
 });
 
 test("a URN is shown as stack and project", () => {
@@ -191,36 +191,43 @@ test("a URN is shown as stack and project", () => {
 });
 
 describe("a shared claim", () => {
-  const own = (text: string): string => record(`hosts/${sharedName(LAB)}`, text);
-  const first = sharedRecord(facts(), LAB, [vm("kc2"), vm("kc1")]);
+  const own = (text: string): string => record(`hosts/${sharedClaimName(LAB)}`, text);
+  const first = makeSharedClaim(facts(), LAB, [vm("kc2"), vm("kc1")]);
 
   test("does not depend on the order of the VMs in the site", () => {
-    expect(sharedRecord(facts(), LAB, [vm("kc1"), vm("kc2")])).toBe(first);
-    expect(states(facts(own(first)), LAB, [vm("kc1"), vm("kc2")])).toBe(true);
-    expect(states(facts(own(first)), LAB, [vm("kc1")])).toBe(false);
+    expect(makeSharedClaim(facts(), LAB, [vm("kc1"), vm("kc2")])).toBe(first);
+    expect(claimMatchesWants(facts(own(first)), LAB, [vm("kc1"), vm("kc2")])).toBe(true);
+    expect(claimMatchesWants(facts(own(first)), LAB, [vm("kc1")])).toBe(false);
   });
 
   test("names the cluster; one of an older version does not, and stays valid", () => {
-    const older = makeRecord(LAB, { shared: true, wants: [vm("kc1"), vm("kc2")], leaving: [] });
-    expect(states(facts(own(older)), LAB, [vm("kc1"), vm("kc2")])).toBe(true);
-    expect(states(facts(own(older)), LAB, [vm("kc1"), vm("kc2")], "production")).toBe(false);
-    const named = sharedRecord(facts(), LAB, [], "production");
-    expect(states(facts(own(named)), LAB, [], "production")).toBe(true);
-    const clusters = [older, named].map((text) => otherStacks("hv1", facts(own(text)), PROD));
+    const older = makeOwnershipRecord(LAB, {
+      shared: true,
+      wants: [vm("kc1"), vm("kc2")],
+      leaving: [],
+    });
+    expect(claimMatchesWants(facts(own(older)), LAB, [vm("kc1"), vm("kc2")])).toBe(true);
+    expect(claimMatchesWants(facts(own(older)), LAB, [vm("kc1"), vm("kc2")], "production")).toBe(
+      false,
+    );
+    const named = makeSharedClaim(facts(), LAB, [], "production");
+    expect(claimMatchesWants(facts(own(named)), LAB, [], "production")).toBe(true);
+    const clusters = [older, named].map((text) => otherClaims("hv1", facts(own(text)), PROD));
     expect(clusters.flat().map(({ cluster }) => cluster)).toEqual([undefined, "production"]);
     const covers = (lines: string[], before?: string): boolean =>
-      coversCluster(facts(...lines), LAB, "staging", before);
+      claimCoversCluster(facts(...lines), LAB, "staging", before);
     expect([own(older), own(first), own(named)].map((line) => covers([line]))).toEqual([
       true,
       false,
       false,
     ]);
-    expect(covers([own(sharedRecord(facts(), LAB, [], "staging"))])).toBe(true);
+    expect(covers([own(makeSharedClaim(facts(), LAB, [], "staging"))])).toBe(true);
     expect(covers([own(named)], "staging")).toBe(false);
   });
 
   test("that is missing covers the cluster of the last update", () => {
-    const covers = (before?: string): boolean => coversCluster(facts(), LAB, "staging", before);
+    const covers = (before?: string): boolean =>
+      claimCoversCluster(facts(), LAB, "staging", before);
     expect([undefined, "production", "staging"].map((before) => covers(before))).toEqual([
       false,
       false,
@@ -229,46 +236,48 @@ describe("a shared claim", () => {
   });
 
   test("of different stacks has different files", () => {
-    expect(sharedName(LAB)).not.toBe(sharedName(PROD));
-    expect(sharedName(LAB)).toBe(sharedName(LAB.replace("Hypervisor::hv1", "Hypervisor::hv2")));
+    expect(sharedClaimName(LAB)).not.toBe(sharedClaimName(PROD));
+    expect(sharedClaimName(LAB)).toBe(
+      sharedClaimName(LAB.replace("Hypervisor::hv1", "Hypervisor::hv2")),
+    );
   });
 
   test("keeps VMs that left the site until their records are gone", () => {
-    const there = record("vms/kc2", makeRecord(LAB, {}));
-    const second = sharedRecord(facts(own(first), there), LAB, [vm("kc1")]);
+    const there = record("vms/kc2", makeOwnershipRecord(LAB, {}));
+    const second = makeSharedClaim(facts(own(first), there), LAB, [vm("kc1")]);
     const seen = (...lines: string[]): string[] =>
-      otherStacks("hv1", facts(own(second), ...lines), PROD).flatMap(({ vms }) =>
+      otherClaims("hv1", facts(own(second), ...lines), PROD).flatMap(({ vms }) =>
         vms.map(({ name }) => name),
       );
     expect(seen(there)).toEqual(["kc1", "kc2"]);
     expect(seen()).toEqual(["kc1"]);
-    expect(seen(record("vms/kc2", makeRecord(PROD, {})))).toEqual(["kc1"]);
-    const third = sharedRecord(facts(own(second), there), LAB, [vm("kc2")]);
-    expect(states(facts(own(third)), LAB, [vm("kc2")])).toBe(true);
+    expect(seen(record("vms/kc2", makeOwnershipRecord(PROD, {})))).toEqual(["kc1"]);
+    const third = makeSharedClaim(facts(own(second), there), LAB, [vm("kc2")]);
+    expect(claimMatchesWants(facts(own(third)), LAB, [vm("kc2")])).toBe(true);
     expect(third.match(/"kc2"/g)).toHaveLength(1);
   });
 
   test("of this stack before `pulumi stack rename` is not of another stack", () => {
     const renamed = record("hosts/shared-0", first);
-    expect(otherStacks("hv1", facts(renamed), LAB)).toEqual([]);
-    expect(otherStacks("hv1", facts(renamed), PROD)).toHaveLength(1);
+    expect(otherClaims("hv1", facts(renamed), LAB)).toEqual([]);
+    expect(otherClaims("hv1", facts(renamed), PROD)).toHaveLength(1);
   });
 
   test("that cannot be read is an error", () => {
-    for (const text of ["{}", "{", makeRecord(PROD, { wants: [{ name: 1 }] })]) {
-      expect(() => otherStacks("hv1", facts(record("hosts/shared-0", text)), LAB)).toThrow(
+    for (const text of ["{}", "{", makeOwnershipRecord(PROD, { wants: [{ name: 1 }] })]) {
+      expect(() => otherClaims("hv1", facts(record("hosts/shared-0", text)), LAB)).toThrow(
         "the claim of another stack cannot be read",
       );
     }
-    expect(otherStacks("hv1", facts(record("hosts/host", "{")), LAB)).toEqual([]);
+    expect(otherClaims("hv1", facts(record("hosts/host", "{")), LAB)).toEqual([]);
   });
 
   test("changes the digest of the claims; other records do not", () => {
-    const none = claimsDigest(facts());
-    expect(claimsDigest(facts(record("vms/kc1", "{}")))).toBe(none);
-    expect(claimsDigest(facts(own(first)))).not.toBe(none);
+    const none = hostClaimsDigest(facts());
+    expect(hostClaimsDigest(facts(record("vms/kc1", "{}")))).toBe(none);
+    expect(hostClaimsDigest(facts(own(first)))).not.toBe(none);
     const two = [own(first), record("hosts/host", "{}")];
-    expect(claimsDigest(facts(...two))).toBe(claimsDigest(facts(...two.reverse())));
+    expect(hostClaimsDigest(facts(...two))).toBe(hostClaimsDigest(facts(...two.reverse())));
   });
 });
 
@@ -282,7 +291,7 @@ describe("memory during a run, on a host with 4 GiB", () => {
     const running = { active: "active", hasFlake: false, autostart: true, memoryPending: false };
     const host = { ...facts(), vms: new Map(["a", "b"].map((name) => [name, running])) };
     const plan = { wants: vmsOf(after), renamedVms: {}, checks: { memory: "require" as const } };
-    return memoryPeak(host, { ...plan, ...more }, vmsOf(before), others);
+    return memoryPeakWarning(host, { ...plan, ...more }, vmsOf(before), others);
   }
 
   test.each<[Sizes, Sizes, object, RegExp]>([

@@ -2,11 +2,11 @@
  * The operation of a cancelled run reboots the host during the next run. That run must end the
  * trial. Otherwise the host reboots again by itself.
  */
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
 import type { HostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { hypervisorReboot } from "../../../../../provider/resources/hypervisorReboot";
+import { hypervisorRebootResource } from "../../../../../provider/resources/hypervisorReboot";
 import { inputs } from "../../../../../contract/resources/hypervisorReboot";
-import { rebootSystem } from "../../../../../provider/resources/nixosSystem/boot";
+import { rebootToTrial } from "../../../../../provider/resources/nixosSystem/boot";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { MACHINE_ID, healthyFacts } from "../../../../grpc/scriptedHost";
@@ -34,7 +34,7 @@ function factsOf(bootId: string, booted: string): HostFacts {
     `system\tcurrent-kernel\t${current}-kernel`,
     `system\tbooted-kernel\t${booted === current ? `${current}-kernel` : storePath("kernel")}`,
   ];
-  return parseFacts("h", [...healthyFacts().slice(0, -1), ...lines, "probed"], 1);
+  return parseHostFacts("h", [...healthyFacts().slice(0, -1), ...lines, "probed"], 1);
 }
 
 /** A host with the worker w1. A run reads `first` once, and `then` from then on. */
@@ -59,7 +59,7 @@ test.each([
   ["while HypervisorReboot waits for its turn", factsOf("first", OLD)],
 ])("a host that boots %s is confirmed, and its members are awaited", async (_, first) => {
   const { context, cluster, scripts } = hostWith(first, factsOf("second", NEW));
-  await hypervisorReboot.converge(context, wanted, undefined, undefined);
+  await hypervisorRebootResource.converge(context, wanted, undefined, undefined);
   expect(scripts).toEqual(["system-confirm", "system-default"]);
   expect(cluster.renewals).toBeGreaterThan(1);
   expect(cluster.done).toEqual([]);
@@ -67,9 +67,9 @@ test.each([
 
 test("a host that came back on its previous system is an error", async () => {
   const { context, scripts } = hostWith(factsOf("second", OLD));
-  await expect(hypervisorReboot.converge(context, wanted, undefined, undefined)).rejects.toThrow(
-    `the boot of ${NEW} failed`,
-  );
+  await expect(
+    hypervisorRebootResource.converge(context, wanted, undefined, undefined),
+  ).rejects.toThrow(`the boot of ${NEW} failed`);
   expect(scripts).toEqual(["system-settle"]);
 });
 
@@ -77,7 +77,7 @@ test("a host without members does not reboot a second time", async () => {
   const booted = factsOf("second", NEW);
   const { context, target, scripts } = hostWith(booted);
   const soon = { ...wanted, bootTimeoutSeconds: 1 };
-  await rebootSystem({ context, wanted: soon, machineId: MACHINE_ID, target }, booted);
+  await rebootToTrial({ context, wanted: soon, machineId: MACHINE_ID, target }, booted);
   expect(scripts).toEqual(["system-confirm"]);
 });
 
@@ -93,7 +93,7 @@ describe("with boots that take nearly their whole time limit", () => {
     const read = () => Promise.resolve(Date.now() < back ? before : factsOf("third", OLD));
     jest.spyOn(target, "read").mockImplementation(read);
     const slow = { ...wanted, bootTimeoutSeconds: 15 };
-    const reboot = rebootSystem({ context, wanted: slow, machineId: MACHINE_ID, target }, before);
+    const reboot = rebootToTrial({ context, wanted: slow, machineId: MACHINE_ID, target }, before);
     await Promise.all([
       expect(reboot).rejects.toThrow(`it came back on ${OLD}`),
       jest.advanceTimersByTimeAsync(45_000),

@@ -1,9 +1,9 @@
 /** A reboot that had to wait on its hypervisor changes nothing: the cluster must allow it again. */
 import { ProviderError } from "../../../../../base/errors";
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
-import { hypervisorReboot } from "../../../../../provider/resources/hypervisorReboot";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
+import { hypervisorRebootResource } from "../../../../../provider/resources/hypervisorReboot";
 import { inputs } from "../../../../../contract/resources/hypervisorReboot";
-import { rebootSystem } from "../../../../../provider/resources/nixosSystem/boot";
+import { rebootToTrial } from "../../../../../provider/resources/nixosSystem/boot";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
@@ -21,7 +21,7 @@ jest.mock("../../../../../provider/resources/nixosSystem/boot");
 
 const SYSTEM = storePath("system");
 /** The booted kernel differs from the kernel of the host's system. */
-const FACTS = parseFacts(
+const FACTS = parseHostFacts(
   "h",
   [
     ...healthyFacts().slice(0, -1),
@@ -51,11 +51,11 @@ test("its members are drained again before it is repeated", async () => {
   jest.spyOn(host, "operate").mockResolvedValue(FACTS);
   Object.assign(context.pool, { cluster: () => cluster });
   jest
-    .mocked(rebootSystem)
+    .mocked(rebootToTrial)
     .mockRejectedValueOnce(new ProviderError("late", "it had to wait"))
     .mockResolvedValueOnce(FACTS);
   const wanted = inputs.parse({ host: "h", toplevel: SYSTEM });
-  await hypervisorReboot.converge(context, wanted, undefined, undefined);
-  expect(rebootSystem).toHaveBeenCalledTimes(2);
+  await hypervisorRebootResource.converge(context, wanted, undefined, undefined);
+  expect(rebootToTrial).toHaveBeenCalledTimes(2);
   expect(cluster.done).toEqual(["cordon w1", "uncordon w1", "cordon w1", "uncordon w1"]);
 });

@@ -1,9 +1,9 @@
 /** The Services that the preview of a reboot names. */
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
-import { ObjectClient } from "../../../../../clients/kube/objectClient";
-import type { KubeRequests } from "../../../../../clients/kube/objectClient";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
+import { KubeRestClient } from "../../../../../clients/kube/objectClient";
+import type { KubeRequestSender } from "../../../../../clients/kube/objectClient";
 import { inputs } from "../../../../../contract/resources/hypervisorReboot";
-import { hypervisorReboot } from "../../../../../provider/resources/hypervisorReboot";
+import { hypervisorRebootResource } from "../../../../../provider/resources/hypervisorReboot";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
@@ -18,9 +18,9 @@ const KERNELS = [
   `system\tcurrent-kernel\t${storePath("new-kernel")}`,
   `system\tbooted-kernel\t${storePath("old-kernel")}`,
 ];
-const FACTS = parseFacts("h", [...healthyFacts().slice(0, -1), ...KERNELS, "probed"], 1);
+const FACTS = parseHostFacts("h", [...healthyFacts().slice(0, -1), ...KERNELS, "probed"], 1);
 
-const api: KubeRequests = {
+const api: KubeRequestSender = {
   request: (_, { path }) =>
     Promise.resolve({ status: 200, body: JSON.stringify(listIn(ANNOUNCED, path)) }),
 };
@@ -46,13 +46,13 @@ test.each([
     const host = own.includes(name) ? "h" : "other";
     cluster.config.members[name] = { host, address: "192.0.2.21", role };
   }
-  Object.assign(cluster, { objects: () => new ObjectClient(api, context) });
+  Object.assign(cluster, { objects: () => new KubeRestClient(api, context) });
   Object.assign(context.pool, { cluster: () => cluster });
   jest.spyOn(context.pool.get("h"), "read").mockResolvedValue(FACTS);
   const wanted = inputs.parse({ host: "h", toplevel: SYSTEM });
   const change = { isNew: true, inputs: wanted, observed: undefined, before: undefined };
 
-  const text = await hypervisorReboot.explain?.(context, change);
+  const text = await hypervisorRebootResource.explain?.(context, change);
 
   expect(text?.split("\n").slice(1)).toEqual(
     occasions.map((when) => `can be unreachable: default/shop: ${when}`),

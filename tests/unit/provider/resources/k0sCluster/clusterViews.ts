@@ -1,7 +1,7 @@
 /** Controllers as K0sCluster reads them, without guests. */
 import { X509Certificate } from "node:crypto";
 import type { K0sFacts } from "../../../../../clients/host/facts/k0sFacts";
-import { makeRecord } from "../../../../../base/ownership";
+import { makeOwnershipRecord } from "../../../../../base/ownership";
 import type { ClusterView, ControllerState } from "../../../../../provider/resources/member/view";
 import { CA_FINGERPRINT } from "../../../../scripts/fakeK0s";
 import { EMPTY as WORKER } from "../../clusterStandIns";
@@ -44,7 +44,7 @@ export const RUNNING: K0sFacts = {
   ...EMPTY,
   unit: "active",
   hasData: true,
-  record: makeRecord(NODE, { cluster: "production" }),
+  record: makeOwnershipRecord(NODE, { cluster: "production" }),
   caFingerprint: CA_FINGERPRINT,
   version: "v1.36.3+k0s.2",
   isApiReady: true,

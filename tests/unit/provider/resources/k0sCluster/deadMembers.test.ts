@@ -1,8 +1,8 @@
 /** Members that have left the site: only the dead ones leave the cluster before others change. */
 import { ProviderError } from "../../../../../base/errors";
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
 import type { Context } from "../../../../../provider/lifecycle/resource";
-import { removeDead } from "../../../../../provider/resources/k0sCluster/deadMembers";
+import { removeDeadMembers } from "../../../../../provider/resources/k0sCluster/deadMembers";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 import { contextOf } from "../../context";
 import { address, wanted } from "./clusterViews";
@@ -49,12 +49,12 @@ beforeEach(() => {
     cluster.observed = observedOf(nodes, etcd.slice(0, 2), ["kc1", "kc2"]);
   };
   Object.assign(context.pool, { cluster: () => cluster });
-  const facts = parseFacts("h", healthyFacts(), 1);
+  const facts = parseHostFacts("h", healthyFacts(), 1);
   jest.spyOn(context.pool.get("h"), "readAgain").mockResolvedValue(facts);
 });
 
 test("a dead controller and a dead worker leave", async () => {
-  await removeDead(context, without("kc3", "kw1"), before);
+  await removeDeadMembers(context, without("kc3", "kw1"), before);
   expect(cluster.done).toEqual([
     "leave kc3 true",
     "delete etcd member kc3",
@@ -65,13 +65,13 @@ test("a dead controller and a dead worker leave", async () => {
 
 test("a member is found by its address: its host name may be another one", async () => {
   cluster.observed = observedOf([node("web", { ...KW1, isReady: false })], [], ["kc1"]);
-  await removeDead(context, without("kw1"), before);
+  await removeDeadMembers(context, without("kw1"), before);
   expect(cluster.done).toEqual(["delete node web"]);
 });
 
 test("a healthy member stays until its K0sNode removes it", async () => {
   cluster.observed = observedOf([node("kw1", KW1)], [], ["kc1"]);
-  await removeDead(context, without("kw1"), before);
+  await removeDeadMembers(context, without("kw1"), before);
   expect(cluster.done).toEqual([]);
 });
 
@@ -80,14 +80,14 @@ test.each<[string, Inputs, Inputs | undefined]>([
   ["that the site never had", without("kc3", "kw1"), without("kc3", "kw1")],
   ["of a cluster that is taken over", without("kc3", "kw1"), undefined],
 ])("dead members %s stay", async (_, site, earlier) => {
-  await removeDead(context, site, earlier);
+  await removeDeadMembers(context, site, earlier);
   expect(cluster.done).toEqual([]);
 });
 
 test("a dead member with a new name stays", async () => {
   const { kw1, ...others } = before.members;
   if (kw1 === undefined) throw new Error("no kw1");
-  await removeDead(context, { ...before, members: { ...others, web: kw1 } }, before);
+  await removeDeadMembers(context, { ...before, members: { ...others, web: kw1 } }, before);
   expect(cluster.done).toEqual([]);
 });
 
@@ -96,7 +96,7 @@ test("a controller without a vote makes room for the next one", async () => {
   cluster.observed = observedOf([], etcd, ["kc1", "kc2"]);
   const etcdMembers = { "": `https://${address(3)}:2380` };
   cluster.controller.facts = { ...EMPTY, etcdMembers };
-  await removeDead(context, without("kc3"), before);
+  await removeDeadMembers(context, without("kc3"), before);
   expect(cluster.controller.done).toEqual([`etcd leave ${address(3)}`]);
 });
 
@@ -109,26 +109,26 @@ test("a controller that got its vote while the other one was busy stays", async 
     cluster.observed = observedOf([], etcd, ["kc1", "kc2", "kc3"]);
     throw new ProviderError("late", "it had to wait");
   };
-  await removeDead(context, without("kc3"), before);
+  await removeDeadMembers(context, without("kc3"), before);
   expect(cluster.controller.done).toEqual([`etcd leave ${address(3)}`]);
   expect(cluster.done).toEqual([]);
 });
 
 test("a host in maintenance keeps its members, and the error names the way", async () => {
   const closed = jest.spyOn(context.pool, "closed").mockReturnValue("in maintenance");
-  await expect(removeDead(context, without("kw1"), before)).rejects.toThrow(
+  await expect(removeDeadMembers(context, without("kw1"), before)).rejects.toThrow(
     /h is in maintenance: nothing is removed there[^]*set forget: true/,
   );
   expect(cluster.done).toEqual([]);
   closed.mockReturnValue("forgotten");
-  await removeDead(context, without("kw1"), before);
+  await removeDeadMembers(context, without("kw1"), before);
   expect(cluster.done).toEqual(["delete node kw1"]);
 });
 
 test("a member on a forgotten host must be down before others change", async () => {
   jest.spyOn(context.pool, "closed").mockReturnValue("forgotten");
   cluster.observed = observedOf([node("kw1", KW1)], [], ["kc1"]);
-  await expect(removeDead(context, without("kw1"), before)).rejects.toThrow(
+  await expect(removeDeadMembers(context, without("kw1"), before)).rejects.toThrow(
     /kw1: timed out after .* waiting until the cluster lists it as down/,
   );
   expect(cluster.done).toEqual([]);

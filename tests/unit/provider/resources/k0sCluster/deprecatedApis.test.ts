@@ -1,5 +1,8 @@
 /** API versions that an upgrade removes, from the metrics of API servers. */
-import { describeRemoved, removedApis } from "../../../../../provider/resources/k0sCluster/health";
+import {
+  describeRemovedApis,
+  removedApisInUse,
+} from "../../../../../provider/resources/k0sCluster/health";
 
 const line = (group: string, version: string, resource: string, removed: string): string =>
   `apiserver_requested_deprecated_apis{group="${group}",removed_release="${removed}",` +
@@ -14,16 +17,16 @@ const METRICS = [
 ].join("\n");
 
 test("only those that the new version does not have, once", () => {
-  expect(removedApis([METRICS, METRICS], "1.37.0+k0s.0")).toEqual([
+  expect(removedApisInUse([METRICS, METRICS], "1.37.0+k0s.0")).toEqual([
     "flowcontrol.apiserver.k8s.io/v1beta3 flowschemas",
   ]);
-  expect(removedApis([METRICS], "1.36.3+k0s.2")).toEqual([]);
+  expect(removedApisInUse([METRICS], "1.36.3+k0s.2")).toEqual([]);
 });
 
 test("in words, with what to do", () => {
-  expect(describeRemoved(["policy/v1beta1 x"], "1.37.0")).toBe(
+  expect(describeRemovedApis(["policy/v1beta1 x"], "1.37.0")).toBe(
     "Clients use API versions that Kubernetes 1.37 does not have: policy/v1beta1 x. Change their " +
       "manifests before the upgrade.",
   );
-  expect(describeRemoved([], "1.37.0")).toBe("");
+  expect(describeRemovedApis([], "1.37.0")).toBe("");
 });

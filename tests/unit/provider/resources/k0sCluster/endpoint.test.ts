@@ -1,7 +1,7 @@
 /** The endpoint does not go away silently. */
 import { inputs } from "../../../../../contract/resources/k0sCluster";
 import type { Inputs } from "../../../../../contract/resources/k0sCluster";
-import { checkEndpoint } from "../../../../../provider/resources/k0sCluster/endpoint";
+import { checkApiEndpoint } from "../../../../../provider/resources/k0sCluster/endpoint";
 import { contextOf } from "../../context";
 
 const [ONE, TWO] = ["192.0.2.21", "192.0.2.22"];
@@ -19,7 +19,7 @@ async function warnings(before: Inputs, wanted: Inputs, closed?: string): Promis
   const said: string[] = [];
   const context = contextOf("urn", { warning: (_, text) => said.push(text) });
   Object.assign(context.pool, { closed: () => closed });
-  await checkEndpoint(context, wanted, before, (name) => Promise.resolve(DNS[name] ?? []));
+  await checkApiEndpoint(context, wanted, before, (name) => Promise.resolve(DNS[name] ?? []));
   return said.join("\n");
 }
 

@@ -1,7 +1,7 @@
 /** When a cluster asks the LAN for the addresses of its Services, and which answers count. */
 import { inputs } from "../../../../../contract/resources/k0sCluster";
 import type { Inputs } from "../../../../../contract/resources/k0sCluster";
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
 import { refuseUsedServiceAddresses } from "../../../../../provider/resources/k0sCluster/freeRange";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 import { contextOf } from "../../context";
@@ -31,7 +31,7 @@ function lanWith(...answers: string[]) {
   const context = contextOf("urn:pulumi:lab::p::microvm:index:K0sCluster::cluster", { warning });
   const host = context.pool.get("h");
   const ask = jest.spyOn(host, "ask").mockResolvedValue(answers);
-  jest.spyOn(host, "readAgain").mockResolvedValue(parseFacts("h", healthyFacts(), 0));
+  jest.spyOn(host, "readAgain").mockResolvedValue(parseHostFacts("h", healthyFacts(), 0));
   const check = (wanted: Inputs, before?: Inputs): Promise<void> =>
     refuseUsedServiceAddresses(context, wanted, before);
   return { ask, warning, check, pool: context.pool };

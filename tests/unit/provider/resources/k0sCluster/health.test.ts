@@ -1,7 +1,7 @@
 /** What K0sCluster warns of, before it breaks the cluster. */
 import { DOCS } from "../../../../../contract/manual";
-import { warningsOf } from "../../../../../provider/resources/k0sCluster/health";
-import { refuseCluster } from "../../../../../provider/resources/k0sCluster/refusals";
+import { clusterWarnings } from "../../../../../provider/resources/k0sCluster/health";
+import { refuseClusterChange } from "../../../../../provider/resources/k0sCluster/refusals";
 import { RUNNING, view, wanted } from "./clusterViews";
 
 const DAY_MS = 24 * 3600 * 1000;
@@ -10,7 +10,7 @@ const day = (date: Date): string => date.toISOString().slice(0, 10);
 
 test("nothing is said of a healthy cluster", () => {
   const seen = view([{ ...RUNNING, certificatesExpire: inDays(61) }]);
-  expect(warningsOf(wanted(1), seen)).toEqual([]);
+  expect(clusterWarnings(wanted(1), seen)).toEqual([]);
 });
 
 test("certificates that expire in less than 60 days, with the restart that renews them", () => {
@@ -22,7 +22,7 @@ test("certificates that expire in less than 60 days, with the restart that renew
   ]);
   // Only one controller is looked at while nothing is wrong.
   const seen = view([{ ...RUNNING, certificatesExpire: later }], { certificates });
-  expect(warningsOf(wanted(3), seen)).toEqual([
+  expect(clusterWarnings(wanted(3), seen)).toEqual([
     `kc2: its certificates of k0s expire on ${day(soon)}. A restart renews them: ` +
       "pulumi-microvm restart kc2",
   ]);
@@ -31,11 +31,11 @@ test("certificates that expire in less than 60 days, with the restart that renew
 test("expired certificates are refused where no API answers, since waiting does not help", () => {
   const expired = { ...RUNNING, certificatesExpire: inDays(-1) };
   const silent = view([{ ...expired, isApiReady: false }, "silent"]);
-  expect(warningsOf(wanted(2), silent)).toEqual([
+  expect(clusterWarnings(wanted(2), silent)).toEqual([
     expect.stringContaining("kc1: its certificates of k0s expired on"),
   ]);
   const refuse = (seen: typeof silent) => () =>
-    refuseCluster(
+    refuseClusterChange(
       { urn: "urn:pulumi:lab::pulumi-microvm::T::n" },
       wanted(2),
       seen,
@@ -51,7 +51,7 @@ describe("after a clock was ahead", () => {
   const refuse =
     (...given: Parameters<typeof view>[0]) =>
     () =>
-      refuseCluster(owner, wanted(given.length), view(given), undefined, undefined);
+      refuseClusterChange(owner, wanted(given.length), view(given), undefined, undefined);
   const ahead = { ...RUNNING, certificatesBegin: inDays(0.1), isApiReady: false };
 
   test("certificates that are not valid yet are refused, with the restart", () => {
@@ -61,7 +61,7 @@ describe("after a clock was ahead", () => {
 
   test("they are a warning while another API answers", () => {
     expect(refuse(ahead, RUNNING)).not.toThrow();
-    expect(warningsOf(wanted(2), view([ahead, RUNNING]))).toEqual([
+    expect(clusterWarnings(wanted(2), view([ahead, RUNNING]))).toEqual([
       expect.stringMatching(/^kc1: .* not valid yet.*ssh kc1 systemctl restart k0s$/),
     ]);
   });
@@ -79,15 +79,15 @@ test("a CA that expires, once, and no restart as its remedy", () => {
     { ...RUNNING, caExpires },
     { ...RUNNING, caExpires },
   ];
-  expect(warningsOf(wanted(2), view(bothWith(later)))).toEqual([]);
-  expect(warningsOf(wanted(2), view(bothWith(soon)))).toEqual([
+  expect(clusterWarnings(wanted(2), view(bothWith(later)))).toEqual([]);
+  expect(clusterWarnings(wanted(2), view(bothWith(soon)))).toEqual([
     `the CA of production expires on ${day(soon)}. A restart does not renew it. ` +
       `Plan its replacement: ${DOCS}/operations.md#the-cas-of-k0s`,
   ]);
   const expired = { caExpires: inDays(-1), certificatesExpire: inDays(-1), isApiReady: false };
   const owner = { urn: "urn:pulumi:lab::pulumi-microvm::T::n" };
   expect(() =>
-    refuseCluster(owner, wanted(1), view([{ ...RUNNING, ...expired }]), undefined, undefined),
+    refuseClusterChange(owner, wanted(1), view([{ ...RUNNING, ...expired }]), undefined, undefined),
   ).toThrow(/the CA of k0s has expired on .*, so no API answers\n .*does not renew it/);
 });
 
@@ -97,7 +97,7 @@ test.each([
   ["CORRUPT", "recovery.md#the-alarm-corrupt"],
 ])("the alarm %s of etcd, once, with the remedy", (alarm, guide) => {
   const alarmed = { ...RUNNING, etcdAlarms: [alarm, alarm] };
-  const [warning, ...more] = warningsOf(wanted(2), view([alarmed, alarmed]));
+  const [warning, ...more] = clusterWarnings(wanted(2), view([alarmed, alarmed]));
   expect(warning).toMatch(new RegExp(`^etcd of production has the alarm ${alarm}: `));
   expect(warning?.endsWith(`docs/${guide}`)).toBe(true);
   expect(more).toEqual([]);
@@ -112,7 +112,7 @@ describe("a member of etcd that is not in the site", () => {
     view([{ ...RUNNING, etcdMembers }], founder === undefined ? {} : { founder });
 
   test("is named, with the command that removes it", () => {
-    expect(warningsOf(wanted(1), joined())).toEqual([
+    expect(clusterWarnings(wanted(1), joined())).toEqual([
       expect.stringMatching(/192\.0\.2\.99, .*k0s etcd leave --peer-address 192\.0\.2\.99$/),
     ]);
   });
@@ -120,7 +120,7 @@ describe("a member of etcd that is not in the site", () => {
   test("is left alone if it joined a cluster that this stack has founded", () => {
     const owner = { urn: "urn:pulumi:lab::pulumi-microvm::T::n" };
     const refuse = (founder?: string) => () =>
-      refuseCluster(owner, wanted(1), joined(founder), undefined, undefined);
+      refuseClusterChange(owner, wanted(1), joined(founder), undefined, undefined);
     expect(refuse("kc1")).not.toThrow();
     expect(refuse()).toThrow("etcd of production has members that are not in the site");
   });

@@ -1,8 +1,8 @@
 /** Controllers whose unit k0s is not ours yet: they make no backup, and are not woken. */
-import { clusterSchema } from "../../../../../contract/resources/config";
+import { clusterConfigSchema } from "../../../../../contract/resources/config";
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { resumeCluster } from "../../../../../provider/resources/k0sCluster/founding";
-import { refuseImportedBackup } from "../../../../../provider/resources/member/upgradeBackup";
+import { refuseBackupByImportedVm } from "../../../../../provider/resources/member/upgradeBackup";
 import { contextOf } from "../../context";
 import { RUNNING, view, wanted } from "./clusterViews";
 
@@ -11,7 +11,7 @@ const IMPORTED = { ...RUNNING, cluster: "" };
 function contextWithBackup(): Context {
   const context = contextOf("urn:pulumi:lab::pulumi-microvm::microvm:index:K0sCluster::cluster");
   const backup = { recipients: ["age1a"] };
-  const cluster = clusterSchema.parse({ name: "production", members: {}, drain: {}, backup });
+  const cluster = clusterConfigSchema.parse({ name: "production", members: {}, drain: {}, backup });
   Object.assign(context.pool.config, { cluster });
   return context;
 }
@@ -19,12 +19,12 @@ function contextWithBackup(): Context {
 test("an upgrade waits for a controller that can make the backup before it", () => {
   const context = contextWithBackup();
   const older = { ...IMPORTED, version: "v1.35.3+k0s.0" };
-  expect(() => refuseImportedBackup(context, view([older, older]))).toThrow(
+  expect(() => refuseBackupByImportedVm(context, view([older, older]))).toThrow(
     /all controllers were imported, and none can make the backup[^]*remove import: true/,
   );
   const own = { ...older, cluster: "production" };
   for (const given of [[older, own], [IMPORTED], ["silent" as const]]) {
-    expect(() => refuseImportedBackup(context, view(given))).not.toThrow();
+    expect(() => refuseBackupByImportedVm(context, view(given))).not.toThrow();
   }
 });
 

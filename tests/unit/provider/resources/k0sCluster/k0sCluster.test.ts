@@ -1,32 +1,35 @@
 /** What K0sCluster makes of its controllers: the state, the plan and the refusals. */
-import { makeKubeconfig, withServer } from "../../../../../clients/k0s/kubeconfig";
-import { makeRecord } from "../../../../../base/ownership";
-import { planOfCluster } from "../../../../../provider/resources/k0sCluster/plan";
+import { makeKubeconfig, withApiUrl } from "../../../../../clients/k0s/kubeconfig";
+import { makeOwnershipRecord } from "../../../../../base/ownership";
+import { planClusterSteps } from "../../../../../provider/resources/k0sCluster/plan";
 import type { ClusterView, ControllerState } from "../../../../../provider/resources/member/view";
 import {
   LOST,
   areWhole,
-  shows,
-  stateOf,
+  hasRecordedData,
+  k0sClusterState,
 } from "../../../../../provider/resources/k0sCluster/observed";
-import { k0sCluster } from "../../../../../provider/resources/k0sCluster";
+import { k0sClusterResource } from "../../../../../provider/resources/k0sCluster";
 import { resumeCluster } from "../../../../../provider/resources/k0sCluster/founding";
-import { refuseCluster, refuseUnseen } from "../../../../../provider/resources/k0sCluster/refusals";
-import { describePlan } from "../../../../../provider/rollout/planText";
-import { UNKNOWN } from "../../../../../base/wire";
+import {
+  refuseClusterChange,
+  refuseUnreadControllers,
+} from "../../../../../provider/resources/k0sCluster/refusals";
+import { describeRolloutPlan } from "../../../../../provider/rollout/planText";
+import { UNKNOWN_VALUE } from "../../../../../base/wire";
 import { DOCS } from "../../../../../contract/manual";
 import { CA, CA_FINGERPRINT } from "../../../../scripts/fakeK0s";
 import { contextOf } from "../../context";
 import { API_CERTIFICATE, EMPTY, RUNNING, address, view, wanted } from "./clusterViews";
 import { etcdMember, observedOf } from "../../clusterStandIns";
-import { DESTROYED, REGISTERS_AGAIN } from "../../../../../provider/resources/member/data";
+import { STOPPED_BY_DESTROY, REGISTERS_AGAIN } from "../../../../../provider/resources/member/data";
 import type { Inputs, State } from "../../../../../contract/resources/k0sCluster";
 
 const URN = "urn:pulumi:lab::pulumi-microvm::microvm:index:K0sCluster::cluster";
 const FOREIGN = "urn:pulumi:other::pulumi-microvm::microvm:index:K0sCluster::cluster";
 const owner = { urn: URN };
 const refuse = (inputs: Inputs, seen: ClusterView, recorded?: State, before?: Inputs) =>
-  refuseCluster(owner, inputs, seen, recorded, before);
+  refuseClusterChange(owner, inputs, seen, recorded, before);
 
 function recorded(inputs: Inputs): State {
   const identity = { ca: CA, cert: CA, key: "KEY", expires: new Date("2126-01-01") };
@@ -42,15 +45,17 @@ function recorded(inputs: Inputs): State {
 }
 
 test("a cluster whose controllers are all on forgotten hosts: the error names the guide", () => {
-  const [fault] = k0sCluster.check?.(wanted(0, 1), undefined) ?? [];
+  const [fault] = k0sClusterResource.check?.(wanted(0, 1), undefined) ?? [];
   expect(fault?.reason).toContain(`see ${DOCS}/recovery.md#if-a-hypervisor-is-gone`);
-  expect(k0sCluster.check?.(wanted(1), undefined)).toEqual([]);
+  expect(k0sClusterResource.check?.(wanted(1), undefined)).toEqual([]);
 });
 
 describe("founding", () => {
   test("the first controller founds, the others join one by one", () => {
     const site = wanted(3, 2);
-    expect(describePlan(planOfCluster(site, view([EMPTY, EMPTY, EMPTY]), undefined))).toEqual([
+    expect(
+      describeRolloutPlan(planClusterSteps(site, view([EMPTY, EMPTY, EMPTY]), undefined)),
+    ).toEqual([
       "1. kc1 creates the cluster: healthy controllers 0 -> 1 of 1, quorum 0 -> 1",
       "2. kc2 joins: healthy controllers 1 -> 2 of 2, quorum 1 -> 2",
       "3. kc3 joins: healthy controllers 2 -> 3 of 3, quorum 2 -> 2",
@@ -60,14 +65,14 @@ describe("founding", () => {
 
   test("a preview before the VMs exist has the same plan and no state", () => {
     const absent = view(["no VM", "no VM"]);
-    expect(planOfCluster(wanted(2), absent, undefined).steps[0]?.names).toEqual(["kc1"]);
-    expect(stateOf(owner, wanted(2), absent, undefined)).toBeUndefined();
+    expect(planClusterSteps(wanted(2), absent, undefined).steps[0]?.names).toEqual(["kc1"]);
+    expect(k0sClusterState(owner, wanted(2), absent, undefined)).toBeUndefined();
     expect(() => refuse(wanted(2), absent)).not.toThrow();
   });
 
   test("a retry uses the recorded founder, or refuses", () => {
     const begun = view([EMPTY, EMPTY], { founder: "kc2" });
-    expect(planOfCluster(wanted(2), begun, undefined).steps[0]?.names).toEqual(["kc2"]);
+    expect(planClusterSteps(wanted(2), begun, undefined).steps[0]?.names).toEqual(["kc2"]);
     expect(() => refuse(wanted(2), view([EMPTY], { founder: "kc9" }))).toThrow(
       "kc9 was selected to create the cluster, but is no longer a controller",
     );
@@ -80,23 +85,25 @@ describe("founding", () => {
   });
 
   test("is refused while a controller may have data that nobody has seen", () => {
-    expect(() => refuseUnseen(wanted(2), view([EMPTY, "stopped"]))).toThrow(
+    expect(() => refuseUnreadControllers(wanted(2), view([EMPTY, "stopped"]))).toThrow(
       "production cannot be created: kc2: the VM does not run. These controllers",
     );
-    expect(() => refuseUnseen(wanted(2), view([EMPTY, "silent"]))).toThrow("no answer");
-    expect(() => refuseUnseen(wanted(2), view([EMPTY, EMPTY]))).not.toThrow();
+    expect(() => refuseUnreadControllers(wanted(2), view([EMPTY, "silent"]))).toThrow("no answer");
+    expect(() => refuseUnreadControllers(wanted(2), view([EMPTY, EMPTY]))).not.toThrow();
   });
 });
 
 describe("data that is there already", () => {
   test("of this stack comes back without help", () => {
-    const kept = view([{ ...RUNNING, isApiReady: false, unit: "inactive", stopped: DESTROYED }]);
+    const kept = view([
+      { ...RUNNING, isApiReady: false, unit: "inactive", stopped: STOPPED_BY_DESTROY },
+    ]);
     expect(() => refuse(wanted(1), kept)).not.toThrow();
-    expect(stateOf(owner, wanted(1), kept, undefined)).toMatchObject({
+    expect(k0sClusterState(owner, wanted(1), kept, undefined)).toMatchObject({
       caFingerprint: CA_FINGERPRINT,
       kubeconfigStatus: "outdated",
       ownership: "owned",
-      unavailable: { kc1: `k0s is stopped: ${DESTROYED}` },
+      unavailable: { kc1: `k0s is stopped: ${STOPPED_BY_DESTROY}` },
     });
   });
 
@@ -105,7 +112,7 @@ describe("data that is there already", () => {
     const changed = { ...site, podNetwork: "10.32.0.0/16", nodeLocalLoadBalancing: false };
     const { podNetwork, serviceNetwork, nodeLocalLoadBalancing } = site;
     const settings = { podNetwork, serviceNetwork, nodeLocalLoadBalancing };
-    const record = makeRecord(URN, { cluster: "production", settings });
+    const record = makeOwnershipRecord(URN, { cluster: "production", settings });
     const kept = view([{ ...RUNNING, record, isApiReady: false }]);
     expect(() => refuse(site, kept)).not.toThrow();
     expect(() => refuse(changed, kept)).toThrow(
@@ -131,7 +138,7 @@ describe("data that is there already", () => {
   });
 
   test("of another stack is refused, and the stack is named", () => {
-    const record = makeRecord(FOREIGN, { cluster: "production" });
+    const record = makeOwnershipRecord(FOREIGN, { cluster: "production" });
     expect(() => refuse(wanted(1), view([{ ...RUNNING, record }]))).toThrow(
       `the cluster on kc1 belongs to ${FOREIGN}`,
     );
@@ -151,11 +158,13 @@ describe("data that is there already", () => {
     const site = wanted(1, 0, { caFingerprint: CA_FINGERPRINT });
     const absent = view(["no VM"]);
     expect(() => refuse(site, absent)).not.toThrow();
-    expect(describePlan(planOfCluster(site, absent, undefined))).toEqual([
+    expect(describeRolloutPlan(planClusterSteps(site, absent, undefined))).toEqual([
       "1. blocked: kc1 joins: healthy controllers 0 -> 1 of 1, quorum 0 -> 1",
       expect.stringMatching(/etcd has no quorum.* that are down$/),
     ]);
-    expect(k0sCluster.predict(site, undefined)).toMatchObject({ caFingerprint: UNKNOWN });
+    expect(k0sClusterResource.predict(site, undefined)).toMatchObject({
+      caFingerprint: UNKNOWN_VALUE,
+    });
   });
 
   test("of a founding that was interrupted is ours", () => {
@@ -270,7 +279,7 @@ describe("a cluster that was recorded", () => {
     expect(check(replaced, without([1, 2, 3], false))).not.toThrow();
     // They may still run: then the API of kc3 answers, and needs one of them.
     expect(check(left, without([1, 2], true))).toThrow("kc1 and kc2 would leave in one change");
-    expect(describePlan(planOfCluster(left, without([1, 2], false), before))).toEqual([
+    expect(describeRolloutPlan(planClusterSteps(left, without([1, 2], false), before))).toEqual([
       expect.stringMatching(/^1\. blocked: kc1 is dead and is removed/),
       expect.stringMatching(/etcd has no quorum: 0 of 3 controllers healthy.* that are down$/),
     ]);
@@ -282,7 +291,7 @@ describe("a cluster that was recorded", () => {
     if (kc3 === undefined || kw1 === undefined) throw new Error("no members");
     const site = { ...before, members: { ...rest, kw2: { ...kw1, address: address(12) } } };
     const seen = view([RUNNING, RUNNING, RUNNING]);
-    expect(describePlan(planOfCluster(site, seen, before))).toEqual([
+    expect(describeRolloutPlan(planClusterSteps(site, seen, before))).toEqual([
       "1. kw2 joins",
       "2. kw1 is drained and leaves",
       "3. kc3 is drained and leaves: healthy controllers 3 -> 2 of 2, quorum 2 -> 2",
@@ -296,16 +305,15 @@ describe("a cluster that was recorded", () => {
       { ...node, name: "kw1", isHealthy: true },
       { ...node, name: "kw9", isHealthy: false },
     ];
-    expect(describePlan(planOfCluster(site, view([RUNNING], { workers }), site))).toEqual([
-      "1. kw9 is dead and is removed",
-      "2. kw2 joins",
-    ]);
+    expect(describeRolloutPlan(planClusterSteps(site, view([RUNNING], { workers }), site))).toEqual(
+      ["1. kw9 is dead and is removed", "2. kw2 joins"],
+    );
   });
 
   test("a controller that lost its disk is removed, and joins again", () => {
     const site = wanted(3);
     const seen = view([RUNNING, RUNNING, EMPTY]);
-    expect(describePlan(planOfCluster(site, seen, site))).toEqual([
+    expect(describeRolloutPlan(planClusterSteps(site, seen, site))).toEqual([
       "1. kc3 is dead and is removed: healthy controllers 2 -> 2 of 2, quorum 2 -> 2",
       "2. kc3 joins: healthy controllers 2 -> 3 of 3, quorum 2 -> 2",
     ]);
@@ -313,15 +321,15 @@ describe("a cluster that was recorded", () => {
 
   test("a controller that is away is reported, and is not drift", () => {
     const site = wanted(2);
-    const state = stateOf(owner, site, view([RUNNING, "stopped"]), recorded(site));
+    const state = k0sClusterState(owner, site, view([RUNNING, "stopped"]), recorded(site));
     if (state === undefined) throw new Error("no state");
     expect(state.unavailable).toEqual({ kc2: "the VM does not run" });
-    expect(k0sCluster.drift(site, state)).toEqual([]);
+    expect(k0sClusterResource.drift(site, state)).toEqual([]);
   });
 
   test("the recorded state stays while nothing can be read", () => {
     const site = wanted(2);
-    const state = stateOf(owner, site, view(["silent", "silent"]), recorded(site));
+    const state = k0sClusterState(owner, site, view(["silent", "silent"]), recorded(site));
     expect(state).toMatchObject({ caFingerprint: CA_FINGERPRINT, ownership: "owned" });
     expect(Object.keys(state?.unavailable ?? {})).toEqual(["kc1", "kc2"]);
   });
@@ -336,24 +344,24 @@ describe("a cluster that was recorded", () => {
     const [kc1] = seen.controllers;
     if (kc1?.k0s === undefined) throw new Error("no kc1");
     kc1.k0s = { ...kc1.k0s, etcdMembers: { kc9: "https://192.0.2.99:2380" }, record: undefined };
-    const state = stateOf(owner, site, seen, recorded(site));
+    const state = k0sClusterState(owner, site, seen, recorded(site));
     const away = given.length === 1 ? {} : { kc3: "the VM does not run" };
     expect(state).toEqual({
       ...recorded(site),
       unavailable: { kc1: "it has the data of another cluster", ...away },
     });
-    expect(state && k0sCluster.drift(site, state)).toEqual(["unavailable.kc1"]);
+    expect(state && k0sClusterResource.drift(site, state)).toEqual(["unavailable.kc1"]);
     expect(() => refuse(site, seen, recorded(site), site)).toThrow(`kc1 has data of a cluster`);
   });
 
   test.each([
-    ["a failed destroy", DESTROYED],
+    ["a failed destroy", STOPPED_BY_DESTROY],
     ["an interrupted restart", REGISTERS_AGAIN],
   ])("k0s that %s stopped is drift, and is resumed", async (_, stopped) => {
     const site = wanted(1);
     const seen = view([{ ...RUNNING, unit: "inactive", isApiReady: false, stopped }]);
-    const state = stateOf(owner, site, seen, recorded(site));
-    expect(state && k0sCluster.drift(site, state)).toEqual(["unavailable.kc1"]);
+    const state = k0sClusterState(owner, site, seen, recorded(site));
+    expect(state && k0sClusterResource.drift(site, state)).toEqual(["unavailable.kc1"]);
     // There is no such host.
     await expect(resumeCluster(contextOf(URN), site, seen)).rejects.toThrow("hv1");
   });
@@ -387,22 +395,22 @@ describe("a cluster with nothing wrong", () => {
   ])("is none if %s", (_, isWhole) => expect(isWhole).toBe(false));
 
   test("is shown by one controller", () => {
-    expect(shows(owner, site, recorded(site), kc1)).toBe(true);
+    expect(hasRecordedData(owner, site, recorded(site), kc1)).toBe(true);
     const one: ClusterView = { controllers: [kc1], founder: undefined };
-    expect(stateOf(owner, site, one, recorded(site))).toEqual(recorded(site));
+    expect(k0sClusterState(owner, site, one, recorded(site))).toEqual(recorded(site));
   });
 
   test.each<[string, Partial<typeof RUNNING>]>([
     ["has the data of another CA", { caFingerprint: CA_FINGERPRINT.replace(/^../, "00") }],
     ["has no data", { hasData: false }],
     ["has no record", { record: undefined }],
-    ["has the record of another stack", { record: makeRecord(FOREIGN, {}) }],
+    ["has the record of another stack", { record: makeOwnershipRecord(FOREIGN, {}) }],
     ["has no valid identity", { identity: { expires: new Date("2020-01-01") } }],
     ["does not answer", { isApiReady: false }],
     ["knows another member of etcd", { etcdMembers: { "": "https://192.0.2.99:2380" } }],
   ])("is not shown by a controller that %s", (_, more) => {
     const seen = { ...kc1, k0s: { ...(kc1.k0s ?? RUNNING), ...more } };
-    expect(shows(owner, site, recorded(site), seen)).toBe(false);
+    expect(hasRecordedData(owner, site, recorded(site), seen)).toBe(false);
   });
 });
 
@@ -410,11 +418,11 @@ describe("the identity", () => {
   test("that no controller has is drift, and is made without another kubeconfig", () => {
     const site = wanted(2);
     const lost = view([{ ...RUNNING, identity: undefined }, "silent"]);
-    const state = stateOf(owner, site, lost, recorded(site));
+    const state = k0sClusterState(owner, site, lost, recorded(site));
     expect(state).toMatchObject({ kubeconfigStatus: LOST });
     if (state === undefined) throw new Error("no state");
-    expect(k0sCluster.drift(site, state)).toEqual(["kubeconfigStatus"]);
-    expect(k0sCluster.predict(site, state)).toMatchObject({
+    expect(k0sClusterResource.drift(site, state)).toEqual(["kubeconfigStatus"]);
+    expect(k0sClusterResource.predict(site, state)).toMatchObject({
       kubeconfig: recorded(site).kubeconfig,
       kubeconfigStatus: "valid",
     });
@@ -424,8 +432,8 @@ describe("the identity", () => {
 describe("the kubeconfig", () => {
   test("stays the same while it is valid", () => {
     const site = wanted(1);
-    expect(k0sCluster.drift(site, recorded(site))).toEqual([]);
-    expect(k0sCluster.predict(site, recorded(site))).toMatchObject({
+    expect(k0sClusterResource.drift(site, recorded(site))).toEqual([]);
+    expect(k0sClusterResource.predict(site, recorded(site))).toMatchObject({
       kubeconfig: recorded(site).kubeconfig,
     });
   });
@@ -438,8 +446,8 @@ describe("the kubeconfig", () => {
     const site = wanted(1);
     const before = { ...recorded(site), ...state };
     const news = { ...site, ...more };
-    expect(k0sCluster.drift(news, before)).toEqual(["kubeconfigStatus"]);
-    expect(k0sCluster.predict(news, before)).toMatchObject({ kubeconfig: UNKNOWN });
+    expect(k0sClusterResource.drift(news, before)).toEqual(["kubeconfigStatus"]);
+    expect(k0sClusterResource.predict(news, before)).toMatchObject({ kubeconfig: UNKNOWN_VALUE });
   });
 
   test("keeps its identity where only the endpoint changes", () => {
@@ -447,14 +455,14 @@ describe("the kubeconfig", () => {
       recorded(wanted(1, 0, { endpoint })),
     );
     const server = "https://k8s.example.org:6443";
-    expect(withServer(at?.kubeconfig ?? "", server)).toBe(moved?.kubeconfig);
+    expect(withApiUrl(at?.kubeconfig ?? "", server)).toBe(moved?.kubeconfig);
   });
 
   test("is renewed sixty days before it expires", () => {
     jest.useFakeTimers({ now: new Date("2126-09-01") });
-    const before = k0sCluster.drift(wanted(1), recorded(wanted(1)));
+    const before = k0sClusterResource.drift(wanted(1), recorded(wanted(1)));
     jest.setSystemTime(new Date("2126-09-05"));
-    const after = k0sCluster.drift(wanted(1), recorded(wanted(1)));
+    const after = k0sClusterResource.drift(wanted(1), recorded(wanted(1)));
     jest.useRealTimers();
     expect([before, after]).toEqual([[], ["kubeconfigStatus"]]);
   });

@@ -1,10 +1,10 @@
 /** What the preview says about members that leave: their drains, and what else refers to them. */
 import { inputs } from "../../../../../contract/resources/k0sCluster";
 import type { Inputs } from "../../../../../contract/resources/k0sCluster";
-import { parseTaint } from "../../../../../clients/kube/objects";
+import { parseNodeTaint } from "../../../../../clients/kube/objects";
 import type { KubeNode } from "../../../../../clients/kube/objects";
-import { checkLeaves } from "../../../../../provider/resources/k0sCluster/leaves";
-import { CORDONED } from "../../../../../provider/rollout/drain";
+import { checkLeavingMembers } from "../../../../../provider/resources/k0sCluster/leaves";
+import { CORDON_ANNOTATION } from "../../../../../provider/rollout/drain";
 import { FakeApi } from "../../../clients/kube/fakeApi";
 import {
   ClusterStandIn,
@@ -59,7 +59,7 @@ async function check(wanted = site({ c1, w2 }), before = site({ c1, w1, w2 })): 
     get: () => ({ read: () => Promise.resolve({ vms }) }),
     guest: () => ({ read: () => Promise.resolve({ k0s: { ...EMPTY, unit } }) }),
   });
-  await checkLeaves(context, wanted, before);
+  await checkLeavingMembers(context, wanted, before);
   expect(cluster.done).toEqual([]);
   return said.join("\n");
 }
@@ -90,7 +90,7 @@ describe("the last worker that takes CoreDNS", () => {
   beforeEach(() => (cluster.pods = [pod("coredns-1", { namespace: "kube-system" })]));
 
   test("cannot leave before a worker with taints, or with it", async () => {
-    show({}, { taints: [parseTaint(GPU)] });
+    show({}, { taints: [parseNodeTaint(GPU)] });
     const before = site({ c1, w1, w2 }, { w2: [GPU] });
     await expect(check(site({ c1, w2 }, { w2: [GPU] }), before)).rejects.toThrow(REFUSAL);
     await expect(check(site({ c1 }), before)).rejects.toThrow(REFUSAL);
@@ -102,7 +102,7 @@ describe("the last worker that takes CoreDNS", () => {
     await expect(check(site({ c1, w2: { ...w2, running: false } }))).rejects.toThrow(REFUSAL);
     show({}, { isUnschedulable: true });
     await expect(check()).rejects.toThrow(REFUSAL);
-    show({}, { isUnschedulable: true, annotations: { [CORDONED]: "draining" } });
+    show({}, { isUnschedulable: true, annotations: { [CORDON_ANNOTATION]: "draining" } });
     expect(await check()).toContain(WAITS);
   });
 

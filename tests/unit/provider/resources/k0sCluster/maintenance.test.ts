@@ -1,11 +1,11 @@
 /** Members on a hypervisor in maintenance, or on one that people have drained. */
 import { gate } from "../../../../../provider/rollout/gate";
-import { describePlan } from "../../../../../provider/rollout/planText";
-import { bind } from "../../../../../provider/lifecycle/lifecycle";
-import { planOfCluster } from "../../../../../provider/resources/k0sCluster/plan";
+import { describeRolloutPlan } from "../../../../../provider/rollout/planText";
+import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
+import { planClusterSteps } from "../../../../../provider/resources/k0sCluster/plan";
 import type { ClusterView } from "../../../../../provider/resources/member/view";
-import { k0sNode } from "../../../../../provider/resources/k0sNode";
-import { toMap } from "../../../../../base/wire";
+import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
+import { toPropertyMap } from "../../../../../base/wire";
 import { contextOf } from "../../context";
 import { RUNNING, view, wanted } from "./clusterViews";
 import {
@@ -18,10 +18,10 @@ import {
 } from "../../clusterStandIns";
 
 test("a change during the maintenance is pending after it", async () => {
-  const node = bind(k0sNode);
+  const node = withPulumiLifecycle(k0sNodeResource);
   const context = contextOf("urn", {}, true);
-  const before = toMap(wantedOf("kw1"));
-  const news = toMap(wantedOf("kw1", { k0sUnit: "v" }));
+  const before = toPropertyMap(wantedOf("kw1"));
+  const news = toPropertyMap(wantedOf("kw1", { k0sUnit: "v" }));
   const state = { ...before, status: "ready", memberId: "", pending: "" };
   const kept = await node.update(context, { state, inputs: before }, news, false);
   const { properties = {} } = (await node.read(context, "production/kw1", news, kept)) ?? {};
@@ -37,7 +37,7 @@ describe("the plan of a change of all controllers", () => {
 
   test("leaves out those in maintenance, and counts them as down like the gate", () => {
     const seen = view([RUNNING, RUNNING, "not contacted"], { closed: ["kc3"] });
-    const { steps, blocked } = planOfCluster(site, seen, before);
+    const { steps, blocked } = planClusterSteps(site, seen, before);
     expect(steps).toEqual([]);
     expect(blocked).toMatchObject({
       step: { names: ["kc1"] },
@@ -50,7 +50,7 @@ describe("the plan of a change of all controllers", () => {
     const controllers = maintained.controllers.map((one) => ({ ...one, isForgotten: true }));
     const workers = [member("kc1"), member("kc2", { drainedHost: "hv2" }), member("kc3")];
     const blockerWith = (seen: ClusterView): string | undefined =>
-      describePlan(planOfCluster(site, seen, before))
+      describeRolloutPlan(planClusterSteps(site, seen, before))
         .at(-1)
         ?.trim();
     expect(blockerWith(maintained)).toBe(
@@ -70,7 +70,7 @@ describe("the plan of a change of all controllers", () => {
       const workers = ["kc1", "kc2", "kc3"].map((name) =>
         member(name, name === drained ? { drainedHost: "hv" } : {}),
       );
-      return planOfCluster(site, view([RUNNING, RUNNING, RUNNING], { workers }), before);
+      return planClusterSteps(site, view([RUNNING, RUNNING, RUNNING], { workers }), before);
     };
     expect(planWith("none").steps).toHaveLength(3);
     expect(planWith("kc2").steps).toEqual([]);

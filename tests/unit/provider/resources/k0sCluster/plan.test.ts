@@ -1,8 +1,8 @@
 /** The plan of a cluster whose last upgrade failed in the middle, and of one with imported VMs. */
 import type { K0sRole } from "../../../../../contract/names";
-import { planOfCluster } from "../../../../../provider/resources/k0sCluster/plan";
-import { readCluster } from "../../../../../provider/resources/member/view";
-import type { ControllerState, Member } from "../../../../../provider/resources/member/view";
+import { planClusterSteps } from "../../../../../provider/resources/k0sCluster/plan";
+import { readClusterView } from "../../../../../provider/resources/member/view";
+import type { ControllerState, MemberInputs } from "../../../../../provider/resources/member/view";
 import { contextOf } from "../../context";
 import { RUNNING, view, wanted } from "./clusterViews";
 import type { Given } from "./clusterViews";
@@ -27,7 +27,7 @@ const planTo = (k0sVersion: string, kubelet: string, role: K0sRole = "worker") =
   const wanted = at(k0sVersion);
   const { kw1 } = wanted.members;
   if (kw1 !== undefined) kw1.role = role;
-  return planOfCluster(wanted, seen, at("1.37.3+k0s.2"));
+  return planClusterSteps(wanted, seen, at("1.37.3+k0s.2"));
 };
 
 test("a worker has the minor version of its node, not the recorded one", () => {
@@ -45,7 +45,7 @@ describe("after a failed upgrade, the site goes back", () => {
   const refusalsWith = (kc2: Given, kubelet: string, kc1 = RUNNING) => {
     const stopped = { role: "worker" as const, isHealthy: false, isStopped: true, kubelet };
     const seen = view([kc1, kc2], { workers: [{ ...member("kw1"), ...stopped }] });
-    return planOfCluster(at("1.36.3+k0s.2", 2), seen, at("1.37.3+k0s.2", 2)).refusals;
+    return planClusterSteps(at("1.36.3+k0s.2", 2), seen, at("1.37.3+k0s.2", 2)).refusals;
   };
   const downgrade = { code: "downgrade", from: "1.37.3+k0s.2", to: "1.36.3+k0s.2" };
 
@@ -78,9 +78,9 @@ test("a renamed controller stays the same member, also while no API answers", as
   const site = { ...before, members: { ...others, kc9: kc1 } };
   const context = contextOf("urn");
   Object.assign(context.pool, { closed: () => "maintenance" });
-  const seen = await readCluster(context, site, before);
+  const seen = await readClusterView(context, site, before);
   expect(seen.controllers.map(({ name }) => name).sort()).toEqual(["kc2", "kc3", "kc9"]);
-  expect(planOfCluster(site, seen, before)).toEqual({ steps: [], refusals: [] });
+  expect(planClusterSteps(site, seen, before)).toEqual({ steps: [], refusals: [] });
 });
 
 describe("imported VMs", () => {
@@ -94,18 +94,18 @@ describe("imported VMs", () => {
 
   test("keep what they run, also before the API can be read", () => {
     const plan = { steps: [], refusals: [] };
-    expect(planOfCluster(found, view([older]), undefined)).toEqual(plan);
-    expect(planOfCluster(found, view([older], { workers }), found)).toEqual(plan);
+    expect(planClusterSteps(found, view([older]), undefined)).toEqual(plan);
+    expect(planClusterSteps(found, view([older], { workers }), found)).toEqual(plan);
   });
 
   test("change in their turn when they are not imported any more", () => {
-    const { steps } = planOfCluster(site, view([older], { workers }), found);
+    const { steps } = planClusterSteps(site, view([older], { workers }), found);
     expect(steps).toMatchObject([
       { action: "change", names: ["kc1"], reasons: ["k0s 1.35.2+k0s.0 -> 1.36.3+k0s.2"] },
       { action: "change", names: ["kw1"], reasons: ["k0s 1.35.2+k0s -> 1.36.3+k0s.2"] },
     ]);
     const same = view([RUNNING], { workers: [{ ...member("kw1"), role: "worker" }] });
-    expect(planOfCluster(site, same, found).steps).toMatchObject([
+    expect(planClusterSteps(site, same, found).steps).toMatchObject([
       { names: ["kc1"], reasons: ["k0s's configuration"] },
       { names: ["kw1"], reasons: ["k0s's configuration"] },
     ]);
@@ -116,7 +116,7 @@ test("a controller whose guest is slow to answer is drained, and not removed as 
   const leaving = { ...RUNNING, isApiReady: false, version: undefined };
   const before = wanted(3);
   const seen = view([RUNNING, RUNNING, leaving], { workers: [member("kc3")] });
-  expect(planOfCluster(wanted(2), seen, before).steps).toMatchObject([
+  expect(planClusterSteps(wanted(2), seen, before).steps).toMatchObject([
     { action: "leave", names: ["kc3"] },
   ]);
 });
@@ -125,7 +125,7 @@ test("a controller whose last change failed changes again", () => {
   const inputs = wanted(1);
   const seen = view([RUNNING]);
   const controllers = seen.controllers.map((one) => ({ ...one, system: "/nix/store/old" }));
-  expect(planOfCluster(inputs, { ...seen, controllers }, inputs).steps).toMatchObject([
+  expect(planClusterSteps(inputs, { ...seen, controllers }, inputs).steps).toMatchObject([
     { action: "change", names: ["kc1"] },
   ]);
 });
@@ -135,7 +135,7 @@ test.each<[string, Partial<ControllerState>, string]>([
   ["its old system", { system: "/nix/store/old" }, "k0s's configuration"],
 ])("after onNextBoot, a controller that still runs %s changes now", (_, runs, reason) => {
   const inputs = wanted(1);
-  const siteWith = (more: Partial<Member>): Inputs => {
+  const siteWith = (more: Partial<MemberInputs>): Inputs => {
     const members = Object.entries(inputs.members).map(
       ([name, one]) => [name, { ...one, hardware: "new", ...more }] as const,
     );
@@ -144,8 +144,8 @@ test.each<[string, Partial<ControllerState>, string]>([
   const seen = view([RUNNING]);
   const now = { ...seen, controllers: seen.controllers.map((one) => ({ ...one, ...runs })) };
   const before = siteWith({ updatePolicy: "onNextBoot" });
-  expect(planOfCluster(before, now, before).steps).toEqual([]);
-  expect(planOfCluster(siteWith({}), now, before).steps).toMatchObject([
+  expect(planClusterSteps(before, now, before).steps).toEqual([]);
+  expect(planClusterSteps(siteWith({}), now, before).steps).toMatchObject([
     { action: "change", names: ["kc1"], reasons: [reason], interruptsApi: true },
   ]);
 });

@@ -1,21 +1,21 @@
 /** What a preview reports of the cluster: to people as text, and to programs as a notice. */
-import type { Notice } from "../../../../../contract/notices";
+import type { ProviderNotice } from "../../../../../contract/notices";
 import type {
   ClusterView,
   ControllerState,
-  Member,
+  MemberInputs,
 } from "../../../../../provider/resources/member/view";
-import { k0sCluster } from "../../../../../provider/resources/k0sCluster";
+import { k0sClusterResource } from "../../../../../provider/resources/k0sCluster";
 import { contextOf } from "../../context";
 import { EMPTY, RUNNING, view, wanted } from "./clusterViews";
-import { reportOf } from "../../../../../provider/resources/k0sCluster/plan";
+import { reportClusterPlan } from "../../../../../provider/resources/k0sCluster/plan";
 import type { Inputs } from "../../../../../contract/resources/k0sCluster";
 
 const NEXT = `/nix/store/${"1".repeat(32)}-system`;
 
 /** The site with changes of some members. */
-function changed(site: Inputs, names: string[], change: Partial<Member>): Inputs {
-  const members = Object.entries(site.members).map(([name, member]): [string, Member] => [
+function changed(site: Inputs, names: string[], change: Partial<MemberInputs>): Inputs {
+  const members = Object.entries(site.members).map(([name, member]): [string, MemberInputs] => [
     name,
     names.includes(name) ? { ...member, ...change } : member,
   ]);
@@ -37,7 +37,7 @@ function answering(controllers: ClusterView, { members }: Inputs): ClusterView {
 const three = view([RUNNING, RUNNING, RUNNING]);
 
 test("of a cluster that does not exist yet", () => {
-  const report = reportOf(wanted(2, 1), view(["no VM", "no VM"]), undefined);
+  const report = reportClusterPlan(wanted(2, 1), view(["no VM", "no VM"]), undefined);
   expect(report?.plan).toMatchObject({ name: "production", interruption: "", unread: "" });
   expect(report?.plan.steps.map(({ action, names }) => [action, ...names].join(" "))).toEqual([
     "found kc1",
@@ -54,13 +54,13 @@ test("of a cluster that does not exist yet", () => {
 
 test("of a cluster of which nothing changes: none", () => {
   const site = wanted(3, 1);
-  expect(reportOf(site, answering(three, site), site)).toBeUndefined();
+  expect(reportClusterPlan(site, answering(three, site), site)).toBeUndefined();
 });
 
 test("of a cluster that is away: the recorded members, and why, once", () => {
   const before = wanted(2, 1);
   const away = view(["stopped", { ...EMPTY, hasData: true, unit: "failed" }]);
-  const report = reportOf(wanted(2, 2), away, before);
+  const report = reportClusterPlan(wanted(2, 2), away, before);
   expect(report?.plan.unread).toBe(
     "The API does not answer (kc1: the VM does not run; kc2: k0s has failed on kc2: up starts " +
       "it again with its data): the plan assumes the recorded workers.",
@@ -74,7 +74,7 @@ describe("members whose systems change", () => {
 
   test("are planned by their closure, and an API that stays is not said to go", () => {
     const next = changed(site, ["kc1", "kw2"], { closure: NEXT });
-    const report = reportOf(next, answering(three, site), site);
+    const report = reportClusterPlan(next, answering(three, site), site);
     expect(report?.plan.steps.map(({ action, names }) => [action, ...names].join(" "))).toEqual([
       "change kc1",
       "change kw2",
@@ -87,30 +87,34 @@ describe("members whose systems change", () => {
     const [first, ...others] = three.controllers;
     if (first === undefined) throw new Error("no controller");
     const seen = { ...three, controllers: [{ ...first, system: NEXT }, ...others] };
-    const report = reportOf(next, answering(seen, site), site);
+    const report = reportClusterPlan(next, answering(seen, site), site);
     expect(report?.plan.steps).toMatchObject([{ action: "change", names: ["kc2"] }]);
   });
 
   test("interrupt the API only where there is no quorum without them", () => {
     const all = changed(site, ["kc1", "kc2", "kc3", "kw1"], { k0sUnit: "v" });
-    expect(reportOf(all, answering(three, site), site)?.plan.interruption).toBe("");
+    expect(reportClusterPlan(all, answering(three, site), site)?.plan.interruption).toBe("");
     const alone = wanted(1);
     const restarted = changed(alone, ["kc1"], { k0sUnit: "v" });
-    expect(reportOf(restarted, answering(view([RUNNING]), alone), alone)?.plan.interruption).toBe(
-      "there is no quorum while kc1 restarts",
-    );
+    expect(
+      reportClusterPlan(restarted, answering(view([RUNNING]), alone), alone)?.plan.interruption,
+    ).toBe("there is no quorum while kc1 restarts");
   });
 });
 
 test("a preview tells programs and people; hosts in maintenance are not contacted", async () => {
   const before = changed(wanted(1, 1), ["kc1", "kw1"], { host: "h" });
   const next = changed(wanted(1, 2), ["kc1", "kw1", "kw2"], { host: "h" });
-  const notices: Notice[] = [];
+  const notices: ProviderNotice[] = [];
   const context = contextOf("urn", { notice: (one) => notices.push(one) }, true);
   const change = { isNew: false, inputs: next, observed: undefined, before };
-  const text = await k0sCluster.explain?.(context, change);
+  const text = await k0sClusterResource.explain?.(context, change);
   expect(text).toContain("1. blocked: kw2 joins");
-  const report = reportOf(next, { controllers: [awayKc1(next)], founder: undefined }, before);
+  const report = reportClusterPlan(
+    next,
+    { controllers: [awayKc1(next)], founder: undefined },
+    before,
+  );
   expect(notices).toEqual([{ kind: "cluster", urn: "urn", ...report?.plan }]);
   expect(report?.text).toBe(text);
 });

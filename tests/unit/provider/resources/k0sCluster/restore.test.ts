@@ -1,22 +1,22 @@
 /** When a backup is made by itself; which one may be restored, where, and beside which others. */
 import { Readable } from "node:stream";
-import { refuseWorking } from "../../../../../cli/commands/restore";
-import { clusterSchema } from "../../../../../contract/resources/config";
+import { refuseRestoreWithQuorum } from "../../../../../cli/commands/restore";
+import { clusterConfigSchema } from "../../../../../contract/resources/config";
 import { K0sGuest } from "../../../../../clients/k0s/k0sGuest";
 import { ProviderError } from "../../../../../base/errors";
 import type { K0sFacts } from "../../../../../clients/host/facts/k0sFacts";
 import { HostPool } from "../../../../../provider/lifecycle/pool";
-import { configSchema } from "../../../../../base/configSchema";
+import { localConfigSchema } from "../../../../../base/configSchema";
 import {
-  finishRestore,
-  planOf,
-  planRestore,
-  refuseOther,
+  finishClusterRestore,
+  buildRestorePlan,
+  planClusterRestore,
+  refuseForeignBackup,
   restoreCluster,
 } from "../../../../../provider/resources/k0sCluster/restore";
 import type { Controller } from "../../../../../provider/resources/k0sCluster/restore";
-import { isResumed } from "../../../../../provider/resources/member/data";
-import { isBeforeUpgrade } from "../../../../../provider/resources/member/upgradeBackup";
+import { isResumableK0sStop } from "../../../../../provider/resources/member/data";
+import { isK0sUpgradePending } from "../../../../../provider/resources/member/upgradeBackup";
 import { contextOf } from "../../context";
 import { EMPTY, RUNNING, address, view } from "./clusterViews";
 
@@ -25,25 +25,25 @@ afterEach(() => jest.restoreAllMocks());
 test("a backup is made while a controller has an older minor version than the site", () => {
   const running = (...versions: string[]) =>
     view(versions.map((version) => ({ ...RUNNING, version })));
-  expect(isBeforeUpgrade(running("v1.35.5+k0s.0", "v1.35.5+k0s.0"))).toBe(true);
+  expect(isK0sUpgradePending(running("v1.35.5+k0s.0", "v1.35.5+k0s.0"))).toBe(true);
   // An upgrade that continues: the last backup may be old.
-  expect(isBeforeUpgrade(running("v1.35.5+k0s.0", "v1.36.3+k0s.2"))).toBe(true);
-  expect(isBeforeUpgrade(running("v1.36.1+k0s.0"))).toBe(false);
-  expect(isBeforeUpgrade(view([EMPTY, "silent"]))).toBe(false);
+  expect(isK0sUpgradePending(running("v1.35.5+k0s.0", "v1.36.3+k0s.2"))).toBe(true);
+  expect(isK0sUpgradePending(running("v1.36.1+k0s.0"))).toBe(false);
+  expect(isK0sUpgradePending(view([EMPTY, "silent"]))).toBe(false);
 });
 
 test("an upgrade that has cost the API goes on without a backup: none can be made", () => {
   const away = (...versions: string[]) =>
     view(versions.map((version) => ({ ...RUNNING, version, isApiReady: false })));
-  expect(isBeforeUpgrade(away("v1.35.5+k0s.0", "v1.36.3+k0s.2"))).toBe(false);
+  expect(isK0sUpgradePending(away("v1.35.5+k0s.0", "v1.36.3+k0s.2"))).toBe(false);
   // Nothing was upgraded yet.
-  expect(isBeforeUpgrade(away("v1.35.5+k0s.0", "v1.35.5+k0s.0"))).toBe(true);
+  expect(isK0sUpgradePending(away("v1.35.5+k0s.0", "v1.35.5+k0s.0"))).toBe(true);
 });
 
 const CA = "AB:CD";
 const origin = { cluster: "production", address: address(1), caFingerprint: CA };
 const memberOf = (index: number, role: string) => ({ host: "hv1", address: address(index), role });
-const config = clusterSchema.parse({
+const config = clusterConfigSchema.parse({
   name: "production",
   drain: {},
   members: {
@@ -70,7 +70,7 @@ const absent = (absence: Controller["absence"]): Partial<Controller> => ({
 const namesOf = (places: readonly { name: string }[]): string[] => places.map(({ name }) => name);
 
 test("the controller that made it gets it; the others are emptied, and kubelets restart", () => {
-  const plan = planOf(config, origin, [seen(1, { k0s: EMPTY }), seen(2)]);
+  const plan = buildRestorePlan(config, origin, [seen(1, { k0s: EMPTY }), seen(2)]);
   expect(plan.target.name).toBe("kc1");
   expect(namesOf(plan.others)).toEqual(["kc2"]);
   expect(namesOf(plan.kubelets)).toEqual(["kc2", "kw1"]);
@@ -79,21 +79,21 @@ test("the controller that made it gets it; the others are emptied, and kubelets 
 test("another controller gets it if the hypervisor of the one that made it is gone", () => {
   const gone = { ...absent("not contacted"), isForgotten: true };
   const away = { k0s: { ...RUNNING, isApiReady: false } };
-  const plan = planOf(config, origin, [seen(1, gone), seen(2, away)]);
+  const plan = buildRestorePlan(config, origin, [seen(1, gone), seen(2, away)]);
   expect(plan.target.name).toBe("kc2");
   expect(plan.others).toEqual([]);
   expect(plan.answering).toEqual([]);
-  expect(() => planOf(config, origin, [seen(1, gone), seen(2, gone)])).toThrow(
+  expect(() => buildRestorePlan(config, origin, [seen(1, gone), seen(2, gone)])).toThrow(
     "the backup is of kc1, and hv1 has forget: true; the site has no other controller",
   );
-  expect(() => planOf(config, origin, [seen(1, gone), seen(2, absent("silent"))])).toThrow(
-    "kc2: no answer",
-  );
+  expect(() =>
+    buildRestorePlan(config, origin, [seen(1, gone), seen(2, absent("silent"))]),
+  ).toThrow("kc2: no answer");
 });
 
 test("controllers that answer are named, but not if an interrupted restore continues", () => {
   const answering = (one: Partial<K0sFacts>, other: Partial<K0sFacts> = {}): string[] =>
-    planOf(config, origin, [
+    buildRestorePlan(config, origin, [
       seen(1, { k0s: { ...RUNNING, ...one } }),
       seen(2, { k0s: { ...RUNNING, ...other } }),
     ]).answering;
@@ -109,37 +109,39 @@ test("controllers that answer are named, but not if an interrupted restore conti
 
 test("a cluster with a quorum is not restored by --yes alone", () => {
   const plan = { answering: ["kc1", "kc2"] };
-  expect(() => refuseWorking(plan, { yes: true, force: false })).toThrow(
+  expect(() => refuseRestoreWithQuorum(plan, { yes: true, force: false })).toThrow(
     "the cluster has a quorum: the API of kc1 and kc2 answers; nothing was changed",
   );
   for (const flags of [
     { yes: true, force: true },
     { yes: false, force: false },
   ]) {
-    expect(() => refuseWorking(plan, flags)).not.toThrow();
+    expect(() => refuseRestoreWithQuorum(plan, flags)).not.toThrow();
   }
-  expect(() => refuseWorking({ answering: [] }, { yes: true, force: false })).not.toThrow();
+  expect(() =>
+    refuseRestoreWithQuorum({ answering: [] }, { yes: true, force: false }),
+  ).not.toThrow();
 });
 
 test.each([
   ["of another cluster", { cluster: "staging" }],
   ["of another CA", { caFingerprint: "EF:01" }],
 ])("a backup %s is refused", (_, more) => {
-  expect(() => refuseOther(config, { ...origin, ...more }, CA)).toThrow(
+  expect(() => refuseForeignBackup(config, { ...origin, ...more }, CA)).toThrow(
     /not of production with the CA AB:CD; nothing was changed/,
   );
-  expect(() => refuseOther(config, origin, CA)).not.toThrow();
+  expect(() => refuseForeignBackup(config, origin, CA)).not.toThrow();
 });
 
 test("a backup of another CA is refused before any host is contacted", async () => {
   const contacted: string[] = [];
   const context = contextOf("urn");
-  const pool = new HostPool(configSchema.parse({ hosts: {}, agent: false, cluster: config }));
+  const pool = new HostPool(localConfigSchema.parse({ hosts: {}, agent: false, cluster: config }));
   pool.get = (host) => {
     contacted.push(host);
     throw new ProviderError("unreachable", `${host}: no answer`);
   };
-  const plan = (recordedCa: string) => planRestore({ ...context, pool }, origin, recordedCa);
+  const plan = (recordedCa: string) => planClusterRestore({ ...context, pool }, origin, recordedCa);
   await expect(plan("EF:01")).rejects.toThrow(/not of production with the CA EF:01/);
   expect(contacted).toEqual([]);
   await expect(plan(CA)).rejects.toThrow("hv1: no answer");
@@ -148,27 +150,31 @@ test("a backup of another CA is refused before any host is contacted", async () 
 const hv1 = { address: "192.0.2.1", user: "root", hostKey: "ssh-ed25519 AAAA" };
 
 test("no data moves if another controller has more to lose than the plan says", async () => {
-  const pool = new HostPool(configSchema.parse({ hosts: { hv1 }, agent: false, cluster: config }));
+  const pool = new HostPool(
+    localConfigSchema.parse({ hosts: { hv1 }, agent: false, cluster: config }),
+  );
   const aside = jest.spyOn(K0sGuest.prototype, "setControlPlaneAside");
   const refusal = new ProviderError("unconfirmed", "the cluster has a quorum again");
   const stop = jest.spyOn(K0sGuest.prototype, "stopAndForbidStart").mockRejectedValue(refusal);
   const away = { k0s: { ...RUNNING, isApiReady: false, etcdMembers: undefined } };
-  const plan = planOf(config, origin, [seen(1, { k0s: EMPTY }), seen(2, away)]);
+  const plan = buildRestorePlan(config, origin, [seen(1, { k0s: EMPTY }), seen(2, away)]);
   const archive = (): Readable => Readable.from(["k0s"]);
   await expect(restoreCluster({ ...contextOf("urn"), pool }, plan, archive)).rejects.toBe(refusal);
   const [, reason = "", listed] = stop.mock.calls[0] ?? [];
   expect(listed).toEqual({ hadData: true, hadQuorum: false, controllers: ["kc1", "kc2"] });
-  expect(isResumed(reason)).toBe(true);
+  expect(isResumableK0sStop(reason)).toBe(true);
   expect(aside).not.toHaveBeenCalled();
 });
 
 test("a restore goes on after a wait on a controller", async () => {
-  const pool = new HostPool(configSchema.parse({ hosts: { hv1 }, agent: false, cluster: config }));
+  const pool = new HostPool(
+    localConfigSchema.parse({ hosts: { hv1 }, agent: false, cluster: config }),
+  );
   jest.spyOn(K0sGuest.prototype, "stopAndForbidStart").mockResolvedValue(EMPTY);
   const aside = jest.spyOn(K0sGuest.prototype, "setControlPlaneAside").mockResolvedValue(EMPTY);
   aside.mockResolvedValueOnce(EMPTY).mockRejectedValueOnce(new ProviderError("late", "it waited"));
   jest.spyOn(K0sGuest.prototype, "restore").mockRejectedValue(new Error("the backup is read"));
-  const plan = planOf(config, origin, [seen(1), seen(2)]);
+  const plan = buildRestorePlan(config, origin, [seen(1), seen(2)]);
   const archive = (): Readable => Readable.from(["k0s"]);
   const restored = restoreCluster({ ...contextOf("urn"), pool }, plan, archive);
   await expect(restored).rejects.toThrow("the backup is read");
@@ -185,23 +191,26 @@ test("kubelets on hypervisors that the site closes are not contacted", async () 
   const worker = (host: string, index: number) => ({ ...memberOf(index, "worker"), host });
   const members = { kw1: worker("hv1", 11), kw2: worker("hv2", 12), kw3: worker("hv3", 13) };
   const cluster = { name: "production", drain: {}, members };
-  const pool = new HostPool(configSchema.parse({ hosts, agent: false, cluster }));
+  const pool = new HostPool(localConfigSchema.parse({ hosts, agent: false, cluster }));
   const contacted: string[] = [];
   pool.guest = (_, { name }) => {
     contacted.push(name);
     throw new ProviderError("unreachable", `${name}: no answer`);
   };
   const { controllers } = view([{ ...RUNNING, isRestored: true }]);
-  const finished = finishRestore({ ...contextOf("urn"), pool }, controllers);
+  const finished = finishClusterRestore({ ...contextOf("urn"), pool }, controllers);
   await expect(finished).rejects.toThrow("kc1: no answer");
   expect(contacted).toEqual(["kw1", "kc1"]);
 });
 
 test("without a recorded cluster, only controllers without data get a backup", () => {
   const empty = seen(1, { k0s: EMPTY });
-  const plan = (...controllers: Controller[]) => planOf(config, origin, controllers, false);
-  expect(() => refuseOther(config, origin)).not.toThrow();
-  expect(() => refuseOther(config, { ...origin, cluster: "staging" })).toThrow(/not of production/);
+  const plan = (...controllers: Controller[]) =>
+    buildRestorePlan(config, origin, controllers, false);
+  expect(() => refuseForeignBackup(config, origin)).not.toThrow();
+  expect(() => refuseForeignBackup(config, { ...origin, cluster: "staging" })).toThrow(
+    /not of production/,
+  );
   expect(plan(empty).target.name).toBe("kc1");
   expect(() => plan(empty, seen(2))).toThrow(
     "kc2 has data of a cluster that the stack has not recorded; nothing was changed",
@@ -211,14 +220,14 @@ test("without a recorded cluster, only controllers without data get a backup", (
 });
 
 test("a controller that the site does not have is refused", () => {
-  expect(() => planOf(config, { ...origin, address: "192.0.2.99" }, [seen(1), seen(2)])).toThrow(
-    "the backup was made by the controller at 192.0.2.99, which is not in the site",
-  );
+  expect(() =>
+    buildRestorePlan(config, { ...origin, address: "192.0.2.99" }, [seen(1), seen(2)]),
+  ).toThrow("the backup was made by the controller at 192.0.2.99, which is not in the site");
 });
 
 test("another controller that may run stops the restore", () => {
   const beside = (more: Partial<Controller>) => () =>
-    planOf(config, origin, [seen(1), seen(2, more)]);
+    buildRestorePlan(config, origin, [seen(1), seen(2, more)]);
   expect(beside(absent("silent"))).toThrow("kc2: no answer");
   expect(beside(absent("not contacted"))).toThrow("kc2: not contacted; nothing was changed");
   // Its VM starts again with the old data, also if it is made anew.
@@ -227,7 +236,9 @@ test("another controller that may run stops the restore", () => {
   for (const gone of [absent("no k0s"), { ...absent("not contacted"), isForgotten: true }]) {
     expect(beside(gone)().others).toEqual([]);
   }
-  expect(() => planOf(config, origin, [seen(1, absent("no VM")), seen(2)])).toThrow("kc1: no VM");
+  expect(() => buildRestorePlan(config, origin, [seen(1, absent("no VM")), seen(2)])).toThrow(
+    "kc1: no VM",
+  );
 });
 
 test("an imported controller stops the restore, also if another one gets the backup", () => {
@@ -236,7 +247,7 @@ test("an imported controller stops the restore, also if another one gets the bac
     [seen(1, imported), seen(2)],
     [seen(1), seen(2, imported)],
   ]) {
-    expect(() => planOf(config, origin, controllers)).toThrow(
+    expect(() => buildRestorePlan(config, origin, controllers)).toThrow(
       /^kc\d was imported, and its k0s could create another cluster.*; nothing was changed/,
     );
   }

@@ -1,6 +1,6 @@
 /** What a preview says about a changed range of Services. */
-import { clusterSchema } from "../../../../../contract/resources/config";
-import { checkServiceRange } from "../../../../../provider/resources/k0sCluster/serviceRange";
+import { clusterConfigSchema } from "../../../../../contract/resources/config";
+import { checkServiceRangeChange } from "../../../../../provider/resources/k0sCluster/serviceRange";
 import { serviceObject } from "../../../../serviceObjects";
 import { contextOf } from "../../context";
 
@@ -15,7 +15,7 @@ function clusterOf(running = true) {
   const warnings: string[] = [];
   const context = contextOf("K0sCluster", { warning: (_, text) => void warnings.push(text) });
   const members = { kc1: { host: "h", address: at(21), role: "controller", running } };
-  const config = clusterSchema.parse({ name: "lab", members, drain: {}, running });
+  const config = clusterConfigSchema.parse({ name: "lab", members, drain: {}, running });
   const list = jest.fn((path: string) =>
     Promise.resolve(path.endsWith("/services") ? SERVICES : []),
   );
@@ -24,7 +24,7 @@ function clusterOf(running = true) {
     cluster: () => ({ config, objects: () => ({ list }) }),
   });
   const change = (range?: number[]): Promise<void> =>
-    checkServiceRange(
+    checkServiceRangeChange(
       context,
       { name: "lab", ...(range && { serviceAddresses: range.map(at) }) },
       { serviceAddresses: [200, 201, 202].map(at) },

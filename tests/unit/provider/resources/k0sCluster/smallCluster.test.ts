@@ -1,19 +1,19 @@
 /** Clusters of one or two controllers: k0s stopped by hand or by the site, and a new identity. */
-import { clusterSchema } from "../../../../../contract/resources/config";
+import { clusterConfigSchema } from "../../../../../contract/resources/config";
 import type { Inputs } from "../../../../../contract/resources/k0sCluster";
 import type { Context } from "../../../../../provider/lifecycle/resource";
-import { withoutStoppedApi } from "../../../../../provider/lifecycle/stoppedApi";
-import { k0sCluster } from "../../../../../provider/resources/k0sCluster";
-import { lossWarnings } from "../../../../../provider/resources/k0sCluster/health";
-import { refuseNewIdentity } from "../../../../../provider/resources/k0sCluster/newIdentity";
-import { stateOf } from "../../../../../provider/resources/k0sCluster/observed";
+import { guardAgainstStoppedApi } from "../../../../../provider/lifecycle/stoppedApi";
+import { k0sClusterResource } from "../../../../../provider/resources/k0sCluster";
+import { dataLossWarnings } from "../../../../../provider/resources/k0sCluster/health";
+import { refuseNewEtcdIdentity } from "../../../../../provider/resources/k0sCluster/newIdentity";
+import { k0sClusterState } from "../../../../../provider/resources/k0sCluster/observed";
 import {
   awaitedControllers,
-  planOfCluster,
+  planClusterSteps,
 } from "../../../../../provider/resources/k0sCluster/plan";
-import { k0sNode } from "../../../../../provider/resources/k0sNode";
-import { JOINING } from "../../../../../provider/resources/k0sNode/state";
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
+import { JOINING_STATE } from "../../../../../provider/resources/k0sNode/state";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
 import { vmFacts } from "../../../../grpc/vmFacts";
 import { wantedOf } from "../../clusterStandIns";
 import { contextOf } from "../../context";
@@ -25,7 +25,7 @@ const SILENT = { ...RUNNING, isApiReady: false };
 
 function contextWith(members: object): Context {
   const context = contextOf("urn");
-  const cluster = clusterSchema.parse({ name: "production", members, drain: {} });
+  const cluster = clusterConfigSchema.parse({ name: "production", members, drain: {} });
   Object.assign(context.pool.config, { cluster });
   return context;
 }
@@ -34,8 +34,8 @@ describe("k0s that was stopped by hand", () => {
   function started(...given: Given[]): string[] {
     const site = wanted(given.length);
     const urn = "urn:pulumi:lab::pulumi-microvm::microvm:index:K0sCluster::cluster";
-    const state = stateOf({ urn }, site, view(given), undefined);
-    const drift = state === undefined ? [] : k0sCluster.drift(site, state);
+    const state = k0sClusterState({ urn }, site, view(given), undefined);
+    const drift = state === undefined ? [] : k0sClusterResource.drift(site, state);
     return drift.filter((path) => path.startsWith("unavailable"));
   }
 
@@ -54,13 +54,13 @@ describe("k0s that was stopped by hand", () => {
   });
 
   test("does not block the steps that follow its start", () => {
-    const plan = planOfCluster(wanted(1, 1), view([IDLE]), wanted(1));
+    const plan = planClusterSteps(wanted(1, 1), view([IDLE]), wanted(1));
     expect(plan.steps).toMatchObject([{ action: "join", names: ["kw1"] }]);
   });
 
   test("is no reason for a restore, unlike lost data", () => {
-    expect(lossWarnings(wanted(3), view([IDLE, IDLE, EMPTY]))).toEqual([]);
-    expect(lossWarnings(wanted(3), view([IDLE, EMPTY, EMPTY]))).toEqual([
+    expect(dataLossWarnings(wanted(3), view([IDLE, IDLE, EMPTY]))).toEqual([]);
+    expect(dataLossWarnings(wanted(3), view([IDLE, EMPTY, EMPTY]))).toEqual([
       expect.stringMatching(/data is gone on kc2, kc3.*restore a backup/),
     ]);
   });
@@ -69,14 +69,16 @@ describe("k0s that was stopped by hand", () => {
 test("while the site stops the API, a worker keeps its state and cannot change", async () => {
   const kc1 = { host: "h", address: address(1), role: "controller", running: false };
   const context = contextWith({ kc1 });
-  const resource = withoutStoppedApi(k0sNode);
+  const resource = guardAgainstStoppedApi(k0sNodeResource);
   const worker = wantedOf("kw1");
-  expect(await resource.observe(context, worker, JOINING)).toBe(JOINING);
+  expect(await resource.observe(context, worker, JOINING_STATE)).toBe(JOINING_STATE);
   await expect(resource.observe(context, worker, undefined)).rejects.toMatchObject({
     reason: "input",
     remedy: "Remove running: false of kc1, and run up. Then set it again.",
   });
-  expect(() => resource.refuse?.(context, worker, JOINING, JOINING, worker)).toThrow("kw1");
+  expect(() => resource.refuse?.(context, worker, JOINING_STATE, JOINING_STATE, worker)).toThrow(
+    "kw1",
+  );
 });
 
 describe("a new identity", () => {
@@ -85,10 +87,10 @@ describe("a new identity", () => {
     const { kc1 } = before.members;
     const members = { ...before.members, ...(kc1 && { kc1: { ...kc1, ...change } }) };
     const context = contextWith({ kc1: { host: "h", role: "controller", ...kc1, ...change } });
-    const host = parseFacts("h", vmFacts({ name: "kc1", phase: "ready", hostKey: "" }), 1);
+    const host = parseHostFacts("h", vmFacts({ name: "kc1", phase: "ready", hostKey: "" }), 1);
     const reading = (facts: object) => () => ({ read: () => Promise.resolve(facts) });
     Object.assign(context.pool, { get: reading(host), guest: reading({ k0s: seen?.k0s }) });
-    return refuseNewIdentity(context, { ...before, members }, before);
+    return refuseNewEtcdIdentity(context, { ...before, members }, before);
   }
   const MOVED = { address: address(5) };
 

@@ -1,7 +1,7 @@
 /** The wait for a worker after the start of a stopped cluster. */
 import { pause } from "../../../../../base/wait";
 import type { K0sFacts } from "../../../../../clients/k0s/k0sGuest";
-import { awaitReturn } from "../../../../../provider/resources/k0sCluster/start";
+import { awaitMemberStart } from "../../../../../provider/resources/k0sCluster/start";
 import { ClusterStandIn, EMPTY, GuestStandIn, node, observedOf } from "../../clusterStandIns";
 import { contextOf } from "../../context";
 
@@ -13,7 +13,7 @@ function startWith(facts: Partial<K0sFacts>) {
   const cluster = new ClusterStandIn(observedOf([node("w1")], [], []), [], guest);
   cluster.kube.kubeletRenewal = () => Promise.resolve("12:00");
   const call = contextOf("K0sCluster");
-  const ended = awaitReturn(
+  const ended = awaitMemberStart(
     { call, cluster, rollout: cluster.rollout, pollMs: 1 },
     WORKER,
     guest,

@@ -1,6 +1,6 @@
 /** The settings of a running cluster that the site must have too, before it is taken over. */
 import { wanted } from "./clusterViews";
-import { refuseOtherNetwork } from "../../../../../provider/resources/k0sCluster/refusals";
+import { refuseOtherK0sNetwork } from "../../../../../provider/resources/k0sCluster/refusals";
 
 const NETWORK = {
   provider: "custom",
@@ -16,7 +16,7 @@ const statusOf = (more: object): string => {
   return JSON.stringify({ Role: "controller", ClusterConfig: { spec } });
 };
 
-const refuse = (more: object): void => refuseOtherNetwork(wanted(1), statusOf(more));
+const refuse = (more: object): void => refuseOtherK0sNetwork(wanted(1), statusOf(more));
 
 test("a cluster with the settings of the site is taken over", () => {
   expect(() => refuse({})).not.toThrow();
@@ -37,7 +37,7 @@ test.each([
 
 test("an answer that cannot be read is not part of the error", () => {
   for (const text of ["hunter2", "null", statusOf({ podCIDR: 1 })]) {
-    expect(() => refuseOtherNetwork(wanted(1), text)).toThrow(
+    expect(() => refuseOtherK0sNetwork(wanted(1), text)).toThrow(
       /^production: k0s does not show how its network is configured$/,
     );
   }

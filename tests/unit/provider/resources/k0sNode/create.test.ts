@@ -1,14 +1,14 @@
 /** A member whose join or change was interrupted: the state has it, and the next run ends it. */
 import { ok } from "node:assert";
 import { InitFailed, ProviderError } from "../../../../../base/errors";
-import { Rollout } from "../../../../../provider/rollout/rollout";
-import { bind } from "../../../../../provider/lifecycle/lifecycle";
+import { MemberRollout } from "../../../../../provider/rollout/rollout";
+import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
 import type { Context } from "../../../../../provider/lifecycle/resource";
-import { k0sNode } from "../../../../../provider/resources/k0sNode";
-import { hasJoined, joinCluster } from "../../../../../provider/resources/k0sNode/join";
-import type { Joining } from "../../../../../provider/resources/k0sNode/join";
+import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
+import { hasJoinedCluster, joinCluster } from "../../../../../provider/resources/k0sNode/join";
+import type { ClusterJoinTask } from "../../../../../provider/resources/k0sNode/join";
 import type { EtcdMember } from "../../../../../clients/kube/objects";
-import { toMap } from "../../../../../base/wire";
+import { toPropertyMap } from "../../../../../base/wire";
 import { contextOf } from "../../context";
 import {
   ClusterStandIn,
@@ -22,8 +22,8 @@ import {
 
 jest.mock("../../../../../provider/resources/k0sNode/join");
 
-const wanted = toMap(wantedOf("kw1"));
-const node = bind(k0sNode);
+const wanted = toPropertyMap(wantedOf("kw1"));
+const node = withPulumiLifecycle(k0sNodeResource);
 const vmState = { pending: "", running: true, runner: "", stale: false };
 const failure = new ProviderError("deadline", "kw1: timed out");
 const endToken = (): Promise<void> => Promise.resolve();
@@ -37,12 +37,12 @@ beforeEach(() => {
   context = { ...contextOf("urn"), signal: run.signal };
   const observed = observedOf([], [etcdMember("kc1")], ["kc1"]);
   const cluster = new ClusterStandIn(observed, [], new GuestStandIn("kc1", EMPTY));
-  const rollout = new Rollout(cluster.config, 50);
+  const rollout = new MemberRollout(cluster.config, 50);
   Object.assign(context.pool, { cluster: () => cluster, rollout: () => rollout });
 });
 
 function joinFails(hasBegun: boolean): void {
-  jest.mocked(joinCluster).mockImplementation(({ onBegin }: Joining) => {
+  jest.mocked(joinCluster).mockImplementation(({ onBegin }: ClusterJoinTask) => {
     if (hasBegun) onBegin?.();
     run.abort();
     return Promise.reject(failure);
@@ -62,7 +62,7 @@ test("a join that has begun is recorded until the cluster lists it, or it leaves
 });
 
 test("a controller whose leave was interrupted is recorded until its object is gone", async () => {
-  const inputs = toMap(wantedOf("kc2", { role: "controller" }));
+  const inputs = toPropertyMap(wantedOf("kc2", { role: "controller" }));
   const state = { ...inputs, ...vmState, status: "ready", memberId: "b", labels: {}, taints: [] };
   const seen = async (...etcd: EtcdMember[]): Promise<unknown> => {
     const observed = observedOf([], [etcdMember("kc1"), ...etcd], ["kc1"]);
@@ -81,12 +81,12 @@ test("a join that was refused is not", async () => {
 
 test("an interrupted join goes on before another controller joins", async () => {
   const order: string[] = [];
-  jest.mocked(joinCluster).mockImplementation(({ wanted: { name } }: Joining) => {
+  jest.mocked(joinCluster).mockImplementation(({ wanted: { name } }: ClusterJoinTask) => {
     order.push(name);
     return Promise.reject(new ProviderError("checks", `${name}: refused`));
   });
-  const kc4 = toMap(wantedOf("kc4", { role: "controller" }));
-  const kc5 = toMap(wantedOf("kc5", { role: "controller" }));
+  const kc4 = toPropertyMap(wantedOf("kc4", { role: "controller" }));
+  const kc5 = toPropertyMap(wantedOf("kc5", { role: "controller" }));
   const state = { ...kc5, ...vmState, status: "incomplete", memberId: "" };
   await Promise.allSettled([
     node.create(context, kc4, false),
@@ -97,8 +97,8 @@ test("an interrupted join goes on before another controller joins", async () => 
 
 test("the founder is recorded without a turn among the controllers", async () => {
   jest.mocked(joinCluster).mockReset();
-  jest.mocked(hasJoined).mockResolvedValueOnce(true);
-  const founder = toMap(wantedOf("kc1", { role: "controller" }));
+  jest.mocked(hasJoinedCluster).mockResolvedValueOnce(true);
+  const founder = toPropertyMap(wantedOf("kc1", { role: "controller" }));
   const { properties } = await node.create(context, founder, false);
   expect(properties).toMatchObject({ status: "ready", memberId: "id-kc1" });
   expect(joinCluster).not.toHaveBeenCalled();
@@ -108,12 +108,12 @@ test("a controller joins while the token of another one ends", async () => {
   const observed = observedOf([], [etcdMember("kc4"), etcdMember("kc5")], ["kc4", "kc5"]);
   let begin = (): void => undefined;
   const secondJoins = new Promise<void>((go) => (begin = go));
-  jest.mocked(joinCluster).mockImplementation(({ wanted: { name } }: Joining) => {
+  jest.mocked(joinCluster).mockImplementation(({ wanted: { name } }: ClusterJoinTask) => {
     if (name === "kc5") begin();
     return Promise.resolve({ observed, endToken: () => secondJoins });
   });
   const create = (name: string) =>
-    node.create(context, toMap(wantedOf(name, { role: "controller" })), false);
+    node.create(context, toPropertyMap(wantedOf(name, { role: "controller" })), false);
   const created = await Promise.all(["kc4", "kc5"].map(create));
   expect(created.map(({ id }) => id)).toEqual(["production/kc4", "production/kc5"]);
 });
@@ -128,7 +128,7 @@ test.each([
   Object.assign(context.pool, { cluster: () => cluster });
   jest.mocked(joinCluster).mockReset().mockResolvedValue({ observed, endToken });
   const vm = { ...vmState, pending };
-  const state = toMap({ ...wantedOf("kw1"), status: "ready", memberId: "", ...vm });
+  const state = toPropertyMap({ ...wantedOf("kw1"), status: "ready", memberId: "", ...vm });
   await node.update(context, { state, inputs: wanted }, wanted, false);
   expect(joinCluster).toHaveBeenCalledTimes(times);
 });

@@ -1,30 +1,30 @@
 /** No member joins on an object that only a finalizer keeps. */
-import { etcdMembersOf, nodeOf } from "../../../../../clients/kube/objects";
+import { parseEtcdMembers, parseKubeNode } from "../../../../../clients/kube/objects";
 import {
-  refuseBeingDeleted,
-  warnOfLeftovers,
+  refuseNodeBeingDeleted,
+  warnOfStuckFinalizers,
 } from "../../../../../provider/resources/k0sNode/finalizers";
 import { joinCluster } from "../../../../../provider/resources/k0sNode/join";
-import { stateOf } from "../../../../../provider/resources/k0sNode/state";
+import { k0sNodeState } from "../../../../../provider/resources/k0sNode/state";
 import { ClusterStandIn, EMPTY, GuestStandIn, observedOf, wantedOf } from "../../clusterStandIns";
 import { contextOf } from "../../context";
 
 const wanted = wantedOf("kw1");
 const kept = { name: "kw1", finalizers: ["example.org/storage"] };
 const metadata = { ...kept, deletionTimestamp: "2026-01-01T00:00:00Z" };
-const DELETED = observedOf([nodeOf({ metadata })], [], []);
+const DELETED = observedOf([parseKubeNode({ metadata })], [], []);
 const clusterOf = () => new ClusterStandIn(DELETED, [], new GuestStandIn("kc1", EMPTY));
 
 test("a Node or an EtcdMember that is being deleted is refused, but no finalizer alone", () => {
-  expect(() => refuseBeingDeleted(wanted, DELETED)).toThrow(/storage [^]*patch node\/kw1 /);
-  const etcd = observedOf([], etcdMembersOf({ items: [{ metadata }] }), []);
-  expect(() => refuseBeingDeleted(wanted, etcd)).toThrow("patch etcdmember/kw1 ");
-  const stays = observedOf([nodeOf({ metadata: kept })], [], []);
-  expect(() => refuseBeingDeleted(wanted, stays)).not.toThrow();
+  expect(() => refuseNodeBeingDeleted(wanted, DELETED)).toThrow(/storage [^]*patch node\/kw1 /);
+  const etcd = observedOf([], parseEtcdMembers({ items: [{ metadata }] }), []);
+  expect(() => refuseNodeBeingDeleted(wanted, etcd)).toThrow("patch etcdmember/kw1 ");
+  const stays = observedOf([parseKubeNode({ metadata: kept })], [], []);
+  expect(() => refuseNodeBeingDeleted(wanted, stays)).not.toThrow();
 });
 
 test("a member whose Node somebody has deleted shows that", () => {
-  expect(stateOf(wanted, DELETED)?.status).toBe("being deleted");
+  expect(k0sNodeState(wanted, DELETED)?.status).toBe("being deleted");
 });
 
 test("a join changes nothing while the old Node is there", async () => {
@@ -41,8 +41,8 @@ test("a leave warns of the Node, unless the finalizer ends in time", async () =>
   Object.assign(context.pool, { cluster: () => cluster });
   const observeAgain = jest.spyOn(cluster, "observeAgain");
   observeAgain.mockResolvedValueOnce(DELETED).mockResolvedValueOnce(observedOf([], [], []));
-  await warnOfLeftovers(context, wanted);
+  await warnOfStuckFinalizers(context, wanted);
   expect(warning).not.toHaveBeenCalled();
-  await warnOfLeftovers({ ...context, workSeconds: 0.02 }, wanted);
+  await warnOfStuckFinalizers({ ...context, workSeconds: 0.02 }, wanted);
   expect(warning).toHaveBeenCalledWith("urn", expect.stringMatching(/kw1 has left, .*storage/));
 });

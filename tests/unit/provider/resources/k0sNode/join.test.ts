@@ -3,7 +3,7 @@ import { X509Certificate } from "node:crypto";
 import type { EtcdMember } from "../../../../../clients/kube/objects";
 import type { K0sFacts } from "../../../../../clients/k0s/k0sGuest";
 import { ProviderError } from "../../../../../base/errors";
-import { hasJoined, joinCluster } from "../../../../../provider/resources/k0sNode/join";
+import { hasJoinedCluster, joinCluster } from "../../../../../provider/resources/k0sNode/join";
 import { contextOf } from "../../context";
 import { identity } from "../../../clients/kube/apiServer";
 import {
@@ -125,8 +125,8 @@ test.each<[string, Partial<K0sFacts>, boolean]>([
     wanted: founder,
   };
   kc1.facts = { ...CONTROLLER, ...more };
-  expect(await hasJoined(joining, cluster.observed)).toBe(expected);
-  expect(await hasJoined(joining, observedOf([], [], []))).toBe(false);
+  expect(await hasJoinedCluster(joining, cluster.observed)).toBe(expected);
+  expect(await hasJoinedCluster(joining, observedOf([], [], []))).toBe(false);
 });
 
 test("others that change can see who joins, as long as it takes", async () => {

@@ -2,13 +2,13 @@
 import type { NodePatch } from "../../../../../clients/kube/client";
 import type { KubeNode } from "../../../../../clients/kube/objects";
 import {
-  MANAGED,
-  labelsAndTaintsOn,
+  MANAGED_NODE_ANNOTATION,
+  managedLabelsAndTaints,
   labelsAndTaintsPatch,
   replacedLabels,
 } from "../../../../../provider/resources/k0sNode/labelsAndTaints";
 import type { LabelsAndTaints } from "../../../../../provider/resources/k0sNode/labelsAndTaints";
-import { stateAfter, stateOf } from "../../../../../provider/resources/k0sNode/state";
+import { refreshedNodeState, k0sNodeState } from "../../../../../provider/resources/k0sNode/state";
 import { node, observedOf, wantedOf } from "../../clusterStandIns";
 
 const NONE: LabelsAndTaints = { labels: {}, taints: [] };
@@ -50,7 +50,7 @@ const apply = (from: KubeNode, wanted: LabelsAndTaints, recorded?: LabelsAndTain
 
 test("nothing is to do on a node without marks of ours", () => {
   expect(labelsAndTaintsPatch(node("kw1", THEIRS), NONE)).toBeUndefined();
-  expect(labelsAndTaintsOn(node("kw1", THEIRS), NONE)).toEqual(NONE);
+  expect(managedLabelsAndTaints(node("kw1", THEIRS), NONE)).toEqual(NONE);
 });
 
 test("labels of others that the site replaces are known", () => {
@@ -69,7 +69,7 @@ test("marks come, and what others set stays with its time", () => {
     { key: "dedicated", value: "gpu", effect: "NoSchedule" },
     { key: "slow", value: "", effect: "NoExecute" },
   ]);
-  expect(labelsAndTaintsOn(after, WANTED)).toEqual(WANTED);
+  expect(managedLabelsAndTaints(after, WANTED)).toEqual(WANTED);
   expect(labelsAndTaintsPatch(after, WANTED)).toBeUndefined();
 });
 
@@ -78,13 +78,13 @@ test("marks that leave the site are removed, and no others", () => {
   // A person's label with a key that the site does not manage.
   const theirs = { ...marked, labels: { ...marked.labels, people: "x" } };
   const one: LabelsAndTaints = { labels: { zone: "b" }, taints: ["slow:NoExecute"] };
-  expect(labelsAndTaintsOn(theirs, one, WANTED)).toEqual({
+  expect(managedLabelsAndTaints(theirs, one, WANTED)).toEqual({
     labels: WANTED.labels,
     taints: ["slow:NoExecute", "dedicated=gpu:NoSchedule"],
   });
   const after = apply(theirs, one, WANTED);
   expect(after.labels).toEqual({ ...THEIRS.labels, zone: "b", people: "x" });
-  expect(labelsAndTaintsOn(after, one, WANTED)).toEqual(one);
+  expect(managedLabelsAndTaints(after, one, WANTED)).toEqual(one);
   const cleared = apply(after, NONE, one);
   expect(cleared).toEqual({ ...node("kw1", THEIRS), labels: { ...THEIRS.labels, people: "x" } });
 });
@@ -92,7 +92,7 @@ test("marks that leave the site are removed, and no others", () => {
 test("a changed value is drift, and a label of the same key is taken over", () => {
   const marked = apply(node("kw1", { labels: { zone: "old" } }), WANTED);
   const changed = { ...marked, labels: { ...marked.labels, zone: "b" }, taints: [] };
-  expect(labelsAndTaintsOn(changed, WANTED)).toEqual({
+  expect(managedLabelsAndTaints(changed, WANTED)).toEqual({
     labels: { ...WANTED.labels, zone: "b" },
     taints: [],
   });
@@ -102,25 +102,25 @@ test("a changed value is drift, and a label of the same key is taken over", () =
 test("both spellings of a taint without a value are the same", () => {
   const spelled: LabelsAndTaints = { labels: {}, taints: ["slow=:NoExecute"] };
   const marked = apply(node("kw1"), spelled);
-  expect(labelsAndTaintsOn(marked, spelled)).toEqual(spelled);
+  expect(managedLabelsAndTaints(marked, spelled)).toEqual(spelled);
   expect(labelsAndTaintsPatch(marked, { ...spelled, taints: ["slow:NoExecute"] })).toBeUndefined();
 });
 
 test("the state lists marks that have left the site, until they are removed", () => {
   const observed = observedOf([apply(node("kw1", THEIRS), WANTED)], [], []);
   const marks = { labels: { ...WANTED.labels }, taints: [...WANTED.taints] };
-  const recorded = stateOf(wantedOf("kw1", marks), observed);
-  expect(stateAfter(wantedOf("kw1"), observed, undefined, recorded)).toMatchObject(marks);
+  const recorded = k0sNodeState(wantedOf("kw1", marks), observed);
+  expect(refreshedNodeState(wantedOf("kw1"), observed, undefined, recorded)).toMatchObject(marks);
 });
 
 test("a kubelet cannot change its annotations to remove what others have set", () => {
   const claimed = { labels: ["people"], taints: ["quarantine:NoExecute"] };
   const from = node("kw1", {
-    annotations: { [MANAGED]: JSON.stringify(claimed) },
+    annotations: { [MANAGED_NODE_ANNOTATION]: JSON.stringify(claimed) },
     labels: { people: "x" },
     taints: [{ key: "quarantine", value: "", effect: "NoExecute" }],
   });
-  expect(labelsAndTaintsOn(from, WANTED, WANTED)).toEqual(NONE);
+  expect(managedLabelsAndTaints(from, WANTED, WANTED)).toEqual(NONE);
   const after = apply(from, WANTED, WANTED);
   expect(after.labels).toEqual({ ...from.labels, ...WANTED.labels });
   expect(after.taints).toContainEqual(from.taints[0]);

@@ -1,7 +1,7 @@
 /** Leaves against stand-ins: the order of what is done, dead members, revoked leaves. */
 import type { K0sRole } from "../../../../../contract/names";
 import { leaveCluster } from "../../../../../provider/resources/k0sNode/leave";
-import type { GuestStatus } from "../../../../../provider/resources/k0sNode/leave";
+import type { LeavingGuest } from "../../../../../provider/resources/k0sNode/leave";
 import type { EtcdMember } from "../../../../../clients/kube/objects";
 import { contextOf } from "../../context";
 import {
@@ -35,10 +35,10 @@ beforeEach(() => {
   cluster.after = (call) => done.push(call);
 });
 
-const OFF: GuestStatus = { isStopped: true };
-const SILENT: GuestStatus = { isStopped: false, silence: "no answer from sshd" };
+const OFF: LeavingGuest = { isStopped: true };
+const SILENT: LeavingGuest = { isStopped: false, silence: "no answer from sshd" };
 
-function leave(name: string, role: K0sRole, status?: GuestStatus, workSeconds = 2): Promise<void> {
+function leave(name: string, role: K0sRole, status?: LeavingGuest, workSeconds = 2): Promise<void> {
   const call = { ...contextOf("urn"), workSeconds };
   const wanted = wantedOf(name, { role, address: "198.18.0.22" });
   const reached = status ?? { guest, isStopped: false };

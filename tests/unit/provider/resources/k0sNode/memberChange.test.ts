@@ -1,17 +1,17 @@
 /** Members whose VMs change: their turns end when they are back, and workers are upgraded last. */
 import type { K0sFacts } from "../../../../../clients/k0s/k0sGuest";
 import { ProviderError } from "../../../../../base/errors";
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
-import type { Closed } from "../../../../../base/configSchema";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
+import type { ClosedHostReason } from "../../../../../base/configSchema";
 import type { Context } from "../../../../../provider/lifecycle/resource";
-import { k0sNode } from "../../../../../provider/resources/k0sNode";
+import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
 import { changeMember } from "../../../../../provider/resources/k0sNode/change";
-import { refuseChange } from "../../../../../provider/resources/k0sNode/preview";
+import { refuseMemberChange } from "../../../../../provider/resources/k0sNode/preview";
 import { joinCluster } from "../../../../../provider/resources/k0sNode/join";
 import type { Inputs } from "../../../../../provider/resources/k0sNode/state";
-import { backUpDaily } from "../../../../../provider/resources/member/upgradeBackup";
+import { ensureRecentBackup } from "../../../../../provider/resources/member/upgradeBackup";
 import { activate } from "../../../../../provider/resources/vm/activation";
-import { memberVm } from "../../../../../contract/resources/vm";
+import { memberVmSchema } from "../../../../../contract/resources/vm";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { MACHINE_ID } from "../../../../grpc/scriptedHost";
@@ -32,7 +32,7 @@ jest.mock("../../../../../provider/resources/k0sNode/join");
 jest.mock("../../../../../provider/resources/member/upgradeBackup");
 jest.mock("../../../../../provider/resources/vm/activation");
 
-const vm = memberVm.parse({
+const vm = memberVmSchema.parse({
   runner: storePath("runner"),
   mac: "",
   shareSources: [],
@@ -64,7 +64,7 @@ function contextWith(k0s: Partial<K0sFacts>, more: readonly string[] = []): Cont
   Object.assign(context.pool, {
     cluster: () => cluster,
     rollout: () => cluster.rollout,
-    get: () => ({ read: () => Promise.resolve(parseFacts("h", [...lines, ...more], 1)) }),
+    get: () => ({ read: () => Promise.resolve(parseHostFacts("h", [...lines, ...more], 1)) }),
     guest: () => ({ read, readAgain: read }),
   });
   return context;
@@ -99,7 +99,7 @@ test.each<[string, string, readonly string[]]>([
 ])("a member that is not in the state %s: first %s", async (_, first, more) => {
   jest.mocked(joinCluster).mockReset().mockRejectedValue(new Error("it joins"));
   jest.mocked(activate).mockReset().mockRejectedValue(new Error("the VM changes"));
-  const creation = k0sNode.converge(contextWith({}, more), kw1, undefined, undefined);
+  const creation = k0sNodeResource.converge(contextWith({}, more), kw1, undefined, undefined);
   await expect(creation).rejects.toThrow(first);
 });
 
@@ -111,7 +111,7 @@ test("a member that is not in the state restarts to join, also with onNextBoot",
   const context = contextWith({}, [booted, system, ELSEWHERE]);
   const policy = { ...vm, restart: "", updatePolicy: "onNextBoot" as const };
   const waiting = wantedOf("kw1", { ...own, vm: policy });
-  const creation = k0sNode.converge(context, waiting, undefined, undefined);
+  const creation = k0sNodeResource.converge(context, waiting, undefined, undefined);
   await expect(creation).rejects.toThrow("the VM changes");
 });
 
@@ -153,7 +153,7 @@ test.each([
   ["1.37.3+k0s.2", "a backup is made"],
   ["1.36.4+k0s.0", "the VM changes"],
 ])("the change of a controller to k0s %s: first %s", async (k0sVersion, first) => {
-  jest.mocked(backUpDaily).mockRejectedValue(new Error("a backup is made"));
+  jest.mocked(ensureRecentBackup).mockRejectedValue(new Error("a backup is made"));
   jest.mocked(activate).mockReset().mockRejectedValueOnce(new Error("the VM changes"));
   const context = contextWith({ version: "v1.36.3+k0s.2" });
   const controller = wantedOf("kw1", { ...own, role: "controller+worker", k0sVersion });
@@ -163,7 +163,7 @@ test.each([
 test.each(["worker", "controller"] as const)("no %s is downgraded", async (role) => {
   const context = contextWith({ version: "v1.36.3+k0s" });
   const wanted = wantedOf("kw1", { ...own, role, k0sVersion: "1.35.4+k0s.0" });
-  await expect(refuseChange(context, wanted, undefined)).rejects.toThrow(
+  await expect(refuseMemberChange(context, wanted, undefined)).rejects.toThrow(
     "kw1 would go back from k0s v1.36.3+k0s to 1.35.4+k0s.0",
   );
 });
@@ -173,7 +173,7 @@ test("a controller becomes a worker too only if its new system starts in this ru
     const policy = { ...vm, restart, updatePolicy: "onNextBoot" as const };
     const more = { ...own, closure: storePath("next"), vm: policy };
     const wanted = wantedOf("kw1", { ...more, role: "controller+worker" });
-    return refuseChange(contextWith({}), wanted, { ...wanted, role: was });
+    return refuseMemberChange(contextWith({}), wanted, { ...wanted, role: was });
   };
   await expect(refuse("", "controller")).rejects.toThrow(/kw1: .*onNextBoot.*become a worker/);
   await expect(refuse("", "controller+worker")).resolves.toBeUndefined();
@@ -185,12 +185,12 @@ test("a stopped controller is not contacted before it starts", async () => {
   jest.spyOn(context.pool.cluster(), "observe").mockResolvedValue(observedOf([], [], []));
   const contacted = jest.spyOn(context.pool, "guest");
   const wanted = wantedOf("kw1", { ...own, role: "controller" });
-  await expect(refuseChange(context, wanted, undefined)).resolves.toBeUndefined();
+  await expect(refuseMemberChange(context, wanted, undefined)).resolves.toBeUndefined();
   expect(contacted).not.toHaveBeenCalled();
 });
 
 test("a worker is not upgraded while the host of a controller is in maintenance", async () => {
-  const refuse = (k0sVersion: string, closed: Closed, isReady = true): Promise<void> => {
+  const refuse = (k0sVersion: string, closed: ClosedHostReason, isReady = true): Promise<void> => {
     // The list has the version of a node that is Ready. Otherwise, its guest is asked.
     const context = contextWith({ version: isReady ? "v1.37.3+k0s.2" : "v1.36.3+k0s.2" });
     const version = isReady ? "v1.36.3+k0s" : "v1.37.3+k0s";
@@ -198,7 +198,7 @@ test("a worker is not upgraded while the host of a controller is in maintenance"
     jest.spyOn(context.pool.cluster(), "observe").mockResolvedValue(listed);
     const closedOf = (host: string) => (host === "hv2" ? closed : undefined);
     Object.assign(context.pool, { closed: closedOf });
-    return refuseChange(context, wantedOf("kw1", { ...own, k0sVersion }), undefined);
+    return refuseMemberChange(context, wantedOf("kw1", { ...own, k0sVersion }), undefined);
   };
   await expect(refuse("1.37.3+k0s.2", "in maintenance")).rejects.toThrow(
     /kw1 is not upgraded.*kc2 may be older, and hv2/,

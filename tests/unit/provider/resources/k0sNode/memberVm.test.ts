@@ -1,19 +1,22 @@
 /** Who changes the VM of a member: `MicroVm` until it has joined, then its `K0sNode`. */
-import type { Notice } from "../../../../../contract/notices";
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
-import { bind } from "../../../../../provider/lifecycle/lifecycle";
-import { ownPart, settledFor } from "../../../../../provider/resources/microVm/member";
-import { k0sNode } from "../../../../../provider/resources/k0sNode";
-import { effectOf, pendingOf } from "../../../../../provider/resources/k0sNode/vm";
+import type { ProviderNotice } from "../../../../../contract/notices";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
+import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
+import { ownPart, inputsLeftToK0sNode } from "../../../../../provider/resources/microVm/member";
+import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
+import { vmChangeEffect, pendingOf } from "../../../../../provider/resources/k0sNode/vm";
 import { activate } from "../../../../../provider/resources/vm/activation";
-import { decide, explain } from "../../../../../provider/resources/vm/decision";
-import { asFound, asInstalled } from "../../../../../provider/resources/vm/memberVm";
-import { memberVm } from "../../../../../contract/resources/vm";
-import type { MemberVm } from "../../../../../contract/resources/vm";
-import { stateOf } from "../../../../../provider/resources/vm/state";
-import type { Inputs, State } from "../../../../../provider/resources/vm/state";
-import { toMap } from "../../../../../base/wire";
-import type { ValueMap } from "../../../../../base/wire";
+import { decideVmEffect, explainVmChange } from "../../../../../provider/resources/vm/decision";
+import {
+  importedVmInputs,
+  withInstalledSystem,
+} from "../../../../../provider/resources/vm/memberVm";
+import { memberVmSchema } from "../../../../../contract/resources/vm";
+import type { MemberVmInputs } from "../../../../../contract/resources/vm";
+import { microVmState } from "../../../../../provider/resources/vm/state";
+import type { VmSpec, State } from "../../../../../provider/resources/vm/state";
+import { toPropertyMap } from "../../../../../base/wire";
+import type { WireMap } from "../../../../../base/wire";
 import { urn } from "../../../../grpc/providerProcess";
 import { vmFacts } from "../../../../grpc/vmFacts";
 import { path, runningVm, siteVm } from "../vm/changedVm";
@@ -22,7 +25,7 @@ import { wantedOf } from "../../clusterStandIns";
 import { microVmDrift } from "../../../../../provider/resources/microVm";
 
 const MEMBER = { member: "production" };
-const site = (more: Partial<Inputs> = {}): Inputs => siteVm({ name: "w1", ...MEMBER, ...more });
+const site = (more: Partial<VmSpec> = {}): VmSpec => siteVm({ name: "w1", ...MEMBER, ...more });
 const joined = (more: Partial<State> = {}): State => runningVm({ ...MEMBER, ...more });
 
 const AS_WANTED = {
@@ -37,8 +40,8 @@ test("the record that a VM has joined changes nothing else, also of an imported 
   const state = joined({ member: "", restart: "1", bootedHardware: "" });
   const wanted = site({ restart: "2", hardware: "i" });
   expect(pendingOf({ wanted, state })).toBe("record");
-  const recorded = asInstalled(wanted, state);
-  expect(decide(recorded, state).effect).toBe("nothing");
+  const recorded = withInstalledSystem(wanted, state);
+  expect(decideVmEffect(recorded, state).effect).toBe("nothing");
   expect(recorded).toMatchObject({ runner: state.runner, restart: "1", member: "production" });
 });
 
@@ -49,7 +52,7 @@ test.each<[string, string[]]>([
   const vm = { name: "w1", phase: "ready", hostKey: "ssh-ed25519 AAAA", restart: "2" } as const;
   const recorded = joined({ restart: "1" });
   const seen = (more: string[]): State | undefined =>
-    stateOf(parseFacts("h", more, 1), site(), { urn: urn("MicroVm") }, recorded);
+    microVmState(parseHostFacts("h", more, 1), site(), { urn: urn("MicroVm") }, recorded);
   const unrecorded = vmFacts(vm).filter((line) => !/^(record\tvms|probed)/.test(line));
   expect(seen([...unrecorded, ...lines, "probed"])).toMatchObject({ restart: "1", ...MEMBER });
   expect(seen(vmFacts(vm))).toMatchObject({ restart: "2", member: "" });
@@ -59,7 +62,7 @@ test("an imported VM needs nothing, whatever the site wants of it", () => {
   const wanted = site({ hardware: "i", restart: "2", running: false, bridge: "br0" });
   const state = joined({ bootedHardware: "", taps: ["missing"] });
   expect(pendingOf({ wanted, state })).toBe("stop");
-  expect(pendingOf({ wanted: asFound(wanted, state), state })).toBe("");
+  expect(pendingOf({ wanted: importedVmInputs(wanted, state), state })).toBe("");
 });
 
 test.each<[string, Partial<State>]>([
@@ -68,11 +71,11 @@ test.each<[string, Partial<State>]>([
   ["has an interrupted start", { status: "switching" }],
 ])("an imported VM that %s is left alone", (_, more) => {
   const state = joined(more);
-  expect(pendingOf({ wanted: asFound(site(), state), state })).toBe("");
+  expect(pendingOf({ wanted: importedVmInputs(site(), state), state })).toBe("");
 });
 
 describe("MicroVm", () => {
-  test.each<[string, Partial<Inputs>, Partial<State>]>([
+  test.each<[string, Partial<VmSpec>, Partial<State>]>([
     ["another system", {}, {}],
     ["other hardware", { hardware: "i" }, {}],
     ["a new `restart`", { restart: "2" }, {}],
@@ -81,37 +84,37 @@ describe("MicroVm", () => {
     ["an interrupted change", {}, { status: "switching", stale: true }],
   ])("leaves %s to K0sNode", (_, input, state) => {
     const [wanted, found] = [site(input), joined(state)];
-    expect(decide(ownPart(wanted, found), found).effect).toBe("nothing");
-    expect(explain(ownPart(wanted, found), found)).toBeUndefined();
+    expect(decideVmEffect(ownPart(wanted, found), found).effect).toBe("nothing");
+    expect(explainVmChange(ownPart(wanted, found), found)).toBeUndefined();
     expect(microVmDrift(wanted, found)).toEqual([]);
-    expect(settledFor(wanted, found)).toEqual(
+    expect(inputsLeftToK0sNode(wanted, found)).toEqual(
       expect.arrayContaining(["runner", "toplevel", "restart", "running"]),
     );
   });
 
-  test.each<[string, Partial<Inputs>, Partial<State>, string]>([
+  test.each<[string, Partial<VmSpec>, Partial<State>, string]>([
     ["now", {}, AS_WANTED, "without a restart"],
     ["if K0sNode restarts it", { hardware: "i" }, {}, "from its next start at the latest"],
   ])("sets a memory target %s", (_, input, state, when) => {
     const [wanted, found] = [site({ memoryTargetMiB: 128, ...input }), joined(state)];
-    expect(explain(ownPart(wanted, found), found)).toBe(`w1: memory target, ${when}`);
+    expect(explainVmChange(ownPart(wanted, found), found)).toBe(`w1: memory target, ${when}`);
   });
 
   test("starts a member on its installed system", () => {
     const [wanted, found] = [site({ restart: "2" }), joined(STOPPED)];
     const own = ownPart(wanted, found);
-    expect(decide(own, found).effect).toBe("start");
+    expect(decideVmEffect(own, found).effect).toBe("start");
     expect(own).toMatchObject({ runner: path("runner-a"), restart: "", member: "production" });
-    expect(settledFor(wanted, found)).not.toContain("running");
+    expect(inputsLeftToK0sNode(wanted, found)).not.toContain("running");
   });
 
   test("does not finish an interrupted live switch, also if it sets a memory target", async () => {
     const vm = { name: "w1", phase: "activating", hostKey: "ssh-ed25519 AAAA", ...MEMBER } as const;
-    const facts = parseFacts("h", vmFacts(vm), 1);
+    const facts = parseHostFacts("h", vmFacts(vm), 1);
     const context = contextOf(urn("MicroVm"));
     Object.assign(context.pool, { get: () => ({ operate: () => Promise.resolve(facts) }) });
     const wanted = site({ host: "h", memoryTargetMiB: 128 });
-    const observed = stateOf(facts, wanted, context);
+    const observed = microVmState(facts, wanted, context);
     const found = { facts, observed, isKnown: true };
     const state = await activate(context, ownPart(wanted, observed), found);
     expect(state.status).toBe("activating");
@@ -127,19 +130,19 @@ describe("MicroVm", () => {
     expect(ownPart(site(), found)).toMatchObject({ runner: path("runner-b"), ...MEMBER });
   });
 
-  test.each<[string, Partial<Inputs>, Partial<State>]>([
+  test.each<[string, Partial<VmSpec>, Partial<State>]>([
     ["has not joined", {}, { member: "" }],
     ["has lost its role", { member: undefined }, {}],
   ])("changes a VM that %s", (_, input, state) => {
     const [wanted, found] = [site(input), joined(state)];
-    expect(decide(ownPart(wanted, found), found).effect).toBe("live");
+    expect(decideVmEffect(ownPart(wanted, found), found).effect).toBe("live");
     expect(ownPart(wanted, found).member).toBeUndefined();
-    expect(settledFor(wanted, found)).toEqual([]);
+    expect(inputsLeftToK0sNode(wanted, found)).toEqual([]);
   });
 });
 
 describe("K0sNode", () => {
-  test.each<[string, Partial<Inputs>, Partial<State>, string]>([
+  test.each<[string, Partial<VmSpec>, Partial<State>, string]>([
     ["runs what the site wants", {}, AS_WANTED, ""],
     ["has joined just now", {}, { member: "" }, "record"],
     ["has never joined, and is stopped", { running: false }, { member: "", ...STOPPED }, ""],
@@ -173,14 +176,14 @@ describe("K0sNode", () => {
   });
 
   test("that does not run its installed system changes with its updatePolicy", () => {
-    const of = (updatePolicy: MemberVm["updatePolicy"], imported = false): ValueMap => {
-      const vm = memberVm.parse({ runner: path("runner-b"), updatePolicy });
-      return toMap(wantedOf("w1", { vm, imported }));
+    const of = (updatePolicy: MemberVmInputs["updatePolicy"], imported = false): WireMap => {
+      const vm = memberVmSchema.parse({ runner: path("runner-b"), updatePolicy });
+      return toPropertyMap(wantedOf("w1", { vm, imported }));
     };
     const state = { status: "ready", memberId: "", pending: "", stale: true };
-    const changes = (before: ValueMap, now: ValueMap): string[] =>
+    const changes = (before: WireMap, now: WireMap): string[] =>
       [
-        ...bind(k0sNode)
+        ...withPulumiLifecycle(k0sNodeResource)
           .diff({ ...before, ...state }, before, now, [])
           .keys(),
       ].sort();
@@ -191,7 +194,7 @@ describe("K0sNode", () => {
 
   const old = { closure: path("system-a"), k0sUnit: "u" };
   const next = { closure: path("system-b"), k0sUnit: "u" };
-  test.each<[string, Partial<Inputs>, Partial<State>, object, object | undefined, string]>([
+  test.each<[string, Partial<VmSpec>, Partial<State>, object, object | undefined, string]>([
     ["a package", {}, {}, next, old, "live"],
     ["k0s's configuration", {}, {}, { ...next, k0sUnit: "v" }, old, "restart"],
     ["k0s's version", {}, {}, { ...next, k0sVersion: "1.37.0+k0s.0" }, old, "restart"],
@@ -205,7 +208,7 @@ describe("K0sNode", () => {
   ])("the effect of %s", (_, input, state, now, before, effect) => {
     const found = { wanted: site(input), state: joined(state) };
     const earlier = before && wantedOf("w1", before);
-    expect(effectOf(found, wantedOf("w1", now), earlier)).toBe(effect);
+    expect(vmChangeEffect(found, wantedOf("w1", now), earlier)).toBe(effect);
   });
 
   const live = "the system changes, the hardware does not";
@@ -221,18 +224,18 @@ describe("K0sNode", () => {
     ],
   ])("a preview says that a change %s", async (_, k0sVersion, policy, effect, reason) => {
     const wanted = { runner: path("runner-b"), hardware: "h", closureInfo: path("closure-info") };
-    const vm = memberVm.parse({ ...wanted, liveSwitch: true, ...policy });
+    const vm = memberVmSchema.parse({ ...wanted, liveSwitch: true, ...policy });
     const before = wantedOf("w1", { closure: path("system-a"), vm });
     const inputs = wantedOf("w1", { closure: path("system-b"), vm, k0sVersion });
     const runs = { runner: path("runner-a"), toplevel: path("system-a"), system: path("system-a") };
     const hostKey = "ssh-ed25519 AAAA";
     const lines = vmFacts({ name: "w1", phase: "ready", hostKey, ...runs, ...MEMBER });
-    const facts = parseFacts("h", [`hardware\tw1\t${runs.runner}\th`, ...lines], 1);
-    const notices: Notice[] = [];
+    const facts = parseHostFacts("h", [`hardware\tw1\t${runs.runner}\th`, ...lines], 1);
+    const notices: ProviderNotice[] = [];
     const context = contextOf(urn("K0sNode"), { notice: (one) => notices.push(one) });
     Object.assign(context.pool, { get: () => ({ read: () => Promise.resolve(facts) }) });
     const change = { isNew: false, inputs, before, observed: undefined };
-    expect(await k0sNode.explain?.(context, change)).toMatch(new RegExp(`: ${reason}$`));
+    expect(await k0sNodeResource.explain?.(context, change)).toMatch(new RegExp(`: ${reason}$`));
     expect(notices).toMatchObject([{ kind: "plan", effect, reason }]);
   });
 });

@@ -1,13 +1,13 @@
 /** What a node reports of an API that answers with a failure: of the cluster, not of its host. */
-import type { Notice } from "../../../../../contract/notices";
-import { ClusterAccess } from "../../../../../clients/k0s/access";
-import { clusterSchema } from "../../../../../contract/resources/config";
+import type { ProviderNotice } from "../../../../../contract/notices";
+import { ClusterClient } from "../../../../../clients/k0s/access";
+import { clusterConfigSchema } from "../../../../../contract/resources/config";
 import { ApiFailure } from "../../../../../clients/kube/failure";
 import { InitFailed } from "../../../../../base/errors";
-import { configSchema } from "../../../../../base/configSchema";
+import { localConfigSchema } from "../../../../../base/configSchema";
 import { HostPool } from "../../../../../provider/lifecycle/pool";
-import { bind } from "../../../../../provider/lifecycle/lifecycle";
-import { k0sNode } from "../../../../../provider/resources/k0sNode";
+import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
+import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
 import { contextOf } from "../../context";
 
 const place = { host: "h", address: "192.0.2.31" };
@@ -27,14 +27,19 @@ const node = {
 
 test("a failure of the API is one of the cluster", async () => {
   const members = { kw1: { ...place, role: "worker" } };
-  const cluster = clusterSchema.parse({ name: "production", members, drain: {} });
+  const cluster = clusterConfigSchema.parse({ name: "production", members, drain: {} });
   const host = { address: "192.0.2.1", port: 22, user: "root", hostKey: "ssh-ed25519 AAAA" };
-  const pool = new HostPool(configSchema.parse({ hosts: { h: host }, agent: false, cluster }));
+  const pool = new HostPool(localConfigSchema.parse({ hosts: { h: host }, agent: false, cluster }));
   const failure = new ApiFailure(429, "TooManyRequests", "storage is (re)initializing");
-  const observe = jest.spyOn(ClusterAccess.prototype, "observe").mockRejectedValue(failure);
-  const notices: Notice[] = [];
+  const observe = jest.spyOn(ClusterClient.prototype, "observe").mockRejectedValue(failure);
+  const notices: ProviderNotice[] = [];
   const context = contextOf("urn", { notice: (one) => notices.push(one) });
-  const read = bind(k0sNode).read({ ...context, pool }, "production/kw1", node, node);
+  const read = withPulumiLifecycle(k0sNodeResource).read(
+    { ...context, pool },
+    "production/kw1",
+    node,
+    node,
+  );
   await expect(read).rejects.toBeInstanceOf(InitFailed);
   expect(notices).toMatchObject([{ kind: "failure", host: "cluster production" }]);
   expect(JSON.stringify(notices)).toContain("TooManyRequests: storage is (re)initializing");

@@ -1,11 +1,11 @@
 /** What the hypervisor and the guest of a member that leaves tell about it. */
-import type { Cause } from "../../../../../base/errors";
+import type { ErrorReason } from "../../../../../base/errors";
 import { ProviderError } from "../../../../../base/errors";
 import { parseGuestFacts } from "../../../../../clients/host/facts/guestFacts";
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
 import type { Context } from "../../../../../provider/lifecycle/resource";
-import { refuseToLeave } from "../../../../../provider/resources/k0sCluster/refusals";
-import { k0sNode } from "../../../../../provider/resources/k0sNode";
+import { refuseUnremovableMembers } from "../../../../../provider/resources/k0sCluster/refusals";
+import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
 import { vmFacts } from "../../../../grpc/vmFacts";
 import { contextOf } from "../../context";
 import { wanted as siteOf } from "../k0sCluster/clusterViews";
@@ -30,7 +30,7 @@ beforeEach(() => {
   const healthy = [member("kc1"), member("kw1", { role: "worker" })];
   cluster = new ClusterStandIn(observedOf([], [], []), healthy, new GuestStandIn("kc1", EMPTY));
   Object.assign(context.pool, { cluster: () => cluster, rollout: () => cluster.rollout });
-  const facts = parseFacts("h", vmFacts(RUNNING), 1);
+  const facts = parseHostFacts("h", vmFacts(RUNNING), 1);
   jest.spyOn(context.pool.get("h"), "readAgain").mockResolvedValue(facts);
 });
 
@@ -38,7 +38,7 @@ const nodeIs = (isReady: boolean): void => {
   cluster.observed = observedOf([node("kw1", { isReady })], [], []);
 };
 
-function guestFails(reason: Cause): void {
+function guestFails(reason: ErrorReason): void {
   const failure = new ProviderError(reason, `kw1: ${reason}`);
   jest.spyOn(context.pool.guest("h", wanted), "readAgain").mockRejectedValue(failure);
 }
@@ -49,19 +49,21 @@ const SILENCES = ["unreachable", "deadline"] as const;
 test.each(SILENCES)("a silent guest (%s) is dead if the cluster says so too", async (reason) => {
   guestFails(reason);
   nodeIs(true);
-  await expect(k0sNode.remove(context, wanted, undefined)).rejects.toThrow(
+  await expect(k0sNodeResource.remove(context, wanted, undefined)).rejects.toThrow(
     "cannot be stopped there",
   );
   expect(cluster.done).toEqual([]);
   nodeIs(false);
-  await k0sNode.remove(context, wanted, undefined);
+  await k0sNodeResource.remove(context, wanted, undefined);
   expect(cluster.done).toEqual(["delete node kw1"]);
 });
 
 test("a guest that refuses the login is not dead", async () => {
   guestFails("authentication");
   nodeIs(false);
-  await expect(k0sNode.remove(context, wanted, undefined)).rejects.toThrow("kw1: authentication");
+  await expect(k0sNodeResource.remove(context, wanted, undefined)).rejects.toThrow(
+    "kw1: authentication",
+  );
   expect(cluster.done).toEqual([]);
 });
 
@@ -74,15 +76,15 @@ test("an imported guest stays: its k0s would start again at the next boot", asyn
   jest.spyOn(guest, "read").mockResolvedValue(parseGuestFacts("kw1", lines, 1));
   nodeIs(true);
   const words = "kw1 cannot leave the cluster: it was imported";
-  await expect(k0sNode.remove(context, wanted, undefined)).rejects.toThrow(words);
+  await expect(k0sNodeResource.remove(context, wanted, undefined)).rejects.toThrow(words);
   expect(cluster.done).toEqual([]);
   const site = siteOf(1);
   const kw1 = { host: "h", address: wanted.address, role: wanted.role };
   const before = { ...site, members: { ...site.members, kw1 } };
   const facts = await context.pool.get("h").readAgain(context);
   jest.spyOn(context.pool.get("h"), "read").mockResolvedValue(facts);
-  await expect(refuseToLeave(context, site, before)).rejects.toThrow(words);
-  await refuseToLeave(context, before, before);
+  await expect(refuseUnremovableMembers(context, site, before)).rejects.toThrow(words);
+  await refuseUnremovableMembers(context, before, before);
 });
 
 test("a guest that was busy is looked at again before k0s stops there", async () => {
@@ -97,7 +99,7 @@ test("a guest that was busy is looked at again before k0s stops there", async ()
   const stop = jest.spyOn(guest, "operate").mockRejectedValueOnce(late).mockResolvedValue(facts);
   cluster.healthy = ["kc1", "kc2", "kc3"].map((name) => member(name));
   nodeIs(true);
-  await k0sNode.remove(context, wanted, undefined);
+  await k0sNodeResource.remove(context, wanted, undefined);
   expect([look.mock.calls.length, stop.mock.calls.length]).toEqual([2, 2]);
   expect(cluster.done.at(-1)).toBe("delete node kw1");
 });
@@ -105,9 +107,11 @@ test("a guest that was busy is looked at again before k0s stops there", async ()
 test("a forgotten host that still runs keeps its members", async () => {
   jest.spyOn(context.pool, "closed").mockReturnValue("forgotten");
   nodeIs(true);
-  await expect(k0sNode.forget?.(context, wanted)).rejects.toThrow(/there: h is not contacted/);
+  await expect(k0sNodeResource.forget?.(context, wanted)).rejects.toThrow(
+    /there: h is not contacted/,
+  );
   expect(cluster.done).toEqual([]);
   nodeIs(false);
-  await k0sNode.forget?.(context, wanted);
+  await k0sNodeResource.forget?.(context, wanted);
   expect(cluster.done).toEqual(["delete node kw1"]);
 });

@@ -2,15 +2,15 @@
 import type { K0sRole } from "../../../../../contract/names";
 import type { K0sFacts } from "../../../../../clients/k0s/k0sGuest";
 import {
-  nextStep,
-  refuseClocks,
-  refuseForeignData,
+  nextJoinStep,
+  refuseClockSkew,
+  refuseOtherClusterData,
 } from "../../../../../provider/resources/k0sNode/steps";
-import type { Found, Step } from "../../../../../provider/resources/k0sNode/steps";
+import type { JoinFacts, JoinStep } from "../../../../../provider/resources/k0sNode/steps";
 import { EMPTY, wantedOf } from "../../clusterStandIns";
-import { DESTROYED, REGISTERS_AGAIN } from "../../../../../provider/resources/member/data";
-import { stepsOf } from "../../../../../provider/resources/k0sNode/converge";
-import { JOINING } from "../../../../../provider/resources/k0sNode/state";
+import { STOPPED_BY_DESTROY, REGISTERS_AGAIN } from "../../../../../provider/resources/member/data";
+import { k0sNodeSteps } from "../../../../../provider/resources/k0sNode/converge";
+import { JOINING_STATE } from "../../../../../provider/resources/k0sNode/state";
 import { inputs } from "../../../../../contract/resources/k0sNode";
 import { storePath } from "../../../../grpc/inputs";
 
@@ -19,9 +19,9 @@ const RUNS: Partial<K0sFacts> = { hasData: true, unit: "active", caFingerprint: 
 const ANSWERS: Partial<K0sFacts> = { ...RUNS, version: "v1.36.3+k0s.2" };
 const KEPT: Partial<K0sFacts> = { hasData: true, unit: "inactive", caFingerprint: CA };
 
-type Listed = Partial<Pick<Found, "isVoter" | "isInEtcd" | "hasNode">>;
+type Listed = Partial<Pick<JoinFacts, "isVoter" | "isInEtcd" | "hasNode">>;
 
-function found(role: K0sRole, k0s: Partial<K0sFacts>, listed: Listed = {}): Found {
+function found(role: K0sRole, k0s: Partial<K0sFacts>, listed: Listed = {}): JoinFacts {
   return {
     role,
     isVoter: false,
@@ -37,10 +37,10 @@ const VOTER = { isVoter: true };
 const LEARNER = { isInEtcd: true };
 const NODE = { hasNode: true };
 const LEFT = { ...KEPT, stopped: "it left the cluster" };
-const ENDED = { ...KEPT, stopped: DESTROYED };
+const ENDED = { ...KEPT, stopped: STOPPED_BY_DESTROY };
 const RESTARTS = { ...KEPT, stopped: REGISTERS_AGAIN };
 
-test.each<[string, K0sRole, Partial<K0sFacts>, Listed, Step]>([
+test.each<[string, K0sRole, Partial<K0sFacts>, Listed, JoinStep]>([
   ["a new controller", "controller", {}, {}, "join"],
   ["a new controller with a worker", "controller+worker", {}, {}, "join"],
   ["a controller whose disk was lost", "controller", {}, VOTER, "remove"],
@@ -68,23 +68,23 @@ test.each<[string, K0sRole, Partial<K0sFacts>, Listed, Step]>([
   ["a worker whose node was deleted", "worker", { ...RUNS, token: "dummy" }, {}, "restart"],
   ["files of another cluster without its data", "worker", { caFingerprint: "CC" }, {}, "set-aside"],
 ])("%s", (_, role, k0s, listed, step) => {
-  expect(nextStep(found(role, k0s, listed))).toBe(step);
+  expect(nextJoinStep(found(role, k0s, listed))).toBe(step);
 });
 
 test("data of another cluster is refused", () => {
   const foreign = found("worker", { ...KEPT, caFingerprint: "CC:DD" });
-  expect(() => refuseForeignData("kw1", "production", foreign)).toThrow(
+  expect(() => refuseOtherClusterData("kw1", "production", foreign)).toThrow(
     /kw1 has data.*CA CC:DD, not AA:BB/,
   );
-  refuseForeignData("kw1", "production", found("worker", KEPT));
-  refuseForeignData("kw1", "production", found("worker", { caFingerprint: "CC:DD" }));
+  refuseOtherClusterData("kw1", "production", found("worker", KEPT));
+  refuseOtherClusterData("kw1", "production", found("worker", { caFingerprint: "CC:DD" }));
 });
 
 test("clocks that differ by more than half a minute are refused, in both directions", () => {
   const clock = (name: string, clockOffset: number) => ({ name, clockOffset });
-  refuseClocks(clock("kw1", 100), clock("kc1", 130));
+  refuseClockSkew(clock("kw1", 100), clock("kc1", 130));
   for (const offset of [-60, 60]) {
-    expect(() => refuseClocks(clock("kw1", offset), clock("kc1", 0))).toThrow(
+    expect(() => refuseClockSkew(clock("kw1", offset), clock("kc1", 0))).toThrow(
       "kw1: its clock is 60 s from kc1's clock; nothing was changed",
     );
   }
@@ -96,7 +96,11 @@ test("a member that the site stops does not join, and without an API only its VM
     vm: { runner: storePath("runner"), running: false },
   });
   const first = ["removeFormerNode", "refuseTakenAddress"];
-  expect(stepsOf(stopped, undefined, true)).toEqual([...first, "refuseTakenName", "updateNode"]);
-  expect(stepsOf(stopped, JOINING, true)).toEqual(["change", ...first, "updateNode"]);
-  expect(stepsOf(stopped, JOINING, false)).toEqual(["change"]);
+  expect(k0sNodeSteps(stopped, undefined, true)).toEqual([
+    ...first,
+    "refuseTakenName",
+    "updateNode",
+  ]);
+  expect(k0sNodeSteps(stopped, JOINING_STATE, true)).toEqual(["change", ...first, "updateNode"]);
+  expect(k0sNodeSteps(stopped, JOINING_STATE, false)).toEqual(["change"]);
 });

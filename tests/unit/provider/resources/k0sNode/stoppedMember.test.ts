@@ -1,12 +1,12 @@
 /** A member whose VM the site stops: its labels follow the site all the same. */
-import { CORDONED } from "../../../../../provider/rollout/drain";
+import { CORDON_ANNOTATION } from "../../../../../provider/rollout/drain";
 import type { KubeNode } from "../../../../../clients/kube/objects";
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
-import { bind } from "../../../../../provider/lifecycle/lifecycle";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
+import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
 import type { Context } from "../../../../../provider/lifecycle/resource";
-import { k0sNode } from "../../../../../provider/resources/k0sNode";
-import { memberVm } from "../../../../../contract/resources/vm";
-import { toMap } from "../../../../../base/wire";
+import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
+import { memberVmSchema } from "../../../../../contract/resources/vm";
+import { toPropertyMap } from "../../../../../base/wire";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { MACHINE_ID } from "../../../../grpc/scriptedHost";
@@ -22,7 +22,7 @@ import {
   wantedOf,
 } from "../../clusterStandIns";
 
-const vm = memberVm.parse({
+const vm = memberVmSchema.parse({
   runner: storePath("runner"),
   mac: "",
   shareSources: [],
@@ -35,9 +35,9 @@ const vm = memberVm.parse({
   updatePolicy: "live",
 });
 const own = { machineId: MACHINE_ID, closure: storePath("system"), vm };
-const before = toMap(wantedOf("kw1", own));
-const wanted = toMap(wantedOf("kw1", { ...own, labels: { disk: "nvme" } }));
-const node = bind(k0sNode);
+const before = toPropertyMap(wantedOf("kw1", own));
+const wanted = toPropertyMap(wantedOf("kw1", { ...own, labels: { disk: "nvme" } }));
+const node = withPulumiLifecycle(k0sNodeResource);
 
 /** The VM is stopped on its host. `nodes`: the cluster's nodes. */
 function contextWith(nodes: KubeNode[]): { context: Context; cluster: ClusterStandIn } {
@@ -52,13 +52,13 @@ function contextWith(nodes: KubeNode[]): { context: Context; cluster: ClusterSta
   })
     .filter((line) => !line.startsWith("autostart"))
     .map((line) => line.replace('"running":true', '"running":false'));
-  const host = { read: () => Promise.resolve(parseFacts("h", lines, 1)) };
+  const host = { read: () => Promise.resolve(parseHostFacts("h", lines, 1)) };
   Object.assign(context.pool, { cluster: () => cluster, get: () => host });
   return { context, cluster };
 }
 
 test("its node gets new labels, and stays cordoned until the VM starts", async () => {
-  const annotations = { [CORDONED]: "draining" };
+  const annotations = { [CORDON_ANNOTATION]: "draining" };
   const { context, cluster } = contextWith([nodeOf("kw1", { isReady: false, annotations })]);
   const outputs = { status: "stopped", memberId: "", pending: "", running: false, stale: false };
   const state = { ...before, ...outputs, runner: vm.runner };

@@ -1,11 +1,11 @@
 /** The retries of an upgrade do not push out the backup from before it. */
-import { clusterSchema } from "../../../../../contract/resources/config";
+import { clusterConfigSchema } from "../../../../../contract/resources/config";
 import { backUpBeforeUpgrade } from "../../../../../provider/resources/member/upgradeBackup";
 import { contextOf } from "../../context";
 import { RUNNING, view } from "../k0sCluster/clusterViews";
 
 const member = (host: string) => ({ host, address: "192.0.2.21", role: "controller" });
-const config = clusterSchema.parse({
+const config = clusterConfigSchema.parse({
   name: "production",
   drain: {},
   members: { kc1: member("hv1"), kc2: member("hv2") },

@@ -1,16 +1,16 @@
 /** A VM that loses its role leaves the cluster with the system of a member, and then changes. */
 import { PassThrough } from "node:stream";
 import { ProviderError } from "../../../../../base/errors";
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
-import type { Operation } from "../../../../../clients/host/operation";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
+import type { ScriptOperation } from "../../../../../clients/host/operation";
 import type { Context } from "../../../../../provider/lifecycle/resource";
-import { k0sNode } from "../../../../../provider/resources/k0sNode";
+import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
 import {
-  isLeaving,
-  refuseAbandonedVote,
+  isVmLeaving,
+  refuseAbandonedEtcdVote,
 } from "../../../../../provider/resources/microVm/leavingMember";
-import { microVm } from "../../../../../provider/resources/microVm";
-import type { Inputs, State } from "../../../../../provider/resources/vm/state";
+import { microVmResource } from "../../../../../provider/resources/microVm";
+import type { VmSpec, State } from "../../../../../provider/resources/vm/state";
 import { vmFacts } from "../../../../grpc/vmFacts";
 import { path, runningVm, siteVm } from "../vm/changedVm";
 import { contextOf } from "../../context";
@@ -28,7 +28,7 @@ const ADDRESS = "198.18.0.31";
 const state = (more: Partial<State> = {}): State =>
   runningVm({ address: ADDRESS, member: "production", ...more });
 /** The site has taken its role. */
-const wanted = (more: Partial<Inputs> = {}): Inputs =>
+const wanted = (more: Partial<VmSpec> = {}): VmSpec =>
   siteVm({ host: "h", address: ADDRESS, ...more });
 
 let cluster: ClusterStandIn;
@@ -38,7 +38,7 @@ let operations: string[];
 
 function facts(owner?: string) {
   const vm = { name: "kw1", phase: "ready", hostKey: "ssh-ed25519 AAAA" } as const;
-  return parseFacts("h", vmFacts({ ...vm, ...(owner !== undefined && { member: owner }) }), 1);
+  return parseHostFacts("h", vmFacts({ ...vm, ...(owner !== undefined && { member: owner }) }), 1);
 }
 
 beforeEach(() => {
@@ -60,7 +60,7 @@ beforeEach(() => {
   jest.spyOn(host, "stream").mockImplementation(() => Promise.resolve(new PassThrough()));
   jest.spyOn(host, "read").mockResolvedValue(facts("production"));
   jest.spyOn(host, "readAgain").mockResolvedValue(facts("production"));
-  jest.spyOn(host, "operate").mockImplementation((_, { script, parameters }: Operation) => {
+  jest.spyOn(host, "operate").mockImplementation((_, { script, parameters }: ScriptOperation) => {
     operations.push(`${script} ${parameters["runner"] ?? ""}`);
     expect(cluster.done).toContain("delete node kw1");
     expect(parameters["record"]).not.toContain("production");
@@ -72,7 +72,7 @@ beforeEach(() => {
 
 const update = () => {
   const news = wanted({ updatePolicy: "onNextBoot" });
-  return microVm.converge(context, news, state(), state());
+  return microVmResource.converge(context, news, state(), state());
 };
 
 test("its system changes when its K0sNode has removed it from the cluster", async () => {
@@ -82,7 +82,7 @@ test("its system changes when its K0sNode has removed it from the cluster", asyn
   expect(after).toMatchObject({ runner: path("runner-b"), member: "" });
   const nodes = [node("kw1", { addresses: [ADDRESS], isReady: false })];
   cluster.observed = { ...cluster.observed, nodes: new Map(nodes.map((one) => [one.name, one])) };
-  await k0sNode.remove(context, wantedOf("kw1"), undefined);
+  await k0sNodeResource.remove(context, wantedOf("kw1"), undefined);
   expect(operations).toEqual([`microvm-apply ${path("runner-b")}`]);
 });
 
@@ -93,20 +93,20 @@ test("a VM that has left changes at once, also if its record says nothing of tha
   expect(operations).toEqual([`microvm-apply ${path("runner-b")}`]);
 });
 
-test.each<[string, boolean, Partial<Inputs>, Partial<State>]>([
+test.each<[string, boolean, Partial<VmSpec>, Partial<State>]>([
   ["runs", true, {}, {}],
   ["does not run", false, {}, { running: false }],
   ["never joined", false, {}, { member: "" }],
   ["keeps its role", false, { member: "production" }, {}],
 ])("a VM that %s: leaves first is %s", async (_, expected, input, found) => {
-  await expect(isLeaving(context, wanted(input), state(found))).resolves.toBe(expected);
+  await expect(isVmLeaving(context, wanted(input), state(found))).resolves.toBe(expected);
 });
 
 test("without an API, none has left; without a cluster in the site, none leaves", async () => {
   cluster.observe = () => Promise.reject(new ProviderError("unreachable", "no controller answers"));
-  await expect(isLeaving(context, wanted(), state())).resolves.toBe(true);
+  await expect(isVmLeaving(context, wanted(), state())).resolves.toBe(true);
   Object.assign(context.pool, { config: { ...context.pool.config, cluster: undefined } });
-  await expect(isLeaving(context, wanted(), state())).resolves.toBe(false);
+  await expect(isVmLeaving(context, wanted(), state())).resolves.toBe(false);
 });
 
 describe("a controller whose join nothing has recorded", () => {
@@ -117,9 +117,9 @@ describe("a controller whose join nothing has recorded", () => {
   const words = "kw1 is a controller of production, and the stack has not recorded that it joined";
 
   test("is not removed, and does not restart or stop without its role", async () => {
-    const refuse = (more: Partial<Inputs>, found: Partial<State> = { member: "" }) =>
-      microVm.refuse?.(context, wanted(more), state(found), state(found), undefined);
-    await expect(refuseAbandonedVote(context, cluster, wanted())).rejects.toThrow(words);
+    const refuse = (more: Partial<VmSpec>, found: Partial<State> = { member: "" }) =>
+      microVmResource.refuse?.(context, wanted(more), state(found), state(found), undefined);
+    await expect(refuseAbandonedEtcdVote(context, cluster, wanted())).rejects.toThrow(words);
     await expect(refuse({ hardware: "i" })).rejects.toThrow(words);
     await expect(refuse({ running: false })).rejects.toThrow(words);
     await refuse({});
@@ -130,13 +130,13 @@ describe("a controller whose join nothing has recorded", () => {
   test("is removed if it is the only member: the run was killed while it founded", async () => {
     const left = etcdMember("kc1", { isJoined: false });
     cluster.observed = observedOf([], [left, own], ["kw1"]);
-    await expect(refuseAbandonedVote(context, cluster, wanted())).resolves.toBeUndefined();
+    await expect(refuseAbandonedEtcdVote(context, cluster, wanted())).resolves.toBeUndefined();
   });
 
   test("changes when etcd does not list it, and without an API", async () => {
     cluster.observed = observedOf([], [etcdMember("kc1")], ["kc1"]);
-    await expect(refuseAbandonedVote(context, cluster, wanted())).resolves.toBeUndefined();
+    await expect(refuseAbandonedEtcdVote(context, cluster, wanted())).resolves.toBeUndefined();
     cluster.observe = () => Promise.reject(new ProviderError("unreachable", "no controller"));
-    await expect(refuseAbandonedVote(context, cluster, wanted())).resolves.toBeUndefined();
+    await expect(refuseAbandonedEtcdVote(context, cluster, wanted())).resolves.toBeUndefined();
   });
 });

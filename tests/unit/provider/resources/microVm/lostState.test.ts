@@ -1,9 +1,9 @@
 /** After the loss of the state, a preview shows what happens to VMs that run already. */
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
 import type { Context } from "../../../../../provider/lifecycle/resource";
-import { k0sNode } from "../../../../../provider/resources/k0sNode";
-import { microVm } from "../../../../../provider/resources/microVm";
-import { memberVm } from "../../../../../contract/resources/vm";
+import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
+import { microVmResource } from "../../../../../provider/resources/microVm";
+import { memberVmSchema } from "../../../../../contract/resources/vm";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { vmFacts } from "../../../../grpc/vmFacts";
@@ -13,7 +13,7 @@ import { contextOf } from "../../context";
 
 function contextWith(type: string, lines: string[]): Context {
   const context = contextOf(urn(type));
-  const read = () => Promise.resolve(parseFacts("h", lines, 1));
+  const read = () => Promise.resolve(parseHostFacts("h", lines, 1));
   Object.assign(context.pool, { get: () => ({ read }) });
   return context;
 }
@@ -24,19 +24,21 @@ const CREATED = { isNew: true, before: undefined };
 test("a VM restarts on other hardware; a VM that does not exist has no line", async () => {
   const context = contextWith("MicroVm", vmFacts(VM));
   const change = { ...CREATED, inputs: siteVm({ hardware: "i" }) };
-  expect(await microVm.explain?.(context, { ...change, observed: runningVm() })).toBe(
+  expect(await microVmResource.explain?.(context, { ...change, observed: runningVm() })).toBe(
     "kw1: restarts: the hardware changes",
   );
-  expect(await microVm.explain?.(context, { ...change, observed: undefined })).toBeUndefined();
+  expect(
+    await microVmResource.explain?.(context, { ...change, observed: undefined }),
+  ).toBeUndefined();
 });
 
 test("a member is drained and restarts; a VM that has not joined has no line", async () => {
-  const vm = memberVm.parse({ runner: storePath("runner"), restart: "1" });
+  const vm = memberVmSchema.parse({ runner: storePath("runner"), restart: "1" });
   const closure = storePath("system");
   const inputs = wantedOf("kw1", { closure, vm });
   const explain = (member: { member?: string }) => {
     const context = contextWith("K0sNode", vmFacts({ ...VM, ...member }));
-    return k0sNode.explain?.(context, { ...CREATED, inputs, observed: undefined });
+    return k0sNodeResource.explain?.(context, { ...CREATED, inputs, observed: undefined });
   };
   expect(await explain({ member: "production" })).toMatch(/^kw1: restarts: .*; drained first$/);
   expect(await explain({})).toBeUndefined();

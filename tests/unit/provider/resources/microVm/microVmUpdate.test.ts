@@ -1,16 +1,20 @@
 /** Which action a change of a VM requires, and the reason. */
 import * as fc from "fast-check";
-import { KINDS, kindOf } from "../../../../../contract/changes/kinds";
+import { CHANGE_KINDS, changeKind } from "../../../../../contract/changes/kinds";
 import type { VmState } from "../../../../../contract/changes/effects";
 import type { KindName } from "../../../../../contract/changes/kinds";
-import type { Inputs, State } from "../../../../../provider/resources/vm/state";
-import { decide, explain, vmStateOf } from "../../../../../provider/resources/vm/decision";
+import type { VmSpec, State } from "../../../../../provider/resources/vm/state";
+import {
+  decideVmEffect,
+  explainVmChange,
+  classifyVmState,
+} from "../../../../../provider/resources/vm/decision";
 import { path, runningVm as running, siteVm as wanted } from "../vm/changedVm";
 import { microVmDrift } from "../../../../../provider/resources/microVm";
 
 const AS_INSTALLED = { runner: path("runner-a"), toplevel: path("system-a") };
 
-const CASES: [string, Partial<Inputs>, Partial<State> | undefined, string, RegExp][] = [
+const CASES: [string, Partial<VmSpec>, Partial<State> | undefined, string, RegExp][] = [
   ["does not exist", {}, undefined, "start", /does not run/],
   ["does not run", {}, { running: false, booted: "", system: "" }, "start", /does not run/],
   ["must stop", { running: false }, {}, "stop", /running is false/],
@@ -65,7 +69,7 @@ const CASES: [string, Partial<Inputs>, Partial<State> | undefined, string, RegEx
 ];
 
 test.each(CASES)("a VM that %s", (_, input, state, effect, reason) => {
-  const decision = decide(wanted(input), state === undefined ? undefined : running(state));
+  const decision = decideVmEffect(wanted(input), state === undefined ? undefined : running(state));
   expect(decision.effect).toBe(effect);
   expect(decision.reason).toMatch(reason);
 });
@@ -82,14 +86,16 @@ describe("for any VM", () => {
   test("the random states lead to every effect", () => {
     const effects = fc
       .sample(fc.tuple(any, policy), 1000)
-      .map(([state, updatePolicy]) => decide(wanted({ updatePolicy }), running(state)).effect);
+      .map(
+        ([state, updatePolicy]) => decideVmEffect(wanted({ updatePolicy }), running(state)).effect,
+      );
     expect(new Set(effects)).toEqual(new Set(["nothing", "nextStart", "live", "restart"]));
   });
 
   test("a switch requires the same hardware, and never contradicts the policy", () => {
     fc.assert(
       fc.property(any, policy, (state, updatePolicy) => {
-        const { effect } = decide(wanted({ updatePolicy }), running(state));
+        const { effect } = decideVmEffect(wanted({ updatePolicy }), running(state));
         if (effect === "live") {
           expect(updatePolicy).toBe("live");
           expect(state.booted === path("runner-b") || state.bootedHardware === "h").toBe(true);
@@ -104,13 +110,13 @@ describe("for any VM", () => {
     fc.assert(
       fc.property(any, policy, (before, updatePolicy) => {
         const input = wanted({ updatePolicy });
-        const { effect } = decide(input, running(before));
+        const { effect } = decideVmEffect(input, running(before));
         const after: Partial<State> =
           effect === "live"
             ? { ...before, system: input.toplevel }
             : { booted: input.runner, system: input.toplevel, bootedHardware: "h" };
         if (effect === "live" || effect === "restart") {
-          expect(decide(input, running(after))).toEqual({ effect: "nothing", reason: "" });
+          expect(decideVmEffect(input, running(after))).toEqual({ effect: "nothing", reason: "" });
         }
       }),
     );
@@ -118,17 +124,19 @@ describe("for any VM", () => {
 });
 
 test("the preview's words", () => {
-  expect(explain(wanted(), running())).toBe(
+  expect(explainVmChange(wanted(), running())).toBe(
     "kw1: live switch, it keeps running: the system changes, the hardware does not",
   );
-  expect(explain(wanted({ memoryTargetMiB: 128 }), running({ system: path("system-b") }))).toBe(
-    "kw1: memory target, without a restart",
-  );
-  expect(explain(wanted({ memoryTargetMiB: 128, updatePolicy: "onNextBoot" }), running())).toBe(
+  expect(
+    explainVmChange(wanted({ memoryTargetMiB: 128 }), running({ system: path("system-b") })),
+  ).toBe("kw1: memory target, without a restart");
+  expect(
+    explainVmChange(wanted({ memoryTargetMiB: 128, updatePolicy: "onNextBoot" }), running()),
+  ).toBe(
     "kw1: installed, takes effect when it starts: updatePolicy is onNextBoot; " +
       "memory target, from its next start at the latest",
   );
-  expect(explain(wanted(), running({ system: path("system-b") }))).toBeUndefined();
+  expect(explainVmChange(wanted(), running({ system: path("system-b") }))).toBeUndefined();
 });
 
 test("the hardware parts that the site changes are shown with old and new value", () => {
@@ -136,28 +144,28 @@ test("the hardware parts that the site changes are shown with old and new value"
   const before = wanted({ hardwareParts: parts });
   const after = wanted({ hardware: "i", hardwareParts: { ...parts, memory: "224 MiB", mac: "x" } });
   const text = "kw1: restarts: the hardware changes";
-  expect(explain(after, running(), before)).toBe(
+  expect(explainVmChange(after, running(), before)).toBe(
     `${text} (memory 192MiB -> 224MiB, mac none -> x)`,
   );
-  expect(explain({ ...after, restart: "1" }, running(), before)).toContain(
+  expect(explainVmChange({ ...after, restart: "1" }, running(), before)).toContain(
     "`restart` was changed; the hardware changes (memory 192MiB -> 224MiB",
   );
   // After a change in the flake, and in a state from before parts were recorded.
-  expect(explain({ ...after, hardwareParts: parts }, running(), before)).toBe(text);
-  expect(explain(after, running(), wanted())).toBe(text);
+  expect(explainVmChange({ ...after, hardwareParts: parts }, running(), before)).toBe(text);
+  expect(explainVmChange(after, running(), wanted())).toBe(text);
 });
 
 describe("a tap of a running VM", () => {
-  const bridged = (more: Partial<Inputs> = {}): Inputs =>
+  const bridged = (more: Partial<VmSpec> = {}): VmSpec =>
     wanted({ bridge: "br0", ...AS_INSTALLED, ...more });
-  const drift = (taps: string[], more: Partial<Inputs> = {}): string[] =>
+  const drift = (taps: string[], more: Partial<VmSpec> = {}): string[] =>
     microVmDrift(bridged(more), running({ taps }));
 
   test.each([[["none"]], [["down"]], [["br1"]], [["none", "missing"]]])(
     "%j is connected again, without a restart",
     (taps) => {
       expect(drift(taps)).toEqual(["taps"]);
-      const line = explain(bridged(), running({ taps }));
+      const line = explainVmChange(bridged(), running({ taps }));
       expect(line).toBe("kw1: its tap is connected to br0 again, without a restart");
     },
   );
@@ -166,19 +174,25 @@ describe("a tap of a running VM", () => {
     "%j takes a restart: its own is the first",
     (taps) => {
       expect(drift(taps)).toEqual(["taps"]);
-      expect(explain(bridged(), running({ taps }))).toBe("kw1: restarts: its tap is missing");
+      expect(explainVmChange(bridged(), running({ taps }))).toBe(
+        "kw1: restarts: its tap is missing",
+      );
     },
   );
 
   test("is connected with a live switch, and not with a restart", () => {
     const cut = running({ taps: ["none"] });
-    expect(explain(wanted({ bridge: "br0" }), cut)).toMatch(/live switch.*; its tap is connected/);
-    expect(explain(bridged({ restart: "1" }), cut)).toBe("kw1: restarts: `restart` was changed");
+    expect(explainVmChange(wanted({ bridge: "br0" }), cut)).toMatch(
+      /live switch.*; its tap is connected/,
+    );
+    expect(explainVmChange(bridged({ restart: "1" }), cut)).toBe(
+      "kw1: restarts: `restart` was changed",
+    );
   });
 
   test.each([[["br0"]], [["none", "br0"]], [[]]])("%j is as it should be", (taps) => {
     expect(drift(taps)).toEqual([]);
-    expect(explain(bridged(), running({ taps }))).toBeUndefined();
+    expect(explainVmChange(bridged(), running({ taps }))).toBeUndefined();
   });
 
   test("is not looked at where the site has no bridge to look for", () => {
@@ -195,7 +209,7 @@ describe("the table decides", () => {
     startFailed: { status: "starting" },
     stopped: { running: false, booted: "", system: "", bootedHardware: "" },
   };
-  const CHANGES: Partial<Record<KindName, [Partial<Inputs>, Partial<State>]>> = {
+  const CHANGES: Partial<Record<KindName, [Partial<VmSpec>, Partial<State>]>> = {
     system: [{}, {}],
     hardware: [{ hardware: "i" }, {}],
     address: [{}, { address: "192.0.2.30" }],
@@ -211,17 +225,17 @@ describe("the table decides", () => {
     const [input, seen] = change;
     const vm = running({ ...state, ...(state.running === false ? {} : seen) });
     const isStopped = !vm.running;
-    expect(Object.keys(STATES)).toContain(vmStateOf(vm));
-    expect(vmStateOf(vm)).toBe(name);
-    const { effect } = decide(wanted({ running: !isStopped, ...input }), vm);
-    const row: Partial<Record<string, string>> = kindOf(kindNamed(kind)).vms;
+    expect(Object.keys(STATES)).toContain(classifyVmState(vm));
+    expect(classifyVmState(vm)).toBe(name);
+    const { effect } = decideVmEffect(wanted({ running: !isStopped, ...input }), vm);
+    const row: Partial<Record<string, string>> = changeKind(kindNamed(kind)).vms;
     // A record alone is not a decision, and unknown hardware does not count as a change.
     const expected = row[name] === "recorded" ? "nothing" : row[name];
     expect(effect).toBe(expected);
   });
 
   function kindNamed(name: string): KindName {
-    const found = Object.keys(KINDS).find((one): one is KindName => one === name);
+    const found = Object.keys(CHANGE_KINDS).find((one): one is KindName => one === name);
     if (found === undefined) throw new Error(name);
     return found;
   }

@@ -1,7 +1,7 @@
 /** A VM that another tool has started: it may be a member that nobody has taken over yet. */
 import { ProviderError } from "../../../../../base/errors";
 import { parseGuestFacts } from "../../../../../clients/host/facts/guestFacts";
-import type { Inputs, State } from "../../../../../provider/resources/vm/state";
+import type { VmSpec, State } from "../../../../../provider/resources/vm/state";
 import { runningVm, siteVm } from "../vm/changedVm";
 import { contextOf } from "../../context";
 import { refuseUnmanagedMember } from "../../../../../provider/resources/microVm/refusals";
@@ -34,7 +34,7 @@ beforeEach(() => {
 
 function refuse(
   unit: string | undefined | ProviderError,
-  input: Partial<Inputs> = {},
+  input: Partial<VmSpec> = {},
   state: Partial<State> = {},
 ): Promise<void> {
   const context = contextOf("urn");
@@ -68,7 +68,7 @@ test("a guest that cannot be read is an error, with a way out", async () => {
   );
 });
 
-test.each<[string, Partial<Inputs>, Partial<State>]>([
+test.each<[string, Partial<VmSpec>, Partial<State>]>([
   ["has no role", { member: undefined }, {}],
   ["was taken over", {}, { member: "production" }],
   ["was started by the provider", {}, { bootedHardware: "h" }],

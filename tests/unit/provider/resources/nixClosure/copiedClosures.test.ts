@@ -1,13 +1,13 @@
 /** What was copied to a host gets a GC root before anything waits: the host may delete it. */
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
 import { existsSync } from "node:fs";
 import { ProviderError } from "../../../../../base/errors";
-import { build, copy } from "../../../../../clients/host/nix";
+import { buildDerivations, copyClosureToHost } from "../../../../../clients/host/nix";
 import { Wait } from "../../../../../base/wait";
-import { makeRecord } from "../../../../../base/ownership";
-import { nixosSystem } from "../../../../../provider/resources/nixosSystem";
+import { makeOwnershipRecord } from "../../../../../base/ownership";
+import { nixosSystemResource } from "../../../../../provider/resources/nixosSystem";
 import { inputs } from "../../../../../contract/resources/nixosSystem";
-import { nixClosure } from "../../../../../provider/resources/nixClosure";
+import { nixClosureResource } from "../../../../../provider/resources/nixClosure";
 import { closure, storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
@@ -16,11 +16,11 @@ import { contextOf } from "../../context";
 jest.mock("../../../../../clients/host/nix");
 
 const factsWith = (...lines: string[]) =>
-  parseFacts("h", [...healthyFacts().slice(0, -1), ...lines, "probed"], 1);
+  parseHostFacts("h", [...healthyFacts().slice(0, -1), ...lines, "probed"], 1);
 
 beforeEach(() => {
-  jest.mocked(copy).mockReset();
-  jest.mocked(build).mockReset();
+  jest.mocked(copyClosureToHost).mockReset();
+  jest.mocked(buildDerivations).mockReset();
 });
 
 test.each([
@@ -33,9 +33,9 @@ test.each([
   const operate = jest.spyOn(host, "operate").mockRejectedValue(new Error("enough"));
   const paths = { toplevel: storePath("new"), drvPath: storePath("new.drv") };
   const wanted = inputs.parse({ host: "h", build: place, ...paths });
-  const made = nixosSystem.converge(context, wanted, undefined, undefined);
+  const made = nixosSystemResource.converge(context, wanted, undefined, undefined);
   await expect(made).rejects.toThrow("enough");
-  expect(copy).toHaveBeenCalledTimes(1);
+  expect(copyClosureToHost).toHaveBeenCalledTimes(1);
   const [, operation] = operate.mock.calls[0] ?? [];
   expect(operation).toMatchObject({ script: "system-build", parameters: { copied } });
 });
@@ -50,19 +50,19 @@ test.each<["operator" | "host", number]>([
   let end = (): void => undefined;
   const ended = new Promise<void>((resolve) => (end = resolve));
   const other = builds.run(new Wait("h", context), () => ended);
-  const facts = factsWith(`record\tclosures\tkc1\t${makeRecord(urn("NixClosure"), {})}`);
+  const facts = factsWith(`record\tclosures\tkc1\t${makeOwnershipRecord(urn("NixClosure"), {})}`);
   const operate = jest.spyOn(context.pool.get("h"), "operate").mockResolvedValue(facts);
   const wanted = { ...closure, host: "h", build: place, packages: {} };
   let status = (): void => undefined;
   const queued = new Promise<void>((resolve) => (status = resolve));
-  const made = nixClosure.converge({ ...context, status }, wanted, undefined, undefined);
+  const made = nixClosureResource.converge({ ...context, status }, wanted, undefined, undefined);
   if (early > 0) await made;
   else await queued;
-  expect(copy).toHaveBeenCalledTimes(early);
+  expect(copyClosureToHost).toHaveBeenCalledTimes(early);
   expect(operate).toHaveBeenCalledTimes(early);
   end();
   await Promise.all([other, made]);
-  expect(copy).toHaveBeenCalledTimes(1);
+  expect(copyClosureToHost).toHaveBeenCalledTimes(1);
   expect(operate).toHaveBeenCalledTimes(1);
 });
 
@@ -73,10 +73,10 @@ describe("after a garbage collection", () => {
   /** `losses`: how many copies the host deletes. */
   function converge(losses: number): { made: Promise<unknown>; steps: string[] } {
     const context = contextOf(urn("NixClosure"));
-    const facts = factsWith(`record\tclosures\tkc1\t${makeRecord(urn("NixClosure"), {})}`);
+    const facts = factsWith(`record\tclosures\tkc1\t${makeOwnershipRecord(urn("NixClosure"), {})}`);
     const steps: string[] = [];
-    jest.mocked(copy).mockImplementation(() => {
-      const roots = jest.mocked(build).mock.lastCall?.[3] ?? "";
+    jest.mocked(copyClosureToHost).mockImplementation(() => {
+      const roots = jest.mocked(buildDerivations).mock.lastCall?.[3] ?? "";
       steps.push(existsSync(roots) ? "copy" : "copy without local roots");
       return Promise.resolve();
     });
@@ -85,7 +85,7 @@ describe("after a garbage collection", () => {
       const isLost = script === "closure-apply" && (losses -= 1) >= 0;
       return isLost ? Promise.reject(collected) : Promise.resolve(facts);
     });
-    return { made: nixClosure.converge(context, wanted, undefined, undefined), steps };
+    return { made: nixClosureResource.converge(context, wanted, undefined, undefined), steps };
   }
 
   test("the closure gets temporary roots, and is copied again", async () => {
@@ -107,7 +107,7 @@ describe("closures that a host lacks at the same time", () => {
   /** `lost`: the closure whose first copy the host deletes. */
   function convergeAll(place: "operator" | "host", lost = ""): Promise<string[]> {
     const context = contextOf(urn("NixClosure"));
-    const record = makeRecord(urn("NixClosure"), {});
+    const record = makeOwnershipRecord(urn("NixClosure"), {});
     const facts = factsWith(...NAMES.map((name) => `record\tclosures\t${name}\t${record}`));
     jest.spyOn(context.pool.get("h"), "operate").mockImplementation((_call, { parameters }) => {
       if (parameters["name"] !== lost) return Promise.resolve(facts);
@@ -117,12 +117,14 @@ describe("closures that a host lacks at the same time", () => {
     const converge = (name: string): Promise<string> => {
       const roots = { runner: { drvPath: storePath(`${name}.drv`), outPath: storePath(name) } };
       const wanted = { ...closure, name, roots, host: "h", build: place, packages: {} };
-      return nixClosure.converge(context, wanted, undefined, undefined).then(() => "made", String);
+      return nixClosureResource
+        .converge(context, wanted, undefined, undefined)
+        .then(() => "made", String);
     };
     return Promise.all(NAMES.map(converge));
   }
-  const copied = () => jest.mocked(copy).mock.calls.map(([, , , paths]) => paths);
-  const built = () => jest.mocked(build).mock.calls.map(([, , paths]) => paths);
+  const copied = () => jest.mocked(copyClosureToHost).mock.calls.map(([, , , paths]) => paths);
+  const built = () => jest.mocked(buildDerivations).mock.calls.map(([, , paths]) => paths);
 
   test("share one build and one copy", async () => {
     expect(await convergeAll("operator")).toEqual(["made", "made", "made"]);
@@ -135,7 +137,7 @@ describe("closures that a host lacks at the same time", () => {
   });
 
   test("a build that fails is the error of one VM, and the others are copied", async () => {
-    jest.mocked(build).mockImplementation((_call, name, paths) => {
+    jest.mocked(buildDerivations).mockImplementation((_call, name, paths) => {
       if (!paths.includes(storePath("b.drv"))) return Promise.resolve();
       return Promise.reject(new ProviderError("nix", `${name}: no build`));
     });

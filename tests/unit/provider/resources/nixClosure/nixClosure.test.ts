@@ -1,5 +1,5 @@
 /** The line of a preview for a changed closure. */
-import { explainChange as explain } from "../../../../../provider/resources/nixClosure";
+import { explainClosureChange } from "../../../../../provider/resources/nixClosure";
 
 const path = (name: string): string => `/nix/store/${"0".repeat(32)}-${name}`;
 const root = (name: string) => ({ drvPath: path(`${name}.drv`), outPath: path(name) });
@@ -22,18 +22,24 @@ const state = (runner: string) => ({
 });
 
 test("shows the packages, and no store path", () => {
-  expect(explain(wanted, state("runner1"), before)).toBe("kw1: packages: hello 2.12 -> 2.13");
+  expect(explainClosureChange(wanted, state("runner1"), before)).toBe(
+    "kw1: packages: hello 2.12 -> 2.13",
+  );
 });
 
 test("shows nothing if no package changed, or if one side has none recorded", () => {
   const old = state("runner1");
-  expect(explain(wanted, old, { ...before, packages: wanted.packages })).toBeUndefined();
-  expect(explain(wanted, old, { ...before, packages: {} })).toBeUndefined();
-  expect(explain(wanted, old, undefined)).toBeUndefined();
-  expect(explain({ ...wanted, packages: {} }, old, before)).toBeUndefined();
-  expect(explain(wanted, state("runner2"), before)).toBeUndefined();
+  expect(
+    explainClosureChange(wanted, old, { ...before, packages: wanted.packages }),
+  ).toBeUndefined();
+  expect(explainClosureChange(wanted, old, { ...before, packages: {} })).toBeUndefined();
+  expect(explainClosureChange(wanted, old, undefined)).toBeUndefined();
+  expect(explainClosureChange({ ...wanted, packages: {} }, old, before)).toBeUndefined();
+  expect(explainClosureChange(wanted, state("runner2"), before)).toBeUndefined();
 });
 
 test("shows a closure that the host has lost", () => {
-  expect(explain(wanted, undefined, wanted)).toBe("kw1: its closure is restored on hv1");
+  expect(explainClosureChange(wanted, undefined, wanted)).toBe(
+    "kw1: its closure is restored on hv1",
+  );
 });

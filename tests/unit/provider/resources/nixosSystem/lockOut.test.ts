@@ -1,7 +1,7 @@
 /** Which systems would lock the provider out, and that each remedy helps. */
-import { systemAccess } from "../../../../../contract/resources/systemAccess";
-import { parseLogin } from "../../../../../clients/host/facts/loginFacts";
-import { lockOuts } from "../../../../../provider/resources/nixosSystem/lockOut";
+import { nixosAccessSchema } from "../../../../../contract/resources/systemAccess";
+import { parseSshSessionFacts } from "../../../../../clients/host/facts/loginFacts";
+import { findSshLockOuts } from "../../../../../provider/resources/nixosSystem/lockOut";
 
 const OWN = "AAAAown";
 const KEY = `ssh-ed25519 ${OWN} alice`;
@@ -25,12 +25,16 @@ interface Change {
 }
 
 function findings(lines: string[], ...changes: Change[]): string[] {
-  const access = systemAccess.parse({
+  const access = nixosAccessSchema.parse({
     network: changes.reduce((all, { network }) => ({ ...all, ...network }), NETWORK),
     login: changes.reduce((all, { login }) => ({ ...all, ...login }), LOGIN),
   });
   const bridges = new Map([["br-old", { ports: ["eno1"] }]]);
-  const found = lockOuts(access, { ...parseLogin(lines), bridges, ownKeys: ["AAAAother", OWN] });
+  const found = findSshLockOuts(access, {
+    ...parseSshSessionFacts(lines),
+    bridges,
+    ownKeys: ["AAAAother", OWN],
+  });
   return found.map(({ what, remedy }) => `${what}. ${remedy}`);
 }
 

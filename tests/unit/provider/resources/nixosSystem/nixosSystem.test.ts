@@ -1,13 +1,16 @@
 /** A host's own system: the facts of the probe, and the next step. */
 import * as fc from "fast-check";
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
 import type { HostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { nixosSystem } from "../../../../../provider/resources/nixosSystem";
-import { explainSystem } from "../../../../../provider/resources/nixosSystem/explain";
+import { nixosSystemResource } from "../../../../../provider/resources/nixosSystem";
+import { systemChangeText } from "../../../../../provider/resources/nixosSystem/explain";
 import { inputs } from "../../../../../contract/resources/nixosSystem";
-import { nextStep, stateOf } from "../../../../../provider/resources/nixosSystem/state";
-import { RESOURCES } from "../../../../../provider/resources";
-import { toMap } from "../../../../../base/wire";
+import {
+  nextSystemStep,
+  nixosSystemState,
+} from "../../../../../provider/resources/nixosSystem/state";
+import { RESOURCES_BY_TOKEN } from "../../../../../provider/resources";
+import { toPropertyMap } from "../../../../../base/wire";
 import { contextOf } from "../../context";
 
 const path = (name: string): string => `/nix/store/${"0".repeat(32)}-${name}`;
@@ -47,7 +50,7 @@ function facts(change: Partial<Host> = {}): HostFacts {
     ...(trial === "" ? [] : [`trial\t${trial}`]),
     "probed",
   ];
-  return parseFacts("hv1", lines, 1001);
+  return parseHostFacts("hv1", lines, 1001);
 }
 
 type Policy = "never" | "ifRequired" | "afterDrain";
@@ -90,9 +93,9 @@ describe("a preview tells", () => {
       packages = { hello: "2.13" },
     } = given;
     const was = { ...wanted(A), bootHash: "h1", packages: { hello: "2.12" }, ...before };
-    return explainSystem(
+    return systemChangeText(
       { ...wanted(toplevel, policy), bootHash: boot, packages },
-      stateOf(facts(host), { urn: "urn" }, { rebootPolicy: policy }),
+      nixosSystemState(facts(host), { urn: "urn" }, { rebootPolicy: policy }),
       before === null ? undefined : was,
     );
   };
@@ -136,8 +139,12 @@ describe("a preview tells", () => {
 
   test("shows the reboot of a host whose system is new in the site", async () => {
     const change = { isNew: true, inputs: wanted(A, "ifRequired"), before: undefined };
-    const observed = stateOf(facts({ kernels: ["k2", "k1"] }), { urn: "urn" }, change.inputs);
-    const line = await nixosSystem.explain?.(contextOf("urn"), { ...change, observed });
+    const observed = nixosSystemState(
+      facts({ kernels: ["k2", "k1"] }),
+      { urn: "urn" },
+      change.inputs,
+    );
+    const line = await nixosSystemResource.explain?.(contextOf("urn"), { ...change, observed });
     expect(line).toBe(`hv1: ${reboots}`);
   });
 
@@ -153,9 +160,11 @@ describe("a preview tells", () => {
       packages: { a: "1" },
       vmDerivations: [path("v.drv")],
     };
-    const state = { ...stateOf(facts(), { urn: "urn" }, wanted(A)), ownership: "owned" };
-    const resource = RESOURCES.get("microvm:index:NixosSystem");
-    expect(resource?.diff(toMap(state), toMap(old), toMap(news), []).size).toBe(0);
+    const state = { ...nixosSystemState(facts(), { urn: "urn" }, wanted(A)), ownership: "owned" };
+    const resource = RESOURCES_BY_TOKEN.get("microvm:index:NixosSystem");
+    expect(
+      resource?.diff(toPropertyMap(state), toPropertyMap(old), toPropertyMap(news), []).size,
+    ).toBe(0);
   });
 });
 
@@ -250,7 +259,7 @@ describe("the next step", () => {
   ];
 
   test.each(NEXT)("%s", (_, host, toplevel, policy, step) => {
-    expect(nextStep(facts(host), wanted(toplevel, policy), true)).toBe(step);
+    expect(nextSystemStep(facts(host), wanted(toplevel, policy), true)).toBe(step);
   });
 
   const hosts = fc.record({
@@ -273,14 +282,19 @@ describe("the next step", () => {
   );
 
   test("is done if and only if the diff is empty, so that preview and up agree", () => {
-    const resource = RESOURCES.get("microvm:index:NixosSystem");
+    const resource = RESOURCES_BY_TOKEN.get("microvm:index:NixosSystem");
     if (resource === undefined) throw new Error("no NixosSystem");
     fc.assert(
       fc.property(host, fc.constantFrom(A, B), policy, (one, toplevel, rebootPolicy) => {
         const want = wanted(toplevel, rebootPolicy);
-        const state = { ...stateOf(facts(one), { urn: "urn" }, want), ownership: "owned" };
-        const changes = resource.diff(toMap(state), toMap(want), toMap(want), []);
-        const step = nextStep(facts(one), want, true);
+        const state = { ...nixosSystemState(facts(one), { urn: "urn" }, want), ownership: "owned" };
+        const changes = resource.diff(
+          toPropertyMap(state),
+          toPropertyMap(want),
+          toPropertyMap(want),
+          [],
+        );
+        const step = nextSystemStep(facts(one), want, true);
         expect(changes.size === 0).toBe(step === "done");
       }),
     );
@@ -289,7 +303,7 @@ describe("the next step", () => {
   test("is never done while the record is not ours", () => {
     fc.assert(
       fc.property(host, fc.constantFrom(A, B), (one, toplevel) => {
-        expect(nextStep(facts(one), wanted(toplevel), false)).not.toBe("done");
+        expect(nextSystemStep(facts(one), wanted(toplevel), false)).not.toBe("done");
       }),
     );
   });

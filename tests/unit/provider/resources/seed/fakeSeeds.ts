@@ -1,20 +1,20 @@
 /** A `Seed` as the engine drives it, against an API in memory. The test does the work of Helm. */
-import { clusterSchema } from "../../../../../contract/resources/config";
+import { clusterConfigSchema } from "../../../../../contract/resources/config";
 import { ProviderError } from "../../../../../base/errors";
-import { encodeRelease, recordPath } from "../../../../../clients/helm/release";
-import { HELM_RELEASES } from "../../../../../clients/helm/helmReleases";
-import { ownerLabels } from "../../../../../clients/helm/ownership";
-import { ClusterReleases } from "../../../../../clients/helm/releases";
-import { bind } from "../../../../../provider/lifecycle/lifecycle";
+import { encodeHelmRecord, helmRecordPath } from "../../../../../clients/helm/release";
+import { HELM_RELEASES_PATH } from "../../../../../clients/helm/helmReleases";
+import { stackOwnerLabels } from "../../../../../clients/helm/ownership";
+import { ClusterHelmReleases } from "../../../../../clients/helm/releases";
+import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
 import type { Context } from "../../../../../provider/lifecycle/resource";
-import { seed } from "../../../../../provider/resources/seed";
-import type { ValueMap } from "../../../../../base/wire";
+import { helmSeedResource } from "../../../../../provider/resources/seed";
+import type { WireMap } from "../../../../../base/wire";
 import { FakeApi } from "../../../clients/kube/fakeApi";
 import { URN, contextWith } from "../../../clients/git/gitServers";
 
-export const bound = bind(seed);
+export const bound = withPulumiLifecycle(helmSeedResource);
 
-export const WANTED: ValueMap = {
+export const WANTED: WireMap = {
   cluster: "production",
   releaseName: "demo",
   namespace: "apps",
@@ -23,7 +23,7 @@ export const WANTED: ValueMap = {
   values: "{}",
 };
 /** As it is recorded after an installation by Pulumi. */
-export const RECORDED: ValueMap = {
+export const RECORDED: WireMap = {
   ...WANTED,
   owner: "pulumi",
   status: "deployed",
@@ -45,9 +45,12 @@ export class FakeSeeds {
   /** A provider process that has seen nothing yet. */
   pass(): Context {
     const context = contextWith(this.api, this.said);
-    const config = clusterSchema.parse({ name: "production", members: {}, drain: {} });
+    const config = clusterConfigSchema.parse({ name: "production", members: {}, drain: {} });
     const stream = () => Promise.reject(new Error("Helm does not run"));
-    const releases = new ClusterReleases(Object.assign(this.api, { config, stream }), undefined);
+    const releases = new ClusterHelmReleases(
+      Object.assign(this.api, { config, stream }),
+      undefined,
+    );
     jest.spyOn(releases.helm, "run").mockImplementation(() => this.helm());
     jest.spyOn(releases.helm, "runAlone").mockImplementation(() => this.helm());
     Object.assign(context.pool, { releases: () => releases });
@@ -57,32 +60,32 @@ export class FakeSeeds {
   /** The latest revision. Records of others stay. */
   release(status: string, manifest = "", revision = 1, config: object = {}): void {
     const chart = { metadata: { name: "demo", version: "1.0.0" } };
-    const labels = { ...ownerLabels(URN), name: "demo", version: String(revision) };
-    const data = { release: encodeRelease({ info: { status }, chart, config, manifest }) };
+    const labels = { ...stackOwnerLabels(URN), name: "demo", version: String(revision) };
+    const data = { release: encodeHelmRecord({ info: { status }, chart, config, manifest }) };
     const record = { metadata: { name: "demo", namespace: "apps", labels }, data };
     this.api.set("/api/v1/secrets/demo", record);
-    this.api.set(recordPath("apps", "demo", revision), record);
+    this.api.set(helmRecordPath("apps", "demo", revision), record);
   }
 
   helmRelease(status = {}, spec = {}): void {
     const metadata = { name: "demo", namespace: "apps" };
-    this.api.set(`${HELM_RELEASES}/demo`, { metadata, spec, status });
+    this.api.set(`${HELM_RELEASES_PATH}/demo`, { metadata, spec, status });
   }
 
-  async create(more: ValueMap = {}): Promise<ValueMap> {
+  async create(more: WireMap = {}): Promise<WireMap> {
     return (await bound.create(this.pass(), { ...WANTED, ...more }, false)).properties;
   }
 
-  update(state: ValueMap, more: ValueMap = {}): Promise<ValueMap> {
+  update(state: WireMap, more: WireMap = {}): Promise<WireMap> {
     return bound.update(this.pass(), { state, inputs: state }, { ...WANTED, ...more }, false);
   }
 
-  async read(state: ValueMap): Promise<ValueMap | undefined> {
+  async read(state: WireMap): Promise<WireMap | undefined> {
     return (await bound.read(this.pass(), "", state, state))?.properties;
   }
 }
 
 /** The paths that differ. */
-export const diff = (state: ValueMap, news = WANTED): string[] => [
+export const diff = (state: WireMap, news = WANTED): string[] => [
   ...bound.diff(state, news, news, []).keys(),
 ];

@@ -1,25 +1,25 @@
 /** What a seed decides: its steps, its faults, and which changes are none. */
-import { clusterSchema } from "../../../../../contract/resources/config";
+import { clusterConfigSchema } from "../../../../../contract/resources/config";
 import { parseKubeObject } from "../../../../../clients/kube/objectClient";
-import { Helm } from "../../../../../clients/helm/helm";
-import { encodeRelease, releaseOf } from "../../../../../clients/helm/release";
+import { HelmRunner } from "../../../../../clients/helm/helm";
+import { encodeHelmRecord, parseHelmRecord } from "../../../../../clients/helm/release";
 import { ProviderError } from "../../../../../base/errors";
-import { explainSeed, versionsBetween } from "../../../../../provider/resources/seed/report";
-import { gatesOf } from "../../../../../provider/resources/seed/apply";
-import { workloadsOf } from "../../../../../provider/resources/seed/look";
+import { explainSeedChange, rookUpgradeSteps } from "../../../../../provider/resources/seed/report";
+import { seedReadinessGates } from "../../../../../provider/resources/seed/apply";
+import { workloadsOfRelease } from "../../../../../provider/resources/seed/look";
 import {
-  faultsOf,
-  helmReleaseFor,
-  statusOf,
-  stepFor,
+  checkSeedInputs,
+  findSeedHelmRelease,
+  seedReleaseStatus,
+  nextHelmStep,
 } from "../../../../../provider/resources/seed/state";
 import { inputs } from "../../../../../contract/resources/seed";
 import type { Inputs } from "../../../../../provider/resources/seed/state";
-import { seed } from "../../../../../provider/resources/seed";
-import { toMap } from "../../../../../base/wire";
-import { bind } from "../../../../../provider/lifecycle/lifecycle";
+import { helmSeedResource } from "../../../../../provider/resources/seed";
+import { toPropertyMap } from "../../../../../base/wire";
+import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
 import { contextOf } from "../../context";
-import { stoppedNodes } from "../../../../../provider/resources/member/view";
+import { nodesExpectedDown } from "../../../../../provider/resources/member/view";
 
 const REPOSITORY = { kind: "repository", url: "https://x", name: "demo", version: "1.0.0" };
 
@@ -46,10 +46,10 @@ function release(status: string, version = "1.0.0") {
   const chart = { metadata: { name: "demo", version } };
   const record = { info: { status }, chart, config: {}, manifest: MANIFEST };
   const labels = { name: "demo", version: "3" };
-  const found = releaseOf(
+  const found = parseHelmRecord(
     parseKubeObject({
       metadata: { namespace: "apps", labels },
-      data: { release: encodeRelease(record) },
+      data: { release: encodeHelmRecord(record) },
     }),
   );
   if (found === undefined) throw new Error("no release");
@@ -67,8 +67,8 @@ test.each([
   ["uninstalled", "1.0.0", "install again", "uninstalled"],
 ])("a release that is %s with chart %s: %s", (status, version, step, verdict) => {
   const found = release(status, version);
-  expect(stepFor(wanted(), found)).toBe(step);
-  expect(statusOf(wanted(), found)).toBe(verdict);
+  expect(nextHelmStep(wanted(), found)).toBe(step);
+  expect(seedReleaseStatus(wanted(), found)).toBe(verdict);
 });
 
 test("Cilium is as wanted with and without the value that disables its check for CRDs", () => {
@@ -77,7 +77,7 @@ test("Cilium is as wanted with and without the value that disables its check for
   const values = JSON.stringify(monitored());
   const cilium = wanted({ chart: { ...REPOSITORY, ...chart }, values });
   const steps = [{}, { trustCRDsExist: true }, { enabled: false }].map((more) =>
-    stepFor(cilium, { ...release("deployed"), chart, values: monitored(more) }),
+    nextHelmStep(cilium, { ...release("deployed"), chart, values: monitored(more) }),
   );
   expect(steps).toEqual(["nothing", "nothing", "upgrade"]);
 });
@@ -89,11 +89,11 @@ test.each([
   ["rook-ceph-cluster", "v1.17.3", "1.20.6", ["v1.18.0", "v1.19.5"]],
   ["demo", "1.19.0", "1.20.0", []],
 ])("an upgrade of %s from %s to %s needs %j first", (name, version, to, expected) => {
-  expect(versionsBetween({ name, version }, to)).toEqual(expected);
+  expect(rookUpgradeSteps({ name, version }, to)).toEqual(expected);
 });
 
 test("an absent release is installed", () => {
-  expect(stepFor(wanted(), undefined)).toBe("install");
+  expect(nextHelmStep(wanted(), undefined)).toBe("install");
 });
 
 test.each([
@@ -107,7 +107,7 @@ test.each([
   [{ storageNamespace: "flux-system" }, ["storageNamespace"]],
   [{}, []],
 ])("inputs %j have faults in %j", (more, properties) => {
-  expect(faultsOf(wanted(more)).map(({ property }) => property)).toEqual(properties);
+  expect(checkSeedInputs(wanted(more)).map(({ property }) => property)).toEqual(properties);
 });
 
 test("a name that Helm refuses is a fault", () => {
@@ -121,13 +121,13 @@ test("the HelmRelease of a seed is its adopter, or one of the same release", () 
   const adopter = { ...base, namespace: "apps", name: "demo", releaseName: "apps-demo" };
   const elsewhere = { ...same, storageNamespace: "flux-system" };
   const named = wanted({ adopter: { namespace: "apps", name: "demo", source: "a:1" } });
-  expect(helmReleaseFor(wanted(), { helmReleases: [elsewhere, same] })).toBe(same);
-  expect(helmReleaseFor(named, { helmReleases: [adopter] })).toBe(adopter);
-  expect(helmReleaseFor(wanted(), { helmReleases: [adopter, elsewhere] })).toBeUndefined();
+  expect(findSeedHelmRelease(wanted(), { helmReleases: [elsewhere, same] })).toBe(same);
+  expect(findSeedHelmRelease(named, { helmReleases: [adopter] })).toBe(adopter);
+  expect(findSeedHelmRelease(wanted(), { helmReleases: [adopter, elsewhere] })).toBeUndefined();
 });
 
 test("a gate has what the site asks for, and the workloads of the release", async () => {
-  const made = await workloadsOf(release("deployed"), wanted());
+  const made = await workloadsOfRelease(release("deployed"), wanted());
   const gate = {
     nodes: true,
     crds: ["x.example.com"],
@@ -135,7 +135,7 @@ test("a gate has what the site asks for, and the workloads of the release", asyn
     cephCluster: { namespace: "rook-ceph", name: "rook-ceph", osds: 3 },
   };
   const names = (more: object): string[] =>
-    gatesOf(wanted({ gate: more }).gate, made).map(({ what }) => what);
+    seedReadinessGates(wanted({ gate: more }).gate, made).map(({ what }) => what);
   expect(names({})).toEqual(["Deployment apps/demo is ready"]);
   expect(names({ ...gate, workloads: false })).toEqual([
     "CRD x.example.com is established",
@@ -154,9 +154,9 @@ test("a gate does not wait for nodes on a hypervisor in maintenance", () => {
     kw2: { ...worker, host: "open", hostName: "worker-2" },
     kw3: { ...worker, host: "open", hostName: "worker-3", running: false },
   };
-  const config = clusterSchema.parse({ name: "production", members, drain: {} });
+  const config = clusterConfigSchema.parse({ name: "production", members, drain: {} });
   Object.assign(context.pool, { releases: () => ({ cluster: { config } }) });
-  expect([...stoppedNodes(context)]).toEqual(["worker-1", "worker-3"]);
+  expect([...nodesExpectedDown(context)]).toEqual(["worker-1", "worker-3"]);
 });
 
 test("a preview says where the volume is, and what Flux does to the version", async () => {
@@ -166,7 +166,7 @@ test("a preview says where the volume is, and what Flux does to the version", as
   const helm = { runAlone: () => Promise.resolve(MANIFEST.replace("{}", pods)) };
   Object.assign(context.pool, { releases: () => ({ observe: away, helm, foreseen: new Map() }) });
   const said = (more: object): Promise<string | undefined> =>
-    explainSeed(context, wanted(more), undefined);
+    explainSeedChange(context, wanted(more), undefined);
   const values = JSON.stringify({ nodeSelector: { "kubernetes.io/hostname": "worker-1" } });
   expect(await said({ owner: "pulumi", values })).toMatch(
     /\n {2}its volume is on the node worker-1/,
@@ -185,13 +185,15 @@ test("a preview says where the volume is, and what Flux does to the version", as
 test("a preview without a cluster refuses another Helm, unless Flux has the release", async () => {
   const context = contextOf("urn");
   const away = () => Promise.reject(new ProviderError("unreachable", "production: no answer"));
-  const helm = new Helm("/nonexistent/helm");
+  const helm = new HelmRunner("/nonexistent/helm");
   Object.assign(context.pool, { releases: () => ({ observe: away, helm }) });
-  await expect(explainSeed(context, wanted(), undefined)).rejects.toThrow(/Install Helm 4 on this/);
+  await expect(explainSeedChange(context, wanted(), undefined)).rejects.toThrow(
+    /Install Helm 4 on this/,
+  );
   const status = { owner: "flux", status: "handed over", revision: 1 } as const;
   const adopted = { generations: {}, uids: {}, adopted: true, restarted: [] };
   const fluxs = { ...status, ...adopted, ready: true, writers: {} };
-  expect(await explainSeed(context, wanted(), fluxs)).toMatch(/if it is missing/);
+  expect(await explainSeedChange(context, wanted(), fluxs)).toMatch(/if it is missing/);
 });
 
 describe("a HelmRelease that the tree suspends", () => {
@@ -205,7 +207,9 @@ describe("a HelmRelease that the tree suspends", () => {
     const releases = { observe: () => Promise.resolve(seen), find: none, cluster };
     Object.assign(context.pool, { releases: () => releases });
     const inputs = wanted({ adopter });
-    return Promise.resolve(seed.refuse?.(context, inputs, undefined, undefined, undefined));
+    return Promise.resolve(
+      helmSeedResource.refuse?.(context, inputs, undefined, undefined, undefined),
+    );
   };
 
   test("is refused before the hand-over, and not after it", async () => {
@@ -217,7 +221,7 @@ describe("a HelmRelease that the tree suspends", () => {
 });
 
 describe("a change", () => {
-  const bound = bind(seed);
+  const bound = withPulumiLifecycle(helmSeedResource);
   const pulumis = {
     owner: "pulumi",
     status: "deployed",
@@ -227,7 +231,7 @@ describe("a change", () => {
   } as const;
   const mine = { ...pulumis, adopted: false, restarted: [], writers: {} };
   const flux = { ...mine, owner: "flux", status: "handed over" } as const;
-  const base = { ...bound.check(toMap(wanted()), undefined).inputs };
+  const base = { ...bound.check(toPropertyMap(wanted()), undefined).inputs };
   const adopter = { namespace: "apps", name: "demo", source: "apps.yaml:7" };
   const newer = { ...base, chart: { ...REPOSITORY, version: "2.0.0" } };
   const paths = (state: object, before: typeof base, after: typeof base): string[] => [

@@ -1,6 +1,6 @@
 /** A seed and Flux, against an API in memory. tests/kube/handOver.test.ts has a real one. */
 import { InitFailed, ProviderError } from "../../../../../base/errors";
-import { ROOT_KUSTOMIZATION } from "../../../../../clients/flux/fluxObjects";
+import { ROOT_KUSTOMIZATION_PATH } from "../../../../../clients/flux/fluxObjects";
 import { FakeSeeds, RECORDED, WANTED, bound, diff } from "./fakeSeeds";
 
 const FLUXS = { ...RECORDED, owner: "flux", status: "handed over", adopted: true };
@@ -114,7 +114,7 @@ test("a preview names the workloads that the adoption restarts for their labels"
 });
 
 describe("a new release in a cluster that Flux runs", () => {
-  beforeEach(() => seeds.api.set(ROOT_KUSTOMIZATION, {}));
+  beforeEach(() => seeds.api.set(ROOT_KUSTOMIZATION_PATH, {}));
 
   test("is left to Flux, which installs it while the tree is pushed", async () => {
     const preview = await bound.create(seeds.pass(), { ...WANTED, adopter }, true);
@@ -155,7 +155,7 @@ describe("another namespace", () => {
   });
 
   test("is a matter of Flux if it has the release", async () => {
-    seeds.api.set(ROOT_KUSTOMIZATION, {});
+    seeds.api.set(ROOT_KUSTOMIZATION_PATH, {});
     seeds.release("deployed");
     seeds.helmRelease();
     const wanted = { ...moved, adopter: { ...adopter, namespace: "net" } };
@@ -187,14 +187,14 @@ describe("a release that the tree states in a way that Helm cannot install", () 
   });
 
   test("is left to Flux in a cluster that Flux runs", async () => {
-    seeds.api.set(ROOT_KUSTOMIZATION, {});
+    seeds.api.set(ROOT_KUSTOMIZATION_PATH, {});
     expect(await seeds.create(wanted)).toMatchObject({ owner: "flux" });
   });
 });
 
 describe("a release that is gone with its HelmRelease", () => {
   test("was removed by Flux, and is not installed again", async () => {
-    seeds.api.set(ROOT_KUSTOMIZATION, {});
+    seeds.api.set(ROOT_KUSTOMIZATION_PATH, {});
     const seen = (await seeds.read({ ...FLUXS, adopter })) ?? {};
     expect(seen).toMatchObject({
       owner: "flux",
@@ -210,7 +210,7 @@ describe("a release that is gone with its HelmRelease", () => {
 
   test("is absent in a cluster that Flux does not run, and if it was Pulumi's", async () => {
     expect(await seeds.read(FLUXS)).toBeUndefined();
-    seeds.api.set(ROOT_KUSTOMIZATION, {});
+    seeds.api.set(ROOT_KUSTOMIZATION_PATH, {});
     expect(await seeds.read(RECORDED)).toBeUndefined();
     // The site states its chart now.
     expect(await seeds.read(FLUXS)).toBeUndefined();

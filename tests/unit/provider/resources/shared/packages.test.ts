@@ -1,5 +1,5 @@
 import * as fc from "fast-check";
-import { knownChanges } from "../../../../../provider/resources/shared/packages";
+import { packageDiffText } from "../../../../../provider/resources/shared/packages";
 
 const packages = fc.dictionary(
   fc.oneof(fc.constantFrom("hello", "jq", "constructor"), fc.stringMatching(/^[a-z][a-z0-9-]*$/)),
@@ -12,13 +12,13 @@ const ONE = { "0": "1" };
 test("one line shows changed, added and removed packages", () => {
   const before = { hello: "2.12", curl: "8.1", same: "1" };
   const after = { hello: "2.13", jq: "1.7", same: "1" };
-  expect(knownChanges(before, after)).toBe("packages: - curl 8.1, hello 2.12 -> 2.13, + jq 1.7");
+  expect(packageDiffText(before, after)).toBe("packages: - curl 8.1, hello 2.12 -> 2.13, + jq 1.7");
 });
 
 test("equal packages cause no line", () => {
   fc.assert(
     fc.property(packages, (map) => {
-      expect(knownChanges(map, structuredClone(map))).toBeUndefined();
+      expect(packageDiffText(map, structuredClone(map))).toBeUndefined();
     }),
   );
 });
@@ -30,7 +30,7 @@ test("every change is named or counted", () => {
       const value = (map: object, name: string): unknown =>
         Object.getOwnPropertyDescriptor(map, name)?.value;
       const changed = [...names].filter((name) => value(before, name) !== value(after, name));
-      const line = knownChanges(before, after);
+      const line = packageDiffText(before, after);
       expect(line === undefined).toBe(changed.length === 0);
       const more = Number(/, and (\d+) more$/.exec(line ?? "")?.[1] ?? 0);
       const named = changed.filter((name) => ` ${line ?? ""}`.includes(` ${name} `));
@@ -43,12 +43,12 @@ test("every change is named or counted", () => {
 test("the reverse change shows the opposite", () => {
   fc.assert(
     fc.property(packages, (map) => {
-      const there = knownChanges(ONE, { ...map, ...ONE }) ?? "";
-      expect(knownChanges({ ...map, ...ONE }, ONE) ?? "").toBe(there.replaceAll("+ ", "- "));
+      const there = packageDiffText(ONE, { ...map, ...ONE }) ?? "";
+      expect(packageDiffText({ ...map, ...ONE }, ONE) ?? "").toBe(there.replaceAll("+ ", "- "));
     }),
   );
 });
 
 test("control characters in the name of a package are removed", () => {
-  expect(knownChanges(ONE, { ...ONE, "a\u001b[2J": "1\n2" })).toBe("packages: + a [2J 1 2");
+  expect(packageDiffText(ONE, { ...ONE, "a\u001b[2J": "1\n2" })).toBe("packages: + a [2J 1 2");
 });

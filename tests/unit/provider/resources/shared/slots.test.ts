@@ -1,13 +1,13 @@
 /** How long hosts and VMs wait for those before them. */
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
-import { Limiter } from "../../../../../base/limit";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
+import { TaskLimiter } from "../../../../../base/limit";
 import { inHostSlot } from "../../../../../provider/resources/nixosSystem/switch";
 import { withLimit } from "../../../../../provider/resources/shared/slots";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 import { contextOf } from "../../context";
 
 const HOUR_MS = 3_600_000;
-const FACTS = parseFacts("h", healthyFacts(), 1);
+const FACTS = parseHostFacts("h", healthyFacts(), 1);
 
 beforeEach(() => jest.useFakeTimers());
 afterEach(() => jest.useRealTimers());
@@ -28,7 +28,7 @@ test("a host waits for all hosts before it, however long they take", async () =>
 });
 
 test("the error of a VM that waits too long names waitTimeout", async () => {
-  const limiter = new Limiter(1, "a slot for VMs on h");
+  const limiter = new TaskLimiter(1, "a slot for VMs on h");
   const first = withLimit(contextOf("u"), limiter, "h", "kw1", sevenHours);
   const second = withLimit(contextOf("u"), limiter, "h", "kw2", sevenHours);
   const failing = expect(second).rejects.toThrow(/kw2: timed out.*in use by kw1.*waitTimeout/s);

@@ -1,8 +1,8 @@
 /** When a VM asks the LAN and looks for writers of its images, and which answers count. */
 import { inputs, outputs } from "../../../../../contract/resources/microVm";
-import { makeRecord, openRecord } from "../../../../../base/ownership";
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
-import { refuseTaken } from "../../../../../provider/resources/vm/beforeStart";
+import { makeOwnershipRecord, ownershipRecordPrefix } from "../../../../../base/ownership";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
+import { refuseVmConflicts } from "../../../../../provider/resources/vm/beforeStart";
 import { vm } from "../../../../grpc/inputs";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 import { contextOf } from "../../context";
@@ -22,7 +22,7 @@ function state(running: boolean, more: object = {}) {
 }
 
 function hostWith(answer: string[], lines: string[] = []) {
-  const facts = parseFacts("hv1", [...healthyFacts(), ...lines], 0);
+  const facts = parseHostFacts("hv1", [...healthyFacts(), ...lines], 0);
   const warning = jest.fn();
   const context = contextOf(urn("lab"), { warning });
   const host = context.pool.get("h");
@@ -30,7 +30,7 @@ function hostWith(answer: string[], lines: string[] = []) {
   jest.spyOn(host, "readAgain").mockResolvedValue(facts);
   type Found = ReturnType<typeof state>;
   const check = (more: object = {}, observed?: Found, recorded?: Found): Promise<void> =>
-    refuseTaken(context, facts, wanted(more), observed, recorded);
+    refuseVmConflicts(context, facts, wanted(more), observed, recorded);
   return { ask, warning, check };
 }
 
@@ -66,7 +66,7 @@ test("a running VM of this stack does not count, but one of another stack does",
   const of = (stack: string): string[] => [
     "link\tkc2/current\t/nix/store/runner",
     "active\tmicrovm@kc2.service\tactive",
-    `record\tvms\tkc2\t${makeRecord(urn(stack), { address: IP })}`,
+    `record\tvms\tkc2\t${makeOwnershipRecord(urn(stack), { address: IP })}`,
   ];
   await hostWith([USED], of("lab")).check();
   await expect(hostWith([USED], of("prod")).check()).rejects.toThrow("already in use");
@@ -82,7 +82,7 @@ test("a device with the MAC is refused if it answers, and is a warning otherwise
 });
 
 test("a stopped VM does not start while a program writes to its image", async () => {
-  const record = `${openRecord(urn("lab"), { image: "/srv/a.img" })}ready"}`;
+  const record = `${ownershipRecordPrefix(urn("lab"), { image: "/srv/a.img" })}ready"}`;
   const { check } = hostWith(
     ["writer\t/srv/a.img\t/dev/loop3"],
     [`record\tvolumes\tkc1.var\t${record}`],

@@ -1,16 +1,16 @@
 /** The run is cancelled while a guest switches to a new system. */
 import { ProviderError } from "../../../../../base/errors";
 import { parseGuestFacts } from "../../../../../clients/host/facts/guestFacts";
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
-import type { Stage } from "../../../../../clients/ssh/exec";
-import { switchLive } from "../../../../../provider/resources/vm/liveSwitch";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
+import type { ScriptStage } from "../../../../../clients/ssh/exec";
+import { switchGuestLive } from "../../../../../provider/resources/vm/liveSwitch";
 import type { State } from "../../../../../provider/resources/vm/state";
 import { urn } from "../../../../grpc/providerProcess";
 import { guestFacts, vmFacts } from "../../../../grpc/vmFacts";
 import { runningVm, siteVm } from "./changedVm";
 import { contextOf } from "../../context";
 
-const READY = parseFacts(
+const READY = parseHostFacts(
   "h",
   vmFacts({ name: "kw1", phase: "ready", hostKey: "ssh-ed25519 AAAA" }),
   1,
@@ -21,7 +21,7 @@ const GUEST = parseGuestFacts("kw1", guestFacts({ name: "kw1" }), 1);
  * Each operation of the guest reports one of the stages. The last one cancels the run. `done`: the
  * operations of the guest.
  */
-function cancelledAt(...stages: Stage[]): { done: string[]; result: Promise<State> } {
+function cancelledAt(...stages: ScriptStage[]): { done: string[]; result: Promise<State> } {
   const run = new AbortController();
   const context = { ...contextOf(urn("MicroVm")), signal: run.signal };
   const wanted = siteVm({ host: "h" });
@@ -37,7 +37,10 @@ function cancelledAt(...stages: Stage[]): { done: string[]; result: Promise<Stat
     if (done.length === stages.length) run.abort();
     return answer(signal, GUEST);
   });
-  return { done, result: switchLive(context, wanted, runningVm({ status: "activating" }), false) };
+  return {
+    done,
+    result: switchGuestLive(context, wanted, runningVm({ status: "activating" }), false),
+  };
 }
 
 function answer<T>(signal: AbortSignal, facts: T): Promise<T> {

@@ -1,10 +1,10 @@
 /** A VM that runs runner and system `a`, while the site has `b`, on the same hardware. */
 import { inputs, outputs } from "../../../../../contract/resources/microVm";
-import type { Inputs, State } from "../../../../../provider/resources/vm/state";
+import type { VmSpec, State } from "../../../../../provider/resources/vm/state";
 
 export const path = (name: string): string => `/nix/store/${"0".repeat(32)}-${name}`;
 
-export const siteVm = (more: Partial<Inputs> = {}): Inputs =>
+export const siteVm = (more: Partial<VmSpec> = {}): VmSpec =>
   inputs.parse({
     host: "hv1",
     machineId: "0".repeat(32),

@@ -1,7 +1,7 @@
 /** Which volumes a preview reports as kept, because their VM runs with them. */
-import { makeRecord } from "../../../../../base/ownership";
+import { makeOwnershipRecord } from "../../../../../base/ownership";
 import { warnOfKeptVolumes } from "../../../../../provider/resources/vm/keptVolumes";
-import type { Inputs } from "../../../../../provider/resources/vm/state";
+import type { VmSpec } from "../../../../../provider/resources/vm/state";
 import { runningVm, siteVm } from "./changedVm";
 import { contextOf } from "../../context";
 
@@ -10,7 +10,7 @@ const urn = (stack: string, name: string): string =>
 const image = (name: string): string => `/var/lib/microvms/kw1/${name}.img`;
 const record = (name: string, onDelete: string, stack = "lab"): [string, string] => [
   `volumes/kw1.${name}`,
-  makeRecord(urn(stack, name), { image: image(name), onDelete }),
+  makeOwnershipRecord(urn(stack, name), { image: image(name), onDelete }),
 ];
 const records = new Map([
   record("var", "delete"),
@@ -19,7 +19,7 @@ const records = new Map([
   record("theirs", "delete", "prod"),
 ]);
 
-function warnings(more: Partial<Inputs>): string[] {
+function warnings(more: Partial<VmSpec>): string[] {
   const found: string[] = [];
   const context = contextOf(urn("lab", "kw1"), { warning: (_, text) => found.push(text) });
   const hardwareParts = { volumes: `var (${image("var")})` };

@@ -1,10 +1,10 @@
 /** A change of ssh.operatorKeys must not lock the provider out of a guest. */
 import { inputs } from "../../../../../contract/resources/microVm";
-import { refuseKeyChange } from "../../../../../provider/resources/vm/operatorKeys";
+import { refuseOperatorKeyLoss } from "../../../../../provider/resources/vm/operatorKeys";
 import { contextOf } from "../../context";
 
 jest.mock("../../../../../clients/ssh/ownKeys", () => ({
-  ownKeys: () => Promise.resolve(["OWN"]),
+  offeredPublicKeys: () => Promise.resolve(["OWN"]),
 }));
 
 const [OWN, OTHER] = ["ssh-ed25519 OWN me", "ssh-ed25519 OTHER OWN"];
@@ -17,7 +17,7 @@ async function change(before: string[] | undefined, operatorKeys: string[]): Pro
   const context = contextOf("urn", { warning: (_, text) => warnings.push(text) });
   for (const name of ["kw1", "kw2"]) {
     const wanted = inputs.parse({ ...vm, name, address: "", operatorKeys });
-    await refuseKeyChange(context, wanted, undefined, before);
+    await refuseOperatorKeyLoss(context, wanted, undefined, before);
   }
   return warnings;
 }

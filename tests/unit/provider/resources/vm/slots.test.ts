@@ -1,10 +1,10 @@
 /** A VM that waits for its slot on the host: the cluster may change meanwhile. */
 import { ProviderError } from "../../../../../base/errors";
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
 import { Wait } from "../../../../../base/wait";
 import { activate } from "../../../../../provider/resources/vm/activation";
 import { inputs } from "../../../../../contract/resources/microVm";
-import { stateOf } from "../../../../../provider/resources/vm/state";
+import { microVmState } from "../../../../../provider/resources/vm/state";
 import { vm } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { vmFacts } from "../../../../grpc/vmFacts";
@@ -12,7 +12,7 @@ import { contextOf } from "../../context";
 
 test("a restart must still be allowed when the VM has its slot", async () => {
   const context = contextOf(urn("MicroVm"));
-  const facts = parseFacts("h", vmFacts({ phase: "ready", hostKey: "ssh-ed25519 AAAA" }), 1);
+  const facts = parseHostFacts("h", vmFacts({ phase: "ready", hostKey: "ssh-ed25519 AAAA" }), 1);
   const wanted = inputs.parse({ ...vm, host: "h", restart: "2" });
   const operate = jest.spyOn(context.pool.get("h"), "operate").mockResolvedValue(facts);
   const { vms } = context.pool.limitsOf("h");
@@ -22,7 +22,7 @@ test("a restart must still be allowed when the VM has its slot", async () => {
   const other = vms.run(new Wait("h", context), () => ended);
   const refusal = new ProviderError("late", "another member has failed");
   const requireAllowed = jest.fn(() => Promise.reject(refusal));
-  const found = { facts, observed: stateOf(facts, wanted, context), isKnown: true };
+  const found = { facts, observed: microVmState(facts, wanted, context), isKnown: true };
   const change = activate(context, wanted, { ...found, requireAllowed });
   expect(requireAllowed).not.toHaveBeenCalled();
   end();

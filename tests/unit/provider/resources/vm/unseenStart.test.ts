@@ -1,9 +1,9 @@
 /** A guest that nobody could look at in time is not rolled back for that. */
 import { ProviderError } from "../../../../../base/errors";
-import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
-import { awaitGuest } from "../../../../../clients/host/guest";
+import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
+import { awaitGuestSsh } from "../../../../../clients/host/guest";
 import type { Context } from "../../../../../provider/lifecycle/resource";
-import { settle } from "../../../../../provider/resources/vm/start";
+import { settleVmStart } from "../../../../../provider/resources/vm/start";
 import type { State } from "../../../../../provider/resources/vm/state";
 import { urn } from "../../../../grpc/providerProcess";
 import { vmFacts } from "../../../../grpc/vmFacts";
@@ -14,7 +14,7 @@ jest.mock("../../../../../clients/host/guest");
 
 const HOUR_MS = 3_600_000;
 const hostKey = "ssh-ed25519 AAAA";
-const FACTS = parseFacts("h", vmFacts({ name: "kw1", phase: "ready", hostKey }), 1);
+const FACTS = parseHostFacts("h", vmFacts({ name: "kw1", phase: "ready", hostKey }), 1);
 const SILENCE = new ProviderError("guest", "kw1 runs, but its SSH server did not answer");
 /** The VM has just restarted on another runner. */
 const switching = runningVm({ status: "switching" });
@@ -35,7 +35,7 @@ beforeEach(() => {
 afterEach(() => jest.useRealTimers());
 
 const settled = (): Promise<State> =>
-  settle(context, siteVm({ host: "h" }), switching, Date.now() + 30_000);
+  settleVmStart(context, siteVm({ host: "h" }), switching, Date.now() + 30_000);
 
 test("after this machine has slept, the guest gets more time", async () => {
   jest.spyOn(context.pool.get("h"), "readAgain").mockResolvedValue(FACTS);
@@ -43,7 +43,7 @@ test("after this machine has slept, the guest gets more time", async () => {
     jest.setSystemTime(Date.now() + HOUR_MS);
     return Promise.reject(SILENCE);
   };
-  jest.mocked(awaitGuest).mockReset().mockImplementationOnce(sleep).mockResolvedValue(undefined);
+  jest.mocked(awaitGuestSsh).mockReset().mockImplementationOnce(sleep).mockResolvedValue(undefined);
   await settled();
   expect(outcomes).toEqual(["confirmed"]);
 });
@@ -51,7 +51,7 @@ test("after this machine has slept, the guest gets more time", async () => {
 test("while the hypervisor is unreachable, nothing is rolled back", async () => {
   const lost = new ProviderError("unreachable", "h: cannot be reached");
   jest.spyOn(context.pool.get("h"), "readAgain").mockRejectedValue(lost);
-  jest.mocked(awaitGuest).mockReset().mockRejectedValue(SILENCE);
+  jest.mocked(awaitGuestSsh).mockReset().mockRejectedValue(SILENCE);
   await expect(settled()).rejects.toMatchObject({ live: switching, failure: lost });
   expect(outcomes).toEqual([]);
 });
@@ -63,7 +63,10 @@ test("each further look counts from the start of the unit", async () => {
     jest.setSystemTime(Date.now() + HOUR_MS);
     return Promise.reject(SILENCE);
   };
-  jest.mocked(awaitGuest).mockReset().mockImplementationOnce(late).mockResolvedValue(undefined);
+  jest.mocked(awaitGuestSsh).mockReset().mockImplementationOnce(late).mockResolvedValue(undefined);
   await settled();
-  expect(jest.mocked(awaitGuest).mock.calls.map((call) => call[3]?.since)).toEqual([since, since]);
+  expect(jest.mocked(awaitGuestSsh).mock.calls.map((call) => call[3]?.since)).toEqual([
+    since,
+    since,
+  ]);
 });

@@ -1,7 +1,11 @@
 /** vhost-net changes the runner, but neither the system nor the hash of the hardware. */
 import { microVmDrift } from "../../../../../provider/resources/microVm";
 import { pendingOf } from "../../../../../provider/resources/k0sNode/vm";
-import { decide, explain, plan } from "../../../../../provider/resources/vm/decision";
+import {
+  decideVmEffect,
+  explainVmChange,
+  plan,
+} from "../../../../../provider/resources/vm/decision";
 import { path, runningVm, siteVm } from "./changedVm";
 
 const before = siteVm({ runner: path("runner-a"), toplevel: path("system-a") });
@@ -13,11 +17,11 @@ test.each([
   ["a VM with updatePolicy: restart", siteVm({ ...wanted, updatePolicy: "restart" }), runningVm()],
   ["a guest that reports no system", wanted, runningVm({ system: "" })],
 ])("%s keeps running, and has no drift afterwards", (_, inputs, state) => {
-  expect(decide(inputs, state).effect).toBe("nothing");
-  expect(explain(inputs, state, before)).toContain(`kw1: ${LATER}`);
+  expect(decideVmEffect(inputs, state).effect).toBe("nothing");
+  expect(explainVmChange(inputs, state, before)).toContain(`kw1: ${LATER}`);
   expect(plan(inputs, state, before).effect).toBe("nextStart");
   const installed = { ...state, runner: inputs.runner };
-  expect([microVmDrift(inputs, installed), explain(inputs, installed, inputs)]).toEqual([
+  expect([microVmDrift(inputs, installed), explainVmChange(inputs, installed, inputs)]).toEqual([
     [],
     undefined,
   ]);
@@ -30,14 +34,14 @@ test("a member of a cluster only gets the runner", () => {
 
 test("a live switch leaves it for later, and a restart applies it", () => {
   const state = runningVm();
-  const switched = explain({ ...wanted, toplevel: path("system-b") }, state, before);
+  const switched = explainVmChange({ ...wanted, toplevel: path("system-b") }, state, before);
   expect(switched).toMatch(new RegExp(`live switch.*; ${LATER}`));
-  expect(explain({ ...wanted, restart: "1" }, state, before)).toBe(
+  expect(explainVmChange({ ...wanted, restart: "1" }, state, before)).toBe(
     "kw1: restarts: `restart` was changed",
   );
 });
 
 test("a guest that reports no system restarts for another one", () => {
   const installed = runningVm({ system: "", runner: wanted.runner, stale: true });
-  expect(decide(wanted, installed).effect).toBe("restart");
+  expect(decideVmEffect(wanted, installed).effect).toBe("restart");
 });
