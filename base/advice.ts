@@ -26,7 +26,6 @@ export interface AdviceTarget {
   passphraseFile?: string | undefined;
 }
 
-/** The commands of the CLI that work on a project. */
 export const PROJECT_COMMANDS = (
   "guest-key validate doctor up kubeconfig status ssh logs preview apply drift copy reattach " +
   "purge destroy drain undrain authorize-keys backup restore restart"

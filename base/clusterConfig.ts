@@ -4,7 +4,6 @@ import type { ClusterConfig } from "../contract/resources/config";
 export type { ClusterConfig };
 
 export { API_PORT } from "../contract/names";
-/** The port on which the members of etcd reach each other. */
 export const ETCD_PEER_PORT = 2380;
 
 type Members = Pick<ClusterConfig, "members">;

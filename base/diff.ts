@@ -65,7 +65,6 @@ export function joinPropertyPath(prefix: string, key: string): string {
   return prefix === "" ? key : `${prefix}.${key}`;
 }
 
-/** Whether one of the paths of `ignoreChanges` covers `path`. */
 export function isIgnoredPath(path: string, ignored: readonly string[]): boolean {
   return ignored.some(
     (one) =>

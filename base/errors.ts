@@ -57,7 +57,6 @@ export class UnconfirmedLoss extends ProviderError {
   }
 }
 
-/** Whether it is an error of the provider with one of these causes. */
 export function hasReason(error: unknown, ...reasons: ErrorReason[]): error is ProviderError {
   return error instanceof ProviderError && reasons.includes(error.reason);
 }

@@ -14,7 +14,6 @@ interface Waiting {
   enter: () => void;
 }
 
-/** How a task waits for a slot. */
 export interface SlotOptions {
   /** The task's name in messages. */
   name?: string;

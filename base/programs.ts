@@ -16,7 +16,6 @@ export interface Program {
   modifiedMs: number;
 }
 
-/** The program that a shell would find by this name. */
 export function findProgram(name: string, path = process.env["PATH"] ?? ""): Program | undefined {
   for (const directory of path.split(delimiter)) {
     try {

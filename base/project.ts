@@ -9,7 +9,6 @@ const SITES = "stacks";
 /** The first one wins, as for Pulumi.yaml. */
 const ENDINGS = [".yaml", ".yml"];
 
-/** The stack has no site file. */
 export class NoSiteFile extends Error {}
 
 /**
@@ -45,7 +44,6 @@ export function shownPath(file: string): string {
   return inside.startsWith("..") ? file : inside;
 }
 
-/** A directory and all its parents, the nearest first. */
 export function ancestorDirectories(directory: string): string[] {
   const parent = dirname(directory);
   return parent === directory ? [directory] : [directory, ...ancestorDirectories(parent)];
@@ -60,7 +58,6 @@ export function nearestProject(directory: string): string | undefined {
 export const relativeToProject = (path: string): string =>
   relative(nearestProject(process.cwd()) ?? ".", path);
 
-/** The project file in `directory` itself. */
 export function findProjectFile(directory: string): string | undefined {
   const names = ["Pulumi.yaml", "Pulumi.yml"];
   return names.map((name) => join(directory, name)).find((file) => existsSync(file));

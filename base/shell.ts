@@ -1,7 +1,6 @@
 /** Words of a POSIX shell. Pure. */
 import { printable } from "./printable";
 
-/** One word, in single quotes. */
 export const shellQuoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 
 /** One word, in quotes only if it needs them. */

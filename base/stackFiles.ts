@@ -7,7 +7,6 @@ import { findProjectFile } from "./project";
 
 const SETTINGS = /^Pulumi\.(.+)\.ya?ml$/;
 
-/** The stacks that have a Pulumi.STACK.yaml. */
 export const stacksWithSettings = (project: string): string[] => [
   ...new Map(filesByStack(project, SETTINGS)).keys(),
 ];

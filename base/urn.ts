@@ -19,7 +19,6 @@ export function parseUrn(urn: string): ParsedUrn {
   return { stack, project, type: types.split("$").pop() ?? "", name: name.join("::") };
 }
 
-/** How all URNs of a stack begin. */
 export const urnPrefixForStack = ({ stack, project }: StackName): string =>
   `urn:pulumi:${stack}::${project}::`;
 

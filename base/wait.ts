@@ -131,7 +131,6 @@ export interface RetryPolicy {
   signal?: AbortSignal;
   /** No pause begins that would reach it. Milliseconds since the epoch. */
   deadline?: number;
-  /** The most attempts. */
   attempts?: number;
   /** The pause between two attempts. Default: none. */
   pauseMs?: number | ((attempt: RetryAttempt) => number);

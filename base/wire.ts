@@ -73,7 +73,6 @@ export function decodeWireString(text: string): WireValue {
   return isUnknownMarker(text) ? UNKNOWN_VALUE : text;
 }
 
-/** A secret in Pulumi's format. */
 export function encodeSecret({ value }: SecretValue): WireMap {
   return { [WIRE_SIG_KEY]: SECRET_SIGNATURE, value };
 }

@@ -10,13 +10,11 @@ export function siteUrnPrefix(urn: string): string | undefined {
   return at === -1 ? undefined : urn.slice(0, at + SITE.length);
 }
 
-/** The URN of a Hypervisor in the Site of this resource. */
 export function hypervisorUrnInSite(urn: string, host: string): string | undefined {
   const site = siteUrnPrefix(urn);
   return site && `${site}${COMPONENT_PREFIX}HypervisorHost$microvm:index:Hypervisor::${host}`;
 }
 
-/** The URN of the K0sCluster in the Site of this resource. */
 export function clusterUrnInSite(urn: string): string | undefined {
   const site = siteUrnPrefix(urn);
   return site && `${site}${COMPONENT_PREFIX}Cluster$microvm:index:K0sCluster::cluster`;

@@ -5,7 +5,6 @@
 import { createHash, createPrivateKey, createPublicKey } from "node:crypto";
 import { ageKeyOf } from "./age";
 
-/** The name of a VM's key in the configuration of the stack. */
 export const guestKeySecretName = (vm: string): string => `guestKey-${vm}`;
 
 export const KEY_FORMAT = "an Ed25519 private key of OpenSSH without a passphrase";

@@ -3,7 +3,6 @@
  * provider may all import this file; it imports nothing. Pure.
  */
 
-/** Where microvm.nix keeps a directory for each VM. */
 export const VMS_DIRECTORY = "/var/lib/microvms";
 /** Where a host has the ownership records and the trash. */
 export const HOST_STATE_DIRECTORY = "/var/lib/pulumi-microvm";
@@ -91,7 +90,6 @@ export function volumeId(
   return image === defaultImagePath(vm, name) ? id : `${id}=${image}`;
 }
 
-/** Builds a record with one value for each preflight check. */
 export function perHostCheck<T>(value: (check: HostCheck) => T): Record<HostCheck, T> {
   return {
     kvm: value("kvm"),
@@ -105,20 +103,17 @@ export function perHostCheck<T>(value: (check: HostCheck) => T): Record<HostChec
   };
 }
 
-/** The label of a node that has its failure domain. */
 export const ZONE_LABEL = "topology.kubernetes.io/zone";
 
 /** A PCI device as Linux names it: domain, bus, slot and function. */
 export const PCI_ADDRESS_REGEX = /^[0-9a-f]{4,8}:[0-9a-f]{2}:[01][0-9a-f]\.[0-7]$/;
 
-/** The port of the API, on each controller and at the endpoint. */
 export const API_PORT = 6443;
 
 /** Whether the site takes the VM over as a member of a running cluster. */
 export const isImportedMember = (vm: { import: boolean; role?: K0sRole | undefined }): boolean =>
   vm.import && vm.role !== undefined;
 
-/** Where k0s keeps its data in a guest. */
 export const K0S_DATA_DIRECTORY = "/var/lib/k0s";
 
 /**

@@ -42,7 +42,6 @@ export function digestPath(path: string): string {
   }
 }
 
-/** A digest of a path with everything below it. */
 export const digestFileTree = (root: string): string =>
   hashJson(["", ...listPathsBelow(root)].map((path) => digestPath(join(root, path))));
 

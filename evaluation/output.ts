@@ -60,7 +60,6 @@ const output = z.object({
 
 /** The derivations of one machine, each with its output. */
 export type Machine = z.infer<typeof machine>;
-/** The system of a hypervisor that this flake builds. */
 export type HypervisorSystem = z.infer<typeof hypervisor>;
 export type FlakeOutput = z.infer<typeof output>;
 

@@ -39,7 +39,6 @@ import type { ObjectKey } from "./tree/objects";
 /** `siteFile` gives positions to faults. A model that a program has made has none. */
 export type GitOpsInput = GitOpsModel & { siteFile?: string | undefined; site?: SiteTopology };
 
-/** From the stack's secrets. */
 export interface GitOpsSecrets {
   ageKey?: string;
   /** Data of the Secret flux-system/cluster-secrets. */
@@ -57,7 +56,6 @@ export interface GitOpsReadOptions {
   isInstalled?: (release: string) => Promise<boolean | undefined>;
 }
 
-/** The repository that the tree is in. */
 interface TreeRepository {
   /** The repository's root, or the tree's root if the tree is in no Git repository. */
   directory: string;

@@ -73,7 +73,6 @@ export interface ResourceStatus {
   /** Undefined: it could not be read, or it is gone. */
   observed: WireMap | undefined;
   condition: "ok" | "drifted" | "gone" | "unread" | ClosedHostReason;
-  /** Drifted paths. */
   paths: string[];
   /** Why it could not be read. */
   reason: string;
@@ -320,7 +319,6 @@ export class StackHosts {
     return found;
   }
 
-  /** Stops and erases a copy as `objectsOf` has listed it. */
   async removeListedCopy(stack: StackName, listed: readonly StackObjects[]): Promise<void> {
     const deadline = Date.now() + PURGE_SECONDS * 1000;
     const context = { ...this.context(urnPrefixForStack(stack)), deadline };

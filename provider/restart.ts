@@ -38,7 +38,6 @@ import { asSentence, describeRolloutPlan, blockerAndRemedy } from "./rollout/pla
 /** Makes the context of a call for the resource with this URN. */
 export type ContextMaker = (urn: string) => Context;
 
-/** A VM of the state that has passed the checks for a restart. */
 export interface VmToRestart {
   name: string;
   host: string;
@@ -57,7 +56,6 @@ export interface RestartPlan {
   clusterLines: string[];
 }
 
-/** The names of the VMs that the state has. */
 export const recordedVmNames = (resources: readonly StackResource[]): string[] =>
   ofType(resources, "MicroVm").flatMap(({ inputs: { name } }) =>
     typeof name === "string" ? name : [],

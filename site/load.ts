@@ -28,7 +28,6 @@ import { resolveSiteDraft } from "./resolve";
 import { checkSiteRules } from "./rules";
 import { siteSchema } from "./schema";
 
-/** A site and its warnings. */
 export interface LoadedSite {
   model: SiteModel;
   /** The model of each copy. Empty for a site without `copies`. */

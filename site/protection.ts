@@ -7,7 +7,6 @@ import { z } from "zod";
 import { VMS_DIRECTORY } from "../contract/names";
 import type { VmModel } from "./model";
 
-/** A resource of the state. */
 export interface RecordedResource {
   urn: string;
   type: string;

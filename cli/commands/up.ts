@@ -119,7 +119,6 @@ async function printResult(
   );
 }
 
-/** Whether a message of the run only repeats the plan. */
 export function isMessageInPlan(
   { warnings, flux }: PreviewModel,
   { urn, text }: EngineDiagnostic,

@@ -31,7 +31,6 @@ const MARKER = /^(?<base>.+)\.run\.(?<hash>[\da-f]{16})\.[\da-f]{12}(\.[\da-f]{8
 export const copyLockName = (base: string, holder: string): string =>
   `${base}.lock.${sha256(holder).slice(0, 16)}`;
 
-/** Whether the stack is the lock of any holder of a copy of `base`. */
 export const isHolderLockStack = (base: string, stack: string): boolean =>
   stack.startsWith(`${base}.lock.`);
 

@@ -38,7 +38,6 @@ const text = (value: unknown): string => (typeof value === "string" ? value : ""
 const isInTrash = (path: string): boolean =>
   path.startsWith(`${HOST_STATE_DIRECTORY}/trash/`) || /\.trash-\w+$/.test(path);
 
-/** The volumes that a destroy deletes or moves to the trash. */
 export function destroyedVolumes({ config, resources, declared = [] }: StackState): LostVolume[] {
   const retained = declared.filter(({ retainOnDelete }) => retainOnDelete).map(({ urn }) => urn);
   return resources.flatMap((resource) => {

@@ -21,7 +21,6 @@ export class ForgeApiError extends CliError {
   }
 }
 
-/** Whether the forge has refused a request with one of these statuses. */
 export const isForgeRefusal = (error: unknown, ...statuses: number[]): boolean =>
   error instanceof ForgeApiError &&
   error.failure.kind === "refused" &&

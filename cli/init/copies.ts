@@ -7,13 +7,11 @@ export interface Copies {
   addressStep: number;
 }
 
-/** An address of the site file, as each copy has it. */
 export const addressInEachCopy = (ip: string, copies: Copies | undefined): string[] =>
   Array.from({ length: copies?.count ?? 1 }, (_, index) =>
     intToIpv4(ipv4ToInt(ip) + index * (copies?.addressStep ?? 0)),
   );
 
-/** The IPv4 addresses of one copy, or of a site with all of its copies. */
 export const siteIPv4s = ({ vms, cluster, copies, copy }: SiteModel): string[] =>
   vms
     .map(({ ip }) => ip)

@@ -45,7 +45,6 @@ function rangeOfNetwork(cidr: string): Range {
   return { first, last: first + 2 ** (ipBits(cidr) - cidrBits(cidr)) - 1 };
 }
 
-/** Parses FIRST-LAST, or a network. */
 export function parseIPv4Range(text: string): Range | undefined {
   if (isIPv4Network(text)) return rangeOfNetwork(text);
   const [first = "", last = "", ...rest] = text.split("-");

@@ -222,7 +222,6 @@ function loginLines(
   ];
 }
 
-/** The module that gives the VMs of ARM hosts that platform. */
 export function platformNixModule(armHosts: readonly string[]): string {
   return moduleText(
     `A VM has the platform of its hypervisor. The default is ${NIX_PLATFORMS.default}.`,

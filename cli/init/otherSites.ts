@@ -40,7 +40,6 @@ export function readOtherSites(directory: string, own: string): OtherSiteFile[] 
     });
 }
 
-/** The hypervisor with this host key in each site that has it. */
 export const entriesWithHostKey = (sites: readonly OtherSiteFile[], hostKey: string) =>
   sites.flatMap(({ model, ...site }) => {
     const entry = model?.hypervisors.find(({ endpoint }) => endpoint.hostKey === hostKey);

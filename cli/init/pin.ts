@@ -68,7 +68,6 @@ export function ownDependencySpec(project: string): string | undefined {
   return manifest.safeParse(readJson(join(project, "package.json"))).data?.dependencies[NAME];
 }
 
-/** The files of a directory, by their paths below it. */
 export function readFilesBelow(directory: string, below = ""): RepoFiles {
   const files: RepoFiles = new Map();
   for (const name of readdirSync(join(directory, below)).sort()) {

@@ -202,7 +202,6 @@ function oneOn(host: NewHost, kind: ProposedRole, allowsCeph = true): Vm[] {
   return fits(kind, room) ? [vmIn(host, kind, room, allowsCeph)] : [];
 }
 
-/** One VM on each host that has room for it. */
 export function oneEach(hosts: readonly NewHost[], kind: ProposedRole): Vm[] {
   const vms = hosts.flatMap((host) => oneOn(host, kind));
   if (vms.length === 0) throw tooSmall(hosts, kind);

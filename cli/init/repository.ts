@@ -21,7 +21,6 @@ import { ownDependencySpec, readFilesBelow, ownFlakeFiles } from "./pin";
 import type { RepoFiles, GitPin } from "./pin";
 import { nixString } from "./quote";
 
-/** The module that the host's own configuration imports. */
 export const hostModulePath = (host: string): string => `hosts/${host}.nix`;
 
 /** Our modules, for the flake and for hosts, where they cannot be fetched. */

@@ -2,7 +2,6 @@
 import type { LinkAddress, HostLink } from "./facts";
 
 export interface NatNetwork {
-  /** Its name in the site. */
   name: string;
   cidr: string;
 }

@@ -49,6 +49,5 @@ export function describeLostServices(losses: readonly HostLoss[]): string[] {
   return [`Without ${without}, no node announces ${what}.`];
 }
 
-/** The columns that this site has. */
 export const hostLossColumns = (losses: readonly HostLoss[]): Shown[] =>
   SHOWN.filter(({ text }) => losses.some((loss) => text(loss) !== undefined));

@@ -91,7 +91,6 @@ function whatHappens(step: EngineStep): string | undefined {
   return [op, ...paths].join(" ");
 }
 
-/** The values of a map, except those at these paths. */
 function without(paths: readonly string[], values: EngineValueMap, prefix = ""): EngineValueMap {
   const rest = Object.entries(values).flatMap(([key, value]): [string, LogValue][] => {
     const path = joinPropertyPath(prefix, key);
@@ -101,7 +100,6 @@ function without(paths: readonly string[], values: EngineValueMap, prefix = ""):
   return Object.fromEntries(rest);
 }
 
-/** The difference between two plans. */
 interface PlanDifference {
   added: string[];
   changed: string[];

@@ -73,7 +73,6 @@ export interface Deletion {
   resource: string;
   /** The effect of the deletion on it or on its data. */
   fate: string;
-  /** Data is lost. */
   losesData: boolean;
 }
 
@@ -119,7 +118,6 @@ export interface Drift {
   siteKey?: string;
   recorded: string;
   observed: string;
-  /** Whether the update repairs it. */
   isRepaired: boolean;
   /** Whether it only follows from other drift of the resource, which the provider names. */
   isConsequence: boolean;

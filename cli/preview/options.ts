@@ -22,7 +22,6 @@ const OWN_FILES = ["--save-plan", "--event-log"];
 /** Switches in one word, and the rest: `-yrp4` has `yr` and `p4`. */
 const SHORT_OPTIONS = /^-(?<switches>[defhjryQ]*)(?<rest>[a-zA-Z].*)?$/s;
 
-/** The options of the user that this command of Pulumi gets. */
 export function optionsForCommand(command: PulumiSubcommand, options: readonly string[]): string[] {
   const words = options.flatMap(withLongNames);
   const kept: string[] = [];

@@ -61,7 +61,6 @@ export function countOperations(steps: readonly EngineStep[]): ResourceCounts {
   return counts;
 }
 
-/** A path that changes, with its values. */
 interface ValueChange {
   /** Empty: all inputs, because the provider names no path. */
   path: string;

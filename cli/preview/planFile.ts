@@ -22,7 +22,6 @@ const schema = z.object({
     .default({}),
 });
 
-/** URN -> new values of its inputs, by name. */
 export type PlannedInputsByUrn = ReadonlyMap<string, EngineValueMap>;
 
 /** Reads the new inputs of each resource. Empty for another text: secrets are then not compared. */
@@ -35,7 +34,6 @@ export function parseSavedPlan(text: string, reader: SecretHidingReader): Planne
   );
 }
 
-/** The log, with the new values of inputs that have secrets. */
 export function withPlannedSecrets(log: PulumiLog, planned: PlannedInputsByUrn): PulumiLog {
   const steps = log.steps.map((step) => {
     const known = planned.get(step.urn);

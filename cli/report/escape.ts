@@ -31,7 +31,6 @@ export function mdCell(text: string, longest = MAX_VALUE): string {
   return code(text, longest).replaceAll("|", "\\|");
 }
 
-/** A block of code of several lines. */
 export function markdownCodeBlock(text: string): string {
   const lines = text.split("\n").map((line) => line.replace(INVISIBLE, " ").trimEnd());
   const whole = lines.join("\n");

@@ -10,7 +10,6 @@ export function problemText(word: string, { resource, text, remedy, others }: Pl
   return withRemedyBelow(`${word} ${where}${text.trim()}`, remedy || undefined);
 }
 
-/** The end of a failed run of Pulumi. */
 export function formatFailedRun(
   problems: readonly PlanProblem[],
   red: (text: string) => string,

@@ -19,7 +19,6 @@ export interface Status {
   fluxRevisions?: string[] | undefined;
   hypervisors: HypervisorStatus[];
   vms: VmStatus[];
-  /** Members of the k0s cluster. */
   members: ClusterMemberStatus[];
   /** Of the type LoadBalancer. Absent if there are none. */
   services?: ServiceStatus[];
@@ -47,7 +46,6 @@ interface HypervisorStatus {
   reason: string;
   remedy: string;
   rebootRequired: boolean;
-  /** Names of checks that fail. */
   failedChecks: string[];
   room: FreeHostCapacity | undefined;
 }

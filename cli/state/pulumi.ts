@@ -90,7 +90,6 @@ export async function watchState(
   };
 }
 
-/** The name in the project file of `directory`. */
 export function readProjectName(directory: string): string {
   const text = readFileSync(findProjectFile(directory) ?? "", "utf8");
   return z.object({ name: z.string() }).parse(parse(text)).name;

@@ -63,7 +63,6 @@ export async function siteFile(
 export const readSiteModel = (terminal: Terminal, site: StackSite): SiteModel =>
   readWholeSite(terminal, site).model;
 
-/** The site of the stack, without its warnings. */
 export async function readSiteQuietly(
   terminal: Terminal,
   { directory, stack }: StackFlags,

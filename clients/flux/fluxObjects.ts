@@ -3,10 +3,8 @@ import { z } from "zod";
 import { FLUX_NAMESPACE, FLUX_SYNC } from "../../contract/gitops";
 import { conditionSchema } from "../kube/objectClient";
 
-/** The annotation that requests a reconciliation. */
 export const REQUESTED_AT = "reconcile.fluxcd.io/requestedAt";
 
-/** The Kustomizations of all namespaces. */
 export const KUSTOMIZATIONS_PATH = "/apis/kustomize.toolkit.fluxcd.io/v1/kustomizations";
 export const kustomizationPath = (namespace: string, name: string): string =>
   `/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/${namespace}/kustomizations/${name}`;

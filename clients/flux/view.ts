@@ -70,6 +70,5 @@ export async function readFlux(
   return indexFluxObjects((await Promise.all(lists)).flat());
 }
 
-/** The Deployments of Flux, in any namespace. */
 export const listFluxDeployments = (api: ObjectApi): Promise<KubeObject[]> =>
   api.list("/apis/apps/v1/deployments", { labelSelector: "app.kubernetes.io/part-of=flux" });

@@ -33,7 +33,6 @@ const seedSchema = z.object({
   outputs: z.object({ seeded: commitId }),
 });
 
-/** A commit that the checkout lacks. */
 export interface NewerCommit {
   commit: string;
   /** Who has it, as a clause: `which Flux follows`. */

@@ -16,7 +16,6 @@ export const versionedKind = ({ apiVersion, kind }: { apiVersion: string; kind: 
 
 export const apiVersionOfKind = (kind: string): string => kind.slice(0, kind.lastIndexOf("/"));
 
-/** Helm has refused objects of these kinds. */
 export class MissingKindsError extends ProviderError {
   constructor(
     { reason, what, remedy }: ProviderError,
@@ -26,7 +25,6 @@ export class MissingKindsError extends ProviderError {
   }
 }
 
-/** The kinds that an error of Helm names as missing. */
 export function parseMissingKinds(complained: string): string[] {
   const found = complained.matchAll(/no matches for kind "(\w+)" in version "([\w./-]+)"/g);
   const kinds = [...found].map(([, kind = "", apiVersion = ""]) =>
@@ -56,7 +54,6 @@ export const helmSkipKindsArgs = (kinds: readonly string[]): string[] =>
     ? []
     : [`--post-renderer=${PLUGIN}`, `--description=${DESCRIPTION}${kinds.join(" ")}`];
 
-/** Reads from the description of a revision which kinds it has left out. */
 export const leftOutKinds = ({ description }: { description: string }): string[] =>
   description.startsWith(DESCRIPTION) ? description.slice(DESCRIPTION.length).split(" ") : [];
 

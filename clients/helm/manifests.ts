@@ -80,7 +80,6 @@ export const isVolumeClaim = ({ kind }: Manifest): boolean => kind === "Persiste
 export const apiGroupName = ({ apiVersion }: { apiVersion: string }): string =>
   apiVersion.replace(/\/?[^/]*$/, "");
 
-/** Whether the manifests have a CRD in the API group of the object. */
 export const hasCrdForGroup = (all: readonly Manifest[], object: { apiVersion: string }): boolean =>
   all.some(
     ({ kind, name }) =>

@@ -117,7 +117,6 @@ export function helmUnlockPatch({ secret, status }: HelmState, now = Date.now())
   };
 }
 
-/** Whether the release has the wanted chart and values. */
 export function isReleaseUpToDate(
   { chart, values }: Pick<HelmState, "chart" | "values">,
   wanted: Pick<SeedRelease, "chart" | "values">,

@@ -12,13 +12,11 @@ import { printable } from "../../base/printable";
 import { PollAgain, Wait, poll, within } from "../../base/wait";
 import type { RetryAttempt } from "../../base/wait";
 
-/** The address of a guest, as seen from its hypervisor. */
 export interface GuestAddress {
   name: string;
   address: string;
 }
 
-/** A guest with its pinned host key. */
 export interface GuestWithHostKey extends GuestAddress {
   hostKey: string;
 }
@@ -54,7 +52,6 @@ export async function requireSshForwarding(
   }
 }
 
-/** Whether something in the guest listens on this TCP port. */
 export async function isGuestPortOpen(
   host: HostClient,
   call: Call,

@@ -100,7 +100,6 @@ export class MachineClient<F extends ProbeTimestamp> {
     this.facts.forget();
   }
 
-  /** Closes the connection. */
   close(): void {
     this.transport.close();
   }

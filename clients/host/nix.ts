@@ -45,7 +45,6 @@ const SHELL_FAULT = /protocol mismatch|nix-daemon: (command )?not found|lacks a 
 
 type Destination = SshTarget & { name: string };
 
-/** Copies store paths of `name`, or derivations with their dependencies, to a host. */
 export async function copyClosureToHost(
   call: Call,
   name: string,

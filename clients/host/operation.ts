@@ -30,7 +30,6 @@ export function callFromWait(wait: Wait): Call {
 }
 
 export interface ScriptOperation {
-  /** The name of the script. */
   script: string;
   machineId: string;
   parameters: Parameters;

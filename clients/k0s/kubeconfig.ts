@@ -5,7 +5,6 @@ import { API_PORT } from "../../base/clusterConfig";
 import { certExpiresSoon } from "./k0sGuest";
 import type { KubeCert } from "../kube/connection";
 
-/** The URL of the API at the endpoint of the site. */
 export function kubeApiUrl(endpoint: string): string {
   return `https://${endpoint}:${API_PORT}`;
 }

@@ -64,7 +64,6 @@ export interface ObservedMember {
   runs: Runs | undefined;
 }
 
-/** The voting members of etcd. */
 export interface EtcdQuorum {
   voters: number;
   healthy: number;

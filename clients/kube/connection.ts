@@ -142,7 +142,6 @@ function isBroken(error: unknown): boolean {
   return code === "ECONNRESET" || code === "EPIPE";
 }
 
-/** Makes the agent open its connections with `open`. */
 export function setAgentConnector(agent: HttpAgent, open: () => Promise<Duplex>): void {
   agent.createConnection = (_options, done) => {
     open().then(

@@ -18,7 +18,6 @@ const UNAUTHORIZED =
   "The API does not accept the provider's certificate. Compare the clocks of this machine and of " +
   "the controllers. Then run up, which renews an expired certificate.";
 
-/** The remedy if a namespace is Terminating. */
 export const ENDING_NAMESPACE_REMEDY =
   "The namespace is being deleted. Run up when it is gone. If it stays, finalizers hold it: " +
   `${DOCS}/gitops.md#a-namespace-that-stays-terminating`;

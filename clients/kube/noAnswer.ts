@@ -2,7 +2,6 @@
 import { ProviderError, isLoginRejected, errorText } from "../../base/errors";
 import { nodeErrorCode } from "../../contract/errors";
 
-/** The cause of one controller, without its remedy. */
 export function errorWithoutRemedy(error: unknown): string {
   return error instanceof ProviderError ? error.what : errorText(error);
 }

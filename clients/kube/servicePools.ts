@@ -96,7 +96,6 @@ export async function hasMetalLb(objects: ObjectApi): Promise<boolean> {
   return (await objects.listMetadata(METAL_LB_POOLS)).length > 0;
 }
 
-/** The policies that make a node announce the Service. */
 export function l2PoliciesForService(
   { name, labels, loadBalancerClass = L2_CLASS }: LoadBalancerService,
   policies: readonly L2AnnouncementPolicy[],

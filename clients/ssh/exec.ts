@@ -69,7 +69,6 @@ export class ScriptNotSentError extends ProviderError {
   }
 }
 
-/** Opens a channel and starts COMMAND in it, which waits for its script. */
 export function openScriptChannel(name: string, client: Client, wait: Wait): Promise<SshChannel> {
   const command = client.user === "root" ? SCRIPT_LOADER : `exec sudo -n ${SCRIPT_LOADER.slice(5)}`;
   wait.doing = () => "opening a channel";

@@ -71,7 +71,6 @@ export function parseSshKeyBlob(blob: Buffer): SshPubKey | undefined {
 
 const PRIVATE_KEY = /-----BEGIN OPENSSH PRIVATE KEY-----([^-]+)-----END/;
 
-/** Parses `TYPE BASE64`. */
 export function parsePublicKeyLine(text: string): SshPubKey | undefined {
   return parseSshKeyBlob(Buffer.from(text.trim().split(/\s+/)[1] ?? "", "base64"));
 }
@@ -105,7 +104,6 @@ export function jwkToSshKeyBlob({ kty, crv = "", e, n, x, y }: JsonWebKey): Buff
   return strings(`ecdsa-sha2-${curve}`, curve, point);
 }
 
-/** Formats a key as in a file KEY.pub. */
 export const pubKeyLine = ({ type, blob }: SshPubKey): string =>
   `${type} ${blob.toString("base64")}\n`;
 

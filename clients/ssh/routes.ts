@@ -24,7 +24,6 @@ export interface Route {
   notes: string[];
 }
 
-/** A login that has succeeded. */
 export interface SshLogin {
   route: Route;
   identities: LoginKey[];

@@ -52,7 +52,6 @@ export class SshTransport {
     );
   }
 
-  /** Waits until a session is free. */
   private inSession<T>({ wait, isBrief, onStatus }: ScriptRun, task: () => Promise<T>): Promise<T> {
     const options = { onQueue: onStatus };
     const anySession = (): Promise<T> => this.sessions.run(wait, task, options);

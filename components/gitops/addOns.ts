@@ -31,7 +31,6 @@ export interface AddOnSpec {
 }
 
 export interface AddOnArgs {
-  /** Name of the cluster. */
   cluster: string;
   seed: AddOnSpec;
   /** Additional conditions after the last release, besides ready workloads. */

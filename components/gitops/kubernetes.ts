@@ -184,7 +184,6 @@ export function registerKubeObject(
   return Object.assign(muteRejections(object), { writers });
 }
 
-/** The values of a Secret, which are secret also in the state. */
 export function kubeSecretData(
   values: pulumi.Input<Readonly<Record<string, pulumi.Input<string>>>>,
 ): object {

@@ -23,7 +23,6 @@ const BIG_TREE = 5_000;
 /** How many entries of the project itself the search reads. */
 const LIMIT = 5_000;
 
-/** Links to large trees outside of the project. */
 export function findLargeLinkedTrees(project: string, bigTree = BIG_TREE): SymlinkedTree[] {
   const root = realpathSync(project);
   const outside = linksIn(root).filter(({ target }) => relative(root, target).startsWith(".."));

@@ -16,7 +16,6 @@ const MESSAGES = "@pulumi/pulumi/proto/resource_pb";
 const answer = z.object({ outputs: z.record(z.string(), z.unknown()) });
 let references = 0;
 
-/** A secret argument for `askEngine`. */
 export function asPulumiSecret(value: string): Record<string, string> {
   return { [WIRE_SIG_KEY]: SECRET_SIGNATURE, value };
 }

@@ -26,7 +26,6 @@ export type VmEffect = keyof typeof VM_CHANGE_EFFECTS;
 
 const STRENGTH = Object.keys(VM_CHANGE_EFFECTS);
 
-/** The strongest of effects; nothing if there are none. */
 export function strongestVmEffect(effects: readonly VmEffect[]): VmEffect {
   return effects.reduce<VmEffect>(
     (most, one) => (STRENGTH.indexOf(one) > STRENGTH.indexOf(most) ? one : most),

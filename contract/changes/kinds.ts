@@ -210,5 +210,4 @@ export function applyUpdatePolicy(effect: VmEffect, policy: UpdatePolicyName): V
   return changed[effect] ?? effect;
 }
 
-/** The remedy of a kind of change that is refused. */
 export const remedyForChange = (name: KindName): string => changeKind(name).remedy ?? "";

@@ -40,6 +40,5 @@ export type ResourceType = Declaration["type"];
 
 type Declarations = { [D in Declaration as D["type"]]: D };
 
-/** The inputs with their defaults. */
 export type ResourceInputs<T extends ResourceType> = z.output<Declarations[T]["inputs"]>;
 export type ResourceOutputs<T extends ResourceType> = z.output<Declarations[T]["outputs"]>;

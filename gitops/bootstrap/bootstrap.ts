@@ -63,7 +63,6 @@ export function userSettingNames({ settings }: Pick<GitOpsModel, "settings">): s
 export const gitLoginSecretName = (sync: StatedSync | undefined): string =>
   sync ? textAt(sync.source.object, "spec", "secretRef", "name") : FLUX_SYNC;
 
-/** The name of the Secret that Pulumi makes from `ageKey`. */
 export const ageSecretName = (sync: StatedSync | undefined): string =>
   textAt(sync?.root.object, "spec", "decryption", "secretRef", "name") || AGE_SECRET_NAME;
 

@@ -22,7 +22,6 @@ const SERVICE_URL = /^http:\/\/([a-z0-9-]+)\.([a-z0-9-]+)(\.svc(\.cluster\.local
 export interface GiteaAdminLogin {
   user: string;
   password: string;
-  /** The file that has the Secret. */
   file: string;
 }
 

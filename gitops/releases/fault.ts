@@ -19,7 +19,6 @@ export interface TreeFault extends FaultAndRemedy {
   path: string[];
 }
 
-/** What is wrong with a value of a chart. */
 export interface ValueFault extends FaultAndRemedy {
   /** The path of the value, in the values of the chart. */
   path: string[];
@@ -40,7 +39,6 @@ export function formatFault(locate: Locate, { object, path, what, remedy }: Tree
   return `${locate(object, ...path)} ${shown(object)}: ${what}; ${remedy}`;
 }
 
-/** Adds the place to a fault of a value. */
 export type FaultFormatter = (fault: ValueFault) => string;
 
 /** Returns a function that formats a fault of the values that the site states at `place`. */

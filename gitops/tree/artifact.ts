@@ -136,7 +136,6 @@ export const LOCAL_FILES: BuildFileSystem = {
 
 export const KUSTOMIZATION_FILES = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 
-/** The kustomization file of a directory, if it has one. */
 export function findKustomization(directory: string, list = onDisk): string | undefined {
   const files = list(directory).filter(({ isDirectory }) => !isDirectory);
   const found = KUSTOMIZATION_FILES.find((one) => files.some(({ name }) => name === one));

@@ -25,7 +25,6 @@ interface CopyOperation {
 const CAPTURE = /\{(\w+)\}/g;
 const isGlob = (path: string): boolean => /[*?[\]]/.test(path);
 
-/** Splits `@alias/path`. */
 export function splitSourceAlias(text: string): { alias: string; path: string } {
   const [, alias = "", path = ""] = /^@([^/]*)\/(.*)$/s.exec(text) ?? [];
   return { alias, path };

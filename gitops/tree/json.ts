@@ -24,13 +24,11 @@ export function digPath(value: Json | undefined, keys: readonly string[]): Json 
 export const scalarText = (value: Json | undefined): string =>
   value === undefined || typeof value === "object" ? "" : String(value);
 
-/** The map at the keys, or an empty one. */
 export function mapAt(value: Json | undefined, ...keys: string[]): JsonMap {
   const found = dig(value, ...keys);
   return isJsonMap(found) ? found : {};
 }
 
-/** The list at the keys, or an empty one. */
 export function listAt(value: Json | undefined, ...keys: string[]): Json[] {
   const found = dig(value, ...keys);
   return Array.isArray(found) ? found : [];

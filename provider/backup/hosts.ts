@@ -26,7 +26,6 @@ const TRANSFER_SECONDS = 3600;
 /** For a site that no longer has `backup`. */
 const DEFAULT_KEEP = 7;
 
-/** A backup on a hypervisor. */
 export interface BackupOnHost {
   name: string;
   bytes: number;

@@ -39,7 +39,6 @@ export function isHostForgotten(context: Context, inputs: WireMap): boolean {
   return closed(context, inputs) === "forgotten";
 }
 
-/** Whether the host is in maintenance or forgotten. */
 export function isHostOffLimits(context: Context, inputs: WireMap): boolean {
   return closed(context, inputs) !== undefined;
 }

@@ -31,7 +31,6 @@ const VOLUMES_PER_HOST = 3;
 /** The engine reads a few resources at a time. Each would wait for a dead hypervisor again. */
 const UNREACHABLE_SECONDS = 60;
 
-/** Limits of one provider process for one host. */
 export interface HostLimits {
   /** VMs that start, stop or restart. */
   vms: TaskLimiter;
@@ -59,7 +58,6 @@ export class HostPool {
   readonly failures = new ReportedHostFailures();
   /** Host -> the NixOS system that this run changes it to. */
   readonly newSystems = new Map<string, string>();
-  /** Switches and reboots of the hosts' own systems. */
   readonly systemChanges = new RolloutQueue(new TaskLimiter(1, "the switch of another host"), {
     what: "the switch or the reboot",
     remedy: (failed) =>
@@ -84,7 +82,6 @@ export class HostPool {
     private readonly onSilence?: (host: string, error: ProviderError) => void,
   ) {}
 
-  /** The cluster of the configuration. */
   cluster(): ClusterClient {
     if (this.access !== undefined) return this.access;
     const { cluster } = this.config;
@@ -103,7 +100,6 @@ export class HostPool {
     return (this.memberChanges ??= new MemberRollout(this.cluster().config));
   }
 
-  /** The Helm releases of the cluster. */
   releases(): ClusterHelmReleases {
     return (this.addOns ??= new ClusterHelmReleases(this.cluster(), this.config.helm));
   }

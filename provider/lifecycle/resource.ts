@@ -50,7 +50,6 @@ export type InputPath<I> = {
   [K in keyof I & string]: K | `${K}.${keyof NonNullable<I[K]> & string}`;
 }[keyof I & string];
 
-/** A creation or an update of a resource. */
 export interface CreateOrUpdate<I, S> {
   isNew: boolean;
   inputs: I;
@@ -59,7 +58,6 @@ export interface CreateOrUpdate<I, S> {
   before: I | undefined;
 }
 
-/** A creation or an update as the engine requests it. */
 export interface CreateOrUpdateRequest<I, S> {
   news: WireMap;
   /** The state of the last run. */

@@ -112,7 +112,6 @@ function answering<M extends object>(method: M) {
 }
 
 const methods = ResourceProviderService;
-/** The service definition for @grpc/grpc-js. */
 export const PROVIDER_GRPC_SERVICE = {
   ...methods,
   checkConfig: answering(receiving(methods.checkConfig, checkRequest)),

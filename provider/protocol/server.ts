@@ -57,7 +57,6 @@ export class ProviderServer {
     setMaxListeners(0, this.cancelled.signal);
   }
 
-  /** The methods of the service, for @grpc/grpc-js. */
   service(): grpc.UntypedServiceImplementation {
     return {
       handshake: unary<pb.ProviderHandshakeRequest, pb.ProviderHandshakeResponse>(() => {

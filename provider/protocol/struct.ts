@@ -46,7 +46,6 @@ export function encodeProtobufStruct(map: WireMap): Uint8Array {
   return writer.written();
 }
 
-/** Reads protobuf from front to back. */
 export class ProtobufReader {
   private readonly bytes: Buffer;
   private latin1: string | undefined;

@@ -18,7 +18,6 @@ import { describeBlocker } from "./planText";
 
 type Members = Pick<ClusterConfig, "members">;
 
-/** The members of the site on this hypervisor, by name. */
 export function membersOnHost({ members }: Members, host: string): DisruptedMember[] {
   return Object.entries(members)
     .filter(([, member]) => member.host === host)
@@ -95,7 +94,6 @@ export function describeApiWithoutHost(config: Members, host: string): string {
   return `The API ${stays} without it: ${own} of ${voters} controllers run there.`;
 }
 
-/** The members of the site, assumed to be healthy. */
 function assumedOf({ members }: Members): ObservedMember[] {
   return Object.entries(members).map(([name, { role }]) => ({
     name,

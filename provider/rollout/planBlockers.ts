@@ -145,7 +145,6 @@ export interface TargetMember extends Pick<WantedMember, "name" | "role"> {
   runs: Pick<Runs, "version">;
 }
 
-/** What currently blocks a step on these members. */
 export function findStepBlockers(
   { members: wanted, maxUnavailable }: { members: readonly TargetMember[]; maxUnavailable: number },
   members: readonly ObservedMember[],

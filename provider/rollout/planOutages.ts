@@ -17,7 +17,6 @@ import type { ServiceOutage } from "../../contract/notices";
 import { list } from "../../contract/plural";
 import type { RolloutPlan, RolloutStep } from "./plan";
 
-/** A time in which some members are down. */
 export interface MemberDowntime {
   /** `while kc1 restarts` */
   when: string;

@@ -66,7 +66,6 @@ const fingerprint = spelled(
   },
 );
 
-/** The types of SSH keys that age supports. */
 const AGE_SSH_TYPES = ["ssh-ed25519", "ssh-rsa"];
 
 function faultOfRecipient(value: string) {
@@ -150,7 +149,6 @@ export const DRAIN_SITE_KEYS = {
   ),
 };
 
-/** The intervals of scheduled backups. */
 export const BACKUP_SCHEDULES = ["none", "hourly", "daily", "weekly"] as const;
 
 const count = z.int().min(1).max(1000);

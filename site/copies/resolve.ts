@@ -68,7 +68,6 @@ export function siteFileForCopy(site: SiteDraft, number: number): Cursor {
   return file.with(moved(file.value, []));
 }
 
-/** The name of a VM of a copy on its hypervisor. */
 export const copyVmName = (copy: NumberedCopy, vm: string): string =>
   `${copyStackName(copy)}-${vm}`;
 

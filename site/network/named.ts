@@ -33,7 +33,6 @@ export function networkBridgeName({ name, kind }: NetDraft, host: Cursor): strin
   return `${plain.slice(0, 10)}-${sha256(name).slice(0, 4)}`;
 }
 
-/** Whether machines in these networks reach the gateway. */
 export function reachesGateway(cidrs: readonly string[], gateway: string): boolean {
   const cidr = familyIp(cidrs, ipFamily(gateway));
   if (cidr === undefined) return false;

@@ -33,7 +33,6 @@ export function decode(bytes: Buffer): DecodedText {
   return { text: bytes.toString("utf8"), isLossy: !isUtf8(bytes) };
 }
 
-/** The text in the encoding that `original` has. */
 export function encodeLikeOriginal(original: Buffer, text: string): Buffer {
   const encoding = encodingOf(original);
   if (encoding === "utf-8") return Buffer.from(text);

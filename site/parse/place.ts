@@ -37,7 +37,6 @@ export class Cursor {
     return isJsonMap(this.value) ? Object.keys(this.value).sort() : [];
   }
 
-  /** The items of a list. */
   get items(): Cursor[] {
     const items: unknown[] = Array.isArray(this.value) ? this.value : [];
     return items.map((item, index) => new Cursor([...this.path, index], item, this.faults));

@@ -46,7 +46,6 @@ export function schemaSpellings(schema: z.core.$ZodType): ValueSpelling {
 const ANY = z.unknown();
 const TEXT = z.string();
 
-/** The schema of a key or an item. */
 export function childSchema(schema: z.core.$ZodType, part: string | number): z.core.$ZodType {
   if (schema instanceof z.ZodRecord) return unwrap(schema.valueType);
   if (schema instanceof z.ZodArray) return unwrap(schema.element);

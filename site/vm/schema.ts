@@ -62,7 +62,6 @@ export const VM_SHARE_KEYS = {
 };
 const share = section(VM_SHARE_KEYS).describe("A directory of the hypervisor, shared by virtiofs.");
 
-/** The keys that a VM inherits from its profile. */
 export const VM_PROFILE_KEYS = {
   vcpu: key(
     scalar.vcpuCountSchema,

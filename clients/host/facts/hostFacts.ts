@@ -29,7 +29,6 @@ export interface BridgeFact {
   ports: string[];
 }
 
-/** A file system at one of its mount points. */
 export interface FileSystemFact {
   /** A path, or the kernel's name of a file system without a device. */
   device: string;
@@ -264,5 +263,4 @@ function parseClosures(of: ProbeRows): Map<string, Record<string, string>> {
   return closures;
 }
 
-/** The probe of a hypervisor. */
 export const HOST_PROBE: FactProbe<HostFacts> = { script: "probe", parse: parseHostFacts };

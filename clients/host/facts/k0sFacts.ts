@@ -58,7 +58,6 @@ export interface K0sFacts {
   shortages?: readonly DiskShortage[];
 }
 
-/** The period in which a certificate is valid. */
 export interface CertificateValidity {
   begins?: Date | undefined;
   expires: Date;

@@ -1,6 +1,5 @@
 /** Parses the facts about VMs in the probe of a host. Pure. */
 
-/** A tap of a running VM. */
 export interface TapDeviceFact {
   name: string;
   link: "up" | "down" | "missing";

@@ -158,7 +158,6 @@ function lanFindings(
   ];
 }
 
-/** The physical cards that the site names. */
 export function physicalNicNames({ nic, bonds = {}, networks = [] }: HostLinks): string[] {
   const named = [nic, ...networks.map((one) => one.nic ?? ""), ...Object.values(bonds).flat()];
   return [...new Set(named)].filter((one) => one !== "" && !Object.hasOwn(bonds, one));

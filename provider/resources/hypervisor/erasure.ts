@@ -12,7 +12,6 @@ import { destroyScope } from "./onDestroy";
 import { erasureScopeOfClaim, eraseStackData, listStack } from "./stackObjects";
 import type { ErasePaths, Scope } from "./stackObjects";
 
-/** The data of a stack or of a VM on one host. */
 export interface HostData {
   host: string;
   machineId: string;

@@ -1,6 +1,5 @@
 import type { FaultAndRemedy } from "../../../contract/faults";
 
-/** What a check finds on a host. */
 export interface HostFinding extends FaultAndRemedy {
   /** No VM depends on it, so it is a warning even if the site requires the check. */
   onlyWarns?: boolean;

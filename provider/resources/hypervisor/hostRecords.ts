@@ -16,7 +16,6 @@ import { vmReservationSchema } from "../../../contract/resources/vm";
 import type { ClusterAddresses, StackReservations } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
 
-/** The name of the record of an exclusive claim. */
 export const EXCLUSIVE_CLAIM_NAME = "host";
 const SHARED = "shared-";
 
@@ -61,7 +60,6 @@ function reservationsOf(text: string | undefined): Reservations | undefined {
   return reservationsSchema.safeParse(JSON.parse(text ?? "")).data;
 }
 
-/** The shared claim of the stack of this URN. */
 export function ownSharedClaim(facts: HostFacts, urn: string): Reservations | undefined {
   return reservationsOf(hostClaimText(facts, sharedClaimName(urn)));
 }
@@ -111,12 +109,10 @@ function isOfStack(text: string | undefined, urn: string): boolean {
   return record !== undefined && urnStackPrefix(record.urn) === urnStackPrefix(urn);
 }
 
-/** Whether the host has a record of this stack for the VM. */
 export function hasOwnVmRecord(facts: HostFacts, urn: string, vm: string): boolean {
   return isOfStack(facts.records.get(`vms/${vm}`), urn);
 }
 
-/** The VMs of a host that have a record of this stack. */
 export function ownVms(facts: HostFacts, urn: string): string[] {
   return [...facts.records.keys()].flatMap((key) => {
     const vm = /^vms\/(.+)$/.exec(key)?.[1];

@@ -7,7 +7,6 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { pathAfterRename } from "../shared/renamed";
 
-/** The addresses of a cluster that belong to none of its VMs. */
 export interface ClusterAddresses {
   serviceAddresses?: string[] | undefined;
   virtualIp?: string | undefined;
@@ -24,7 +23,6 @@ export interface StackReservations extends ClusterAddresses {
   lease?: string | undefined;
 }
 
-/** Memory that stays free for the host. */
 export interface HostMemoryReserve {
   mib: number;
   /** The stack that asks for it. Absent: this one. */

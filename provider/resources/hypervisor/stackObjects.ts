@@ -42,7 +42,6 @@ export interface Scope {
   listed?: readonly string[] | undefined;
 }
 
-/** Paths on the host. */
 export interface ErasePaths {
   records: string[];
   /** The names of the VMs that these records name, within the scope. */

@@ -159,7 +159,6 @@ function wantedMember([name, member]: [string, MemberInputs]): WantedMember {
   return { name, role, host, runs: runsAs(member) };
 }
 
-/** The members according to the controllers and the API. */
 export function observedClusterMembers(
   wanted: Inputs,
   view: ClusterView,

@@ -28,7 +28,6 @@ export function isReady(wanted: NodeIdentity & Pick<Inputs, "role">, observed: K
   return isMemberHealthy(wanted.hostName, wanted.role, observed);
 }
 
-/** Whether its API answers, so that its vote in etcd counts. */
 export function isVotingInEtcd({ hostName }: NodeIdentity, { etcd, answering }: K0sState): boolean {
   return etcd.get(hostName)?.isJoined === true && answering.has(hostName);
 }

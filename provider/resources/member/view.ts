@@ -19,7 +19,6 @@ import { describeFullDisks } from "./disks";
 /** A preview waits this long for a guest. Its probe takes up to 20 s if k0s hangs. */
 const PREVIEW_SECONDS = 25;
 
-/** The result of contacting a guest. */
 export interface GuestContactResult {
   /** Undefined if the guest could not be read. */
   k0s: K0sFacts | undefined;
@@ -95,7 +94,6 @@ function isReadable({ absence }: ControllerState): boolean {
   return absence !== "silent" && absence !== "not contacted";
 }
 
-/** The hypervisors that the provider may contact. */
 export function contactableHosts({ pool }: Context): string[] {
   return pool.names().filter((host) => pool.closed(host) === undefined);
 }

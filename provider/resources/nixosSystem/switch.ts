@@ -15,7 +15,6 @@ import { requireMachineId } from "../shared/fields";
 import { MAX_SLOT_WAIT_SECONDS, retryWhileLate } from "../shared/slots";
 import type { Inputs } from "./state";
 
-/** What each step with a host's system needs. */
 export interface HostSystemTask {
   context: Context;
   wanted: Pick<Inputs, "host" | "toplevel" | "switchTimeoutSeconds">;
@@ -23,7 +22,6 @@ export interface HostSystemTask {
   target: HostClient;
 }
 
-/** What the steps of one switch need. */
 export interface SystemSwitchTask extends HostSystemTask {
   wanted: Inputs;
 }
@@ -81,7 +79,6 @@ export function inHostSlot(
   return context.pool.systemChanges.run(wait, inTime, options);
 }
 
-/** Makes the running system the default of the next boot. */
 export function makeBootDefault(task: HostSystemTask): Promise<HostFacts> {
   return runSystemScript(task, "system-default", {});
 }

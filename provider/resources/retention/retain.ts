@@ -56,7 +56,6 @@ export function coverageOf(volumes: readonly PersistentVolume[], claims: KubePvc
   return coverage;
 }
 
-/** The claims of these volumes, as sorted `NAMESPACE/NAME`. */
 export const pvClaimNames = (volumes: readonly PersistentVolume[]): string[] =>
   volumes.map(({ spec }) => pvcTitle(spec.claimRef)).sort();
 

@@ -163,7 +163,6 @@ export function nextHelmStep(
   return isDone ? "nothing" : "upgrade";
 }
 
-/** The output `status`. */
 export function seedReleaseStatus(wanted: Inputs, release: HelmState, hasNewKinds = false): string {
   switch (nextHelmStep(wanted, release, hasNewKinds)) {
     case "nothing":

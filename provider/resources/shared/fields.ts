@@ -5,7 +5,6 @@ import { ProviderError } from "../../../base/errors";
 import { REINSTALL_REMEDY } from "../../../base/remedies";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 
-/** Splits the id of an import, `HOST/NAME`. */
 export function splitImportId(id: string, shape: string): { host: string; rest: string } {
   const [hostName = "", ...rest] = id.split("/");
   if (nameField.safeParse(hostName).success && rest.length > 0) {

@@ -36,7 +36,6 @@ const UPDATE: Readonly<Record<VmEffect, string>> = {
  */
 const LOADS_HOST: readonly VmEffect[] = ["start", "stop", "restart"];
 
-/** The VM before the change. */
 export interface VmBefore {
   facts: HostFacts;
   observed: State | undefined;

@@ -43,7 +43,6 @@ export function mustReconnectTap(wanted: VmSpec, state: State | undefined): bool
   );
 }
 
-/** Whether the running VM keeps its VMM. */
 export function keepsRunningVmm(wanted: VmSpec, state: State): boolean {
   // `K0sNode` may restart a member that `MicroVm` does not restart.
   if (wanted.getsNewVmm === true || !state.running) return false;

@@ -14,7 +14,6 @@ export function memberVmInputs(member: NodeInputs, memoryTargetMiB?: number): Vm
   return inputs.parse({ ...vm, ...own, memoryTargetMiB });
 }
 
-/** The inputs of a VM that keeps its installed system. */
 export function withInstalledSystem(wanted: VmSpec, { runner, toplevel, restart }: State): VmSpec {
   // The hash belongs to the wanted runner, not to the installed one.
   return { ...wanted, runner, toplevel, restart, hardware: "", keepsSystem: true };

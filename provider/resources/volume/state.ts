@@ -131,7 +131,6 @@ export function hasNewWipeRequest(
   return wipe !== undefined && wipe !== before?.wipe && wipe !== lastWipe(facts, wanted, owner);
 }
 
-/** The names of a VM's recorded volumes on a host. */
 export function volumesOf(facts: HostFacts, vm: string): string[] {
   const prefix = `volumes/${vm}.`;
   return [...facts.records.keys()].flatMap((key) =>

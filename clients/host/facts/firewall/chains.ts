@@ -72,7 +72,6 @@ export function isNamed(name: string, pattern: string): MaybeBoolean {
   return covers(name, pattern) ? undefined : false;
 }
 
-/** Whether `start` drops the packet in every case. */
 export function chainDropsPacket(chains: readonly Chain[], start: Chain, packet: Packet): boolean {
   const ofTable = new Map(
     chains.filter(({ table }) => table === start.table).map((one) => [one.name, one.rules]),
