@@ -1,8 +1,8 @@
 /**
  * Gives the commands in a message their target, so that they can be pasted as they are. Pure.
  *
- * Code and scripts write a command without a target, and each output applies `addTargetToCommands`: the
- * provider and the program add the stack, and the CLI adds the directory. Stored text therefore
+ * Code and scripts write a command without a target, and each output applies `addTargetToCommands`:
+ * the provider and the program add the stack, and the CLI adds the directory. Stored text therefore
  * never has the directory of one machine.
  *
  *     written   Erase it: pulumi-microvm purge kw1. If it is locked, run pulumi cancel.

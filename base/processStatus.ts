@@ -4,8 +4,8 @@ import { nodeErrorCode } from "../contract/errors";
 import { tryReadFile } from "./files";
 
 /**
- * Whether the process runs. PIDs are reused, so pass its `processStartTicks` if that is known. A zombie has
- * ended: in a container without an init process, a killed process stays one.
+ * Whether the process runs. PIDs are reused, so pass its `processStartTicks` if that is known. A
+ * zombie has ended: in a container without an init process, a killed process stays one.
  */
 export function isProcessAlive(pid: number, start?: string): boolean {
   if (existsSync("/proc/self/stat")) {

@@ -119,7 +119,7 @@ function loggedLines(notice: FluxNotice): string[] {
   return fluxPlanLines(notice).flatMap((line) => [addTargetToCommands(line, { stack }), line]);
 }
 
-/** All warnings except those that repeat a problem, the plan, or a read of `listUnreadableHosts`. */
+/** All warnings except those that repeat a problem, the plan, or an unreadable host. */
 export function collectPreviewWarnings(
   log: PulumiLog,
   problems: readonly PlanProblem[],

@@ -1,6 +1,6 @@
 /**
- * Property values of the engine's event log. A secret becomes a `HiddenSecret` as soon as it is read, so
- * that nothing after this file can show it.
+ * Property values of the engine's event log. A secret becomes a `HiddenSecret` as soon as it is
+ * read, so that nothing after this file can show it.
  */
 import { createHmac } from "node:crypto";
 import { SECRET_SIGNATURE, WIRE_SIG_KEY, isUnknownMarker } from "../../base/wire";

@@ -79,7 +79,7 @@ export function renderFullPlanReport(model: PreviewModel, run: RunInfo): string 
   return fit(blocks(model, run, "preview", Number.POSITIVE_INFINITY), "", Number.POSITIVE_INFINITY);
 }
 
-/** The parts of the report in their order. Each section has a noun and an importance: `CutBlock`. */
+/** The parts of the report in their order. Each section has a noun and an importance. */
 function blocks(model: PreviewModel, run: RunInfo, kind: Kind, mostOfFlux: number): CutBlock[] {
   const { problems, cluster, flux, uncoveredClaims } = model;
   const { drift, renewal } = WORDING[kind];

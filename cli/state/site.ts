@@ -76,8 +76,8 @@ export const deployedModels = ({ model, copies }: LoadedSite): SiteModel[] =>
   model.copy === undefined && copies.length > 0 ? copies : [model];
 
 /**
- * Like `readSiteModel`, with the copies of the site. `isStrict`: refuses what a run refuses, and also
- * prints what only a host can confirm.
+ * Like `readSiteModel`, with the copies of the site. `isStrict`: refuses what a run refuses, and
+ * also prints what only a host can confirm.
  */
 export function readWholeSite(
   terminal: Terminal,

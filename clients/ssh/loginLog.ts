@@ -1,6 +1,6 @@
 /**
- * What `ssh -v` tells about a login. Pure. A host can forge lines of this log, so `SshLoginProgress` only
- * words errors and saves attempts.
+ * What `ssh -v` tells about a login. Pure. A host can forge lines of this log, so
+ * `SshLoginProgress` only words errors and saves attempts.
  */
 import { basename } from "node:path";
 import { printable } from "../../base/printable";

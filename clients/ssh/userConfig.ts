@@ -88,7 +88,7 @@ export async function readUserSshSettings(to: SshAddress): Promise<Settings | un
   return process.env[SSH_CONFIG_VARIABLE] === "none" ? undefined : effectiveSshSettings(to);
 }
 
-/** As `readUserSshSettings`, but with OpenSSH's defaults if the user has turned the configuration off. */
+/** The user's settings, or OpenSSH's defaults if the user has turned the configuration off. */
 export async function effectiveSshSettings(to: SshAddress): Promise<Settings | undefined> {
   const text = await evaluate(sshConfigArgs(), to);
   return text === undefined ? undefined : parseSettings(to.host, text);

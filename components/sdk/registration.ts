@@ -60,8 +60,8 @@ export function errorWithoutStack(text: string): Error {
 
 /**
  * Throws in an inline program of the Automation API. Its host tells the engine that the program has
- * succeeded before it looks for errors, so the engine would delete what `dependencyOrFail` has skipped.
- * Also throws if the SDK does not show which kind of program this is.
+ * succeeded before it looks for errors, so the engine would delete what `dependencyOrFail` has
+ * skipped. Also throws if the SDK does not show which kind of program this is.
  */
 export function refuseInlineProgram(): void {
   // The SDK keeps the state of a program here if the program shares its process.

@@ -148,7 +148,7 @@ export const memberVmSchema = vmInputsSchema
   .meta({ id: "MemberVm" });
 export type MemberVmInputs = z.infer<typeof memberVmSchema>;
 
-/** Inputs of `vm` and `memberVmSchema` that alone cause no diff. Any other input causes an update. */
+/** Inputs of a VM or a member that alone cause no diff. Any other input causes an update. */
 export const VM_INPUTS_WITHOUT_DIFF = [
   "bridge",
   "mac",

@@ -65,8 +65,8 @@ export function copyAtJsonPointers(
 }
 
 /**
- * Does the work of `copyAtJsonPointers` for one path of keys, recursively. If `source` lacks the value,
- * the key is removed from the result. Lists keep their length.
+ * Does the work of `copyAtJsonPointers` for one path of keys, recursively. If `source` lacks the
+ * value, the key is removed from the result. Lists keep their length.
  */
 function withValueAt(
   source: Json | undefined,

@@ -88,7 +88,7 @@ export class KustomizeInputs {
     this.addKustomization(top, [top.directory]);
   }
 
-  /** Throws a LimitError or OfflineError. Parses all files, so call it only before kustomize runs. */
+  /** Throws a LimitError or OfflineError. Parses all files, so call it only before a build. */
   check(isOffline: boolean): void {
     const ofFiles = [...this.yaml].map((file) => {
       const check = (): YamlAliasExpansion => checkYamlLimits(decodeUtfText(file.read()));

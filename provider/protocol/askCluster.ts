@@ -27,7 +27,7 @@ export async function proxyKubeDryRun(
   return send(api, signal, request);
 }
 
-/** Gives fields of an object to our manager `KEPT_MANAGER`, so that an apply does not remove them. */
+/** Gives fields of an object to `KEPT_MANAGER`, so that an apply does not remove them. */
 export async function protectManagedFields(
   api: KubeRequestSender,
   signal: AbortSignal,

@@ -3,8 +3,8 @@ import type { DraftModel } from "../parse/value";
 import type { GitOpsDraft, HelmReleaseDraft, AddOnDraft } from "./resolve";
 
 /**
- * `settings` has CLUSTER_NAME. `seeds` lacks the skipped ones, and is in the order of `ADD_ON_NAMES`.
- * `flux.manifests` and `flux.bootstrap` are relative to the tree.
+ * `settings` has CLUSTER_NAME. `seeds` lacks the skipped ones, and is in the order of
+ * `ADD_ON_NAMES`. `flux.manifests` and `flux.bootstrap` are relative to the tree.
  */
 export type GitOpsModel = DraftModel<GitOpsDraft>;
 

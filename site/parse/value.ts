@@ -92,7 +92,7 @@ type OptionalKey<Draft> = {
 
 type Flat<T> = { [K in keyof T]: T[K] } & {};
 
-/** Strips a draft without issues to plain values. A map with the user's keys must be a `DraftValue`. */
+/** Strips a draft without issues to plain values. A map of user keys must be a `DraftValue`. */
 export function draftToModel<Draft>(draft: Draft): DraftModel<Draft>;
 export function draftToModel(draft: unknown): unknown {
   if (typeof draft !== "object" || draft === null) return draft;
