@@ -30,6 +30,8 @@ export function statusText(status: Status, terminal: Terminal, showsOwnership = 
   const { hypervisors, vms, members, warnings, ownership, others, orphans, isFine } = status;
   const warn = (words: string): string => terminal.paint("yellow", words);
   const bad = (words: string): string => terminal.paint("red", words);
+  const titled: Titled = (title, head, rows) =>
+    rows.length === 0 ? "" : `${title}:\n${formatTable(head, rows, terminal.screen?.columns)}`;
   // The row of an unreachable hypervisor has the reason. The rows of its resources omit it.
   const unreachable = new Set(
     hypervisors.filter(({ state }) => state === "unreachable").map(({ name }) => name),
@@ -83,9 +85,9 @@ export function statusText(status: Status, terminal: Terminal, showsOwnership = 
       SERVICE_TABLE_COLUMNS,
       (status.services ?? []).map(serviceTableRow).map((row) => row.map((cell) => safeLine(cell))),
     ),
-    ...(status.volumes ? volumeSections(status.volumes) : []),
+    ...(status.volumes ? volumeSections(status.volumes, titled) : []),
     showsOwnership ? titled("Ownership", OWNERSHIP_COLUMNS, Object.entries(ownership)) : "",
-    lossTable(status.losses),
+    lossTable(status.losses, titled),
     ...describeLostServices(status.losses),
     ...[...new Set([...warnings, ...ofServices])].map((text) => warn(warningText(text))),
     ...others
@@ -121,8 +123,7 @@ const HOW_TO_PURGE =
   "Remove them for good: pulumi-microvm purge NAME...\n" +
   "Erase all data of a removed VM, with its /etc: pulumi-microvm purge --erase VM";
 
-const titled = (title: string, head: string[], rows: string[][]): string =>
-  rows.length === 0 ? "" : `${title}:\n${formatTable(head, rows)}`;
+type Titled = (title: string, head: string[], rows: string[][]) => string;
 
 const sizeCell = (mib: number | undefined, format = formatSize): string =>
   mib === undefined ? "-" : format(mib);
@@ -137,12 +138,12 @@ function clusterText({ cluster, fluxRevisions }: Status): string {
   return lines.join("\n");
 }
 
-function volumeSections(volumes: RetentionStatus): string[] {
+function volumeSections(volumes: RetentionStatus, titled: Titled): string[] {
   const rows = volumes.released.map((one) => releasedVolumeRow(one).map((cell) => safeLine(cell)));
   return [titled("Volumes of deleted claims", RELEASED_PV_COLUMNS, rows), pvRetentionText(volumes)];
 }
 
-function lossTable(losses: readonly HostLoss[]): string {
+function lossTable(losses: readonly HostLoss[], titled: Titled): string {
   const columns = hostLossColumns(losses);
   return titled(
     "What would happen if a hypervisor failed",

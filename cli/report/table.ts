@@ -3,17 +3,29 @@
 // eslint-disable-next-line no-control-regex -- the marks of colors take no room
 const COLOR = /\u001b\[[0-9;]*m/g;
 
-export function formatTable(head: string[], rows: string[][]): string {
+/**
+ * Aligns the cells in columns. If the columns with a title do not fit the terminal, each row names
+ * its titles instead. A last column without a title is a remark, which may wrap.
+ */
+export function formatTable(head: string[], rows: string[][], room?: number): string {
   if (rows.length === 0) return "";
   const all = [head, ...rows];
   const width = (cell: string): number => cell.replace(COLOR, "").length;
   const widths = head.map((_, column) => Math.max(...all.map((row) => width(row[column] ?? ""))));
-  return all
-    .map((row) =>
-      row
-        .map((cell, column) => cell + " ".repeat((widths[column] ?? 0) - width(cell)))
-        .join("  ")
-        .trimEnd(),
-    )
-    .join("\n");
+  const aligned = (row: string[]): string =>
+    row
+      .map((cell, column) => cell + " ".repeat((widths[column] ?? 0) - width(cell)))
+      .join("  ")
+      .trimEnd();
+  const titled = head.findLastIndex((title) => title !== "") + 1;
+  const fits = !room || all.every((row) => width(aligned(row.slice(0, titled))) <= room);
+  return (fits ? all.map(aligned) : rows.map((row) => withTitles(head, row))).join("\n");
+}
+
+/** `hv1: ETCD QUORUM lost; API ENDPOINT kept`. */
+function withTitles([, ...titles]: string[], [name = "", ...cells]: string[]): string {
+  const parts = cells.flatMap((cell, index) =>
+    cell === "" ? [] : `${titles[index] ?? ""} ${cell}`.trimStart(),
+  );
+  return `${name}: ${parts.join("; ")}`;
 }
