@@ -52,7 +52,7 @@ function resultText(stack: string, done: ReattachResult): string {
   if (!isBound) {
     return (
       `The volume ${volume} is reserved for the next claim ${claim} of ${stack}.\n` +
-      "Bring that claim back, for example with git revert and pulumi-microvm up. If it asks " +
+      "Commit that claim unless the tree has it, and run pulumi-microvm up. If it asks " +
       `for more than ${size} or for other access modes, repeat this command then.`
     );
   }

@@ -77,6 +77,6 @@ function warningText({ ref }: ChangeCandidate, claim: Ref, volumes: readonly str
   return (
     `${shown(claim)} ${starts} empty. The data of an earlier claim of this name is in the ` +
     `released ${isOnly ? "volume" : "volumes"} ${list(volumes)}\n` +
-    `  To use it, run: ${REATTACH_COMMAND.replace("NAMESPACE/CLAIM", name)}`
+    `  To use it, first run: ${REATTACH_COMMAND.replace("NAMESPACE/CLAIM", name)}`
   );
 }

@@ -55,7 +55,7 @@ export function brokenBuildsText({ unread, builds }: FluxTree): string | undefin
   return [
     "Flux cannot build the GitOps tree:",
     ...broken.map(({ names, why }) => `  Kustomization ${names}: ${why}`),
-    ...(isRootBuilt ? ["Correct this, or set suspend: true in the Kustomization meanwhile."] : []),
+    ...(isRootBuilt ? ["Correct this. Flux skips a Kustomization with spec.suspend: true."] : []),
   ].join("\n");
 }
 

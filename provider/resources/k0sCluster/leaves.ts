@@ -133,7 +133,8 @@ async function warnOfData({ context, call, observed, nodes }: Leaves): Promise<v
         urn,
         `${name} leaves with the local volumes of the claims ${list(claims.map(podName))}: ` +
           "their pods cannot start on another node\n" +
-          "  Copy the data that you need before the up. Then delete these claims.",
+          "  First copy the data that you need, and remove these claims in a separate up. " +
+          "Erase a volume that stays with: pulumi-microvm purge NAMESPACE/CLAIM",
       );
     }
     const osds = pods.filter(({ labels }) => labels["app"] === "rook-ceph-osd");
