@@ -34,12 +34,12 @@ export function fluxPlanLines(plan: FluxPlan): string[] {
 
 /** The first lines of the plan: one for each loss, and then the advice and what is released. */
 export function fluxDataLossLines({ losses, advice, released = [] }: FluxPlan): string[] {
-  const wayBack = `A released volume keeps its data. To use it again, run ${REATTACH_COMMAND}: ${RECOVERY}`;
+  const wayBack = `To use it again, run ${REATTACH_COMMAND}: ${RECOVERY}`;
   return [
     ...losses.map(({ object, why }) => `data lost: Flux deletes ${object} (${why})`),
     ...(advice === undefined ? [] : [advice]),
     ...released.map(({ object, why }) => `volume released: Flux deletes ${object} (${why})`),
-    ...(released.length === 0 ? [] : [wayBack]),
+    ...(released.length === 0 ? [] : [`A released volume keeps its data. ${wayBack}`]),
   ].map(printable);
 }
 

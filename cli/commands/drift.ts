@@ -51,6 +51,7 @@ async function keepIssue(
 
 function issueBody({ model, run, stack, key }: Reported): string {
   const kind = "drift";
-  const first = `${formatCommentMarker({ kind, stack, commit: run.commit, hash: "", entries: {} }, key)}\n`;
+  const facts = { kind, stack, commit: run.commit, hash: "", entries: {} } as const;
+  const first = `${formatCommentMarker(facts, key)}\n`;
   return `${first}${planComment(model, run, { kind, longest: MAX_COMMENT_BYTES - first.length })}`;
 }

@@ -46,7 +46,7 @@ export function hostLines(host: NewHost, microvm: string, pin: GitPin | undefine
       keepsResolver && "{ lib, ... }:",
       "let",
       `  microvm = ${microvm};`,
-      `  pulumi-microvm = ${ours === undefined ? `./${MODULE_COPY_FOLDER}` : fetchGit(ours.url, ours.rev)};`,
+      `  pulumi-microvm = ${ours ? fetchGit(ours.url, ours.rev) : `./${MODULE_COPY_FOLDER}`};`,
       "in",
     ],
     [
@@ -223,12 +223,11 @@ function loginLines(
 }
 
 export function platformNixModule(armHosts: readonly string[]): string {
+  const { arm } = NIX_PLATFORMS;
   return moduleText(
     `A VM has the platform of its hypervisor. The default is ${NIX_PLATFORMS.default}.`,
     ["{ lib, machine, ... }:", "let", `  armHosts = ${nixList(armHosts)};`, "in"],
-    [
-      `nixpkgs.hostPlatform = lib.mkIf (lib.elem machine.hypervisor armHosts) "${NIX_PLATFORMS.arm}";`,
-    ],
+    [`nixpkgs.hostPlatform = lib.mkIf (lib.elem machine.hypervisor armHosts) "${arm}";`],
   );
 }
 

@@ -74,7 +74,8 @@ function whatHappens(step: EngineStep): string | undefined {
   const ofWarnings = WARNING_INPUTS[type] ?? [];
   const left = [...(CHECKOUT_SPECIFIC_INPUTS[type] ?? []), ...ofWarnings];
   if (isCreateStep(step) || isImportStep(step)) {
-    return `${op} ${canonicalJson(after?.options)} ${canonicalJson(without(left, after?.inputs ?? {}))}`;
+    const inputs = without(left, after?.inputs ?? {});
+    return `${op} ${canonicalJson(after?.options)} ${canonicalJson(inputs)}`;
   }
   // Includes the fate of the data, because the site may have changed it since the review.
   if (isDeletion(step)) return `${op} ${deletionOutcome(step).fate}`;

@@ -250,7 +250,7 @@ test("a checkout that is behind ends the program before any host is registered",
   const env = { ...process.env, GIT_CONFIG_GLOBAL: "/dev/null" };
   await promisify(execFile)("sh", ["-ec", commands], { cwd: directory, env });
   const project = JSON.stringify(join(installed, "bin", "components", "project", "project.js"));
-  const model = `const model = require(${project}).readSiteInProgram({ file: ${JSON.stringify(file)} });`;
+  const model = `const model = require(${project}).readSiteInProgram(${JSON.stringify({ file })});`;
   // This engine does not list the state, so any resource may be about to go.
   await run(ofSite().replace(/const \{ model \} = .*/, model), FAILED);
   expect(messages.filter((one) => one.includes("the checkout is behind"))).toHaveLength(1);

@@ -208,7 +208,8 @@ describe("a reboot while VMs of another stack run", () => {
   const others = (active: string): string[] => [
     "link\tkw1/current\t/nix/store/r",
     `active\tmicrovm@kw1.service\t${active}`,
-    `record\tvms\tkw1\t${makeOwnershipRecord("urn:pulumi:prod::site::microvm:index:MicroVm::kw1", {})}`,
+    "record\tvms\tkw1\t" +
+      makeOwnershipRecord("urn:pulumi:prod::site::microvm:index:MicroVm::kw1", {}),
   ];
   const ours = (active: string): string[] => [
     "link\tkc1/current\t/nix/store/r",

@@ -3,7 +3,6 @@ import { spawn } from "node:child_process";
 import { ProviderError } from "../../base/errors";
 import { encodeScriptParameters, assembleScript } from "../../clients/ssh/script";
 import { withRestartLock } from "../../provider/restartLock";
-import type { Context } from "../../provider/lifecycle/resource";
 import type { HostClient } from "../../clients/host/host";
 import { NONCE, Sandbox } from "./sandbox";
 
@@ -28,7 +27,7 @@ function transferTo(box: Sandbox): HostClient["transfer"] {
 }
 
 /** `off`: a host that does not answer this process. */
-function contextOf(stack: string, off = ""): Context {
+function contextOf(stack: string, off = "") {
   const members = {
     kc1: { host: "hv1", role: "controller" },
     kc2: { host: "hv2", role: "controller" },
@@ -36,22 +35,23 @@ function contextOf(stack: string, off = ""): Context {
   const get = (host: string) => ({
     read: () =>
       host === off ? Promise.reject(new ProviderError("unreachable", host)) : Promise.resolve({}),
-    transfer: transferTo(boxes[host] as Sandbox),
+    transfer: transferTo(boxes[host]),
   });
   const pool = { config: { cluster: { members } }, closed: () => undefined, get };
-  return { urn: `urn:pulumi:${stack}::site::`, pool } as unknown as Context;
+  return { urn: `urn:pulumi:${stack}::site::`, pool };
 }
 
-const tryRestart = (context: Context) => withRestartLock(context, () => Promise.resolve("ran"));
+const tryRestart = (context: ReturnType<typeof contextOf>) =>
+  withRestartLock(context, () => Promise.resolve("ran"));
 
-test("a second restart is refused, also if it reaches fewer hosts, but not of another stack", () =>
+test("a second restart of the stack is refused, also if it reaches fewer hosts", () =>
   withRestartLock(contextOf("prod"), async () => {
     await expect(tryRestart(contextOf("prod"))).rejects.toThrow("another restart of this stack");
     await expect(tryRestart(contextOf("prod", "hv1"))).rejects.toThrow("another restart");
     expect(await tryRestart(contextOf("staging"))).toBe("ran");
   }));
 
-test("the lock is free after a failed restart, and after a refusal by the second host", async () => {
+test("the lock is free after a failure, and after a refusal by the second host", async () => {
   const failing = withRestartLock(contextOf("prod"), () => Promise.reject(new Error("no boot")));
   await expect(failing).rejects.toThrow("no boot");
   await withRestartLock(contextOf("prod", "hv1"), () =>

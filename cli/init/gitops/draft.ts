@@ -85,8 +85,9 @@ export async function addGitOpsToDraft(
     const names = counted.map(({ name }) => name).join(", ");
     failUsage(
       `--gitops cannot add a volume for Ceph to one VM of an entry with count: ${names}`,
-      `Add \`${OSD_VOLUME}: { size: ${formatSize(ceph.sizeMiB)}, fsType: none }\` to the volumes of ` +
-        `the entry, or give that VM its own entry: ${DOCS}/machines.md#several-vms-in-one-entry.`,
+      `Add \`${OSD_VOLUME}: { size: ${formatSize(ceph.sizeMiB)}, fsType: none }\` to the ` +
+        "volumes of the entry, or give that VM its own entry: " +
+        `${DOCS}/machines.md#several-vms-in-one-entry.`,
     );
   }
   const tree = planGitOpsFiles(request, ceph);

@@ -108,9 +108,10 @@ async function restore(context: Context, wanted: Inputs, release: HelmState): Pr
   } catch (error) {
     if (!(error instanceof ApiFailure)) throw error;
     const secrets = [...secretsOf(context, wanted), ...secretValuesIn(damage.missing.map(whole))];
+    const reason = redactedApiReason(error, secrets);
     throw new ProviderError(
       "operation",
-      `${wanted.releaseName}: Kubernetes refuses to restore an object: ${redactedApiReason(error, secrets)}`,
+      `${wanted.releaseName}: Kubernetes refuses to restore an object: ${reason}`,
       apiRefusalRemedy(classifyApiRefusal(error.message)),
     );
   }

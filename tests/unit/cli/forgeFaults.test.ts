@@ -10,7 +10,8 @@ import type { Failure } from "./fakeForge";
 
 const STACK = "site/prod";
 const bodyOf = (kind: "preview" | "drift"): string =>
-  `${formatCommentMarker({ kind, stack: STACK, commit: "c", hash: "h", entries: {} }, "key")}\ntext`;
+  formatCommentMarker({ kind, stack: STACK, commit: "c", hash: "h", entries: {} }, "key") +
+  "\ntext";
 
 let server: FakeForge;
 let forge: Forge;

@@ -26,7 +26,8 @@ beforeEach(() => {
   const script = `case $1 in up | preview)
     echo "$1:$${LEFT_OUT_HOSTS_ENV}" >>'${place("left-out")}'
     if [ -z "$${LEFT_OUT_HOSTS_ENV}" ]; then
-      printf '%s\\n' '${JSON.stringify(SILENCE)}' '${JSON.stringify(FAILURE)}' >>"$${NOTICES_FILE_ENV}"
+      printf '%s\\n' '${JSON.stringify(SILENCE)}' '${JSON.stringify(FAILURE)}' \\
+        >>"$${NOTICES_FILE_ENV}"
       [ ! -e '${place("off")}' ] || { cat '${place("off")}' >"$log"; exit 255; }
     fi
   esac`;

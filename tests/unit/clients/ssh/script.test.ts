@@ -65,7 +65,8 @@ describe("scripts on a host", () => {
 
   /** What `fail` prints of a text, for example lines of a journal or of a build log. */
   function failed(text: string, remedy: string): string[] {
-    const fail = `${assembleScript("lib")}\nread_parameters\n(fail operation "$(cat)" ${remedy}) || :\n`;
+    const call = `read_parameters\n(fail operation "$(cat)" ${remedy}) || :\n`;
+    const fail = `${assembleScript("lib")}\n${call}`;
     return onHost(fail, {}, text).split("\t");
   }
 
