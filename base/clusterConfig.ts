@@ -1,9 +1,6 @@
-/** The cluster in the provider's configuration: its ports, and the names of its members. Pure. */
+/** The cluster in the provider's configuration: etcd's port, and the names of its members. Pure. */
 import type { ClusterConfig } from "../contract/resources/config";
 
-export type { ClusterConfig };
-
-export { API_PORT } from "../contract/names";
 export const ETCD_PEER_PORT = 2380;
 
 type Members = Pick<ClusterConfig, "members">;

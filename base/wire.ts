@@ -41,14 +41,10 @@ export interface WireMap {
 
 /** A value without secret marks. It may still contain unknowns. */
 export type RevealedValue =
-  | null
-  | boolean
-  | number
-  | string
-  | UnknownValue
-  | RevealedValue[]
-  | { [key: string]: RevealedValue };
-export type RevealedMap = Record<string, RevealedValue>;
+  null | boolean | number | string | UnknownValue | RevealedValue[] | RevealedMap;
+export interface RevealedMap {
+  [key: string]: RevealedValue;
+}
 
 /** Whether the value is a map, and not a list, a secret or an unknown value. */
 export function isPropertyMap(value: WireValue | undefined): value is WireMap {

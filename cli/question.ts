@@ -27,13 +27,9 @@ export const askInterruptibly = (question: string, remedy: string): Promise<stri
   runInterruptibly((signal) => ask(question, remedy, signal));
 
 /** Asks until the answer is clear. `remedy`: the flag that answers without a terminal. */
-export async function askYesNo(
-  question: string,
-  remedy: string,
-  byDefault: boolean,
-): Promise<boolean> {
+export async function askYesNo(text: string, remedy: string, byDefault: boolean): Promise<boolean> {
   for (;;) {
-    const answer = await askInterruptibly(`${question} ${byDefault ? "[Y/n]" : "[y/N]"} `, remedy);
+    const answer = await askInterruptibly(`${text} ${byDefault ? "[Y/n]" : "[y/N]"} `, remedy);
     if (answer === "") return byDefault;
     if (/^(y|yes|n|no)$/i.test(answer)) return /^y/i.test(answer);
   }

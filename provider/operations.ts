@@ -52,7 +52,7 @@ export type { PodUsingPvc, ReattachResult } from "./resources/retention/reattach
 export { toReleasedVolume, withClusterApi } from "./resources/retention/released";
 export type { ReleasedVolume, RetentionStatus } from "./resources/retention/released";
 export { mayBeClusterMember } from "./resources/microVm/leavingMember";
-export { planRestart, recordedVmNames, restartVms } from "./restart";
+export { planRestart, stackVmNames, restartVms } from "./restart";
 export { withRestartLock } from "./restartLock";
 export type { ContextMaker, RestartPlan, VmToRestart } from "./restart";
 export { retryWhileLate } from "./resources/shared/slots";
@@ -64,8 +64,8 @@ const PURGE_SECONDS = 3600;
 /** Added to the limits of the drains: time for the cluster to become healthy, and for requests. */
 const MARGIN_SECONDS = 120;
 
-/** The states of a member that show that the API answers. */
-const ANSWERING = ["ready", "cordoned", "draining", "drained"];
+/** The states of a member that has joined and works. They show that the API answers. */
+export const JOINED_STATES = ["ready", "cordoned", "draining", "drained"];
 
 /** What was found of one resource. */
 export interface ResourceStatus {
@@ -274,8 +274,7 @@ export class StackHosts {
 
   /** Erases what one of these two has found. Returns what the host has kept, and why. */
   erase(data: HostData): Promise<string[]> {
-    const deadline = Date.now() + PURGE_SECONDS * 1000;
-    return eraseHostData({ ...this.context(this.state.prefix), deadline }, data);
+    return eraseHostData(within(this.context(this.state.prefix), PURGE_SECONDS), data);
   }
 
   /** Removes the object and its data, if they are still as in `facts`. */
@@ -284,8 +283,7 @@ export class StackHosts {
     const resource = RESOURCES_BY_TOKEN.get(`microvm:index:${type}`);
     if (resource === undefined) throw new Error(`no resource ${type}`);
     const context = {
-      ...this.context(orphan.urn),
-      deadline: Date.now() + PURGE_SECONDS * 1000,
+      ...within(this.context(orphan.urn), PURGE_SECONDS),
       workSeconds: PURGE_SECONDS,
       confirmation: orphanConfirmation(orphan, facts),
     };
@@ -314,14 +312,13 @@ export class StackHosts {
     const urn = urnPrefixForStack(stack);
     const lasting = found.find(({ isCopy }) => !isCopy);
     if (lasting !== undefined) throw notACopyError(urn, lasting);
-    const context = { ...this.context(urn), deadline: Date.now() + PURGE_SECONDS * 1000 };
+    const context = within(this.context(urn), PURGE_SECONDS);
     await Promise.all(found.map(({ host }) => eraseCopy(context, host)));
     return found;
   }
 
   async removeListedCopy(stack: StackName, listed: readonly StackObjects[]): Promise<void> {
-    const deadline = Date.now() + PURGE_SECONDS * 1000;
-    const context = { ...this.context(urnPrefixForStack(stack)), deadline };
+    const context = within(this.context(urnPrefixForStack(stack)), PURGE_SECONDS);
     for (const { host } of listed) await this.pool.get(host).readAgain(context);
     await Promise.all(listed.map(({ host, identities }) => eraseCopy(context, host, identities)));
   }
@@ -333,7 +330,7 @@ export class StackHosts {
     const members = config === undefined ? [] : membersOnHost(config, host);
     if (config === undefined || members.length === 0) return undefined;
     const seconds = MARGIN_SECONDS + members.length * config.drain.timeoutSeconds;
-    const call = { ...this.context(host, onStatus), deadline: Date.now() + seconds * 1000 };
+    const call = within(this.context(host, onStatus), seconds);
     const wanted = { call, cluster: pool.cluster(), rollout: pool.rollout(), host, members };
     return {
       /** Why the cluster cannot work without this host. */
@@ -418,5 +415,5 @@ const answeringMember = (resources: readonly ResourceStatus[]): ResourceStatus |
     ({ resource, observed, condition }) =>
       resource.type === "microvm:index:K0sNode" &&
       (condition === "ok" || condition === "drifted") &&
-      ANSWERING.some((status) => status === observed?.["status"]),
+      JOINED_STATES.some((status) => status === observed?.["status"]),
   );

@@ -56,7 +56,7 @@ export interface RestartPlan {
   clusterLines: string[];
 }
 
-export const recordedVmNames = (resources: readonly StackResource[]): string[] =>
+export const stackVmNames = (resources: readonly StackResource[]): string[] =>
   ofType(resources, "MicroVm").flatMap(({ inputs: { name } }) =>
     typeof name === "string" ? name : [],
   );

@@ -70,7 +70,7 @@ export async function applyCommand(
     if (takesOver && !(await askToTakeOverVms(terminal, now.model, true))) return EXIT.notReviewed;
     if (!(await askToApplyPlan(terminal, now, PASS_HASH))) return EXIT.notReviewed;
   } else {
-    const reviewed = await reviewedPlan(terminal, flags, now);
+    const reviewed = await findReview(terminal, flags, now);
     if (!isSamePlan(reviewed.hash, now.hash.hash)) {
       terminal.print(differenceText(reviewed, now.hash, now));
       return EXIT.notReviewed;
@@ -94,11 +94,7 @@ function isSamePlan(reviewed: string, now: string): boolean {
 
 const MIN_HASH_LENGTH = 12;
 
-async function reviewedPlan(
-  terminal: Terminal,
-  flags: ApplyFlags,
-  now: Reported,
-): Promise<Reviewed> {
+async function findReview(terminal: Terminal, flags: ApplyFlags, now: Reported): Promise<Reviewed> {
   if (flags.hash !== undefined) {
     return { hash: flags.hash, entries: {}, place: "--hash", remedy: REVIEW_HERE };
   }

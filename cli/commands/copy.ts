@@ -53,7 +53,7 @@ export async function copyUpCommand(terminal: Terminal, holder: string, flags: C
       ? renewCopyLease(run, own, lease, checkout)
       : leaseFreeCopy(run, count, used, lease));
     terminal.note(describeCopyHolder(copy));
-    await deploy(run, copy);
+    await runUp(run, copy);
     const file = resolve(flags.kubeconfig ?? kubeconfigOf(run, copy));
     const kubeconfig = model.cluster === undefined ? null : await writeKubeconfig(run, copy, file);
     const use =
@@ -127,10 +127,7 @@ async function copiesOf({ leases }: CopyRun, holder: string) {
   return { own, others: all.filter((one) => one !== own) };
 }
 
-async function deploy(
-  { leases, signal, terminal }: CopyRun,
-  { stack, lease }: Held,
-): Promise<void> {
+async function runUp({ leases, signal, terminal }: CopyRun, { stack, lease }: Held): Promise<void> {
   const { holder, expires } = lease;
   const variables = { PULUMI_MICROVM_COPY_HOLDER: holder, PULUMI_MICROVM_COPY_EXPIRES: expires };
   if (await leases.backend.deploy(stack, ["up"], signal, variables, terminal.screen)) return;

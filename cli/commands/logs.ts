@@ -35,7 +35,7 @@ export async function logs(terminal: Terminal, name: string, flags: LogsFlags): 
       signal,
       status: () => undefined,
     };
-    const parameters = {
+    const query = {
       name: vm.name,
       lines: String(flags.lines),
       follow: flags.follow ? "yes" : "no",
@@ -43,9 +43,7 @@ export async function logs(terminal: Terminal, name: string, flags: LogsFlags): 
     // The input stays open. Its end tells the script that nobody reads any more.
     const data = { input: new PassThrough(), output: new VmConsolePrinter(terminal) };
     try {
-      await withHostPool(config, (pool) =>
-        pool.get(host).transfer(call, "console", parameters, data),
-      );
+      await withHostPool(config, (pool) => pool.get(host).transfer(call, "console", query, data));
       if (data.output.isEmpty) terminal.note(`the journal of ${host} has no lines of ${name}`);
     } catch (error) {
       if (!hasReason(error, "cancelled")) throw error;

@@ -9,6 +9,7 @@ import { parseCopyStackName } from "../../contract/copies";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import type { Context, Orphan, Stack, StackHosts, StackResource } from "../../provider/operations";
 import {
+  JOINED_STATES,
   toReleasedVolume,
   eraseReleasedVolume,
   findErasableVolume,
@@ -28,9 +29,6 @@ import { recheckAfterAnswer, findStackProtection, readSiteIfPresent } from "../s
 import type { StackState } from "../state/state";
 import { readRecordedState, withStackHosts } from "../state/state";
 import type { Terminal } from "../terminal";
-
-/** The states of members that have joined and work. */
-const JOINED = ["ready", "cordoned", "draining", "drained"];
 
 export interface PurgeOptions extends Omit<PurgeTargetFlags, "confirm"> {
   /** The names are those of removed VMs, whose data goes as a whole. */
@@ -87,13 +85,8 @@ async function purgeOne(
   if (!isOfHost && resources.some(({ type }) => type === K0S_CLUSTER_TYPE)) {
     if (await purgeReleasedVolume(terminal, ofCluster(), name, flags, unread)) return;
   }
-  await purgeOrphan(
-    terminal,
-    stackHosts,
-    state,
-    selectOrphan(orphans, name, flags.host, unread),
-    flags,
-  );
+  const orphan = selectOrphan(orphans, name, flags.host, unread);
+  await purgeOrphan(terminal, stackHosts, state, orphan, flags);
 }
 
 /** Removes a VM or a volume that only its host records. */
@@ -249,7 +242,7 @@ export function isVmRecreatedElsewhere(
   return resources.some(({ type, inputs, outputs }) => {
     const isNode = type === "microvm:index:K0sNode" && inputs["name"] === vm;
     const isElsewhere = inputs["host"] !== host && inputs["machineId"] !== machineId;
-    return isNode && isElsewhere && JOINED.some((status) => status === outputs["status"]);
+    return isNode && isElsewhere && JOINED_STATES.some((status) => status === outputs["status"]);
   });
 }
 

@@ -2,12 +2,7 @@
 import { isCheckError } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
 import { list } from "../../contract/plural";
-import {
-  planRestart,
-  recordedVmNames,
-  restartVms,
-  withRestartLock,
-} from "../../provider/operations";
+import { planRestart, stackVmNames, restartVms, withRestartLock } from "../../provider/operations";
 import type { ContextMaker, RestartPlan, StackHosts, VmToRestart } from "../../provider/operations";
 import { CliError, EXIT, errorText, failUsage } from "../errors";
 import type { ExitCode } from "../errors";
@@ -54,7 +49,7 @@ export async function restartCommand(
 }
 
 function requireRecordedVms(names: readonly string[], stack: string, state: StackState): void {
-  const known = recordedVmNames(state.resources).sort();
+  const known = stackVmNames(state.resources).sort();
   const unknown = names.filter((name) => !known.includes(name));
   if (unknown.length > 0) {
     const remedy =

@@ -49,17 +49,13 @@ export async function statusCommand(terminal: Terminal, flags: StatusFlags): Pro
   }
 }
 
-function show(
-  terminal: Terminal,
-  { json, ownership, watch }: StatusFlags,
-  found: Status,
-): ExitCode {
-  if (json) terminal.print(JSON.stringify(found, withRemedies, watch === undefined ? 2 : 0));
+function show(terminal: Terminal, { json, ownership, watch }: StatusFlags, now: Status): ExitCode {
+  if (json) terminal.print(JSON.stringify(now, withRemedies, watch === undefined ? 2 : 0));
   else {
     if (watch !== undefined) terminal.print(new Date().toISOString());
-    terminal.print(statusText(found, terminal, ownership));
+    terminal.print(statusText(now, terminal, ownership));
   }
-  return found.isFine ? EXIT.done : EXIT.findings;
+  return now.isFine ? EXIT.done : EXIT.findings;
 }
 
 /** Undefined after an interruption, which makes hosts look unreachable. */

@@ -19,11 +19,8 @@ export class LockWatchdog {
    */
   constructor(deadline: number, pid = process.pid) {
     const options = { output: "duplex", isDetached: true } as const;
-    this.started = startProgram(
-      process.execPath,
-      [binModulePath("cli/copy/watchdogProcess")],
-      options,
-    );
+    const script = binModulePath("cli/copy/watchdogProcess");
+    this.started = startProgram(process.execPath, [script], options);
     // `isRunning` reports a failed start.
     this.started.finished.catch(() => undefined);
     this.send({ pid, deadline });

@@ -16,7 +16,7 @@ import type { OtherStackClaims, Survey } from "./facts";
 import type { NewHost } from "./hosts";
 import { ipv4sInText } from "./nat";
 import { entriesWithHostKey } from "./otherSites";
-import { shellWord } from "./quote";
+import { shellWord } from "../../base/shell";
 import type { InitArgs } from "./request";
 import type { Hop } from "./ssh";
 

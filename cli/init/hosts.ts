@@ -7,7 +7,7 @@ import type { Survey } from "./facts";
 import { nextFreeName, formatCidr } from "./lan";
 import { isOnWifi } from "./nat";
 import type { HostUplink } from "./uplink";
-import { shellWord } from "./quote";
+import { shellWord } from "../../base/shell";
 import type { Hop } from "./ssh";
 
 export interface NewHost {

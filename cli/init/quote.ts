@@ -1,5 +1,4 @@
 /** Text of users and hosts as literals of other languages. Pure. */
-export { shellWord } from "../../base/shell";
 
 export const nixString = (text: string): string =>
   `"${text

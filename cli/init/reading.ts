@@ -140,12 +140,8 @@ const keysOf = ({ hostKey, jump }: SshEndpoint): string[] => [
   ...(jump === undefined ? [] : keysOf(jump)),
 ];
 
-function requireDistinct(
-  hop: Hop,
-  others: readonly Hop[],
-  stated: readonly HypervisorModel[],
-): void {
-  const twin = others.find(({ hostKey }) => hostKey === hop.hostKey);
+function requireDistinct(hop: Hop, seen: readonly Hop[], stated: readonly HypervisorModel[]): void {
+  const twin = seen.find(({ hostKey }) => hostKey === hop.hostKey);
   if (twin !== undefined) {
     failUsage(
       `${twin.destination} and ${hop.destination} have the same host key`,

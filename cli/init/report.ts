@@ -12,7 +12,7 @@ import { usablePin } from "./nixText";
 import type { GitPin } from "./pin";
 import { describeVmSize } from "./proposal";
 import type { Proposal } from "./proposal";
-import { shellWord } from "./quote";
+import { shellWord } from "../../base/shell";
 import { VENDOR_DIRECTORY, hostModulePath } from "./repository";
 import { toSshDestination } from "./ssh";
 

@@ -13,7 +13,7 @@ import type { Settings } from "../../clients/ssh/userConfig";
 import { CliError, EXIT, errorText, failUsage } from "../errors";
 import { parseSurveyAnswer } from "./facts";
 import type { SurveyAnswer } from "./facts";
-import { shellWord } from "./quote";
+import { shellWord } from "../../base/shell";
 
 /** A host or a jump host, with a key that the user trusts. */
 export interface Hop {

@@ -63,21 +63,17 @@ function ensurePassphrase(file: string): void {
 }
 
 /** Creates and selects the stack. `isUnused`: `requireNewStack` has checked its name. */
-export async function ensureStack(
-  directory: string,
-  stack: string,
-  isUnused: boolean,
-): Promise<void> {
+export async function ensureStack(cwd: string, stack: string, isUnused: boolean): Promise<void> {
   const settings = `Pulumi.${bareStackName(stack)}.yaml`;
-  if (existsSync(join(directory, settings))) return selectStack(directory, stack, settings);
+  if (existsSync(join(cwd, settings))) return selectStack(cwd, stack, settings);
   const own = defaultPassphraseFile();
   const file = own ?? setting("PULUMI_CONFIG_PASSPHRASE_FILE");
   if (file !== undefined && (own !== undefined || !existsSync(file))) ensurePassphrase(file);
-  if (!isLoggedIn()) await pulumi(directory, ["login", "--local"]);
+  if (!isLoggedIn()) await pulumi(cwd, ["login", "--local"]);
   const env = file === undefined ? {} : { PULUMI_CONFIG_PASSPHRASE_FILE: resolve(file) };
   const create = ["stack", "init", "--secrets-provider=passphrase", `--stack=${stack}`];
   // If `stack init` cannot read an existing state in S3, it replaces it with an empty one.
-  const names = isUnused ? [] : await stackNames(directory, []);
+  const names = isUnused ? [] : await stackNames(cwd, []);
   if (names.some((name) => name === stack.replace(/^organization\/([^/]+\/)?/, ""))) {
     throw new Error(
       `the stack ${stack} already exists\n` +
@@ -85,7 +81,7 @@ export async function ensureStack(
         "Otherwise, change the name in Pulumi.yaml.",
     );
   }
-  await pulumi(directory, create, env);
+  await pulumi(cwd, create, env);
 }
 
 /** The stack was created before. A second one, in another backend, would claim the same VMs. */

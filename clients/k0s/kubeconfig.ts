@@ -1,7 +1,7 @@
 /** Makes the kubeconfig that the stack exports, and checks its status. Pure. */
 import { parseCertificate, isFuture, certValidity } from "../host/facts/k0sFacts";
 import type { CertificateValidity } from "../host/facts/k0sFacts";
-import { API_PORT } from "../../base/clusterConfig";
+import { API_PORT } from "../../contract/names";
 import { certExpiresSoon } from "./k0sGuest";
 import type { KubeCert } from "../kube/connection";
 

@@ -91,7 +91,7 @@ export function controllerMembers<T extends { role: K0sRole }>(members: readonly
   return members.filter(({ role }) => isController(role));
 }
 
-export function workerOnlyMembers<T extends { role: K0sRole }>(members: readonly T[]): T[] {
+export function pureWorkers<T extends { role: K0sRole }>(members: readonly T[]): T[] {
   return members.filter(({ role }) => !isController(role));
 }
 

@@ -3,7 +3,7 @@ import { isController, isWorker } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
 import type { ClosedHostReason } from "../../base/configSchema";
 import { vmNameLookup } from "../../base/clusterConfig";
-import type { ClusterConfig } from "../../base/clusterConfig";
+import type { ClusterConfig } from "../../contract/resources/config";
 import { blockingTaints } from "../kube/objects";
 import type { EtcdMember, KubeNode } from "../kube/objects";
 import type { ObservedMember } from "./members";

@@ -11,7 +11,7 @@ import type { SecureContext, TLSSocket } from "node:tls";
 import { asError } from "../../base/errors";
 import { Wait, within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
-import { API_PORT } from "../../base/clusterConfig";
+import { API_PORT } from "../../contract/names";
 import { nodeErrorCode } from "../../contract/errors";
 
 /**

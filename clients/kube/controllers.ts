@@ -7,7 +7,7 @@ import { printable } from "../../base/printable";
 import { SLOW_ANSWER_MS, NoAnswerCache } from "../../base/silences";
 import { API_CONNECT_SECONDS } from "./connection";
 import type { HttpAnswer, ApiConnection, KubeApiRequest } from "./connection";
-import { API_PORT } from "../../base/clusterConfig";
+import { API_PORT } from "../../contract/names";
 import { parseKubeApiError, noControllerError, isFailureStatus } from "./failure";
 import { errorWithoutRemedy } from "./noAnswer";
 import { openPortForward } from "./portForward";

@@ -7,7 +7,7 @@ import { Duplex } from "node:stream";
 import type WebSocket from "ws";
 import type { Limits } from "../../base/wait";
 import { Wait } from "../../base/wait";
-import { API_PORT } from "../../base/clusterConfig";
+import { API_PORT } from "../../contract/names";
 import { readHttpAnswer } from "./connection";
 import type { ApiConnection } from "./connection";
 import { parseKubeApiError } from "./failure";

@@ -134,19 +134,15 @@ function wordsOf({ state: now, lastState }: z.infer<typeof container>): string[]
   ];
 }
 
-async function reasonsOfClaim(
-  objects: ObjectApi,
-  namespace: string,
-  name: string,
-): Promise<string[]> {
+async function reasonsOfClaim(api: ObjectApi, namespace: string, name: string): Promise<string[]> {
   const path = `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${name}`;
-  const claim = await objects.get(path);
+  const claim = await api.get(path);
   const of = `volume claim ${namespace}/${name}`;
   if (claim === undefined) return [`${of}: it does not exist`];
   const { status, spec } = claimSchema.parse(claim);
   // If a volume is lost or on another node, its pod cannot start.
   if (status.phase === "Bound") return [`${of}: Bound to ${spec.volumeName}`];
-  return [`${of}: ${status.phase}`, ...(await eventsOf(objects, claim, of))];
+  return [`${of}: ${status.phase}`, ...(await eventsOf(api, claim, of))];
 }
 
 async function reasonsOfObject(objects: ObjectApi, object: KubeObject): Promise<string[]> {

@@ -88,11 +88,8 @@ export function openScriptChannel(name: string, client: Client, wait: Wait): Pro
  */
 export async function exec(name: string, channel: SshChannel, run: ScriptRun): Promise<string[]> {
   const nonce = randomBytes(12).toString("hex");
-  const stdin = encodeScriptStdin(
-    withBeginMarker(run.script, nonce),
-    { ...run.parameters, nonce },
-    run.payload,
-  );
+  const script = withBeginMarker(run.script, nonce);
+  const stdin = encodeScriptStdin(script, { ...run.parameters, nonce }, run.payload);
   const collected = await collect(name, channel, run, nonce, stdin);
   return result(name, nonce, collected, run.freeText ?? false);
 }

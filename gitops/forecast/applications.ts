@@ -21,7 +21,7 @@ import { isSopsEncrypted } from "../tree/sops";
 import { STATEFUL_SET } from "./claims";
 import { FLUX_RACE_NOTE, cascade, forecastScaleDown, forecastUninstall } from "./deletions";
 import { dataAtRiskInUpgrade } from "./dependents";
-import { fieldDifferences, isVersionBump, describeDryRunChanges } from "./details";
+import { fieldDifferences, isVersionBump, dryRunChanges } from "./details";
 import type { FluxDraft } from "./draft";
 import { fluxIgnoredPaths, copyAtJsonPointers } from "./ignored";
 import {
@@ -279,7 +279,7 @@ function detailsOf(one: ChangeCandidate, answer?: Answer): string[] {
   const before = one.before && withoutIgnored(one.before, content, ignored);
   const { found, result } = answer ?? {};
   const isTried = found !== undefined && result !== undefined && !(result instanceof ApiFailure);
-  const real = isTried ? describeDryRunChanges(found, result, content) : undefined;
+  const real = isTried ? dryRunChanges(found, result, content) : undefined;
   const stated = before === undefined ? [] : fieldDifferences(before, content);
   if (stated.length === 0) {
     // Flux adds its labels to each object.

@@ -128,17 +128,13 @@ export const isVersionBump = (line: string): boolean =>
  * and the metadata that the server manages. Any value in the cluster may be secret, so none of them
  * is shown.
  */
-export function describeDryRunChanges(
-  live: JsonMap,
-  result: JsonMap,
-  { redacted }: ObjectContent,
-): string[] {
+export function dryRunChanges(live: JsonMap, next: JsonMap, { redacted }: ObjectContent): string[] {
   const own = (object: JsonMap): JsonMap => {
     const labels = mapAt(object, "metadata", "labels");
     const annotations = mapAt(object, "metadata", "annotations");
     return { ...object, metadata: { labels, annotations }, status: null };
   };
-  return fieldDifferences({ object: own(live), redacted: {} }, { object: own(result), redacted });
+  return fieldDifferences({ object: own(live), redacted: {} }, { object: own(next), redacted });
 }
 
 /**

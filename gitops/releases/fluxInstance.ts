@@ -70,16 +70,13 @@ async function ofInstance(instance: TreeObject): Promise<TreeFault[]> {
   ];
 }
 
-async function ofRelease(
-  release: TreeObject,
-  objects: readonly TreeObject[],
-): Promise<TreeFault[]> {
+async function ofRelease(release: TreeObject, tree: readonly TreeObject[]): Promise<TreeFault[]> {
   const { object } = await release.read();
   if (dig(object, "spec", "kubeConfig") !== undefined) return [];
-  const chart = await lookUpChartName(release, object, objects);
+  const chart = await lookUpChartName(release, object, tree);
   // A mirror may have another name, and the source may be in a part that was not read.
   if (![chart, release.name].some((name) => name.includes(CHART)) && chart !== "") return [];
-  const known = chart === "" && !release.name.includes("flux") ? [] : objects;
+  const known = chart === "" && !release.name.includes("flux") ? [] : tree;
   const { values } = await helmValues(object, release.namespace, known);
   // Without a URL, the chart leaves out `sync`.
   if (textAt(values, "instance", "sync", "url") === "") return [];

@@ -47,12 +47,10 @@ export const KUSTOMIZE_FIELDS = [
   "buildMetadata",
 ];
 
-const printedDocuments = z.array(
-  z.object({ text: z.string(), object: z.custom<JsonMap>(isJsonMap) }),
-);
+const printedSchema = z.array(z.object({ text: z.string(), object: z.custom<JsonMap>(isJsonMap) }));
 
 /** A document of kustomize. Of a CustomResourceDefinition, only its names and a hash are kept. */
-export type KustomizeDocument = z.infer<typeof printedDocuments>[number];
+export type KustomizeDocument = z.infer<typeof printedSchema>[number];
 
 export interface Output {
   documents: KustomizeDocument[];
@@ -142,7 +140,7 @@ export class KustomizeBuilder {
     const version = await this.version;
     const isCached = key !== undefined && version !== undefined && remote === undefined;
     const name = hashOf([JSON.stringify([CACHE_FORMAT, TREE_LIMITS, version, key])]);
-    const known = isCached ? readEntry(this.cache, name, printedDocuments) : undefined;
+    const known = isCached ? readEntry(this.cache, name, printedSchema) : undefined;
     if (known !== undefined) return known;
     job.inputs.check(this.isOffline);
     const text = await this.inTurn(() => this.run(job));

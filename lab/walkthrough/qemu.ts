@@ -1,7 +1,7 @@
 /** The machine of hv1: a QEMU process that outlives the test, with its disks in one directory. */
 import { accessSync, constants, existsSync, readFileSync, realpathSync } from "node:fs";
 import { join } from "node:path";
-import { API_PORT } from "../../base/clusterConfig";
+import { API_PORT } from "../../contract/names";
 import { run } from "../../support/command";
 import { waitFor } from "../../support/progress";
 import { ENDPOINT } from "./stage";

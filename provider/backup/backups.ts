@@ -8,8 +8,7 @@ import type { Call } from "../../clients/host/operation";
 import { copyOlderBackups, copyNew } from "./copies";
 import { compareByName, collectBackups, listOn } from "./hosts";
 import type { BackupHosts, BackupOnHost } from "./hosts";
-import type { BackupConfig } from "../../contract/resources/config";
-import type { ClusterConfig } from "../../base/clusterConfig";
+import type { BackupConfig, ClusterConfig } from "../../contract/resources/config";
 
 export interface ClusterBackup {
   /** `20261218T235800Z.tar.gz.age`. Names sort by time. */

@@ -6,7 +6,7 @@ import { errorText } from "../../base/errors";
 import type { HostClient } from "../../clients/host/host";
 import type { Call, ScriptOperation } from "../../clients/host/operation";
 import type { ClusterClient } from "../../clients/k0s/access";
-import type { ClusterConfig } from "../../base/clusterConfig";
+import type { ClusterConfig } from "../../contract/resources/config";
 
 /** The part of a hypervisor that backups use. Tests replace it. */
 export interface BackupHost extends Pick<HostClient, "ask" | "transfer"> {

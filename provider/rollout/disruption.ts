@@ -7,7 +7,7 @@ import { k0sLogRemedy } from "../../base/remedies";
 import { isController, isWorker } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
 import { stopsApi } from "../../contract/stoppedCluster";
-import type { ClusterConfig } from "../../base/clusterConfig";
+import type { ClusterConfig } from "../../contract/resources/config";
 import { ProviderError, isCheckError } from "../../base/errors";
 import type { Call } from "../../clients/host/operation";
 import { warnCall } from "../../clients/host/operation";

@@ -6,7 +6,7 @@ import type { Call } from "../../clients/host/operation";
 import { PollAgain, poll } from "../../base/wait";
 import type { ClusterClient } from "../../clients/k0s/access";
 import { vmNameLookup } from "../../base/clusterConfig";
-import type { ClusterConfig } from "../../base/clusterConfig";
+import type { ClusterConfig } from "../../contract/resources/config";
 import { markDrainedAsDown, nameList } from "../../clients/k0s/members";
 import type { ObservedMember } from "../../clients/k0s/members";
 import { DOCS } from "../../contract/manual";

@@ -1,6 +1,6 @@
 /** What a reboot of a hypervisor does to the members of the cluster there. Pure. */
 import { isController, isWorker } from "../../contract/names";
-import type { ClusterConfig } from "../../base/clusterConfig";
+import type { ClusterConfig } from "../../contract/resources/config";
 import { areStoppedWithApi } from "./disruption";
 import type { DisruptedMember } from "./disruption";
 import {

@@ -13,7 +13,7 @@ import {
   minorOf,
   nameList,
   countEtcdVoters,
-  workerOnlyMembers,
+  pureWorkers,
 } from "../../clients/k0s/members";
 import type { ObservedMember, EtcdQuorum, Runs, WantedMember } from "../../clients/k0s/members";
 import { findStepBlockers, findRolloutRefusals, unavailableMembers } from "./planBlockers";
@@ -121,7 +121,7 @@ function removeController(desired: DesiredCluster, members: Members): Move | und
 function removeWorkers(desired: DesiredCluster, members: Members): Move | undefined {
   return all(
     "remove",
-    workerOnlyMembers(members).filter((member) => !member.isHealthy && isUnwanted(desired, member)),
+    pureWorkers(members).filter((member) => !member.isHealthy && isUnwanted(desired, member)),
   );
 }
 
@@ -135,7 +135,7 @@ function joinController(desired: DesiredCluster, members: Members): Move | undef
 function joinWorkers(desired: DesiredCluster, members: Members): Move | undefined {
   const isAbsent = ({ name, runs }: WantedMember): boolean =>
     runs.running !== false && findMember(members, name) === undefined;
-  return all("join", workerOnlyMembers(desired.members).filter(isAbsent));
+  return all("join", pureWorkers(desired.members).filter(isAbsent));
 }
 
 /** This makes no other member unavailable, and may bring the controller up again. */
@@ -144,7 +144,7 @@ function changeDownController(desired: DesiredCluster, members: Members): Move |
 }
 
 function changeDownWorkers(desired: DesiredCluster, members: Members): Move | undefined {
-  const changed = workerOnlyMembers(down(members)).filter((member) => isChanged(desired, member));
+  const changed = pureWorkers(down(members)).filter((member) => isChanged(desired, member));
   const isNoNewer = ({ name }: ObservedMember): boolean => {
     const to = minorOf(findMember(desired.members, name)?.runs.version ?? "");
     return controllerMembers(members).every(({ runs }) => minorOf(runs?.version ?? "") >= to);
@@ -160,12 +160,12 @@ function changeController(desired: DesiredCluster, members: Members): Move | und
 }
 
 function changeWorkers(desired: DesiredCluster, members: Members): Move | undefined {
-  const changed = workerOnlyMembers(members).filter((member) => isChanged(desired, member));
+  const changed = pureWorkers(members).filter((member) => isChanged(desired, member));
   return some("change", changed, room(desired, members));
 }
 
 function leaveWorkers(desired: DesiredCluster, members: Members): Move | undefined {
-  const leaving = workerOnlyMembers(members).filter((member) => isUnwanted(desired, member));
+  const leaving = pureWorkers(members).filter((member) => isUnwanted(desired, member));
   return some("leave", leaving, room(desired, members));
 }
 
@@ -201,12 +201,8 @@ const down = (members: Members): Members => members.filter((member) => !isMember
 const room = ({ maxUnavailable }: DesiredCluster, members: Members): number =>
   Math.max(1, maxUnavailable - unavailableMembers(markDrainedAsDown(members, [])).length);
 
-function some(
-  action: Action,
-  members: readonly { name: string }[],
-  limit: number,
-): Move | undefined {
-  const names = nameList(members).sort().slice(0, limit);
+function some(action: Action, members: readonly { name: string }[], max: number): Move | undefined {
+  const names = nameList(members).sort().slice(0, max);
   return names.length === 0 ? undefined : { action, names };
 }
 

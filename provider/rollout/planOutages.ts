@@ -4,7 +4,7 @@
  * selects. Pure.
  */
 import { vmHostName } from "../../base/clusterConfig";
-import type { ClusterConfig } from "../../base/clusterConfig";
+import type { ClusterConfig } from "../../contract/resources/config";
 import { hasQuorum, nameList, countEtcdVoters } from "../../clients/k0s/members";
 import type { ObservedMember } from "../../clients/k0s/members";
 import { selects } from "../../clients/kube/objects";

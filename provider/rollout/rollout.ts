@@ -4,7 +4,7 @@
  */
 import { isController } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
-import type { ClusterConfig } from "../../base/clusterConfig";
+import type { ClusterConfig } from "../../contract/resources/config";
 import { ProviderError, isCheckError } from "../../base/errors";
 import { TaskLimiter } from "../../base/limit";
 import type { SlotOptions } from "../../base/limit";

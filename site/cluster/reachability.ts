@@ -113,12 +113,8 @@ function hasRoute({ gateway, origin: { card } }: VmDraft, { ip }: VmDraft): bool
   return gateway.value !== undefined || gateway.isFaulty || ip.value === undefined || isOnLink;
 }
 
-function checkFront({
-  endpoint,
-  virtualIp,
-  nodeLocalLoadBalancing,
-  origin,
-}: ClusterDraft): Issue[] {
+function checkFront(cluster: ClusterDraft): Issue[] {
+  const { endpoint, virtualIp, nodeLocalLoadBalancing, origin } = cluster;
   const { front, controllers } = origin;
   const routed = controllers.find((vm) => vm.origin.card.named?.kind.value === "routed");
   if (routed !== undefined && virtualIp.isStated) {

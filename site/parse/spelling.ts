@@ -69,10 +69,10 @@ export function cleanValue(root: z.ZodType, file: YamlTree): { value: unknown; i
   const plain = (tree: YamlTree, schema: z.core.$ZodType, path: Path, isData = false): unknown => {
     const { isOneLine } = schemaSpellings(schema);
     if (tree.kind === "list" && isOneLine !== undefined) {
-      const items = tree.items.map((item, index) => cleaned(item, TEXT, [...path, index], false));
+      const items = tree.items.map((item, index) => tidy(item, TEXT, [...path, index], false));
       if (isOneLine(items)) return explained({ items }, schema, path);
     }
-    const value = cleaned(tree, schema, path, isData);
+    const value = tidy(tree, schema, path, isData);
     if (tree.kind !== "scalar" || !Array.isArray(value)) return explained(value, schema, path);
     const item = childSchema(schema, 0);
     return value.map((one: unknown, index) => explained(one, item, [...path, index]));
@@ -86,12 +86,7 @@ export function cleanValue(root: z.ZodType, file: YamlTree): { value: unknown; i
     // The schema rejects null, and does not report a path that already has an issue.
     return null;
   };
-  const cleaned = (
-    tree: YamlTree,
-    schema: z.core.$ZodType,
-    path: Path,
-    isData: boolean,
-  ): unknown => {
+  const tidy = (tree: YamlTree, schema: z.core.$ZodType, path: Path, isData: boolean): unknown => {
     if (tree.kind === "scalar") {
       return schema instanceof z.ZodUnknown ? tree.chartValue : cleanScalar(tree, schema, isData);
     }

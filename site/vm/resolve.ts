@@ -23,12 +23,8 @@ const MAX_LABEL = 16;
 const NO_COPY: { nameInSite: string | undefined } = { nameInSite: undefined };
 
 /** Reads each VM. Derived MACs are provisional: they depend on the stack (components/macs.ts). */
-export function resolveVms(
-  site: Cursor,
-  members: readonly VmEntry[],
-  networks: readonly NetDraft[],
-) {
-  const vms = members.map((member) => resolveVm(site, member, networks));
+export function resolveVms(site: Cursor, members: readonly VmEntry[], nets: readonly NetDraft[]) {
+  const vms = members.map((member) => resolveVm(site, member, nets));
   const macs = deriveMacs(
     vms.map(({ name, renamedFrom, mac }) => {
       return { name, renamedFrom: renamedFrom.value, stated: mac.value };

@@ -24,7 +24,7 @@ const EXAMPLE_COMMENT = /^# Replace the key .*\r?\n/;
 /** Writes Flux's manifests, sets the secrets and commits. `paths`: the other files of init. */
 export async function finishGitOpsSetup(
   terminal: Terminal,
-  request: InitArgs,
+  init: InitArgs,
   gitOps: GitOpsSetup,
   paths: readonly string[],
 ): Promise<void> {
@@ -33,24 +33,19 @@ export async function finishGitOpsSetup(
       const what = `the site is written, but not ready:\n  ${name} failed: ${errorText(error)}`;
       throw new CliError(what, EXIT.failed, RESUME_REMEDY);
     });
-  const manifests = `${TREE}/${fluxManifestsPath(request.shortStack)}`;
-  const file = join(request.directory, manifests);
+  const manifests = `${TREE}/${fluxManifestsPath(init.shortStack)}`;
+  const file = join(init.directory, manifests);
   // A site that already had the tree may have an empty file.
   if (gitOps.manifests !== undefined && isEmptyYaml(readIfExists(file) ?? "")) {
     writeAtomically(file, gitOps.manifests, 0o666);
   }
-  await step("setting the secrets", () =>
-    withSavedPassphrase(() => ensureSecrets(request, gitOps)),
-  );
-  await step("git commit", () => commit(request, manifests, paths));
+  await step("setting the secrets", () => withSavedPassphrase(() => setSecrets(init, gitOps)));
+  await step("git commit", () => commit(init, manifests, paths));
 }
 
 /** Existing secrets stay. */
-async function ensureSecrets(
-  request: InitArgs,
-  { keyFile, copiesKeyFile }: GitOpsSetup,
-): Promise<void> {
-  const { directory, stack, root } = request;
+async function setSecrets(init: InitArgs, { keyFile, copiesKeyFile }: GitOpsSetup): Promise<void> {
+  const { directory, stack, root } = init;
   const secrets = await stackSecrets(directory, stack);
   if (!secrets.has("giteaPassword")) {
     await setStackSecret(directory, stack, "giteaPassword", randomBytes(24).toString("hex"));
@@ -97,12 +92,8 @@ async function recipientOf(key: string): Promise<string> {
 }
 
 /** Commits what --gitops changes, and the files of init that no commit has. Only once. */
-async function commit(
-  request: InitArgs,
-  manifests: string,
-  paths: readonly string[],
-): Promise<void> {
-  const { directory: cwd, sitePath, shortStack } = request;
+async function commit(init: InitArgs, manifests: string, paths: readonly string[]): Promise<void> {
+  const { directory: cwd, sitePath, shortStack } = init;
   const git = (...args: string[]): Promise<string> => gitOutput(cwd, args);
   const committed = async (path: string): Promise<string> =>
     (await runGit(cwd, ["show", `HEAD:${path}`])).stdout;
@@ -113,7 +104,7 @@ async function commit(
     (await committed(settings)).includes(":ageKey:");
   if (isDone) return;
 
-  const own = [sitePath, settings, SOPS, manifests, ...gitOpsPaths(request).map(([path]) => path)];
+  const own = [sitePath, settings, SOPS, manifests, ...gitOpsPaths(init).map(([path]) => path)];
   const existing = own.filter((path) => existsSync(join(cwd, path)));
   await git("add", "--force", "--", ...existing);
   const staged = async (...args: string[]): Promise<string[]> =>

@@ -136,11 +136,8 @@ export function ipv6Networks({ guest }: SurveyedVm, { kind, link }: ImportedNic)
  * The settings of a card in these networks, and those that a site cannot have. Without
  * systemd-networkd, the system of a guest does not tell. Its host's settings fit then.
  */
-export function nicIpSettings(
-  { host, guest }: SurveyedVm,
-  card: ImportedNic,
-  cidrs: readonly string[],
-) {
+export function nicIpSettings(vm: SurveyedVm, card: ImportedNic, cidrs: readonly string[]) {
+  const { host, guest } = vm;
   const { facts } = host;
   const { kind, link, ip, cidr } = card;
   const isIn = (address: string): boolean => cidrs.some((one) => isUsableIp(one, address));

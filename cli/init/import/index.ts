@@ -2,7 +2,7 @@
 import type { SiteModel } from "../../../site/model";
 import type { Terminal } from "../../terminal";
 import type { NewHost } from "../hosts";
-import type { InventoryVmList } from "../inventory/machines";
+import type { InventoryVms } from "../inventory/machines";
 import { systemChoicesFrom, notesOf, planFromSiteText } from "../plan";
 import type { InitDraft } from "../plan";
 import type { InitArgs } from "../request";
@@ -25,7 +25,7 @@ export interface InventoryImport {
 export async function readImportedVms(
   terminal: Terminal,
   hosts: readonly NewHost[],
-  { listed, request, scratch }: { listed: InventoryVmList; request: InitArgs; scratch: string },
+  { listed, request, scratch }: { listed: InventoryVms; request: InitArgs; scratch: string },
 ): Promise<InventoryImport> {
   const { flags, site, directory } = request;
   const read = await terminal.during("reading the VMs", () =>

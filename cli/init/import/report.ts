@@ -4,7 +4,7 @@ import { DOCS } from "../../../contract/manual";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import type { SiteModel } from "../../../site/model";
 import type { NewHost } from "../hosts";
-import { shellWord } from "../quote";
+import { shellWord } from "../../../base/shell";
 import { hostSummaryLine, indentLines } from "../report";
 import { toSshDestination } from "../ssh";
 import { controllerVms } from "./cluster";

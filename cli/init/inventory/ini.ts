@@ -1,6 +1,6 @@
 /** An inventory in Ansible's INI format. Pure. */
 import { splitShellWords } from "../shellWords";
-import type { InventoryPosition } from "./limits";
+import type { InventoryPlace } from "./limits";
 import { errorAt } from "./model";
 import type { InventoryBuilder, AnsibleVariables } from "./model";
 
@@ -11,7 +11,7 @@ export function parseIniInventory(text: string, file: string, groups: InventoryB
   let group = "ungrouped";
   let kind = "hosts";
   // As in Ansible, the rest of this file may declare these groups, but a later file may not.
-  const used: { name: string; at: InventoryPosition }[] = [];
+  const used: { name: string; at: InventoryPlace }[] = [];
   for (const [index, whole] of text.split(/\r\n?|\n/).entries()) {
     const line = whole.trim();
     const at = { file, line: index + 1 };
@@ -48,7 +48,7 @@ export function parseIniInventory(text: string, file: string, groups: InventoryB
   }
 }
 
-function variablesOf(assignments: readonly string[], at: InventoryPosition): AnsibleVariables {
+function variablesOf(assignments: readonly string[], at: InventoryPlace): AnsibleVariables {
   return new Map(
     assignments.map((assignment) => {
       const equals = assignment.indexOf("=");

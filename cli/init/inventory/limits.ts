@@ -3,12 +3,12 @@ import { formatLimit } from "../../../site/parse/limits";
 import { YAML_LIMITS } from "../../../site/parse/yamlLimits";
 import { CliError, EXIT } from "../../errors";
 
-export interface InventoryPosition {
+export interface InventoryPlace {
   file: string;
   line?: number;
 }
 
-export const formatFileAndLine = ({ file, line }: InventoryPosition): string =>
+export const formatFileAndLine = ({ file, line }: InventoryPlace): string =>
   line === undefined ? file : `${file}:${line}`;
 
 const SMALLER = "Use a copy of the inventory that has only the VMs and their hypervisors.";
@@ -17,7 +17,7 @@ const SMALLER = "Use a copy of the inventory that has only the VMs and their hyp
 export class InventoryLimitError extends CliError {
   override readonly name = "InventoryLimitError";
 
-  constructor(at: InventoryPosition, what: string, remedy = SMALLER) {
+  constructor(at: InventoryPlace, what: string, remedy = SMALLER) {
     super(`${formatFileAndLine(at)}: ${what}`, EXIT.usage, remedy);
   }
 }
@@ -36,7 +36,7 @@ const LIMITS = {
 export class InventoryBudget {
   private readonly used = new Map<keyof typeof LIMITS, number>();
 
-  spend(kind: keyof typeof LIMITS, count: number, at: InventoryPosition): void {
+  spend(kind: keyof typeof LIMITS, count: number, at: InventoryPlace): void {
     const [limit, name] = LIMITS[kind];
     const used = (this.used.get(kind) ?? 0) + count;
     if (used > limit)

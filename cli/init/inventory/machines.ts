@@ -19,7 +19,7 @@ export interface InventoryVm {
   isFirst: boolean;
 }
 
-export interface InventoryVmList {
+export interface InventoryVms {
   vms: InventoryVm[];
   notes: string[];
 }
@@ -47,10 +47,7 @@ const SSH_PORT = 22;
 type ByName = ReadonlyMap<string, InventoryHost>;
 
 /** Lists the hosts that have `microvm_host`, with notes on those that are left out. */
-export function listInventoryVms(
-  { hosts, unread }: AnsibleInventory,
-  file: string,
-): InventoryVmList {
+export function listInventoryVms({ hosts, unread }: AnsibleInventory, file: string): InventoryVms {
   const byName = new Map(hosts.map((host) => [host.name, host]));
   const setting = (host: InventoryHost, key: keyof typeof FORMS): string | undefined =>
     settingOf(byName, host, key);

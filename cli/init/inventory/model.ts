@@ -3,10 +3,10 @@ import { getOrCreate } from "../../../contract/collections";
 import { YAML_LIMITS } from "../../../site/parse/yamlLimits";
 import { CliError, EXIT } from "../../errors";
 import { InventoryBudget, InventoryLimitError, formatFileAndLine } from "./limits";
-import type { InventoryPosition } from "./limits";
+import type { InventoryPlace } from "./limits";
 
 export interface AnsibleVariable {
-  at: InventoryPosition;
+  at: InventoryPlace;
   /** Empty for null. Undefined for a list, a map or an encrypted value. */
   text: string | undefined;
   isEncrypted?: boolean;
@@ -30,12 +30,12 @@ export interface AnsibleInventory {
 }
 
 /** An error with its file and line. `what` must not quote the file, which may have passwords. */
-export const errorAt = (at: InventoryPosition, what: string, remedy: string): CliError =>
+export const errorAt = (at: InventoryPlace, what: string, remedy: string): CliError =>
   new CliError(`${formatFileAndLine(at)}: ${what}`, EXIT.usage, remedy);
 
 interface Link {
   child: string;
-  at: InventoryPosition;
+  at: InventoryPlace;
   /** Later links have higher numbers. */
   order: number;
 }
@@ -46,7 +46,7 @@ interface Group {
 }
 
 interface Host {
-  at: InventoryPosition;
+  at: InventoryPlace;
   groups: Set<string>;
   variables: AnsibleVariables;
 }
@@ -69,7 +69,7 @@ export class InventoryBuilder {
     return getOrCreate(this.groups, name, () => ({ parents: new Map(), variables: new Map() }));
   }
 
-  declare(name: string, at: InventoryPosition): void {
+  declare(name: string, at: InventoryPlace): void {
     checkName(name, at);
     if (!this.declared.has(name)) this.budget.spend("groups", 1, at);
     this.declared.add(name);
@@ -79,7 +79,7 @@ export class InventoryBuilder {
     return this.declared.has(name);
   }
 
-  addChild(parent: string, child: string, at: InventoryPosition): void {
+  addChild(parent: string, child: string, at: InventoryPlace): void {
     const link = { child, at, order: this.links++ };
     if (child === "all") throw circleAt(link);
     const { parents } = this.group(child);
@@ -91,12 +91,7 @@ export class InventoryBuilder {
   }
 
   /** `pattern`: a name, which may have ranges and a port. */
-  addHosts(
-    group: string,
-    pattern: string,
-    variables: AnsibleVariables,
-    at: InventoryPosition,
-  ): void {
+  addHosts(group: string, pattern: string, variables: AnsibleVariables, at: InventoryPlace): void {
     checkName(pattern, at);
     const { names, port } = splitPort(pattern);
     const expanded = expand(names, at);
@@ -182,7 +177,7 @@ export class InventoryBuilder {
     });
   }
 
-  private withAncestors(names: readonly string[], at: InventoryPosition): string[] {
+  private withAncestors(names: readonly string[], at: InventoryPlace): string[] {
     const found = new Set(["all", ...names]);
     for (const name of found) {
       const { parents } = this.group(name);
@@ -201,7 +196,7 @@ export function memoized<T extends object>(compute: (key: string) => T): (key: s
 const circleAt = ({ child, at }: Link): CliError =>
   errorAt(at, `the group ${child} contains itself`, "Remove it from these children.");
 
-function checkName(name: string, at: InventoryPosition): void {
+function checkName(name: string, at: InventoryPlace): void {
   if (name.length <= MAX_NAME) return;
   throw errorAt(at, `the name is longer than the limit of ${MAX_NAME} characters`, "Shorten it.");
 }
@@ -216,7 +211,7 @@ function splitPort(pattern: string): { names: string; port: string | undefined }
 }
 
 /** kw[01:03] and kw-[a:e:2]. */
-function expand(pattern: string, at: InventoryPosition): string[] {
+function expand(pattern: string, at: InventoryPlace): string[] {
   const [, head, range = "", tail = ""] = /^([^[]*)\[([^\]]*)\](.*)$/.exec(pattern) ?? [];
   if (head === undefined) return [pattern];
   const [, first = "", last = "", step = "1"] = /^(\w*):(\w+)(?::([1-9]\d*))?$/.exec(range) ?? [];

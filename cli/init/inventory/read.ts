@@ -140,18 +140,14 @@ function variablesAt(stem: string, unread: string[], budget: InventoryBudget): A
 }
 
 /** The file itself, or the files below a directory. */
-function filesAt(
-  path: string,
-  counts: (name: string) => boolean,
-  budget: InventoryBudget,
-): string[] {
+function filesAt(path: string, keep: (name: string) => boolean, budget: InventoryBudget): string[] {
   if (!isDirectory(path)) return [path];
   const entries = readdirSync(path);
   budget.spend("files", entries.length, { file: path });
   return entries
-    .filter(counts)
+    .filter(keep)
     .sort()
-    .flatMap((name) => filesAt(join(path, name), counts, budget));
+    .flatMap((name) => filesAt(join(path, name), keep, budget));
 }
 
 /** In chunks, because a pipe has no size. */

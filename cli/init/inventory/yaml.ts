@@ -3,14 +3,14 @@ import { LineCounter, isAlias, isMap, isNode, isScalar, isSeq, parseDocument } f
 import type { Document } from "yaml";
 import { YamlAliasTargets } from "../../../site/parse/yamlAliases";
 import { InventoryLimitError } from "./limits";
-import type { InventoryBudget, InventoryPosition } from "./limits";
+import type { InventoryBudget, InventoryPlace } from "./limits";
 import { MAX_YAML_DEPTH, errorAt } from "./model";
 import type { InventoryBuilder, AnsibleVariables } from "./model";
 
 interface Entry {
   key: string;
   value: unknown;
-  at: InventoryPosition;
+  at: InventoryPlace;
 }
 
 export const ANSIBLE_REMEDY =
@@ -135,11 +135,11 @@ export class YamlFile {
     throw errorAt(this.of(node), "the alias has no anchor", "Quote a text that starts with *.");
   }
 
-  private of(node: unknown): InventoryPosition {
+  private of(node: unknown): InventoryPlace {
     return this.at((isNode(node) ? node.range?.[0] : undefined) ?? 0);
   }
 
-  private at(offset: number): InventoryPosition {
+  private at(offset: number): InventoryPlace {
     return { file: this.file, line: Math.max(1, this.lines.linePos(offset).line) };
   }
 }

@@ -158,15 +158,10 @@ function outsidePools(
 }
 
 /** Compares the IPv4 addresses of the pools of a Service with the Services that have no others. */
-function tooMany(
-  requests: readonly ServiceRequest[],
-  { pools, facts }: IpInventory,
-): ServiceFault[] {
-  const faults = requests.flatMap((request) => {
+function tooMany(all: readonly ServiceRequest[], { pools, facts }: IpInventory): ServiceFault[] {
+  const faults = all.flatMap((request) => {
     const own = poolsOf(request, pools);
-    const rivals = requests.filter((one) =>
-      poolsOf(one, pools).every((pool) => own.includes(pool)),
-    );
+    const rivals = all.filter((one) => poolsOf(one, pools).every((pool) => own.includes(pool)));
     const needed = new Set(rivals.map((one) => one.sharingKey || one)).size;
     const available = own.reduce((sum, pool) => sum + capacityOf(pool), 0);
     if (available === 0 || needed <= available) return [];

@@ -84,11 +84,8 @@ function ofNetwork(block: IpBlock, pool: IpPool, { facts }: IpInventory): ValueI
 }
 
 /** One end that is the same in all copies is enough: their blocks then overlap there. */
-function ofCopies(
-  { text, span }: IpBlock,
-  pool: IpPool,
-  { facts }: IpInventory,
-): ValueIssue | undefined {
+function ofCopies(block: IpBlock, pool: IpPool, { facts }: IpInventory): ValueIssue | undefined {
+  const { text, span } = block;
   const ends = span?.family === 4 ? [text, intToIpv4(Number(span.last))] : [text];
   const isCommon = ends.some((end) => isInAllCopies(pool.subject, end, facts));
   if (pool.isDisabled || !isCommon) return undefined;

@@ -3,16 +3,8 @@ import type { KubeLabels } from "../../../clients/kube/objects";
 import { NAMESPACE_LABEL, SERVICE_NAME_LABEL } from "../../../clients/kube/servicePools";
 import { IP_REQUEST_ANNOTATIONS } from "../../../clients/kube/services";
 import { canonicalIp, isIp } from "../../../contract/ip";
-import {
-  dig,
-  isJsonMap,
-  isTrueAt,
-  listAt,
-  helmMerge,
-  digPath,
-  textAt,
-  textMapAt,
-} from "../../tree/json";
+import { helmMerge } from "../../../contract/json";
+import { dig, isJsonMap, isTrueAt, listAt, digPath, textAt, textMapAt } from "../../tree/json";
 import type { Json, JsonMap } from "../../tree/json";
 import { kubeKey, shown } from "../../tree/objects";
 import { SECRET_STUB } from "../../tree/sops";

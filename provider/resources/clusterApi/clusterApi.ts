@@ -9,7 +9,7 @@ import { randomUUID } from "node:crypto";
 import { connect } from "node:net";
 import type { Inputs, State } from "../../../contract/resources/clusterApi";
 import { declaration } from "../../../contract/resources/clusterApi";
-import { API_PORT } from "../../../base/clusterConfig";
+import { API_PORT } from "../../../contract/names";
 import { requireCa } from "../../../clients/k0s/identity";
 import { ApiConnection } from "../../../clients/kube/connection";
 import type { KubeCert } from "../../../clients/kube/connection";
@@ -55,14 +55,10 @@ async function look(context: Context, wanted: Inputs): Promise<void> {
   await context.pool.silences.run(`endpoint ${endpoint}`, () => ask(context, wanted, identity));
 }
 
-async function ask(
-  context: Context,
-  { cluster, endpoint }: Inputs,
-  identity: KubeCert,
-): Promise<void> {
+async function ask(context: Context, { cluster, endpoint }: Inputs, cert: KubeCert): Promise<void> {
   const open = (_limits: Limits, port: number) =>
     Promise.resolve(connect({ host: endpoint, port, signal: context.signal }));
-  const connection = new ApiConnection({ name: cluster, address: endpoint, open }, identity);
+  const connection = new ApiConnection({ name: cluster, address: endpoint, open }, cert);
   try {
     await requireApiReady(connection, context);
   } catch (error) {

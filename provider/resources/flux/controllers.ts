@@ -79,7 +79,7 @@ async function look(
     requireCa(`Flux runs in ${cluster.config.name}`, identity, wanted.caFingerprint);
   }
   if (recorded === undefined) return found;
-  const outline = (await outlineIn(wanted)) ?? (instance === undefined ? essentialsOf(all) : []);
+  const outline = (await outlines(wanted)) ?? (instance === undefined ? essentialsOf(all) : []);
   const findings = await findFluxDamage(call, found, outline);
   const state = needsUp(found, findings) ? { ...found, status: "incomplete" } : found;
   if (isRefresh) {
@@ -109,11 +109,7 @@ function essentialsOf(all: readonly KubeObject[]): Manifest[] {
  * Undefined if this machine lacks the recorded manifests. `withDeleted` still finds a deleted
  * controller, and changed manifests cause an update, which looks again.
  */
-async function outlineIn({
-  manifests,
-  digest,
-  namespace,
-}: Inputs): Promise<Manifest[] | undefined> {
+async function outlines({ manifests, digest, namespace }: Inputs): Promise<Manifest[] | undefined> {
   try {
     const text = await textOf(manifests);
     return sha256(text) === digest ? await parseOutlines(text, namespace) : undefined;

@@ -43,7 +43,7 @@ export async function refuseHeldVmAddresses(
   const { pool, urn } = context;
   const facts = await pool.get(wanted.host).read(context);
   const here = holders(wanted.host, facts, urn, before?.wants ?? []);
-  const elsewhere = await holdersElsewhere(context, wanted.host, facts.machineId);
+  const elsewhere = await otherHolders(context, wanted.host, facts.machineId);
   const lines = isNew.flatMap((vm) => linesOf(vm, wanted, [...here, ...elsewhere]));
   if (lines.length === 0) return;
   throw new ProviderError(
@@ -87,11 +87,7 @@ function holders(
  * The resources of an unreachable host report it. A retired name may be the former name of this
  * machine.
  */
-async function holdersElsewhere(
-  context: Context,
-  host: string,
-  machineId: string,
-): Promise<Holder[]> {
+async function otherHolders(context: Context, host: string, machineId: string): Promise<Holder[]> {
   const { pool, urn } = context;
   const others = Object.entries(pool.config.hosts).filter(
     ([name]) => name !== pool.nameOf(host) && pool.closed(name) === undefined,

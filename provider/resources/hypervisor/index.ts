@@ -53,12 +53,7 @@ function findings(facts: HostFacts, wanted: CheckInputs, check: HostCheck): Host
   return CHECK[check](facts, { ...wanted, ...collectHostDemand(facts, wanted, wanted.urn) });
 }
 
-function stateOf(
-  facts: HostFacts,
-  wanted: Inputs,
-  owner: Owner,
-  recorded: State | undefined,
-): State {
+function stateOf(facts: HostFacts, wanted: Inputs, owner: Owner, before: State | undefined): State {
   const verdictOf = (check: HostCheck): HostCheckResult => {
     if (modeOf(wanted, check) === "off") return "off";
     const found = findings(facts, { ...wanted, urn: owner.urn }, check);
@@ -70,7 +65,7 @@ function stateOf(
     hostname: facts.hostname,
     ...(networks && { networkFaults: findNetworkFaults(facts, networks).all }),
     verdicts: Object.fromEntries(HOST_CHECK_NAMES.map((check) => [check, verdictOf(check)])),
-    ...hostClaimState(facts, owner, wanted, recorded),
+    ...hostClaimState(facts, owner, wanted, before),
   };
 }
 

@@ -3,7 +3,7 @@ import {
   findMember,
   minorOf,
   nameList,
-  workerOnlyMembers,
+  pureWorkers,
   hasQuorum,
   countEtcdVoters,
 } from "../../../clients/k0s/members";
@@ -35,7 +35,7 @@ export function planClusterSteps(
   before: Inputs | undefined,
 ): RolloutPlan {
   const names = startedWithApi(wanted, before);
-  const { desired, observed } = compared(wanted, view, before, names);
+  const { desired, observed } = compare(wanted, view, before, names);
   const plan = planRollout(desired, observed);
   if (names.length === 0 || plan.refusals.length > 0) return plan;
   return { ...plan, steps: [together("start", names, observed ?? []), ...plan.steps] };
@@ -43,7 +43,7 @@ export function planClusterSteps(
 
 /** The members whose change must wait, if the site stops the API. */
 export function membersWaitingForApi(wanted: Inputs, view: ClusterView, before: Inputs): string[] {
-  const { desired, observed = [] } = compared(wanted, view, before, []);
+  const { desired, observed = [] } = compare(wanted, view, before, []);
   return membersNeedingApi(desired, observed);
 }
 
@@ -72,12 +72,7 @@ function together(
  * The cluster exists if the stack has recorded it, if the site names its CA, or if a controller has
  * data. `started`: members that run again before the first step.
  */
-function compared(
-  wanted: Inputs,
-  view: ClusterView,
-  before: Inputs | undefined,
-  started: string[],
-) {
+function compare(wanted: Inputs, view: ClusterView, before: Inputs | undefined, started: string[]) {
   const isKnown = before !== undefined || wanted.caFingerprint !== undefined;
   const exists = isKnown || withData(view).length > 0;
   const members = observedClusterMembers(wanted, view, before).map((one) =>
@@ -205,7 +200,7 @@ function workersOfCluster(
   const present = { ...Object.fromEntries(imported), ...recorded };
   const known = workers ?? Object.entries(present).map(wantedMember).map(asHealthy);
   const asRecorded = known.map((one) => ({ ...one, role: recorded[one.name]?.role ?? one.role }));
-  return workerOnlyMembers(asRecorded).map((worker) => {
+  return pureWorkers(asRecorded).map((worker) => {
     const own = wanted.members[worker.name];
     const member = recorded[worker.name] ?? own;
     const before = member && runsBefore(member, own);

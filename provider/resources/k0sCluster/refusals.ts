@@ -4,12 +4,7 @@ import { canonicalIp } from "../../../contract/ip";
 import { isIP } from "node:net";
 import type { X509Certificate } from "node:crypto";
 import { isHostForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
-import {
-  controllerMembers,
-  minorOf,
-  nameList,
-  workerOnlyMembers,
-} from "../../../clients/k0s/members";
+import { controllerMembers, minorOf, nameList, pureWorkers } from "../../../clients/k0s/members";
 import { GO_BACK, asSentence, blockerAndRemedy } from "../../rollout/planText";
 import { ProviderError, asError, isLoginRejected } from "../../../base/errors";
 import { parseRecord } from "../../../base/record";
@@ -306,7 +301,7 @@ function refuseEndpoint(wanted: Inputs, view: ClusterView, before: Inputs | unde
  */
 function refuseLostEndpoint({ name, sans, members }: Inputs, before: Inputs): void {
   const names = [...sans, ...addressesOf(members)];
-  const hasWorkers = workerOnlyMembers(Object.values(members)).length > 0;
+  const hasWorkers = pureWorkers(Object.values(members)).length > 0;
   if (!hasWorkers || names.includes(before.endpoint)) return;
   throw new ProviderError(
     "input",

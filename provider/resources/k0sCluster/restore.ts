@@ -6,8 +6,7 @@
 import type { Readable } from "node:stream";
 import { isController, isWorker } from "../../../contract/names";
 import { isHostForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
-import type { ClusterConfig } from "../../../base/clusterConfig";
-import type { ClusterMember } from "../../../contract/resources/config";
+import type { ClusterConfig, ClusterMember } from "../../../contract/resources/config";
 import type { ControllerToRestore } from "../../../clients/k0s/k0sGuest";
 import { kubeApiUrl } from "../../../clients/k0s/kubeconfig";
 import { ProviderError, asError, hasReason, errorText } from "../../../base/errors";

@@ -22,7 +22,7 @@ import { refuseOtherOwners, stackOwnership } from "../../../base/ownership";
 import { parseRecord } from "../../../base/record";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import type { K0sGuest } from "../../../clients/k0s/k0sGuest";
-import { controllerMembers, nameList, workerOnlyMembers } from "../../../clients/k0s/members";
+import { controllerMembers, nameList, pureWorkers } from "../../../clients/k0s/members";
 import type { Context } from "../../lifecycle/resource";
 import { areAllStopped, apiStoppedError, isApiStopped } from "../../lifecycle/stoppedApi";
 import { disruptMembers } from "../../rollout/disruption";
@@ -180,7 +180,7 @@ async function stopInOrder(context: Context, members: readonly Named[]): Promise
     await stopVms(context, failed);
     running = running.filter((member) => !failed.includes(member));
   }
-  await stopVms(context, workerOnlyMembers(running));
+  await stopVms(context, pureWorkers(running));
   await stopVms(context, controllerMembers(running));
 }
 
@@ -278,7 +278,7 @@ export async function reportClusterStop(
   const blockers = isDrained ? await blockersOfDrain(context, members) : [];
   const steps = [
     ...ends.map((one) => ({ ...one, blockers })),
-    ...stop(workerOnlyMembers(members)),
+    ...stop(pureWorkers(members)),
     ...stop(controllerMembers(members)),
   ];
   const until = "until the site starts it again";

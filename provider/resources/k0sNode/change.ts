@@ -3,10 +3,10 @@
  * it. See docs/design.md#who-restarts-a-member.
  */
 import { k0sLogRemedy } from "../../../base/remedies";
-import { isController } from "../../../contract/names";
+import { API_PORT, isController } from "../../../contract/names";
 import type { ClusterClient } from "../../../clients/k0s/access";
 import type { K0sState } from "../../../clients/k0s/observed";
-import { API_PORT, ETCD_PEER_PORT } from "../../../base/clusterConfig";
+import { ETCD_PEER_PORT } from "../../../base/clusterConfig";
 import { DUTIES_KEY, lacksPodNetwork } from "../../../clients/kube/duties";
 import { awaitDuties, disruptMembers } from "../../rollout/disruption";
 import { awaitClusterState } from "../../../clients/k0s/waiting";
@@ -72,7 +72,7 @@ export async function changeMember(
   if (isOff || pendingOf(found) === "install") return changeVm(context, node, found);
   const cluster = context.pool.cluster();
   // A member that is down comes first. Its change makes nothing unavailable, and may repair it.
-  const rank = (await isHealthyNow(context, cluster, node)) ? RANKS.healthy : RANKS.down;
+  const rank = (await isHealthy(context, cluster, node)) ? RANKS.healthy : RANKS.down;
   // After a wait on the host, the cluster must allow the change again.
   const isSeen = await inMemberSlot(context, node, rank, () =>
     retryWhileLate(context, () => changeNow(context, cluster, node, before)),
@@ -106,11 +106,7 @@ export async function waitNodeBack(
   return cluster.observeAgain(context);
 }
 
-async function isHealthyNow(
-  context: Context,
-  cluster: ClusterClient,
-  node: Inputs,
-): Promise<boolean> {
+async function isHealthy(context: Context, cluster: ClusterClient, node: Inputs): Promise<boolean> {
   if (!(await answers(context, cluster))) return false;
   const observed = await cluster.observe(context);
   return isReady(node, observed) && listedOf(node, observed).node?.missingDuties === undefined;

@@ -45,7 +45,7 @@ export async function mayBeClusterMember(
   { name, address }: Pick<VmSpec, "name" | "address">,
 ): Promise<boolean> {
   const cluster = context.pool.cluster();
-  const observed = await look(context, cluster, ANSWER_SECONDS);
+  const observed = await ask(context, cluster, ANSWER_SECONDS);
   if (observed === undefined) return true;
   const hostName = hostNameByAddress(address, observed);
   if (hostName === undefined) return false;
@@ -65,7 +65,7 @@ export async function refuseAbandonedEtcdVote(
   { name, address }: Pick<VmSpec, "name" | "address">,
 ): Promise<void> {
   if (address === "") return;
-  const members = [...((await look(call, cluster, GLANCE_SECONDS))?.etcd.values() ?? [])];
+  const members = [...((await ask(call, cluster, GLANCE_SECONDS))?.etcd.values() ?? [])];
   const voters = members.filter(({ isJoined }) => isJoined);
   if (voters.length === 1 || !voters.some(({ peerAddress }) => peerAddress === address)) return;
   throw new ProviderError(
@@ -77,11 +77,7 @@ export async function refuseAbandonedEtcdVote(
 }
 
 /** Undefined if no API answers. */
-async function look(
-  call: Limits,
-  cluster: Cluster,
-  seconds: number,
-): Promise<K0sState | undefined> {
+async function ask(call: Limits, cluster: Cluster, seconds: number): Promise<K0sState | undefined> {
   const { name } = cluster.config;
   try {
     return await translating(name, name, () => cluster.observe(within(call, seconds)));

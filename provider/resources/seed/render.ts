@@ -38,7 +38,7 @@ export async function renderChartInCluster(
   rememberPreviewedCrds(context, manifests);
   const mayDefineKinds = absent.length > 0 || !isUpgrade;
   // A preview installs neither the directory crds/ of the chart nor the earlier releases.
-  const all = mayDefineKinds ? await renderIfPossible(context, wanted, { isUpgrade }) : undefined;
+  const all = mayDefineKinds ? await tryRender(context, wanted, { isUpgrade }) : undefined;
   rememberPreviewedCrds(context, all ?? []);
   const coming = absent.filter((kind) => foreseen.has(kind));
   return {
@@ -83,25 +83,21 @@ export async function restartsAtFluxAdoption(
   leftOut: readonly string[],
 ): Promise<string[] | undefined> {
   const apiVersions = [...leftOut, ...leftOut.map(apiVersionOfKind)];
-  const before = await renderIfPossible(context, seeded, {});
-  const after = before && (await renderIfPossible(context, ofFlux, { apiVersions }));
+  const before = await tryRender(context, seeded, {});
+  const after = before && (await tryRender(context, ofFlux, { apiVersions }));
   return before && after && restartedWorkloads(before, after);
 }
 
 /** Whether a hook runs before the upgrade. True if that is unknown. */
 export async function hasUpgradeHook(context: Context, wanted: Inputs): Promise<boolean> {
   if (wanted.withoutHooks?.includes("upgrade") === true) return false;
-  const all = await renderIfPossible(context, wanted, { isUpgrade: true, withHooks: true });
+  const all = await tryRender(context, wanted, { isUpgrade: true, withHooks: true });
   return all === undefined || /"helm\.sh\/hook":"[^"]*pre-upgrade/.test(JSON.stringify(all));
 }
 
 type How = Partial<Omit<HelmRenderOptions, "by">>;
 
-function renderIfPossible(
-  context: Context,
-  wanted: Inputs,
-  how: How,
-): Promise<Manifest[] | undefined> {
+function tryRender(context: Context, wanted: Inputs, how: How): Promise<Manifest[] | undefined> {
   return renderAlone(context, wanted, how).catch((error: unknown) => {
     if (hasReason(error, "operation")) return undefined;
     throw error;

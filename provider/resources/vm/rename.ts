@@ -25,17 +25,13 @@ export function recordUrnPrefix(urn: string): string {
 }
 
 /** The former name, while this stack has records of the VM or its volumes under it. */
-function unmovedName(
-  facts: HostFacts,
-  renamedFrom: string | undefined,
-  urn: string,
-): string | undefined {
-  if (renamedFrom === undefined) return undefined;
+function unmovedName(facts: HostFacts, from: string | undefined, urn: string): string | undefined {
+  if (from === undefined) return undefined;
   const isOfVm = (key: string): boolean =>
-    key === `vms/${renamedFrom}` || key.startsWith(`volumes/${renamedFrom}.`);
+    key === `vms/${from}` || key.startsWith(`volumes/${from}.`);
   const ours = recordUrnPrefix(urn);
   const found = [...facts.records].some(([key, text]) => isOfVm(key) && text.includes(ours));
-  return found ? renamedFrom : undefined;
+  return found ? from : undefined;
 }
 
 /** Throws if the script would refuse the rename, so that a preview reports it. */

@@ -173,10 +173,8 @@ export const volumeResource: ResourceDefinition<Inputs, State> = {
     let facts = await runVolumeScript(context, wanted, "volume-apply", parameters);
     const state = volumeState(facts, wanted, context);
     if (state === undefined) {
-      throw new ProviderError(
-        "operation",
-        `${wanted.host}: volume ${volumeKey(wanted)} was not made`,
-      );
+      const what = `${wanted.host}: volume ${volumeKey(wanted)} was not made`;
+      throw new ProviderError("operation", what);
     }
     if (state.status !== "growing") return state;
     try {

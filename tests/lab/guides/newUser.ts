@@ -7,7 +7,7 @@ import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { appendFileSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join, relative } from "node:path";
-import { shellWord } from "../../../cli/init/quote";
+import { shellWord } from "../../../base/shell";
 import { run } from "../../../support/command";
 import { labEnvironment } from "../../../lab/stack/environment";
 import { inOperator } from "../../../lab/machines/network";

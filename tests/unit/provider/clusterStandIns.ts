@@ -1,7 +1,7 @@
 /** Stand-ins for a guest with k0s, and what tests of the cluster's members share. */
 import { clusterConfigSchema } from "../../../contract/resources/config";
 import type { KubeletRegistration } from "../../../clients/k0s/registration";
-import type { ClusterConfig } from "../../../base/clusterConfig";
+import type { ClusterConfig } from "../../../contract/resources/config";
 import type { K0sGuestApi, K0sFacts } from "../../../clients/k0s/k0sGuest";
 import type { AnnotationPatch, KubeApi } from "../../../clients/kube/client";
 import type { EtcdMember, KubeNode, KubeLabels, Pod } from "../../../clients/kube/objects";

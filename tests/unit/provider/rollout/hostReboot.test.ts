@@ -1,7 +1,7 @@
 /** What a reboot of a hypervisor does to the cluster: in words, and when it is refused. */
 import type { K0sRole } from "../../../../contract/names";
 import { clusterConfigSchema } from "../../../../contract/resources/config";
-import type { ClusterConfig } from "../../../../base/clusterConfig";
+import type { ClusterConfig } from "../../../../contract/resources/config";
 import {
   describeHostReboot,
   membersOnHost,
