@@ -97,11 +97,8 @@ function refuseProtected(stack: string, resources: readonly RecordedResource[]):
  * Decides which hosts the removal contacts, and with which credentials. A broken site must not
  * block it, so it then warns and uses only the state.
  */
-async function visitsOf(
-  { config, terminal }: CopyRun,
-  stack: string,
-  state: string,
-): Promise<HostVisits> {
+async function visitsOf(run: CopyRun, stack: string, state: string): Promise<HostVisits> {
+  const { config, terminal } = run;
   const site = await config().catch((error: unknown) => {
     terminal.note(`warning: ${stack} is removed without the site: ${errorText(error)}`);
     return undefined;

@@ -146,11 +146,8 @@ export function findUnreadNewOwner(draft: FluxDraft, loss: ForecastLoss): Unread
  * - A file below its path begins to mention the object.
  * - The commit breaks its build, and may have moved the object to files that it includes.
  */
-function mayContain(
-  draft: FluxDraft,
-  { kustomization: label, isFault }: Unread,
-  loss: ForecastLoss,
-): boolean {
+function mayContain(draft: FluxDraft, unread: Unread, loss: ForecastLoss): boolean {
+  const { kustomization: label, isFault } = unread;
   const { wanted, applied, root } = draft.versions;
   const before = applied.get(root);
   const textNow = (path: string): string => wanted.files?.textOf(path) ?? "";

@@ -346,11 +346,8 @@ const FIXED_GROUP =
  * Whether Flux gets the same answer, whatever else the commit changes: the object itself is
  * invalid. A policy, a quota or the holder of a port may be gone by then.
  */
-function isCertainRefusal(
-  draft: FluxDraft,
-  one: ChangeCandidate,
-  { code, message }: ApiFailure,
-): boolean {
+function isCertainRefusal(draft: FluxDraft, one: ChangeCandidate, failure: ApiFailure): boolean {
+  const { code, message } = failure;
   const isInvalid = code === 422 || message.includes("typed patch");
   const dependsOnOthers = /denied|already allocated/.test(message);
   const isApplied = !staysSuspended(draft.running.get(one.label), one.kustomization);

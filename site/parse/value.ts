@@ -43,11 +43,8 @@ export function withDefault<T>(from: DraftValue<T>, otherwise: T | undefined): D
 }
 
 /** An issue if the value is not a name of the map. A faulty entry has its own issue. */
-export function checkNameExists(
-  { path, value }: DraftValue<string>,
-  kind: string,
-  map: Cursor,
-): Issue[] {
+export function checkNameExists(name: DraftValue<string>, kind: string, map: Cursor): Issue[] {
+  const { path, value } = name;
   if (value === undefined || map.at(value).isStated) return [];
   const remedy = didYouMean(value, map.names);
   return [{ path, code: "unknown-reference", what: `there is no ${kind} ${value}`, remedy }];

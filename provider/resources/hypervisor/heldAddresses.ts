@@ -111,17 +111,13 @@ function linesOf(vm: VmWants, wanted: HostVms, all: readonly Holder[]): string[]
   });
 }
 
-function describe(
-  { name }: VmWants,
-  { host, wants }: HostVms,
-  holder: Holder,
-  held: string[],
-): string {
+function describe(vm: VmWants, { host, wants }: HostVms, holder: Holder, held: string[]): string {
+  const { name } = vm;
   const old = holder.name;
   const what = `${name}: VM ${old} runs on ${holder.host} with the ${held.join(" and the ")}.`;
   if (old === name) return `${what} ${remedyForChange("move")}`;
   const first = `up without this change of ${name} first: it removes or changes ${old}.`;
-  const hasLeft = holder.host === host && !wants.some((vm) => vm.name === old);
+  const hasLeft = holder.host === host && !wants.some((one) => one.name === old);
   if (hasLeft) return `${what} ${renameHint(name, old)} Otherwise run ${first}`;
   return (
     `${what} Run ${first} If ${old} has updatePolicy: onNextBoot, set running: false for ${old} ` +

@@ -54,12 +54,8 @@ export function checkVmRename(facts: HostFacts, vm: RenamableVm, urn: string): v
 }
 
 /** All records of the VM and its volumes move, so each must be ours and complete. */
-function refuseUnmovable(
-  { records }: HostFacts,
-  { host }: RenamableVm,
-  from: string,
-  urn: string,
-): void {
+function refuseUnmovable(facts: HostFacts, { host }: RenamableVm, from: string, urn: string): void {
+  const { records } = facts;
   for (const [key, text] of records) {
     if (key !== `vms/${from}` && !key.startsWith(`volumes/${from}.`)) continue;
     const remedy = "Remove it from that stack first.";
