@@ -1,4 +1,4 @@
-/** No file of the product imports itself through others. Imports of types count too. */
+/** The product has no import circles, also of types, and no exported name twice. */
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { preProcessFile } from "typescript";
@@ -56,4 +56,16 @@ test("the check finds a circle that an import of a type closes", () => {
   const [wait, limit] = ["base/wait.ts", "base/limit.ts"];
   const imports = (file: string): string[] => (file === wait ? [limit] : importsOf(file));
   expect(circlesOf([wait], imports)).toEqual([`${wait} -> ${limit} -> ${wait}`]);
+});
+
+test("no two files export one name, except the contracts of resources", () => {
+  const EXPORT = /^export (?:async |abstract )?(?:function|const|class|interface|type) (\w+)/gm;
+  const files = new Map<string, Set<string>>();
+  for (const file of FOLDERS.flatMap(filesIn)) {
+    for (const [, name = ""] of readFileSync(join(ROOT, file), "utf8").matchAll(EXPORT)) {
+      files.set(name, (files.get(name) ?? new Set<string>()).add(file));
+    }
+  }
+  const repeated = [...files].filter(([, all]) => all.size > 1).map(([name]) => name);
+  expect(repeated.sort()).toEqual(["Inputs", "State", "declaration", "inputs", "outputs"]);
 });
