@@ -173,7 +173,10 @@ test("the end of each API's certificate comes with the connection", async () => 
 });
 
 test("those that wait for a change share looks too", async () => {
+  // On a busy machine, a look could become stale between two calls.
+  const clock = jest.spyOn(Date, "now").mockReturnValue(Date.now());
   for (let count = 0; count < 5; count++) await access.observeAgain(call());
+  clock.mockRestore();
   expect(paths()).toEqual(LISTS);
 });
 
