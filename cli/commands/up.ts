@@ -16,6 +16,7 @@ import { urnLabel } from "../preview/urn";
 import { followProgress, chooseProgressOutput } from "../progress/follow";
 import { askYesNo } from "../question";
 import { formatFailedRun } from "../report/failure";
+import { blockedSteps } from "../report/cluster";
 import { leavesFluxFailing } from "../report/fluxAfterRun";
 import { lostData, machinesWithEffect } from "../report/overview";
 import { formatPlanSummary } from "../report/text";
@@ -63,6 +64,8 @@ export async function askToApplyPlan(
   remedy: string,
 ): Promise<boolean> {
   const loss = lostData(model).map((what) => `, and lose the data in ${what}`);
+  const isBlocked = model.cluster !== undefined && blockedSteps(model.cluster).length > 0;
+  if (isBlocked) terminal.note("A step is blocked. Unless its cause ends, the run fails there.");
   if (await askYesNo(`Apply this plan to ${stack}${loss.join("")}?`, remedy, false)) return true;
   terminal.note("Nothing was changed.");
   return false;

@@ -73,7 +73,7 @@ export class ProgressTracker {
     const count = this.shown.planned === undefined ? this.done.size : this.steps.size;
     const noun = count === 1 ? "step" : "steps";
     const done = `${this.done.size}${this.total()} ${noun} done`;
-    return this.summary(this.steps.size === 0 ? "no step" : done, seconds);
+    return this.summary(this.steps.size === 0 ? "nothing to change" : done, seconds);
   }
 
   /** What happens now. Steps that say what they wait for come first. */

@@ -73,7 +73,7 @@ function item({ text, blockers }: ClusterStep, index: number): string {
   return `${index + 1}. ${blocked}${code(text, MAX_TEXT)}\n${reasons.join("")}`;
 }
 
-function blockedSteps({ steps }: ClusterPlan): ClusterStep[] {
+export function blockedSteps({ steps }: ClusterPlan): ClusterStep[] {
   return steps.filter(({ blockers }) => blockers.length > 0);
 }
 

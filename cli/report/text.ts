@@ -34,7 +34,7 @@ export function formatPlanSummary(
   const ofData = model.flux === undefined ? [] : fluxDataLossLines(model.flux);
   const losses = model.flux?.losses.length ?? 0;
   const lines = [
-    paint(colorOf(model), `${model.stack}: ${planHeadline(model)}`),
+    paint(colorOf(model), [model.stack, planHeadline(model)].filter(Boolean).join(": ")),
     formatResourceCounts(model),
     ...model.problems.map((problem) => problemText(paint("red", "blocked"), problem)),
     ...ofData.map((line, index) => paint(index < losses ? "red" : "yellow", line)),
@@ -43,7 +43,7 @@ export function formatPlanSummary(
       const why = isWarning ? "" : whyHostWasNotRead(one, model.problems);
       const parts = [why, `unknown: ${safeLine(one.resources.join(", "))}`];
       const text = parts.filter((part) => part !== "").join("; ");
-      return `${paint("yellow", "not read")} ${one.host}: ${text}`;
+      return `${paint("yellow", "not read")} ${one.host || "in the cluster"}: ${text}`;
     }),
     ...deletedResources(model).map(
       (one) => `${paint(one.losesData ? "red" : "yellow", "delete")} ${formatDeletion(one)}`,

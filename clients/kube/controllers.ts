@@ -1,6 +1,7 @@
 /** Sends requests to any controller whose API answers. */
 import { setMaxListeners } from "node:events";
 import type { Duplex } from "node:stream";
+import { ProviderError } from "../../base/errors";
 import { PollAgain, poll, within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { printable } from "../../base/printable";
@@ -8,7 +9,7 @@ import { SLOW_ANSWER_MS, NoAnswerCache } from "../../base/silences";
 import { API_CONNECT_SECONDS } from "./connection";
 import type { HttpAnswer, ApiConnection, KubeApiRequest } from "./connection";
 import { API_PORT } from "../../contract/names";
-import { parseKubeApiError, noControllerError, isFailureStatus } from "./failure";
+import { ApiFailure, parseKubeApiError, noControllerError, isFailureStatus } from "./failure";
 import { errorWithoutRemedy } from "./noAnswer";
 import { openPortForward } from "./portForward";
 import type { PodPort } from "./portForward";
@@ -71,7 +72,7 @@ export class KubeApiFailover {
     const { deadline } = this.silences.onlyReads() ? within(limits, API_CONNECT_SECONDS) : limits;
     const own = { ...limits, deadline: Math.min(limits.deadline, deadline) };
     return this.silences.run(`pod ${JSON.stringify(target)}`, () =>
-      this.first(own, (one) => openPortForward(own, one, target)),
+      this.first(own, (one) => openPortForward(own, one, target), target),
     );
   }
 
@@ -82,10 +83,11 @@ export class KubeApiFailover {
     );
   }
 
-  /** Tries one controller after the other, until the work succeeds. */
+  /** Tries one controller after the other, until the work succeeds. `pod`: what it must reach. */
   private async first<T>(
     limits: Limits,
     work: (connection: ApiConnection) => Promise<T>,
+    pod?: PodPort,
   ): Promise<T> {
     const causes: string[] = [];
     const errors: unknown[] = [];
@@ -100,7 +102,14 @@ export class KubeApiFailover {
         errors.push(error);
       }
     }
-    throw noControllerError(this.cluster, causes, errors);
+    const hasAnswered = errors.some((error) => error instanceof ApiFailure);
+    if (pod === undefined || !hasAnswered) throw noControllerError(this.cluster, causes, errors);
+    throw new ProviderError(
+      "unreachable",
+      `the API does not reach the pod ${pod.namespace}/${pod.pod}: ${causes.join("; ")}`,
+      "Check the node of that pod, and its hypervisor: pulumi-microvm status",
+      `cluster ${this.cluster}`,
+    );
   }
 
   close(): void {

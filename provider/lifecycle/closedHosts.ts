@@ -48,13 +48,14 @@ export function refuseIfClosed(context: Context, inputs: WireMap, verb: string):
   if (how === undefined) return;
   const host = hostOf(inputs) ?? "";
   const gone = verb === "removed" ? ` ${forgetRemedy(host)}` : "";
+  const meanwhile = verb === "restarted" ? "" : " Until then, take this change out of the site.";
   throw new ProviderError(
     "maintenance",
     `${host} is ${how}: nothing is ${verb} there`,
     how === "forgotten"
       ? "To use the host again, remove forget: true from the hypervisor."
-      : `Remove maintenance: true if the site has it, and run up when ${host} is back. ` +
-          `Until then, take this change out of the site.${gone}`,
+      : `Remove maintenance: true if the site has it, and run up when ${host} is back.` +
+          `${meanwhile}${gone}`,
   );
 }
 

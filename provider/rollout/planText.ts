@@ -92,7 +92,7 @@ export const asSentence = (remedy: string): string =>
  */
 function remedyFor({ inMaintenance, drained, missingDuties }: DownMembers, remedy: string): string {
   if (inMaintenance !== undefined) {
-    return `end the maintenance of the hypervisor of ${list(inMaintenance)} first`;
+    return `bring back the hypervisor of ${list(inMaintenance)} (off, or in maintenance)`;
   }
   if (missingDuties !== undefined) {
     return `repair ${list(missingDuties)} first, or undo the last change: ${NOT_BACK}`;

@@ -1,4 +1,5 @@
 /** What a preview says about the objects of a seed or of Flux: missing, failing or refused ones. */
+import { vmNameLookup } from "../../../base/clusterConfig";
 import { ProviderError } from "../../../base/errors";
 import type { ApiRefusal } from "../../../clients/helm/dryRun";
 import { apiRefusalRemedy } from "../../../clients/helm/failures";
@@ -8,6 +9,7 @@ import type { Manifest } from "../../../clients/helm/manifests";
 import type { KubeObject } from "../../../clients/kube/objectClient";
 import { tryExplainNotReady } from "../../../clients/readiness/gate";
 import type { Unmet } from "../../../clients/readiness/gate";
+import { listSilentNodes } from "../../../clients/readiness/platform";
 import { whyWorkloadNotReady } from "../../../clients/readiness/workloads";
 import { capList, shortList } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
@@ -76,7 +78,10 @@ export function unreadyWorkloads(workloads: readonly KubeObject[], down = 0): Un
   });
 }
 
-/** Warns of unready workloads, with the causes from pods, claims and events. Does not wait. */
+/**
+ * Warns of unready workloads, with the causes from pods, claims and events. Does not wait. While a
+ * node is down, it names that node instead: `remedy` would undo a change, or replace a claim.
+ */
 export async function warnOfUnready(
   context: Context,
   name: string,
@@ -84,10 +89,26 @@ export async function warnOfUnready(
   remedy: string,
 ): Promise<void> {
   if (unready.length === 0) return;
+  const title = `${name} is not ready: ${unready.map(({ why }) => why).join("; ")}`;
+  const down = await workersDown(context);
+  if (down.length > 0) {
+    warnLines(context, title, `First bring back what is down: ${shortList(MOST, down)}`);
+    return;
+  }
   const about = unready.flatMap((one) => one.about);
   const reasons = await tryExplainNotReady(context, context.pool.releases().cluster, about);
-  const title = `${name} is not ready: ${unready.map(({ why }) => why).join("; ")}`;
   warnLines(context, title, ...capList(MOST, reasons), remedy);
+}
+
+/** `kw2 on hv2` for each node that should run, and does not report. */
+async function workersDown(context: Context): Promise<string[]> {
+  const { cluster } = context.pool.releases();
+  // Without the list, the warning has its usual causes.
+  const silent = await listSilentNodes(cluster.objects(context)).catch((): string[] => []);
+  return silent.map(vmNameLookup(cluster.config)).flatMap((vm) => {
+    const member = cluster.config.members[vm];
+    return member === undefined || member.running === false ? [] : `${vm} on ${member.host}`;
+  });
 }
 
 /** Throws for the certain refusals, and warns of the others. */

@@ -380,3 +380,13 @@ describe("doctor", () => {
     ]);
   });
 });
+
+test("a drained host does not pass as all is well", () => {
+  const fine = { condition: "ok", drifted: [], reason: "" };
+  const status = {
+    ...buildStackStatus({ hosts: [], resources: [] }, []),
+    vms: [{ ...fine, name: "kw2", hypervisor: "hv2", address: "", running: true, stale: false }],
+    members: [{ ...fine, name: "kw2", k0sVersion: "", role: "worker", state: "drained" }],
+  };
+  expect(statusText(status, makeStdioTerminal())).toMatch(/pulumi-microvm undrain hv2\S*$/);
+});

@@ -81,7 +81,7 @@ test("a server that has no way to the node is unreachable", async () => {
   const failed = controllers.forward(limits(), TARGET);
   await expect(failed).rejects.toMatchObject({ reason: "unreachable" });
   await expect(failed).rejects.toThrow(
-    /no controller of the cluster answers: kc1: error dialing backend: No agent available/,
+    /does not reach the pod gitea\/gitea-0: kc1: error dialing backend: No agent available/,
   );
 });
 

@@ -54,7 +54,7 @@ describe("the plan of a change of all controllers", () => {
         .at(-1)
         ?.trim();
     expect(blockerWith(maintained)).toBe(
-      "other controllers are not healthy: kc3; end the maintenance of the hypervisor of kc3 first",
+      "other controllers are not healthy: kc3; bring back the hypervisor of kc3 (off, or in maintenance)",
     );
     expect(blockerWith({ ...maintained, controllers })).toBe(
       "other controllers are not healthy: kc3; repair them first, or remove them from the site",
@@ -91,6 +91,6 @@ test("the gate names the maintenance", async () => {
     wanted: { name: "kc1", hostName: "kc1" },
   };
   await expect(gate({ ...change, pollMs: 1 }, "change")).rejects.toThrow(
-    /kc1: other controllers are not healthy: kc3; end the maintenance/,
+    /kc1: other controllers are not healthy: kc3; bring back the hypervisor/,
   );
 });
