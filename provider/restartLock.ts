@@ -4,30 +4,41 @@
  * answers, and ends with the connection.
  */
 import { PassThrough } from "node:stream";
-import { isConnectionLost } from "../base/errors";
+import { ProviderError, asError, hasReason, isConnectionLost } from "../base/errors";
 import { sha256 } from "../base/hash";
 import { urnStackPrefix } from "../base/urn";
+import type { HostClient } from "../clients/host/host";
 import { isController } from "../contract/names";
+import { HostPool } from "./lifecycle/pool";
 import type { Context } from "./lifecycle/resource";
 
 type Unlock = () => Promise<void>;
 
-/** Runs the work under the lock. Throws at once if another process has it. */
-export async function withRestartLock<T>(context: Context, work: () => Promise<T>): Promise<T> {
+/**
+ * Runs the work under the lock. Throws at once if another process has it. `own`: connections for
+ * the lock alone, because a host may allow only one session on each.
+ */
+export async function withRestartLock<T>(
+  context: Context,
+  work: () => Promise<T>,
+  own: Pick<HostPool, "get" | "close"> = new HostPool(context.pool.config),
+): Promise<T> {
   const unlocks: Unlock[] = [];
   try {
     // In this order, exactly one of two processes gets the lock.
     for (const host of controllerHosts(context)) {
       try {
         await context.pool.get(host).read(context);
-        unlocks.push(await lockHost(context, host));
+        unlocks.push(await lockHost(context, own.get(host)));
       } catch (error) {
+        if (hasReason(error, "owned")) throw new ProviderError("checks", error.what, error.remedy);
         if (!isConnectionLost(error)) throw error;
       }
     }
     return await work();
   } finally {
     await Promise.all(unlocks.map((unlock) => unlock()));
+    own.close();
   }
 }
 
@@ -37,21 +48,26 @@ function controllerHosts({ pool }: Context): string[] {
   return [...new Set(hosts)].filter((host) => pool.closed(host) === undefined).sort();
 }
 
-/** Resolves when the host reports the lock. */
-function lockHost(context: Context, host: string): Promise<Unlock> {
+/** Resolves when the host reports the lock. Warns if it is lost afterwards. */
+function lockHost(context: Context, host: HostClient): Promise<Unlock> {
   const input = new PassThrough();
   const parameters = { stack: sha256(urnStackPrefix(context.urn)) };
   return new Promise((resolve, reject) => {
+    let isLocked = false;
     const unlock = (): Promise<void> => {
       input.end();
       return ended;
     };
     const status = (text: string): void => {
-      if (text === "locked") resolve(unlock);
+      isLocked ||= text === "locked";
+      if (isLocked) resolve(unlock);
     };
-    const ended: Promise<void> = context.pool
-      .get(host)
+    const failed = (error: unknown): void => {
+      if (!isLocked) reject(asError(error));
+      else context.warn?.(`the lock on ${host.name} is lost; start no other restart meanwhile`);
+    };
+    const ended: Promise<void> = host
       .transfer({ ...context, status }, "restart-lock", parameters, { input })
-      .then(() => undefined, reject);
+      .then(() => undefined, failed);
   });
 }
