@@ -1,4 +1,5 @@
 /** `pulumi-microvm drain HOST` and `undrain HOST`: before and after manual work on a hypervisor. */
+import { hasReason } from "../../base/errors";
 import type { StackHosts } from "../../provider/operations";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
@@ -6,19 +7,39 @@ import type { StackFlags } from "../state/state";
 import { withStackHosts } from "../state/state";
 import type { Terminal } from "../terminal";
 
+type Drain = NonNullable<ReturnType<StackHosts["drainOf"]>>;
+
+const SLOW_DRAIN_MS = 10_000;
+
 /** Drains the nodes on a hypervisor. Refuses if the cluster cannot work without that host. */
 export function runDrain(terminal: Terminal, host: string, flags: StackFlags): Promise<ExitCode> {
-  return onHost(terminal, host, flags, async (wanted) => {
+  return onHost(terminal, host, flags, async (wanted, stackHosts) => {
     const [what] = wanted.refusals();
     if (what !== undefined) {
       const remedy = "Move a controller to another hypervisor first.";
       throw new CliError(`${host} is not drained: ${what}`, EXIT.failed, remedy);
     }
-    const drained = await terminal.during(`draining ${host}`, wanted.drain);
+    const timer = setTimeout(() => void warnIfOff(terminal, stackHosts, host), SLOW_DRAIN_MS);
+    const drained = await terminal
+      .during(`draining ${host}`, wanted.drain)
+      .finally(() => clearTimeout(timer));
     const names = drained.length === 0 ? "no member there has joined" : drained.join(", ");
     terminal.print(`${host} is drained: ${names}. ${wanted.describeQuorum()}`);
     terminal.print(`After your work: pulumi-microvm undrain ${host}`);
   });
+}
+
+/** Kubernetes still lists the nodes of a host that has just gone off as Ready. */
+async function warnIfOff(terminal: Terminal, stackHosts: StackHosts, host: string): Promise<void> {
+  try {
+    await stackHosts.facts(host);
+  } catch (error) {
+    if (!hasReason(error, "unreachable")) return;
+    terminal.note(
+      `warning: ${host} does not answer, so its pods cannot end. Press Ctrl-C, which undoes ` +
+        "this drain. A drain does not wait for a node that is NotReady.",
+    );
+  }
 }
 
 export function runUndrain(terminal: Terminal, host: string, flags: StackFlags): Promise<ExitCode> {
@@ -34,7 +55,7 @@ function onHost(
   terminal: Terminal,
   host: string,
   flags: StackFlags,
-  work: (wanted: NonNullable<ReturnType<StackHosts["drainOf"]>>) => Promise<void>,
+  work: (wanted: Drain, stackHosts: StackHosts) => Promise<void>,
 ): Promise<ExitCode> {
   return withStackHosts(terminal, flags, async (stackHosts, { config: { cluster: config } }) => {
     const wanted = stackHosts.drainOf(host, (line) => terminal.note(`${host}: ${line}`));
@@ -43,7 +64,7 @@ function onHost(
       const remedy = `Hypervisors with members: ${[...hosts].sort().join(", ") || "none"}`;
       throw new CliError(`no member of a cluster runs on ${host}`, EXIT.usage, remedy);
     }
-    await work(wanted);
+    await work(wanted, stackHosts);
     return EXIT.done;
   });
 }

@@ -72,9 +72,13 @@ function contextMaker(terminal: Terminal, stackHosts: StackHosts, state: StackSt
   if (caFingerprint !== undefined) stackHosts.pool.cluster().bind(caFingerprint);
   const warn = (text: string): void => terminal.note(`warning: ${text}`);
   return (urn) => {
-    const context = stackHosts.context(urn, (text) =>
-      terminal.note(`${parseUrn(urn).name}: ${text}`),
-    );
+    let shown = "";
+    const context = stackHosts.context(urn, (text) => {
+      // A wait repeats its status with each second.
+      const step = text.replace(/, \d+ s\b/, "");
+      if (step !== shown) terminal.note(`${parseUrn(urn).name}: ${step}`);
+      shown = step;
+    });
     return {
       ...context,
       deadline: Date.now() + MAX_SECONDS * 1000,

@@ -62,7 +62,7 @@ export function followProgress(output: ProgressOutput, savedPlan: string, shown?
     try {
       const result = await finished;
       const last = [...news(), ...unlogged(result, tracker).map(redact)];
-      display([...last, tracker.lastLine(seconds())], []);
+      display([...last, tracker.lastLine(seconds(), result.code === 0)], []);
     } finally {
       stop();
       process.off("SIGHUP", stop).off("SIGTERM", stop);

@@ -69,11 +69,12 @@ export class ProgressTracker {
   }
 
   /** `up: 28 of 28 steps done, 292 s`. */
-  lastLine(seconds: number): string {
+  lastLine(seconds: number, hasSucceeded = false): string {
     const count = this.shown.planned === undefined ? this.done.size : this.steps.size;
     const noun = count === 1 ? "step" : "steps";
     const done = `${this.done.size}${this.total()} ${noun} done`;
-    return this.summary(this.steps.size === 0 ? "nothing to change" : done, seconds);
+    const idle = hasSucceeded ? "nothing to change" : "no step";
+    return this.summary(this.steps.size === 0 ? idle : done, seconds);
   }
 
   /** What happens now. Steps that say what they wait for come first. */

@@ -111,10 +111,11 @@ function verdictText(status: Status, terminal: Terminal): string {
   if (serviceWarnings(status).length > 0) {
     return warn("The stack is as recorded, but its Services need attention.");
   }
-  const drained = status.members.filter(({ state }) => ["drained", "draining"].includes(state));
-  const host = status.vms.find(({ name }) => name === drained[0]?.name)?.hypervisor;
+  const drained = status.members.find(({ state }) => ["drained", "draining"].includes(state));
+  const host = status.vms.find(({ name }) => name === drained?.name)?.hypervisor;
   if (host !== undefined) {
-    return warn(`${host} is drained. To let pods return, run: pulumi-microvm undrain ${host}`);
+    const what = drained?.state === "drained" ? "is drained" : "has an unfinished drain";
+    return warn(`${host} ${what}. To let pods return, run: pulumi-microvm undrain ${host}`);
   }
   const unread = [
     ...status.hypervisors.filter(({ state }) => state !== "ok").map(({ name }) => name),

@@ -54,7 +54,8 @@ describe("the plan of a change of all controllers", () => {
         .at(-1)
         ?.trim();
     expect(blockerWith(maintained)).toBe(
-      "other controllers are not healthy: kc3; bring back the hypervisor of kc3 (off, or in maintenance)",
+      "other controllers are not healthy: kc3; " +
+        "bring back the hypervisor of kc3 (off, or in maintenance)",
     );
     expect(blockerWith({ ...maintained, controllers })).toBe(
       "other controllers are not healthy: kc3; repair them first, or remove them from the site",
