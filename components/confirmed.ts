@@ -94,7 +94,7 @@ const digest = (value: unknown): string => sha256(JSON.stringify(sortJsonKeys([v
 
 /**
  * Throws in an `up` whose push would make Flux delete what the confirmed plan did not name.
- * `deletions`: as in `Forecast`.
+ * `deletions`: as in `FluxForecast`.
  */
 export function enforceFluxPlan(deletions: readonly { object: string; identity: string }[]): void {
   if (pulumi.isDryRun()) {

@@ -69,7 +69,7 @@ export interface GitOpsReading {
   repository?: TreeRepository;
   /** Paths of the repository that were read. */
   paths?: string[];
-  /** As in `GitSeedArgs`. */
+  /** As in the inputs of `GitSeed`. */
   notApplied?: string[] | undefined;
   bootstrap?: (FluxSetup & { isRootInTree: boolean }) | undefined;
   webhook?: Webhook | undefined;

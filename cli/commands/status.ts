@@ -29,7 +29,7 @@ export interface StatusFlags extends StackFlags {
 export async function statusCommand(terminal: Terminal, flags: StatusFlags): Promise<ExitCode> {
   let code: ExitCode = EXIT.failed;
   for (;;) {
-    // Outside of `interruptible`, so that a signal ends the program at once.
+    // Outside of `runInterruptibly`, so that a signal ends the program at once.
     const state = await readStackState(terminal, flags.directory, flags.stack);
     if (!flags.json) terminal.note(`Stack: ${parseUrn(state.prefix).stack}`);
     const isDone = await runInterruptibly(async (signal) => {

@@ -191,7 +191,7 @@ function addOnOf({ urn, after }: EngineStep): PlannedAddOn[] {
   }
 }
 
-/** The input `hosts` of the provider: `hostsJson` in components/providerInputs.ts. */
+/** The input `hosts` of the provider: `providerHostsJson` in components/providerInputs.ts. */
 const hostsSchema = z.record(
   z.string(),
   z.object({ forget: z.boolean().default(false), renamedFrom: z.string().optional() }),

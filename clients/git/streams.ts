@@ -9,7 +9,7 @@ import type { Limits } from "../../base/wait";
 import { DOCS } from "../../contract/manual";
 import type { TcpStreamOpener } from "../kube/localPort";
 
-/** The part of ClusterAccess that this needs. */
+/** The part of ClusterClient that this needs. */
 export interface PortForwardApi {
   objects(call: Limits): ObjectApi;
   forward(call: Limits, target: PodPort): Promise<Duplex>;

@@ -29,7 +29,7 @@ export interface ObservedReleases {
   helmReleases: readonly HelmRelease[];
 }
 
-/** The part of ClusterAccess that add-ons use. */
+/** The part of ClusterClient that add-ons use. */
 export type AddOnClusterAccess = Pick<
   ClusterClient,
   "config" | "identity" | "objects" | "request" | "stream"

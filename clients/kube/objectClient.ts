@@ -72,7 +72,7 @@ export interface ObjectApi {
   patch(path: string, body: object): Promise<KubeObject>;
 }
 
-/** The part of ClusterAccess that this needs. */
+/** The part of ClusterClient that this needs. */
 export interface KubeRequestSender {
   request(call: Limits, request: KubeApiRequest): Promise<HttpAnswer>;
 }

@@ -77,7 +77,8 @@ function checkManifests(file: string, text: string): void {
 
 /**
  * Checks Flux's manifests, and returns their SHA-256 if they are a directory. `ifEmpty` gets the
- * fault of manifests without an object, which a failed `flux` leaves. `isOffline`: as in `Reader`.
+ * fault of manifests without an object, which a failed `flux` leaves.
+ * `isOffline`: as in `GitOpsReadOptions`.
  */
 export async function digestOfBuild(
   gitOps: GitOpsModel,

@@ -13,7 +13,7 @@ export interface ArtifactFile {
   submodule?: string;
   /** For messages. */
   shown: string;
-  /** Always the same content. Throws a LimitError. */
+  /** Always the same content. Throws a TreeLimitError. */
   read: () => Buffer;
 }
 
@@ -96,7 +96,7 @@ export function readLimited(file: string): Buffer {
   return readFileSync(file);
 }
 
-/** The only document of a file on the disk. A LimitError names the file. */
+/** The only document of a file on the disk. A TreeLimitError names the file. */
 export function readYamlFile(file: string): Json {
   return withLimitPlace(shownPath(file), () => parseGoYaml(decodeUtfText(readLimited(file))));
 }

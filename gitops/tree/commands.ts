@@ -42,7 +42,7 @@ export interface TreePrograms {
 }
 
 export interface KustomizeRunner {
-  /** `remote`: FILE:LINE of a remote base. Rejects with a LimitError if that takes too much. */
+  /** `remote`: FILE:LINE of a remote base. Rejects with a TreeLimitError if that takes too much. */
   (directory: string, remote?: string): Promise<string>;
   /** Changes with the program. Absent: its builds are not cached. */
   version?: () => Promise<string>;

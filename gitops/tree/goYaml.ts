@@ -1,7 +1,7 @@
 /**
  * YAML as the Go libraries of Kubernetes, Helm and Flux read and write it: go.yaml.in/yaml/v2.
  * A substituted text is read again, so `${A}` with the value `yes` becomes true. Each reader throws
- * a LimitError before it expands anything. Pure.
+ * a TreeLimitError before it expands anything. Pure.
  */
 import { Composer, Document, LineCounter, Scalar } from "yaml";
 import { isAlias, isCollection, isMap as isYamlMap, isPair, isScalar, isSeq, visit } from "yaml";

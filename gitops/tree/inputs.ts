@@ -80,7 +80,7 @@ export class KustomizeInputs {
   private count = 0;
   private bytes = 0;
 
-  /** Throws a LimitError, or a CommandError if a file is not in the artifact. */
+  /** Throws a TreeLimitError, or a CommandError if a file is not in the artifact. */
   constructor(
     private readonly artifact: BuildFileSystem,
     private readonly top: Naming,
@@ -88,7 +88,7 @@ export class KustomizeInputs {
     this.addKustomization(top, [top.directory]);
   }
 
-  /** Throws a LimitError or OfflineError. Parses all files, so call it only before a build. */
+  /** Throws a TreeLimitError or OfflineError. Parses all files, so call it only before a build. */
   check(isOffline: boolean): void {
     const ofFiles = [...this.yaml].map((file) => {
       const check = (): YamlAliasExpansion => checkYamlLimits(decodeUtfText(file.read()));

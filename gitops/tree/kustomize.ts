@@ -102,7 +102,7 @@ export class KustomizeBuilder {
     private readonly started = new Map<string, Promise<KustomizeDocument[]>>(),
   ) {}
 
-  /** Rejects with a LimitError, a CommandError or OfflineError. */
+  /** Rejects with a TreeLimitError, a CommandError or OfflineError. */
   async build(artifact: SourceFiles, kustomization: ObjectContent): Promise<Output> {
     try {
       if (this.stop !== undefined) throw this.stop;

@@ -61,7 +61,7 @@ export function enforceTreeLimit(limit: Limit, count: number, place?: string): v
   if (count > TREE_LIMITS[limit]) throw new TreeLimitError(limit, place);
 }
 
-/** Names the place in a LimitError that has none. `hasLines`: the text is that of a whole file. */
+/** Names the place in a TreeLimitError that has none. `hasLines`: the text is a whole file. */
 export function withLimitPlace<T>(place: string, work: () => T, hasLines = true): T {
   try {
     return work();

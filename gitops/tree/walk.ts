@@ -92,7 +92,7 @@ interface Walk {
   hasSource: boolean;
 }
 
-/** Reads the tree from `root` on. `given`: objects in the cluster. Rejects with a LimitError. */
+/** Reads the tree from `root` on. `given`: objects in the cluster. Can throw a TreeLimitError. */
 export async function walkFluxTree(
   workspace: Workspace,
   root: JsonMap,

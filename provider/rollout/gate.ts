@@ -20,7 +20,7 @@ import type { MemberRollout } from "./rollout";
 const ATTEMPTS = 10;
 const POLL_MS = 3_000;
 
-/** The part of ClusterAccess that the steps of a member use. Tests replace it. */
+/** The part of ClusterClient that the steps of a member use. Tests replace it. */
 export type MemberAccess = Pick<
   ClusterClient,
   "config" | "identity" | "api" | "observe" | "observeAgain" | "members" | "survivor" | "forget"

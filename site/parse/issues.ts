@@ -206,7 +206,7 @@ function ownerName(owner: Path, claim: Path): string {
   return owner.slice(isSame ? 2 : 0, isSame ? 4 : 2).join(".");
 }
 
-/** Prepares a value for `duplicates`. Values conflict only within one `scope`. */
+/** Prepares a value for `duplicateIssues`. Values conflict only within one `scope`. */
 export function mustBeUnique(
   { path, value }: { path: Path; value: string | number | undefined },
   what: string,

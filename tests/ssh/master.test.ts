@@ -101,7 +101,7 @@ test.each([
     const { hop, config } = JSON.parse(fs.readFileSync(0));
     const limits = { deadline: Infinity, signal: new AbortController().signal };
     const wait = new (require("./base/wait").Wait)("hv1", limits);
-    require("./clients/ssh/connection").connect("hv1", hop, config, wait)
+    require("./clients/ssh/connection").connectSsh("hv1", hop, config, wait)
       .then(() => console.log())`;
   const { child } = startProgram(process.execPath, ["-e", program], {
     cwd: resolve(__dirname, "../../bin"),

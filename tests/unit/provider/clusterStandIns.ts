@@ -263,7 +263,7 @@ export class ClusterStandIn implements MemberAccess {
   }
 }
 
-/** A member as `ClusterAccess.members` has it. */
+/** A member as `ClusterClient.members` has it. */
 export const member = (name: string, more: Partial<ObservedMember> = {}): ObservedMember => ({
   name,
   role: "controller",
