@@ -5,7 +5,7 @@ import "./sdk/promiseTraces";
 export { run, siteArgs } from "./program";
 export { loadSite, projectDirectory } from "./project/project";
 export { withStackMacs } from "./macs";
-export { evaluateSite } from "./inputs";
+export { evaluateForPulumi as evaluateSite } from "./inputs";
 export type { FlakeOutput, HypervisorSystem, Machine } from "../evaluation/evaluate";
 
 export { Site, providerArgs } from "./site";

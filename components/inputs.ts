@@ -25,7 +25,7 @@ const runLocally: RunShell = async (command, environment) => {
 };
 
 /** What the flake builds for the site. Writes site.json to `directory`. Rejects with a RunError. */
-export function evaluateSite(
+export function evaluateForPulumi(
   model: SiteModel,
   directory: string,
   run: RunShell = runLocally,
@@ -40,5 +40,5 @@ export function evaluateSite(
     warn: (text) => void pulumi.log.warn(text),
     isPreview: pulumi.isDryRun(),
   };
-  return evaluation.evaluateSiteFlake(model, directory, run, inspect, all).catch(rethrowForPulumi);
+  return evaluation.evaluateSite(model, directory, run, inspect, all).catch(rethrowForPulumi);
 }

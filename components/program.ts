@@ -13,7 +13,7 @@ import { join } from "node:path";
 import { shellWord } from "../base/shell";
 import * as pulumi from "./sdk/pulumi";
 import { bindToPlan, readProgramSources } from "./confirmed";
-import { evaluateSite, rethrowForPulumi } from "./inputs";
+import { evaluateForPulumi, rethrowForPulumi } from "./inputs";
 import { readGuestKeySecrets, warnOfStrayGuestKeys } from "./guestKeys";
 import { withStackMacs } from "./macs";
 import { findLargeLinkedTrees } from "./project/links";
@@ -40,7 +40,7 @@ export async function siteArgs(file?: string): Promise<SiteArgs> {
   // A program that names its file may have further sites.
   if (file === undefined) warnOfStrayGuestKeys(model);
   const [built, gitOps] = await awaitBothJoiningErrors(
-    evaluateSite(model, join(project, ".site", evaluationName(file))),
+    evaluateForPulumi(model, join(project, ".site", evaluationName(file))),
     readGitOpsOf(model),
   );
   const config = new pulumi.Config();

@@ -51,7 +51,7 @@ const PLAIN_VARIABLE = "PULUMI_MICROVM_EVALUATION";
  * output lacks. The site is written to `directory`. `run` starts the evaluations, and `inspect` the
  * short commands that describe the flake.
  */
-export async function evaluateSiteFlake(
+export async function evaluateSite(
   model: SiteModel,
   directory: string,
   run: RunShell,
@@ -93,7 +93,7 @@ export async function evaluateSiteFlake(
     }
   });
 
-  const output = requireFlakeOutput(json, flake);
+  const output = parseEvaluation(json, flake);
   const faults = flakeSiteMismatches(output, model);
   if (faults.length > 0) throw new InputError(`${flake}: ${faults.join("\n  ")}`);
   for (const text of redactWarnings(mergeNixWarnings(output))) report.warn?.(text);
@@ -128,13 +128,13 @@ function wantsPlain(): boolean {
 }
 
 /** Validates an evaluation's JSON. Throws an InputError that names the flake. */
-export function requireFlakeOutput(json: unknown, flake: string): FlakeOutput {
+export function parseEvaluation(json: unknown, flake: string): FlakeOutput {
   const output = parseFlakeOutput(json);
   if (!("fault" in output)) return output;
   throw new InputError(`${flake}: ${output.fault}`);
 }
 
-/** Looks up a system whose presence `evaluateSiteFlake` has checked. */
+/** Looks up a system whose presence `evaluateSite` has checked. */
 export function requireSystem<T>(all: Record<string, T>, name: string): T {
   const found = all[name];
   if (found === undefined) throw new Error(`${name} is not in this site`);

@@ -27,7 +27,7 @@ import { withinLimits } from "./tree/kustomize";
 import { TreeLimitError } from "./tree/limits";
 import { namespacedKey } from "./tree/settle";
 import { sourceRefKey } from "./tree/sources";
-import { withFluxTree } from "./tree/tree";
+import { withTree } from "./tree/tree";
 import { assumptions, brokenBuildsText, unreadTreeSuffix, unreadTreeWarnings } from "./tree/unread";
 import type { FluxTree, Unread } from "./tree/walk";
 import { specPath } from "./tree/build";
@@ -157,13 +157,11 @@ export async function loadGitOps(
     const isRootInTree = objects.some((one) => sync && one !== sync.root && isSame(one, sync.root));
     return { ...seeds, faults, paths, notApplied, webhook, isRootInTree, tree: read, reported };
   };
-  const read = await withFluxTree(directory, path, beside, use, programs).catch(
-    (error: unknown) => {
-      if (isOffline && isOfflineOrNoTool(error)) throw error;
-      if (!(error instanceof CommandError || error instanceof TreeLimitError)) throw error;
-      throw new InputError(`the GitOps tree ${directory} cannot be read: ${error.message}`);
-    },
-  );
+  const read = await withTree(directory, path, beside, use, programs).catch((error: unknown) => {
+    if (isOffline && isOfflineOrNoTool(error)) throw error;
+    if (!(error instanceof CommandError || error instanceof TreeLimitError)) throw error;
+    throw new InputError(`the GitOps tree ${directory} cannot be read: ${error.message}`);
+  });
   const { paths, notApplied, webhook, isRootInTree, reported } = read;
   const stated = bootstrap && { bootstrap: { ...bootstrap, isRootInTree }, webhook };
   const reading = { ...repository, settings: beside, programs, tree: read.tree, reported };

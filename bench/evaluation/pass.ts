@@ -5,7 +5,7 @@
  */
 import { rejects } from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
-import { evaluateSiteFlake } from "../../evaluation/evaluate";
+import { evaluateSite } from "../../evaluation/evaluate";
 import { runDirectly, type RunShell } from "../../evaluation/nix";
 import { errorText } from "../../contract/errors";
 import { say } from "../../support/progress";
@@ -22,7 +22,7 @@ async function main([file = "", directory = "", result = "", error = ""]: string
   };
   const report = { progress: () => undefined, note: say };
   const used = await usageOf(() => {
-    const output = evaluateSiteFlake(model, directory, run, runDirectly, report);
+    const output = evaluateSite(model, directory, run, runDirectly, report);
     return error === "" ? output : rejects(output, (found) => errorText(found).includes(error));
   });
   writeFileSync(result, JSON.stringify({ ...used, evaluations } satisfies Pass));

@@ -1,6 +1,6 @@
 /** The site file of a stack, and the flake of it. */
 import { dirname, join, resolve } from "node:path";
-import { evaluateSiteFlake } from "../../evaluation/evaluate";
+import { evaluateSite } from "../../evaluation/evaluate";
 import type { FlakeOutput } from "../../evaluation/evaluate";
 import { runDirectly } from "../../evaluation/nix";
 import { providerHostsJson } from "../../components/providerInputs";
@@ -106,7 +106,7 @@ export function evaluateFlake(
   const note = (text: string): void => terminal.note(text);
   const warn = (text: string): void => note(`warning: ${text}`);
   return terminal.during(`evaluating ${model.flake}`, () =>
-    evaluateSiteFlake(model, place, runDirectly, runDirectly, { progress: note, note, warn }),
+    evaluateSite(model, place, runDirectly, runDirectly, { progress: note, note, warn }),
   );
 }
 

@@ -13,7 +13,7 @@ import {
   readFluxSubmodules,
 } from "../../components/gitops/checks";
 import { findGitRoot } from "../../gitops/tree/artifact";
-import { TREE_PROGRAMS } from "../../gitops/tree/commands";
+import { PROGRAMS } from "../../gitops/tree/commands";
 import { isOfflineOrNoTool } from "../../gitops/tree/inputs";
 import { fluxControllerName } from "../../clients/flux/writers";
 import type { GitOpsModel } from "../../site/gitops/model";
@@ -51,7 +51,7 @@ export async function checkGitTree(
     return owners && release in owners;
   };
   const reader = { warn, isOffline: true, isInstalled };
-  const reading = loadGitOps({ ...gitOps, site }, disks, secrets, TREE_PROGRAMS, reader);
+  const reading = loadGitOps({ ...gitOps, site }, disks, secrets, PROGRAMS, reader);
   const read = await reading.catch(skipping("the GitOps tree"));
   if (read) await refuseUnlessAdopted(read, flags, warn).catch(skipping("the seeds"));
   const ifEmpty = async (fault: string): Promise<void> => {

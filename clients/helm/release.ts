@@ -91,7 +91,7 @@ function decoded(secret: KubeObject): unknown {
   }
 }
 
-export function encodeHelmRecord(record: object): string {
+export function encodeRelease(record: object): string {
   const packed = gzipSync(JSON.stringify(record)).toString("base64");
   return Buffer.from(packed).toString("base64");
 }
@@ -113,7 +113,7 @@ export function helmUnlockPatch({ secret, status }: HelmState, now = Date.now())
       resourceVersion: secret.metadata.resourceVersion,
       labels: { status: "failed", modifiedAt: String(Math.floor(now / 1000)) },
     },
-    data: { release: encodeHelmRecord({ ...record, info }) },
+    data: { release: encodeRelease({ ...record, info }) },
   };
 }
 

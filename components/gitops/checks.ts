@@ -12,7 +12,7 @@ import type { GitOpsReading } from "../../gitops/readGitOps";
 import type { GitCheckoutState } from "../../gitops/repository";
 import { readSubmodules } from "../../gitops/submodules";
 import type { CheckedSubmodules } from "../../gitops/submodules";
-import { TREE_PROGRAMS } from "../../gitops/tree/commands";
+import { PROGRAMS } from "../../gitops/tree/commands";
 import { checkYamlLimits } from "../../gitops/tree/goYaml";
 import { isOfflineOrNoTool } from "../../gitops/tree/inputs";
 import { withinLimits } from "../../gitops/tree/kustomize";
@@ -96,7 +96,7 @@ export async function digestOfBuild(
     checkManifests(path, text);
   }
   if (status?.isDirectory() !== true) return undefined;
-  const build = withinLimits(TREE_PROGRAMS.kustomize, isOffline);
+  const build = withinLimits(PROGRAMS.kustomize, isOffline);
   const text = await build(path).catch((error: unknown) => {
     if (isOffline && isOfflineOrNoTool(error)) throw error;
     throw new InputError(`gitops.flux.manifests cannot be built: ${errorText(error)}`);

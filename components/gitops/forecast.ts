@@ -7,7 +7,7 @@ import { printableLines } from "../../base/printable";
 import { errorText } from "../../contract/errors";
 import type { FluxPlan } from "../../contract/fluxPlan";
 import { fluxDataLossLines, fluxPlanLines } from "../../contract/fluxPlanText";
-import { forecastFluxChanges } from "../../gitops/forecast/forecast";
+import { forecast } from "../../gitops/forecast/forecast";
 import type { FluxForecast } from "../../gitops/forecast/forecast";
 import type { FluxTreeReading } from "../../gitops/forecast/versions";
 import { DETACHED_HEAD_TEXT } from "../../gitops/repository";
@@ -55,7 +55,7 @@ export function fluxForecaster(
     const isFirstPush = isPushed && (last.seed === undefined || !isKnown);
     const api = isAbsent ? undefined : cluster;
     const delivery = { isPushed, isFirstPush, managesFlux, retainsVolumes };
-    const found = await forecastFluxChanges(reading, api, delivery).catch((error: unknown) =>
+    const found = await forecast(reading, api, delivery).catch((error: unknown) =>
       unknownAfter(error, isPushed),
     );
     await report(parent, found.plan);

@@ -3,7 +3,7 @@ import * as tree from "../../gitops/readGitOps";
 import type { Disks } from "../../gitops/releases/cephDisks";
 import { DETACHED_HEAD_TEXT, inspectGitCheckout } from "../../gitops/repository";
 import type { GitCheckoutState } from "../../gitops/repository";
-import { TREE_PROGRAMS } from "../../gitops/tree/commands";
+import { PROGRAMS } from "../../gitops/tree/commands";
 import type { TreePrograms } from "../../gitops/tree/commands";
 import * as pulumi from "../sdk/pulumi";
 import { isInstalled } from "./installed";
@@ -12,7 +12,7 @@ export function readGitOpsInProgram(
   gitOps: tree.GitOpsInput,
   disks: Disks,
   secrets: tree.GitOpsSecrets = {},
-  programs: TreePrograms = TREE_PROGRAMS,
+  programs: TreePrograms = PROGRAMS,
 ): Promise<tree.GitOpsReading> {
   const warn = (text: string): void => void pulumi.log.warn(text);
   return tree.loadGitOps(gitOps, disks, secrets, programs, { warn, isOffline: false, isInstalled });

@@ -11,7 +11,7 @@ import { pairedFields } from "../../base/pairedFields";
 import { dig, isJsonMap, mapAt, scalarText, sortedJson } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import type { ObjectContent } from "../tree/objects";
-import { alignLists, describeRedactedChange, maskVersions, describeValueChange } from "./values";
+import { alignLists, describeRedactedChange, maskVersions, valueChange } from "./values";
 
 /** A shorter secret would also match parts of ordinary words. */
 const MIN_MASKED_LENGTH = 6;
@@ -46,7 +46,7 @@ export function fieldDifferences(before: Side, after: Side, path = ""): string[]
   const areMaps = sides.every(({ object }) => object === undefined || isJsonMap(object));
   if (!areLists && !areMaps) {
     return sides.every(hasNoSecret)
-      ? describeValueChange(path, before.object, after.object)
+      ? valueChange(path, before.object, after.object)
       : describeRedactedChange(path, before.redacted, after.redacted);
   }
   const { parts, hasNewOrder } = (areLists ? itemsOf : fieldsOf)(before, after, path);

@@ -56,7 +56,7 @@ const NO_CLUSTER: KubeRequestSender = {
  * Runs the steps above, and returns the plan, the warnings and any refusal, without secret values.
  * Without `api`, the cluster does not exist yet. Rejects if the API does not answer.
  */
-export async function forecastFluxChanges(
+export async function forecast(
   reading: FluxTreeReading,
   api: KubeRequestSender | undefined,
   delivery: GitDelivery,

@@ -20,7 +20,7 @@ import type { ObjectContent } from "../tree/objects";
 import { parseSourceRef } from "../tree/sources";
 import { fieldDifferences } from "./details";
 import type { LiveCluster } from "./live";
-import { describeValueChange } from "./values";
+import { valueChange } from "./values";
 import { dataIn } from "./versions";
 import type { TreeVersion } from "./versions";
 
@@ -145,7 +145,7 @@ function bumpsInFile(before: GitRelease, after: GitRelease): string[] {
   return ["version", "appVersion"].flatMap((field) => {
     const from = inChartFile(before, field);
     const to = inChartFile(after, field);
-    return from === to ? [] : describeValueChange(`Chart.yaml.${field}`, from, to);
+    return from === to ? [] : valueChange(`Chart.yaml.${field}`, from, to);
   });
 }
 

@@ -18,7 +18,7 @@ const REDACTED = /\uFFFD+/g;
  * Describes the change of a value that is not secret: `PATH: OLD -> NEW` if both are short,
  * excerpts for long texts, and otherwise only `PATH changes`.
  */
-export function describeValueChange(path: string, before?: Json, after?: Json): string[] {
+export function valueChange(path: string, before?: Json, after?: Json): string[] {
   const from = textOf(before);
   const to = textOf(after);
   if (from !== to && Math.max(from.length, to.length) <= MAX_VALUE_LENGTH) {
@@ -37,7 +37,7 @@ export function describeRedactedChange(path: string, before?: Json, after?: Json
   const from = before.replace(REDACTED, "[secret]");
   const to = after.replace(REDACTED, "[secret]");
   if (from === to || maskVersions(from) !== maskVersions(to)) return [`${path} changes`];
-  return describeValueChange(path, from, to);
+  return valueChange(path, from, to);
 }
 
 /** Cuts each digest to 12 digits, so that an image reference fits on a line. */

@@ -31,7 +31,7 @@ import {
 import type { ObjectContent, ObjectKey } from "../tree/objects";
 import { isFluxApplied, plainObjects } from "../tree/settle";
 import { sourceRefKey } from "../tree/sources";
-import { withFluxTree } from "../tree/tree";
+import { withTree } from "../tree/tree";
 import type { FluxTreeOptions } from "../tree/tree";
 import { substituteSources } from "../tree/variables";
 import type { FluxTree, Unread } from "../tree/walk";
@@ -39,7 +39,9 @@ import { KUSTOMIZE_CONTROLLER, hasSameFluxSource, isSuspended, ownerOf } from ".
 import type { LiveCluster } from "./live";
 import { mayBuildWithOldSpec, findStaleFluxInputs } from "./outdated";
 
-/** A tree that was read, with the arguments of `withFluxTree`, so that it can be read again. */
+export { asTreeObject };
+
+/** A tree that was read, with the arguments of `withTree`, so that it can be read again. */
 export interface FluxTreeReading {
   directory: string;
   path: string;
@@ -303,7 +305,7 @@ function readWith(
   const contents = [...given, ...kustomizations.map(withUnknownSecrets)];
   const stated = [...contents.map(asTreeObject), ...(settings.stated ?? [])];
   const all = { ...settings, stated, ...(root && ownerOf(root) === "" && { root }) };
-  return withFluxTree(directory, path, all, (tree) => Promise.resolve(tree), programs);
+  return withTree(directory, path, all, (tree) => Promise.resolve(tree), programs);
 }
 
 /**

@@ -90,4 +90,4 @@ kustomize.version = async (): Promise<string> => {
   return JSON.stringify([own ?? findProgram("kubectl"), said]);
 };
 
-export const TREE_PROGRAMS: TreePrograms = { command: runCommand, kustomize };
+export const PROGRAMS: TreePrograms = { command: runCommand, kustomize };

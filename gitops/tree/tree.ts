@@ -6,7 +6,7 @@ import {
   sweepPrivateDirectories,
 } from "../../base/privateDirectory";
 import { GitCheckout } from "./checkout";
-import { TREE_PROGRAMS } from "./commands";
+import { PROGRAMS } from "./commands";
 import type { TreePrograms } from "./commands";
 import type { JsonMap } from "./json";
 import { KustomizeBuilder } from "./kustomize";
@@ -49,12 +49,12 @@ export interface FluxTreeOptions extends GiteaRepoAndBranch {
  * Reads what Flux applies from `path` of the repository in `directory`. Passes the objects to
  * `use`. The directory of the builds is removed when `use` has ended.
  */
-export async function withFluxTree<T>(
+export async function withTree<T>(
   directory: string,
   path: string,
   settings: FluxTreeOptions,
   use: (tree: FluxTree) => Promise<T>,
-  programs: TreePrograms = TREE_PROGRAMS,
+  programs: TreePrograms = PROGRAMS,
 ): Promise<T> {
   sweepPrivateDirectories();
   const scratch = makePrivateDirectory(tmpdir());

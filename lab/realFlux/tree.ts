@@ -5,15 +5,15 @@ import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { REQUESTED_AT, fluxObjectSchema } from "../../clients/flux/fluxObjects";
 import type { KubeRequestSender } from "../../clients/kube/objectClient";
-import { forecastFluxChanges } from "../../gitops/forecast/forecast";
+import { forecast } from "../../gitops/forecast/forecast";
 import { HELM_RELEASE, KUSTOMIZATION } from "../../gitops/forecast/inventory";
 import type { KubeKind } from "../../gitops/forecast/inventory";
 import { LiveCluster } from "../../gitops/forecast/live";
 import type { GitDelivery, FluxTreeReading } from "../../gitops/forecast/versions";
-import { TREE_PROGRAMS } from "../../gitops/tree/commands";
+import { PROGRAMS } from "../../gitops/tree/commands";
 import type { JsonMap } from "../../gitops/tree/json";
 import { asTreeObject, kubeKey } from "../../gitops/tree/objects";
-import { withFluxTree } from "../../gitops/tree/tree";
+import { withTree } from "../../gitops/tree/tree";
 import { run } from "../../support/command";
 import { LOGIN } from "./controllers";
 import type { RealFlux } from "./controllers";
@@ -88,8 +88,8 @@ export class FluxTree {
       { object: secret, redacted: {} },
     ].map(asTreeObject);
     const settings = { root, stated, kept: { builds: new Map() } };
-    const tree = await withFluxTree(directory, path, settings, (read) => Promise.resolve(read));
-    return { directory, path, settings, tree, programs: TREE_PROGRAMS };
+    const tree = await withTree(directory, path, settings, (read) => Promise.resolve(read));
+    return { directory, path, settings, tree, programs: PROGRAMS };
   }
 
   async forecast(more: Partial<GitDelivery> = {}, reading?: FluxTreeReading) {
@@ -102,7 +102,7 @@ export class FluxTree {
     };
     const delivery = { isPushed: true, isFirstPush: false, managesFlux: true, ...more };
     return {
-      ...(await forecastFluxChanges(reading ?? (await this.read()), api, delivery)),
+      ...(await forecast(reading ?? (await this.read()), api, delivery)),
       requests,
     };
   }

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { ApiFailure } from "../../clients/kube/failure";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { MAX_DRY_RUNS } from "../../gitops/forecast/applications";
-import { forecastFluxChanges } from "../../gitops/forecast/forecast";
+import { forecast } from "../../gitops/forecast/forecast";
 import type { FluxForecast } from "../../gitops/forecast/forecast";
 import {
   HELM_RELEASE,
@@ -17,7 +17,7 @@ import { LiveCluster } from "../../gitops/forecast/live";
 import { dig, mapAt, helmMerge, textAt } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
 import { apiGroup, kubeKey, shown } from "../../gitops/tree/objects";
-import { withFluxTree } from "../../gitops/tree/tree";
+import { withTree } from "../../gitops/tree/tree";
 import { RealFlux } from "../../lab/realFlux/controllers";
 import { FluxTree } from "../../lab/realFlux/tree";
 import { stepsUpTo } from "../sample";
@@ -70,7 +70,7 @@ test("a rename that loses data is refused, its remedy works, a removal is listed
   const shop = { ...NAMESPACE_KIND, metadata: { name: "shop" } };
   tree.edit({ root: [tree.kustomization("apps")], apps: [shop] });
   const first = { isPushed: true, isFirstPush: true, managesFlux: true };
-  expect(linesOf(await forecastFluxChanges(await tree.read(), undefined, first))).toContain(
+  expect(linesOf(await forecast(await tree.read(), undefined, first))).toContain(
     "create Namespace shop",
   );
   await tree.push();
@@ -233,7 +233,7 @@ test("variables change objects without a commit, and no secret is shown", async 
   expect(ofVariables.refusal).toContain("refuses ConfigMap e/labelled");
   const { settings, ...reading } = await tree.edit({ apps: apps("${REGION}-1", "zq1") }).read();
   const alone = { ...settings, stated: [] };
-  const unresolved = await withFluxTree(tree.directory, tree.path, alone, (one) =>
+  const unresolved = await withTree(tree.directory, tree.path, alone, (one) =>
     Promise.resolve(one),
   );
   const ofCluster = await tree.forecast({}, { ...reading, settings: alone, tree: unresolved });
@@ -390,7 +390,7 @@ describe("data that moves to another Kustomization", () => {
         : flux.api.request(limits, one);
     const reading = await edited({ one: [set, tree.map("new")], two: app }).read();
     const delivery = { isPushed: true, isFirstPush: false, managesFlux: true };
-    const { refusal, plan } = await forecastFluxChanges(reading, { request }, delivery);
+    const { refusal, plan } = await forecast(reading, { request }, delivery);
     expect(refusal).toContain("wiki/data");
     expect(plan.unread).toContainEqual(expect.stringContaining("the kind ConfigMap"));
   });

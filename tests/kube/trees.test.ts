@@ -7,7 +7,7 @@ import { createServer } from "node:http";
 import { delimiter, join, resolve } from "node:path";
 import { GitCheckout } from "../../gitops/tree/checkout";
 import { runCommand } from "../../gitops/tree/commands";
-import { withFluxTree } from "../../gitops/tree/tree";
+import { withTree } from "../../gitops/tree/tree";
 import { runProgram } from "../../base/process";
 import { freePorts } from "../../lab/machines/freePorts";
 import { GiteaStandIn } from "../../lab/gitea/server";
@@ -119,7 +119,7 @@ soakTest(
     await once(server.listen(port, "127.0.0.1"), "listening");
     const namesWith = (file: string): Promise<string[]> => {
       const text = `resources:\n  - http://127.0.0.1:${port}/${file}\n`;
-      return withFluxTree(treeOf({ "kustomization.yaml": text }), ".", {}, ({ objects }) =>
+      return withTree(treeOf({ "kustomization.yaml": text }), ".", {}, ({ objects }) =>
         Promise.resolve(objects.map(({ name }) => name)),
       );
     };

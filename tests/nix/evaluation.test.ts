@@ -5,7 +5,7 @@ import { statSync, truncateSync, utimesSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import settings = require("@pulumi/pulumi/runtime/settings");
-import { evaluateSite } from "../../components/inputs";
+import { evaluateForPulumi } from "../../components/inputs";
 import type { RunShell } from "../../evaluation/nix";
 import { plainLabModel } from "../siteFiles";
 import type { SiteModel, SystemModel } from "../../site/model";
@@ -27,7 +27,7 @@ afterEach(() => {
 });
 
 const evaluated = async (site = model, directory = at.site) =>
-  (await evaluateSite(site, directory, run)).machines;
+  (await evaluateForPulumi(site, directory, run)).machines;
 
 /** The Nix processes that one more evaluation starts. */
 async function processesOf(site = model, directory = at.site): Promise<string[]> {
@@ -118,7 +118,7 @@ describe("a cached evaluation", () => {
       return printed;
     };
     // Depending on its version, Nix takes the inspected content from its store, or refuses.
-    const raced = await evaluateSite(model, at.site, racing, racing).then(
+    const raced = await evaluateForPulumi(model, at.site, racing, racing).then(
       ({ machines }) => machines,
       (error: unknown) => /NAR hash mismatch/.exec(String(error))?.[0] ?? error,
     );
@@ -129,7 +129,7 @@ describe("a cached evaluation", () => {
   test("is not used for another nix, which has to prove its reads once", async () => {
     const proofs = async (): Promise<number> => {
       const inspect = jest.fn(run);
-      await evaluateSite(model, at.site, run, inspect);
+      await evaluateForPulumi(model, at.site, run, inspect);
       return inspect.mock.calls.filter(([text]) => text.includes(" eval ")).length;
     };
     expect(await proofs()).toBe(2);
@@ -215,7 +215,7 @@ test("a long evaluation shows which systems are done, and which came from the ca
     onShown();
   };
   const slow: RunShell = (text, environment) => shown.then(() => run(text, environment));
-  await evaluateSite(model, at.site, slow, run, { progress, note: () => undefined });
+  await evaluateForPulumi(model, at.site, slow, run, { progress, note: () => undefined });
   expect(lines).toEqual([
     "2 of 3 systems done; from the cache: kc1, kw2",
     "3 of 3 systems done; evaluated: kw1; from the cache: kc1, kw2",

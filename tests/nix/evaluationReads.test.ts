@@ -1,7 +1,7 @@
 /** Each way in which Nix code can read the repository, with a flake that has no inputs. */
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { evaluateSiteFlake } from "../../evaluation/evaluate";
+import { evaluateSite } from "../../evaluation/evaluate";
 import { plainLabModel } from "../siteFiles";
 import { spread } from "../selection";
 import { Workplace, flakeText, run } from "./flakes";
@@ -34,7 +34,7 @@ async function pass(): Promise<{ value: string | undefined; isCached: boolean }>
   const counted = jest.fn(run);
   const model = { ...lab, flake: `path:${at.flake}` };
   const note = (text: string): void => expect(text).not.toMatch(/is off|version of Nix/);
-  const output = await evaluateSiteFlake(model, at.site, counted, run, { progress: note, note });
+  const output = await evaluateSite(model, at.site, counted, run, { progress: note, note });
   return { value: output.machines["kw2"]?.hardware, isCached: counted.mock.calls.length === 0 };
 }
 

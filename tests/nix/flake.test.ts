@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { z } from "zod";
-import { requireFlakeOutput } from "../../evaluation/evaluate";
+import { parseEvaluation } from "../../evaluation/evaluate";
 import { checkout } from "../../lab/paths";
 import { loadSite } from "../siteFiles";
 import { siteFilesForNix } from "../../site/siteJson";
@@ -141,7 +141,7 @@ describe("the template", () => {
       "kubernetes-helm",
     ]);
     const { pulumiMicrovm } = z.object({ pulumiMicrovm: z.unknown() }).parse(found);
-    const { machines } = requireFlakeOutput(pulumiMicrovm, "template");
+    const { machines } = parseEvaluation(pulumiMicrovm, "template");
     expect(Object.keys(machines)).toEqual(["kc1", "kw1"]);
     expect(pulumiMicrovm).toHaveProperty("hypervisors.hv1.outputs.out");
   });

@@ -5,7 +5,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { requireFlakeOutput } from "../../evaluation/evaluate";
+import { parseEvaluation } from "../../evaluation/evaluate";
 import { complaint, edited, evaluate, stackJson } from "./nix";
 
 describe("pulumiMicrovm", () => {
@@ -24,7 +24,7 @@ describe("pulumiMicrovm", () => {
     })`;
   }
   const machinesOf = (site: string, modules?: string) =>
-    requireFlakeOutput(evaluate(`${output(site, modules)}.pulumiMicrovm`), "flake").machines;
+    parseEvaluation(evaluate(`${output(site, modules)}.pulumiMicrovm`), "flake").machines;
 
   const site = stackJson("example-production");
 
@@ -88,7 +88,7 @@ describe("pulumiMicrovm", () => {
       users.users.root.openssh.authorizedKeys.keys = [ "ssh-ed25519 AAAA alice" ];
     };`;
     const found = evaluate(`${output(site, module)}.pulumiMicrovm // { machines = { }; }`);
-    const { access } = requireFlakeOutput(found, "flake").hypervisors["rack1-hv2"] ?? {};
+    const { access } = parseEvaluation(found, "flake").hypervisors["rack1-hv2"] ?? {};
     const addresses = ["10.20.0.12/24", "192.0.2.12/24", "192.0.2.99/24"];
     expect(access?.network?.addresses.sort()).toEqual(addresses);
     expect(access).toMatchObject({

@@ -2,8 +2,8 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { evaluateSite } from "../../components/inputs";
-import { requireFlakeOutput } from "../../evaluation/evaluate";
+import { evaluateForPulumi } from "../../components/inputs";
+import { parseEvaluation } from "../../evaluation/evaluate";
 import type { FlakeOutput } from "../../evaluation/evaluate";
 import type { RunShell } from "../../evaluation/nix";
 import { checkout } from "../../lab/paths";
@@ -159,7 +159,7 @@ export class SiteRepository {
       if (!/^\d+ of \d+ systems? done/.test(text)) notes.push(text);
     };
     const report = { progress: () => undefined, note };
-    const output = await evaluateSite(this.model, this.at.site, counted, run, report);
+    const output = await evaluateForPulumi(this.model, this.at.site, counted, run, report);
     const names = [...asked.join().matchAll(/\\"name\\":\\"([\w-]+)/g)].map(
       ([, name = ""]) => name,
     );
@@ -171,7 +171,7 @@ export class SiteRepository {
   plain(): Pick<FlakeOutput, "machines" | "hypervisors"> {
     const site = ["--no-write-lock-file", "--override-input", "site", `path:${this.at.site}`];
     const json = this.nix("eval", "--json", ...site, `${this.model.flake}#pulumiMicrovm`);
-    const { machines, hypervisors } = requireFlakeOutput(JSON.parse(json), this.model.flake);
+    const { machines, hypervisors } = parseEvaluation(JSON.parse(json), this.model.flake);
     return { machines, hypervisors };
   }
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { parseDocument } from "yaml";
 import { serviceCurlCommands } from "../../components/gitops/web";
 import { CILIUM_L2_VALUES, CILIUM_L2_POLICY, poolOf } from "../../contract/loadBalancer";
-import { withFluxTree } from "../../gitops/tree/tree";
+import { withTree } from "../../gitops/tree/tree";
 import type { SiteModel } from "../../site/model";
 import { blocks, read, section } from "../documents";
 import { parseSite } from "../siteFiles";
@@ -31,7 +31,7 @@ function siteWith(keys: Record<string, unknown>): SiteModel {
 /** The objects by `KIND NAME`, and the stack output. */
 function built(site: SiteModel, root = siteTree("templates/site"), secrets = {}) {
   const settings = { settings: site.gitOps?.settings ?? {}, secrets, ageKey: "k" };
-  return withFluxTree(
+  return withTree(
     root,
     PATH,
     settings,

@@ -5,7 +5,7 @@ import { PROJECT_COMMANDS, fillSshMachineName, addTargetToCommands } from "../..
 import { silentLog, logWithStackName } from "../../../base/log";
 import { buildCliProgram } from "../../../cli/program";
 import { makeStdioTerminal } from "../../../cli/terminal";
-import { describeValueChange } from "../../../gitops/forecast/values";
+import { valueChange } from "../../../gitops/forecast/values";
 
 const OWN = "npx pulumi-microvm -C '/my site'";
 const PULUMI = "pulumi -C '/my site'";
@@ -116,6 +116,6 @@ test("the configuration of a copy is that of its site's stack", () => {
 
 test("a command in a changed value is data", () => {
   const script = (last: string): string => `${"echo\n".repeat(20)}make && pulumi ${last}`;
-  const [line = ""] = describeValueChange("data.run", script("up"), script("refresh"));
+  const [line = ""] = valueChange("data.run", script("up"), script("refresh"));
   expect(shown(line)).toBe('data.run changes: "make && pulumi up" -> "make && pulumi refresh"');
 });

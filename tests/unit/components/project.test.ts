@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import * as settings from "@pulumi/pulumi/runtime/settings";
-import { evaluateSiteFlake } from "../../../evaluation/evaluate";
+import { evaluateSite } from "../../../evaluation/evaluate";
 import { siteArgs } from "../../../components/program";
 import { loadSite, projectDirectory } from "../../../components/project/project";
 import { documented } from "../../troubleshooting";
@@ -82,7 +82,7 @@ describe("the site file", () => {
     const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIK1BP2FxcZgl/MDbgbNVrmHOgZKU28m9OepzjxrxIP6q";
     write("stacks/dev.yaml", `${SITE}\nssh: { operatorKeys: [${key}] }\n`);
     await expect(siteArgs()).rejects.toThrow(/dev.yaml:\d+:\d+ ssh.operatorKeys.*an example key/);
-    expect(evaluateSiteFlake).not.toHaveBeenCalled();
+    expect(evaluateSite).not.toHaveBeenCalled();
   });
 
   test("can be named by a program", () => {
@@ -94,7 +94,7 @@ describe("the site file", () => {
     write("stacks/dev.yaml", SITE);
     write("sites/eu/dev.yaml", SITE);
     const built = { version: 1 as const, machines: {}, hypervisors: {}, warnings: [] };
-    const evaluated = jest.mocked(evaluateSiteFlake).mockResolvedValue(built);
+    const evaluated = jest.mocked(evaluateSite).mockResolvedValue(built);
     expect(await siteArgs()).toMatchObject({ model: { flake: root }, built });
     const flake = join(root, "sites");
     expect(await siteArgs("sites/eu/dev.yaml")).toMatchObject({ model: { flake }, built });

@@ -3,7 +3,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { awaitBothJoiningErrors } from "../../../components/program";
-import { evaluateSite } from "../../../components/inputs";
+import { evaluateForPulumi } from "../../../components/inputs";
 import type { RunShell } from "../../../evaluation/nix";
 import * as pulumi from "../../../components/sdk/pulumi";
 import { plainLabModel } from "../../siteFiles";
@@ -38,7 +38,12 @@ const withInputs = (inputs: object): RunShell =>
 
 test("a flake without the input `site` is refused before the evaluation", async () => {
   const run = jest.fn<ReturnType<RunShell>, Parameters<RunShell>>();
-  const evaluated = evaluateSite(lab, join(directory, "site"), run, withInputs({ nixpkgs: "n" }));
+  const evaluated = evaluateForPulumi(
+    lab,
+    join(directory, "site"),
+    run,
+    withInputs({ nixpkgs: "n" }),
+  );
   await expect(evaluated).rejects.toThrow(
     `${lab.flake}: its flake.nix has no input \`site\`, so the site file would have no effect; add`,
   );
@@ -54,7 +59,7 @@ const note = jest.fn();
 function evaluate(output: object): Promise<unknown> {
   const inspect: RunShell = () => Promise.reject(new Error("no metadata"));
   const run = printing({ version: 1, ...output });
-  return evaluateSite(lab, join(directory, "site"), run, inspect, { progress: note, note });
+  return evaluateForPulumi(lab, join(directory, "site"), run, inspect, { progress: note, note });
 }
 
 test("one error names everything that the output lacks, with remedies", async () => {

@@ -8,7 +8,7 @@ import { loadBalancerSettings } from "../../../contract/loadBalancer";
 import { readFluxBootstrap } from "../../../gitops/bootstrap/bootstrap";
 import { withGiteaValues } from "../../../gitops/bootstrap/gitServer";
 import { mapSubmoduleToGitea, readSubmodules } from "../../../gitops/submodules";
-import { TREE_PROGRAMS } from "../../../gitops/tree/commands";
+import { PROGRAMS } from "../../../gitops/tree/commands";
 import { helmMerge } from "../../../gitops/tree/json";
 import type { JsonMap } from "../../../gitops/tree/json";
 import type { GitOpsModel } from "../../../site/gitops/model";
@@ -51,7 +51,7 @@ function siteOf(settings = {}): GitOpsModel {
 
 function read(objects: readonly object[], site = siteOf()) {
   writeFileSync(join(directory, "start.yaml"), objects.map((one) => stringify(one)).join("---\n"));
-  return readFluxBootstrap(site, { directory, path: "prod" }, {}, TREE_PROGRAMS);
+  return readFluxBootstrap(site, { directory, path: "prod" }, {}, PROGRAMS);
 }
 
 test("the root Kustomization is found by its path, and Gitea gets the URL's port", async () => {

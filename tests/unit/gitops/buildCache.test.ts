@@ -2,7 +2,7 @@
 import { readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { basename, join } from "node:path";
-import { withFluxTree } from "../../../gitops/tree/tree";
+import { withTree } from "../../../gitops/tree/tree";
 import type { FluxTreeOptions } from "../../../gitops/tree/tree";
 import type { FluxTree } from "../../../gitops/tree/walk";
 import { testIf } from "../../machine";
@@ -40,7 +40,7 @@ async function pass(root: string, version = "1", settings: FluxTreeOptions = {})
   };
   kustomize.version = () => Promise.resolve(version);
   const use = async ({ objects }: FluxTree) => Promise.all(objects.map(({ read }) => read()));
-  const objects = await withFluxTree(root, "cluster", settings, use, { command, kustomize });
+  const objects = await withTree(root, "cluster", settings, use, { command, kustomize });
   return { built: built.sort(), objects: JSON.stringify(objects) };
 }
 

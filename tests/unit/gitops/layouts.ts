@@ -2,7 +2,7 @@
 import { loadGitOps } from "../../../gitops/readGitOps";
 import type { GitOpsSecrets, GitOpsInput } from "../../../gitops/readGitOps";
 import type { TreePrograms } from "../../../gitops/tree/commands";
-import { withFluxTree } from "../../../gitops/tree/tree";
+import { withTree } from "../../../gitops/tree/tree";
 import type { FluxTreeOptions } from "../../../gitops/tree/tree";
 import type { FluxTree } from "../../../gitops/tree/walk";
 import { simplePrograms } from "./simpleTree";
@@ -48,7 +48,7 @@ export function mapsIn(root: string, settings: FluxTreeOptions = {}, programs = 
     const maps = all.map(({ name, origin }) => `${name} ${origin.file}`);
     return Promise.resolve({ maps, unread: unread.map(({ why }) => why) });
   };
-  return withFluxTree(root, "cluster", settings, use, programs);
+  return withTree(root, "cluster", settings, use, programs);
 }
 
 /** The warnings and the error of a site that starts Flux, as `validate` reads it. */

@@ -4,7 +4,7 @@ import { statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { stringify } from "yaml";
-import { TREE_PROGRAMS } from "../../../gitops/tree/commands";
+import { PROGRAMS } from "../../../gitops/tree/commands";
 import type { CommandRunner, TreePrograms } from "../../../gitops/tree/commands";
 import { parseGoYaml, parseGoYamlDocuments } from "../../../gitops/tree/goYaml";
 import { isJsonMap, mapAt, textsAt } from "../../../gitops/tree/json";
@@ -42,7 +42,7 @@ export function siteTree(root: string): string {
 }
 
 /** `command` is for programs other than kustomize. */
-export function simplePrograms(command: CommandRunner = TREE_PROGRAMS.command): TreePrograms {
+export function simplePrograms(command: CommandRunner = PROGRAMS.command): TreePrograms {
   return { command, kustomize: (directory) => Promise.resolve(built(directory)) };
 }
 

@@ -1,7 +1,7 @@
 /** Encrypted objects are decrypted by sops, and only if they are read. */
 import { readGitOpsInProgram } from "../../../components/gitops/reader";
 import type { CommandRunner } from "../../../gitops/tree/commands";
-import { TREE_PROGRAMS } from "../../../gitops/tree/commands";
+import { PROGRAMS } from "../../../gitops/tree/commands";
 import { parseGoYaml } from "../../../gitops/tree/goYaml";
 import { isJsonMap, mapAt } from "../../../gitops/tree/json";
 import { decrypt, isSopsEncrypted } from "../../../gitops/tree/sops";
@@ -67,7 +67,7 @@ interface Call {
 /** Decrypts as sops does: each text that starts with ENC, and no sops map. */
 function fakeSops(calls: Call[]): CommandRunner {
   return async (program, args, options = {}) => {
-    if (program !== "sops") return TREE_PROGRAMS.command(program, args, options);
+    if (program !== "sops") return PROGRAMS.command(program, args, options);
     const { environment = {} } = options;
     const object = parseGoYaml(readFileSync(args.at(-1) ?? "", "utf8"));
     if (!isJsonMap(object)) throw new Error("sops gets no object");
@@ -159,7 +159,7 @@ test("what sops says is in the refusal", async () => {
   const command: CommandRunner = (program, args, options) =>
     program === "sops"
       ? Promise.reject(new Error("no key could decrypt the data"))
-      : TREE_PROGRAMS.command(program, args, options);
+      : PROGRAMS.command(program, args, options);
   const read = readGitOpsInProgram(model, new Map(), { ageKey: "k" }, simplePrograms(command));
   expect(await refusalOf(read)).toMatch(
     /all\.yaml:6 HelmRelease apps\/app: no key could decrypt the data/,

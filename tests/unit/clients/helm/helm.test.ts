@@ -13,7 +13,7 @@ import {
 import { helmFailure, leafStrings, redactSecrets } from "../../../../clients/helm/failures";
 import { parseManifests, restartedWorkloads } from "../../../../clients/helm/manifests";
 import {
-  encodeHelmRecord,
+  encodeRelease,
   isReleaseUpToDate,
   latestHelmSecret,
   parseHelmRecord,
@@ -42,7 +42,7 @@ function secretOf(record: object, labels: Record<string, string> = {}): KubeObje
       resourceVersion: "7",
       labels: { name: "demo", owner: "helm", version: "2", ...labels },
     },
-    data: { release: encodeHelmRecord(record) },
+    data: { release: encodeRelease(record) },
   });
 }
 
@@ -72,9 +72,9 @@ describe("a record of Helm", () => {
   test.each([
     ["no data", {}],
     ["no base64 of JSON", { data: { release: "AAAA" } }],
-    ["half a record", { data: { release: encodeHelmRecord({ info: {} }) } }],
+    ["half a record", { data: { release: encodeRelease({ info: {} }) } }],
     ["a broken archive", { data: { release: broken() } }],
-    ["more than Helm stores", { data: { release: encodeHelmRecord({ ...RECORD, bomb: BOMB }) } }],
+    ["more than Helm stores", { data: { release: encodeRelease({ ...RECORD, bomb: BOMB }) } }],
   ])("cannot be read with %s", (_what, more) => {
     expect(parseHelmRecord({ ...secretOf(RECORD), data: undefined, ...more })).toBeUndefined();
   });

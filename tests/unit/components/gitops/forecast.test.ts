@@ -4,7 +4,7 @@ import { SecretValue, revealSecrets } from "../../../../base/wire";
 import { fluxForecaster } from "../../../../components/gitops/forecast";
 import { Provider } from "../../../../components/resources";
 import { ASK_CLUSTER_TOKEN } from "../../../../contract/askCluster";
-import { TREE_PROGRAMS } from "../../../../gitops/tree/commands";
+import { PROGRAMS } from "../../../../gitops/tree/commands";
 import {
   CLUSTER_SECRETS,
   SETTINGS_MAP,
@@ -36,7 +36,7 @@ async function requestsWith(change: object, isPreview: boolean, isPushed = true)
   const parent = new pulumi.ComponentResource("a:b:C", "gitops", {}, { providers: { microvm } });
   const settings = { settings: { region }, secrets: { token } };
   const tree = { objects: [], excluded: [], unread: [] };
-  const reading = { directory: "", path, settings, tree, programs: TREE_PROGRAMS };
+  const reading = { directory: "", path, settings, tree, programs: PROGRAMS };
   const push = isPushed ? { commit, faults: [] } : undefined;
   await fluxForecaster(reading, push, isPushed)(parent, pulumi.output("AB"), []);
   return requests;

@@ -5,11 +5,11 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { encodeHelmRecord } from "../../../../clients/helm/release";
+import { encodeRelease } from "../../../../clients/helm/release";
 import { ApiFailure } from "../../../../clients/kube/failure";
 import type { KubeRequestSender } from "../../../../clients/kube/objectClient";
 import { fluxPlanLines } from "../../../../contract/fluxPlanText";
-import { forecastFluxChanges } from "../../../../gitops/forecast/forecast";
+import { forecast } from "../../../../gitops/forecast/forecast";
 import type { FluxForecast } from "../../../../gitops/forecast/forecast";
 import {
   PVC_KIND,
@@ -23,8 +23,9 @@ import type { GitDelivery, FluxTreeReading } from "../../../../gitops/forecast/v
 import type { Build } from "../../../../gitops/tree/build";
 import { helmMerge, textAt } from "../../../../gitops/tree/json";
 import type { JsonMap } from "../../../../gitops/tree/json";
-import { asTreeObject, kubeKey, labelOf } from "../../../../gitops/tree/objects";
-import { withFluxTree } from "../../../../gitops/tree/tree";
+import { asTreeObject } from "../../../../gitops/forecast/versions";
+import { kubeKey, labelOf } from "../../../../gitops/tree/objects";
+import { withTree } from "../../../../gitops/tree/tree";
 import { simplePrograms, treeOf } from "../simpleTree";
 
 export function object({ apiVersion, kind }: KubeKind, name: string, more: JsonMap = {}): JsonMap {
@@ -136,7 +137,7 @@ export class Cluster {
     this.edit(edits);
     const isOwn = foreign === undefined;
     const usual = { isPushed: isOwn, isFirstPush: false, managesFlux: isOwn };
-    const found = await forecastFluxChanges(await this.read(), this.api, { ...usual, ...delivery });
+    const found = await forecast(await this.read(), this.api, { ...usual, ...delivery });
     this.git("reset", "-q", "--hard");
     this.git("clean", "-qfd");
     const { plan, warnings, refusal = [] } = found;
@@ -158,13 +159,7 @@ export class Cluster {
       kept: { builds: new Map() },
     };
     const programs = simplePrograms();
-    const tree = await withFluxTree(
-      directory,
-      path,
-      settings,
-      (one) => Promise.resolve(one),
-      programs,
-    );
+    const tree = await withTree(directory, path, settings, (one) => Promise.resolve(one), programs);
     return { directory, path, settings, tree, programs };
   }
 
@@ -199,7 +194,7 @@ export class Cluster {
     const history = [{ namespace, name, version: 1, chartName }];
     const manifest = made.map((it) => `---\n${JSON.stringify(it)}\n`).join("");
     const record = { info: { status: "deployed" }, chart: { metadata: {} }, manifest };
-    const data = { release: encodeHelmRecord(record) };
+    const data = { release: encodeRelease(record) };
     return [
       { ...one, status: { storageNamespace: namespace, history } },
       { ...secret(`sh.helm.release.v1.${name}.v1`, {}), data },

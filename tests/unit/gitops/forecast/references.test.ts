@@ -1,5 +1,5 @@
 /** References that lead nowhere, in a preview and in `validate`. */
-import { forecastFluxChanges } from "../../../../gitops/forecast/forecast";
+import { forecast } from "../../../../gitops/forecast/forecast";
 import { loadGitOps } from "../../../../gitops/readGitOps";
 import type { JsonMap } from "../../../../gitops/tree/json";
 import { saidAbout } from "../layouts";
@@ -153,7 +153,7 @@ describe("the reader", () => {
       { warn: (text) => void warnings.push(text), isOffline: false },
     );
     const delivery = { isPushed: true, isFirstPush: true, managesFlux: true };
-    const found = reading && (await forecastFluxChanges(reading, undefined, delivery));
+    const found = reading && (await forecast(reading, undefined, delivery));
     const validated = await saidAbout(directory);
     for (const all of [[...warnings, ...(found?.warnings ?? [])], validated.warnings]) {
       expect(all).toEqual([expect.stringContaining(" demo/x")]);

@@ -1,7 +1,7 @@
 /** A `Seed` as the engine drives it, against an API in memory. The test does the work of Helm. */
 import { clusterConfigSchema } from "../../../../../contract/resources/config";
 import { ProviderError } from "../../../../../base/errors";
-import { encodeHelmRecord, helmRecordPath } from "../../../../../clients/helm/release";
+import { encodeRelease, helmRecordPath } from "../../../../../clients/helm/release";
 import { HELM_RELEASES_PATH } from "../../../../../clients/helm/helmReleases";
 import { stackOwnerLabels } from "../../../../../clients/helm/ownership";
 import { ClusterHelmReleases } from "../../../../../clients/helm/releases";
@@ -61,7 +61,7 @@ export class FakeSeeds {
   release(status: string, manifest = "", revision = 1, config: object = {}): void {
     const chart = { metadata: { name: "demo", version: "1.0.0" } };
     const labels = { ...stackOwnerLabels(URN), name: "demo", version: String(revision) };
-    const data = { release: encodeHelmRecord({ info: { status }, chart, config, manifest }) };
+    const data = { release: encodeRelease({ info: { status }, chart, config, manifest }) };
     const record = { metadata: { name: "demo", namespace: "apps", labels }, data };
     this.api.set("/api/v1/secrets/demo", record);
     this.api.set(helmRecordPath("apps", "demo", revision), record);

@@ -2,7 +2,7 @@
 import { clusterConfigSchema } from "../../../../../contract/resources/config";
 import { parseKubeObject } from "../../../../../clients/kube/objectClient";
 import { HelmRunner } from "../../../../../clients/helm/helm";
-import { encodeHelmRecord, parseHelmRecord } from "../../../../../clients/helm/release";
+import { encodeRelease, parseHelmRecord } from "../../../../../clients/helm/release";
 import { ProviderError } from "../../../../../base/errors";
 import { explainSeedChange, rookUpgradeSteps } from "../../../../../provider/resources/seed/report";
 import { seedReadinessGates } from "../../../../../provider/resources/seed/apply";
@@ -49,7 +49,7 @@ function release(status: string, version = "1.0.0") {
   const found = parseHelmRecord(
     parseKubeObject({
       metadata: { namespace: "apps", labels },
-      data: { release: encodeHelmRecord(record) },
+      data: { release: encodeRelease(record) },
     }),
   );
   if (found === undefined) throw new Error("no release");
