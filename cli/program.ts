@@ -24,7 +24,7 @@ import { withCompletedCommands } from "./terminal";
 import type { Terminal } from "./terminal";
 import { wrapForTerminal } from "./wrap";
 
-export function buildCliProgram(
+export function makeProgram(
   terminal: Terminal,
   version: string,
   end: (code: number) => void,

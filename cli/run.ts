@@ -6,7 +6,7 @@ import { EXIT, exitCodeForError, messageWithRemedy } from "./errors";
 import { exitOnClosedOutput } from "./interrupt";
 import { printableLines } from "../base/printable";
 import { packageVersion } from "../base/version";
-import { buildCliProgram } from "./program";
+import { makeProgram } from "./program";
 import { useSavedPassphrase } from "./state/passphrase";
 import { makeStdioTerminal } from "./terminal";
 import type { Terminal } from "./terminal";
@@ -17,7 +17,7 @@ async function main(): Promise<number> {
   addPulumiToPath();
   const result: { code: number } = { code: EXIT.done };
   const terminal = withWrapping(makeStdioTerminal());
-  const program = buildCliProgram(terminal, packageVersion(), (code) => (result.code = code));
+  const program = makeProgram(terminal, packageVersion(), (code) => (result.code = code));
   // `init` must see that the user's shell lacks the setting, to print it.
   program.hook("preAction", (_, command) => {
     if (command.name() !== "init") useSavedPassphrase();

@@ -8,7 +8,7 @@ import { checkout } from "../../lab/paths";
 import { formatSiteIssue, SiteError } from "../../site/parse/issues";
 import { parseSite } from "../siteFiles";
 import { EVERY_PAGE, PAGES, blocks, commands, inlineCode, overlaid, read } from "../documents";
-import { buildCliProgram } from "../../cli/program";
+import { makeProgram } from "../../cli/program";
 import { makeStdioTerminal } from "../../cli/terminal";
 import { mistakes } from "../troubleshooting";
 import { parseCommandLine } from "./cli/commandLine";
@@ -187,7 +187,7 @@ test("the pages have the sites and modules that the NixOS contract suite evaluat
 
 test("docs/cli.md names each command and each option", () => {
   const page = inlineCode(read(join("docs", "cli.md"))).flatMap((code) => code.split(/[ [\]]/));
-  const { commands: top } = buildCliProgram(makeStdioTerminal(), "0", () => undefined);
+  const { commands: top } = makeProgram(makeStdioTerminal(), "0", () => undefined);
   const words = [...top, ...top.flatMap((command) => command.commands)].flatMap((command) => [
     command.name(),
     ...command.options.map(({ short, long }) => short ?? long ?? ""),

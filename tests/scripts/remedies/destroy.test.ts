@@ -31,7 +31,7 @@ jest.mock("../../../cli/state/pulumi", () => ({
   watchState: () => mockRequireSameState,
 }));
 
-const realQuestion = jest.requireActual<{ confirmName: typeof confirmByTypingName }>(
+const realQuestion = jest.requireActual<{ confirmByTypingName: typeof confirmByTypingName }>(
   "../../../cli/question",
 );
 
@@ -89,7 +89,7 @@ beforeEach(() => {
   mockSite.vms = [];
   stack.confirmation = undefined;
   engineDoes(destroyStack);
-  jest.mocked(confirmByTypingName).mockImplementation(realQuestion.confirmName);
+  jest.mocked(confirmByTypingName).mockImplementation(realQuestion.confirmByTypingName);
   jest.mocked(readRecordedState).mockImplementation(() => Promise.resolve(currentState()));
   jest.mocked(withStackHosts).mockImplementation((_terminal, _flags, work) => {
     const state = currentState();

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { PROJECT_COMMANDS, fillSshMachineName, addTargetToCommands } from "../../../base/advice";
 import { silentLog, logWithStackName } from "../../../base/log";
-import { buildCliProgram } from "../../../cli/program";
+import { makeProgram } from "../../../cli/program";
 import { makeStdioTerminal } from "../../../cli/terminal";
 import { valueChange } from "../../../gitops/forecast/values";
 
@@ -83,7 +83,7 @@ test("the remedy of a script gets the name of its machine", () => {
 });
 
 test("it knows each command of the CLI that works on a project", () => {
-  const names = buildCliProgram(makeStdioTerminal(), "0", () => undefined).commands.map((one) =>
+  const names = makeProgram(makeStdioTerminal(), "0", () => undefined).commands.map((one) =>
     one.name(),
   );
   expect([...PROJECT_COMMANDS, "init", "queue", "completion", "complete"].sort()).toEqual(

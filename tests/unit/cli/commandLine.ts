@@ -1,10 +1,10 @@
 /** Whether the program has the command and the options of a command line. Nothing runs. */
-import { buildCliProgram } from "../../../cli/program";
+import { makeProgram } from "../../../cli/program";
 import { makeStdioTerminal } from "../../../cli/terminal";
 
 /** Rejects with Commander's error if it does not. `words` come after `pulumi-microvm`. */
 export async function parseCommandLine(words: readonly string[]): Promise<void> {
-  const program = buildCliProgram(makeStdioTerminal(), "0", () => undefined);
+  const program = makeProgram(makeStdioTerminal(), "0", () => undefined);
   const silent = { writeOut: () => undefined, writeErr: () => undefined };
   program.configureOutput(silent);
   const commands = program.commands.flatMap((command) => [command, ...command.commands]);

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { shellCompletionScript, listShellCompletions } from "../../../cli/commands/completion";
-import { buildCliProgram } from "../../../cli/program";
+import { makeProgram } from "../../../cli/program";
 import { makeStdioTerminal } from "../../../cli/terminal";
 import { read } from "../../documents";
 
@@ -27,7 +27,7 @@ beforeAll(() => {
 });
 
 function offered(line: string, directory = project): string[] {
-  const program = buildCliProgram(makeStdioTerminal(), "0", () => undefined);
+  const program = makeProgram(makeStdioTerminal(), "0", () => undefined);
   const lines = listShellCompletions(program, ["-C", directory, ...line.split(" ")]);
   return lines.map((one) => one.split(" ")[0] ?? "");
 }

@@ -4,7 +4,7 @@ import { dirname } from "node:path";
 import { finished } from "node:stream/promises";
 import { VmConsolePrinter } from "../../../cli/commands/logs";
 import { runOpenSsh } from "../../../cli/commands/ssh";
-import { buildCliProgram } from "../../../cli/program";
+import { makeProgram } from "../../../cli/program";
 import { findMachineByName, resolveMachineAccess } from "../../../cli/state/machines";
 import type { VmInventory } from "../../../cli/state/machines";
 import { makeStdioTerminal } from "../../../cli/terminal";
@@ -82,7 +82,7 @@ test.each([
   ["ssh kw1 --stack prod rm -- -x", ["rm", "--", "-x"], { stack: "prod" }],
   ["ssh kw1 -- ls -s", ["ls", "-s"], {}],
 ])("the words of: %s", async (line, command, options) => {
-  const program = buildCliProgram(makeStdioTerminal(), "0", () => undefined);
+  const program = makeProgram(makeStdioTerminal(), "0", () => undefined);
   const ssh = program.commands.find((one) => one.name() === "ssh")?.action(() => undefined);
   await program.parseAsync(line.split(" "), { from: "user" });
   expect([ssh?.processedArgs, ssh?.optsWithGlobals()]).toEqual([["kw1", command], options]);
@@ -117,7 +117,7 @@ test("a console cannot control the terminal, however its bytes arrive", async ()
 test("help lists the commands in the order of use, with examples that parse", async () => {
   const { out } = await run("--help");
   expect(out).toMatch(/^ {2}doctor .*^ {2}kubeconfig .*^ {2}ssh .*^ {2}preview .*^ {2}restore /ms);
-  const { commands } = buildCliProgram(makeStdioTerminal(), "0", () => undefined);
+  const { commands } = makeProgram(makeStdioTerminal(), "0", () => undefined);
   // Only the scripts of completion call `complete`.
   for (const command of commands.filter((one) => one.name() !== "complete")) {
     const help = (await run(command.name(), "--help")).out;

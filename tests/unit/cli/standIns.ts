@@ -2,7 +2,7 @@
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { buildCliProgram } from "../../../cli/program";
+import { makeProgram } from "../../../cli/program";
 import type { Terminal } from "../../../cli/terminal";
 import { FakeForge } from "./fakeForge";
 import { END, logOf, step } from "./eventLog";
@@ -111,7 +111,7 @@ export async function run(...words: string[]): Promise<Result> {
     during: (_, work) => work(),
   };
   const result: Result = { code: undefined, out: "", failure: undefined };
-  const program = buildCliProgram(terminal, "1.2.3", (code) => (result.code = code));
+  const program = makeProgram(terminal, "1.2.3", (code) => (result.code = code));
   const write = (text: string): void => void lines.push(text);
   for (const one of [program, ...program.commands]) {
     one.configureOutput({ writeOut: write, writeErr: write });

@@ -1,6 +1,6 @@
 /** What a terminal of 80 columns shows of long lines, and what a user copies from it. */
 import fc from "fast-check";
-import { buildCliProgram } from "../../../cli/program";
+import { makeProgram } from "../../../cli/program";
 import { makeStdioTerminal } from "../../../cli/terminal";
 import { wrapForTerminal } from "../../../cli/wrap";
 
@@ -64,7 +64,7 @@ test("JSON, and all that goes to a file or a pipe, stays as it is", () => {
 });
 
 test("each --help fits 80 columns", () => {
-  const program = buildCliProgram(makeStdioTerminal(), "0", () => undefined);
+  const program = makeProgram(makeStdioTerminal(), "0", () => undefined);
   let text = "";
   for (const command of [program, ...program.commands.flatMap((one) => [one, ...one.commands])]) {
     command.configureOutput({ writeOut: (more) => (text += more), getOutHelpWidth: () => 80 });
