@@ -4,7 +4,7 @@
  * answers, and ends with the connection.
  */
 import { PassThrough } from "node:stream";
-import { ProviderError, asError, hasReason, isConnectionLost } from "../base/errors";
+import { ProviderError, asError, hasReason } from "../base/errors";
 import { sha256 } from "../base/hash";
 import { urnStackPrefix } from "../base/urn";
 import type { HostClient } from "../clients/host/host";
@@ -27,13 +27,7 @@ export async function withRestartLock<T>(
   try {
     // In this order, exactly one of two processes gets the lock.
     for (const host of controllerHosts(context)) {
-      try {
-        await context.pool.get(host).read(context);
-        unlocks.push(await lockHost(context, own.get(host)));
-      } catch (error) {
-        if (hasReason(error, "owned")) throw new ProviderError("checks", error.what, error.remedy);
-        if (!isConnectionLost(error)) throw error;
-      }
+      if (await answers(context, host)) unlocks.push(await lockHost(context, own.get(host)));
     }
     return await work();
   } finally {
@@ -46,6 +40,17 @@ function controllerHosts({ pool }: Context): string[] {
   const members = Object.values(pool.config.cluster?.members ?? {});
   const hosts = members.filter(({ role }) => isController(role)).map(({ host }) => host);
   return [...new Set(hosts)].filter((host) => pool.closed(host) === undefined).sort();
+}
+
+/** False only for a host that is off. A host that answers must give the lock. */
+async function answers(context: Context, host: string): Promise<boolean> {
+  try {
+    await context.pool.get(host).read(context);
+    return true;
+  } catch (error) {
+    if (hasReason(error, "unreachable")) return false;
+    throw error;
+  }
 }
 
 /** Resolves when the host reports the lock. Warns if it is lost afterwards. */
@@ -63,8 +68,13 @@ function lockHost(context: Context, host: HostClient): Promise<Unlock> {
       if (isLocked) resolve(unlock);
     };
     const failed = (error: unknown): void => {
-      if (!isLocked) reject(asError(error));
-      else context.warn?.(`the lock on ${host.name} is lost; start no other restart meanwhile`);
+      if (isLocked) {
+        context.warn?.(`the lock on ${host.name} is lost; start no other restart meanwhile`);
+      } else if (hasReason(error, "owned")) {
+        reject(new ProviderError("checks", error.what, error.remedy));
+      } else {
+        reject(asError(error));
+      }
     };
     const ended: Promise<void> = host
       .transfer({ ...context, status }, "restart-lock", parameters, { input })

@@ -116,7 +116,8 @@ export async function copyListCommand(terminal: Terminal, flags: CopyFlags): Pro
     one.expires ?? "-",
     one.state,
   ]);
-  const text = formatTable(["STACK", "HOLDER", "EXPIRES", "STATE"], rows) || "No copy is taken.";
+  const head = ["STACK", "HOLDER", "EXPIRES", "STATE"];
+  const text = formatTable(head, rows, terminal.screen?.columns) || "No copy is taken.";
   terminal.print(flags.json ? json(all) : text);
   return EXIT.done;
 }

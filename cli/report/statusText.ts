@@ -111,17 +111,17 @@ function verdictText(status: Status, terminal: Terminal): string {
   if (serviceWarnings(status).length > 0) {
     return warn("The stack is as recorded, but its Services need attention.");
   }
+  const unread = [
+    ...status.hypervisors.filter(({ state }) => state !== "ok").map(({ name }) => name),
+    ...(status.volumes?.unread === undefined ? [] : ["the volumes of claims"]),
+  ];
+  if (unread.length > 0) return warn(`Not read: ${unread.join(", ")}. The rest is as recorded.`);
   const drained = status.members.find(({ state }) => ["drained", "draining"].includes(state));
   const host = status.vms.find(({ name }) => name === drained?.name)?.hypervisor;
   if (host !== undefined) {
     const what = drained?.state === "drained" ? "is drained" : "has an unfinished drain";
     return warn(`${host} ${what}. To let pods return, run: pulumi-microvm undrain ${host}`);
   }
-  const unread = [
-    ...status.hypervisors.filter(({ state }) => state !== "ok").map(({ name }) => name),
-    ...(status.volumes?.unread === undefined ? [] : ["the volumes of claims"]),
-  ];
-  if (unread.length > 0) return warn(`Not read: ${unread.join(", ")}. The rest is as recorded.`);
   return terminal.paint("green", "Everything is as recorded.");
 }
 

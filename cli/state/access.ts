@@ -23,7 +23,7 @@ export function stateAccessRemedy(stderr: string): string | undefined {
   if (!/passphrase must be set|incorrect passphrase/.test(stderr)) return undefined;
   const file = defaultPassphraseFile()?.replace(`${homedir()}/`, "~/");
   return (
-    "Get the passphrase of the stack from whoever created it. Name its file in " +
+    "Get the passphrase of the stack from its creator. Name its file in " +
     `PULUMI_CONFIG_PASSPHRASE_FILE${file === undefined ? "" : `, or save it as ${file}`}`
   );
 }

@@ -75,3 +75,11 @@ test("the loss of the lock is a warning", async () => {
   await withRestartLock(context, () => Promise.resolve(), own);
   expect(context.warn.mock.calls).toEqual([[expect.stringContaining("the lock on hv1 is lost")]]);
 });
+
+test("nothing restarts if a host answers, but its lock cannot be reached", async () => {
+  const transfer = () => Promise.reject(new ProviderError("busy", "hv1: too many connections"));
+  const own = { get: (name: string) => ({ name, transfer }), close: jest.fn() };
+  const work = jest.fn();
+  await expect(withRestartLock(contextOf("prod"), work, own)).rejects.toThrow("too many");
+  expect(work).not.toHaveBeenCalled();
+});
