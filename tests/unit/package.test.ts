@@ -82,10 +82,10 @@ test.each([
 
 test("the manual names each class and function that the package exports", () => {
   const names = [...read("components", "index.ts").matchAll(/^export \{([^}]*)\}/gm)].flatMap(
-    ([, list = ""]) => list.match(/\w+/g) ?? [],
+    ([, list = ""]) => list.replaceAll(/\w+ as /g, "").match(/\w+/g) ?? [],
   );
   const page = read("docs", "cli.md");
-  expect(names).toContain("Site");
+  expect(names).toEqual(expect.arrayContaining(["Site", "evaluateSite"]));
   expect(names.filter((name) => !new RegExp(`\`${name}[\`(]`).test(page))).toEqual([]);
 });
 
