@@ -54,7 +54,7 @@ export class EvaluationCache {
   constructor(
     snapshot: FlakeSnapshot,
     private readonly site: SiteInput,
-    nix: Program,
+    nix: Program & { traits: string },
   ) {
     const { path, directory, inputs, revision } = snapshot;
     this.toolsKey = hashJson([FORMAT, digestFileTree(NIX_RECORDER_DIRECTORY), nix, dirname(path)]);

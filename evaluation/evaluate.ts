@@ -28,7 +28,7 @@ import { withTempDirectory } from "./files";
 import { withNixHint } from "./hint";
 import { findProgram } from "../base/programs";
 import type { Program } from "../base/programs";
-import { nixErrorSummary } from "./nix";
+import { nixErrorSummary, readNixTraits } from "./nix";
 import type { RunShell } from "./nix";
 import { flakeSiteMismatches, parseFlakeOutput } from "./output";
 import type { FlakeOutput } from "./output";
@@ -69,9 +69,13 @@ export async function evaluateSite(
   const json = await withTempDirectory(async (scratch) => {
     const site = copySite(directory, join(scratch, "site"), files);
     const stated = { flake: resolveFlakeSymlinks(flake), site: site.reference };
-    const { snapshot, references, note, fault } = await findFlakeSnapshot(inspect, stated, scratch);
+    const [{ snapshot, references, note, fault }, traits] = await Promise.all([
+      findFlakeSnapshot(inspect, stated, scratch),
+      readNixTraits(inspect).catch(errorText),
+    ]);
     if (note !== undefined) report.note(note);
-    const cache = snapshot && !isPlain ? new EvaluationCache(snapshot, site, nix) : undefined;
+    const tools = { ...nix, traits };
+    const cache = snapshot && !isPlain ? new EvaluationCache(snapshot, site, tools) : undefined;
     const pass = new EvaluationPass(systemsOf(model), report, cache);
     let why = isPlain ? `${PLAIN_VARIABLE} is plain` : fault;
     try {

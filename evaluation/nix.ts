@@ -48,6 +48,12 @@ export async function readFlakeMetadata(run: RunShell, references: NixFlakeRefs)
   return stdout;
 }
 
+/** What Nix code can learn of Nix and its settings. Experimental features add builtins. */
+export async function readNixTraits(run: RunShell): Promise<string> {
+  const traits = "with builtins; [ nixVersion (attrNames builtins) ]";
+  return (await run(`exec ${NIX} eval --expr '${traits}'`, {})).stdout.trim();
+}
+
 const prefetched = z.object({
   storePath: z.string(),
   hash: z.string(),

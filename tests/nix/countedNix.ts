@@ -16,7 +16,7 @@ export class CountedNix {
     if (real === undefined) throw new Error("these tests need nix");
     writeFileSync(
       this.file,
-      `#!/bin/sh\necho "$1 $2 $3" >>'${this.log}'\nexec '${real.file}' "$@"\n`,
+      `#!/bin/sh\necho "$1 $2 $3 $4" >>'${this.log}'\nexec '${real.file}' "$@"\n`,
     );
     chmodSync(this.file, 0o755);
     process.env["PATH"] = [this.directory, this.path].join(delimiter);
@@ -30,12 +30,14 @@ export class CountedNix {
   /**
    * The commands since the last call of this method: `eval`, `flake`, `copy`. The batches of an
    * evaluation count as one, because their number depends on the cores. So do the commands that
-   * inspect a flake, whose number depends on the version of Nix.
+   * inspect a flake and Nix itself, whose number depends on the version of Nix.
    */
   processes(): string[] {
     const lines = existsSync(this.log) ? readFileSync(this.log, "utf8").trimEnd().split("\n") : [];
     rmSync(this.log, { force: true });
-    const commands = lines.map((line) => /flakes (\w+)/.exec(line)?.[1] ?? line);
+    const commands = lines.map((line) =>
+      line.endsWith(" eval --expr") ? "flake" : (/flakes (\w+)/.exec(line)?.[1] ?? line),
+    );
     return commands.filter((name, index) => name === "copy" || commands[index - 1] !== name);
   }
 }

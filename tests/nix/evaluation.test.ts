@@ -74,7 +74,7 @@ function onlyKept(): string {
 }
 
 describe("a cached evaluation", () => {
-  test("serves the second pass with one Nix process that does not evaluate", async () => {
+  test("serves the second pass without an evaluation of the flake", async () => {
     const first = await evaluated();
     expect(at.nix.processes()).toEqual(ANEW);
     expect(Object.keys(first)).toEqual(["kc1", "kw1", "kw2"]);
@@ -130,7 +130,7 @@ describe("a cached evaluation", () => {
     const proofs = async (): Promise<number> => {
       const inspect = jest.fn(run);
       await evaluateForPulumi(model, at.site, run, inspect);
-      return inspect.mock.calls.filter(([text]) => text.includes(" eval ")).length;
+      return inspect.mock.calls.filter(([text]) => text.includes(" --apply ")).length;
     };
     expect(await proofs()).toBe(2);
     at.write(`# anew\n${flakeText()}`);

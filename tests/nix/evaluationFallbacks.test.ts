@@ -99,3 +99,14 @@ test("if a warm cache of Nix hides a read, all files count, and the note names N
   repository.write("motd", "two");
   expect((await repository.checkedPass()).evaluated).toEqual(ALL);
 });
+
+test("a setting of Nix that a module can see is not answered from the cache", async () => {
+  const module = "{ facts.hasFeature = builtins ? fetchClosure; }";
+  repository.replace("flake.nix", "./modules/all.nix", module);
+  repository.commit();
+  const before = await repository.checkedPass();
+  process.env["NIX_CONFIG"] = "max-jobs = 7";
+  expect((await repository.pass()).evaluated).toEqual([]);
+  process.env["NIX_CONFIG"] = "extra-experimental-features = fetch-closure";
+  expect((await repository.checkedPass()).output).not.toEqual(before.output);
+});
