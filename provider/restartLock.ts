@@ -1,7 +1,7 @@
 /**
- * Lets only one `restart` at a time change the members of a cluster. Two processes do not see each
- * other's steps, and could stop a controller each. The lock is on every host of a controller that
- * answers, and ends with the connection.
+ * Lets no other run take down a member of a cluster during a `restart`. Two processes do not see
+ * each other's steps, and could stop a controller each. The lock is on every host of a controller
+ * that answers, and ends with the connection.
  */
 import { PassThrough } from "node:stream";
 import { ProviderError, asError, hasReason } from "../base/errors";
@@ -36,6 +36,34 @@ export async function withRestartLock<T>(
   }
 }
 
+/**
+ * Throws while another process runs `restart`. Call it in the step that takes a member down: the
+ * state then shows that step, and `restart` reads the state after it has taken the lock. One host
+ * that answers is enough, because the lock is on each.
+ */
+export async function refuseDuringRestart(context: Context, name: string): Promise<void> {
+  if (context.isRestart === true) return;
+  const ask = async (host: string): Promise<string[]> =>
+    (await answers(context, host))
+      ? context.pool.get(host).ask(context, "restart-running", lockParameters(context))
+      : [];
+  const results = await Promise.allSettled(controllerHosts(context).map(ask));
+  const lines = results.flatMap((one) => (one.status === "fulfilled" ? one.value : []));
+  if (lines.includes("running")) {
+    throw new ProviderError(
+      "checks",
+      `${name} is not changed: a restart of this stack is running`,
+      "Wait until it has ended. Then run: pulumi-microvm up",
+    );
+  }
+  const failure = results.find((one) => one.status === "rejected");
+  if (failure !== undefined && !lines.includes("idle")) throw asError(failure.reason);
+}
+
+const lockParameters = ({ urn }: Context): { stack: string } => ({
+  stack: sha256(urnStackPrefix(urn)),
+});
+
 function controllerHosts({ pool }: Context): string[] {
   const members = Object.values(pool.config.cluster?.members ?? {});
   const hosts = members.filter(({ role }) => isController(role)).map(({ host }) => host);
@@ -56,7 +84,6 @@ async function answers(context: Context, host: string): Promise<boolean> {
 /** Resolves when the host reports the lock. Warns if it is lost afterwards. */
 function lockHost(context: Context, host: HostClient): Promise<Unlock> {
   const input = new PassThrough();
-  const parameters = { stack: sha256(urnStackPrefix(context.urn)) };
   return new Promise((resolve, reject) => {
     let isLocked = false;
     const unlock = (): Promise<void> => {
@@ -77,7 +104,7 @@ function lockHost(context: Context, host: HostClient): Promise<Unlock> {
       }
     };
     const ended: Promise<void> = host
-      .transfer({ ...context, status }, "restart-lock", parameters, { input })
+      .transfer({ ...context, status }, "restart-lock", lockParameters(context), { input })
       .then(() => undefined, failed);
   });
 }

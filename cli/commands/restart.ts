@@ -36,9 +36,10 @@ export async function restartCommand(
         return EXIT.notReviewed;
       }
     }
-    await requireSameState();
     const context = contextOf(state.prefix);
     const work = async (): Promise<void> => {
+      // Under the lock, so that an up either shows in the state or finds the lock.
+      await requireSameState();
       await readAgain(stackHosts, context, plan);
       await carryOut(terminal, contextOf, plan);
     };

@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { ProviderError, parseErrorReason } from "../../base/errors";
 import { encodeScriptParameters, assembleScript } from "../../clients/ssh/script";
-import { withRestartLock } from "../../provider/restartLock";
+import { refuseDuringRestart, withRestartLock } from "../../provider/restartLock";
 import type { HostClient } from "../../clients/host/host";
 import { NONCE, Sandbox } from "./sandbox";
 
@@ -39,6 +39,8 @@ function contextOf(stack: string, off = "") {
     read: () =>
       host === off ? Promise.reject(new ProviderError("unreachable", host)) : Promise.resolve({}),
     transfer: transferTo(boxes[host]),
+    ask: (_: unknown, name: string, parameters: Record<string, string>) =>
+      Promise.resolve(boxes[host].run(name, parameters).output.split("\n")),
   });
   const pool = { config: { cluster: { members } }, closed: () => undefined, get, close: jest.fn() };
   return { urn: `urn:pulumi:${stack}::site::`, pool };
@@ -55,6 +57,32 @@ test("a second restart of the stack is refused, also if it reaches fewer hosts",
     await expect(tryRestart(contextOf("prod", "hv1"))).rejects.toThrow("another restart");
     expect(await tryRestart(contextOf("staging"))).toBe("ran");
   }));
+
+test("up changes no member during a restart of its stack, but before and after it", async () => {
+  await refuseDuringRestart(contextOf("prod"), "kc2");
+  await locked(contextOf("prod"), async () => {
+    for (const off of ["", "hv1"]) {
+      await expect(refuseDuringRestart(contextOf("prod", off), "kc2")).rejects.toThrow(
+        "kc2 is not changed: a restart of this stack is running",
+      );
+    }
+    await refuseDuringRestart(contextOf("staging"), "kc2");
+    await refuseDuringRestart({ ...contextOf("prod"), isRestart: true }, "kc2");
+  });
+  await refuseDuringRestart(contextOf("prod"), "kc2");
+});
+
+test("up changes no member if no host can tell whether a restart runs", async () => {
+  const context = contextOf("prod");
+  const { get } = context.pool;
+  const failingOn = (...hosts: string[]) => {
+    const ask = () => Promise.reject(new ProviderError("busy", "too many sessions"));
+    const host = (name: string) => ({ ...get(name), ...(hosts.includes(name) && { ask }) });
+    return { ...context, pool: { ...context.pool, get: host } };
+  };
+  await refuseDuringRestart(failingOn("hv1"), "kc2");
+  await expect(refuseDuringRestart(failingOn("hv1", "hv2"), "kc2")).rejects.toThrow("too many");
+});
 
 test("the lock is free after a failure, and after a refusal by the second host", async () => {
   const failing = locked(contextOf("prod"), () => Promise.reject(new Error("no boot")));

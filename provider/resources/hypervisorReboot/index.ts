@@ -4,6 +4,7 @@
  * updated.
  */
 import { declaration } from "../../../contract/resources/hypervisorReboot";
+import { refuseDuringRestart } from "../../restartLock";
 import { awaitDuties, awaitMembersReady, disruptMembers } from "../../rollout/disruption";
 import type { MemberDisruption } from "../../rollout/disruption";
 import { describeHostReboot, membersOnHost, rebootQuorumRefusals } from "../../rollout/hostReboot";
@@ -121,10 +122,11 @@ async function finishEarlierReboot(task: TrialBootTask, facts: HostFacts): Promi
   return after;
 }
 
-function rebootDrained(task: TrialBootTask, facts: HostFacts): Promise<HostFacts> {
+async function rebootDrained(task: TrialBootTask, facts: HostFacts): Promise<HostFacts> {
   const { context, wanted } = task;
   requireSwitched(wanted, facts);
   refuseUnsafeReboot(context, wanted, facts);
+  await refuseDuringRestart(context, wanted.host);
   return disruptMembers(disruptionOf(task), async () => {
     await rebootToTrial(task, facts);
     return makeBootDefault(task);

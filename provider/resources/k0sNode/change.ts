@@ -21,6 +21,7 @@ import { ANSWER_SECONDS, isGuestPortOpen } from "../../../clients/host/guest";
 import { Wait, within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
+import { refuseDuringRestart } from "../../restartLock";
 import { MAX_SLOT_WAIT_SECONDS, retryWhileLate } from "../shared/slots";
 import { importedVmInputs } from "../vm/memberVm";
 import { contactGuest, guestOf } from "../member/view";
@@ -131,6 +132,7 @@ async function changeNow(
 ): Promise<boolean> {
   const found = await findVm(context, node);
   if (found === undefined) return true;
+  await refuseDuringRestart(context, node.name);
   const rollout = context.pool.rollout();
   const change = (requireAllowed?: () => Promise<void>): Promise<void> =>
     changeVm(context, node, found, async () => {

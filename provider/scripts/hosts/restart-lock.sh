@@ -3,7 +3,8 @@
 read_parameters
 mkdir -p "$RUN/locks"
 exec 9>"$RUN/locks/restart-$p_stack"
-flock -n 9 || fail owned "another restart of this stack is running; nothing was changed" \
+# restart-running.sh takes the lock for a moment.
+flock -w 1 9 || fail owned "another restart of this stack is running; nothing was changed" \
   "Wait until it has ended. If its machine has lost the network, that takes about 15 minutes."
 # The repeated output lets TCP notice a client that is gone.
 code=124

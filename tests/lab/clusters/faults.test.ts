@@ -110,6 +110,22 @@ test("restart: a worker and the controller restart in turn, and no edit is appli
   expect(report).toMatchObject({ changes: [], drift: [] });
 });
 
+test("up takes no member down while a restart has the lock", async () => {
+  const before = await bootId("w1");
+  // The restart above has left the file of its lock.
+  const lock = "/run/pulumi-microvm/locks/restart-*";
+  await on("hv1", `systemd-run --unit=restarting flock ${lock} sleep infinity`);
+  try {
+    await site.set({ ...current, "vms.w1.restart": "1" });
+    expect(await failingUp()).toContain("w1 is not changed: a restart of this stack is running");
+    expect(await bootId("w1")).toBe(before);
+  } finally {
+    await on("hv1", "systemctl stop restarting");
+  }
+  await converge(current);
+  await expectSame();
+});
+
 describe("its secrets", () => clusterSecrets(site));
 
 describe("a member that wants to join", () => {
