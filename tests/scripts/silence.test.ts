@@ -97,6 +97,12 @@ describe("a probe", () => {
     expect(tries("exit 124")).toEqual({ answers: false, tries: 1 });
   });
 
+  test("asks libvirtd only for its URI, because for its version it starts QEMU", () => {
+    replace("virsh", 'echo "$*" >"$BOX/asked"');
+    probe();
+    expect(readFileSync(box.path("asked"), "utf8")).toBe("-c qemu:///system uri\n");
+  });
+
   test("has the time of its end, however long libvirtd takes", () => {
     box.write("now", "1000\n");
     replace("date", 'cat "$BOX/now"');
@@ -229,6 +235,13 @@ ${real}`,
     expect(box.run("microvm-apply", vm()).output).toContain("did not start");
     expect(readFileSync(box.path("starts"), "utf8")).toBe("\n");
   });
+});
+
+test("a unit has a description, or else the journal would show its whole script", async () => {
+  wrap(box, "systemd-run", 'printf "%s\\n" "$@" >"$BOX/words"\nexec "$STUB" "$@"');
+  const { text, parameters, payload } = sent(box, "microvm-apply", "op", vm());
+  expect(await runText(box, text, parameters, payload)).toMatchObject({ code: 0 });
+  expect(readFileSync(box.path("words"), "utf8")).toMatch(/^--description=.{1,80}$/m);
 });
 
 describe("a unit whose first systemd-run fails", () => {
