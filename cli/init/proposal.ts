@@ -147,11 +147,14 @@ export function cluster(all: readonly NewHost[], storage?: StorageKind): Vm[] | 
 const isLargeWorker = ({ kind, memoryMiB }: Vm): boolean =>
   kind === "worker" && memoryMiB >= CEPH_WORKER_MIB;
 
-/** If a worker can be large enough for Ceph, the controllers must be large enough for it too. */
+/**
+ * The smallest controller has little room for add-ons. It is proposed only where a larger one would
+ * cost a VM, and never beside a worker that is large enough for Ceph.
+ */
 function members(hosts: readonly NewHost[], allowsCeph: boolean): Vm[] | undefined {
-  const vms = membersWith(hosts, SIZES.controller.least.memoryMiB, true);
-  if (vms?.some(isLargeWorker) !== true) return vms;
-  return membersWith(hosts, CEPH_CONTROLLER_MIB, allowsCeph);
+  const tight = membersWith(hosts, SIZES.controller.least.memoryMiB, true);
+  const roomy = membersWith(hosts, CEPH_CONTROLLER_MIB, allowsCeph);
+  return tight?.some(isLargeWorker) === true || roomy?.length === tight?.length ? roomy : tight;
 }
 
 /** The controllers and the workers. `leastMiB`: the least memory of a controller. */

@@ -507,8 +507,8 @@ describe("a second stack on the same hosts", () => {
       expect((await staging("1")).failure).toBeUndefined();
       expectNoConflict(first);
       expect(site("staging").vms).toMatchObject([
-        { name: "kc2", ip: "192.0.2.203", memoryMiB: 1024, volumes: [{ sizeMiB: 4096 }] },
-        { name: "kw2", ip: "192.0.2.204", memoryMiB: 3072, volumes: [{ sizeMiB: 20480 }] },
+        { name: "kc2", ip: "192.0.2.203", memoryMiB: 1536, volumes: [{ sizeMiB: 4096 }] },
+        { name: "kw2", ip: "192.0.2.204", memoryMiB: 2560, volumes: [{ sizeMiB: 20480 }] },
       ]);
     }
   });

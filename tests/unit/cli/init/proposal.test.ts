@@ -217,7 +217,7 @@ describe("the cluster", () => {
     expect(layout(...sizes)).toBe(expected);
   });
 
-  test.each([[[10]], [[4, 16]], [[12]], [[2, 16]]])(
+  test.each([[[5]], [[6]], [[9]], [[10]], [[4, 16]], [[12]], [[2, 16]]])(
     "on hosts with %j GiB has no controller of 1 GiB",
     (sizes) => {
       const vms = cluster(sizes.map((size, index) => hostOf(index + 1, memory(size)))) ?? [];
