@@ -11,7 +11,7 @@ import type { ExitCode } from "../errors";
 import { runInterruptibly } from "../interrupt";
 import { buildClusterLayout } from "../loss/layout";
 import { assessHostLosses } from "../loss/losses";
-import { buildStackStatus, addUnfinishedWork } from "../report/status";
+import { buildStackStatus, addUnfinishedWork, unreadHypervisors } from "../report/status";
 import type { Status } from "../report/status";
 import { statusText } from "../report/statusText";
 import { readStackState } from "../state/state";
@@ -73,12 +73,11 @@ async function observe(
     if (signal.aborted) return undefined;
     const layout = buildClusterLayout(state.declared ?? []);
     const announced = live.services.filter(({ node }) => node !== undefined);
-    const losses = assessHostLosses(
-      layout,
-      announced.map(({ name }) => name),
-    );
+    const status = buildStackStatus(found, [], live, layout?.serviceRange);
+    const services = announced.map(({ name }) => name);
     return {
-      ...buildStackStatus(found, losses, live, layout?.serviceRange),
+      ...status,
+      losses: assessHostLosses(layout, services, unreadHypervisors(status)),
       fluxRevisions,
       ...(volumes && { volumes }),
     };

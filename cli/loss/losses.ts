@@ -39,14 +39,24 @@ export interface PlannedHostLoss extends HostLoss {
   worse: HostLossColumn[];
 }
 
-/** What the loss of each hypervisor would cost. `services`: those that are announced now. */
-export const assessHostLosses = (layout: Layout | undefined, services: string[] = []): HostLoss[] =>
-  layout?.hypervisors.map((hypervisor) => lossOf(layout, hypervisor, services)) ?? [];
+/**
+ * What the loss of each hypervisor would cost. `services`: those that are announced now. `down`:
+ * hypervisors that count as lost in every row.
+ */
+export const assessHostLosses = (
+  layout: Layout | undefined,
+  services: string[] = [],
+  down: readonly string[] = [],
+): HostLoss[] =>
+  layout?.hypervisors.map((hypervisor) => ({
+    hypervisor,
+    ...lossOf(layout, [hypervisor, ...down], services),
+  })) ?? [];
 
-function lossOf(layout: Layout, hypervisor: string, names: string[]): HostLoss {
+function lossOf(layout: Layout, lost: string[], names: string[]): Omit<HostLoss, "hypervisor"> {
   const { members, endpoint } = layout;
   const running = members.filter(({ isRunning }) => isRunning);
-  const left = running.filter((member) => member.hypervisor !== hypervisor);
+  const left = running.filter(({ hypervisor }) => !lost.includes(hypervisor));
   // Any other endpoint is a virtual IP or a load balancer, which needs one controller.
   const owners = members.filter(({ address }) => address === endpoint);
   const servers = owners.length > 0 ? owners : members;
@@ -61,21 +71,24 @@ function lossOf(layout: Layout, hypervisor: string, names: string[]): HostLoss {
   const addresses = keptIf(hasQuorum && left.some(({ role }) => isWorker(role)));
   const hasServices = names.length > 0 || layout.serviceRange !== undefined;
   return {
-    hypervisor,
     quorum: keptIf(hasQuorum),
     endpoint: keptIf(controllers(left).some((one) => servers.includes(one))),
-    gitea: gitea === undefined ? "none" : keptIf(gitea.hypervisor !== hypervisor),
-    backup: backupOf(layout, hypervisor),
+    gitea: gitea === undefined ? "none" : keptIf(!lost.includes(gitea.hypervisor)),
+    backup: backupOf(layout, lost),
     cephZones: part(cephZones, members),
     workerMemoryMiB: part(workerMemoryMiB, running),
     ...(hasServices && { services: { addresses, names } }),
   };
 }
 
-function backupOf({ hasBackups, hypervisors, members }: Layout, lost: string): HostLoss["backup"] {
+function backupOf(
+  { hasBackups, hypervisors, members }: Layout,
+  lost: string[],
+): HostLoss["backup"] {
   if (!hasBackups) return "none";
-  if (hypervisors.length === 1) return "lost";
-  return controllers(members).every(({ hypervisor }) => hypervisor === lost) ? "copies" : "kept";
+  if (hypervisors.every((hypervisor) => lost.includes(hypervisor))) return "lost";
+  const hasController = controllers(members).some(({ hypervisor }) => !lost.includes(hypervisor));
+  return hasController ? "kept" : "copies";
 }
 
 const keptIf = (isKept: boolean): Outcome => (isKept ? "kept" : "lost");

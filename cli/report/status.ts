@@ -123,6 +123,10 @@ export function buildStackStatus(
 export const addUnfinishedWork = (status: Status, unfinished: string[]): Status =>
   unfinished.length === 0 ? status : { ...status, unfinished, isFine: false };
 
+/** The names of the hypervisors that do not answer, or that the site says not to contact. */
+export const unreadHypervisors = ({ hypervisors }: Status): string[] =>
+  hypervisors.filter(({ state }) => state !== "ok").map(({ name }) => name);
+
 /** A new claim is work for the next `up`, but nothing has gone wrong. */
 const hasNewClaims = ({ resource, condition }: ResourceStatus): boolean =>
   resource.type === `${TYPE}VolumeRetention` && condition === "drifted";

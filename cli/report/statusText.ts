@@ -1,6 +1,6 @@
 /** The status of a stack on a terminal. Pure. */
 import { siteKeyForProperty } from "../../contract/changes/siteWords";
-import { shortList } from "../../contract/plural";
+import { list, shortList } from "../../contract/plural";
 import { formatSize, formatRoundedSize } from "../../contract/sizes";
 import type { RetentionStatus } from "../../provider/operations";
 import type { HostLoss } from "../loss/losses";
@@ -8,7 +8,7 @@ import { describeLostServices, hostLossColumns } from "../loss/table";
 import type { Terminal } from "../terminal";
 import { safeLine } from "./escape";
 import { SERVICE_TABLE_COLUMNS, serviceTableRow } from "./services";
-import { isOnSkippedHost, serviceWarnings } from "./status";
+import { isOnSkippedHost, serviceWarnings, unreadHypervisors } from "./status";
 import type { ClusterMemberStatus, Status } from "./status";
 import { formatTable } from "./table";
 import { RELEASED_PV_COLUMNS, releasedVolumeRow, pvRetentionText } from "./volumes";
@@ -87,7 +87,7 @@ export function statusText(status: Status, terminal: Terminal, showsOwnership = 
     ),
     ...(status.volumes ? volumeSections(status.volumes, titled) : []),
     showsOwnership ? titled("Ownership", OWNERSHIP_COLUMNS, Object.entries(ownership)) : "",
-    lossTable(status.losses, titled),
+    lossTable(status.losses, unreadHypervisors(status), titled),
     ...describeLostServices(status.losses),
     ...[...new Set([...warnings, ...ofServices])].map((text) => warn(warningText(text))),
     ...others
@@ -112,7 +112,7 @@ function verdictText(status: Status, terminal: Terminal): string {
     return warn("The stack is as recorded, but its Services need attention.");
   }
   const unread = [
-    ...status.hypervisors.filter(({ state }) => state !== "ok").map(({ name }) => name),
+    ...unreadHypervisors(status),
     ...(status.volumes?.unread === undefined ? [] : ["the volumes of claims"]),
   ];
   if (unread.length > 0) return warn(`Not read: ${unread.join(", ")}. The rest is as recorded.`);
@@ -149,10 +149,11 @@ function volumeSections(volumes: RetentionStatus, titled: Titled): string[] {
   return [titled("Volumes of deleted claims", RELEASED_PV_COLUMNS, rows), pvRetentionText(volumes)];
 }
 
-function lossTable(losses: readonly HostLoss[], titled: Titled): string {
+function lossTable(losses: readonly HostLoss[], down: string[], titled: Titled): string {
   const columns = hostLossColumns(losses);
+  const besides = down.length === 0 ? "" : `, with ${list(down)} counted as down`;
   return titled(
-    "What would happen if a hypervisor failed",
+    `What would happen if a hypervisor failed${besides}`,
     ["IF DOWN", ...columns.map(({ title }) => title.toUpperCase())],
     losses.map((loss) => [loss.hypervisor, ...columns.map(({ text }) => text(loss) ?? "")]),
   );

@@ -33,6 +33,21 @@ const losses = (changes: Partial<Layout> = {}) =>
   });
 const withMembers = (...members: LayoutMember[]) => losses({ members });
 
+test("with one of three hypervisors down, the loss of another one costs the quorum", () => {
+  const layout = {
+    hypervisors: HOSTS,
+    members: [...controllers, ...workers],
+    endpoint: "192.0.2.20",
+    hasBackups: true,
+  };
+  const rows = assessHostLosses(layout, [], ["hv2"]);
+  expect(rows.map(({ quorum }) => quorum)).toEqual(["lost", "kept", "lost"]);
+  expect(rows.map(({ cephZones }) => cephZones?.remaining)).toEqual([1, 2, 1]);
+  const hosts = [{ host: "hv2", reason: "no route", remedy: "", orphans: [] }];
+  const text = statusText(buildStackStatus({ hosts, resources: [] }, rows), makeStdioTerminal());
+  expect(text).toContain("if a hypervisor failed, with hv2 counted as down:");
+});
+
 test("three hypervisors with a virtual IP survive the loss of each", () => {
   expect(losses()).toEqual(
     HOSTS.map((hypervisor) => ({
