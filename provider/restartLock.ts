@@ -4,6 +4,7 @@
  * that answers, and ends with the connection.
  */
 import { PassThrough } from "node:stream";
+import { setTimeout as delay } from "node:timers/promises";
 import { ProviderError, asError, hasReason } from "../base/errors";
 import { sha256 } from "../base/hash";
 import { urnStackPrefix } from "../base/urn";
@@ -11,6 +12,9 @@ import type { HostClient } from "../clients/host/host";
 import { isController } from "../contract/names";
 import { HostPool } from "./lifecycle/pool";
 import type { Context } from "./lifecycle/resource";
+
+/** How long the other hosts may take after the first answer. One that is off takes 30 s. */
+const OTHERS_MS = 2000;
 
 type Unlock = () => Promise<void>;
 
@@ -38,26 +42,44 @@ export async function withRestartLock<T>(
 
 /**
  * Throws while another process runs `restart`. Call it in the step that takes a member down: the
- * state then shows that step, and `restart` reads the state after it has taken the lock. One host
- * that answers is enough, because the lock is on each.
+ * state then shows that step, and `restart` reads the state after it has taken the lock.
  */
 export async function refuseDuringRestart(context: Context, name: string): Promise<void> {
-  if (context.isRestart === true) return;
-  const ask = async (host: string): Promise<string[]> =>
-    (await answers(context, host))
-      ? context.pool.get(host).ask(context, "restart-running", lockParameters(context))
-      : [];
-  const results = await Promise.allSettled(controllerHosts(context).map(ask));
-  const lines = results.flatMap((one) => (one.status === "fulfilled" ? one.value : []));
-  if (lines.includes("running")) {
-    throw new ProviderError(
-      "checks",
-      `${name} is not changed: a restart of this stack is running`,
-      "Wait until it has ended. Then run: pulumi-microvm up",
-    );
+  if (context.isRestart === true || !(await isRestartRunning(context))) return;
+  throw new ProviderError(
+    "checks",
+    `${name} is not changed: a restart of this stack is running`,
+    "Wait until it has ended. Then run: pulumi-microvm up",
+  );
+}
+
+/**
+ * One answer is enough, because the lock is on each host that `restart` has reached. The others get
+ * a moment more. Throws if none can tell, unless all are off.
+ */
+async function isRestartRunning(context: Context): Promise<boolean> {
+  let isRunning = false;
+  const questions = controllerHosts(context).map(async (host) => {
+    if (await hasLock(context, host)) isRunning = true;
+  });
+  try {
+    await Promise.any(questions);
+  } catch (error) {
+    const errors: unknown[] = error instanceof AggregateError ? error.errors : [error];
+    const other = errors.find((one) => !hasReason(one, "unreachable"));
+    if (other !== undefined) throw asError(other);
   }
-  const failure = results.find((one) => one.status === "rejected");
-  if (failure !== undefined && !lines.includes("idle")) throw asError(failure.reason);
+  await Promise.race([Promise.allSettled(questions), delay(OTHERS_MS, undefined, { ref: false })]);
+  return isRunning;
+}
+
+async function hasLock(context: Context, name: string): Promise<boolean> {
+  const host = context.pool.get(name);
+  // This fails at once for a host that is known to be off.
+  await host.read(context);
+  const lines = await host.ask(context, "restart-running", lockParameters(context));
+  if (lines.includes("running") || lines.includes("idle")) return lines.includes("running");
+  throw new ProviderError("operation", `${name} has not said whether a restart is running`);
 }
 
 const lockParameters = ({ urn }: Context): { stack: string } => ({

@@ -163,6 +163,8 @@ export class Machines {
         if (!this.disk(name).hasData) return [];
         if (this.disk(name).lacksIdentity === true) return ["data\tyes"];
         return ["data\tyes", ...pems.map(([field, text]) => `${field}\t${base64(text)}`)];
+      case "restart-running":
+        return ["idle"];
       case "image-k0s":
         return this.factsInImage(image === "" ? name : basename(dirname(image)));
       case "k0s-status":

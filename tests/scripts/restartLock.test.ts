@@ -84,6 +84,16 @@ test("up changes no member if no host can tell whether a restart runs", async ()
   await expect(refuseDuringRestart(failingOn("hv1", "hv2"), "kc2")).rejects.toThrow("too many");
 });
 
+test("up does not wait for a silent host, and accepts no empty answer", async () => {
+  const context = contextOf("prod");
+  const { get } = context.pool;
+  const silent = { read: () => new Promise(() => undefined) };
+  context.pool.get = (name) => ({ ...get(name), ...(name === "hv1" && silent) });
+  await refuseDuringRestart(context, "kc2");
+  context.pool.get = (name) => ({ ...get(name), ask: () => Promise.resolve([]) });
+  await expect(refuseDuringRestart(context, "kc2")).rejects.toThrow("hv1 has not said");
+});
+
 test("the lock is free after a failure, and after a refusal by the second host", async () => {
   const failing = locked(contextOf("prod"), () => Promise.reject(new Error("no boot")));
   await expect(failing).rejects.toThrow("no boot");
