@@ -41,8 +41,9 @@ export async function measureCopies({ rounds }: Options): Promise<CopiesFigures>
   const workSince = async (time: number): Promise<NixWork> => {
     const words = readFileSync(log, "utf8").split("\n");
     writeFileSync(log, "");
-    const evaluations = words.filter((word) => word === "eval").length;
-    return { evaluations, copiedPaths: await pathsSince(time) };
+    // With `--expr`, a pass only asks for Nix's builtins.
+    const evaluations = words.filter((word, at) => word === "eval" && words[at + 1] !== "--expr");
+    return { evaluations: evaluations.length, copiedPaths: await pathsSince(time) };
   };
   const start = Date.now();
   const taken: number[] = [];

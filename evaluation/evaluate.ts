@@ -71,13 +71,13 @@ export async function evaluateSite(
     const stated = { flake: resolveFlakeSymlinks(flake), site: site.reference };
     const [{ snapshot, references, note, fault }, traits] = await Promise.all([
       findFlakeSnapshot(inspect, stated, scratch),
-      readNixTraits(inspect).catch(errorText),
+      readNixTraits(inspect).catch(() => undefined),
     ]);
     if (note !== undefined) report.note(note);
-    const tools = { ...nix, traits };
-    const cache = snapshot && !isPlain ? new EvaluationCache(snapshot, site, tools) : undefined;
+    const tools = isPlain || traits === undefined ? undefined : { ...nix, traits };
+    const cache = snapshot && tools && new EvaluationCache(snapshot, site, tools);
     const pass = new EvaluationPass(systemsOf(model), report, cache);
-    let why = isPlain ? `${PLAIN_VARIABLE} is plain` : fault;
+    let why = isPlain ? `${PLAIN_VARIABLE} is plain` : (fault ?? "`nix eval --expr 1` fails");
     try {
       const job = snapshot && { snapshot, site: site.reference, scratch, run, inspect };
       if (job && cache) return await pass.complete(recordingEvaluator(job, cache));

@@ -110,3 +110,9 @@ test("a setting of Nix that a module can see is not answered from the cache", as
   process.env["NIX_CONFIG"] = "extra-experimental-features = fetch-closure";
   expect((await repository.checkedPass()).output).not.toEqual(before.output);
 });
+
+test("nothing is cached for a Nix that does not list its builtins", async () => {
+  imitate("a wrapper that rejects expressions", repository.at);
+  await expectNote(/^the cache of evaluations is off: `nix eval --expr 1` fails/);
+  expect((await repository.pass()).evaluated).toEqual(ALL);
+});

@@ -28,6 +28,7 @@ case "$*" in *"lazy-trees false"*) ;; *" eval "*recorder-*) echo "error: lazy" >
     'touch "$0.seen"; grep -vFxf "$0.seen" "$log"; grep "copied source" "$log" >>"$0.seen"',
   ),
   "an input of build time": withMetadata("m.locks.nodes.microvm.buildTime = true"),
+  "a wrapper that rejects expressions": 'case "$*" in *" --expr "*) exit 1; esac',
   Lix: `lock=\${MICROVM_FLAKE#path:}/flake.lock previous=
 for word; do [ "$previous" != --reference-lock-file ] || lock=$word; previous=$word; done
 case "$*" in *--override-input*)
