@@ -147,14 +147,11 @@ export function cluster(all: readonly NewHost[], storage?: StorageKind): Vm[] | 
 const isLargeWorker = ({ kind, memoryMiB }: Vm): boolean =>
   kind === "worker" && memoryMiB >= CEPH_WORKER_MIB;
 
-/**
- * The smallest controller has little room for add-ons. It is proposed only where a larger one would
- * cost a VM, and never beside a worker that is large enough for Ceph.
- */
+/** If a worker can be large enough for Ceph, the controllers must be large enough for it too. */
 function members(hosts: readonly NewHost[], allowsCeph: boolean): Vm[] | undefined {
-  const tight = membersWith(hosts, SIZES.controller.least.memoryMiB, true);
-  const roomy = membersWith(hosts, CEPH_CONTROLLER_MIB, allowsCeph);
-  return tight?.some(isLargeWorker) === true || roomy?.length === tight?.length ? roomy : tight;
+  const vms = membersWith(hosts, SIZES.controller.least.memoryMiB, true);
+  if (vms?.some(isLargeWorker) !== true) return vms;
+  return membersWith(hosts, CEPH_CONTROLLER_MIB, allowsCeph);
 }
 
 /** The controllers and the workers. `leastMiB`: the least memory of a controller. */
@@ -165,11 +162,12 @@ function membersWith(
 ): Vm[] | undefined {
   const able = hosts
     .filter((host) => fits("controller", shareOf(host)) && shareOf(host).memoryMiB >= leastMiB)
-    .map((host) => ({ host, vms: controllerOn(host, leastMiB, allowsCeph) }));
-  // A controller goes first where it does not displace a worker.
+    .map((host) => ({ host, vms: roomyControllerOn(host, leastMiB, allowsCeph) }));
+  // A controller goes first where it does not displace a worker, and then where it has room.
   const cost = ({ host, vms }: (typeof able)[number]): number =>
     oneOn(host, "worker").length + 1 - vms.length;
-  able.sort((a, b) => cost(a) - cost(b));
+  const tight = ({ vms }: (typeof able)[number]): number => vms.filter(isTightController).length;
+  able.sort((a, b) => cost(a) - cost(b) || tight(a) - tight(b));
   // A copy need not survive the failure of a host.
   return (hosts[0]?.copies === undefined ? [3, 1] : [1])
     .filter((count) => count <= able.length)
@@ -181,6 +179,17 @@ function membersWith(
       ),
     )
     .find((vms) => vms.some(({ kind }) => kind === "worker"));
+}
+
+const isTightController = ({ kind, memoryMiB }: Vm): boolean =>
+  kind === "controller" && memoryMiB < CEPH_CONTROLLER_MIB;
+
+/** Gives the controller room for add-ons, unless the host lacks it or would lose its worker. */
+function roomyControllerOn(host: NewHost, leastMiB: number, allowsCeph: boolean): Vm[] {
+  const tight = controllerOn(host, leastMiB, allowsCeph);
+  const roomy = controllerOn(host, CEPH_CONTROLLER_MIB, allowsCeph);
+  const hasRoom = shareOf(host).memoryMiB >= CEPH_CONTROLLER_MIB;
+  return hasRoom && roomy.length === tight.length ? roomy : tight;
 }
 
 /** A controller, and a worker if one fits beside it. */

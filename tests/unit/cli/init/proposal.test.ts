@@ -226,6 +226,12 @@ describe("the cluster", () => {
     },
   );
 
+  test("has a controller of 1 GiB only on the host that needs the rest for its worker", () => {
+    const hosts = [3.5, 5, 5].map((size, index) => hostOf(index + 1, memory(size)));
+    const controllers = cluster(hosts)?.filter(({ kind }) => kind === "controller");
+    expect(controllers?.map(({ memoryMiB }) => memoryMiB)).toEqual([1024, 1536, 1536]);
+  });
+
   test("fits each host, and leaves it the memory that it uses", () => {
     const host = fc.tuple(
       fc.integer({ min: 1, max: 80 }),
