@@ -115,13 +115,15 @@ function verdictText(status: Status, terminal: Terminal): string {
     ...unreadHypervisors(status),
     ...(status.volumes?.unread === undefined ? [] : ["the volumes of claims"]),
   ];
-  if (unread.length > 0) return warn(`Not read: ${unread.join(", ")}. The rest is as recorded.`);
+  const lines =
+    unread.length === 0 ? [] : [`Not read: ${unread.join(", ")}. The rest is as recorded.`];
   const drained = status.members.find(({ state }) => ["drained", "draining"].includes(state));
   const host = status.vms.find(({ name }) => name === drained?.name)?.hypervisor;
   if (host !== undefined) {
     const what = drained?.state === "drained" ? "is drained" : "has an unfinished drain";
-    return warn(`${host} ${what}. To let pods return, run: pulumi-microvm undrain ${host}`);
+    lines.push(`${host} ${what}. To let pods return, run: pulumi-microvm undrain ${host}`);
   }
+  if (lines.length > 0) return lines.map(warn).join("\n");
   return terminal.paint("green", "Everything is as recorded.");
 }
 

@@ -389,4 +389,10 @@ test("a drained host does not pass as all is well", () => {
     members: [{ ...fine, name: "kw2", k0sVersion: "", role: "worker", state: "drained" }],
   };
   expect(statusText(status, makeStdioTerminal())).toMatch(/pulumi-microvm undrain hv2\S*$/);
+  const hypervisors = [{ name: "hv3", state: "in maintenance", reason: "", remedy: "" }];
+  const unread = {
+    ...status,
+    hypervisors: hypervisors.map((one) => ({ ...one, failedChecks: [] })),
+  };
+  expect(statusText(unread, makeStdioTerminal())).toMatch(/Not read: hv3.*\n.*undrain hv2/);
 });
