@@ -16,6 +16,7 @@ export interface Program {
   modifiedMs: number;
 }
 
+/** The first executable file of this name on `path`, with symbolic links resolved. */
 export function findProgram(name: string, path = process.env["PATH"] ?? ""): Program | undefined {
   for (const directory of path.split(delimiter)) {
     try {

@@ -286,6 +286,7 @@ export type SiteOutputs = Pick<
   "hypervisors" | "vms" | "cluster" | "kubeconfig" | "ownership"
 >;
 
+/** Picks the properties of a site that are stack outputs, and omits those that are not set. */
 export function siteOutputs({
   hypervisors,
   vms,

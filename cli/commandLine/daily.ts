@@ -58,9 +58,9 @@ export function addDailyCommands(program: Command, invocation: CliContext): void
     .option("-n, --lines <number>", "how many of the last lines", parsePositiveInt, 1000)
     .action(
       async (name: string, { follow = false, lines }: { follow?: boolean; lines: number }) => {
-        const { logs } = await import("../commands/logs.js");
+        const { logsCommand } = await import("../commands/logs.js");
         end(
-          await logs({ ...terminal, print: (line) => plain.print(line) }, name, {
+          await logsCommand({ ...terminal, print: (line) => plain.print(line) }, name, {
             follow,
             lines,
             ...(await shared()),

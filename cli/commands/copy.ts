@@ -33,6 +33,7 @@ export interface CopyFlags extends StackFlags {
   kubeconfig?: string;
 }
 
+/** Leases a copy to `holder`, or renews its lease, and deploys the copy. */
 export async function copyUpCommand(terminal: Terminal, holder: string, flags: CopyFlags) {
   const { directory, unlock = false } = flags;
   const site = await siteFile(directory, flags.stack, undefined);

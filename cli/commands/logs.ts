@@ -22,7 +22,11 @@ export interface LogsFlags extends StackFlags {
   lines: number;
 }
 
-export async function logs(terminal: Terminal, name: string, flags: LogsFlags): Promise<ExitCode> {
+export async function logsCommand(
+  terminal: Terminal,
+  name: string,
+  flags: LogsFlags,
+): Promise<ExitCode> {
   const { config, host, vm } = await findMachineByName(terminal, flags, name);
   if (vm === undefined) {
     const remedy = `For its journal, run: pulumi-microvm ssh ${name} journalctl -b`;

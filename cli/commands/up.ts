@@ -122,6 +122,7 @@ async function printResult(
   );
 }
 
+/** Whether the plan already shows this message, as a warning or in its lines about Flux. */
 export function isMessageInPlan(
   { warnings, flux }: PreviewModel,
   { urn, text }: EngineDiagnostic,

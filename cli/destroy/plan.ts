@@ -38,6 +38,7 @@ const text = (value: unknown): string => (typeof value === "string" ? value : ""
 const isInTrash = (path: string): boolean =>
   path.startsWith(`${HOST_STATE_DIRECTORY}/trash/`) || /\.trash-\w+$/.test(path);
 
+/** The volumes that a destroy deletes: all that are neither retained nor on a forgotten host. */
 export function destroyedVolumes({ config, resources, declared = [] }: StackState): LostVolume[] {
   const retained = declared.filter(({ retainOnDelete }) => retainOnDelete).map(({ urn }) => urn);
   return resources.flatMap((resource) => {

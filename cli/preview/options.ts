@@ -22,6 +22,7 @@ const OWN_FILES = ["--save-plan", "--event-log"];
 /** Switches in one word, and the rest: `-yrp4` has `yr` and `p4`. */
 const SHORT_OPTIONS = /^-(?<switches>[defhjryQ]*)(?<rest>[a-zA-Z].*)?$/s;
 
+/** Drops the options that only another command of Pulumi accepts. Rejects reserved options. */
 export function optionsForCommand(command: PulumiSubcommand, options: readonly string[]): string[] {
   const words = options.flatMap(withLongNames);
   const kept: string[] = [];

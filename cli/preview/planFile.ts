@@ -34,6 +34,7 @@ export function parseSavedPlan(text: string, reader: SecretHidingReader): Planne
   );
 }
 
+/** Replaces the masked secrets in the new inputs of each step with the saved plan's values. */
 export function withPlannedSecrets(log: PulumiLog, planned: PlannedInputsByUrn): PulumiLog {
   const steps = log.steps.map((step) => {
     const known = planned.get(step.urn);

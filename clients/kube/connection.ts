@@ -142,6 +142,7 @@ function isBroken(error: unknown): boolean {
   return code === "ECONNRESET" || code === "EPIPE";
 }
 
+/** Makes the agent get its connections from `open` instead of opening sockets itself. */
 export function setAgentConnector(agent: HttpAgent, open: () => Promise<Duplex>): void {
   agent.createConnection = (_options, done) => {
     open().then(

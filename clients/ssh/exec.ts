@@ -69,6 +69,7 @@ export class ScriptNotSentError extends ProviderError {
   }
 }
 
+/** Starts the script loader on the host as root, through sudo if the login is another user. */
 export function openScriptChannel(name: string, client: Client, wait: Wait): Promise<SshChannel> {
   const command = client.user === "root" ? SCRIPT_LOADER : `exec sudo -n ${SCRIPT_LOADER.slice(5)}`;
   wait.doing = () => "opening a channel";

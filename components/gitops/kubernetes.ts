@@ -184,6 +184,7 @@ export function registerKubeObject(
   return Object.assign(muteRejections(object), { writers });
 }
 
+/** The `type` and `data` of an opaque Secret. The data is in base64, and secret for Pulumi. */
 export function kubeSecretData(
   values: pulumi.Input<Readonly<Record<string, pulumi.Input<string>>>>,
 ): object {

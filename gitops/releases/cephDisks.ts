@@ -126,6 +126,7 @@ interface StorageNode {
   entry: Json;
 }
 
+/** The nodes and devices that the chart's values give to Ceph, each with its path there. */
 export function cephStorageNodes(values: JsonMap): StorageNode[] {
   return listAt(values, ...STORAGE, "nodes").map((node, index) => {
     const path = [...STORAGE, "nodes", String(index)];

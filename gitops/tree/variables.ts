@@ -47,6 +47,7 @@ export async function lookUpPostBuildVars(
   return { variables, missing };
 }
 
+/** The ConfigMaps and Secrets from which a Kustomization takes its variables. */
 export function substituteSources(kustomization: JsonMap): (ObjectKey & { isOptional: boolean })[] {
   return listAt(kustomization, "spec", "postBuild", "substituteFrom").map((reference) => ({
     kind: textAt(reference, "kind"),

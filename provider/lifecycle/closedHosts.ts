@@ -43,6 +43,7 @@ export function isHostOffLimits(context: Context, inputs: WireMap): boolean {
   return closed(context, inputs) !== undefined;
 }
 
+/** Throws if the resource's host must not be contacted. `verb` is a participle: "removed". */
 export function refuseIfClosed(context: Context, inputs: WireMap, verb: string): void {
   const how = closed(context, inputs);
   if (how === undefined) return;

@@ -13,6 +13,7 @@ export type DrainRules = Pick<DrainConfig, "localStorage" | "unmanagedPods">;
 /** `wait`: the pod is already ending. `leave`: the drain ignores the pod. */
 export type PodDrainVerdict = "evict" | "wait" | "leave" | "local-storage" | "unmanaged";
 
+/** Decides what a drain does with a pod. `unmanaged` and `local-storage` are refusals. */
 export function podVerdict(pod: Pod, { localStorage, unmanagedPods }: DrainRules): PodDrainVerdict {
   if (pod.isFinished || pod.isMirror || pod.controller === "DaemonSet") return "leave";
   if (isNetworkProbePod(pod)) return "leave";

@@ -32,6 +32,7 @@ export function normalizeSize(text: string): string {
   return isCount(sizeMiB) && !isAmbiguous(text) ? formatSize(sizeMiB) : text;
 }
 
+/** Says why a text is not a valid size, and how to write it. Undefined if it is valid. */
 export function validateSize(text: string): FaultAndRemedy | undefined {
   if (parseSize(text) !== undefined) return undefined;
   const remedy = "write a number and MiB, GiB or TiB: 20GiB";
@@ -82,6 +83,7 @@ export function normalizeDuration(text: string): string {
   return isCount(seconds) ? `${seconds}s` : text;
 }
 
+/** Says why a text is not a valid duration, and how to write it. Undefined if it is valid. */
 export function validateDuration(text: string): FaultAndRemedy | undefined {
   if (parseDuration(text) !== undefined) return undefined;
   const remedy = "write a number and s, m or h: 90s";

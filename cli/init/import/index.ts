@@ -10,7 +10,7 @@ import { importedClusterKeys } from "./cluster";
 import { firewallNotes } from "./firewall";
 import { uplinkForImport } from "./networks";
 import { readCaFingerprint, readVms } from "./reading";
-import { importNotes, importText, stepsAfterImport, stepsBeforeImport } from "./report";
+import { importNotes, importTable, stepsAfterImport, stepsBeforeImport } from "./report";
 import { selectImportableVms, buildImportSite } from "./site";
 
 export interface InventoryImport {
@@ -62,7 +62,7 @@ export async function readImportedVms(
             ]
           : []),
       ];
-      return { plan, summary: importText(hosts, vms, plan.model), notesWith };
+      return { plan, summary: importTable(hosts, vms, plan.model), notesWith };
     },
     steps: (model) => ({
       before: stepsBeforeImport(vms, model, ca.failure),

@@ -19,6 +19,7 @@ export interface HostVmSurvey {
   firewall: readonly string[];
 }
 
+/** Surveys the inventory's VMs on one host, with their disk images and the host's firewall. */
 export async function readVms(host: NewHost, all: readonly InventoryVm[]): Promise<HostVmSurvey> {
   const own = all
     .filter(({ destination }) => destination === host.hop.destination)

@@ -13,7 +13,7 @@ import type { Imported } from "./vm";
 
 const inSite = (model: SiteModel, { name }: Imported) => model.vms.find((vm) => vm.name === name);
 
-export function importText(hosts: readonly NewHost[], vms: readonly Imported[], model: SiteModel) {
+export function importTable(hosts: readonly NewHost[], vms: readonly Imported[], model: SiteModel) {
   const lineOf = (vm: Imported): string => {
     const { ip, vcpu, memory } = vm.keys;
     const sizes = vm.volumes.map(({ name, keys }) => `, ${name} ${keys.size}`).join("");

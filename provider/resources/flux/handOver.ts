@@ -24,7 +24,13 @@ import { nodesExpectedDown } from "../member/view";
 import { applyFluxBootstrap, observeFluxBootstrap } from "./bootstrap";
 import { awaitFluxChildren } from "./children";
 import { fluxKubeApi, reportFlux, reportFluxAfterUp, describeFluxTrouble } from "./report";
-import { partsOf, fluxSyncApiPaths, readFluxSync, suspendedError, withFluxApiErrors } from "./sync";
+import {
+  fluxSyncParts,
+  fluxSyncApiPaths,
+  readFluxSync,
+  suspendedError,
+  withFluxApiErrors,
+} from "./sync";
 import type { SyncObjects } from "./sync";
 
 const LOOK_SECONDS = 60;
@@ -69,7 +75,7 @@ function refuseUnbuildable(wanted: Inputs, requestedAt: string, objects: SyncObj
   const root = objects.kustomization;
   if (root === undefined || root.spec["retryInterval"] !== undefined) return;
   if (whyUnready(root, requestedAt)?.startsWith("BuildFailed") !== true) return;
-  const [trouble] = fluxTroubles(indexFluxObjects(partsOf(wanted, objects)));
+  const [trouble] = fluxTroubles(indexFluxObjects(fluxSyncParts(wanted, objects)));
   if (trouble?.state !== "failing") return;
   throw new ProviderError("operation", describeFluxTrouble(trouble), trouble.remedy);
 }

@@ -49,7 +49,8 @@ export async function readFluxSync(api: ObjectApi, names: SyncNames): Promise<Sy
   return { gitRepository, kustomization };
 }
 
-export function partsOf({ namespace, ...names }: SyncNames, objects: SyncObjects): Part[] {
+/** Lists the GitRepository and the root Kustomization, if they exist, with kind and name. */
+export function fluxSyncParts({ namespace, ...names }: SyncNames, objects: SyncObjects): Part[] {
   const part = (kind: FluxKind, name: string, object: FluxObject | undefined): Part[] =>
     object ? [{ ...object, kind, metadata: { ...object.metadata, namespace, name } }] : [];
   return [
@@ -60,7 +61,7 @@ export function partsOf({ namespace, ...names }: SyncNames, objects: SyncObjects
 
 /** The error if the GitRepository or the root Kustomization is suspended. */
 export function suspendedError(wanted: SyncNames, objects: SyncObjects): ProviderError | undefined {
-  const suspended = partsOf(wanted, objects).filter(({ spec }) => spec.suspend);
+  const suspended = fluxSyncParts(wanted, objects).filter(({ spec }) => spec.suspend);
   if (suspended.length === 0) return undefined;
   const troubles = fluxTroubles(indexFluxObjects(suspended));
   // Suspended, they do not apply a commit that resumes them.

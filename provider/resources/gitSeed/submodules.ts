@@ -25,6 +25,7 @@ export async function isGitSeedComplete(server: GitServer, wanted: Inputs): Prom
   return (await server.webhooks(parseRepositoryName(repository), webhook.url)).length > 0;
 }
 
+/** Creates the repository of each submodule, and pushes its commit unless its branch exists. */
 export async function pushSubmodules(
   context: Context,
   { directory, submodules = [], isPublic }: Inputs,

@@ -101,6 +101,7 @@ export function orphanAsVm({ host, name }: Orphan, facts: HostFacts): WireMap {
   return { host, machineId: facts.machineId, name, runner, toplevel };
 }
 
+/** Builds the inputs with which `Volume` deletes an orphan. Size and label are placeholders. */
 export function orphanAsVolume({ host, name }: Orphan, facts: HostFacts): WireMap {
   const record = parseRecord(facts.records.get(`volumes/${name}`));
   const image = record?.image;

@@ -31,7 +31,7 @@ import { runningK0sVersion } from "./preview";
 import { isMinorUpgrade } from "./refusals";
 import { isReady, listedOf } from "./state";
 import type { Inputs } from "./state";
-import { changeVm, vmChangeEffect, findVm, hasChange, losesNode, pendingOf, secondsOf } from "./vm";
+import { changeVm, vmChangeEffect, findVm, hasChange, losesNode, vmChange, secondsOf } from "./vm";
 import { ensureRecentBackup } from "../member/upgradeBackup";
 import { requireRunnerOnHost } from "../vm/refusals";
 
@@ -70,7 +70,7 @@ export async function changeMember(
   requireRunnerOnHost(found.facts, found.wanted, { urn: found.owner });
   // `K0sCluster` has stopped it together with the API.
   const isOff = isApiStopped(context) && !found.state.running;
-  if (isOff || pendingOf(found) === "install") return changeVm(context, node, found);
+  if (isOff || vmChange(found) === "install") return changeVm(context, node, found);
   const cluster = context.pool.cluster();
   // A member that is down comes first. Its change makes nothing unavailable, and may repair it.
   const rank = (await isHealthy(context, cluster, node)) ? RANKS.healthy : RANKS.down;
@@ -237,7 +237,7 @@ async function awaitApi(context: Context, cluster: ClusterClient, node: Inputs):
  */
 export async function recordMember(context: Context, node: Inputs): Promise<boolean> {
   const found = await findVm(context, node);
-  if (found === undefined || pendingOf(found) !== "record") return false;
+  if (found === undefined || vmChange(found) !== "record") return false;
   await changeVm(context, node, { ...found, wanted: importedVmInputs(found.wanted, found.state) });
   return true;
 }

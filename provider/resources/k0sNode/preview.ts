@@ -18,7 +18,7 @@ import {
   refuseEarlyWorkerUpgrade,
 } from "./refusals";
 import type { Inputs, State } from "./state";
-import { effectOnMember, findVm, hasChange, isDrainedFirst, losesNode, pendingOf } from "./vm";
+import { effectOnMember, findVm, hasChange, isDrainedFirst, losesNode, vmChange } from "./vm";
 import { refuseHostDeclaredVm, refuseLossOfImage, refuseMissingShares } from "../vm/refusals";
 import { refuseVmConflicts } from "../vm/beforeStart";
 import { describeIdleK0s, isK0sIdle } from "../member/data";
@@ -35,7 +35,7 @@ export async function refuseMemberChange(
   refuseK0sDowngrade(node, await versionSeen(context, node));
   refuseHostDeclaredVm(found.facts, found.wanted, found.state);
   refuseLossOfImage(found.facts, found.wanted, found.state);
-  if (pendingOf(found) === "install" && found.state.running) {
+  if (vmChange(found) === "install" && found.state.running) {
     refuseRoleOnNextBoot(node, before);
     refuseUpgradeOnNextBoot(node, await runningK0sVersion(context, node, before));
   }

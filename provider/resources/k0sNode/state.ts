@@ -7,7 +7,7 @@ import { CORDON_ANNOTATION } from "../../rollout/drain";
 import { managedLabelsAndTaints } from "./labelsAndTaints";
 import { DRAINED, DRAINING_KEY, isMemberHealthy, isK0sMember } from "../../../clients/k0s/observed";
 import type { K0sState } from "../../../clients/k0s/observed";
-import { pendingOf } from "./vm";
+import { vmChange } from "./vm";
 import type { FoundMemberVm } from "./vm";
 
 export type { Inputs, State };
@@ -114,7 +114,7 @@ export function nodeVmOutputs(
 ): Pick<State, "pending" | "running" | "runner" | "stale"> {
   if (found === undefined) return { pending: "", running: true, runner: "", stale: false };
   const { running, runner, stale } = found.state;
-  return { pending: pendingOf(found), running, runner, stale };
+  return { pending: vmChange(found), running, runner, stale };
 }
 
 /** The status after an update, which does not end the drain of a hypervisor. */

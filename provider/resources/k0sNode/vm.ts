@@ -54,7 +54,8 @@ export async function findVm(context: Context, node: Inputs): Promise<FoundMembe
  */
 export type VmChange = "" | "record" | "finish" | "install" | "live" | "restart" | "start" | "stop";
 
-export function pendingOf({ wanted, state }: Pick<FoundMemberVm, "wanted" | "state">): VmChange {
+/** Decides which change the member's VM still needs. */
+export function vmChange({ wanted, state }: Pick<FoundMemberVm, "wanted" | "state">): VmChange {
   if (wanted.restartsNow === true) return state.running ? "restart" : "start";
   if (state.member !== wanted.member) return state.running ? "record" : "";
   // An imported VM does not change. If it does not run, it may be booting.
@@ -74,7 +75,7 @@ export function pendingOf({ wanted, state }: Pick<FoundMemberVm, "wanted" | "sta
 
 /** Whether `K0sNode` must change the VM. Until the VM has joined, `MicroVm` changes it. */
 export function hasChange(found: FoundMemberVm | undefined): found is FoundMemberVm {
-  return found !== undefined && !["", "record"].includes(pendingOf(found));
+  return found !== undefined && !["", "record"].includes(vmChange(found));
 }
 
 function isInstalled(wanted: VmSpec, state: VmState): boolean {
@@ -107,13 +108,14 @@ function restartsK0s({ system }: VmState, node: Inputs, before: Inputs | undefin
   return node.k0sUnit !== before.k0sUnit || node.k0sVersion !== before.k0sVersion;
 }
 
+/** Whether the member's node must be drained before the pending change of its VM. */
 export function isDrainedFirst(
   found: Pick<FoundMemberVm, "wanted" | "state">,
   node: Inputs,
   before: Inputs | undefined,
 ): boolean {
   const hasNode = isWorker(node.role) || losesNode(node, before);
-  if (!hasNode || pendingOf(found) === "install") return false;
+  if (!hasNode || vmChange(found) === "install") return false;
   return ["restart", "stop"].includes(vmChangeEffect(found, node, before));
 }
 
@@ -131,7 +133,7 @@ export function effectOnMember(
   node: Inputs,
   before: Inputs | undefined,
 ): MemberEffect {
-  if (pendingOf(found) === "install") return { restartsOnlyK0s: false, text: "" };
+  if (vmChange(found) === "install") return { restartsOnlyK0s: false, text: "" };
   const effect = vmChangeEffect(found, node, before);
   const restartsVm = decideVmEffect(found.wanted, found.state).effect === "restart";
   const isK0sOnly = effect === "restart" && !restartsVm;

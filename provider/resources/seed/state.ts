@@ -163,6 +163,7 @@ export function nextHelmStep(
   return isDone ? "nothing" : "upgrade";
 }
 
+/** Compares a Helm release with the inputs, and returns the `status` for the state of `Seed`. */
 export function seedReleaseStatus(wanted: Inputs, release: HelmState, hasNewKinds = false): string {
   switch (nextHelmStep(wanted, release, hasNewKinds)) {
     case "nothing":

@@ -72,6 +72,7 @@ export function isNamed(name: string, pattern: string): MaybeBoolean {
   return covers(name, pattern) ? undefined : false;
 }
 
+/** Whether the packet is certain to be dropped: every possible path from `start` drops it. */
 export function chainDropsPacket(chains: readonly Chain[], start: Chain, packet: Packet): boolean {
   const ofTable = new Map(
     chains.filter(({ table }) => table === start.table).map((one) => [one.name, one.rules]),

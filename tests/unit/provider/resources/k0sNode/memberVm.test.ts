@@ -4,7 +4,7 @@ import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
 import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
 import { ownPart, inputsLeftToK0sNode } from "../../../../../provider/resources/microVm/member";
 import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
-import { vmChangeEffect, pendingOf } from "../../../../../provider/resources/k0sNode/vm";
+import { vmChangeEffect, vmChange } from "../../../../../provider/resources/k0sNode/vm";
 import { activate } from "../../../../../provider/resources/vm/activation";
 import { decideVmEffect, explainVmChange } from "../../../../../provider/resources/vm/decision";
 import {
@@ -39,7 +39,7 @@ const STOPPED = { running: false, booted: "", system: "", bootedHardware: "" };
 test("the record that a VM has joined changes nothing else, also of an imported one", () => {
   const state = joined({ member: "", restart: "1", bootedHardware: "" });
   const wanted = site({ restart: "2", hardware: "i" });
-  expect(pendingOf({ wanted, state })).toBe("record");
+  expect(vmChange({ wanted, state })).toBe("record");
   const recorded = withInstalledSystem(wanted, state);
   expect(decideVmEffect(recorded, state).effect).toBe("nothing");
   expect(recorded).toMatchObject({ runner: state.runner, restart: "1", member: "production" });
@@ -61,8 +61,8 @@ test.each<[string, string[]]>([
 test("an imported VM needs nothing, whatever the site wants of it", () => {
   const wanted = site({ hardware: "i", restart: "2", running: false, bridge: "br0" });
   const state = joined({ bootedHardware: "", taps: ["missing"] });
-  expect(pendingOf({ wanted, state })).toBe("stop");
-  expect(pendingOf({ wanted: importedVmInputs(wanted, state), state })).toBe("");
+  expect(vmChange({ wanted, state })).toBe("stop");
+  expect(vmChange({ wanted: importedVmInputs(wanted, state), state })).toBe("");
 });
 
 test.each<[string, Partial<State>]>([
@@ -71,7 +71,7 @@ test.each<[string, Partial<State>]>([
   ["has an interrupted start", { status: "switching" }],
 ])("an imported VM that %s is left alone", (_, more) => {
   const state = joined(more);
-  expect(pendingOf({ wanted: importedVmInputs(site(), state), state })).toBe("");
+  expect(vmChange({ wanted: importedVmInputs(site(), state), state })).toBe("");
 });
 
 describe("MicroVm", () => {
@@ -172,7 +172,7 @@ describe("K0sNode", () => {
     ],
     ["has an interrupted change", {}, { ...AS_WANTED, status: "activating" }, "finish"],
   ])("a VM that %s", (_, input, state, pending) => {
-    expect(pendingOf({ wanted: site(input), state: joined(state) })).toBe(pending);
+    expect(vmChange({ wanted: site(input), state: joined(state) })).toBe(pending);
   });
 
   test("that does not run its installed system changes with its updatePolicy", () => {

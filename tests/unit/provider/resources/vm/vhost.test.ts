@@ -1,6 +1,6 @@
 /** vhost-net changes the runner, but neither the system nor the hash of the hardware. */
 import { microVmDrift } from "../../../../../provider/resources/microVm";
-import { pendingOf } from "../../../../../provider/resources/k0sNode/vm";
+import { vmChange } from "../../../../../provider/resources/k0sNode/vm";
 import {
   decideVmEffect,
   explainVmChange,
@@ -29,7 +29,7 @@ test.each([
 
 test("a member of a cluster only gets the runner", () => {
   const state = runningVm({ member: "lab" });
-  expect(pendingOf({ wanted: { ...wanted, member: "lab" }, state })).toBe("install");
+  expect(vmChange({ wanted: { ...wanted, member: "lab" }, state })).toBe("install");
 });
 
 test("a live switch leaves it for later, and a restart applies it", () => {
