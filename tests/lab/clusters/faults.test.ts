@@ -114,8 +114,9 @@ test("up takes no member down while a restart has the lock", async () => {
   const before = await bootId("w1");
   // The restart above has left the file of its lock.
   const lock = "/run/pulumi-microvm/locks/restart-*";
-  await on("hv1", `systemd-run --unit=restarting flock ${lock} sleep infinity`);
+  await on("hv1", `systemd-run --unit=restarting -E PATH="$PATH" flock ${lock} sleep infinity`);
   try {
+    await until("the lock is held", 60, () => on("hv1", `! flock -n -s ${lock} true`));
     await site.set({ ...current, "vms.w1.restart": "1" });
     expect(await failingUp()).toContain("w1 is not changed: a restart of this stack is running");
     expect(await bootId("w1")).toBe(before);
