@@ -30,6 +30,7 @@ import {
   program,
   pulumi,
   reboot,
+  until,
   up,
 } from "../lab";
 import { GOOD, SYSTEM } from "../ownSystem";
@@ -177,6 +178,10 @@ soakTest("a stop and a start go on after a kill at each step", async () => {
   await killedAt("w2", "ending the containers");
   await killedAt("hv2", "stopping w2");
   await killedAt("hv1", "stopping c1");
+  // The host ends that step. The plugin `kubernetes` fails if the API goes during its refresh.
+  await until("c1 has stopped", 300, () =>
+    on("hv1", 'test -z "$(systemctl list-units -q microvm@c1.*)"'),
+  );
   await up();
   await expectOff();
   await expectNoChanges();
