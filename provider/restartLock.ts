@@ -19,7 +19,7 @@ const OTHERS_MS = 2000;
 type Unlock = () => Promise<void>;
 
 /**
- * Runs the work under the lock. Throws at once if another process has it. `own`: connections for
+ * Runs the work under the lock. Throws if another process has it. `own`: connections for
  * the lock alone, because a host may allow only one session on each.
  */
 export async function withRestartLock<T>(
@@ -42,7 +42,8 @@ export async function withRestartLock<T>(
 
 /**
  * Throws while another process runs `restart`. Call it in the step that takes a member down: the
- * state then shows that step, and `restart` reads the state after it has taken the lock.
+ * state then shows that step, and `restart` reads the state after it has taken the lock. It ignores
+ * a pending creation there, which can be left from an old run.
  */
 export async function refuseDuringRestart(context: Context, name: string): Promise<void> {
   if (context.isRestart === true || !(await isRestartRunning(context))) return;
@@ -54,8 +55,9 @@ export async function refuseDuringRestart(context: Context, name: string): Promi
 }
 
 /**
- * One answer is enough, because the lock is on each host that `restart` has reached. The others get
- * a moment more. Throws if none can tell, unless all are off.
+ * Asks the hosts of the controllers for the lock. One answer is enough, because the lock is on each
+ * host that `restart` has reached. The others get a moment more. Throws if none can tell. If all
+ * are unreachable, it returns false: no API answers then, and the gate decides.
  */
 async function isRestartRunning(context: Context): Promise<boolean> {
   let isRunning = false;

@@ -39,7 +39,8 @@ const PREFIX = { controller: "kc", worker: "kw", vm: "vm" };
 export const CEPH_WORKER_MIB = 6 * MIB_PER_GIB;
 /**
  * What a controller needs in a cluster with Ceph. With the charts of Rook, etcd and the control
- * plane alone use 838 MiB. k0s, NixOS and its root file system need more.
+ * plane alone use 838 MiB. k0s, NixOS and its root file system need more. Other controllers get
+ * this much too if their host has it.
  */
 export const CEPH_CONTROLLER_MIB = 1.5 * MIB_PER_GIB;
 /** The least that a first stack leaves for the controller and the worker of a second one. */
