@@ -32,7 +32,7 @@ export interface ObservedReleases {
 /** The part of ClusterClient that add-ons use. */
 export type AddOnClusterAccess = Pick<
   ClusterClient,
-  "config" | "identity" | "objects" | "request" | "stream"
+  "config" | "identity" | "objects" | "imagePulls" | "request" | "stream"
 >;
 
 export class ClusterHelmReleases {

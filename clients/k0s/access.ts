@@ -22,6 +22,8 @@ import type { HttpAnswer, KubeApiRequest, KubeApiEndpoint, KubeCert } from "../k
 import { KubeClient } from "../kube/client";
 import type { KubeApi } from "../kube/client";
 import { KubeApiFailover } from "../kube/controllers";
+import { ImagePullWatcher } from "../kube/imagePulls";
+import type { ImagePull } from "../kube/imagePulls";
 import { listEtcdMembers, listNodes } from "../kube/lists";
 import { KubeRestClient } from "../kube/objectClient";
 import type { ObjectApi } from "../kube/objectClient";
@@ -55,6 +57,7 @@ interface Opened extends FoundApiIdentity {
 export class ClusterClient {
   private readonly opened: SharedTask<Opened>;
   private readonly seen: SharedTask<K0sState>;
+  private readonly pulls: ImagePullWatcher;
   /** When the latest observation began, in milliseconds since the epoch. */
   private lookedAt = 0;
   private caFingerprint: string | undefined;
@@ -69,6 +72,7 @@ export class ClusterClient {
       silences.run("identity", () => this.open(callFromWait(wait))),
     );
     this.seen = new SharedTask(name, LOOK_MS, (wait) => this.look(callFromWait(wait)));
+    this.pulls = new ImagePullWatcher(name, (limits) => this.objects(limits));
   }
 
   /**
@@ -121,6 +125,11 @@ export class ClusterClient {
   /** Objects of any kind, with the limits of this call. */
   objects(call: Limits): ObjectApi {
     return new KubeRestClient(this, call);
+  }
+
+  /** The images that the nodes pull, or cannot pull. Concurrent callers share one read. */
+  imagePulls(call: Limits): Promise<ImagePull[]> {
+    return this.pulls.imagePulls(call);
   }
 
   /** A TCP stream to the API of a controller that answers. */

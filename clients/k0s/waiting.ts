@@ -2,6 +2,7 @@
 import { ProviderError, hasReason, isConnectionLost, isUnanswered } from "../../base/errors";
 import type { Call } from "../host/operation";
 import { PollAgain, Wait, poll } from "../../base/wait";
+import { PodWaitLimit } from "../kube/podWaitLimit";
 import type { ClusterClient } from "./access";
 import type { K0sState } from "./observed";
 import type { RetryAttempt } from "../../base/wait";
@@ -25,6 +26,8 @@ export interface ClusterWaitOptions {
   name: string;
   what: string;
   seconds: number;
+  /** The wait is for pods of this node, so the time of image pulls does not count. */
+  podsOf?: string;
   until: (observed: K0sState) => boolean;
   /** Called each time that `until` returns false. */
   act?: (observed: K0sState) => Promise<void>;
@@ -40,16 +43,19 @@ export interface ClusterWaitOptions {
  */
 export async function awaitClusterState(
   call: Call,
-  cluster: Pick<ClusterClient, "observeAgain">,
-  { name, what, seconds, until, act, why, remedy, pollMs }: ClusterWaitOptions,
+  cluster: Pick<ClusterClient, "observeAgain" | "imagePulls">,
+  { name, what, seconds, podsOf, until, act, why, remedy, pollMs }: ClusterWaitOptions,
 ): Promise<K0sState> {
+  const limit = new PodWaitLimit(call, cluster, seconds);
+  let deadlineAfterSleep: number | undefined;
   const pace = {
     name,
     signal: call.signal,
-    deadline: Math.min(call.deadline, Date.now() + seconds * 1000),
+    get deadline(): number {
+      return deadlineAfterSleep ?? limit.deadline;
+    },
     pauseMs: pollMs ?? growingPollPause,
   };
-  let hasSlept = false;
   let last = "";
   return poll(pace, async ({ waitedMs }) => {
     try {
@@ -63,16 +69,17 @@ export async function awaitClusterState(
       if (!isOver && !isConnectionLost(error)) throw error;
       if (isConnectionLost(error)) last = error.what;
     }
-    if (!hasSlept && Date.now() - pace.deadline > AFTER_SLEEP_MS) {
-      hasSlept = true;
-      pace.deadline = Date.now() + AFTER_SLEEP_MS;
+    if (podsOf !== undefined) await limit.look();
+    if (Date.now() - pace.deadline > AFTER_SLEEP_MS) {
+      deadlineAfterSleep ??= Date.now() + AFTER_SLEEP_MS;
     }
+    const progress = limit.progress(({ node }) => node === podsOf);
     const suffix = last === "" ? "" : `: ${last}`;
     const took = Math.round(waitedMs() / 1000);
     const text = `${name}: timed out after ${took} s waiting until ${what}${suffix}`;
     return new PollAgain(
-      () => new ProviderError("deadline", text, remedy),
-      () => call.status(`waiting until ${what}, ${took} s${suffix}`),
+      () => new ProviderError("deadline", [text, ...limit.reasons()].join("\n  "), remedy),
+      () => call.status(`waiting until ${what}, ${took} s${progress}${suffix}`),
     );
   });
 }
@@ -81,20 +88,26 @@ const RETRY_MS = 2_000;
 
 /**
  * Repeats the work until its target answers. The work may have a shorter deadline than the call.
- * `doing`: a status text such as `waiting for the API`.
+ * `doing`: a status text such as `waiting for the API`. `limit`: if the target is a pod, it
+ * replaces the deadline of the call.
  */
 export async function retryUntilReachable<T>(
   call: Call,
-  { name, doing }: { name: string; doing: string },
+  { name, doing, limit }: { name: string; doing: string; limit?: PodWaitLimit },
   work: () => Promise<T>,
 ): Promise<T> {
-  const wait = new Wait(name, call);
+  const wait = new Wait(name, limit?.bind(call) ?? call);
   return poll({ signal: wait.signal, pauseMs: RETRY_MS, endsInPause: true }, () =>
-    work().catch((error: unknown) => {
+    work().catch(async (error: unknown) => {
       if (!isUnanswered(error)) throw error;
       wait.failed(doing, error);
       wait.remedy = error.remedy;
-      call.status(doing);
+      if (limit !== undefined) {
+        await limit.look();
+        wait.extend(limit.deadline);
+        wait.cause = [error.what, ...limit.reasons()].join("\n  ");
+      }
+      call.status(doing + (limit?.progress() ?? ""));
       return new PollAgain(() => wait.over());
     }),
   );

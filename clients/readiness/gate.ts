@@ -4,20 +4,20 @@
  */
 import { ApiFailure } from "../kube/failure";
 import { errorWithoutRemedy } from "../kube/noAnswer";
+import type { ImagePull } from "../kube/imagePulls";
+import type { PodWaitLimit } from "../kube/podWaitLimit";
 import type { ObjectApi } from "../kube/objectClient";
 import { growingPollPause } from "../k0s/waiting";
 import { ProviderError, hasReason, isConnectionLost } from "../../base/errors";
 import type { Call } from "../host/operation";
 import { PollAgain, cancelledError, poll } from "../../base/wait";
 import type { Limits } from "../../base/wait";
-import { findPendingPull, explainNotReady } from "./reasons";
+import { explainNotReady } from "./reasons";
 import type { NotReadySubject } from "./reasons";
 
 const LOOK_SECONDS = 60;
 /** Additional time to find the reasons after the gate has timed out. */
 const REASONS_SECONDS = 20;
-/** A long wait asks this often whether its pods wait for an image. */
-const IMAGE_SECONDS = 10;
 
 export interface Gate {
   /** The condition in words: `DaemonSet kube-system/cilium is ready`. */
@@ -37,7 +37,7 @@ export interface GateWaitOptions {
   /** For messages: `cilium`. */
   name: string;
   gates: readonly Gate[];
-  seconds: number;
+  limit: PodWaitLimit;
   remedy?: string;
   /** What the report names as failed: `cluster NAME`. */
   place?: string;
@@ -57,13 +57,12 @@ interface Closed {
 export async function awaitGates(
   call: Call,
   cluster: ObjectApiSource,
-  { name, gates, seconds, remedy, place, pollMs }: GateWaitOptions,
+  { name, gates, limit, remedy, place, pollMs }: GateWaitOptions,
 ): Promise<void> {
-  const deadline = Math.min(call.deadline, Date.now() + seconds * 1000);
-  const pace = { signal: call.signal, deadline, pauseMs: pollMs ?? growingPollPause };
+  const pace = limit.bind({ ...call, pauseMs: pollMs ?? growingPollPause });
   let closed: Closed[] = [];
-  let image: { pull: string | undefined; askedMs: number } = { pull: undefined, askedMs: 0 };
   await poll(pace, async ({ waitedMs }) => {
+    const { deadline } = limit;
     const limits = { ...call, deadline: Math.min(deadline, Date.now() + LOOK_SECONDS * 1000) };
     const waiting = closed.map(({ gate }) => gate);
     const others = gates.filter((gate) => !waiting.includes(gate));
@@ -74,24 +73,25 @@ export async function awaitGates(
     if (closed.length === 0) closed = await look(limits, cluster, others);
     if (call.signal.aborted) throw cancelledError(name);
     if (closed.length === 0) return;
+    await limit.look();
+    const about = closed.flatMap(({ unmet }) => unmet.about);
     const waited = (): number => Math.round(waitedMs() / 1000);
     const timedOut = async (): Promise<Error> => {
-      const about = closed.flatMap(({ unmet }) => unmet.about);
-      const lines = [...closed.map(lineOf), ...(await tryExplainNotReady(call, cluster, about))];
+      const reasons = [...(await tryExplainNotReady(call, cluster, about)), ...limit.reasons()];
+      const lines = [...closed.map(lineOf), ...new Set(reasons)];
       const text = [`${name}: timed out after ${waited()} s waiting until:`, ...lines].join("\n  ");
       return new ProviderError("deadline", text, remedy, place);
     };
-    return new PollAgain(timedOut, async () => {
-      if (waitedMs() - image.askedMs >= IMAGE_SECONDS * 1000) {
-        const about = closed.flatMap(({ unmet }) => unmet.about);
-        // Only the status line needs it.
-        const pull = await findPendingPull(cluster.objects(limits), about).catch(() => undefined);
-        image = { pull, askedMs: waitedMs() };
-      }
-      const awaited = image.pull ?? `until ${closed.map(lineOf).join("; ")}`;
-      call.status(`waiting, ${waited()} s: ${awaited}`);
+    return new PollAgain(timedOut, () => {
+      const progress = limit.progress((pull) => about.some((one) => hasPod(one, pull)));
+      call.status(`waiting, ${waited()} s${progress}: until ${closed.map(lineOf).join("; ")}`);
     });
   });
+}
+
+function hasPod(subject: NotReadySubject, { pod }: ImagePull): boolean {
+  if (subject.kind !== "pods" || subject.namespace !== pod.namespace) return false;
+  return Object.entries(subject.selector).every(([key, value]) => pod.labels[key] === value);
 }
 
 const lineOf = ({ gate, unmet }: Closed): string => `${gate.what}: ${unmet.why}`;

@@ -1,7 +1,7 @@
 /** Gates of the cluster itself: nodes, kinds, storage. */
 import { z } from "zod";
 import { plural } from "../../contract/plural";
-import { isConditionTrue, statusConditions } from "../kube/objectClient";
+import { isConditionTrue } from "../kube/objectClient";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
 import type { Gate, Unmet } from "./gate";
 
@@ -28,13 +28,6 @@ export async function countDown(objects: ObjectApi, names: ReadonlySet<string>):
   const nodes = await objects.list(NODES);
   return nodes.filter((node) => names.has(node.metadata.name) && !isConditionTrue(node, "Ready"))
     .length;
-}
-
-/** The names of the nodes whose kubelet has stopped reporting. */
-export async function listSilentNodes(objects: ObjectApi): Promise<string[]> {
-  const isSilent = (node: KubeObject): boolean =>
-    statusConditions(node).some(({ type, status }) => type === "Ready" && status === "Unknown");
-  return (await objects.list(NODES)).filter(isSilent).map(({ metadata }) => metadata.name);
 }
 
 /** Open if the API serves the CRD, for example `helmreleases.helm.toolkit.fluxcd.io`. */

@@ -2,11 +2,10 @@
 import { z } from "zod";
 import { isConditionTrue, statusConditions } from "../kube/objectClient";
 import type { KubeObject, ObjectApi, StatusCondition } from "../kube/objectClient";
-import { printable } from "../../base/printable";
+import { shortReason } from "../kube/podWaitLimit";
 
 const PODS = 3;
 const EVENTS = 5;
-const MAX_LENGTH = 300;
 
 /** An object whose state can explain why a workload is not ready. */
 export type NotReadySubject =
@@ -49,7 +48,6 @@ const event = z.object({
   type: z.string().default(""),
   reason: z.string().default(""),
   message: z.string().default(""),
-  involvedObject: z.object({ fieldPath: z.string().default("") }).prefault({}),
   lastTimestamp: z.string().nullish(),
   eventTime: z.string().nullish(),
 });
@@ -66,7 +64,7 @@ export async function explainNotReady(
         : reasonsOfObject(objects, subject.object),
     ),
   );
-  return [...new Set(found.flat())].map(safe);
+  return [...new Set(found.flat())].map(shortReason);
 }
 
 type Pods = Extract<NotReadySubject, { kind: "pods" }>;
@@ -87,23 +85,6 @@ async function reasonsOfPods(objects: ObjectApi, pods: Pods): Promise<string[]> 
   const unready = await unreadyPods(objects, pods);
   const reasons = await Promise.all(unready.map((one) => reasonsOfPod(objects, one)));
   return reasons.flat();
-}
-
-/** The kubelet's words for an image that one of the pods still waits for. Undefined: none does. */
-export async function findPendingPull(
-  objects: ObjectApi,
-  subjects: readonly NotReadySubject[],
-): Promise<string | undefined> {
-  for (const pods of subjects.filter((one) => one.kind === "pods").slice(0, PODS)) {
-    for (const one of await unreadyPods(objects, pods)) {
-      const events = await listEvents(objects, one);
-      const ofReason = (reason: string) => events.filter((it) => it.reason === reason);
-      const pulled = ofReason("Pulled").map(({ involvedObject }) => involvedObject.fieldPath);
-      const open = ofReason("Pulling").find((it) => !pulled.includes(it.involvedObject.fieldPath));
-      if (open !== undefined) return safe(open.message);
-    }
-  }
-  return undefined;
 }
 
 async function reasonsOfPod(objects: ObjectApi, object: KubeObject): Promise<string[]> {
@@ -188,9 +169,4 @@ async function eventsOf(
     .sort((a, b) => timeOf(b).localeCompare(timeOf(a)))
     .slice(0, EVENTS)
     .map(({ reason, message }) => `${of}: event ${reason}: ${message}`);
-}
-
-function safe(reason: string): string {
-  const text = printable(reason).trim().replace(/:\s*$/, "");
-  return text.length > MAX_LENGTH ? `${text.slice(0, MAX_LENGTH)}…` : text;
 }

@@ -12,6 +12,7 @@ import { ifNotFound, translating } from "../../clients/kube/failure";
 import type { KubeObject } from "../../clients/kube/objectClient";
 import { L2_POLICIES_PATH, POOLS, parseCiliumIpPool } from "../../clients/kube/servicePools";
 import type { LoadBalancerIpPool } from "../../clients/kube/servicePools";
+import { PodWaitLimit } from "../../clients/kube/podWaitLimit";
 import { awaitGates } from "../../clients/readiness/gate";
 import { crdEstablishedGate } from "../../clients/readiness/platform";
 import { hasIpInSpans } from "../../contract/addressSpans";
@@ -136,7 +137,7 @@ export const loadBalancerResource: ResourceDefinition<Inputs, State> = {
       await awaitGates(context, cluster, {
         name: NAME,
         gates: DEFINITIONS.map(crdEstablishedGate),
-        seconds: context.workSeconds,
+        limit: new PodWaitLimit(context, cluster, context.workSeconds),
         remedy: "Install Cilium with gitops.seeds.cilium, or check the log of cilium-operator.",
       });
       for (const object of objectsOf(wanted)) {

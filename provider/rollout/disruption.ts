@@ -269,6 +269,7 @@ export async function awaitDuties({
       name,
       what: "its pod network and its storage work again",
       seconds: call.workSeconds,
+      podsOf: hostName,
       ...(pollMs !== undefined && { pollMs }),
       until: ({ nodes }) => {
         const node = nodes.get(hostName);

@@ -23,7 +23,15 @@ const POLL_MS = 3_000;
 /** The part of ClusterClient that the steps of a member use. Tests replace it. */
 export type MemberAccess = Pick<
   ClusterClient,
-  "config" | "identity" | "api" | "observe" | "observeAgain" | "members" | "survivor" | "forget"
+  | "config"
+  | "identity"
+  | "api"
+  | "observe"
+  | "observeAgain"
+  | "members"
+  | "survivor"
+  | "forget"
+  | "imagePulls"
 >;
 
 /** `name`: the name of the VM. `hostName`: its name in Kubernetes and etcd. */

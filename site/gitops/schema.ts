@@ -135,7 +135,10 @@ export const SEED = {
       "Several releases, each with chart and, if necessary, namespace, releaseName and values. " +
         "They are installed in this order.",
     ),
-  timeout: durationKey("15m", "Time limit for the installation, until the add-on is ready."),
+  timeout: durationKey(
+    "15m",
+    "Time limit for the installation, until the add-on is ready. Image pulls do not count.",
+  ),
 };
 
 export const ROOK_CEPH = {

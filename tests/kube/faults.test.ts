@@ -15,7 +15,7 @@ import { limits, settle } from "./cluster";
 import { makeKind } from "./kinds";
 import { policy, refusingWebhook, webhook } from "./refusals";
 import type { Refusal } from "./refusals";
-import { Seeds, failed } from "./seeds";
+import { Seeds, bound, failed, until } from "./seeds";
 
 let seeds: Seeds;
 const servers: Server[] = [];
@@ -192,6 +192,7 @@ describe("Helm's part", () => {
 
 describe("pods that do not run", () => {
   const LIMIT_SECONDS = 12;
+  const JOBS = "/apis/batch/v1/namespaces/t/jobs";
   const gate = { workloads: true, nodes: false, crds: [], defaultStorageClass: false };
   const container = { name: "main", image: "example.com/demo" };
 
@@ -247,6 +248,42 @@ describe("pods that do not run", () => {
     expect(lines).toContain(reason);
     await settle(seeds.cluster, `/apis/apps/v1/namespaces/${name}/deployments/${name}`);
     expect(await again(name, error, news)).toMatchObject({ status: "deployed", revision: 1 });
+  });
+
+  test("a hook outlasts the time limit during a pull, until the pull fails", async () => {
+    await makeNamespace("t");
+    const creating = { ...pulling, state: { waiting: { reason: "ContainerCreating" } } };
+    await makePod("t", { containerStatuses: [creating] }, { nodeName: "kw1" });
+    const pod = "/api/v1/namespaces/t/pods/t-1";
+    const { uid } = (await seeds.cluster.objects.get(pod))?.metadata ?? {};
+    const fieldPath = "spec.containers{main}";
+    const involvedObject = { kind: "Pod", namespace: "t", name: "t-1", uid, fieldPath };
+    const report = (reason: string) => {
+      const event = { reason, involvedObject, count: 1, lastTimestamp: new Date().toISOString() };
+      const metadata = { name: reason.toLowerCase() };
+      return request("POST", "/api/v1/namespaces/t/events", { metadata, ...event });
+    };
+    await report("Pulling");
+    const lines: string[] = [];
+    const status = (line: string): void => void lines.push(line);
+    const context = { ...seeds.pass("t"), deadline: Infinity, status };
+    const news = seeds.wanted("t", { timeoutSeconds: 8 }, { hook: true });
+    const work = failed(bound.create(context, news, false));
+    // There are at most four looks within the limit.
+    const line = "installing chart demo 1.0.0, while kw1 pulls example.com/demo";
+    await until(() => Promise.resolve(lines.filter((one) => one === line).length > 4));
+    await until(async () => (await seeds.cluster.objects.list(JOBS)).length > 0);
+    await report("Failed");
+    await request("PATCH", `${pod}/status`, { status: { containerStatuses: [pulling] } });
+    const error = await work;
+    expect(error.message.split("\n  ").slice(0, 3)).toEqual([
+      "t: installing chart demo 1.0.0: timed out while running helm",
+      "the hook Job t/t-hook has not ended",
+      "pod t/t-1: container main: ImagePullBackOff: manifest unknown",
+    ]);
+    expect((await seeds.record("t", 1))?.status).toBe("failed");
+    await request("DELETE", pod);
+    expect(await again("t", error, seeds.wanted("t"))).toMatchObject({ status: "deployed" });
   });
 
   soakTest("a CephCluster is Ready without any OSD", async () => {

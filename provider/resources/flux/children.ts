@@ -3,10 +3,11 @@
  * exist, but they contain the add-ons and workloads. They belong to Flux, which retries failures,
  * so the wait never fails.
  */
-import { endsInTime } from "../../../base/wait";
+import { endsInTime, within } from "../../../base/wait";
 import { fluxTroubles } from "../../../clients/flux/health";
 import { readFlux, sourceTitle, fluxObjectTitle } from "../../../clients/flux/view";
 import type { FluxView, Part } from "../../../clients/flux/view";
+import { PodWaitLimit } from "../../../clients/kube/podWaitLimit";
 import { awaitGates } from "../../../clients/readiness/gate";
 import type { Gate } from "../../../clients/readiness/gate";
 import { capList } from "../../../contract/plural";
@@ -23,8 +24,13 @@ const parentOf = ({ metadata: { labels } }: Part): string | undefined =>
   `Kustomization ${labels[`${GROUP}/namespace`] ?? ""}/${labels[`${GROUP}/name`] ?? ""}`;
 
 /** Waits for the Kustomizations below the root Kustomization, whose title is `root`. */
-export async function awaitFluxChildren(context: Context, root: string): Promise<void> {
-  const wait = (seconds: number, isAwaited: (part: Part) => boolean): Promise<void> => {
+export async function awaitFluxChildren(
+  context: Context,
+  shared: PodWaitLimit,
+  root: string,
+): Promise<void> {
+  const cluster = context.pool.cluster();
+  const wait = (limit: PodWaitLimit, isAwaited: (part: Part) => boolean): Promise<void> => {
     const gate: Gate = {
       what: "Flux applies the tree",
       async look(api) {
@@ -33,10 +39,13 @@ export async function awaitFluxChildren(context: Context, root: string): Promise
         return left.length === 0 ? undefined : { why: capList(NAMED, left).join("; "), about: [] };
       },
     };
-    return awaitGates(context, context.pool.cluster(), { name: "Flux", gates: [gate], seconds });
+    return awaitGates(context, cluster, { name: "Flux", gates: [gate], limit });
   };
-  if (!(await endsInTime(wait(context.workSeconds, (part) => parentOf(part) === root)))) return;
-  await endsInTime(wait(NESTED_SECONDS, (part) => parentOf(part) !== undefined));
+  if (!(await endsInTime(wait(shared, (part) => parentOf(part) === root)))) return;
+  // Pulls do not extend this wait, because it only looks for early failures.
+  const deadline = Math.min(shared.deadline, within(context, NESTED_SECONDS).deadline);
+  const brief = new PodWaitLimit({ ...context, deadline }, cluster, NESTED_SECONDS);
+  await endsInTime(wait(brief, (part) => parentOf(part) !== undefined));
 }
 
 /** Empty also if waiting is useless: one has failed, or Flux works on none. Pure. */

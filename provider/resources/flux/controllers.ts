@@ -14,6 +14,7 @@ import { ProviderError, hasReason, isUnanswered, errorText } from "../../../base
 import { Applier, sortForApply, applyObjectSchema } from "../../../clients/kube/apply";
 import type { ObjectToApply } from "../../../clients/kube/apply";
 import { hasFluxInstance, instanceOf, fluxInstanceGate } from "../../../clients/flux/fluxInstance";
+import { PodWaitLimit } from "../../../clients/kube/podWaitLimit";
 import { awaitGates } from "../../../clients/readiness/gate";
 import { whyWorkloadNotReady, workloadGate } from "../../../clients/readiness/workloads";
 import { dryRunObjects } from "../../../clients/helm/dryRun";
@@ -245,7 +246,8 @@ async function converge(
   wanted: Inputs,
   recorded: State | undefined,
 ): Promise<State> {
-  const limits = within(context, context.workSeconds);
+  const limit = new PodWaitLimit(context, context.pool.cluster(), context.workSeconds);
+  const limits = limit.bind(context);
   const { inventory } = context.pool.releases();
   inventory.forget();
   const before = await look(context, limits, wanted, recorded);
@@ -267,7 +269,7 @@ async function converge(
     );
   }
   const awaited = objects.filter((one) => !isOfFlux || FLUX_CORE_PARTS.includes(one.metadata.name));
-  await whenAvailable(context, limits, wanted, awaited, isOperated);
+  await whenAvailable(context, limit, wanted, awaited, isOperated);
   const after = await look(context, limits, wanted);
   return after ?? { status: "not ready", owner: "pulumi", writers: {} };
 }
@@ -283,7 +285,7 @@ function owned(object: ObjectToApply, urn: string): ObjectToApply {
 
 async function whenAvailable(
   context: Context,
-  { deadline }: Limits,
+  limit: PodWaitLimit,
   wanted: Inputs,
   applied: readonly ObjectToApply[],
   isOperated: boolean,
@@ -295,7 +297,7 @@ async function whenAvailable(
   await awaitGates(context, context.pool.cluster(), {
     name: "Flux",
     gates: isOperated ? [...gates, fluxInstanceGate(wanted.namespace)] : gates,
-    seconds: Math.max(1, Math.floor((deadline - Date.now()) / 1000)),
+    limit,
     remedy: "Fix the reported problems, then run up again.",
     place: `cluster ${context.pool.cluster().config.name}`,
   });

@@ -12,6 +12,7 @@ import { REQUESTED_AT, commitIn, isRequested, whyUnready } from "../../../client
 import type { FluxObject } from "../../../clients/flux/fluxObjects";
 import { fluxTroubles } from "../../../clients/flux/health";
 import { readFlux, indexFluxObjects } from "../../../clients/flux/view";
+import { PodWaitLimit } from "../../../clients/kube/podWaitLimit";
 import { awaitGates } from "../../../clients/readiness/gate";
 import type { Gate } from "../../../clients/readiness/gate";
 import type { NotReadySubject } from "../../../clients/readiness/reasons";
@@ -81,20 +82,24 @@ function refuseUnbuildable(wanted: Inputs, requestedAt: string, objects: SyncObj
 }
 
 async function handOver(context: Context, wanted: Inputs): Promise<State> {
-  const limits = within(context, context.workSeconds);
   const cluster = context.pool.cluster();
+  const limit = new PodWaitLimit(context, cluster, context.workSeconds);
   refuseSuspended(wanted, await readFluxSync(cluster.objects(context), wanted));
-  await applyFluxBootstrap(limits, wanted);
+  await applyFluxBootstrap(limit.bind(context), wanted);
   await awaitGates(context, cluster, {
     name: "Flux",
     gates: [applied(wanted)],
-    seconds: context.workSeconds,
+    limit,
     remedy: "pulumi-microvm status shows what fails, with a remedy. Follow it, and run up.",
     place: `cluster ${cluster.config.name}`,
   });
   const objects = await readFluxSync(cluster.objects(context), wanted);
   // The children get the remaining time of the same limit.
-  await awaitFluxChildren(limits, `Kustomization ${wanted.namespace}/${wanted.kustomization}`);
+  await awaitFluxChildren(
+    context,
+    limit,
+    `Kustomization ${wanted.namespace}/${wanted.kustomization}`,
+  );
   await reportFluxAfterUp(context);
   const state = reached(context, wanted, objects);
   const { writers } = await observeFluxBootstrap(within(context, LOOK_SECONDS), wanted);

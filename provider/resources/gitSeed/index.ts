@@ -22,7 +22,7 @@ import {
   isGitServerDown,
   mayGitNodeBeDown,
   explainSkippedPush,
-  awaitGitServer,
+  withAwaitedGitServer,
   withNewOrOldPassword,
   withGitServer,
 } from "./server";
@@ -200,8 +200,7 @@ async function converge(
   if (before !== undefined && before.password !== password) {
     await changeGitPassword(context, wanted, before);
   }
-  return withGitServer(context, wanted, context.workSeconds, async (to) => {
-    await awaitGitServer(context, to);
+  return withAwaitedGitServer(context, wanted, async (to) => {
     await to.server.ensureRepository(to.repository, branch, wanted.isPublic);
     const limits = within(context, context.workSeconds);
     const head = await branchHead(to);

@@ -1,5 +1,6 @@
 /** The Git server in the cluster: the connection to it, and its node. */
 import { translating } from "../../../clients/kube/failure";
+import { MAX_PULL_SECONDS, PodWaitLimit } from "../../../clients/kube/podWaitLimit";
 import { retryUntilReachable } from "../../../clients/k0s/waiting";
 import { hasReason, isUnanswered } from "../../../base/errors";
 import type { ServerBranch } from "../../../clients/git/commits";
@@ -57,14 +58,22 @@ export async function withNewOrOldPassword<T>(
   }
 }
 
-/** Waits for the server. A new cluster has no konnectivity agent and no ready pod for a while. */
-export async function awaitGitServer(
+/**
+ * Waits for the server, and then runs the work with it. A new cluster has no konnectivity agent and
+ * no ready pod for a while.
+ */
+export function withAwaitedGitServer<T>(
   context: Context,
-  { server, repository }: ServerBranch,
-): Promise<void> {
-  const doing = `waiting for the Git server ${server.title}`;
-  const call = { ...context, ...within(context, context.workSeconds) };
-  await retryUntilReachable(call, { name: server.title, doing }, () => server.heads(repository));
+  wanted: Inputs,
+  work: (to: ServerBranch) => Promise<T>,
+): Promise<T> {
+  const limit = new PodWaitLimit(context, context.pool.cluster(), context.workSeconds);
+  return withGitServer(context, wanted, context.workSeconds + MAX_PULL_SECONDS, async (to) => {
+    const name = to.server.title;
+    const doing = `waiting for the Git server ${name}`;
+    await retryUntilReachable(context, { name, doing, limit }, () => branchHead(to));
+    return work(to);
+  });
 }
 
 /**
@@ -77,10 +86,7 @@ export async function changeGitPassword(
 ): Promise<void> {
   const former = { ...wanted, password: before.password };
   try {
-    await withGitServer(context, former, context.workSeconds, async (to) => {
-      await awaitGitServer(context, to);
-      await to.server.setPassword(wanted.password);
-    });
+    await withAwaitedGitServer(context, former, (to) => to.server.setPassword(wanted.password));
   } catch (error) {
     // The server has restarted since, or an interrupted run has changed the password already.
     if (!isRejected(error)) throw error;

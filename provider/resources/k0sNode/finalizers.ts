@@ -60,7 +60,7 @@ export function refuseNodeBeingDeleted(member: Named, observed: K0sState): void 
 
 interface Deleting {
   call: Call & { workSeconds: number };
-  cluster: Pick<MemberAccess, "observeAgain">;
+  cluster: Pick<MemberAccess, "observeAgain" | "imagePulls">;
   wanted: Named;
   pollMs?: number;
 }

@@ -281,6 +281,7 @@ function ready(
   return awaitClusterState(call, cluster, {
     ...awaiting(joining),
     ...(isVoter && { remedy: k0sLogRemedy(wanted.name) }),
+    ...(isWorker(wanted.role) && { podsOf: wanted.hostName }),
     what: isWorker(wanted.role) ? "its node is Ready" : "it votes in etcd",
     until: (observed) => (isReady(wanted, observed) && isNew(observed)) || givesUp(observed),
     why: (observed) => listedOf(wanted, observed).node?.notReady ?? "",
@@ -300,6 +301,7 @@ async function withPodNetwork(joining: ClusterJoinTask, observed: K0sState): Pro
   return awaitClusterState(call, cluster, {
     ...awaiting(joining),
     what: "Cilium's agent on its node is ready",
+    podsOf: wanted.hostName,
     until,
     remedy: "Read its log, repair it, and run up again. To find it: kubectl get pods -A -o wide",
   });

@@ -1,7 +1,8 @@
 /** Installs, upgrades, unlocks and restores the release of a seed, and waits for its gate. */
 import { ApiFailure, isConflict, translating } from "../../../clients/kube/failure";
-import { ProviderError, errorText } from "../../../base/errors";
+import { ProviderError, errorText, hasReason } from "../../../base/errors";
 import { Applier } from "../../../clients/kube/apply";
+import { PodWaitLimit } from "../../../clients/kube/podWaitLimit";
 import { awaitGates } from "../../../clients/readiness/gate";
 import type { Gate } from "../../../clients/readiness/gate";
 import {
@@ -24,8 +25,9 @@ import type { Manifest, Workload } from "../../../clients/helm/manifests";
 import { helmRecordPath, helmUnlockPatch } from "../../../clients/helm/release";
 import type { HelmState } from "../../../clients/helm/release";
 import { stackOwnerLabels } from "../../../clients/helm/ownership";
-import { within } from "../../../base/wait";
+import type { Limits } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
+import { helmTimeoutError } from "./hooks";
 import { leftOutText, refuseOmittingKinds } from "./kinds";
 import { observeSeed, helmSeedState, readWorkloadVersions, workloadsOfRelease } from "./look";
 import {
@@ -43,8 +45,10 @@ import { giteaVolumeRemedy } from "./giteaVolume";
 import { nodesExpectedDown } from "../member/view";
 import { describeRestoredObjects } from "../shared/addOns";
 
-/** Helm must time out before the call does. */
-const MARGIN_SECONDS = 10;
+/** A context whose deadline is that of the seed's time limit. */
+interface LimitedContext extends Context {
+  limit: PodWaitLimit;
+}
 
 /**
  * Names of field managers. The API removes a field only when no manager applies it any more. So a
@@ -138,7 +142,7 @@ async function tookWrites(
  * the OSDs, because Rook is Ready without any.
  */
 async function leftToFlux(
-  context: Context,
+  context: LimitedContext,
   wanted: Inputs,
   observed: SeenSeed,
   recorded: State | undefined,
@@ -161,9 +165,9 @@ async function takenMeanwhile(context: Context, wanted: Inputs, error: unknown):
   return now;
 }
 
-function limited(context: Context, { timeoutSeconds }: Inputs): Context {
-  const { deadline } = within(context, timeoutSeconds);
-  return { ...context, deadline: Math.min(deadline, context.deadline) };
+function limited(context: Context, { timeoutSeconds }: Inputs): LimitedContext {
+  const limit = new PodWaitLimit(context, context.pool.releases().cluster, timeoutSeconds);
+  return limit.bind({ ...context, limit });
 }
 
 /** The state after the gate has opened. */
@@ -182,7 +186,7 @@ const notListed = ({ releaseName }: Inputs): ProviderError =>
   new ProviderError("operation", `${releaseName}: the cluster lists no release`);
 
 async function take(
-  context: Context,
+  context: LimitedContext,
   wanted: Inputs,
   step: HelmSeedStep,
   release: HelmState | undefined,
@@ -206,7 +210,7 @@ async function take(
 
 /** `release`: the installed release, with fields that the upgrade may have to remove. */
 async function upgrade(
-  context: Context,
+  context: LimitedContext,
   wanted: Inputs,
   release: HelmState | undefined,
 ): Promise<void> {
@@ -241,8 +245,9 @@ export function seedHelmTarget(wanted: Inputs): HelmTarget {
   return { releaseName, namespace, chart: seedChart(wanted), needsLogin: login !== undefined };
 }
 
-function applying(context: Context, wanted: Inputs): HelmApplyOptions {
-  const left = Math.floor((context.deadline - Date.now()) / 1000) - MARGIN_SECONDS;
+/** Helm's own time limit cannot move, so it gets the longest. `runHelm` ends Helm earlier. */
+function applying(context: LimitedContext, wanted: Inputs): HelmApplyOptions {
+  const left = Math.ceil((context.limit.latest - Date.now()) / 1000);
   return {
     ...seedHelmTarget(wanted),
     labels: stackOwnerLabels(context.urn),
@@ -253,21 +258,33 @@ function applying(context: Context, wanted: Inputs): HelmApplyOptions {
 
 /** Leaves out objects whose kinds the cluster lacks. */
 async function runHelm(
-  context: Context,
+  context: LimitedContext,
   wanted: Inputs,
   verb: string,
   argsOf: (isRetry: boolean) => string[],
   installed: readonly Manifest[] = [],
 ): Promise<void> {
-  context.status(`${verb} chart ${chartText(seedChart(wanted))}`);
+  const { limit } = context;
+  const doing = `${verb} chart ${chartText(seedChart(wanted))}`;
   const releases = context.pool.releases();
+  const showStatus = (): void =>
+    context.status(doing + limit.progress(({ pod }) => pod.namespace === wanted.namespace));
   try {
     const { leftOut } = await leavingOut((kinds) => {
       refuseOmittingKinds(wanted, kinds, installed);
       const command = seedHelmCommand(context, wanted, verb, argsOf(kinds.length > 0));
-      return releases.helm.run(context, releases.cluster, { ...command, leftOut: kinds });
+      const run = (limits: Limits): Promise<string> =>
+        releases.helm.run({ ...context, ...limits }, releases.cluster, {
+          ...command,
+          leftOut: kinds,
+        });
+      return limit.supervise(run, showStatus);
     });
     if (leftOut.length > 0) context.log.warning(context.urn, leftOutText(wanted, leftOut));
+  } catch (error) {
+    const isEnded = hasReason(error, "cancelled") || hasReason(error, "deadline");
+    if (!isEnded || context.signal.aborted || Date.now() < limit.deadline) throw error;
+    throw await helmTimeoutError(context, wanted, doing, limit.reasons());
   } finally {
     releases.forget();
   }
@@ -316,13 +333,12 @@ async function unlock(context: Context, wanted: Inputs, release: HelmState): Pro
 }
 
 async function passGates(
-  context: Context,
+  context: LimitedContext,
   wanted: Inputs,
   gates: readonly Gate[],
   leftOut: readonly string[] = [],
 ): Promise<void> {
   if (gates.length === 0) return;
-  const seconds = Math.max(1, Math.floor((context.deadline - Date.now()) / 1000));
   const ofVolume = giteaVolumeRemedy(wanted);
   const ofKinds =
     leftOut.length === 0
@@ -333,7 +349,7 @@ async function passGates(
     awaitGates(context, context.pool.releases().cluster, {
       name: wanted.releaseName,
       gates,
-      seconds,
+      limit: context.limit,
       place: `cluster ${wanted.cluster}`,
       remedy: "Fix the reported problems, then run up again to continue." + ofVolume + ofKinds,
     }),

@@ -9,7 +9,7 @@ import type { Manifest } from "../../../clients/helm/manifests";
 import type { KubeObject } from "../../../clients/kube/objectClient";
 import { tryExplainNotReady } from "../../../clients/readiness/gate";
 import type { Unmet } from "../../../clients/readiness/gate";
-import { listSilentNodes } from "../../../clients/readiness/platform";
+import { listSilentNodes } from "../../../clients/kube/imagePulls";
 import { whyWorkloadNotReady } from "../../../clients/readiness/workloads";
 import { capList, shortList } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";

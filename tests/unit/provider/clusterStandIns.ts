@@ -9,6 +9,7 @@ import type { ObservedMember } from "../../../clients/k0s/members";
 import type { K0sState } from "../../../clients/k0s/observed";
 import { ProviderError } from "../../../base/errors";
 import type { Limits } from "../../../base/wait";
+import type { ImagePull } from "../../../clients/kube/imagePulls";
 import type { MemberAccess } from "../../../provider/rollout/gate";
 import { inputs } from "../../../contract/resources/k0sNode";
 import type { Inputs } from "../../../provider/resources/k0sNode/state";
@@ -206,6 +207,7 @@ export class ClusterStandIn implements MemberAccess {
   });
   readonly rollout = new MemberRollout(this.config, 0);
   pods: Pod[] = [];
+  pulls: ImagePull[] = [];
   /** Of the leases of kubelets. */
   renewals = 0;
   /** Called after each change. */
@@ -223,6 +225,7 @@ export class ClusterStandIn implements MemberAccess {
   members = () => Promise.resolve(this.healthy);
   survivor = () => Promise.resolve(this.controller);
   forget = () => undefined;
+  imagePulls = () => Promise.resolve(this.pulls);
   api = () => Promise.resolve(this.kube);
 
   readonly kube: KubeApi = {

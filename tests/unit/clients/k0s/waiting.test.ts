@@ -17,6 +17,7 @@ afterEach(() => jest.restoreAllMocks());
 function awaitReady(isReadyAfterwards: boolean): Promise<K0sState> {
   let looks = 0;
   const cluster = {
+    imagePulls: () => Promise.resolve([]),
     observeAgain: (): Promise<K0sState> => {
       looks += 1;
       now += looks === 1 ? HOUR_MS : 20_000;

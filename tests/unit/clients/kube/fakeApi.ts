@@ -1,6 +1,7 @@
 /** The API of a cluster in memory: objects by path, merge patches, applies, lists by label. */
 import type { HttpAnswer, KubeApiRequest } from "../../../../clients/kube/connection";
 import { parseKubeApiError } from "../../../../clients/kube/failure";
+import type { ImagePull } from "../../../../clients/kube/imagePulls";
 import { KubeRestClient } from "../../../../clients/kube/objectClient";
 import type { ObjectApi } from "../../../../clients/kube/objectClient";
 import type { Limits } from "../../../../base/wait";
@@ -10,6 +11,8 @@ export class FakeApi {
   readonly config = { name: "production" };
   readonly identity = () => Promise.resolve(identity);
   readonly objects_ = new Map<string, object>();
+  pulls: ImagePull[] = [];
+  readonly imagePulls = () => Promise.resolve(this.pulls);
   readonly requests: string[] = [];
   readonly bodies: unknown[] = [];
   /** Called before each answer, to change the objects. */

@@ -2,6 +2,7 @@
 import { ApiFailure } from "../../../../clients/kube/failure";
 import { parseKubeObject } from "../../../../clients/kube/objectClient";
 import type { KubeObject, ObjectApi } from "../../../../clients/kube/objectClient";
+import { PodWaitLimit } from "../../../../clients/kube/podWaitLimit";
 import { ProviderError } from "../../../../base/errors";
 import { awaitGates } from "../../../../clients/readiness/gate";
 import type { Gate } from "../../../../clients/readiness/gate";
@@ -144,14 +145,20 @@ describe("a wait for gates", () => {
   const closed = (what: string): Gate => {
     return { what, look: () => Promise.resolve({ why: "no", about: [] }) };
   };
-  const waiting = { name: "demo", seconds: 0.2, pollMs: 20 };
+  const limitOf = (seconds: number): PodWaitLimit =>
+    new PodWaitLimit(contextOf("urn"), { imagePulls: () => Promise.resolve([]) }, seconds);
+  const waiting = (seconds = 0.2) => ({ name: "demo", limit: limitOf(seconds), pollMs: 20 });
   const cluster = { objects: () => apiWith({}) };
 
   test("asks an open gate no more, and names all closed ones", async () => {
     let looks = 0;
     const open: Gate = { what: "open", look: () => Promise.resolve(void (looks += 1)) };
     const gates = [open, closed("first"), closed("second")];
-    const error = awaitGates(contextOf("urn"), cluster, { ...waiting, gates, remedy: "Mend it." });
+    const error = awaitGates(contextOf("urn"), cluster, {
+      ...waiting(),
+      gates,
+      remedy: "Mend it.",
+    });
     await expect(error).rejects.toThrow(/until:\n {2}first: no\n {2}second: no\n {2}Mend it\.$/);
     expect(looks).toBe(1);
   });
@@ -170,7 +177,7 @@ describe("a wait for gates", () => {
       },
     };
     const gates = [workloadGate({ kind: "DaemonSet", ...metadata, path }), nodes];
-    const work = awaitGates(contextOf("urn"), { objects }, { ...waiting, seconds: 2, gates });
+    const work = awaitGates(contextOf("urn"), { objects }, { ...waiting(2), gates });
     await expect(work).rejects.toThrow("0 of 2 pods are ready");
   });
 
@@ -187,38 +194,8 @@ describe("a wait for gates", () => {
       },
     });
     const gates = [workloadGate({ kind: "Deployment", ...metadata, path })];
-    const error = awaitGates(contextOf("urn"), { objects: () => objects }, { ...waiting, gates });
+    const error = awaitGates(contextOf("urn"), { objects: () => objects }, { ...waiting(), gates });
     await expect(error).rejects.toThrow(/\n {2}volume claim gitea\/data: Bound to pvc-1$/);
-  });
-
-  test("a long one says which image it waits for", async () => {
-    jest.useFakeTimers();
-    const metadata = { name: "gitea", namespace: "gitea", uid: "1" };
-    const path = "/apis/apps/v1/namespaces/gitea/deployments/gitea";
-    const event = (reason: string, fieldPath: string) => {
-      return { reason, message: `${reason} image "${fieldPath}"`, involvedObject: { fieldPath } };
-    };
-    const objects = apiWith({
-      [path]: { metadata, spec: {}, status: {} },
-      "/api/v1/namespaces/gitea/pods": { metadata },
-      "/api/v1/namespaces/gitea/events": [
-        event("Pulling", "a"),
-        event("Pulled", "a"),
-        event("Pulling", "b"),
-      ],
-    });
-    const status = jest.fn();
-    const gates = [workloadGate({ kind: "Deployment", ...metadata, path })];
-    const wait = { name: "demo", seconds: 20, pollMs: 6000, gates };
-    const call = { ...contextOf("urn"), deadline: Infinity, status };
-    const work = awaitGates(call, { objects: () => objects }, wait).catch(String);
-    await jest.advanceTimersByTimeAsync(20_000);
-    jest.useRealTimers();
-    await work;
-    expect(status.mock.calls.slice(1).flat()).toEqual([
-      "waiting, 6 s: until Deployment gitea/gitea is ready: 0 of 1 pods are ready, 0 updated",
-      'waiting, 12 s: Pulling image "b"',
-    ]);
   });
 
   test("goes on while the API does not answer", async () => {
@@ -234,7 +211,7 @@ describe("a wait for gates", () => {
         return failure === undefined ? Promise.resolve(undefined) : Promise.reject(failure);
       },
     };
-    await awaitGates(contextOf("urn"), cluster, { ...waiting, seconds: 30, gates: [gate] });
+    await awaitGates(contextOf("urn"), cluster, { ...waiting(30), gates: [gate] });
     expect(looks).toBe(3);
   });
 
@@ -250,7 +227,7 @@ describe("a wait for gates", () => {
           ? Promise.resolve({ why: "no OSD", about: [] })
           : Promise.reject(new ProviderError("deadline", "no answer")),
     };
-    const work = awaitGates(contextOf("urn"), cluster, { ...waiting, gates: [gate] });
+    const work = awaitGates(contextOf("urn"), cluster, { ...waiting(), gates: [gate] });
     await expect(work).rejects.toThrow(line);
   });
 
@@ -260,17 +237,17 @@ describe("a wait for gates", () => {
       what: "late",
       look: () => Promise.resolve(looks++ === 0 ? { why: "no", about: [] } : undefined),
     };
-    await awaitGates(contextOf("urn"), cluster, { name: "demo", seconds: 2, gates: [gate] });
+    await awaitGates(contextOf("urn"), cluster, { name: "demo", limit: limitOf(2), gates: [gate] });
     expect(looks).toBe(2);
   });
 
   test("ends at once with a refusal of the API, and when it is cancelled", async () => {
     const refused = new ApiFailure(403, "Forbidden", "not you");
     const gate: Gate = { what: "x", look: () => Promise.reject(refused) };
-    const work = awaitGates(contextOf("urn"), cluster, { ...waiting, gates: [gate] });
+    const work = awaitGates(contextOf("urn"), cluster, { ...waiting(), gates: [gate] });
     await expect(work).rejects.toBe(refused);
     const context = { ...contextOf("urn"), signal: AbortSignal.timeout(30) };
-    const never = awaitGates(context, cluster, { ...waiting, seconds: 60, gates: [closed("x")] });
+    const never = awaitGates(context, cluster, { ...waiting(60), gates: [closed("x")] });
     await expect(never).rejects.toMatchObject({ reason: "cancelled" });
   });
 });
