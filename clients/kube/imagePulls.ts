@@ -26,6 +26,8 @@ const LOOK_MS = 30_000;
  */
 const MAX_ATTEMPTS = 3;
 const FAILURES = ["ErrImagePull", "ImagePullBackOff"];
+/** With another reason, such as `CrashLoopBackOff`, a container has its image. */
+const BEFORE_START = ["", "ContainerCreating", "PodInitializing", ...FAILURES];
 
 /** A container that waits for its image. */
 export interface ImagePull {
@@ -132,6 +134,7 @@ function waitingContainers(object: KubeObject): WaitingContainer[] {
     const found = states.find((one) => one.name === name)?.state;
     if (found !== undefined && found.waiting === undefined) return [];
     const { reason = "", message = "" } = found?.waiting ?? {};
+    if (!BEFORE_START.includes(reason)) return [];
     return {
       key: `${pod.uid}/${name}`,
       pull: { pod, container: name, image, node: spec.nodeName },

@@ -62,6 +62,7 @@ test.each([
   ["began a pull", CREATING, [eventOf("Pulling", 1)], RUNNING],
   ["ended it in the same second", CREATING, [eventOf("Pulled", 1), eventOf("Pulling", 1)], []],
   ["runs, and its last event was dropped", { running: {} }, [eventOf("Pulling", 1)], []],
+  ["crashes", { waiting: { reason: "CrashLoopBackOff" } }, [eventOf("Pulling", 1)], []],
   ["failed before its status says so", CREATING, [eventOf("Pulling", 1), eventOf("Failed", 2)], []],
   ["backs off", BACK_OFF, [eventOf("Pulling", 1), eventOf("Failed", 2)], FAILING],
   ["tries a second time", BACK_OFF, [eventOf("Failed", 2), eventOf("Pulling", 12, 2)], RUNNING],
