@@ -4,6 +4,7 @@ import { plural } from "../../contract/plural";
 import { isConditionTrue } from "../kube/objectClient";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
 import type { Gate, Unmet } from "./gate";
+import type { NotReadySubject } from "./reasons";
 
 const NODES = "/api/v1/nodes";
 const DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class";
@@ -42,7 +43,7 @@ export const crdEstablishedGate = (name: string): Gate => ({
   },
 });
 
-const CLASSES = "/apis/storage.k8s.io/v1/storageclasses";
+export const STORAGE_CLASSES = "/apis/storage.k8s.io/v1/storageclasses";
 const isDefault = ({ metadata }: KubeObject): boolean =>
   metadata.annotations[DEFAULT_CLASS] === "true";
 
@@ -50,14 +51,14 @@ const isDefault = ({ metadata }: KubeObject): boolean =>
 export async function findDefaultStorageClass(objects: ObjectApi): Promise<KubeObject | undefined> {
   const created = ({ metadata }: KubeObject): number =>
     Date.parse(String(metadata["creationTimestamp"]));
-  const classes = (await objects.list(CLASSES)).filter(isDefault);
+  const classes = (await objects.list(STORAGE_CLASSES)).filter(isDefault);
   return classes.sort((a, b) => created(b) - created(a))[0];
 }
 
 export const storageClassGate: Gate = {
   what: "there is a default StorageClass",
   async look(objects) {
-    const classes = await objects.list(CLASSES);
+    const classes = await objects.list(STORAGE_CLASSES);
     if (classes.some(isDefault)) return undefined;
     const names = classes.map(({ metadata }) => metadata.name).join(", ");
     return { why: `the cluster has ${names === "" ? "none" : `only ${names}`}`, about: [] };
@@ -78,6 +79,19 @@ const ceph = z.object({
 /** Rook 1.16 may never record the generation of a changed CephCluster. */
 const STALE_MS = 120_000;
 
+/**
+ * The label `app` of the pods that Rook needs for a cluster, in the order in which they start. The
+ * message of the CephCluster names the current stage.
+ */
+const STAGES = [
+  "rook-ceph-operator",
+  "rook-ceph-detect-version",
+  "rook-ceph-mon",
+  "rook-ceph-mgr",
+  "rook-ceph-osd-prepare",
+  "rook-ceph-osd",
+];
+
 /** Open if Ceph has its OSDs and takes writes. A CephCluster can be Ready without either. */
 export function cephGate(namespace: string, name: string, osds: number, needsWrites = true): Gate {
   let staleSince: number | undefined;
@@ -86,11 +100,10 @@ export function cephGate(namespace: string, name: string, osds: number, needsWri
     async look(objects) {
       const object = await objects.get(`${ROOK}/${namespace}/cephclusters/${name}`);
       if (object === undefined) return { why: "it does not exist", about: [] };
-      const about = [
+      const about: NotReadySubject[] = [
         { kind: "object", object },
-        { kind: "pods", namespace, selector: { app: "rook-ceph-osd-prepare" } },
-        { kind: "pods", namespace, selector: { app: "rook-ceph-osd" } },
-      ] as const;
+        ...STAGES.map((app): NotReadySubject => ({ kind: "pods", namespace, selector: { app } })),
+      ];
       const status = ceph.parse(object.status ?? {});
       const phase = `it is ${status.phase}${status.message === "" ? "" : `: ${status.message}`}`;
       if (status.phase !== "Ready") return { why: phase, about };

@@ -52,14 +52,7 @@ export function whyWorkloadNotReady(object: KubeObject, down = 0): Unmet | undef
   const wanted = isDaemonSet ? status.desiredNumberScheduled : spec.replicas;
   const updated = isDaemonSet ? status.updatedNumberScheduled : status.updatedReplicas;
   const ready = isDaemonSet ? status.numberReady : status.readyReplicas;
-  const about: NotReadySubject[] = [
-    { kind: "object", object },
-    {
-      kind: "pods",
-      namespace: object.metadata.namespace,
-      selector: spec.selector.matchLabels,
-    },
-  ];
+  const about = workloadSubjects(object);
   if (status.observedGeneration < object.metadata.generation || wanted === undefined) {
     return { why: "its controller has not seen it yet", about };
   }
@@ -67,4 +60,13 @@ export function whyWorkloadNotReady(object: KubeObject, down = 0): Unmet | undef
   if (ready >= least && updated >= least) return undefined;
   const old = updated < wanted ? `, ${updated} updated` : "";
   return { why: `${ready} of ${wanted} pods are ready${old}`, about };
+}
+
+/** The workload and its pods. */
+export function workloadSubjects(object: KubeObject): NotReadySubject[] {
+  const { matchLabels: selector } = workload.parse(object).spec.selector;
+  return [
+    { kind: "object", object },
+    { kind: "pods", namespace: object.metadata.namespace, selector },
+  ];
 }

@@ -70,6 +70,7 @@ func runRook(ctx context.Context, _ []string) error {
 	}
 	go reconcileCeph(ctx, client, poolsPath, createPool)
 	go reconcileCeph(ctx, client, clustersPath, orchestrate)
+	go reconcileDrivers(ctx, client)
 	go eraseVolumes(ctx, client, eraseRbdVolume)
 	return provisionClaims(ctx, client, rbdVolume)
 }
@@ -150,6 +151,9 @@ func countDomains(ctx context.Context, client *kubeClient, namespace, domain str
 }
 
 func orchestrate(ctx context.Context, client *kubeClient, cluster *cephCluster) error {
+	if err := declareDrivers(ctx, client); err != nil {
+		return err
+	}
 	meta := cluster.Metadata
 	number := 0
 	for _, node := range cluster.Spec.Storage.Nodes {
@@ -161,8 +165,8 @@ func orchestrate(ctx context.Context, client *kubeClient, cluster *cephCluster) 
 		}
 		for range node.Devices {
 			path := "/apis/apps/v1/namespaces/" + meta.Namespace + "/deployments"
-			err := client.create(ctx, path, osd(cluster, node.Name, found.Metadata.Labels, number), nil)
-			if err != nil && !isStatus(err, http.StatusConflict) {
+			err := createOnce(ctx, client, path, osd(cluster, node.Name, found.Metadata.Labels, number))
+			if err != nil {
 				return err
 			}
 			number++

@@ -1,6 +1,7 @@
 /** Installs, upgrades, unlocks and restores the release of a seed, and waits for its gate. */
 import { ApiFailure, isConflict, translating } from "../../../clients/kube/failure";
 import { ProviderError, errorText, hasReason } from "../../../base/errors";
+import { list } from "../../../contract/plural";
 import { Applier } from "../../../clients/kube/apply";
 import { PodWaitLimit } from "../../../clients/kube/podWaitLimit";
 import { awaitGates } from "../../../clients/readiness/gate";
@@ -12,6 +13,7 @@ import {
   storageClassGate,
   nodesReadyGate,
 } from "../../../clients/readiness/platform";
+import { cephDriversGate, findCephDrivers } from "../../../clients/readiness/cephDrivers";
 import { workloadGate } from "../../../clients/readiness/workloads";
 import { chartText, helmInstallArgs, helmUpgradeArgs } from "../../../clients/helm/commands";
 import type { HelmApplyOptions, HelmTarget } from "../../../clients/helm/commands";
@@ -43,7 +45,7 @@ import type { Inputs, SeenSeed, State, HelmSeedStep } from "./state";
 import { withStorageClass } from "./storageClass";
 import { giteaVolumeRemedy } from "./giteaVolume";
 import { nodesExpectedDown } from "../member/view";
-import { describeRestoredObjects } from "../shared/addOns";
+import { describeRestoredObjects, warnLines } from "../shared/addOns";
 
 /** A context whose deadline is that of the seed's time limit. */
 interface LimitedContext extends Context {
@@ -139,7 +141,7 @@ async function tookWrites(
 
 /**
  * Leaves the release to Flux, which waits for the workloads itself. Only for Rook, this waits for
- * the OSDs, because Rook is Ready without any.
+ * the OSDs and the CSI drivers, because Rook is Ready without them.
  */
 async function leftToFlux(
   context: LimitedContext,
@@ -147,7 +149,9 @@ async function leftToFlux(
   observed: SeenSeed,
   recorded: State | undefined,
 ): Promise<State> {
-  if (recorded?.ready !== true) await passGates(context, wanted, cephGates(wanted.gate));
+  if (recorded?.ready !== true) {
+    await passGates(context, wanted, cephGates(wanted.gate, nodesExpectedDown(context)));
+  }
   return finished(context, wanted, observed, recorded);
 }
 
@@ -354,6 +358,28 @@ async function passGates(
       remedy: "Fix the reported problems, then run up again to continue." + ofVolume + ofKinds,
     }),
   );
+  await warnOfAbsentDrivers(context, wanted);
+}
+
+/** The gate does not wait for a CSI driver that the cluster lacks. */
+async function warnOfAbsentDrivers(context: Context, wanted: Inputs): Promise<void> {
+  const {
+    releaseName,
+    cluster,
+    gate: { cephCluster },
+  } = wanted;
+  if (cephCluster === undefined) return;
+  const objects = context.pool.releases().cluster.objects(context);
+  const drivers = await translating(releaseName, cluster, () =>
+    findCephDrivers(objects, cephCluster.namespace),
+  );
+  for (const { name, classes } of drivers.filter(({ plugins }) => plugins.length === 0)) {
+    warnLines(
+      context,
+      `${releaseName}: claims of ${list(classes)} get no volume: the CSI driver ${name} is missing`,
+      "Unless Flux installs it later, enable a driver of this name in the chart ceph-csi-drivers.",
+    );
+  }
 }
 
 /** The conditions that a release must meet to be ready. `stopped`: nodes that may be down. */
@@ -369,11 +395,16 @@ export function seedReadinessGates(
     ...crds.map(crdEstablishedGate),
     ...(nodes ? [nodesReadyGate(stopped)] : []),
     ...(needsClass ? [storageClassGate] : []),
-    ...cephGates(gate, needsWrites),
+    ...cephGates(gate, stopped, needsWrites),
   ];
 }
 
-function cephGates({ cephCluster }: Inputs["gate"], needsWrites = true): Gate[] {
+function cephGates(
+  { cephCluster }: Inputs["gate"],
+  stopped: ReadonlySet<string>,
+  needsWrites = true,
+): Gate[] {
   if (cephCluster === undefined) return [];
-  return [cephGate(cephCluster.namespace, cephCluster.name, cephCluster.osds, needsWrites)];
+  const { namespace, name, osds } = cephCluster;
+  return [cephGate(namespace, name, osds, needsWrites), cephDriversGate(namespace, stopped)];
 }

@@ -212,6 +212,10 @@ test("Flux has applied the whole tree, and what it installs runs", async () => {
   const phase = "-n rook-ceph get cephcluster -o jsonpath={.items[*].status.phase}";
   expect(await kubectl("c1", phase)).toBe("Ready");
   await kubectl("c1", "-n rook-ceph wait --for=condition=Available deploy/rook-ceph-osd-0");
+  const plugin = "daemonset rook-ceph.rbd.csi.ceph.com-nodeplugin";
+  expect(await kubectl("c1", `-n rook-ceph get ${plugin} -o jsonpath={.status.numberReady}`)).toBe(
+    "2",
+  );
   const agents = "-n kube-system get daemonset cilium -o jsonpath={.status.numberReady}";
   expect(await kubectl("c1", agents)).toBe("2");
 });

@@ -1,5 +1,5 @@
 apiVersion: v2
 name: ceph-csi-drivers
-description: In place of the real chart, for the lab. It has accounts, and no drivers.
+description: Names and kinds of the real chart, for the lab.
 type: application
 version: 1.0.4

@@ -12,6 +12,7 @@ import {
   storageClassGate,
   nodesReadyGate,
 } from "../../../../clients/readiness/platform";
+import { explainNotReady } from "../../../../clients/readiness/reasons";
 import { whyWorkloadNotReady, workloadGate } from "../../../../clients/readiness/workloads";
 import { contextOf } from "../../provider/context";
 
@@ -250,4 +251,25 @@ describe("a wait for gates", () => {
     const never = awaitGates(context, cluster, { ...waiting(60), gates: [closed("x")] });
     await expect(never).rejects.toMatchObject({ reason: "cancelled" });
   });
+});
+
+test.each([
+  ["Detecting Ceph version", "rook-ceph-detect-version"],
+  ["Configuring Ceph Mons", "rook-ceph-mon"],
+  ["Configuring Ceph Mgr(s)", "rook-ceph-mgr"],
+  ["Configuring Ceph OSDs", "rook-ceph-osd-prepare"],
+  ["Configuring Ceph OSDs", "rook-ceph-osd"],
+])("a Ceph that stays at '%s' is explained by the pod of %s", async (message, app) => {
+  const path = "/apis/ceph.rook.io/v1/namespaces/r/cephclusters/c";
+  const api = apiWith({ [path]: { status: { phase: "Progressing", message } } });
+  const unschedulable = { type: "PodScheduled", status: "False", reason: "Unschedulable" };
+  const conditions = [{ ...unschedulable, message: "Insufficient cpu" }];
+  const pod = parseKubeObject({ metadata: { name: app, namespace: "r" }, status: { conditions } });
+  api.list = (_path, query) =>
+    Promise.resolve(query?.["labelSelector"] === `app=${app}` ? [pod] : []);
+  const unmet = await cephGate("r", "c", 1).look(api);
+  expect(unmet?.why).toBe(`it is Progressing: ${message}`);
+  expect(await explainNotReady(api, unmet?.about ?? [])).toEqual([
+    `pod r/${app}: Unschedulable: Insufficient cpu`,
+  ]);
 });

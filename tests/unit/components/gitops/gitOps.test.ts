@@ -9,6 +9,9 @@ import { MockMonitor } from "@pulumi/pulumi/runtime/mocks";
 import { CHECKOUT_SPECIFIC_INPUTS } from "../../../../contract/checkouts";
 import { pulumiOwnedKeys } from "../../../../gitops/conflicts";
 import { kubeKey, shown } from "../../../../gitops/tree/objects";
+import { parseWorkloadTitle } from "../../../../clients/helm/manifests";
+import { inputs as seedInputs } from "../../../../contract/resources/seed";
+import { seedReadinessGates } from "../../../../provider/resources/seed/apply";
 import { rookValuesForK0s } from "../../../../gitops/releases/k0sValues";
 import { dig, isJsonMap, helmMerge } from "../../../../gitops/tree/json";
 import type { SiteGitOps } from "../../../../components/gitops/gitOps";
@@ -401,6 +404,18 @@ test("OpenEBS sends no analytics, and the job of Rook requests little", async ()
   expect(values).toHaveProperty("localpv-provisioner.analytics.enabled", false);
   const rook = rookValuesForK0s(release("rook-ceph-cluster", "rook-ceph").release);
   expect(rook).toHaveProperty("cephClusterSpec.resources.cmd-reporter.requests.cpu", "50m");
+});
+
+test("OpenEBS is ready only when its provisioner is", async () => {
+  const { find } = await registered(undefined, false, gitOps);
+  await until(() => find("Seed gitea-gitea") !== undefined);
+  const gate = seedInputs.shape.gate.parse(inputsOf(find("Seed openebs-openebs"))["gate"]);
+  const name = "openebs-localpv-provisioner";
+  const provisioner = parseWorkloadTitle(`Deployment openebs/${name}`);
+  expect(seedReadinessGates(gate, [provisioner]).map(({ what }) => what)).toEqual([
+    `Deployment openebs/${name} is ready`,
+    "there is a default StorageClass",
+  ]);
 });
 
 test("Gitea keeps its node if the hypervisor of that node is forgotten", async () => {

@@ -1,13 +1,15 @@
-{{- range $kind, $plural := dict "CephCluster" "cephclusters" "CephBlockPool" "cephblockpools" }}
+{{- $groups := dict "CephCluster" "ceph.rook.io" "CephBlockPool" "ceph.rook.io" "Driver" "csi.ceph.io" }}
+{{- range $kind, $group := $groups }}
+{{- $plural := printf "%ss" (lower $kind) }}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
-  name: {{ $plural }}.ceph.rook.io
+  name: {{ $plural }}.{{ $group }}
   annotations:
     helm.sh/resource-policy: keep
 spec:
-  group: ceph.rook.io
+  group: {{ $group }}
   scope: Namespaced
   names:
     kind: {{ $kind }}

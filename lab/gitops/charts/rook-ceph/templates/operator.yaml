@@ -20,7 +20,7 @@ kind: ClusterRole
 metadata:
   name: rook-ceph-global
 rules:
-  - apiGroups: [ceph.rook.io]
+  - apiGroups: [ceph.rook.io, csi.ceph.io]
     resources: ["*"]
     verbs: ["*"]
   - apiGroups: ["", storage.k8s.io]
@@ -30,7 +30,7 @@ rules:
     resources: [persistentvolumes]
     verbs: [create, delete, list, watch]
   - apiGroups: [apps]
-    resources: [deployments]
+    resources: [daemonsets, deployments]
     verbs: ["*"]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -72,6 +72,10 @@ spec:
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag }}"
           args: [ceph, operator]
           env:
+            {{- if semverCompare "<1.20.0-0" .Chart.Version }}
+            - name: ROOK_USE_CSI_OPERATOR
+              value: "true"
+            {{- end }}
             - name: POD_NAMESPACE
               valueFrom:
                 fieldRef:

@@ -142,6 +142,7 @@ test("a gate has what the site asks for, and the workloads of the release", asyn
     "all nodes are Ready",
     "there is a default StorageClass",
     "CephCluster rook-ceph/rook-ceph is Ready with 3 OSDs",
+    "the CSI drivers of Ceph are ready",
   ]);
 });
 

@@ -6,5 +6,12 @@ kind: ServiceAccount
 metadata:
   name: {{ .name | replace "." "-" }}-nodeplugin-sa
   namespace: {{ $.Release.Namespace }}
+---
+apiVersion: csi.ceph.io/v1
+kind: Driver
+metadata:
+  name: {{ .name }}
+  namespace: {{ $.Release.Namespace }}
+spec: {}
 {{- end }}
 {{- end }}
