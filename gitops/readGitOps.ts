@@ -8,6 +8,7 @@ import { readFluxBootstrap } from "./bootstrap/bootstrap";
 import type { FluxSetup } from "./bootstrap/bootstrap";
 import { findFluxWebhook, withGiteaValues } from "./bootstrap/gitServer";
 import { checkFluxCanDecrypt } from "./decryption";
+import { publicGiteaWarning } from "./bootstrap/publicGitea";
 import { fluxStartWarnings } from "./bootstrap/needs";
 import type { SiteTopology } from "./fit/facts";
 import type { FluxTreeReading } from "./forecast/versions";
@@ -146,6 +147,9 @@ export async function loadGitOps(
     for (const text of await fluxStartWarnings(context, gitOps, { path, bootstrap, mayHaveKey })) {
       warn(text);
     }
+    const gitea = seeds.seeds.find(({ name }) => name === "gitea")?.releases[0]?.release;
+    const exposed = publicGiteaWarning(sync?.source, gitea);
+    if (exposed !== undefined) warn(exposed);
     if (gitOps.flux !== undefined) {
       const sealed = checkFluxCanDecrypt(context, { ageKey: secrets.ageKey, bootstrap });
       faults.push(...sealed.faults);
