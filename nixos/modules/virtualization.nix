@@ -142,6 +142,11 @@ in
       };
       # Otherwise, logind tries to suspend again and again while the lid is closed.
       services.logind.settings.Login.HandleLidSwitch = mkDefault "ignore";
+      # NixOS does not reload logind when only its configuration changes.
+      systemd.services.systemd-logind = {
+        reloadIfChanged = true;
+        restartTriggers = [ config.services.logind.settings.Login.HandleLidSwitch ];
+      };
     })
 
     (optionalAttrs hasHost {

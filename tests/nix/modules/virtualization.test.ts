@@ -46,6 +46,14 @@ describe("virtualization", () => {
     });
   });
 
+  test("a switch reloads logind when the setting of the lid changes", () => {
+    const logind = (module: string): unknown =>
+      evaluate(`(t.virtualization [ ${module} ]).systemd.services.systemd-logind`);
+    expect(logind("")).toMatchObject({ reloadIfChanged: true, restartTriggers: ["ignore"] });
+    const locks = '{ services.logind.settings.Login.HandleLidSwitch = "lock"; }';
+    expect(logind(locks)).toMatchObject({ restartTriggers: ["lock"] });
+  });
+
   test("nested virtualization if it is requested", () => {
     expect(
       evaluate(
