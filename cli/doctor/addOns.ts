@@ -6,7 +6,7 @@ import { readConfigValue } from "../state/pulumi";
 import { localFinding } from "./finding";
 import type { DoctorFinding } from "./finding";
 import { checkMinVersion, toolVersion } from "./local";
-import { nixInstallCommand, installRemedy } from "./programs";
+import { installRemedy } from "./programs";
 
 /** The provider refuses older versions: clients/helm/helm.ts. */
 const OLDEST_HELM = [4];
@@ -18,8 +18,11 @@ export async function checkAddOnTools(
 ): Promise<DoctorFinding[]> {
   const configured = stack && (await readConfigValue({ directory, stack }, "helm"));
   const helm = await toolVersion(configured ?? "helm", "version", "--short");
+  const remedy = configured
+    ? `The stack names ${configured}. To use the one on PATH, run pulumi config rm helm.`
+    : installRemedy("kubernetes-helm");
   return [
-    ...checkMinVersion("Helm", helm, OLDEST_HELM, `Run: ${nixInstallCommand("kubernetes-helm")}`),
+    ...checkMinVersion("Helm", helm, OLDEST_HELM, remedy),
     ...(tree === undefined ? [] : await treeFindings(tree)),
   ];
 }

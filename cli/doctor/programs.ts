@@ -27,13 +27,18 @@ export const INSTALL_NIX_REMEDY =
   "Install it with: curl -fsSL https://nixos.org/nix/install | sh -s -- --daemon\n  " +
   "To upgrade it, run as root: nix upgrade-nix. On NixOS, upgrade the system instead.";
 
-/** Installs from nixos-unstable, because the user's release of nixpkgs may have Helm 3. */
-export const nixInstallCommand = (attribute: string): string =>
-  "nix --extra-experimental-features 'nix-command flakes' profile install " +
-  `'github:NixOS/nixpkgs/nixos-unstable#${attribute}'`;
+/**
+ * Starts a shell in which these packages of nixpkgs precede all other versions. In the user's
+ * profile, they would conflict with an older version, and `nix-env` refuses a profile that
+ * `nix profile` has changed. It uses nixos-unstable, because the user's release may have Helm 3.
+ */
+const nixShellCommand = (...attributes: string[]): string =>
+  "nix --extra-experimental-features 'nix-command flakes' shell " +
+  attributes.map((one) => `'github:NixOS/nixpkgs/nixos-unstable#${one}'`).join(" ");
 
-/** The remedy for a missing program, by its attribute in nixpkgs. */
-export const installRemedy = (attribute: string): string => `Run: ${nixInstallCommand(attribute)}`;
+/** The remedy for missing or old programs, by their attributes in nixpkgs. */
+export const installRemedy = (...attributes: string[]): string =>
+  `Work in the shell that this starts: ${nixShellCommand(...attributes)}`;
 
 /** A finding if the program is not on PATH. `use` completes "PROGRAM is not on PATH: ". */
 export function checkOnPath(program: string, attribute: string, use: string): DoctorFinding[] {

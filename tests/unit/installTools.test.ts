@@ -23,15 +23,15 @@ function writeProgram(path: string, script = ""): string {
   return dirname(file);
 }
 
-test("the command installs each tool, and then Pulumi without an edit of a startup file", () => {
+test("the command installs Pulumi without an edit of a startup file, and starts a shell", () => {
   writeProgram("bin/nix", `printf '%s\\n' "$@" >>log`);
   const bin = writeProgram("bin/curl", `echo 'echo "installer $*" >>log'`);
   const env = { HOME: home, PATH: `${bin}:${process.env["PATH"] ?? ""}` };
   execFileSync("bash", [], { input: command, cwd: home, env });
   const log = readFileSync(join(home, "log"), "utf8").trimEnd().split("\n");
-  expect(log.join(" ")).toContain("nix-command flakes profile install");
+  expect(log.join(" ")).toContain("nix-command flakes shell");
   expect(log.flatMap((word) => word.split("#").slice(1))).toEqual(TOOLS);
-  expect(log.at(-1)).toBe("installer --no-edit-path");
+  expect(log[0]).toBe("installer --no-edit-path");
 });
 
 test("the command has no unquoted character that zsh takes for a pattern", () => {

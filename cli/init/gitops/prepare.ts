@@ -5,7 +5,7 @@ import { findProgram } from "../../../base/programs";
 import { isEmptyYaml } from "../../../gitops/tree/noObjects";
 import { runGit } from "../../../base/git";
 import { outputOf } from "../../../base/process";
-import { nixInstallCommand } from "../../doctor/programs";
+import { installRemedy } from "../../doctor/programs";
 import { errorText, failUsage } from "../../errors";
 import { askYesNo } from "../../question";
 import { xdgConfigHome } from "../../state/passphrase";
@@ -52,7 +52,7 @@ export async function prepareGitOpsSetup(request: InitArgs): Promise<GitOpsSetup
   if (missing.length > 0) {
     failUsage(
       `--gitops needs ${missing.map(([name]) => name).join(" and ")} on PATH`,
-      `Run: ${missing.map(([, attribute]) => nixInstallCommand(attribute)).join(" && ")}`,
+      installRemedy(...missing.map(([, attribute]) => attribute)),
     );
   }
   const keyFile = join(xdgConfigHome(), "sops", "age", `${project}.agekey`);
@@ -98,7 +98,7 @@ async function checkGit(directory: string): Promise<string> {
 
 /** The program has the manifests built in, so it contacts neither a cluster nor a server. */
 async function exportFlux(): Promise<string> {
-  const remedy = `Install Flux 2.7 or newer: ${nixInstallCommand(PACKAGES.flux)}`;
+  const remedy = `Flux 2.7 or newer is required. ${installRemedy(PACKAGES.flux)}`;
   const text = await outputOf("flux", ["install", "--export"]).catch((error: unknown) =>
     failUsage(`flux install --export failed: ${errorText(error)}`, remedy),
   );

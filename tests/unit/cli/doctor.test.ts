@@ -48,6 +48,16 @@ test("add-ons need Helm 4", async () => {
   expect(await missing()).toEqual([]);
 });
 
+test("the remedy for an old Helm that the stack names is not another Helm on PATH", async () => {
+  program("old-helm", "echo v3.20.1+g1234567");
+  writeFileSync(place("Pulumi.yaml"), "name: site\n");
+  writeFileSync(place("config"), JSON.stringify({ "site:helm": { value: place("old-helm") } }));
+  writeFileSync(place("before"), `[ "$2" != get ] || exec echo '${place("old-helm")}'`);
+  const gitOps = { branch: "main", settings: {}, seeds: [] };
+  const [finding] = await checkAddOnTools(place(""), "prod", gitOps);
+  expect(finding?.remedy).toContain("pulumi config rm helm");
+});
+
 test("a tree needs kubectl, and sops if files of it are encrypted", async () => {
   const tree = place("tree");
   mkdirSync(tree);
