@@ -38,7 +38,7 @@ function withAnyRoom(key: string, value: unknown): unknown {
 }
 
 /** `test:lab` replays only the last release. tests/unit/releases opens the state of each one. */
-const RELEASES = byName(releasesWith("state.json"), ([release]) => release, ["003b1557"]);
+const RELEASES = byName(releasesWith("state.json"), ([release]) => release, ["03d7f450"]);
 
 describe.each(RELEASES)("the site of %s", (release, recording) => {
   let project: Project;
