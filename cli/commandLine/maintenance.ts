@@ -50,7 +50,8 @@ export function addMaintenanceCommands(
     .description("show what goes and what stays, ask, and remove the VMs and the cluster")
     .option("--erase", "also erase the volumes, each VM's /etc, and the backups")
     .option("--confirm <stack>", "the name of the stack, to skip the question")
-    .action(async (flags: { erase?: boolean; confirm?: string }) => {
+    .option("--recover-lock", "remove the lock that a killed job with this option has left")
+    .action(async (flags: { erase?: boolean; confirm?: string; recoverLock?: boolean }) => {
       const { destroyCommand } = await import("../commands/destroy.js");
       end(await destroyCommand(terminal, { erase: false, ...flags, ...(await shared()) }));
     });

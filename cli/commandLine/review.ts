@@ -3,6 +3,7 @@ import type { Command } from "commander";
 import type { ApplyFlags } from "../commands/apply";
 import type { DriftFlags } from "../commands/drift";
 import type { PreviewFlags } from "../commands/preview";
+import type { QueueFlags } from "../commands/queue";
 import { CliError, EXIT } from "../errors";
 import type { CliContext } from "./invocation";
 import { parsePositiveInt } from "./values";
@@ -34,6 +35,7 @@ export function addReviewCommands(
     .option("--hash <hash>", "hash of the reviewed plan; default: from the comment, or ask")
     .option("--pull-request <number>", "default: the one merged with the commit", parsePositiveInt)
     .option("--account <name>", "owner of the comment; default: the token's account")
+    .option("--recover-lock", "remove the lock that a killed job with this option has left")
     .action(async (options: string[], flags: Omit<ApplyFlags, "directory" | "stack">) => {
       const { applyCommand } = await import("../commands/apply.js");
       const { target, args } = await sharedWith(options);
@@ -56,9 +58,10 @@ export function addReviewCommands(
     .command("queue")
     .description("on Gitea or Forgejo, wait until earlier jobs of these workflows have ended")
     .argument("<workflows...>", "names of their files, including that of this job")
-    .action(async (workflows: string[]) => {
+    .option("--same-ref", "wait only for jobs of the same pull request or branch")
+    .action(async (workflows: string[], flags: QueueFlags) => {
       const { queue } = await import("../commands/queue.js");
-      end(await queue(terminal, workflows));
+      end(await queue(terminal, workflows, flags));
     });
 }
 

@@ -1,4 +1,6 @@
 /** `pulumi-microvm apply`: runs `pulumi up` if the plan has not changed since its review. */
+import { withJobLock } from "../copy/jobLock";
+import type { JobLockFlags, OnEngineStart } from "../copy/jobLock";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { fetchBranchHead } from "../forge/branch";
@@ -11,13 +13,12 @@ import { askToTakeOverVms, allowVmTakeover } from "../preview/takeover";
 import { urnLabel } from "../preview/urn";
 import { formatPlanSummary } from "../report/text";
 import { watchState } from "../state/pulumi";
-import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
 import { makePreviewReport } from "./preview";
 import type { Reported } from "./preview";
 import { applyPlan, endAfterFailedPreview, askToApplyPlan, isPlanEmpty } from "./up";
 
-export interface ApplyFlags extends StackFlags {
+export interface ApplyFlags extends JobLockFlags {
   /** The reviewed hash, instead of the one of a comment. */
   hash?: string;
   pullRequest?: number;
@@ -53,10 +54,19 @@ interface Reviewed {
   remedy: string;
 }
 
-export async function applyCommand(
+export function applyCommand(
   terminal: Terminal,
   flags: ApplyFlags,
   args: readonly string[],
+): Promise<ExitCode> {
+  return withJobLock(terminal, flags, (onStart) => applyReviewed(terminal, flags, args, onStart));
+}
+
+async function applyReviewed(
+  terminal: Terminal,
+  flags: ApplyFlags,
+  args: readonly string[],
+  onStart: OnEngineStart | undefined,
 ): Promise<ExitCode> {
   const requireSameState = await watchState(flags, "apply");
   if (flags.hash === undefined) await refuseOutdatedRun(terminal, flags.account);
@@ -79,7 +89,7 @@ export async function applyCommand(
   }
   if (takesOver) now.confirmation = allowVmTakeover(now.confirmation);
   await requireSameState();
-  return applyPlan(terminal, flags, args, now);
+  return applyPlan(terminal, flags, args, now, onStart);
 }
 
 /** True if nothing names a reviewed plan, and no workflow runs this command. */

@@ -5,6 +5,8 @@ import type { ConfirmedLosses } from "../../contract/confirmation";
 import type { DestroyRequest, HostData, StackHosts } from "../../provider/operations";
 import type { SiteModel } from "../../site/model";
 import type { ProtectedItems } from "../../site/protection";
+import { withJobLock } from "../copy/jobLock";
+import type { JobLockFlags, OnEngineStart } from "../copy/jobLock";
 import { confirmationOfDestroy } from "../destroy/confirmation";
 import { buildDestroyPlan, formatDestroyPlan, destroyLosesData } from "../destroy/plan";
 import { refuseProtected, refuseErasingSparedVms } from "../destroy/protected";
@@ -21,13 +23,21 @@ import { withStackHosts } from "../state/state";
 import type { StackFlags, StackState } from "../state/state";
 import type { Terminal } from "../terminal";
 
-export interface DestroyFlags extends StackFlags {
+export interface DestroyFlags extends JobLockFlags {
   erase: boolean;
   /** The name of the stack, to skip the question. */
   confirm?: string;
 }
 
-export async function destroyCommand(terminal: Terminal, flags: DestroyFlags): Promise<ExitCode> {
+export function destroyCommand(terminal: Terminal, flags: DestroyFlags): Promise<ExitCode> {
+  return withJobLock(terminal, flags, (onStart) => destroyStack(terminal, flags, onStart));
+}
+
+async function destroyStack(
+  terminal: Terminal,
+  flags: DestroyFlags,
+  onStart: OnEngineStart | undefined,
+): Promise<ExitCode> {
   const requireSameState = await watchState(flags, "destroy");
   return withStackHosts(terminal, flags, async (stackHosts, state) => {
     const { stack } = parseUrn(state.prefix);
@@ -57,7 +67,7 @@ export async function destroyCommand(terminal: Terminal, flags: DestroyFlags): P
         refuseErasingSparedVms(state, hosts, now);
       });
       stackHosts.signal.throwIfAborted();
-      if (hasResources) await runDestroy(terminal, flags, state, confirmation);
+      if (hasResources) await runDestroy(terminal, flags, state, confirmation, onStart);
       for (const data of toErase) await erase(terminal, stackHosts, data);
       terminal.print(terminal.paint("green", `${stack} is destroyed.`));
     } else terminal.print(`${stack} has nothing to destroy.`);
@@ -99,6 +109,7 @@ async function runDestroy(
   { directory, stack }: StackFlags,
   { declared = [] }: StackState,
   confirmation: ConfirmedLosses,
+  onStart: OnEngineStart | undefined,
 ): Promise<void> {
   const command = ["destroy", "--yes", "--skip-preview", "--suppress-outputs"];
   command.push("--non-interactive", "--color=never", ...stackOption(stack));
@@ -108,8 +119,12 @@ async function runDestroy(
     planned: declared.map(({ urn }) => urn),
     isKnown: ({ severity }) => severity === "info",
   };
-  const start = (args: string[], variables: NodeJS.ProcessEnv) =>
-    startPulumi([...command, ...args], { cwd: directory, env: { ...process.env, ...variables } });
+  const start = (args: string[], variables: NodeJS.ProcessEnv) => {
+    const env = { ...process.env, ...variables };
+    const started = startPulumi([...command, ...args], { cwd: directory, env });
+    onStart?.(started.child);
+    return started;
+  };
   const { code, stderr, hasRefused } = await runPulumiWithProgress(
     chooseProgressOutput(terminal),
     shown,

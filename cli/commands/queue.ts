@@ -13,10 +13,19 @@ import { PollAgain, poll } from "../../base/wait";
 
 const POLL_SECONDS = 10;
 
+export interface QueueFlags {
+  /** Jobs of other pull requests and branches may run at the same time. */
+  sameRef?: boolean;
+}
+
 /** Waits for the earlier jobs. Only the time limit of this job cuts the wait short. */
-export async function queue(terminal: Terminal, workflows: readonly string[]): Promise<ExitCode> {
+export async function queue(
+  terminal: Terminal,
+  workflows: readonly string[],
+  flags: QueueFlags,
+): Promise<ExitCode> {
   const run = giteaRunNumber(process.env);
-  await awaitEarlierCiJobs(openForge(process.env, undefined, terminal), run, workflows);
+  await awaitEarlierCiJobs(openForge(process.env, undefined, terminal), run, workflows, flags);
   return EXIT.done;
 }
 
@@ -25,11 +34,13 @@ export async function awaitEarlierCiJobs(
   forge: Forge,
   run: number,
   workflows: readonly string[],
+  { sameRef = false }: QueueFlags = {},
 ): Promise<void> {
   await poll({}, async () => {
     const running = await listRunningCiJobs(forge);
     const own = ownJob(running, run, workflows);
-    const earlier = running.find(
+    const rivals = sameRef ? running.filter(({ ref }) => ref === own.ref) : running;
+    const earlier = rivals.find(
       (job) => job.id < own.id && job.run !== run && workflows.includes(job.workflow),
     );
     if (earlier === undefined) return;

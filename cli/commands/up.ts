@@ -4,6 +4,7 @@ import { parseUrn } from "../../base/urn";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { list } from "../../contract/plural";
 import { hasUnconfirmedLoss } from "../confirmation";
+import type { OnEngineStart } from "../copy/jobLock";
 import { EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { problemsOfUp } from "../preview/build";
@@ -80,13 +81,15 @@ export async function applyPlan(
   flags: StackFlags,
   args: readonly string[],
   plan: Reported,
+  onStart?: OnEngineStart,
 ): Promise<ExitCode> {
   const { savedPlan, model, confirmation, leftOut } = plan;
   const { directory, stack } = flags;
   const isKnown = (message: EngineDiagnostic): boolean => isMessageInPlan(model, message);
   const planned = model.changes.map(({ urn }) => urn);
   const progress = followProgress(chooseProgressOutput(terminal), savedPlan, { isKnown, planned });
-  const recording = await runPulumiUp({ directory, stack, args, confirmation, leftOut }, progress);
+  const options = { directory, stack, args, confirmation, leftOut, onStart };
+  const recording = await runPulumiUp(options, progress);
   if (recording.exitCode === 0) {
     await printResult(terminal, flags, plan, leavesFluxFailing(recording.events));
     return EXIT.done;

@@ -5,6 +5,7 @@
  * Stacks are created and removed from a private project directory: in the checkout, `stack init`
  * would write a file, and `stack rm` would unselect the user's stack.
  */
+import type { ChildProcess } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
@@ -92,7 +93,7 @@ export class CopyStackBackend {
     private readonly settings: string,
     private readonly scratch: { cwd: string; env: NodeJS.ProcessEnv },
     /** Pulumi Cloud has no lock files. Its list of stacks tells whether an update runs. */
-    private readonly isCloud: boolean,
+    readonly isCloud: boolean,
   ) {}
 
   /**
@@ -257,8 +258,7 @@ export class CopyStackBackend {
         cwd: this.directory,
         env: { ...process.env, ...variables, ...env },
       });
-      engine = { hostName: hostname(), pid: started.child.pid ?? 0, timeMs: Date.now() };
-      recorded = this.record(engine);
+      ({ engine, recorded } = this.record(started.child));
       return started;
     };
     return poll(PACE, async () => {
@@ -274,20 +274,26 @@ export class CopyStackBackend {
   }
 
   /**
-   * Lets a later command recognize Pulumi's lock of this process, if this command is killed. Never
-   * rejects: without the record, that lock only stays until the user passes `--unlock`.
+   * Lets a later command recognize Pulumi's lock of this process, if this command is killed.
+   * `recorded` never rejects: without the record, that lock only stays until the user removes it.
    */
-  private record(engine: StackLockOwner): Promise<unknown> {
-    const value = JSON.stringify(engine);
+  record({ pid = 0 }: ChildProcess): { engine: StackLockOwner; recorded: Promise<unknown> } {
+    const engine = { hostName: hostname(), pid, timeMs: Date.now() };
     const locks = this.isCloud ? [] : [...this.heldLocks];
-    return Promise.allSettled(locks.map((lock) => this.setTag(lock, PULUMI_PROCESS_TAG, value)));
+    const writes = locks.map((lock) =>
+      this.setTag(lock, PULUMI_PROCESS_TAG, JSON.stringify(engine)),
+    );
+    return { engine, recorded: Promise.allSettled(writes) };
   }
 
-  /** Starts `pulumi` under the watchdogs, so that it cannot outlive this command's locks. */
+  /** Puts a process under the watchdogs, so that it cannot outlive this command's locks. */
+  watch({ pid }: ChildProcess): void {
+    if (pid !== undefined) for (const watchdog of this.watchdogs) watchdog.watch(pid);
+  }
+
   private start(args: string[], options: ProgramOptions): StartedProgram {
     const started = startPulumi(args, options);
-    const { pid } = started.child;
-    if (pid !== undefined) for (const watchdog of this.watchdogs) watchdog.watch(pid);
+    this.watch(started.child);
     return started;
   }
 

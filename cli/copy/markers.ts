@@ -34,6 +34,10 @@ export const copyLockName = (base: string, holder: string): string =>
 export const isHolderLockStack = (base: string, stack: string): boolean =>
   stack.startsWith(`${base}.lock.`);
 
+/** Whether this stack is a lock or a marker, and so no stack that a user means. */
+export const isLockOrMarker = (stack: string): boolean =>
+  /\.lock\.[\da-f]{16}$/.test(stack) || MARKER.test(stack);
+
 /** A unique name for the marker of this command, which tells others its lock and its machine. */
 export function newLockMarker(lock: string): string {
   const id = randomBytes(6).toString("hex");

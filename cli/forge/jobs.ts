@@ -10,6 +10,7 @@ const taskSchema = z.object({
   run_number: z.number(),
   /** The name of the workflow's file. */
   workflow_id: z.string(),
+  head_branch: z.string().optional(),
   status: z.string(),
   created_at: z.string(),
 });
@@ -23,6 +24,8 @@ export interface ForgeJob {
   run: number;
   /** `apply.yml`. */
   workflow: string;
+  /** `main`, or `#17` for a pull request. Undefined for all jobs if the forge does not tell. */
+  ref: string | undefined;
 }
 
 /** Bounds the search in a long history. The workflows of the template end after 6 hours. */
@@ -41,7 +44,12 @@ export async function listRunningCiJobs(forge: Forge): Promise<ForgeJob[]> {
   }
   return tasks
     .filter(({ status }) => status === "running")
-    .map(({ id, run_number: run, workflow_id: workflow }) => ({ id, run, workflow }));
+    .map(({ id, run_number: run, workflow_id: workflow, head_branch: ref }) => ({
+      id,
+      run,
+      workflow,
+      ref,
+    }));
 }
 
 /** The time between the starts of the last and the first task. */

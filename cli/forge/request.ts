@@ -110,7 +110,9 @@ const NOT_THE_API =
   "must pass requests to the API without a login page.";
 
 const REMEDY: Readonly<Record<number, string>> = {
-  401: "The token is invalid or expired: pass the workflow's own as GITHUB_TOKEN.",
+  401:
+    "The token of a job expires when the job is cancelled. If it was not cancelled, pass the " +
+    "workflow's own token as GITHUB_TOKEN.",
   403:
     "Give the job permissions: pull-requests: write for a comment, issues: write for drift, " +
     "actions: read for queue.",

@@ -29,6 +29,8 @@ interface RunOptions {
 interface UpOptions extends RunOptions {
   /** The losses that the run may cause. */
   confirmation: ConfirmedLosses;
+  /** Gets Pulumi's process as soon as it has started. */
+  onStart?: ((engine: ChildProcess) => void) | undefined;
 }
 
 /** Shows a run from its event log, until Pulumi has finished. */
@@ -72,6 +74,7 @@ async function record(
     confirmation,
     leftOut = [],
     onSilence,
+    onStart,
   }: RunOptions & Partial<UpOptions>,
   output: "discard" | "inherit" | "text",
   command: (planFile: string) => string[],
@@ -93,6 +96,7 @@ async function record(
     };
     const words = [...command(plan), ...log, ...args];
     const pulumi = startPulumi(words, { cwd: directory, env, output });
+    onStart?.(pulumi.child);
     forwardSignals(pulumi.child);
     await Promise.all([
       follow?.(events, pulumi.finished),

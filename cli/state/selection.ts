@@ -5,6 +5,7 @@ import { unlessThrown } from "../../contract/errors";
 import { list } from "../../contract/plural";
 import { findStackSiteFile } from "../../site/stack";
 import { setAdviceTarget } from "../advice";
+import { isLockOrMarker } from "../copy/markers";
 import { CliError, EXIT, errorText } from "../errors";
 import { PULUMI_NOT_LOGGED_IN } from "./access";
 import { pulumiStdout } from "./pulumi";
@@ -52,7 +53,9 @@ async function backendStacks(directory: string): Promise<string[]> {
   const args = ["stack", "ls", "--json", "--fully-qualify-stack-names"];
   const listed: unknown = JSON.parse(await pulumiStdout(directory, args));
   const stacks = z.array(z.object({ name: z.string() })).parse(listed);
-  return stacks.map(({ name }) => withoutDefaultOrganization(name));
+  return stacks
+    .map(({ name }) => withoutDefaultOrganization(name))
+    .filter((name) => !isLockOrMarker(name));
 }
 
 /**

@@ -47,6 +47,7 @@ export interface FakeTask {
   id: number;
   run_number: number;
   workflow_id: string;
+  head_branch?: string;
   status: string;
   created_at: string;
 }

@@ -102,6 +102,11 @@ test("a 403 with remaining requests is a missing permission", async () => {
   expect(waits).toEqual([]);
 });
 
+test("a 401 names the cancellation of the job as a cause", async () => {
+  server.failures = [401];
+  expect((await errorOf(write())).remedy).toContain("when the job is cancelled");
+});
+
 const PAGE = { status: 200, headers: { "content-type": "text/html" }, text: "<html>Sign in" };
 
 describe.each<[string, Failure, RegExp]>([

@@ -79,6 +79,12 @@ describe("the command", () => {
     expect((await run("queue", ...WORKFLOWS)).code).toBe(0);
   });
 
+  test("with --same-ref, it does not wait for another pull request", async () => {
+    start("copy.yml", 4).head_branch = "#16";
+    start("copy.yml", 5).head_branch = "#17";
+    expect((await run("queue", "--same-ref", "copy.yml")).code).toBe(0);
+  });
+
   test("fails if the run was cancelled", async () => {
     start("apply.yml", 5, "cancelled");
     expect((await run("queue", ...WORKFLOWS)).failure).toMatchObject({ exitCode: 1 });
