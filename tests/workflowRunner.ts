@@ -1,4 +1,7 @@
-/** Runs the shell steps of a workflow of the template, by the rules of GitHub's runner. */
+/**
+ * Runs the shell steps of a workflow of the template as GitHub's runner does, which the lab does
+ * not have. The scenario `cli/workflows` has the real runner of Gitea, which evaluates conditions.
+ */
 import { parse } from "yaml";
 import { z } from "zod";
 import { startProgram } from "../base/process";
@@ -11,24 +14,11 @@ const text = z.string().optional();
 const step = z.object({ id: text, if: text, run: text, env: variables });
 const schema = z.object({
   env: variables,
-  jobs: z.record(z.string(), z.object({ if: text, steps: z.array(step) })),
+  jobs: z.record(z.string(), z.object({ steps: z.array(step) })),
 });
 
-/** The values of expressions, such as `vars.NAME`. */
-export type Context = Record<string, string | string[]>;
-
-/** Knows only what the template uses. */
-function holds(condition: string, context: Context): boolean {
-  const valueOf = (word: string) => /^'(.*)'$/.exec(word)?.[1] ?? context[word] ?? "";
-  return condition.split(" && ").every((term) => {
-    if (term === "always()") return true;
-    const [, list, item = ""] = /^contains\((\S+), '(.*)'\)$/.exec(term) ?? [];
-    if (list !== undefined) return valueOf(list).includes(item);
-    const [, left = "", operator, right = ""] = /^(\S+) ([=!]=) (\S+)$/.exec(term) ?? [];
-    if (operator === undefined) throw new Error(`unknown expression: ${term}`);
-    return (valueOf(left) === valueOf(right)) === (operator === "==");
-  });
-}
+/** The only condition that a shell step of the template has. */
+const AFTER_INSTALL = "always() && steps.install.outcome == 'success'";
 
 /** Ends a step as GitHub's runner does. Only the shell of the step gets the signals. */
 async function cancel({ child }: StartedProgram): Promise<void> {
@@ -48,26 +38,31 @@ interface Runner {
   cancelsAt?: string;
 }
 
-/** Returns the result of the job, and what its steps have printed. Actions are left out. */
+/**
+ * Returns the result of the job, and what its steps have printed. Actions are left out. `given`:
+ * the values of expressions, such as `vars.NAME`.
+ */
 export async function runWorkflow(
-  path: string,
-  given: Context,
+  name: string,
+  given: Record<string, string>,
   { cwd, env: ofRunner, cancelsAt }: Runner,
 ): Promise<{ result: string; log: string }> {
-  const workflow = schema.parse(parse(read(`templates/site/${path}`)));
-  const [job] = Object.values(workflow.jobs);
+  const workflow = schema.parse(parse(read(`templates/site/.github/workflows/${name}`)));
+  const steps = Object.values(workflow.jobs).flatMap((job) => job.steps);
   const context = { ...given };
-  if (!job || !holds(job.if ?? "always()", context)) return { result: "skipped", log: "" };
-  let [result, log] = ["success", ""];
-  for (const { id = "", if: condition, run, env: own } of job.steps) {
+  let result = "success";
+  let log = "";
+  for (const { id = "", if: condition, run, env: own } of steps) {
+    if (run === undefined) continue;
+    if (condition !== undefined && condition !== AFTER_INSTALL) {
+      throw new Error(`unknown condition: ${condition}`);
+    }
     context[`steps.${id}.outcome`] = "skipped";
-    const isReached = result === "success" || condition?.includes("always()") === true;
-    if (run === undefined || !isReached || !holds(condition ?? "always()", context)) continue;
+    const precondition = condition === undefined ? result : context["steps.install.outcome"];
+    if (precondition !== "success") continue;
     const env = { ...ofRunner };
-    for (const [name, value] of Object.entries({ ...workflow.env, ...own })) {
-      env[name] = value.replace(/\$\{\{ (\S+) \}\}/g, (_, key: string) =>
-        String(context[key] ?? ""),
-      );
+    for (const [variable, value] of Object.entries({ ...workflow.env, ...own })) {
+      env[variable] = value.replace(/\$\{\{ (\S+) \}\}/g, (_, key: string) => context[key] ?? "");
     }
     // The runner passes a file. With -c alone, Bash would replace itself with the last command.
     const started = startProgram("bash", ["-ec", `${run}\nexit`], { cwd, env });
@@ -81,15 +76,3 @@ export async function runWorkflow(
   }
   return { result, log };
 }
-
-/** The pull request 17, from a branch of the repository and with the label. */
-export const LABELLED: Context = {
-  "github.repository": "me/site",
-  "github.run_number": "42",
-  "github.token": "token",
-  "github.event.pull_request.number": "17",
-  "github.event.pull_request.state": "open",
-  "github.event.pull_request.head.repo.full_name": "me/site",
-  "github.event.pull_request.labels.*.name": ["bug", "cluster"],
-  "vars.COPIES_STACK": "dev",
-};

@@ -108,7 +108,7 @@ soakDescribe("a new user", () => {
     const step = (name: string) =>
       sh(
         "cd ../job",
-        'export STACK=dev HOLDER=pr-17-run-1 RUNNER_TEMP="$HOME"',
+        'export STACK=dev HOLDER=ci-pr-17 RUNNER_TEMP="$HOME"',
         name === "test" ? 'export KUBECONFIG="$HOME/kube"' : "",
         copy.steps.find(({ id }) => id === name)?.run ?? "false",
       );

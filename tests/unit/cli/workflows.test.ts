@@ -15,7 +15,13 @@ const KINDS = [".github", ".gitea"] as const;
 const NAMES = ["apply.yml", "copy.yml", "destroy.yml", "drift.yml", "preview.yml", "sweep.yml"];
 /** They change the stack. */
 const CHANGING = ["apply.yml", "destroy.yml"];
-const QUEUE = `exec node_modules/.bin/pulumi-microvm queue ${CHANGING.join(" ")}`;
+const QUEUE = "exec node_modules/.bin/pulumi-microvm queue";
+/** Whether the event is no change of labels, or adds the label `cluster`. */
+const NO_OTHER_LABEL = {
+  ".github": "!github.event.label || github.event.label.name == 'cluster'",
+  ".gitea":
+    "!github.event.changes || contains(github.event.changes.added_labels.*.name, 'cluster')",
+};
 
 /**
  * Versions whose action.yml asks for Node 24, or for no Node. checkout@v6 fails on some runners of
@@ -89,7 +95,9 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
       expect(checkout?.with).toMatchObject({ "persist-credentials": false });
       const holders = steps.filter(({ env = {} }) => "GITHUB_TOKEN" in env);
       expect(holders).toEqual(
-        steps.filter(({ run = "" }) => /\/pulumi-microvm (?!.* copy (up|down|sweep))/.test(run)),
+        steps.filter(({ run = "" }) =>
+          /\/pulumi-microvm (?!.* (destroy|copy (up|down|sweep))( |$))/.test(run),
+        ),
       );
       expect(Object.keys(workflow.env)).not.toContain("GITHUB_TOKEN");
     });
@@ -99,9 +107,9 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
         Object.values(env).some((value) => value.includes("secrets."));
       expect(hasSecret(workflow.env)).toBe(false);
       const holders = steps.filter(({ env }) => hasSecret(env));
-      expect(holders).toHaveLength(name === "copy.yml" ? 2 : 1);
+      expect(holders).toHaveLength(name === "copy.yml" ? 3 : 1);
       for (const { run } of holders) {
-        expect(run).toMatch(/^(exec )?(node_modules\/\.bin\/pulumi-microvm|pulumi destroy) /m);
+        expect(run).toMatch(/^(exec )?node_modules\/\.bin\/pulumi-microvm /m);
       }
     });
 
@@ -133,7 +141,7 @@ describe.each(KINDS)("%s", (kind) => {
     const jobs = workflows.filter(({ on }) => "pull_request" in on).flatMap(jobsOf);
     expect(jobs).not.toEqual([]);
     for (const job of jobs) {
-      expect(job.if).not.toContain("||");
+      expect(job.if?.replace(/\([^()]*(\([^()]*\))?\)/g, "")).not.toContain("||");
       expect(job.if?.split(" && ")[0]).toBe(
         "github.event.pull_request.head.repo.full_name == github.repository",
       );
@@ -142,8 +150,36 @@ describe.each(KINDS)("%s", (kind) => {
 
   test.each(CHANGING)("%s runs in a protected environment, one run at a time", (name) => {
     const workflow = read(kind, name);
-    expect(workflow.concurrency.group).toBe("prod");
+    expect(workflow.concurrency.group).toMatch(/^prod$| && 'prod' \|\| 'skipped' \}\}$/);
     expect(jobsOf(workflow).map((job) => job.environment)).toEqual(["prod"]);
+  });
+
+  const termsOf = (name: string): string[] =>
+    jobsOf(read(kind, name)).flatMap((job) => job.if?.split(" && ") ?? []);
+
+  test.each(NAMES)("%s is skipped until a variable switches it on", (name) => {
+    const variable = /copy|sweep/.test(name) ? "COPIES_STACK" : "PULUMI_BACKEND_URL";
+    expect(termsOf(name).at(-1)).toBe(`vars.${variable} != ''`);
+  });
+
+  test("destroy requires the name and main, and a skipped run is in another group", () => {
+    const terms = termsOf("destroy.yml").slice(0, -1);
+    expect(terms).toEqual(["inputs.stack == 'prod'", "github.ref == 'refs/heads/main'"]);
+    expect(read(kind, "destroy.yml").concurrency.group).toContain(`{{ ${terms.join(" && ")} &&`);
+  });
+
+  test("copy requires its label, and the skipped run for another label is in another group", () => {
+    expect(termsOf("copy.yml").slice(1, -1)).toEqual([
+      "github.event.pull_request.state == 'open'",
+      "contains(github.event.pull_request.labels.*.name, 'cluster')",
+      `(${NO_OTHER_LABEL[kind]})`,
+    ]);
+    expect(read(kind, "copy.yml").concurrency.group).toContain(`{{ ${NO_OTHER_LABEL[kind]} }}`);
+  });
+
+  test.each(CHANGING)("%s changes the stack with our command, which recovers its lock", (name) => {
+    const [last] = jobsOf(read(kind, name)).map((job) => job.steps.at(-1)?.run);
+    expect(last).toMatch(/\/pulumi-microvm --stack "\$STACK" (apply|destroy) .*--recover-lock$/);
   });
 
   test("calls commands and options that there are", async () => {
@@ -158,21 +194,32 @@ describe.each(KINDS)("%s", (kind) => {
   });
 });
 
-test.each(CHANGING)("%s of Gitea waits in the queue before its last step", (name) => {
+test.each([
+  ["apply.yml", CHANGING.join(" ")],
+  ["destroy.yml", CHANGING.join(" ")],
+  ["copy.yml", "--same-ref copy.yml"],
+  ["preview.yml", "--same-ref preview.yml"],
+])("%s of Gitea first waits in the queue", (name, words) => {
   const workflow = read(".gitea", name);
-  expect(jobsOf(workflow).map((job) => job.steps.at(-2)?.run)).toEqual([QUEUE]);
+  const steps = jobsOf(workflow).flatMap((job) => job.steps);
+  expect(steps.find(({ run }) => run?.includes("pulumi-microvm"))?.run).toBe(`${QUEUE} ${words}`);
   expect(workflow.permissions["actions"]).toBe("read");
 });
 
-test.each(NAMES)("%s is the same for all forges but for actions and the queue", (name) => {
+test.each(NAMES)("%s is the same for all forges but for what Gitea does differently", (name) => {
   const converted = textOf(".github", name)
     .replace(/uses: /g, "uses: https://github.com/")
     // Gitea and Forgejo have the older protocol of artifacts.
-    .replace("upload-artifact@v6", "upload-artifact@v3.2.2");
-  const withoutQueue = textOf(".gitea", name)
+    .replace("upload-artifact@v6", "upload-artifact@v3.2.2")
+    .replaceAll(NO_OTHER_LABEL[".github"], NO_OTHER_LABEL[".gitea"])
+    // No step runs after a cancellation.
+    .replace(/if: always\(\)(.*)/g, "if: $${{ !cancelled()$1 }}");
+  const withoutOwnSteps = textOf(".gitea", name)
     .replace("  actions: read\n", "")
-    .replace(/^.*\n.*pulumi-microvm queue .*\n.*\n.*\n/m, "");
-  expect(withoutQueue).toBe(converted);
+    .replace(/^.*\n.*pulumi-microvm queue .*\n.*\n.*\n/m, "")
+    .replace(/^.*\n {6}- id: merge\n( {8}.*\n)+/m, "")
+    .replace(/^ +# A cancelled job has no valid token.*\n/m, "");
+  expect(withoutOwnSteps).toBe(converted);
 });
 
 test("apply starts with an empty cache, whatever the runner has", () => {

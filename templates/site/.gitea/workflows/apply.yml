@@ -1,6 +1,7 @@
 # Applies what was merged, if the plan is still the one that was reviewed on the pull request.
 #
 # Give the environment `prod` reviewers, and allow only this branch in it.
+# The job is skipped until you set the variable PULUMI_BACKEND_URL of the repository.
 name: apply
 
 on:
@@ -13,7 +14,7 @@ permissions:
   issues: read
   pull-requests: read
 
-# A run that is cancelled in the middle can leave the lock of the stack.
+# A run that is cancelled in the middle leaves a part of its plan, which needs a new review.
 concurrency:
   group: prod
   cancel-in-progress: false
@@ -25,6 +26,7 @@ env:
 
 jobs:
   apply:
+    if: vars.PULUMI_BACKEND_URL != ''
     runs-on: ubuntu-latest
     environment: prod
     timeout-minutes: 360
@@ -56,7 +58,7 @@ jobs:
         env:
           GITHUB_TOKEN: ${{ github.token }}
       # A cancellation signals only the shell of the step, and npx would not pass that on.
-      - run: exec node_modules/.bin/pulumi-microvm --stack "$STACK" apply
+      - run: exec node_modules/.bin/pulumi-microvm --stack "$STACK" apply --recover-lock
         env:
           GITHUB_TOKEN: ${{ github.token }}
           # Only for this step. A backend may need more secrets.

@@ -10,20 +10,24 @@ on:
     types: [opened, reopened, synchronize, labeled]
 
 permissions:
+  actions: read
   contents: read
   pull-requests: write
 
-# A run that is cancelled has little time to remove its copy.
+# The runs of a pull request share one copy. A group has room for one waiting run, and the skipped
+# run for another label must not take that place.
 concurrency:
-  group: copy-${{ github.event.pull_request.number }}
+  group: >-
+    copy-${{ github.event.pull_request.number }}-${{
+    !github.event.changes || contains(github.event.changes.added_labels.*.name, 'cluster') }}
   cancel-in-progress: false
 
 env:
   STACK: ${{ vars.COPIES_STACK }}
   # Where the state is: node_modules/pulumi-microvm/docs/ci-and-state.md.
   PULUMI_BACKEND_URL: ${{ vars.PULUMI_BACKEND_URL }}
-  # One for each run, so that no run gets or removes the cluster of another commit.
-  HOLDER: pr-${{ github.event.pull_request.number }}-run-${{ github.run_number }}
+  # One for each pull request, so that its cancelled runs cannot use up the copies.
+  HOLDER: ci-pr-${{ github.event.pull_request.number }}
 
 jobs:
   copy:
@@ -31,6 +35,7 @@ jobs:
       github.event.pull_request.head.repo.full_name == github.repository
       && github.event.pull_request.state == 'open'
       && contains(github.event.pull_request.labels.*.name, 'cluster')
+      && (!github.event.changes || contains(github.event.changes.added_labels.*.name, 'cluster'))
       && vars.COPIES_STACK != ''
     runs-on: ubuntu-latest
     # Keep it above the limits of the steps together, and below `copies.lifetime` of the site.
@@ -65,8 +70,19 @@ jobs:
           restore-keys: evaluations-
       - id: install
         run: npm ci
-      - id: up
+      # Gitea up to 1.25 ignores `concurrency`. Name the file of this workflow.
+      - run: exec node_modules/.bin/pulumi-microvm queue --same-ref copy.yml
+        env:
+          GITHUB_TOKEN: ${{ github.token }}
+      # Removes what a cancelled run has left, so that the tests get a new cluster.
+      - id: reset
         # A cancellation signals only the shell of the step, and npx would not pass that on.
+        run: exec node_modules/.bin/pulumi-microvm --stack "$STACK" copy down "$HOLDER"
+        timeout-minutes: 20
+        env:
+          # Only for this step. A backend may need more secrets.
+          PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
+      - id: up
         run: >-
           exec node_modules/.bin/pulumi-microvm --stack "$STACK"
           copy up "$HOLDER" --kubeconfig "$RUNNER_TEMP/kube"
@@ -80,14 +96,15 @@ jobs:
         timeout-minutes: 45
         env:
           KUBECONFIG: ${{ runner.temp }}/kube
+      # A cancelled job has no valid token, and the next run does not wait for its last steps.
       - id: down
-        if: always() && steps.install.outcome == 'success'
+        if: ${{ !cancelled() && steps.install.outcome == 'success' }}
         run: exec node_modules/.bin/pulumi-microvm --stack "$STACK" copy down "$HOLDER"
         timeout-minutes: 20
         env:
           # Only for this step. A backend may need more secrets.
           PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
-      - if: always() && steps.install.outcome == 'success'
+      - if: ${{ !cancelled() && steps.install.outcome == 'success' }}
         run: >-
           exec node_modules/.bin/pulumi-microvm --stack "$STACK"
           copy comment "$UP" "$TEST" "$DOWN"

@@ -1,4 +1,5 @@
 # Looks for drift at night. One issue says what drifted; it is closed when the drift is gone.
+# The job is skipped until you set the variable PULUMI_BACKEND_URL of the repository.
 name: drift
 
 on:
@@ -22,6 +23,7 @@ env:
 
 jobs:
   drift:
+    if: vars.PULUMI_BACKEND_URL != ''
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:

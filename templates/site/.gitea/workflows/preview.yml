@@ -2,12 +2,14 @@
 #
 # A preview evaluates the flake of the branch, and has access to the SSH key of the hosts. It
 # therefore runs only for branches of this repository, and never on pull_request_target.
+# The job is skipped until you set the variable PULUMI_BACKEND_URL of the repository.
 name: preview
 
 on:
   pull_request:
 
 permissions:
+  actions: read
   contents: read
   pull-requests: write
 
@@ -24,7 +26,9 @@ env:
 
 jobs:
   preview:
-    if: github.event.pull_request.head.repo.full_name == github.repository
+    if: >-
+      github.event.pull_request.head.repo.full_name == github.repository
+      && vars.PULUMI_BACKEND_URL != ''
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
@@ -35,6 +39,12 @@ jobs:
           fetch-depth: 0
           # The GitOps tree may use submodules. Private ones also need `token` or `ssh-key`.
           submodules: recursive
+      # The forge checks out the head of the branch, but the plan must be that of its merge.
+      - id: merge
+        run: |
+          git -c user.name=preview -c user.email=preview@localhost \
+            merge --ff --no-edit "refs/remotes/origin/$GITHUB_BASE_REF"
+          git submodule update --init --recursive
       - uses: https://github.com/actions/setup-node@v6
         with:
           node-version: 22
@@ -54,6 +64,10 @@ jobs:
           key: evaluations-${{ github.run_id }}
           restore-keys: evaluations-
       - run: npm ci
+      # Gitea up to 1.25 ignores `concurrency`. Name the file of this workflow.
+      - run: exec node_modules/.bin/pulumi-microvm queue --same-ref preview.yml
+        env:
+          GITHUB_TOKEN: ${{ github.token }}
       # A cancellation signals only the shell of the step, and npx would not pass that on.
       - run: exec node_modules/.bin/pulumi-microvm --stack "$STACK" preview --comment --out report
         env:
@@ -63,7 +77,7 @@ jobs:
           # Key to sign comments and to hash secrets. Create it with: openssl rand -hex 32
           PULUMI_MICROVM_PLAN_KEY: ${{ secrets.PULUMI_MICROVM_PLAN_KEY }}
       - uses: https://github.com/actions/upload-artifact@v3.2.2
-        if: always()
+        if: ${{ !cancelled() }}
         with:
           name: preview
           path: report

@@ -1,5 +1,6 @@
-# Destroys the stack: by hand only, and only if its name is typed. Volumes stay, unless the site says
-# otherwise.
+# Destroys the stack: by hand only, from main, and only if its name is typed. Volumes stay, unless
+# the site says otherwise. If that would lose data with `protect`, nothing is changed.
+# The job is skipped until you set the variable PULUMI_BACKEND_URL of the repository.
 name: destroy
 
 on:
@@ -12,8 +13,9 @@ on:
 permissions:
   contents: read
 
+# A group has room for one waiting run. A run that is skipped must not take that place.
 concurrency:
-  group: prod
+  group: ${{ inputs.stack == 'prod' && github.ref == 'refs/heads/main' && 'prod' || 'skipped' }}
   cancel-in-progress: false
 
 env:
@@ -23,7 +25,7 @@ env:
 
 jobs:
   destroy:
-    if: inputs.stack == 'prod'
+    if: inputs.stack == 'prod' && github.ref == 'refs/heads/main' && vars.PULUMI_BACKEND_URL != ''
     runs-on: ubuntu-latest
     environment: prod
     timeout-minutes: 360
@@ -31,6 +33,10 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          # The newest commit, also in a repeated run: it may protect more.
+          ref: main
+          # The site file may name files in submodules. Private ones also need `token` or `ssh-key`.
+          submodules: recursive
       - uses: actions/setup-node@v6
         with:
           node-version: 22
@@ -39,8 +45,10 @@ jobs:
         with:
           pulumi-version-file: .pulumi.version
       - run: npm ci
-      # A cancellation signals only the shell of the step.
-      - run: exec pulumi destroy --yes --non-interactive --stack "$STACK"
+      # A cancellation signals only the shell of the step, and npx would not pass that on.
+      - run: >-
+          exec node_modules/.bin/pulumi-microvm --stack "$STACK"
+          destroy --confirm "$STACK" --recover-lock
         env:
           # Only for this step. A backend may need more secrets.
           PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}

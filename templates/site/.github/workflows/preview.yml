@@ -2,6 +2,7 @@
 #
 # A preview evaluates the flake of the branch, and has access to the SSH key of the hosts. It
 # therefore runs only for branches of this repository, and never on pull_request_target.
+# The job is skipped until you set the variable PULUMI_BACKEND_URL of the repository.
 name: preview
 
 on:
@@ -24,7 +25,9 @@ env:
 
 jobs:
   preview:
-    if: github.event.pull_request.head.repo.full_name == github.repository
+    if: >-
+      github.event.pull_request.head.repo.full_name == github.repository
+      && vars.PULUMI_BACKEND_URL != ''
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
