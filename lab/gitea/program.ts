@@ -33,7 +33,7 @@ export class GiteaProgram {
     const [port = 0] = await freePorts(1);
     const made = new GiteaProgram(path, place, port);
     mkdirSync(place.directory, { recursive: true });
-    writeFileSync(made.config, made.settings(), { mode: 0o600 });
+    writeFileSync(made.config, giteaSettings(path, place.directory, port), { mode: 0o600 });
     return made;
   }
 
@@ -83,16 +83,17 @@ export class GiteaProgram {
   private command(words: readonly string[]): string[] {
     return [this.path, ...words, "--config", this.config];
   }
+}
 
-  private settings(): string {
-    const values = new Map([
-      ["DATA", this.place.directory],
-      ["ADDRESS", ADDRESS],
-      ["HOST", ADDRESS],
-      ["PORT", String(this.port)],
-      ["ASSETS", join(dirname(this.path), "assets")],
-    ]);
-    const text = readFileSync(join(labSource, "k0s", "gitea.ini"), "utf8");
-    return text.replace(/\$\{(\w+)\}/g, (_, name: string) => values.get(name) ?? "");
-  }
+/** The text of app.ini, for the program at `path` with its data in `directory`. */
+export function giteaSettings(path: string, directory: string, port: number): string {
+  const values = new Map([
+    ["DATA", directory],
+    ["ADDRESS", ADDRESS],
+    ["HOST", ADDRESS],
+    ["PORT", String(port)],
+    ["ASSETS", join(dirname(path), "assets")],
+  ]);
+  const text = readFileSync(join(labSource, "k0s", "gitea.ini"), "utf8");
+  return text.replace(/\$\{(\w+)\}/g, (_, name: string) => values.get(name) ?? "");
 }
