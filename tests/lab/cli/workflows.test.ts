@@ -174,7 +174,7 @@ soakDescribe("the workflows", () => {
     expect(await stackNames()).toEqual(["dev", "prod"]);
   });
 
-  test("the runs of a pull request take turns with one copy, also if one is cancelled", async () => {
+  test("the runs of a pull request share one copy in turn, also if one is cancelled", async () => {
     await setVariable("COPIES_STACK", "dev");
     for (const name of ["cluster", "bug"]) {
       await repository.api("POST", "/labels", { name, color: "#000000" });
