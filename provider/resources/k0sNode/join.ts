@@ -284,8 +284,19 @@ function ready(
     ...(isWorker(wanted.role) && { podsOf: wanted.hostName }),
     what: isWorker(wanted.role) ? "its node is Ready" : "it votes in etcd",
     until: (observed) => (isReady(wanted, observed) && isNew(observed)) || givesUp(observed),
-    why: (observed) => listedOf(wanted, observed).node?.notReady ?? "",
+    why: (observed) => whyNotReady(joining, observed),
   });
+}
+
+/**
+ * Explains why the node of a joining member is not Ready. With node-local load balancing, a worker
+ * reaches the API only through a pod of Envoy. So the API shows neither the node nor that pull.
+ */
+function whyNotReady({ cluster, wanted }: ClusterJoinTask, observed: K0sState): string {
+  const { node } = listedOf(wanted, observed);
+  if (node !== undefined) return node.notReady ?? "";
+  const needsEnvoy = wanted.role === "worker" && cluster.config.endpoint === undefined;
+  return needsEnvoy ? "it needs k0s's Envoy image to register" : "";
 }
 
 /** Cilium's operator keeps this taint on a node until its agent is ready. */

@@ -195,6 +195,15 @@ test("a join that times out shows why the node is not Ready", async () => {
   );
 });
 
+test("a worker that has not registered names the image of its load balancer", async () => {
+  await expect(join(wantedOf("kw1"), 0.05)).rejects.toThrow(
+    "waiting until its node is Ready: it needs k0s's Envoy image to register\n",
+  );
+  guest.facts = EMPTY;
+  cluster.config.endpoint = "192.0.2.20";
+  await expect(join(wantedOf("kw1"), 0.05)).rejects.toThrow("waiting until its node is Ready\n");
+});
+
 test("a token is invalidated also if the run is cancelled", async () => {
   const run = new AbortController();
   guest.after = () => run.abort();
