@@ -35,7 +35,7 @@ export class PodWaitLimit {
   constructor(
     private readonly call: Limits,
     private readonly cluster: ImagePullSource,
-    seconds: number,
+    readonly seconds: number,
   ) {
     this.earliest = Date.now() + seconds * 1000;
     this.lookEveryMs = Math.min(LOOK_EVERY_MS, (seconds * 1000) / 4);
@@ -113,7 +113,7 @@ export class PodWaitLimit {
     });
     const unfinished = this.running
       .slice(0, 1)
-      .map((pull) => `${pull.node} still pulls ${imageName(pull)}`);
+      .map(({ node, image }) => `${node} still pulls ${withoutDigest(image)}`);
     return [...capList(NAMED_FAILURES, failures), ...unfinished];
   }
 
@@ -122,8 +122,10 @@ export class PodWaitLimit {
   }
 }
 
-/** A digest would fill the status line. */
-const imageName = ({ image }: ImagePull): string => printable(image.replace(/@.*/, ""));
+const withoutDigest = (image: string): string => printable(image.replace(/@.*/, ""));
+
+/** The last part of the name, with the tag. The registry and the path would fill a status line. */
+const imageName = ({ image }: ImagePull): string => withoutDigest(image).replace(/.*\//, "");
 
 /** Makes a message of the cluster fit for one line of an error. */
 export function shortReason(reason: string): string {

@@ -99,6 +99,7 @@ const pluginsIn = ({ metadata }: KubeObject, controller: string, node: string): 
 export function cephDriversGate(namespace: string, stopped: ReadonlySet<string>): Gate {
   return {
     what: "the CSI drivers of Ceph are ready",
+    mustStayOpen: true,
     async look(objects) {
       const plugins = (await findCephDrivers(objects, namespace)).flatMap((one) => one.plugins);
       const down = stopped.size === 0 ? 0 : await countDown(objects, stopped);

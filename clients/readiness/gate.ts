@@ -18,10 +18,17 @@ import type { NotReadySubject } from "./reasons";
 const LOOK_SECONDS = 60;
 /** Additional time to find the reasons after the gate has timed out. */
 const REASONS_SECONDS = 20;
+/** Long enough for Kubernetes to report a container that has ended at its start. */
+const STEADY_SECONDS = 5;
 
 export interface Gate {
   /** The condition in words: `DaemonSet kube-system/cilium is ready`. */
   what: string;
+  /**
+   * For pods without a readiness probe, such as those of storage drivers. They are ready for a
+   * moment at each start, even if they always crash, so the gate must stay open for some seconds.
+   */
+  mustStayOpen?: boolean;
   /** Checks the condition. Undefined if it is met. */
   look: (objects: ObjectApi) => Promise<Unmet | undefined>;
 }
@@ -57,8 +64,10 @@ interface Closed {
 export async function awaitGates(
   call: Call,
   cluster: ObjectApiSource,
-  { name, gates, limit, remedy, place, pollMs }: GateWaitOptions,
+  { name, gates: wanted, limit, remedy, place, pollMs }: GateWaitOptions,
 ): Promise<void> {
+  const steadyMs = Math.min(STEADY_SECONDS, limit.seconds / 4) * 1000;
+  const gates = wanted.map((one) => (one.mustStayOpen === true ? steady(one, steadyMs) : one));
   const pace = limit.bind({ ...call, pauseMs: pollMs ?? growingPollPause });
   let closed: Closed[] = [];
   await poll(pace, async ({ waitedMs }) => {
@@ -87,6 +96,26 @@ export async function awaitGates(
       call.status(`waiting, ${waited()} s${progress}: until ${closed.map(lineOf).join("; ")}`);
     });
   });
+}
+
+/** The same gate, which opens only after it has been open at each look for this time. */
+function steady(gate: Gate, steadyMs: number): Gate {
+  let openSince: number | undefined;
+  let about: Unmet["about"] = [];
+  return {
+    what: gate.what,
+    async look(objects) {
+      const unmet = await gate.look(objects);
+      if (unmet !== undefined) {
+        openSince = undefined;
+        about = unmet.about;
+        return unmet;
+      }
+      openSince ??= Date.now();
+      if (Date.now() - openSince >= steadyMs) return undefined;
+      return { why: "the pods have only just started", about };
+    },
+  };
 }
 
 function hasPod(subject: NotReadySubject, { pod }: ImagePull): boolean {

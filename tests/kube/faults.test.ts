@@ -270,7 +270,7 @@ describe("pods that do not run", () => {
     const news = seeds.wanted("t", { timeoutSeconds: 8 }, { hook: true });
     const work = failed(bound.create(context, news, false));
     // There are at most four looks within the limit.
-    const line = "installing chart demo 1.0.0, while kw1 pulls example.com/demo";
+    const line = "installing chart demo 1.0.0, while kw1 pulls demo";
     await until(() => Promise.resolve(lines.filter((one) => one === line).length > 4));
     await until(async () => (await seeds.cluster.objects.list(JOBS)).length > 0);
     await report("Failed");

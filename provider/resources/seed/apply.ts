@@ -390,8 +390,9 @@ export function seedReadinessGates(
   needsWrites = true,
 ): Gate[] {
   const { workloads, nodes, crds, defaultStorageClass: needsClass } = gate;
+  const ofPods = made.map((one) => ({ ...workloadGate(one, stopped), mustStayOpen: needsClass }));
   return [
-    ...(workloads ? made.map((one) => workloadGate(one, stopped)) : []),
+    ...(workloads ? ofPods : []),
     ...crds.map(crdEstablishedGate),
     ...(nodes ? [nodesReadyGate(stopped)] : []),
     ...(needsClass ? [storageClassGate] : []),

@@ -41,7 +41,8 @@ afterEach(() => {
 
 function pullOf(namespace: string, app: string, more: Partial<ImagePull> = {}): ImagePull {
   const { metadata } = parseKubeObject({ metadata: { name: app, namespace, labels: { app } } });
-  return { pod: metadata, container: "main", image: `${app}:1@sha256:00`, node: "kw1", ...more };
+  const image = `example.com/team/${app}:1@sha256:00`;
+  return { pod: metadata, container: "main", image, node: "kw1", ...more };
 }
 
 const CEPH = pullOf("rook-ceph", "ceph");
@@ -54,13 +55,13 @@ const DEPLOYMENT = {
   spec: { selector: { matchLabels: { app: "demo" } } },
 };
 
-function seedWithoutPods(context: Context): Promise<unknown> {
+function seedWithoutPods(context: Context, gate = {}): Promise<unknown> {
   seeds.api.set("/apis/apps/v1/namespaces/apps/deployments/demo", DEPLOYMENT);
   seeds.helm = () => {
     seeds.release("deployed", JSON.stringify(DEPLOYMENT));
     return Promise.resolve("");
   };
-  const news = { ...WANTED, owner: "pulumi", timeoutSeconds: LIMIT_SECONDS };
+  const news = { ...WANTED, owner: "pulumi", timeoutSeconds: LIMIT_SECONDS, gate };
   return bound.create(context, news, false);
 }
 
@@ -166,13 +167,39 @@ test("a queued pull names the image that is ahead of it on its node", async () =
   );
 });
 
+test("a storage driver that crashes at each start is not ready in between", async () => {
+  const setReady = (readyReplicas: number) =>
+    seeds.api.set("/apis/apps/v1/namespaces/apps/deployments/demo", {
+      ...DEPLOYMENT,
+      status: { readyReplicas, updatedReplicas: 1 },
+    });
+  const annotations = { "storageclass.kubernetes.io/is-default-class": "true" };
+  seeds.api.set("/apis/storage.k8s.io/v1/storageclasses/local", { metadata: { annotations } });
+  let isReady = false;
+  const outcome = start(async (context) => {
+    await seedWithoutPods(context, { defaultStorageClass: true });
+    isReady = true;
+  });
+  await pass(0, outcome);
+  for (let count = 0; count < 3; count++) {
+    setReady(1);
+    await jest.advanceTimersByTimeAsync(3_000);
+    setReady(0);
+    await jest.advanceTimersByTimeAsync(10_000);
+  }
+  expect(isReady).toBe(false);
+  setReady(1);
+  while (!isReady && outcome.error === undefined) await jest.advanceTimersByTimeAsync(10);
+  expect(outcome).toEqual({});
+});
+
 test("pulls that never end stop the clock for two hours", async () => {
   seeds.api.pulls = [CEPH];
   const outcome = start(handOver);
   await pass(124, outcome);
   expect(outcome).toEqual({});
   await pass(2, outcome);
-  expect(outcome.error).toMatch(/timed out[^]*\n {2}kw1 still pulls ceph:1\n/);
+  expect(outcome.error).toMatch(/timed out[^]*\n {2}kw1 still pulls example.com\/team\/ceph:1\n/);
 });
 
 test("the clock runs while the pulls cannot be read", async () => {
