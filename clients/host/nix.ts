@@ -137,9 +137,18 @@ async function run(
 const MAX_STDERR = 16_000;
 const LAST_LINES = 60;
 
-/** The last whole lines, safe for a terminal. */
+/** Lines that would bury the cause of a failure. A system has hundreds of derivations. */
+const NOISE = [
+  /^(these \d+|this) (derivation|path)s? will be (built|fetched)/,
+  /^ {2}\/nix\/store\/\S+$/,
+  /^(building|copying path) '.*\.\.\.$/,
+  /^error: \d+ dependencies of derivation .* failed to build$/,
+];
+
+/** The last whole lines, without Nix's plan and progress. They are safe for a terminal. */
 function lastLines(text: string): string {
   const lines = text.trimEnd().split("\n");
   if (text.length === MAX_STDERR) lines.shift();
-  return lines.slice(-LAST_LINES).map(printable).join("\n");
+  const telling = lines.filter((line) => !NOISE.some((noise) => noise.test(line)));
+  return telling.slice(-LAST_LINES).map(printable).join("\n");
 }

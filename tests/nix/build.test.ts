@@ -22,8 +22,8 @@ afterEach(() => {
 });
 
 /** A derivation that is different in each test, so that Nix builds it. */
-function instantiated(script: string): string {
-  const expression = `derivation {
+function instantiated(script: string, dependents = 0): string {
+  const first = `{
     name = "runner-kw1";
     system = builtins.currentSystem;
     builder = "/bin/sh";
@@ -31,6 +31,9 @@ function instantiated(script: string): string {
     PATH = "/usr/bin:/bin";
     when = "${directory}";
   }`;
+  const expression = `builtins.foldl'
+    (needs: _: derivation (${first} // { inherit needs; name = "dependent"; }))
+    (derivation ${first}) (builtins.genList toString ${dependents})`;
   const { stdout, stderr } = spawnSync("nix-instantiate", ["--expr", expression], {
     encoding: "utf8",
   });
@@ -64,6 +67,13 @@ test("names the VM and the derivation, and ends with the log of the builder", as
   expect(message).toMatch(/failed with exit code 3/);
   expect(message.split("\n").length).toBeLessThanOrEqual(61);
   expect(message).not.toContain("\nline 100\n");
+});
+
+test("the list of derivations does not bury the cause", async () => {
+  const lines = (await failure(instantiated("echo no such thing >&2; exit 3", 30))).split("\n");
+  expect(lines[1]).toBe("no such thing");
+  expect(lines[2]).toMatch(/^error: .*-runner-kw1\.drv/);
+  expect(lines.join("\n")).not.toMatch(/^ +\/nix\/store\/\S+$|dependencies of derivation/m);
 });
 
 test("a configured remote builder is used; Nix's message about a dead one is shown", async () => {
