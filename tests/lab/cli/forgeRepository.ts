@@ -22,9 +22,13 @@ const JOB_SECONDS = 900;
 
 /** Like actions/checkout with `fetch-depth: 0`: all branches, and no credentials afterwards. */
 const CHECKOUT = `git init --quiet
-git remote add origin "\${GITHUB_SERVER_URL%/}/$GITHUB_REPOSITORY"
+git remote | grep -q origin || git remote add origin "\${GITHUB_SERVER_URL%/}/$GITHUB_REPOSITORY"
 git -c http.extraHeader="Authorization: Bearer $TOKEN" fetch --quiet origin
-git checkout --quiet "\${REF:-$GITHUB_SHA}"`;
+if git show-ref --quiet --verify "refs/remotes/origin/$REF"; then
+  git checkout --quiet --force -B "$REF" "origin/$REF"
+else
+  git checkout --quiet --force "\${REF:-$GITHUB_SHA}"
+fi`;
 
 function actionStandIn(name: string): object {
   const env = { REF: "${{ inputs.ref }}", TOKEN: "${{ github.token }}" };

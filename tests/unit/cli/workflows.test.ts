@@ -206,6 +206,13 @@ test.each([
   expect(workflow.permissions["actions"]).toBe("read");
 });
 
+test("destroy of Gitea reads main after its wait", () => {
+  const steps = jobsOf(read(".gitea", "destroy.yml")).flatMap((job) => job.steps);
+  const [wait, checkout] = steps.slice(-3);
+  expect(wait?.run).toContain(QUEUE);
+  expect(checkout?.with).toMatchObject({ ref: "main", clean: false, "persist-credentials": false });
+});
+
 test.each(NAMES)("%s is the same for all forges but for what Gitea does differently", (name) => {
   const converted = textOf(".github", name)
     .replace(/uses: /g, "uses: https://github.com/")
@@ -213,10 +220,13 @@ test.each(NAMES)("%s is the same for all forges but for what Gitea does differen
     .replace("upload-artifact@v6", "upload-artifact@v3.2.2")
     .replaceAll(NO_OTHER_LABEL[".github"], NO_OTHER_LABEL[".gitea"])
     // No step runs after a cancellation.
-    .replace(/if: always\(\)(.*)/g, "if: $${{ !cancelled()$1 }}");
+    .replace(/if: always\(\)(.*)/g, "if: $${{ !cancelled()$1 }}")
+    // Until its wait has ended, the copy belongs to an earlier run.
+    .replaceAll("steps.install.outcome", "steps.queue.outcome");
   const withoutOwnSteps = textOf(".gitea", name)
     .replace("  actions: read\n", "")
-    .replace(/^.*\n.*pulumi-microvm queue .*\n.*\n.*\n/m, "")
+    .replace(/^ +# Gitea up to 1\.25 ignores .*\n {6}- .*\n( {8}.*\n)+/m, "")
+    .replace(/^ +# The wait can be long.*\n {6}- .*\n( {8}.*\n)+/m, "")
     .replace(/^.*\n {6}- id: merge\n( {8}.*\n)+/m, "")
     .replace(/^ +# A cancelled job has no valid token.*\n/m, "");
   expect(withoutOwnSteps).toBe(converted);

@@ -71,7 +71,8 @@ jobs:
       - id: install
         run: npm ci
       # Gitea up to 1.25 ignores `concurrency`. Name the file of this workflow.
-      - run: exec node_modules/.bin/pulumi-microvm queue --same-ref copy.yml
+      - id: queue
+        run: exec node_modules/.bin/pulumi-microvm queue --same-ref copy.yml
         env:
           GITHUB_TOKEN: ${{ github.token }}
       # Removes what a cancelled run has left, so that the tests get a new cluster.
@@ -98,13 +99,13 @@ jobs:
           KUBECONFIG: ${{ runner.temp }}/kube
       # A cancelled job has no valid token, and the next run does not wait for its last steps.
       - id: down
-        if: ${{ !cancelled() && steps.install.outcome == 'success' }}
+        if: ${{ !cancelled() && steps.queue.outcome == 'success' }}
         run: exec node_modules/.bin/pulumi-microvm --stack "$STACK" copy down "$HOLDER"
         timeout-minutes: 20
         env:
           # Only for this step. A backend may need more secrets.
           PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
-      - if: ${{ !cancelled() && steps.install.outcome == 'success' }}
+      - if: ${{ !cancelled() && steps.queue.outcome == 'success' }}
         run: >-
           exec node_modules/.bin/pulumi-microvm --stack "$STACK"
           copy comment "$UP" "$TEST" "$DOWN"

@@ -50,6 +50,13 @@ jobs:
       - run: exec node_modules/.bin/pulumi-microvm queue apply.yml destroy.yml
         env:
           GITHUB_TOKEN: ${{ github.token }}
+      # The wait can be long, and a commit of that time may protect more.
+      - uses: https://github.com/actions/checkout@v5
+        with:
+          persist-credentials: false
+          ref: main
+          clean: false
+          submodules: recursive
       # A cancellation signals only the shell of the step, and npx would not pass that on.
       - run: >-
           exec node_modules/.bin/pulumi-microvm --stack "$STACK"
