@@ -73,7 +73,10 @@ export async function awaitGates(
   await poll(pace, async ({ waitedMs }) => {
     const { deadline } = limit;
     const limits = { ...call, deadline: Math.min(deadline, Date.now() + LOOK_SECONDS * 1000) };
-    const waiting = closed.map(({ gate }) => gate);
+    // A gate that must stay open is watched for as long as another one is closed.
+    const waiting = gates.filter((one) =>
+      closed.some(({ gate }) => gate === one || one.mustStayOpen === true),
+    );
     const others = gates.filter((gate) => !waiting.includes(gate));
     // The last look may have only a moment. Its timeout must not replace the known reasons.
     const known = limits.deadline === deadline ? closed : [];
@@ -103,7 +106,7 @@ function steady(gate: Gate, steadyMs: number): Gate {
   let openSince: number | undefined;
   let about: Unmet["about"] = [];
   return {
-    what: gate.what,
+    ...gate,
     async look(objects) {
       const unmet = await gate.look(objects);
       if (unmet !== undefined) {

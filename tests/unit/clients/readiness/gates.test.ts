@@ -151,6 +151,26 @@ describe("a wait for gates", () => {
   const waiting = (seconds = 0.2) => ({ name: "demo", limit: limitOf(seconds), pollMs: 20 });
   const cluster = { objects: () => apiWith({}) };
 
+  test("watches a gate that must stay open for as long as another one is closed", async () => {
+    let round = 0;
+    const start = Date.now();
+    // Each round takes longer than the gate must stay open.
+    const clock = jest.spyOn(Date, "now").mockImplementation(() => start + round * 6_000);
+    const ceph: Gate = {
+      what: "Ceph",
+      look: () => Promise.resolve(++round < 4 ? { why: "no", about: [] } : undefined),
+    };
+    const seenIn: number[] = [];
+    const drivers: Gate = {
+      what: "drivers",
+      mustStayOpen: true,
+      look: () => Promise.resolve(void seenIn.push(round)),
+    };
+    const options = { ...waiting(50), gates: [ceph, drivers] };
+    await awaitGates(contextOf("urn"), cluster, options).finally(() => clock.mockRestore());
+    expect(seenIn).toEqual([1, 2, 3, 4]);
+  });
+
   test("asks an open gate no more, and names all closed ones", async () => {
     let looks = 0;
     const open: Gate = { what: "open", look: () => Promise.resolve(void (looks += 1)) };
