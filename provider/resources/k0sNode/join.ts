@@ -296,7 +296,7 @@ function whyNotReady({ cluster, wanted }: ClusterJoinTask, observed: K0sState): 
   const { node } = listedOf(wanted, observed);
   if (node !== undefined) return node.notReady ?? "";
   const needsEnvoy = wanted.role === "worker" && cluster.config.endpoint === undefined;
-  return needsEnvoy ? "it needs k0s's Envoy image to register" : "";
+  return needsEnvoy ? "it has not registered, and may still pull k0s's Envoy image" : "";
 }
 
 /** Cilium's operator keeps this taint on a node until its agent is ready. */

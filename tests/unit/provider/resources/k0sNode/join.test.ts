@@ -197,7 +197,7 @@ test("a join that times out shows why the node is not Ready", async () => {
 
 test("a worker that has not registered names the image of its load balancer", async () => {
   await expect(join(wantedOf("kw1"), 0.05)).rejects.toThrow(
-    "waiting until its node is Ready: it needs k0s's Envoy image to register\n",
+    "its node is Ready: it has not registered, and may still pull k0s's Envoy image\n",
   );
   guest.facts = EMPTY;
   cluster.config.endpoint = "192.0.2.20";
