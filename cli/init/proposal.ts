@@ -35,6 +35,11 @@ export interface Proposal {
 
 const PREFIX = { controller: "kc", worker: "kw", vm: "vm" };
 
+/**
+ * What a worker needs for the add-ons of `--gitops`, an app and an upgrade: docs/set-up.md#sizes.
+ * Room for a second stack is not taken from it.
+ */
+export const ADD_ON_WORKER_MIB = 3 * MIB_PER_GIB;
 /** What a worker needs for Ceph. Room for a second stack is not taken from it. */
 export const CEPH_WORKER_MIB = 6 * MIB_PER_GIB;
 /**
@@ -47,8 +52,7 @@ export const CEPH_CONTROLLER_MIB = 1.5 * MIB_PER_GIB;
 const SECOND_STACK_MIB = 3 * MIB_PER_GIB;
 
 /**
- * Without add-ons, a NixOS controller has 816 MiB of anonymous and mapped pages in /proc/meminfo,
- * and a worker with one pod 346 MiB. The rest of the worker is for Cilium, Flux and the apps.
+ * The smallest controller and worker carry a cluster with Cilium alone: docs/set-up.md#sizes.
  * Volumes start small, because they can grow and never shrink.
  */
 const SIZES: Record<ProposedRole, { least: VmSize; most: VmSize }> = {
@@ -117,8 +121,9 @@ function vmIn(host: NewHost, kind: ProposedRole, room: VmSize, allowsCeph: boole
   const within = (key: "memoryMiB" | "diskMiB", mib: number, step: number): number =>
     Math.max(least[key], Math.min(most[key], roundDown(mib, step)));
   const isForCeph = allowsCeph && kind === "worker" && room.memoryMiB >= CEPH_WORKER_MIB;
-  const forCeph = isForCeph ? CEPH_WORKER_MIB : 0;
-  const wanted = Math.max(forCeph, (room.memoryMiB - spareMiB(host)) * share);
+  const forAddOns = kind === "worker" ? Math.min(ADD_ON_WORKER_MIB, room.memoryMiB) : 0;
+  const needed = isForCeph ? CEPH_WORKER_MIB : forAddOns;
+  const wanted = Math.max(needed, (room.memoryMiB - spareMiB(host)) * share);
   const memoryMiB = within("memoryMiB", wanted, MIB_PER_GIB / 2);
   return {
     kind,

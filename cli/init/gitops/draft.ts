@@ -13,6 +13,7 @@ import { failUsage } from "../../errors";
 import type { NewHost } from "../hosts";
 import { parseGeneratedSite } from "../plan";
 import type { InitDraft } from "../plan";
+import { ADD_ON_WORKER_MIB } from "../proposal";
 import { templateDir } from "../repository";
 import type { InitArgs } from "../request";
 import { COMMENTS, editSiteText, insertYamlEntries, render } from "../siteText";
@@ -43,6 +44,16 @@ export const unchanged = ({ text, model }: { text: string; model: SiteModel }): 
   summary: "",
   notesWith: () => [],
 });
+
+/** Warns if even the largest worker is too small for the add-ons. */
+function memoryNotes({ name, memoryMiB }: { name: string; memoryMiB: number }): string[] {
+  if (memoryMiB >= ADD_ON_WORKER_MIB) return [];
+  return [
+    `${name} has ${formatSize(memoryMiB)} of memory. Cilium, Flux, Gitea and a small app need ` +
+      `${formatSize(ADD_ON_WORKER_MIB)} on one worker, or pods can be killed. Raise its ` +
+      "`memory`, use a larger host, or omit --gitops.",
+  ];
+}
 
 /** Adds Flux, Gitea and storage to the draft. Refuses a site that cannot run them. */
 export async function addGitOpsToDraft(
@@ -117,7 +128,7 @@ export async function addGitOpsToDraft(
   return {
     plan: { ...plan, siteText, model, files, replacements },
     summary,
-    notesWith: (kept) => [...draft.notesWith(kept), ...services.notes],
+    notesWith: (kept) => [...draft.notesWith(kept), ...services.notes, ...memoryNotes(roomiest)],
   };
 }
 

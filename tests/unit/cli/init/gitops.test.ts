@@ -209,6 +209,13 @@ test.each([
   expect(read("site/gitops/infrastructure/kustomization.yaml")).toContain("# - rook-ceph.yaml");
 });
 
+test("a worker that is too small for the add-ons gets a note", async () => {
+  world.facts = memory(5);
+  const { failure, out } = await flux("1");
+  expect(failure).toBeUndefined();
+  expect(out).toMatch(/Note: kw1 has 1920MiB of memory\. .* need 3GiB on one worker/);
+});
+
 test("a site with a controller of 1 GiB gets no Ceph, and the reason", async () => {
   await init("1", "--yes");
   const site = read("site/stacks/prod.yaml");

@@ -226,6 +226,11 @@ describe("the cluster", () => {
     },
   );
 
+  test.each([6, 7, 8, 9, 10, 12])("on a host with %d GiB has a worker for the add-ons", (size) => {
+    const worker = cluster([hostOf(1, memory(size))])?.find(({ kind }) => kind === "worker");
+    expect(worker?.memoryMiB).toBeGreaterThanOrEqual(3072);
+  });
+
   test("has a controller of 1 GiB only on the host that needs the rest for its worker", () => {
     const hosts = [3.5, 5, 5].map((size, index) => hostOf(index + 1, memory(size)));
     const controllers = cluster(hosts)?.filter(({ kind }) => kind === "controller");
