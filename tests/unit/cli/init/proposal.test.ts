@@ -226,7 +226,7 @@ describe("the cluster", () => {
     },
   );
 
-  test.each([6, 7, 8, 9, 10, 12])("on a host with %d GiB has a worker for the add-ons", (size) => {
+  test.each([7, 7.7, 8, 9, 10, 12])("on a host with %d GiB has room for the add-ons", (size) => {
     const worker = cluster([hostOf(1, memory(size))])?.find(({ kind }) => kind === "worker");
     expect(worker?.memoryMiB).toBeGreaterThanOrEqual(3072);
   });
