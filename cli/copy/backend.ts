@@ -315,13 +315,13 @@ export class CopyStackBackend {
     const text =
       tryReadFile(this.settings) ??
       failUsage(
-        `${shown} does not exist, and the stacks of copies and locks get their configuration from it`,
+        `${shown} does not exist, and copies and locks get their configuration from it`,
         `Commit it. If the site is new, run: pulumi stack init ${this.base}`,
       );
     const provider =
       encryption.safeParse(parse(text)).data ??
       failUsage(
-        `${shown} has no key for secrets that the stacks of copies and locks can share`,
+        `${shown} has no key for secrets that copies and locks can share`,
         `Run: pulumi stack change-secrets-provider passphrase --stack ${this.base}`,
       );
     const file = join(this.scratch.cwd, `Pulumi.${stack}.yaml`);

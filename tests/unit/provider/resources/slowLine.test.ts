@@ -175,10 +175,10 @@ test("a storage driver that crashes at each start is not ready in between", asyn
     });
   const annotations = { "storageclass.kubernetes.io/is-default-class": "true" };
   seeds.api.set("/apis/storage.k8s.io/v1/storageclasses/local", { metadata: { annotations } });
-  let isReady = false;
+  const seed = { isReady: false };
   const outcome = start(async (context) => {
     await seedWithoutPods(context, { defaultStorageClass: true });
-    isReady = true;
+    seed.isReady = true;
   });
   await pass(0, outcome);
   for (let count = 0; count < 3; count++) {
@@ -187,9 +187,9 @@ test("a storage driver that crashes at each start is not ready in between", asyn
     setReady(0);
     await jest.advanceTimersByTimeAsync(10_000);
   }
-  expect(isReady).toBe(false);
+  expect(seed.isReady).toBe(false);
   setReady(1);
-  while (!isReady && outcome.error === undefined) await jest.advanceTimersByTimeAsync(10);
+  while (!seed.isReady && outcome.error === undefined) await jest.advanceTimersByTimeAsync(10);
   expect(outcome).toEqual({});
 });
 
