@@ -52,7 +52,7 @@ export const CEPH_CONTROLLER_MIB = 1.5 * MIB_PER_GIB;
 const SECOND_STACK_MIB = 3 * MIB_PER_GIB;
 
 /**
- * The smallest controller and worker carry a cluster with Cilium alone: docs/set-up.md#sizes.
+ * The least memory is for a cluster without add-ons, where a worker with one pod uses 346 MiB.
  * Volumes start small, because they can grow and never shrink.
  */
 const SIZES: Record<ProposedRole, { least: VmSize; most: VmSize }> = {
