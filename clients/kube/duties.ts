@@ -1,6 +1,7 @@
 /**
- * The duties of a node: its pod network, and its OSDs and monitors of Ceph. A node is Ready right
- * after a reboot, because the CNI's file survives in /etc. Its duties work minutes later, or never.
+ * The duties of a node: its pod network, and its OSDs, monitors and CSI plugins of Ceph. A node is
+ * Ready right after a reboot, because the CNI's file survives in /etc. Its duties work minutes
+ * later, or never.
  */
 import { z } from "zod";
 import { fromJson } from "../../contract/json";
@@ -16,6 +17,11 @@ import type { KubeNode } from "./objects";
 export const DUTIES_KEY = "pulumi-microvm/duties";
 
 const LABELS = ["k8s-app=cilium", "app=rook-ceph-osd", "app=rook-ceph-mon"];
+/**
+ * The name and the label `app` of the DaemonSet that mounts Ceph's volumes. After a boot, it can
+ * crash until the pod network works, and then wait up to five minutes for its next start.
+ */
+const CSI_PLUGIN = /(\.csi\.ceph\.com-nodeplugin|\bcsi-(rbd|cephfs|nfs)plugin)$/;
 
 const objectName = z.string().regex(/^[a-z0-9][a-z0-9.-]*$/);
 const duty = z.object({
@@ -31,10 +37,13 @@ export type NodeDuty = z.infer<typeof duty>;
 export const dutyTitle = ({ kind, namespace, name }: NodeDuty): string =>
   `${kind} ${namespace}/${name}`;
 
-export const isPodNetwork = ({ kind }: NodeDuty): boolean => kind === "DaemonSet";
+const isOfCeph = (title: string): boolean =>
+  title.startsWith("Deployment ") || CSI_PLUGIN.test(title);
+
+export const isPodNetwork = (one: NodeDuty): boolean => !isOfCeph(dutyTitle(one));
 
 export const lacksPodNetwork = ({ missingDuties = [] }: KubeNode): boolean =>
-  missingDuties.some((name) => !name.startsWith("Deployment "));
+  !missingDuties.every(isOfCeph);
 
 const pod = z.object({
   metadata: z.object({
@@ -75,6 +84,7 @@ const onNode = ({ name }: KubeNode): Record<string, string> => ({
 /** Lists the ready pods of Cilium and Ceph on a node, as duties. Empty without those add-ons. */
 export async function workingDuties(objects: ObjectApi, node: KubeNode): Promise<NodeDuty[]> {
   const hasDuty = ({ metadata }: KubeObject): boolean =>
+    CSI_PLUGIN.test(metadata.labels["app"] ?? "") ||
     Object.entries(metadata.labels).some((label) => LABELS.includes(label.join("=")));
   const pods = await objects.list("/api/v1/pods", onNode(node));
   return pods.filter(hasDuty).flatMap((one) => dutyOf(one, node));

@@ -20,10 +20,13 @@ import {
 } from "../clusterStandIns";
 import { contextOf } from "../context";
 
+const PLUGIN = "rook-ceph.rbd.csi.ceph.com-nodeplugin";
 const LABELS: Record<string, object> = {
   cilium: { "k8s-app": "cilium" },
   "rook-ceph-osd-0": { app: "rook-ceph-osd" },
   "rook-ceph-mon-a": { app: "rook-ceph-mon" },
+  [PLUGIN]: { app: PLUGIN },
+  "csi-rbdplugin": { app: "csi-rbdplugin" },
   web: { app: "web" },
 };
 const ALL = Object.keys(LABELS);
@@ -54,7 +57,7 @@ function world(workloads = ALL) {
         namespace: "ns",
         labels: LABELS[name],
         ownerReferences: [
-          name === "cilium"
+          name === "cilium" || name.endsWith("plugin")
             ? { kind: "DaemonSet", name }
             : { kind: "ReplicaSet", name: `${name}-5f` },
         ],
@@ -150,6 +153,8 @@ test.each([
   ["cilium", "DaemonSet ns/cilium"],
   ["rook-ceph-osd-0", "Deployment ns/rook-ceph-osd-0"],
   ["rook-ceph-mon-a", "Deployment ns/rook-ceph-mon-a"],
+  [PLUGIN, `DaemonSet ns/${PLUGIN}`],
+  ["csi-rbdplugin", "DaemonSet ns/csi-rbdplugin"],
 ] as const)("without %s, no other worker changes until it is repaired", async (name, duty) => {
   const { w1, reboot, change } = world();
   expect(await change("w1", () => reboot(...allBut(name)))).toContain(`not ready: ${duty}\n`);
@@ -252,10 +257,13 @@ describe("the next up", () => {
     expect(await next(cluster)).toContain("not ready: the network of pod");
   });
 
-  test("only warns of a missing OSD, so that it can repair Rook", async () => {
+  test.each([
+    ["Deployment", "rook-ceph-osd-0"],
+    ["DaemonSet", PLUGIN],
+  ])("only warns of the missing %s %s, so that it can repair Rook", async (kind, name) => {
     const { cluster, reboot, change } = world();
-    await change("w1", () => reboot(...allBut("rook-ceph-osd-0")));
-    expect(await next(cluster)).toBe("ready; w1: not ready: Deployment ns/rook-ceph-osd-0; ends");
+    await change("w1", () => reboot(...allBut(name)));
+    expect(await next(cluster)).toBe(`ready; w1: not ready: ${kind} ns/${name}; ends`);
   });
 });
 
