@@ -11,6 +11,8 @@ export interface TtyScreen {
 }
 
 const CSI = "\u001b[";
+const MAX_ROWS_PER_LINE = 3;
+const CONTINUATION = "    ";
 
 /** Cuts a line to the screen. The last column stays empty, because some terminals wrap there. */
 export function fitLine(line: string, { columns }: Pick<TtyScreen, "columns">): string {
@@ -18,6 +20,18 @@ export function fitLine(line: string, { columns }: Pick<TtyScreen, "columns">): 
   const characters = Array.from(printable(line));
   if (characters.length <= width) return characters.join("");
   return `${characters.slice(0, Math.max(0, width - 1)).join("")}…`;
+}
+
+/**
+ * Breaks a line between words into at most `count` rows, and cuts the last one. The line of a wait
+ * ends with its reason, which one row would hide.
+ */
+function fitRows(line: string, screen: TtyScreen, count: number): string[] {
+  const text = printable(line);
+  const cut = fitLine(text, screen);
+  const end = cut.lastIndexOf(" ");
+  if (cut === text || count === 1 || end <= CONTINUATION.length) return [cut];
+  return [text.slice(0, end), ...fitRows(CONTINUATION + text.slice(end + 1), screen, count - 1)];
 }
 
 /**
@@ -29,7 +43,10 @@ export function draw(screen: TtyScreen, lasting: readonly string[], live: readon
   const above = lasting
     .map((text) => `${wrapForTerminal(printableLines(withCliTarget(text)), screen.columns)}\n`)
     .join("");
-  const lines = live.slice(0, (screen.rows || 24) - 1).map((line) => fitLine(line, screen));
+  const room = (screen.rows || 24) - 1;
+  const shown = live.slice(0, room);
+  const rows = Math.min(MAX_ROWS_PER_LINE, Math.floor(room / shown.length));
+  const lines = shown.flatMap((line) => fitRows(line, screen, rows));
   const back = lines.length > 1 ? `${CSI}${lines.length - 1}A` : "";
   screen.write(`\r${CSI}J${above}${CSI}?7l${lines.join("\n")}${CSI}?7h${back}\r`);
 }

@@ -1,5 +1,6 @@
 /** The progress of `apply` on a terminal. */
 import { appendFileSync, writeFileSync } from "node:fs";
+import { stripVTControlCharacters } from "node:util";
 import { runPulumiUp } from "../../../cli/preview/run";
 import { draw } from "../../../cli/progress/display";
 import { followProgress } from "../../../cli/progress/follow";
@@ -131,6 +132,24 @@ test("a small terminal cuts only the lines that update, and no text controls it"
   expect(screen.frames.join().replaceAll("\u001b", "^")).toBe(
     "\r^[Ja long  warning\n^[?7l012345…\na b^[?7h^[1A\r",
   );
+});
+
+test("the reason of a wait is visible at 80 columns, as long as all lines have room", () => {
+  const wait =
+    "  add-on rook-ceph-cluster: waiting, 255 s: until CephCluster rook-ceph/rook-ceph is Ready " +
+    "with 1 OSD: it is Progressing: Configuring Ceph OSDs";
+  const rowsOf = (live: string[]): string[] => {
+    const write = jest.fn();
+    draw({ columns: 80, rows: 24, write }, [], live);
+    return stripVTControlCharacters(String(write.mock.lastCall)).replaceAll("\r", "").split("\n");
+  };
+  expect(rowsOf([wait])).toEqual([
+    "  add-on rook-ceph-cluster: waiting, 255 s: until CephCluster",
+    "    rook-ceph/rook-ceph is Ready with 1 OSD: it is Progressing: Configuring",
+    "    Ceph OSDs",
+  ]);
+  expect(rowsOf([wait + wait]).slice(2)).toEqual([expect.stringMatching(/^.{78}…$/)]);
+  expect(rowsOf(Array<string>(20).fill(wait))).toHaveLength(20);
 });
 
 test.each([
