@@ -42,12 +42,10 @@ const PREFIX = { controller: "kc", worker: "kw", vm: "vm" };
 export const ADD_ON_WORKER_MIB = 3 * MIB_PER_GIB;
 /** What a worker needs for Ceph. Room for a second stack is not taken from it. */
 export const CEPH_WORKER_MIB = 6 * MIB_PER_GIB;
-/**
- * What a controller needs in a cluster with Ceph. With the charts of Rook, etcd and the control
- * plane alone use 838 MiB. k0s, NixOS and its root file system need more. Other controllers get
- * this much too if their host has it.
- */
-export const CEPH_CONTROLLER_MIB = 1.5 * MIB_PER_GIB;
+/** What a controller needs with the add-ons. Each one gets this much if its host has it. */
+const ADD_ON_CONTROLLER_MIB = 1.5 * MIB_PER_GIB;
+/** What a controller needs with Ceph, because the API server grows with the CRDs of Rook. */
+export const CEPH_CONTROLLER_MIB = 1920;
 /** The least that a first stack leaves for the controller and the worker of a second one. */
 const SECOND_STACK_MIB = 3 * MIB_PER_GIB;
 
@@ -153,11 +151,11 @@ export function cluster(all: readonly NewHost[], storage?: StorageKind): Vm[] | 
 const isLargeWorker = ({ kind, memoryMiB }: Vm): boolean =>
   kind === "worker" && memoryMiB >= CEPH_WORKER_MIB;
 
-/** If a worker can be large enough for Ceph, the controllers must be large enough for it too. */
+/** Beside a worker that can be large, no controller is too small for the add-ons, or for Ceph. */
 function members(hosts: readonly NewHost[], allowsCeph: boolean): Vm[] | undefined {
   const vms = membersWith(hosts, SIZES.controller.least.memoryMiB, true);
   if (vms?.some(isLargeWorker) !== true) return vms;
-  return membersWith(hosts, CEPH_CONTROLLER_MIB, allowsCeph);
+  return membersWith(hosts, allowsCeph ? CEPH_CONTROLLER_MIB : ADD_ON_CONTROLLER_MIB, allowsCeph);
 }
 
 /** The controllers and the workers. `leastMiB`: the least memory of a controller. */
@@ -188,13 +186,13 @@ function membersWith(
 }
 
 const isTightController = ({ kind, memoryMiB }: Vm): boolean =>
-  kind === "controller" && memoryMiB < CEPH_CONTROLLER_MIB;
+  kind === "controller" && memoryMiB < ADD_ON_CONTROLLER_MIB;
 
 /** Gives the controller room for add-ons, unless the host lacks it or would lose its worker. */
 function roomyControllerOn(host: NewHost, leastMiB: number, allowsCeph: boolean): Vm[] {
   const tight = controllerOn(host, leastMiB, allowsCeph);
-  const roomy = controllerOn(host, CEPH_CONTROLLER_MIB, allowsCeph);
-  const hasRoom = shareOf(host).memoryMiB >= CEPH_CONTROLLER_MIB;
+  const roomy = controllerOn(host, Math.max(leastMiB, ADD_ON_CONTROLLER_MIB), allowsCeph);
+  const hasRoom = shareOf(host).memoryMiB >= ADD_ON_CONTROLLER_MIB;
   return hasRoom && roomy.length === tight.length ? roomy : tight;
 }
 

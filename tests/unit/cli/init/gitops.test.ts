@@ -222,7 +222,7 @@ test("a site with a controller of 1 GiB gets no Ceph, and the reason", async () 
   put("site/stacks/prod.yaml", site.replace("memory: 4GiB", "memory: 1GiB"));
   const { failure, out } = await flux("1");
   expect(failure).toBeUndefined();
-  expect(out).toContain("There is no Ceph, because the controller kc1 has less than 1536MiB");
+  expect(out).toContain("There is no Ceph, because the controller kc1 has less than 1920MiB");
 });
 
 describe("the storage", () => {

@@ -237,6 +237,15 @@ describe("the cluster", () => {
     expect(controllers?.map(({ memoryMiB }) => memoryMiB)).toEqual([1024, 1536, 1536]);
   });
 
+  test.each([
+    ["ceph", 1920],
+    ["local", 1536],
+  ] as const)("with %s storage has no controller below %d MiB", (storage, least) => {
+    const hosts = [16, 16, 6].map((size, index) => hostOf(index + 1, memory(size)));
+    const controllers = (cluster(hosts, storage) ?? []).filter(({ kind }) => kind === "controller");
+    expect(Math.min(...controllers.map(({ memoryMiB }) => memoryMiB))).toBe(least);
+  });
+
   test("fits each host, and leaves it the memory that it uses", () => {
     const host = fc.tuple(
       fc.integer({ min: 1, max: 80 }),
