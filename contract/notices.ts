@@ -94,7 +94,7 @@ export interface ClusterNotice extends ClusterPlan {
   urn: string;
 }
 
-/** A Service whose address a node announces. */
+/** A Service whose address a node announces, or an app. */
 export interface ServiceOutage {
   /** NAMESPACE/NAME. */
   name: string;
@@ -107,6 +107,8 @@ export interface ServiceOutageNotice {
   kind: "services";
   urn: string;
   services: ServiceOutage[];
+  /** The apps whose pods cannot move meanwhile. Absent: none. */
+  apps?: ServiceOutage[] | undefined;
 }
 
 /** What is on the host already: nothing, an object that is kept, or an image that is erased. */

@@ -16,6 +16,8 @@ import type { WireMap } from "../base/wire";
 import { readFlux } from "../clients/flux/view";
 import type { HostCheck } from "../contract/names";
 import { inputs as hypervisorInputs } from "../contract/resources/hypervisor";
+import { appsNotRead, readAppsStatus } from "./appStatus";
+import type { AppsStatus } from "./appStatus";
 import { refuseIfClosed } from "./lifecycle/closedHosts";
 import { HostPool } from "./lifecycle/pool";
 import type { ResourceHandler, Context } from "./lifecycle/resource";
@@ -57,7 +59,7 @@ export { withRestartLock } from "./restartLock";
 export type { ContextMaker, RestartPlan, VmToRestart } from "./restart";
 export { retryWhileLate } from "./resources/shared/slots";
 export type { Context, DestroyRequest, HostData, HostPool, StackObjects, FreeHostCapacity };
-export type { Orphan, Stack, StackResource };
+export type { AppsStatus, Orphan, Stack, StackResource };
 
 const READ_SECONDS = 120;
 const PURGE_SECONDS = 3600;
@@ -233,6 +235,15 @@ export class StackHosts {
   async observeVolumes({ resources }: StackObservations): Promise<RetentionStatus | undefined> {
     const ready = answeringMember(resources);
     return ready && observeRetention(this.context(ready.resource.urn));
+  }
+
+  /** Reads the workloads and the claims. Undefined for a stack without a cluster. */
+  async observeApps({ resources }: StackObservations): Promise<AppsStatus | undefined> {
+    if (!resources.some(({ resource }) => resource.type.endsWith(":K0sCluster"))) return undefined;
+    if (isApiStopped(this)) return appsNotRead("the cluster is stopped");
+    const ready = answeringMember(resources);
+    if (ready === undefined) return appsNotRead("no member of the cluster is ready");
+    return readAppsStatus(this.context(ready.resource.urn));
   }
 
   /** The revisions that Flux's Kustomizations have applied. Undefined for a stack without Flux. */

@@ -64,7 +64,7 @@ export async function copyUpCommand(terminal: Terminal, holder: string, flags: C
     // Only a tree has Services with a command.
     if (flags.json !== true && model.gitOps?.tree !== undefined) {
       const stack = run.leases.backend.qualified(copy.stack);
-      const { lines } = await describeApps(terminal, { directory, stack }, true);
+      const { lines } = await describeApps(terminal, { directory, stack }, [], true);
       for (const line of lines) terminal.print(line);
     }
     return EXIT.done;

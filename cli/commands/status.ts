@@ -5,12 +5,13 @@
 import { addStackToCommands } from "../advice";
 import { parseUrn } from "../../base/urn";
 import { pause } from "../../base/wait";
-import { StackHosts } from "../../provider/operations";
+import { StackHosts, listBackups } from "../../provider/operations";
+import type { BackupListing, StackObservations } from "../../provider/operations";
 import { EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { runInterruptibly } from "../interrupt";
 import { buildClusterLayout } from "../loss/layout";
-import { assessHostLosses } from "../loss/losses";
+import { assessHostLosses, withObservedBackups } from "../loss/losses";
 import { buildStackStatus, addUnfinishedWork, unreadHypervisors } from "../report/status";
 import type { Status } from "../report/status";
 import { statusText } from "../report/statusText";
@@ -70,19 +71,39 @@ async function observe(
     const live = await stackHosts.observeServices(found);
     const volumes = await stackHosts.observeVolumes(found);
     const fluxRevisions = await stackHosts.observeRevisions(found);
-    if (signal.aborted) return undefined;
+    const apps = await stackHosts.observeApps(found);
     const layout = buildClusterLayout(state.declared ?? []);
+    const backups = layout && state.config.cluster && (await findBackups(stackHosts, state, found));
+    if (signal.aborted) return undefined;
     const announced = live.services.filter(({ node }) => node !== undefined);
     const status = buildStackStatus(found, [], live, layout?.serviceRange);
     const services = announced.map(({ name }) => name);
+    const losses = assessHostLosses(layout, services, unreadHypervisors(status));
     return {
       ...status,
-      losses: assessHostLosses(layout, services, unreadHypervisors(status)),
+      losses: backups ? withObservedBackups(losses, backups) : losses,
+      ...(apps && { apps }),
       fluxRevisions,
       ...(volumes && { volumes }),
     };
   } finally {
     stackHosts.close();
+  }
+}
+
+/** Lists the backups of the cluster on the hosts that have answered. Undefined if interrupted. */
+async function findBackups(
+  stackHosts: StackHosts,
+  { prefix }: StackState,
+  { hosts }: StackObservations,
+): Promise<BackupListing | undefined> {
+  const silent = hosts.filter(({ reason, closed }) => reason !== "" && closed === undefined);
+  const names = silent.map(({ host }) => host);
+  try {
+    return await listBackups(stackHosts.pool, stackHosts.context(prefix), names);
+  } catch (error) {
+    if (stackHosts.signal.aborted) return undefined;
+    throw error;
   }
 }
 

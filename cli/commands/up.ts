@@ -1,6 +1,7 @@
 /** `pulumi-microvm up`: shows the plan, asks, and runs `pulumi up`. `apply` shares these steps. */
 import { addTargetToCommands } from "../../base/advice";
 import { parseUrn } from "../../base/urn";
+import type { ChangedObjects } from "../../clients/apps/changed";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { list } from "../../contract/plural";
 import { hasUnconfirmedLoss } from "../confirmation";
@@ -109,20 +110,35 @@ async function printResult(
   { model, leftOut, stack }: Reported,
   isFluxFailing: boolean,
 ): Promise<void> {
-  const apps = await describeApps(terminal, flags, model.flux?.isPushed === true && !isFluxFailing);
+  const changed = objectsChangedByFlux(model);
+  const isApplying = model.flux?.isPushed === true && !isFluxFailing;
+  const apps = await describeApps(terminal, flags, changed, isApplying);
+  const lack = isFluxFailing ? "Flux needs attention" : apps.lack;
   const skipped = leftOut.length === 0 ? [] : [`Not contacted, and not changed: ${list(leftOut)}`];
   const details = [...skipped, ...apps.lines];
-  if (apps.areReachable && !isFluxFailing) {
+  if (lack === undefined) {
     const result = terminal.paint("green", `${stack} is deployed.`);
     const next = cliCommandForStack(flags, nextCommand(model));
     terminal.print([`${result} Next: ${next}`, ...details].join("\n"));
     return;
   }
-  const lack = isFluxFailing ? "Flux needs attention" : "an app is not ready";
   const result = terminal.paint("yellow", `The plan is applied to ${stack}, but ${lack}.`);
   terminal.print(
     [...details, `${result} For the cause: ${cliCommandForStack(flags, "status")}`].join("\n"),
   );
+}
+
+/** What this run has made Flux change. */
+export function objectsChangedByFlux({
+  flux,
+  changes,
+}: Pick<PreviewModel, "flux" | "changes">): ChangedObjects {
+  if (flux?.isPushed !== true) return [];
+  const hasCommit = changes.some(({ urn }) => parseUrn(urn).type === "microvm:index:GitSeed");
+  if (hasCommit && flux.unread.length > 0) return "unknown";
+  return flux.kustomizations
+    .filter(({ held }) => held === "")
+    .flatMap((one) => [`Kustomization ${one.name}`, ...one.changes.map(({ object }) => object)]);
 }
 
 /** Whether the plan already shows this message, as a warning or in its lines about Flux. */

@@ -1,5 +1,6 @@
 /** What the loss of each hypervisor would cost: docs/cluster.md#the-loss-of-a-hypervisor. Pure. */
 import { isController, isWorker } from "../../contract/names";
+import type { BackupListing } from "../../provider/operations";
 import type { Layout, LayoutMember } from "./layout";
 
 type Outcome = "kept" | "lost";
@@ -10,8 +11,12 @@ export interface HostLoss {
   endpoint: Outcome;
   /** `none`: the site has no Gitea. */
   gitea: Outcome | "none";
-  /** `copies`: only those backups remain that were copied, which scheduled ones are not. */
-  backup: Outcome | "copies" | "none";
+  /**
+   * Of the newest backup of the cluster. A plan has `copies` if only those remain that were copied,
+   * which scheduled ones are not. A status has `older` if an earlier one remains, and `unknown` if
+   * a hypervisor was not read, which could have the newest one.
+   */
+  backup: Outcome | "copies" | "older" | "unknown" | "none";
   /** Null without Ceph. */
   cephZones: { remaining: number; all: number } | null;
   /** Of the running workers. Null without any. */
@@ -91,6 +96,21 @@ function backupOf(
   return hasController ? "kept" : "copies";
 }
 
+/** Replaces what the settings promise of backups by what the hypervisors have. */
+export function withObservedBackups(
+  losses: readonly HostLoss[],
+  { backups, unread }: BackupListing,
+): HostLoss[] {
+  const outcome = (lost: string): HostLoss["backup"] => {
+    if (unread.size > 0) return "unknown";
+    if (backups.length === 0) return "none";
+    const left = backups.findLast(({ hosts }) => hosts.some((host) => host !== lost));
+    if (left === undefined) return "lost";
+    return left === backups.at(-1) ? "kept" : "older";
+  };
+  return losses.map((loss) => ({ ...loss, backup: outcome(loss.hypervisor) }));
+}
+
 const keptIf = (isKept: boolean): Outcome => (isKept ? "kept" : "lost");
 
 const controllers = (members: readonly LayoutMember[]): LayoutMember[] =>
@@ -121,7 +141,7 @@ export function worsenedHostLosses(
   return rows.some(({ worse }) => worse.length > 0) ? rows : [];
 }
 
-const BACKUP_HARM = { kept: 0, copies: 1, lost: 2, none: 2 };
+const BACKUP_HARM = { kept: 0, copies: 1, older: 1, lost: 2, unknown: 2, none: 2 };
 
 function isWorse(column: HostLossColumn, before: HostLoss | undefined, after: HostLoss): boolean {
   switch (column) {

@@ -91,6 +91,7 @@ export function buildPreview(recording: PulumiRunOutput, key: string | undefined
     machines: listMachineEffects(log, notices, isWhole),
     ...(notices.cluster !== undefined && { cluster: notices.cluster }),
     ...(unreachable.length > 0 && { unreachableServices: unreachable }),
+    ...(notices.stoppedApps.length > 0 && { stoppedApps: notices.stoppedApps }),
     ...fluxField(notices),
     ...(losses.length > 0 && { losses }),
     ...uncoveredField(log.steps),

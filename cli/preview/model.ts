@@ -24,6 +24,8 @@ export interface PreviewModel {
   cluster?: ClusterPlan;
   /** The Services that can be unreachable during the change. Absent if there are none. */
   unreachableServices?: ServiceOutage[];
+  /** The apps whose pods cannot move away from a node that goes down. Absent: none. */
+  stoppedApps?: ServiceOutage[];
   /** What Flux does with the tree. Absent if that is nothing. */
   flux?: FluxPlan;
   /** What the loss of each hypervisor would cost. Absent unless the change makes that worse. */

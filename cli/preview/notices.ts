@@ -46,10 +46,12 @@ const clusterNotice = z.object({
   unread: z.string(),
   remark: z.string(),
 }) satisfies z.ZodType<ClusterNotice>;
+const outages = z.array(z.object({ name: z.string(), occasions: z.array(z.string()) }));
 const servicesNotice = z.object({
   kind: z.literal("services"),
   urn: z.string(),
-  services: z.array(z.object({ name: z.string(), occasions: z.array(z.string()) })),
+  services: outages,
+  apps: outages.optional(),
 }) satisfies z.ZodType<ServiceOutageNotice>;
 const fluxChange = z.object({
   action: z.enum(FLUX_ACTIONS),
@@ -105,6 +107,7 @@ export interface RunNotices {
   cluster: ClusterPlan | undefined;
   /** The announced Services. Empty unless a step takes a member down. */
   services: ServiceOutage[];
+  stoppedApps: ServiceOutage[];
   /** The last plan of each resource. A program with several sites can have several. */
   flux: readonly FluxNotice[];
   findings: ReadonlyMap<string, HostLeftoverKind>;
@@ -136,6 +139,9 @@ export function parseProviderNotices(text: string, reader: SecretHidingReader): 
     failures: [...failures.values()].sort(compareUrn),
     cluster,
     services: mergeOutages([...services.values()].sort(compareUrn).flatMap((one) => one.services)),
+    stoppedApps: mergeOutages(
+      [...services.values()].sort(compareUrn).flatMap((one) => one.apps ?? []),
+    ),
     flux: [...flux.values()].sort(compareUrn),
     findings,
     takenOverVms: [...takenOver].sort(),

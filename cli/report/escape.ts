@@ -58,3 +58,12 @@ export function markdownLink(text: string, address: string): string {
   if (!["http:", "https:"].includes(url.protocol)) return text;
   return `[${text}](<${url.href.replace(/[<>\s]/g, encodeURIComponent)}>)`;
 }
+
+const MAX_WARNING_LINE = 1000;
+
+/** Indents all lines but the first. Each is cut by itself, so a long cause hides no remedy. */
+export const warningText = (warning: string): string =>
+  warning
+    .split("\n")
+    .map((line) => safeLine(line.trim(), MAX_WARNING_LINE))
+    .join("\n  ");

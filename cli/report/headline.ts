@@ -100,7 +100,7 @@ function hostPhrases(model: PreviewModel): string[] {
 }
 
 function clusterPhrases(model: PreviewModel): string[] {
-  const { cluster, unreachableServices = [] } = model;
+  const { cluster, unreachableServices = [], stoppedApps = [] } = model;
   const steps = cluster?.steps ?? [];
   const isFounded = steps.some(({ action }) => action === "found");
   const ends = changesTo(model, "K0sCluster").some(isDeletion);
@@ -117,6 +117,7 @@ function clusterPhrases(model: PreviewModel): string[] {
     ...phrase(membersThat("join"), "# VM joins the cluster", "# VMs join the cluster"),
     ...clusterHeadlineParts(cluster),
     ...phrase(unreachableServices, "an outage of # Service", "an outage of # Services"),
+    ...phrase(stoppedApps, "# app stops", "# apps stop"),
   ];
 }
 

@@ -63,6 +63,9 @@ export function renderPlanOverview(model: PreviewModel): string {
     ...serviceOutageLines(model.unreachableServices ?? []).map(
       (text) => `- **Services that can be unreachable**: ${code(text, MAX_OUTAGE_TEXT)}`,
     ),
+    ...serviceOutageLines(model.stoppedApps ?? []).map(
+      (text) => `- **Apps that stop**: ${code(text, MAX_OUTAGE_TEXT)}`,
+    ),
     ...cluster.lists.map(([what, names]) => line(what, names)),
     lines("Deleted", deletedResources(model).map(formatDeletion)),
     line(

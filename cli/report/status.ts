@@ -5,7 +5,7 @@ import type { WireMap } from "../../base/wire";
 import { API_PORT } from "../../contract/names";
 import { NO_SERVICE_DATA } from "../../provider/operations";
 import type { HostStatus, StackObservations, ResourceStatus } from "../../provider/operations";
-import type { RetentionStatus, FreeHostCapacity } from "../../provider/operations";
+import type { AppsStatus, RetentionStatus, FreeHostCapacity } from "../../provider/operations";
 import { parseSize } from "../../site/parse/units";
 import type { HostLoss } from "../loss/losses";
 import { describeServiceProblems, buildServiceStatuses } from "./services";
@@ -32,6 +32,8 @@ export interface Status {
   /** Other resources that are not as recorded. */
   others: OtherStatus[];
   orphans: { host: string; kind: string; name: string; text: string }[];
+  /** Workloads that are not ready, and the data of claims. They do not change `isFine`. */
+  apps?: AppsStatus;
   /** Released volumes, and claims that are not covered yet. They are no findings. */
   volumes?: RetentionStatus;
   /** A last run that has not succeeded, and differences from the site file. Absent: none. */

@@ -1,26 +1,19 @@
 /** The status of a stack on a terminal. Pure. */
+import { describeUnreadyWorkload } from "../../clients/apps/unready";
 import { siteKeyForProperty } from "../../contract/changes/siteWords";
-import { list, shortList } from "../../contract/plural";
+import { list, plural, shortList } from "../../contract/plural";
 import { formatSize, formatRoundedSize } from "../../contract/sizes";
-import type { RetentionStatus } from "../../provider/operations";
+import type { AppsStatus, RetentionStatus } from "../../provider/operations";
 import type { HostLoss } from "../loss/losses";
 import { describeLostServices, hostLossColumns } from "../loss/table";
 import type { Terminal } from "../terminal";
-import { safeLine } from "./escape";
+import { CLAIM_COLUMNS, adviseOnOrphans, claimTableRow, describeLostClaims } from "./claims";
+import { safeLine, warningText } from "./escape";
 import { SERVICE_TABLE_COLUMNS, serviceTableRow } from "./services";
 import { isOnSkippedHost, serviceWarnings, unreadHypervisors } from "./status";
 import type { ClusterMemberStatus, Status } from "./status";
 import { formatTable } from "./table";
 import { RELEASED_PV_COLUMNS, releasedVolumeRow, pvRetentionText } from "./volumes";
-
-const MAX_LINE = 1000;
-
-/** Each line is cut by itself, so that a long cause does not hide the remedy. */
-const warningText = (warning: string): string =>
-  warning
-    .split("\n")
-    .map((line) => safeLine(line.trim(), MAX_LINE))
-    .join("\n  ");
 
 /** `resource` begins with the type. */
 const keysOf = (resource: string, paths: readonly string[]): string =>
@@ -85,10 +78,15 @@ export function statusText(status: Status, terminal: Terminal, showsOwnership = 
       SERVICE_TABLE_COLUMNS,
       (status.services ?? []).map(serviceTableRow).map((row) => row.map((cell) => safeLine(cell))),
     ),
+    status.apps ? claimSection(status.apps, titled) : "",
     ...(status.volumes ? volumeSections(status.volumes, titled) : []),
     showsOwnership ? titled("Ownership", OWNERSHIP_COLUMNS, Object.entries(ownership)) : "",
     lossTable(status.losses, unreadHypervisors(status), titled),
     ...describeLostServices(status.losses),
+    describeLostClaims(status.apps?.claims ?? []),
+    (status.apps?.unready ?? [])
+      .map((one) => warn(warningText(describeUnreadyWorkload(one))))
+      .join("\n"),
     ...[...new Set([...warnings, ...ofServices])].map((text) => warn(warningText(text))),
     ...others
       .filter(({ hypervisor, condition }) => condition !== "unread" || !unreachable.has(hypervisor))
@@ -98,7 +96,7 @@ export function statusText(status: Status, terminal: Terminal, showsOwnership = 
     ...orphans.map(({ host, kind, name, text: what }) =>
       warn(`${host}: ${kind} ${name} belongs to this stack, but is not in the state: ${what}`),
     ),
-    ...(orphans.length === 0 ? [] : [HOW_TO_PURGE]),
+    adviseOnOrphans(status),
     ...(status.unfinished ?? []).map((text) => warn(warningText(text))),
     isFine ? verdictText(status, terminal) : "",
   ];
@@ -114,9 +112,12 @@ function verdictText(status: Status, terminal: Terminal): string {
   const unread = [
     ...unreadHypervisors(status),
     ...(status.volumes?.unread === undefined ? [] : ["the volumes of claims"]),
+    ...(status.apps?.unread === undefined ? [] : ["the apps"]),
   ];
   const lines =
     unread.length === 0 ? [] : [`Not read: ${unread.join(", ")}. The rest is as recorded.`];
+  const unready = status.apps?.unready.length ?? 0;
+  if (unready > 0) lines.push(`Not ready: ${plural(unready, "workload")}. The causes are above.`);
   const drained = status.members.find(({ state }) => ["drained", "draining"].includes(state));
   const host = status.vms.find(({ name }) => name === drained?.name)?.hypervisor;
   if (host !== undefined) {
@@ -126,10 +127,6 @@ function verdictText(status: Status, terminal: Terminal): string {
   if (lines.length > 0) return lines.map(warn).join("\n");
   return terminal.paint("green", "Everything is as recorded.");
 }
-
-const HOW_TO_PURGE =
-  "Remove them for good: pulumi-microvm purge NAME...\n" +
-  "Erase all data of a removed VM, with its /etc: pulumi-microvm purge --erase VM";
 
 type Titled = (title: string, head: string[], rows: string[][]) => string;
 
@@ -146,6 +143,14 @@ function clusterText({ cluster, fluxRevisions }: Status): string {
   return lines.join("\n");
 }
 
+function claimSection({ claims, unread }: AppsStatus, titled: Titled): string {
+  if (unread !== undefined) return `The apps and their claims were not read: ${safeLine(unread)}`;
+  if (claims.length === 0) return "";
+  const rows = claims.map((one) => claimTableRow(one).map((cell) => safeLine(cell)));
+  const table = titled("Claims", CLAIM_COLUMNS, rows);
+  return `${table}\nNo backup of these claims is known. A backup of the cluster lacks their data.`;
+}
+
 function volumeSections(volumes: RetentionStatus, titled: Titled): string[] {
   const rows = volumes.released.map((one) => releasedVolumeRow(one).map((cell) => safeLine(cell)));
   return [titled("Volumes of deleted claims", RELEASED_PV_COLUMNS, rows), pvRetentionText(volumes)];
@@ -156,8 +161,11 @@ function lossTable(losses: readonly HostLoss[], down: string[], titled: Titled):
   const besides = down.length === 0 ? "" : `, with ${list(down)} counted as down`;
   return titled(
     `What would happen if a hypervisor failed${besides}`,
-    ["IF DOWN", ...columns.map(({ title }) => title.toUpperCase())],
-    losses.map((loss) => [loss.hypervisor, ...columns.map(({ text }) => text(loss) ?? "")]),
+    ["IF DOWN", ...columns.map(({ head }) => head)],
+    losses.map((loss) => [
+      loss.hypervisor,
+      ...columns.map(({ text, cell = text }) => cell(loss) ?? ""),
+    ]),
   );
 }
 

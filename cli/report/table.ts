@@ -22,7 +22,7 @@ export function formatTable(head: string[], rows: string[][], room?: number): st
   return (fits ? all.map(aligned) : rows.map((row) => withTitles(head, row))).join("\n");
 }
 
-/** `hv1: ETCD QUORUM lost; API ENDPOINT kept`. */
+/** `hv1: QUORUM lost; API kept`. */
 function withTitles([, ...titles]: string[], [name = "", ...cells]: string[]): string {
   const parts = cells.flatMap((cell, index) =>
     cell === "" ? [] : `${titles[index] ?? ""} ${cell}`.trimStart(),

@@ -58,6 +58,9 @@ export function formatPlanSummary(
     ...serviceOutageLines(model.unreachableServices ?? []).map(
       (line) => `${paint("yellow", "can be unreachable")} ${safeLine(line, MAX_TEXT)}`,
     ),
+    ...serviceOutageLines(model.stoppedApps ?? []).map(
+      (line) => `${paint("yellow", "app stops")} ${safeLine(line, MAX_TEXT)}`,
+    ),
     ...(model.newAddOns ?? []).map(({ name, text }) => `new add-on ${name}: ${safeLine(text)}`),
     ...ofFlux.slice(ofData.length),
     ...(model.uncoveredClaims ? [safeLine(unretainedText(model.uncoveredClaims), MAX_TEXT)] : []),

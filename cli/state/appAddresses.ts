@@ -1,6 +1,9 @@
-/** Asks the cluster whether the Services of the stack output `web` have their addresses. */
+/** Asks the cluster whether the apps are ready, and their Services have their addresses. */
 import { z } from "zod";
 import { pause, within } from "../../base/wait";
+import { findWaitingApps } from "../../clients/apps/changed";
+import type { ChangedObjects } from "../../clients/apps/changed";
+import type { UnreadyWorkload } from "../../clients/apps/unready";
 import { ANSWER_SECONDS } from "../../clients/host/guest";
 import type { ObjectApi } from "../../clients/kube/objectClient";
 import { parseLoadBalancer } from "../../clients/kube/services";
@@ -15,26 +18,51 @@ import type { StackFlags } from "./state";
 const APPLY_SECONDS = 90;
 const PAUSE_MS = 2_000;
 
-/** Why each Service of `web` that lacks its address does so. Rejects if the cluster is not read. */
-export async function findUnreachableApps(
+export interface AppFindings {
+  /** Why each Service of `web` that lacks its address does so. */
+  unreachable: Map<string, string>;
+  waiting: UnreadyWorkload[];
+}
+
+/** Looks at the apps of `web` and at the changed ones. Rejects if the cluster is not read. */
+export async function inspectApps(
   terminal: Terminal,
   { directory, stack }: StackFlags,
   web: Readonly<Record<string, string>>,
+  changed: ChangedObjects,
   isApplying: boolean,
-): Promise<Map<string, string>> {
+): Promise<AppFindings> {
   const state = await readStackState(terminal, directory, stack);
   const deadline = Date.now() + (isApplying ? APPLY_SECONDS * 1000 : 0);
-  const look = async (signal: AbortSignal): Promise<Map<string, string>> => {
+  const look = async (signal: AbortSignal): Promise<AppFindings> => {
     const hosts = new StackHosts(state, signal);
     try {
       const { context } = openStackCluster(terminal, hosts, state);
       const api = () => context.pool.cluster().objects(within(context, ANSWER_SECONDS));
-      return await awaitServiceAddresses(api, web, deadline, signal);
+      const unreachable = await awaitServiceAddresses(api, web, deadline, signal);
+      const services = Object.keys(web).map((label) => `Service ${label}`);
+      const watched = changed === "unknown" ? changed : [...changed, ...services];
+      return { unreachable, waiting: await awaitReadyApps(api, watched, deadline, signal) };
     } finally {
       hosts.close();
     }
   };
-  return terminal.during("waiting for the addresses of the apps", () => runInterruptibly(look));
+  return terminal.during("waiting for the apps", () => runInterruptibly(look));
+}
+
+/** Looks until the apps are ready, at most until `deadline`. Returns what they still wait for. */
+export async function awaitReadyApps(
+  api: () => ObjectApi,
+  changed: ChangedObjects,
+  deadline: number,
+  signal: AbortSignal,
+): Promise<UnreadyWorkload[]> {
+  for (;;) {
+    const waiting = await findWaitingApps(api(), changed);
+    if (waiting.length === 0 || Date.now() >= deadline) return waiting;
+    await pause(PAUSE_MS, signal);
+    if (signal.aborted) return waiting;
+  }
 }
 
 /** Looks until each Service has its address or is refused one, at most until `deadline`. */

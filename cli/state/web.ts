@@ -1,45 +1,61 @@
 /**
  * The stack output `web`, for commands that hide Pulumi's own display of the outputs. The output
- * follows from the tree alone, so the cluster is asked whether each Service has its address.
+ * follows from the tree alone, so the cluster is asked whether the apps are ready.
  */
 import { z } from "zod";
+import type { ChangedObjects } from "../../clients/apps/changed";
+import { describeUnreadyWorkload } from "../../clients/apps/unready";
 import { parseJson } from "../../contract/json";
 import { errorText } from "../errors";
-import { safeLine } from "../report/escape";
+import { safeLine, warningText } from "../report/escape";
 import type { Terminal } from "../terminal";
-import { findUnreachableApps } from "./appAddresses";
+import { inspectApps } from "./appAddresses";
+import type { AppFindings } from "./appAddresses";
 import { stackOption, tryPulumi } from "./pulumi";
 import type { StackFlags } from "./state";
 
 const outputs = z.object({ web: z.record(z.string(), z.string()) });
 
 export interface AppAccessReport {
-  /** For each Service, the command that reaches it, or why there is none. */
+  /** What each app waits for, or the command that reaches it. */
   lines: string[];
-  /** False if a Service lacks its address, or if that is unknown. */
-  areReachable: boolean;
+  /** Continues "The plan is applied, but". Absent: the apps were seen ready. */
+  lack?: string;
 }
 
-/** Says how to reach each app. `isApplying`: Flux has a new commit, so a Service may need time. */
+/** Says how to reach each app. `isApplying`: Flux has a new commit, so an app may need time. */
 export async function describeApps(
   terminal: Terminal,
   flags: StackFlags,
+  changed: ChangedObjects,
   isApplying: boolean,
 ): Promise<AppAccessReport> {
   const args = ["stack", "output", "--json", ...stackOption(flags.stack)];
   const text = await tryPulumi(flags.directory, args);
   const web = outputs.safeParse(parseJson(text ?? "")).data?.web ?? {};
-  if (Object.keys(web).length === 0) return { lines: [], areReachable: true };
-  const unreachable = await findUnreachableApps(terminal, flags, web, isApplying).catch(
-    (error: unknown) => {
-      const why = `may not have its address. The cluster was not read: ${errorText(error)}`;
-      return new Map(Object.keys(web).map((service) => [service, why]));
-    },
-  );
-  const lines = Object.entries(web).map(([service, command]) => {
+  const hasChanges = changed === "unknown" || changed.length > 0;
+  if (Object.keys(web).length === 0 && !hasChanges) return { lines: [] };
+  const warn = (words: string): string => terminal.paint("yellow", warningText(words));
+  try {
+    return reportOn(web, await inspectApps(terminal, flags, web, changed, isApplying), warn);
+  } catch (error) {
+    const lines = [warn(`The cluster was not read: ${errorText(error)}`)];
+    return { lines, lack: "the apps may not be ready" };
+  }
+}
+
+function reportOn(
+  web: Readonly<Record<string, string>>,
+  { unreachable, waiting }: AppFindings,
+  warn: (words: string) => string,
+): AppAccessReport {
+  const ofServices = Object.entries(web).flatMap(([service, command]) => {
     const why = unreachable.get(service);
-    if (why === undefined) return `To reach ${safeLine(service)}:\n    ${safeLine(command)}`;
-    return terminal.paint("yellow", safeLine(`The Service ${service} ${why}`));
+    if (why !== undefined) return warn(`The Service ${service} ${why}`);
+    if (waiting.some(({ namespace }) => service.startsWith(`${namespace}/`))) return [];
+    return `To reach ${safeLine(service)}:\n    ${safeLine(command)}`;
   });
-  return { lines, areReachable: unreachable.size === 0 };
+  const lines = [...waiting.map(describeUnreadyWorkload).map(warn), ...ofServices];
+  const areReady = unreachable.size === 0 && waiting.length === 0;
+  return areReady ? { lines } : { lines, lack: "an app is not ready" };
 }

@@ -6,6 +6,8 @@ import { ifNotFound } from "./failure";
 
 /** How many objects of a list the API sends at once. A record of Helm can have a MiB. */
 const PAGE = 100;
+/** The query that lists everything in one request, for objects of a few kB. */
+export const ONE_PAGE = { limit: "0" };
 const METADATA_ONLY =
   "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json";
 

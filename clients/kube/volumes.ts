@@ -1,6 +1,7 @@
 /** PersistentVolumes and their claims. */
 import { z } from "zod";
 import { OWN_FIELD_MANAGER } from "../../contract/names";
+import { ONE_PAGE } from "./objectClient";
 import type { KubeObject, ObjectApi } from "./objectClient";
 import { labelRequirement, selects } from "./objects";
 
@@ -8,9 +9,6 @@ export const PV_API = "/api/v1/persistentvolumes";
 
 /** The label of a volume whose reclaim policy we have changed. Its value is the former policy. */
 export const FORMER_RECLAIM_LABEL = "pulumi-microvm/former-policy";
-
-/** Lists everything in one request. A volume or a claim has about 2 kB. */
-const ONE_PAGE = { limit: "0" };
 
 const text = z.string().default("");
 const storage = z.object({ storage: text }).prefault({});
@@ -53,9 +51,12 @@ const volume = z.object({
     capacity: storage,
     /** Without a UID, the volume is reserved for the next claim of that name. */
     claimRef: z.object({ namespace: text, name: text, uid: text }).prefault({}),
-    csi: z.object({ driver: text }).optional(),
+    csi: z
+      .object({ driver: text, volumeAttributes: z.record(z.string(), z.string()).optional() })
+      .optional(),
     nodeAffinity: nodeAffinity.optional().catch(undefined),
     persistentVolumeReclaimPolicy: text,
+    storageClassName: z.string().optional(),
     volumeMode: text,
   }),
   status: z.object({ phase: text, lastPhaseTransitionTime: z.string().nullish() }).prefault({}),

@@ -20,7 +20,12 @@ const state = z
   .partial()
   .prefault({});
 
-const container = z.object({ name: z.string(), state, lastState: state });
+const container = z.object({
+  name: z.string(),
+  ready: z.boolean().optional(),
+  state,
+  lastState: state,
+});
 
 const pod = z.object({
   spec: z
@@ -45,6 +50,7 @@ const claimSchema = z.object({
 });
 
 const event = z.object({
+  involvedObject: z.record(z.string(), z.unknown()).default({}),
   type: z.string().default(""),
   reason: z.string().default(""),
   message: z.string().default(""),
@@ -66,6 +72,57 @@ export async function explainNotReady(
   );
   return [...new Set(found.flat())].map(shortReason);
 }
+
+/** A container has these reasons while the pod waits for something else, which events name. */
+const STARTING = ["ContainerCreating", "PodInitializing"];
+
+/** The one line that explains a pod best. `warnings`: events of the whole cluster. Pure. */
+export function mainCauseOfPod(object: KubeObject, warnings: readonly KubeObject[]): string {
+  const { status } = pod.parse(object);
+  const failing = [...status.initContainerStatuses, ...status.containerStatuses]
+    .filter(({ ready, state: now }) => ready !== true && (now.waiting ?? now.terminated))
+    .filter(({ state: now }) => !STARTING.includes(now.waiting?.reason ?? ""));
+  const [cause = status.phase === "Running" ? "it runs, but is not ready" : "it is starting"] = [
+    ...(isConditionTrue(object, "PodScheduled") ? [] : warningsAboutClaims(object, warnings)),
+    ...schedulingFaults(object),
+    ...failing.map((one) => `container ${one.name}: ${wordsOf(one).join("; ")}`),
+    ...warningsAbout(object, warnings),
+  ];
+  return shortReason(`pod ${object.metadata.name}: ${cause}`);
+}
+
+/** The same for a workload that has no pod, for example because of a quota. May be empty. */
+export function mainCauseOfObject(object: KubeObject, warnings: readonly KubeObject[]): string {
+  const failure = statusConditions(object).find(({ type }) => type === "ReplicaFailure");
+  return shortReason(failure?.message ?? warningsAbout(object, warnings)[0] ?? "");
+}
+
+function warningsAbout({ metadata }: KubeObject, warnings: readonly KubeObject[]): string[] {
+  const all = warnings.map((one) => event.parse(one));
+  return latestEvents(all.filter(({ involvedObject }) => involvedObject["uid"] === metadata.uid));
+}
+
+/** The scheduler only says that a claim is not bound. The claim's events say why. */
+function warningsAboutClaims(object: KubeObject, warnings: readonly KubeObject[]): string[] {
+  const all = warnings.map((one) => event.parse(one));
+  return claimNames(object).flatMap((claim) => {
+    const own = all.filter(
+      ({ involvedObject: { kind, namespace, name } }) =>
+        kind === "PersistentVolumeClaim" &&
+        namespace === object.metadata.namespace &&
+        name === claim,
+    );
+    return latestEvents(own).map((text) => `claim ${claim}: ${text}`);
+  });
+}
+
+const claimNames = (object: KubeObject): string[] =>
+  pod.parse(object).spec.volumes.flatMap((one) => one.persistentVolumeClaim?.claimName ?? []);
+
+const schedulingFaults = (object: KubeObject): string[] =>
+  statusConditions(object)
+    .filter((one) => one.type === "PodScheduled" && one.status !== "True")
+    .map(({ reason, message }) => `${reason}: ${message}`);
 
 type Pods = Extract<NotReadySubject, { kind: "pods" }>;
 
@@ -89,15 +146,11 @@ async function reasonsOfPods(objects: ObjectApi, pods: Pods): Promise<string[]> 
 
 async function reasonsOfPod(objects: ObjectApi, object: KubeObject): Promise<string[]> {
   const { name, namespace } = object.metadata;
-  const { spec, status } = pod.parse(object);
-  const claims = spec.volumes.flatMap(({ persistentVolumeClaim: claim }) =>
-    claim === undefined ? [] : [claim.claimName],
-  );
+  const { status } = pod.parse(object);
+  const claims = claimNames(object);
   const of = `pod ${namespace}/${name}`;
   return [
-    ...statusConditions(object)
-      .filter((one) => one.type === "PodScheduled" && one.status !== "True")
-      .map(({ reason, message }) => `${of}: ${reason}: ${message}`),
+    ...schedulingFaults(object).map((fault) => `${of}: ${fault}`),
     ...[...status.initContainerStatuses, ...status.containerStatuses].flatMap((one) =>
       wordsOf(one).map((words) => `${of}: container ${one.name}: ${words}`),
     ),
@@ -157,16 +210,20 @@ async function listEvents(
   return listed.map((one) => event.parse(one));
 }
 
-/** The latest ones. */
 async function eventsOf(
   objects: ObjectApi,
   object: KubeObject,
   of: string,
   type?: string,
 ): Promise<string[]> {
+  return latestEvents(await listEvents(objects, object, type)).map((one) => `${of}: event ${one}`);
+}
+
+/** The newest comes first. */
+function latestEvents(events: z.infer<typeof event>[]): string[] {
   const timeOf = (one: z.infer<typeof event>): string => one.lastTimestamp ?? one.eventTime ?? "";
-  return (await listEvents(objects, object, type))
+  return events
     .sort((a, b) => timeOf(b).localeCompare(timeOf(a)))
     .slice(0, EVENTS)
-    .map(({ reason, message }) => `${of}: event ${reason}: ${message}`);
+    .map(({ reason, message }) => `${reason}: ${message}`);
 }

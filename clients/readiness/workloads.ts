@@ -17,6 +17,7 @@ const workload = z.object({
   status: z
     .object({
       observedGeneration: count,
+      replicas: count,
       readyReplicas: count,
       updatedReplicas: count,
       desiredNumberScheduled: z.number().optional(),
@@ -47,19 +48,41 @@ export function workloadGate(wanted: Workload, stopped: ReadonlySet<string> = ne
  * may be down, whose pods Kubernetes still counts for a DaemonSet. Pure.
  */
 export function whyWorkloadNotReady(object: KubeObject, down = 0): Unmet | undefined {
+  const counts = countPods(object);
+  const about = workloadSubjects(object);
+  if (counts === undefined) return { why: "its controller has not seen it yet", about };
+  const { wanted, ready, updated, all } = counts;
+  const least = wanted - (object.kind === "DaemonSet" ? down : 0);
+  if (ready < least || updated < least) {
+    const old = updated < wanted ? `, ${updated} updated` : "";
+    return { why: `${ready} of ${wanted} pods are ready${old}`, about };
+  }
+  // A Deployment keeps an old pod until its replacement is ready, and counts the old one as ready.
+  if (object.kind !== "Deployment" || all <= updated) return undefined;
+  return { why: "the new pods have not replaced the old ones", about };
+}
+
+/** Whether fewer pods are known to be ready than it wants, of whatever version. Pure. */
+export function lacksReadyPods(object: KubeObject): boolean {
+  const counts = countPods(object);
+  return counts === undefined || counts.ready < counts.wanted;
+}
+
+type PodCounts = Record<"wanted" | "ready" | "updated" | "all", number>;
+
+/** Undefined if the controller has not seen the last change. */
+function countPods(object: KubeObject): PodCounts | undefined {
   const { spec, status } = workload.parse(object);
   const isDaemonSet = object.kind === "DaemonSet";
   const wanted = isDaemonSet ? status.desiredNumberScheduled : spec.replicas;
-  const updated = isDaemonSet ? status.updatedNumberScheduled : status.updatedReplicas;
-  const ready = isDaemonSet ? status.numberReady : status.readyReplicas;
-  const about = workloadSubjects(object);
-  if (status.observedGeneration < object.metadata.generation || wanted === undefined) {
-    return { why: "its controller has not seen it yet", about };
-  }
-  const least = wanted - (isDaemonSet ? down : 0);
-  if (ready >= least && updated >= least) return undefined;
-  const old = updated < wanted ? `, ${updated} updated` : "";
-  return { why: `${ready} of ${wanted} pods are ready${old}`, about };
+  const isSeen = status.observedGeneration >= object.metadata.generation;
+  if (!isSeen || wanted === undefined) return undefined;
+  return {
+    wanted,
+    ready: isDaemonSet ? status.numberReady : status.readyReplicas,
+    updated: isDaemonSet ? status.updatedNumberScheduled : status.updatedReplicas,
+    all: status.replicas,
+  };
 }
 
 /** The workload and its pods. */

@@ -81,27 +81,34 @@ function requireBackup({ name, backup }: ClusterConfig): BackupConfig {
 
 /**
  * Lists all backups, the oldest first. If a hypervisor does not answer or is in maintenance, only
- * its backups are missing.
+ * its backups are missing. `silent`: hypervisors that are known not to answer.
  */
-export async function listBackups(pool: BackupHosts, call: Call): Promise<BackupListing> {
+export async function listBackups(
+  pool: BackupHosts,
+  call: Call,
+  silent: readonly string[] = [],
+): Promise<BackupListing> {
   const found = new Map<string, ClusterBackup>();
   const unread = new Map<string, string>();
   const hosts = pool.names().filter((host) => pool.closed(host) === undefined);
   for (const host of pool.names()) {
     if (pool.closed(host) === "in maintenance") unread.set(host, "in maintenance");
   }
+  for (const host of silent) unread.set(host, "unreachable");
   await Promise.all(
-    hosts.map(async (host) => {
-      try {
-        for (const { name, bytes } of await listOn(pool, call, host)) {
-          const known = found.get(name)?.hosts ?? [];
-          found.set(name, { name, bytes, hosts: [...known, host].sort() });
+    hosts
+      .filter((host) => !unread.has(host))
+      .map(async (host) => {
+        try {
+          for (const { name, bytes } of await listOn(pool, call, host)) {
+            const known = found.get(name)?.hosts ?? [];
+            found.set(name, { name, bytes, hosts: [...known, host].sort() });
+          }
+        } catch (error) {
+          if (call.signal.aborted) throw error;
+          unread.set(host, errorText(error));
         }
-      } catch (error) {
-        if (call.signal.aborted) throw error;
-        unread.set(host, errorText(error));
-      }
-    }),
+      }),
   );
   return { backups: [...found.values()].sort(compareByName), unread };
 }

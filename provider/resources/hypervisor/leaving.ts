@@ -119,6 +119,6 @@ export function explainStrayVolumes(
   if (keys.length === 0) return undefined;
   return (
     `${wanted.host} keeps volumes that have left the site: ${keys.sort().join(", ")}. ` +
-    "To delete one, run: pulumi-microvm purge NAME"
+    "To see whether one can be deleted, run: pulumi-microvm status"
   );
 }

@@ -1,44 +1,63 @@
-/** Tells in a preview which Services are unreachable during the planned steps. Only reads. */
+/** Tells in a preview which Services and apps the planned steps interrupt. Only reads. */
 import { isUnanswered, errorText } from "../../../base/errors";
 import { within } from "../../../base/wait";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
+import { ONE_PAGE } from "../../../clients/kube/objectClient";
 import { listPolicies } from "../../../clients/kube/servicePools";
 import { listLoadBalancers } from "../../../clients/kube/services";
+import { listPersistentVolumes } from "../../../clients/kube/volumes";
 import { getOrCreate } from "../../../contract/collections";
 import { serviceOutageLines } from "../../../contract/outages";
 import type { Context } from "../../lifecycle/resource";
 import { predictServiceOutages } from "../../rollout/planOutages";
 import type { ServiceAnnouncements, MemberDowntime } from "../../rollout/planOutages";
+import { predictStoppedApps } from "../../rollout/stoppedApps";
+import type { PodPlacement } from "../../rollout/stoppedApps";
+
+type Reading = ServiceAnnouncements & PodPlacement;
 
 /** The cluster and the reboots of all hypervisors share one reading. */
-const readings = new WeakMap<Context["pool"], Promise<ServiceAnnouncements>>();
+const readings = new WeakMap<Context["pool"], Promise<Reading>>();
 
-async function readAnnouncements(context: Context): Promise<ServiceAnnouncements> {
+async function readCluster(context: Context): Promise<Reading> {
   const cluster = context.pool.cluster();
   const limits = within(context, ANSWER_SECONDS);
   const objects = cluster.objects(limits);
   const services = (await listLoadBalancers(objects)).filter(({ node }) => node !== undefined);
-  if (services.length === 0) return { services, policies: [], nodes: new Map() };
-  const { nodes } = await cluster.observe(limits);
-  return { services, policies: await listPolicies(objects), nodes };
+  const [{ nodes }, policies, pods, volumes] = await Promise.all([
+    cluster.observe(limits),
+    services.length === 0 ? [] : listPolicies(objects),
+    objects.list("/api/v1/pods", ONE_PAGE),
+    listPersistentVolumes(objects),
+  ]);
+  return { services, policies, nodes, pods, volumes };
 }
 
-/** Lists the Services that the downtimes interrupt: in a notice, and in the returned lines. */
+/** Lists what the downtimes interrupt: in a notice, and in the returned lines. */
 export async function reportOutages(
   context: Context,
   downtimes: readonly MemberDowntime[],
 ): Promise<string[]> {
   if (downtimes.length === 0) return [];
   const { pool, log, urn } = context;
-  const reading = getOrCreate(readings, pool, () => readAnnouncements(context));
+  const reading = getOrCreate(readings, pool, () => readCluster(context));
   try {
-    const services = predictServiceOutages(pool.cluster().config, await reading, downtimes);
-    if (services.length > 0) log.notice({ kind: "services", urn, services });
-    return serviceOutageLines(services).map((line) => `can be unreachable: ${line}`);
+    const { config } = pool.cluster();
+    const services = predictServiceOutages(config, await reading, downtimes);
+    const apps = predictStoppedApps(config, await reading, downtimes);
+    if (services.length + apps.length > 0) {
+      log.notice({ kind: "services", urn, services, ...(apps.length > 0 && { apps }) });
+    }
+    return [
+      ...serviceOutageLines(services).map((line) => `can be unreachable: ${line}`),
+      ...serviceOutageLines(apps).map((line) => `app stops: ${line}`),
+    ];
   } catch (error) {
     if (context.signal.aborted) throw error;
     // The plan already says that the API does not answer.
-    if (!isUnanswered(error)) log.warning(urn, `the Services were not read: ${errorText(error)}`);
+    if (!isUnanswered(error)) {
+      log.warning(urn, `the apps and the Services were not read: ${errorText(error)}`);
+    }
     return [];
   }
 }

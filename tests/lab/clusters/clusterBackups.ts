@@ -162,6 +162,9 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     withBackups = { ...clusterSite(shape), "cluster.backup": backup };
     await site.set(withBackups);
     await up();
+    const backupsAfterLoss = async () =>
+      (await program("status", "--json")).stdout.match(/(?<="backup": ")\w+/g);
+    expect(await backupsAfterLoss()).toEqual(["none", "none"]);
     ca = await caFingerprint("c1");
     await kubectl("c1", "create configmap before --from-literal=a=b");
     await on("c1", `echo '${JSON.stringify(VOLUME)}' | k0s kubectl create -f -`);
@@ -171,6 +174,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     const name = /\d{8}T\d{6}Z\.tar\.gz\.age/.exec(made)?.[0] ?? "none";
     expect(made).toContain("is on hv1 and hv2");
     expect(listed).toContain(name);
+    expect(await backupsAfterLoss()).toEqual(["kept", "kept"]);
     expect(verified).toContain(`the cluster lab with the CA ${ca}, made by the controller at`);
     for (const host of ["hv1", "hv2"]) {
       const path = `/var/lib/pulumi-microvm/backups/lab/${name}`;

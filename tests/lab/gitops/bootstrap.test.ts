@@ -313,12 +313,29 @@ test("a claim that kubectl deletes keeps its volume, until purge erases it", asy
   const { text } = await program("status");
   expect(text).toMatch(new RegExp(`^${volume} +hello/data +1Mi `, "m"));
   expect(text).toContain("the next up retains: hello/data\n");
+  expect(text).toMatch(/^hello\/data +1Mi +w1 on hv\d +no copy$/m);
+  expect(text).toMatch(/^hv\d has the only copy of .*hello\/data$/m);
 
   expect((await program("reattach", "hello/data")).text).toContain(`has the volume ${volume}`);
   await kubectl("c1", `wait --for=jsonpath={.status.phase}=Released pv/${empty}`);
   expect((await program("purge", empty, "--confirm", empty)).text).toContain("was erased");
   const volumes = await kubectl("c1", "get pv -o name");
   expect([volumes.includes(volume), volumes.includes(empty)]).toEqual([true, false]);
+});
+
+test("status names an app whose pod finds no node, and a restart names what it stops", async () => {
+  const inHello = (words: string) => kubectl("c1", `-n hello ${words}`);
+  await inHello("create deployment ledger --image=lab.invalid/app:1 --replicas=0");
+  const spec = { replicas: 1, template: { spec: { nodeSelector: { disk: "fast" } } } };
+  await inHello(`patch deployment ledger -p '${JSON.stringify({ spec })}'`);
+  await until("the verdict of the scheduler", 60, async () =>
+    (await inHello("get pods -l app=ledger -o json")).includes("Unschedulable") ? true : undefined,
+  );
+  const { text } = await program("status");
+  await inHello("delete deployment ledger");
+  expect(text).toMatch(/^Deployment hello\/ledger: 0 of 1 .*\n +pod .* Unschedulable: /m);
+  // Without a terminal, the command ends at its question.
+  expect((await program("restart", "w1")).text).toMatch(/app stops: gitea\/gitea.* w1 restarts/);
 });
 
 soakTest("while the root is suspended, up changes the machines without the push", async () => {

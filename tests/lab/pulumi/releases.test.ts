@@ -31,8 +31,12 @@ const bootIds = (): Promise<string[]> => Promise.all(Object.values(VMS).flat().m
 
 const fields = z.record(z.string(), z.unknown());
 
-/** The free memory and disk space of a host are those of the machine that runs the lab. */
-function withAnyRoom(key: string, value: unknown): unknown {
+/**
+ * The free memory and disk space of a host are those of the machine that runs the lab. The hosts
+ * of a replay have no backups, which releases before 0.10 did not look for.
+ */
+function asInReplay(key: string, value: unknown): unknown {
+  if (key === "backup") return "none";
   if (key !== "room" || value === null) return value;
   return { diskMiB: expect.any(Number), memoryMiB: expect.any(Number) };
 }
@@ -83,7 +87,7 @@ describe.each(RELEASES)("the site of %s", (release, recording) => {
   test("has the same status", async () => {
     const isFine = !WITH_BROKEN_POOL.includes(release);
     const warnings = isFine ? [] : [expect.stringContaining("ceph-blockpool is not Ready")];
-    const recorded = fields.parse(JSON.parse(recording.read("status.json"), withAnyRoom));
+    const recorded = fields.parse(JSON.parse(recording.read("status.json"), asInReplay));
     const expected = { ...recorded, isFine, warnings };
     // It has more warnings while Flux has not recovered from the restore.
     await until("status", 180, async () => {

@@ -8,7 +8,7 @@ jest.mock("../../../cli/state/pulumi", () => ({
   tryPulumi: jest.fn(() => Promise.resolve('{ "web": { "a/b": "curl http://192.0.2.9/" } }')),
 }));
 jest.mock("../../../cli/state/appAddresses", () => ({
-  findUnreachableApps: () => Promise.resolve(new Map()),
+  inspectApps: () => Promise.resolve({ unreachable: new Map(), waiting: [] }),
 }));
 jest.mock("../../../cli/state/site", () => ({
   siteFile: () => ({ file: "dev.yaml" }),

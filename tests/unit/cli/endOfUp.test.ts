@@ -1,7 +1,8 @@
 /** `up` says "deployed", and prints the command for an app, only if that is true. */
 import { writeFileSync } from "node:fs";
+import { objectsChangedByFlux } from "../../../cli/commands/up";
 import { leavesFluxFailing } from "../../../cli/report/fluxAfterRun";
-import { awaitServiceAddresses, findUnreachableApps } from "../../../cli/state/appAddresses";
+import { awaitServiceAddresses, inspectApps } from "../../../cli/state/appAddresses";
 import { parseKubeObject } from "../../../clients/kube/objectClient";
 import { FLUX_WARNING_PREFIX } from "../../../contract/gitops";
 import { logOf, said, step, urnOf } from "./eventLog";
@@ -9,7 +10,7 @@ import { place, run, useStandIns } from "./standIns";
 
 jest.mock("../../../cli/state/appAddresses", () => ({
   ...jest.requireActual<object>("../../../cli/state/appAddresses"),
-  findUnreachableApps: jest.fn(),
+  inspectApps: jest.fn(),
 }));
 
 useStandIns();
@@ -19,23 +20,41 @@ const WEB = { "a/b": "curl --retry 60 http://192.0.2.9/" };
 
 describe("the last lines", () => {
   beforeEach(() => writeFileSync(place("outputs"), JSON.stringify({ web: WEB })));
-  const find = jest.mocked(findUnreachableApps);
+  const find = jest.mocked(inspectApps);
+  const fine = { unreachable: new Map(), waiting: [] };
+  const web = { workload: "Deployment a/web", namespace: "a", state: "0 of 1", cause: "no node" };
 
   test("have the command of an app that has its address", async () => {
-    find.mockResolvedValue(new Map());
+    find.mockResolvedValue(fine);
     const { out } = await run("up", "--yes");
     expect(out).toMatch(/is deployed.*\nTo reach a\/b:\n +curl .* http:\/\/192.0.2.9\/$/);
   });
 
   test.each([
-    ["has none", () => Promise.resolve(new Map([["a/b", "has none"]]))],
+    [
+      "The Service a/b has none",
+      () => Promise.resolve({ ...fine, unreachable: new Map([["a/b", "has none"]]) }),
+    ],
+    ["Deployment a/web: 0 of 1\n  no node", () => Promise.resolve({ ...fine, waiting: [web] })],
     ["was not read: no route", () => Promise.reject(new Error("no route"))],
   ])("say instead: %s", async (why, answer) => {
     find.mockImplementation(answer);
     const { out, code } = await run("up", "--yes");
-    expect(out).toMatch(new RegExp(`The Service a/b .*${why}\\n.* not ready\\. .* status$`));
+    expect(out).toMatch(new RegExp(`${why}\\n.* not (be )?ready\\. .* status$`));
     expect([code, /deployed|curl/.test(out)]).toEqual([0, false]);
   });
+});
+
+test("the changed apps follow from the plan of the push, or are unknown if it has gaps", () => {
+  const changes = [{ action: "delete" as const, object: "Secret b/key", details: [] }];
+  const kustomizations = ["", "suspended"].map((held) => ({ name: "a/apps", held, changes }));
+  const flux = { isPushed: true, losses: [], unread: [], kustomizations };
+  const push = { op: "update", urn: urnOf("GitSeed", "tree") };
+  const changedWith = (more: object) =>
+    objectsChangedByFlux({ changes: [push], flux: { ...flux, ...more } });
+  expect(changedWith({})).toEqual(["Kustomization a/apps", "Secret b/key"]);
+  expect(changedWith({ isPushed: false })).toEqual([]);
+  expect(changedWith({ unread: ["all Kustomizations"] })).toBe("unknown");
 });
 
 describe("the address of a Service", () => {

@@ -141,11 +141,11 @@ describe("the recorded state of the lab", () => {
       const screen = { columns, rows: 24, write: () => undefined };
       return statusText(status, { ...makeStdioTerminal(), screen }).split("\n");
     };
-    expect(linesIn(80)[2]).toMatch(/^hv2: ETCD QUORUM kept; API ENDPOINT kept; GITEA VOLUME lost;/);
-    expect(linesIn(120).slice(1, 4).map(cells)).toEqual([
-      "IF DOWN|ETCD QUORUM|API ENDPOINT|GITEA VOLUME|LAST BACKUP|CEPH ZONES|WORKER MEMORY",
+    expect(linesIn(60)[2]).toMatch(/^hv2: QUORUM kept; API kept; GITEA lost;/);
+    expect(linesIn(80).slice(1, 4).map(cells)).toEqual([
+      "IF DOWN|QUORUM|API|GITEA|BACKUP|CEPH ZONES|WORKER MEMORY",
       "hv1|lost|lost|kept|kept, unless scheduled|1 of 1 left|100% left",
-      "hv2|kept|kept|lost|kept|0 of 1 left|0% left, less than half",
+      "hv2|kept|kept|lost|kept|0 of 1 left|0% left",
     ]);
     expect(status.isFine).toBe(true);
   });

@@ -45,6 +45,12 @@ test.each([
     "1 of 2 pods are ready",
   ],
   ["StatefulSet", {}, { readyReplicas: 1, updatedReplicas: 0 }, "1 of 1 pods are ready, 0 updated"],
+  [
+    "Deployment",
+    {},
+    { replicas: 2, readyReplicas: 1, updatedReplicas: 1 },
+    "the new pods have not replaced the old ones",
+  ],
   ["Deployment", { replicas: 0 }, {}, undefined],
   [
     "DaemonSet",

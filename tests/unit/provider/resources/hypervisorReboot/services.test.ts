@@ -20,9 +20,10 @@ const KERNELS = [
 ];
 const FACTS = parseHostFacts("h", [...healthyFacts().slice(0, -1), ...KERNELS, "probed"], 1);
 
+const LISTS = { ...ANNOUNCED, pods: [], persistentvolumes: [] };
 const api: KubeRequestSender = {
   request: (_, { path }) =>
-    Promise.resolve({ status: 200, body: JSON.stringify(listIn(ANNOUNCED, path)) }),
+    Promise.resolve({ status: 200, body: JSON.stringify(listIn(LISTS, path)) }),
 };
 
 test.each([

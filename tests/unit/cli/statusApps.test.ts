@@ -1,0 +1,101 @@
+/** What `status` says of apps, claims and backups. */
+import { withObservedBackups } from "../../../cli/loss/losses";
+import type { HostLoss } from "../../../cli/loss/losses";
+import { buildStackStatus } from "../../../cli/report/status";
+import type { Status } from "../../../cli/report/status";
+import { statusText } from "../../../cli/report/statusText";
+import { makeStdioTerminal } from "../../../cli/terminal";
+import type { ClaimStatus } from "../../../clients/apps/claims";
+import type { AppsStatus } from "../../../provider/operations";
+
+const LOCAL: ClaimStatus = {
+  claim: "gitea/gitea-shared-storage",
+  size: "10Gi",
+  storage: "local",
+  place: "kw1",
+  copy: "no",
+  lostWith: ["hv1"],
+};
+const ON_CEPH: ClaimStatus = {
+  ...LOCAL,
+  claim: "shop/data",
+  storage: "ceph",
+  place: "ceph-blockpool",
+  copy: "yes",
+  lostWith: [],
+};
+
+const loss = (hypervisor: string): HostLoss => ({
+  hypervisor,
+  quorum: "kept",
+  endpoint: "kept",
+  gitea: "lost",
+  backup: "none",
+  cephZones: { remaining: 2, all: 3 },
+  workerMemoryMiB: { remaining: 1, all: 3 },
+  services: { addresses: "kept", names: [] },
+});
+
+function textOf(apps: Partial<AppsStatus>, more: Partial<Status> = {}): string {
+  const status = {
+    ...buildStackStatus({ hosts: [], resources: [] }),
+    apps: { unready: [], claims: [], ...apps },
+    ...more,
+  };
+  const screen = { columns: 80, rows: 24, write: () => undefined };
+  return statusText(status, { ...makeStdioTerminal(), screen, paint: (_, text) => text });
+}
+
+test("claims and losses are tables at 80 columns", () => {
+  expect(textOf({ claims: [LOCAL, ON_CEPH] }, { losses: [loss("hv1")] }).split("\n")).toEqual([
+    "Claims:",
+    "CLAIM                       SIZE  DATA                 SECOND HOST",
+    "gitea/gitea-shared-storage  10Gi  kw1 on hv1           no copy",
+    "shop/data                   10Gi  pool ceph-blockpool  has a copy",
+    expect.stringContaining("No backup of these claims is known"),
+    "",
+    "What would happen if a hypervisor failed:",
+    "IF DOWN  QUORUM  API   GITEA  BACKUP     CEPH ZONES   WORKER MEMORY  SERVICES",
+    "hv1      kept    kept  lost   none made  2 of 3 left  33% left       kept",
+    "",
+    "hv1 has the only copy of 1 claim: gitea/gitea-shared-storage",
+    "",
+    "Everything is as recorded.",
+  ]);
+});
+
+test("all is not well with a failing app, or with apps that were not read", () => {
+  const app = { workload: "Deployment a/b", namespace: "a", state: "0 of 1", cause: "no node" };
+  expect(textOf({ unready: [app] })).toMatch(
+    /^Deployment a\/b: 0 of 1\n {2}no node\n\nNot ready: 1 workload\..*$/,
+  );
+  expect(textOf({ unread: "no route" })).toMatch(/: no route\n\nNot read: the apps\./);
+});
+
+test.each<[string, Partial<AppsStatus>, boolean]>([
+  ["claims elsewhere", { claims: [ON_CEPH, { ...LOCAL, place: "kw2" }] }, true],
+  ["a claim of that VM", { claims: [LOCAL] }, false],
+  ["a claim of a former worker", { claims: [{ ...LOCAL, storage: "stranded", place: "" }] }, false],
+  ["a pool that lacks copies", { claims: [{ ...ON_CEPH, copy: "degraded" }] }, false],
+  ["claims that were not read", { unread: "no route" }, false],
+])("a retained volume and %s", (_, apps, advisesPurge) => {
+  const orphans = [{ host: "hv1", kind: "volume", name: "kw1.var", text: "a retained volume" }];
+  const text = textOf(apps, { orphans });
+  expect(text.includes("purge")).toBe(advisesPurge);
+  expect(text.includes("Keep them")).toBe(!advisesPurge);
+});
+
+test.each([
+  [[], [], ["none", "none"]],
+  [[], ["hv2"], ["unknown", "unknown"]],
+  [[["hv1"]], ["hv2"], ["unknown", "unknown"]],
+  [[["hv1"]], [], ["lost", "kept"]],
+  [[["hv1", "hv2"], ["hv1"]], [], ["older", "kept"]],
+  [[["hv1"], ["hv1", "hv2"]], [], ["kept", "kept"]],
+])("backups on %j, with %j unread, are %j", (places, silent, expected) => {
+  const backups = places.map((hosts, index) => ({ name: String(index), bytes: 1, hosts }));
+  const unread = new Map(silent.map((host) => [host, "unreachable"]));
+  const promised = ["hv1", "hv2"].map((host) => ({ ...loss(host), backup: "copies" as const }));
+  const found = withObservedBackups(promised, { backups, unread });
+  expect(found.map(({ backup }) => backup)).toEqual(expected);
+});

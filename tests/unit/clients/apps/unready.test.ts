@@ -1,0 +1,164 @@
+/** Which workloads are not ready and why, in the whole cluster and among the apps of a commit. */
+import { awaitReadyApps } from "../../../../cli/state/appAddresses";
+import { findWaitingApps } from "../../../../clients/apps/changed";
+import { findUnreadyWorkloads, listAllWorkloads } from "../../../../clients/apps/unready";
+import { FLUX_KIND_TABLE } from "../../../../clients/flux/view";
+import { HELM_RELEASES_PATH } from "../../../../clients/helm/helmReleases";
+import { DEPLOYMENTS, PODS, READY, clusterWith, pod, workload } from "./objects";
+
+afterEach(() => jest.useRealTimers());
+
+async function unreadyIn(lists: Record<string, object[]>) {
+  const { objects } = clusterWith(lists);
+  return findUnreadyWorkloads(objects, await listAllWorkloads(objects));
+}
+
+const waits = (reason: string, message = "", lastState = {}) => ({
+  containerStatuses: [{ name: "c", state: { waiting: { reason, message } }, lastState }],
+});
+const unscheduled = {
+  conditions: [{ type: "PodScheduled", status: "False", reason: "Unschedulable", message: "0/2" }],
+};
+const warning = (uid: string, message: string, lastTimestamp: string) => {
+  return { involvedObject: { uid }, reason: "FailedMount", message, lastTimestamp };
+};
+const finishedInit = { name: "i", ready: true, state: { terminated: { reason: "Completed" } } };
+
+test.each([
+  ["Unschedulable: 0/2", unscheduled],
+  ["container c: ErrImagePull: not found", waits("ErrImagePull", "not found")],
+  [
+    "container c: CrashLoopBackOff: 10s; it ended: OOMKilled, exit code 137",
+    waits("CrashLoopBackOff", "10s", { terminated: { reason: "OOMKilled", exitCode: 137 } }),
+  ],
+  ["FailedMount: new", waits("ContainerCreating")],
+  ["FailedMount: new", { ...waits("PodInitializing"), initContainerStatuses: [finishedInit] }],
+])("the cause is %s", async (cause, status) => {
+  const found = await unreadyIn({
+    [DEPLOYMENTS]: [workload("web"), workload("fine", { readyReplicas: 1 })],
+    [PODS]: [
+      pod("web", { phase: "Failed" }, {}, { name: "ended" }),
+      pod("web", {}, {}, { name: "ending", deletionTimestamp: "2026-12-01T00:00:00Z" }),
+      pod("web", {}, {}, { name: "namesake", namespace: "blog" }),
+      pod("web", status),
+    ],
+    "/api/v1/events": [
+      warning("pod of web", "old", "2026-12-01T00:00:00Z"),
+      warning("pod of web", "new", "2026-12-02T00:00:00Z"),
+      warning("another pod", "newest", "2026-12-03T00:00:00Z"),
+    ],
+  });
+  expect(found).toEqual([
+    {
+      workload: "Deployment shop/web",
+      namespace: "shop",
+      state: "0 of 1 pods are ready",
+      cause: `pod web-5d8f-x: ${cause}`,
+    },
+  ]);
+});
+
+test("a pod that waits for its claim has the error of the provisioner", async () => {
+  const volumes = [{ name: "data", persistentVolumeClaim: { claimName: "data" } }];
+  const failure = (namespace: string) => ({
+    involvedObject: { kind: "PersistentVolumeClaim", namespace, name: "data" },
+    reason: "ProvisioningFailed",
+    message: `no image in ${namespace}`,
+  });
+  const [found] = await unreadyIn({
+    [DEPLOYMENTS]: [workload("web")],
+    [PODS]: [pod("web", unscheduled, { volumes })],
+    "/api/v1/events": [failure("blog"), failure("shop")],
+  });
+  expect(found?.cause).toMatch(/: claim data: ProvisioningFailed: no image in shop$/);
+});
+
+test("a workload without a pod has its own cause", async () => {
+  const conditions = [{ type: "ReplicaFailure", status: "True", message: "exceeded quota" }];
+  const found = await unreadyIn({ [DEPLOYMENTS]: [workload("web", { conditions })] });
+  expect(found).toMatchObject([{ cause: "exceeded quota" }]);
+});
+
+test("a new version that does not start is named, while the old pod serves", async () => {
+  const found = await unreadyIn({
+    [DEPLOYMENTS]: [workload("web", { replicas: 2, readyReplicas: 1 })],
+    [PODS]: [pod("web", READY), pod("web", waits("ErrImagePull"))],
+  });
+  expect(found).toMatchObject([{ cause: "pod web-5d8f-x: container c: ErrImagePull" }]);
+});
+
+test("ready pods may stay old", async () => {
+  const sets = [workload("db", { readyReplicas: 1, updatedReplicas: 0 })];
+  const lists = { "/apis/apps/v1/statefulsets": sets, [PODS]: [pod("db", READY)] };
+  expect(await unreadyIn(lists)).toEqual([]);
+});
+
+test("many failing apps take five requests, none of which has pages", async () => {
+  const names = Array.from({ length: 150 }, (_, index) => `app${index}`);
+  const { api, objects } = clusterWith({
+    [DEPLOYMENTS]: names.map((name) => workload(name)),
+    [PODS]: names.map((name) => pod(name, unscheduled)),
+  });
+  expect(await findUnreadyWorkloads(objects, await listAllWorkloads(objects))).toHaveLength(150);
+  expect(api.requests).toEqual(Array(5).fill(expect.stringContaining("?limit=0")));
+});
+
+describe("the apps of a commit", () => {
+  const conditions = [{ type: "Ready", status: "True" }];
+  const release = (name: string, observedGeneration: number) => ({
+    metadata: { name, namespace: "charts", generation: 2 },
+    status: { observedGeneration, conditions },
+  });
+  const kustomization = (name: string, lastAppliedRevision: string) => ({
+    metadata: { name, namespace: "flux", generation: 1 },
+    spec: { sourceRef: { kind: "GitRepository", name: "tree" } },
+    status: { observedGeneration: 1, lastAppliedRevision, conditions },
+  });
+  const source = {
+    metadata: { name: "tree", namespace: "flux" },
+    status: { artifact: { revision: "main@sha1:b" } },
+  };
+  const labels = { "helm.toolkit.fluxcd.io/namespace": "charts" };
+  const { objects } = clusterWith({
+    [DEPLOYMENTS]: [workload("web"), workload("wiki", {}, { namespace: "wiki", labels })],
+    [HELM_RELEASES_PATH]: [release("done", 2), release("unseen", 1)],
+    [FLUX_KIND_TABLE.GitRepository.path]: [source],
+    [FLUX_KIND_TABLE.Kustomization.path]: [
+      kustomization("done", "main@sha1:b"),
+      kustomization("late", "main@sha1:a"),
+    ],
+  });
+
+  test.each([
+    [["ConfigMap shop/settings"], ["Deployment shop/web"]],
+    [["ConfigMap blog/settings", "Namespace shop"], []],
+    [["Kustomization flux/done"], []],
+    [["Kustomization flux/late"], ["Kustomization flux/late"]],
+    [
+      "unknown" as const,
+      [
+        "Kustomization flux/late",
+        "HelmRelease charts/unseen",
+        "Deployment shop/web",
+        "Deployment wiki/wiki",
+      ],
+    ],
+    [["HelmRelease charts/done"], ["HelmRelease charts/unseen", "Deployment wiki/wiki"]],
+  ])("with %j wait for %j", async (changed, expected) => {
+    const waiting = await findWaitingApps(objects, changed);
+    expect(waiting.map((one) => one.workload)).toEqual(expected);
+  });
+
+  test("are awaited until they are ready, or the time is over", async () => {
+    jest.useFakeTimers();
+    const { signal } = new AbortController();
+    const ready = clusterWith({ [DEPLOYMENTS]: [workload("web", { readyReplicas: 1 })] }).objects;
+    const answers = [objects, objects];
+    const changed = ["Deployment shop/web"];
+    const late = awaitReadyApps(() => answers.shift() ?? ready, changed, Infinity, signal);
+    const never = awaitReadyApps(() => objects, changed, Date.now() + 10_000, signal);
+    await jest.runAllTimersAsync();
+    expect(await late).toEqual([]);
+    expect(await never).toMatchObject([{ workload: "Deployment shop/web" }]);
+  });
+});
