@@ -20,7 +20,10 @@ const giteaPort = 3000
 var giteaSettings string
 
 func prepareGitea(r *podRun, path string, values map[string]string) (launch, error) {
-	data := r.volume()
+	data, err := r.volume()
+	if err != nil {
+		return launch{}, err
+	}
 	if err := os.MkdirAll(data, 0o700); err != nil {
 		return launch{}, err
 	}
@@ -78,14 +81,13 @@ func ensureAdministrator(
 }
 
 // volume is the directory of the pod's first claim. Like a local volume it stays on this node.
-func (r *podRun) volume() string {
+func (r *podRun) volume() (string, error) {
 	for _, volume := range r.pod.Spec.Volumes {
 		if claim := volume.PersistentVolumeClaim.ClaimName; claim != "" {
-			name := r.pod.Metadata.Namespace + "_" + claim
-			return filepath.Join(r.agent.vars.DataDir, "lab-volumes", name)
+			return r.agent.mountClaim(r.running, r.pod.Metadata.Namespace, claim)
 		}
 	}
-	return filepath.Join(r.directory, "data")
+	return filepath.Join(r.directory, "data"), nil
 }
 
 func giteaConfig(namespace, data, program string) string {

@@ -60,6 +60,10 @@ func (w *worker) start(ctx context.Context) (func(), string, error) {
 		cancel()
 		return nil, "", err
 	}
+	if err := markFirstStart(w.vars); err != nil {
+		cancel()
+		return nil, "", err
+	}
 	w.restartPodsOnce(ctx, path)
 	kubelet, err := w.startKwok(ctx, path)
 	if err != nil {

@@ -127,6 +127,9 @@ func (a *podAgent) follow(ctx context.Context) error {
 func (a *podAgent) see(ctx context.Context, event string, found *pod) {
 	program := programOf(found)
 	if program == nil {
+		if event != "DELETED" {
+			go a.makeVolumes(ctx, found)
+		}
 		return
 	}
 	a.mutex.Lock()

@@ -12,7 +12,7 @@ import (
 )
 
 // In place of OpenEBS' provisioner of local volumes: a PersistentVolume on the node that the
-// scheduler chose for a claim. The directory is made by who uses it.
+// scheduler chose for a claim. The node makes the directory: localVolumes.go.
 //
 // Like the real provisioners (sig-storage-lib-external-provisioner), it erases a volume that names
 // it in an annotation, is Released, has the policy Delete, and is not being deleted itself.
@@ -46,10 +46,12 @@ type persistentVolume struct {
 	Metadata struct {
 		Name              string            `json:"name"`
 		Annotations       map[string]string `json:"annotations"`
+		CreationTimestamp string            `json:"creationTimestamp"`
 		DeletionTimestamp string            `json:"deletionTimestamp"`
 	} `json:"metadata"`
 	Spec struct {
 		ReclaimPolicy string `json:"persistentVolumeReclaimPolicy"`
+		Local         struct{ Path string }
 		NodeAffinity  struct {
 			Required struct {
 				NodeSelectorTerms []struct {
