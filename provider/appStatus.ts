@@ -7,6 +7,7 @@ import { findUnreadyWorkloads, listAllWorkloads } from "../clients/apps/unready"
 import type { UnreadyWorkload } from "../clients/apps/unready";
 import { ANSWER_SECONDS } from "../clients/host/guest";
 import type { Context } from "./lifecycle/resource";
+import { openWorkerDisks } from "./resources/member/workerDisks";
 
 export interface AppsStatus {
   unready: UnreadyWorkload[];
@@ -28,7 +29,7 @@ export async function readAppsStatus(context: Context): Promise<AppsStatus> {
     const workloads = await listAllWorkloads(objects);
     const [unready, claims] = await Promise.all([
       findUnreadyWorkloads(objects, workloads),
-      locateClaims(objects, { members: cluster.config.members, nodes, workloads }),
+      locateClaims(objects, { ...openWorkerDisks(context, nodes), workloads }),
     ]);
     return { unready, claims };
   } catch (error) {

@@ -237,9 +237,14 @@ export class StackHosts {
     return ready && observeRetention(this.context(ready.resource.urn));
   }
 
-  /** Reads the workloads and the claims. Undefined for a stack without a cluster. */
-  async observeApps({ resources }: StackObservations): Promise<AppsStatus | undefined> {
-    if (!resources.some(({ resource }) => resource.type.endsWith(":K0sCluster"))) return undefined;
+  /** Reads the workloads and the claims. Undefined for a site without a cluster. */
+  async observeApps({ hosts, resources }: StackObservations): Promise<AppsStatus | undefined> {
+    if (!resources.some(({ resource }) => resource.type.endsWith(":K0sCluster"))) {
+      // After a destroy or the loss of the state, the images still have the cluster and its claims.
+      const hasImages = hosts.some(({ orphans }) => orphans.length > 0);
+      if (!hasImages || this.state.config.cluster === undefined) return undefined;
+      return appsNotRead("the cluster is not in the state");
+    }
     if (isApiStopped(this)) return appsNotRead("the cluster is stopped");
     const ready = answeringMember(resources);
     if (ready === undefined) return appsNotRead("no member of the cluster is ready");

@@ -31,7 +31,7 @@ export async function statusCommand(terminal: Terminal, flags: StatusFlags): Pro
   let code: ExitCode = EXIT.failed;
   for (;;) {
     // Outside of `runInterruptibly`, so that a signal ends the program at once.
-    const state = await readStackState(terminal, flags.directory, flags.stack);
+    const state = await readStackState(terminal, flags.directory, flags.stack, "hosts and cluster");
     if (!flags.json) terminal.note(`Stack: ${parseUrn(state.prefix).stack}`);
     const isDone = await runInterruptibly(async (signal) => {
       const found = await terminal.during("looking at the hosts", () =>

@@ -1,6 +1,8 @@
 /** The claims of a status in words. Pure. */
 import type { ClaimStatus } from "../../clients/apps/claims";
+import { describeVolumeLoss } from "../../clients/apps/localData";
 import { list, plural, shortList } from "../../contract/plural";
+import { safeLine } from "./escape";
 import type { Status } from "./status";
 
 const MAX_NAMES = 12;
@@ -16,7 +18,7 @@ export function claimTableRow({ claim, size, storage, place, ...data }: ClaimSta
     ceph: `pool ${place}`,
     other: place || "unknown",
   };
-  return [claim, size, places[storage], COPY[data.copy]];
+  return [claim, size, data.data === "gone" ? "gone" : places[storage], COPY[data.copy]];
 }
 
 const namesOf = (claims: readonly ClaimStatus[]): string =>
@@ -26,7 +28,8 @@ const namesOf = (claims: readonly ClaimStatus[]): string =>
   );
 
 /** One line for each hypervisor whose loss takes the data of claims along. */
-export function describeLostClaims(claims: readonly ClaimStatus[]): string {
+export function describeLostClaims(all: readonly ClaimStatus[]): string {
+  const claims = all.filter(({ data }) => data !== "gone");
   const hosts = [...new Set(claims.flatMap(({ lostWith }) => lostWith))].sort();
   const lines = hosts.map((host) => {
     const lost = claims.filter(({ lostWith }) => lostWith.includes(host));
@@ -35,22 +38,44 @@ export function describeLostClaims(claims: readonly ClaimStatus[]): string {
   return lines.join("\n");
 }
 
+/** Names each claim whose data is gone, with the cause. Empty without any. */
+export function describeGoneClaims(claims: readonly ClaimStatus[]): string {
+  const lines = claims.flatMap(({ claim, loss }) =>
+    loss === undefined ? [] : `  ${safeLine(`${claim}: ${describeVolumeLoss(loss)}`)}`,
+  );
+  if (lines.length === 0) return "";
+  return [`The data of ${plural(lines.length, "claim")} is gone:`, ...lines].join("\n");
+}
+
+type Orphan = Status["orphans"][number];
+
+const orphanVm = ({ name }: Orphan): string | undefined => name.split(".")[0];
+
 /** Says how to remove the orphans, unless one of them may have the only copy of a bound claim. */
-export function adviseOnOrphans({ orphans, apps }: Status): string {
+export function adviseOnOrphans({ orphans, apps, vms }: Status): string {
   if (orphans.length === 0) return "";
   if (apps?.unread !== undefined) {
     return "Keep them for now: they may have the data of claims, which were not read.";
   }
-  const vms = orphans.map(({ name }) => name.split(".")[0]);
-  // Only a local volume names its VM. Any disk may belong to other storage, as an OSD does.
-  const atRisk = (apps?.claims ?? []).filter(({ storage, place, copy }) =>
-    storage === "local" ? vms.includes(place) : copy !== "yes",
+  const atRisk = (apps?.claims ?? []).filter((claim) =>
+    orphans.some((orphan) => mayHaveOnlyCopy(orphan, claim, vms)),
   );
   if (atRisk.length > 0) {
     return `Keep them until you have checked the data of ${namesOf(atRisk)}: it may be only there.`;
   }
-  return (
-    "Remove them for good: pulumi-microvm purge NAME...\n" +
-    "Erase all data of a removed VM, with its /etc: pulumi-microvm purge --erase VM"
-  );
+  const lines = ["Remove them for good: pulumi-microvm purge NAME..."];
+  if (orphans.some((orphan) => !vms.some(({ name }) => name === orphanVm(orphan)))) {
+    lines.push("Erase all data of a removed VM, with its /etc: pulumi-microvm purge --erase VM");
+  }
+  return lines.join("\n");
+}
+
+function mayHaveOnlyCopy(orphan: Orphan, claim: ClaimStatus, vms: Status["vms"]): boolean {
+  const { storage, place, copy, data, lostWith } = claim;
+  // Only a local volume names its VM. Any disk may belong to other storage, as an OSD does.
+  if (storage !== "local") return copy !== "yes";
+  // A VM with another name may have been the same node.
+  if (place !== orphanVm(orphan)) return data === "gone";
+  const hasMoved = vms.some(({ name, hypervisor }) => name === place && hypervisor !== orphan.host);
+  return !hasMoved || data !== "present" || lostWith.includes(orphan.host);
 }

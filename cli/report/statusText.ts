@@ -8,6 +8,7 @@ import type { HostLoss } from "../loss/losses";
 import { describeLostServices, hostLossColumns } from "../loss/table";
 import type { Terminal } from "../terminal";
 import { CLAIM_COLUMNS, adviseOnOrphans, claimTableRow, describeLostClaims } from "./claims";
+import { describeGoneClaims } from "./claims";
 import { safeLine, warningText } from "./escape";
 import { SERVICE_TABLE_COLUMNS, serviceTableRow } from "./services";
 import { isOnSkippedHost, serviceWarnings, unreadHypervisors } from "./status";
@@ -64,6 +65,7 @@ export function statusText(status: Status, terminal: Terminal, showsOwnership = 
     ],
   );
   const ofServices = serviceWarnings(status);
+  const gone = describeGoneClaims(status.apps?.claims ?? []);
   const sections = [
     clusterText(status),
     titled("Hypervisors", ["NAME", "MEMORY LEFT", "DISK LEFT", "STATE", ""], hostRows),
@@ -84,6 +86,7 @@ export function statusText(status: Status, terminal: Terminal, showsOwnership = 
     lossTable(status.losses, unreadHypervisors(status), titled),
     ...describeLostServices(status.losses),
     describeLostClaims(status.apps?.claims ?? []),
+    gone === "" ? "" : bad(gone),
     (status.apps?.unready ?? [])
       .map((one) => warn(warningText(describeUnreadyWorkload(one))))
       .join("\n"),
@@ -118,6 +121,8 @@ function verdictText(status: Status, terminal: Terminal): string {
     unread.length === 0 ? [] : [`Not read: ${unread.join(", ")}. The rest is as recorded.`];
   const unready = status.apps?.unready.length ?? 0;
   if (unready > 0) lines.push(`Not ready: ${plural(unready, "workload")}. The causes are above.`);
+  const gone = status.apps?.claims.filter(({ data }) => data === "gone").length ?? 0;
+  if (gone > 0) lines.push(`Gone: the data of ${plural(gone, "claim")}. The names are above.`);
   const drained = status.members.find(({ state }) => ["drained", "draining"].includes(state));
   const host = status.vms.find(({ name }) => name === drained?.name)?.hypervisor;
   if (host !== undefined) {

@@ -1,13 +1,13 @@
 /** Finds where the data of each bound claim is, and which hypervisor takes it along if it fails. */
-import type { ClusterConfig } from "../../contract/resources/config";
 import type { ObjectApi, KubeObject } from "../kube/objectClient";
-import type { KubeLabels } from "../kube/objects";
 import { allowsNode, listPersistentVolumes, pvcTitle } from "../kube/volumes";
 import type { PersistentVolume } from "../kube/volumes";
 import { assessCephPool, readCephObjects } from "./cephCopies";
 import type { DataCopies } from "./cephCopies";
+import { UNKNOWN_VOLUME_DATA, observeLocalData } from "./localData";
+import type { VolumeData, WorkerDisks } from "./localData";
 
-export interface ClaimStatus extends DataCopies {
+export interface ClaimStatus extends DataCopies, VolumeData {
   /** NAMESPACE/NAME. */
   claim: string;
   /** As Kubernetes states it: `10Gi`. */
@@ -18,10 +18,7 @@ export interface ClaimStatus extends DataCopies {
   place: string;
 }
 
-export interface ClaimSurroundings {
-  members: ClusterConfig["members"];
-  /** By the name of the node. */
-  nodes: ReadonlyMap<string, { labels: KubeLabels }>;
+export interface ClaimSurroundings extends WorkerDisks {
   /** Those of the whole cluster. Rook runs each OSD as one. */
   workloads: readonly KubeObject[];
 }
@@ -29,19 +26,24 @@ export interface ClaimSurroundings {
 const isOnRbd = ({ spec }: PersistentVolume): boolean =>
   spec.csi?.driver.endsWith("rbd.csi.ceph.com") === true;
 
-/** Lists the bound claims by name. That takes one request, and two more with Ceph. */
+/**
+ * Lists the bound claims by name. That takes one request, two more with Ceph, and one script on
+ * each worker that has local volumes.
+ */
 export async function locateClaims(
   objects: ObjectApi,
-  { members, nodes, workloads }: ClaimSurroundings,
+  surroundings: ClaimSurroundings,
 ): Promise<ClaimStatus[]> {
+  const { members, nodes, workloads } = surroundings;
   const all = await listPersistentVolumes(objects);
   const bound = all.filter(({ status }) => status.phase === "Bound");
   const ceph = bound.some(isOnRbd) ? await readCephObjects(objects, workloads) : undefined;
+  const localData = await observeLocalData(bound, surroundings);
   const vms = new Map(
     Object.entries(members).map(([name, { hostName = name, host }]) => [hostName, { name, host }]),
   );
 
-  const locate = (volume: PersistentVolume): Omit<ClaimStatus, "claim" | "size"> => {
+  const locate = (volume: PersistentVolume): Omit<ClaimStatus, "claim" | "size" | "data"> => {
     const { csi, nodeAffinity, storageClassName } = volume.spec;
     if (ceph !== undefined && isOnRbd(volume)) {
       const { clusterID: namespace = "", pool = "", dataPool = pool } = csi?.volumeAttributes ?? {};
@@ -62,7 +64,8 @@ export async function locateClaims(
   return bound
     .map((volume) => {
       const { claimRef, capacity } = volume.spec;
-      return { claim: pvcTitle(claimRef), size: capacity.storage, ...locate(volume) };
+      const data = localData.get(volume) ?? UNKNOWN_VOLUME_DATA;
+      return { claim: pvcTitle(claimRef), size: capacity.storage, ...locate(volume), ...data };
     })
     .sort((a, b) => (a.claim < b.claim ? -1 : 1));
 }

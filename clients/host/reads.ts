@@ -1,4 +1,4 @@
-/** Reads from a hypervisor that are not part of its facts. */
+/** Reads from a hypervisor or a guest that are not part of its facts. */
 import type { HostClient } from "./host";
 import type { Call } from "./operation";
 import { printable } from "../../base/printable";
@@ -38,4 +38,21 @@ export async function inspectDiskImage(
     label: facts.get("label") ?? "",
     fingerprint: facts.get("fingerprint") ?? "",
   };
+}
+
+/** Path -> whether it exists. Omits the paths that the guest could not read. */
+export async function findGuestPaths(
+  guest: Pick<HostClient, "ask">,
+  call: Call,
+  paths: readonly string[],
+): Promise<Map<string, boolean>> {
+  const encode = (path: string): string => Buffer.from(path).toString("base64");
+  const parameters = { paths: paths.map(encode).join(" ") };
+  const lines = new Set(await guest.ask(call, "guest-paths", parameters));
+  const found = new Map<string, boolean>();
+  for (const path of paths) {
+    if (lines.has(`exists\t${encode(path)}`)) found.set(path, true);
+    else if (lines.has(`missing\t${encode(path)}`)) found.set(path, false);
+  }
+  return found;
 }

@@ -6,6 +6,8 @@ import { dummyJoinToken } from "../../clients/k0s/joinToken";
 import { parseGuestFacts } from "../../clients/host/facts/guestFacts";
 import { parseEtcdPeers } from "../../clients/host/facts/k0sFacts";
 import type { K0sFacts } from "../../clients/host/facts/k0sFacts";
+import { findGuestPaths } from "../../clients/host/reads";
+import { contextOf } from "../unit/provider/context";
 import { distinctKills } from "./distinctKills";
 import { CA, CA_FINGERPRINT, EXPIRED, installK0s } from "./fakeK0s";
 import { NONCE, Sandbox } from "./sandbox";
@@ -503,6 +505,16 @@ test("a dead member is removed from etcd, once", () => {
   expect(leave()).toMatchObject({ code: 0 });
   expect(read("k0s/members")).toBe('{"members":{}}');
   expect(leave()).toMatchObject({ code: 0 });
+});
+
+test("a path that cannot be read is not missing", async () => {
+  const [there, absent, loop] = [box.path("a *\n$b"), box.path("no/such"), box.path("loop")];
+  fs.mkdirSync(there);
+  fs.symlinkSync(loop, loop);
+  const ask = (_: unknown, script: string, parameters: Record<string, string>) =>
+    Promise.resolve(box.ask([script], parameters).split("\n"));
+  const seen = await findGuestPaths({ ask }, contextOf("u"), [there, absent, loop]);
+  expect(Object.fromEntries(seen)).toEqual({ [there]: true, [absent]: false });
 });
 
 test("etcd says on its peer port who its members are", () => {

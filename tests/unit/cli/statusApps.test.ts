@@ -15,6 +15,12 @@ const LOCAL: ClaimStatus = {
   place: "kw1",
   copy: "no",
   lostWith: ["hv1"],
+  data: "present",
+};
+const GONE: ClaimStatus = {
+  ...LOCAL,
+  data: "gone",
+  loss: { node: "kw1", cause: "directory missing" },
 };
 const ON_CEPH: ClaimStatus = {
   ...LOCAL,
@@ -23,6 +29,7 @@ const ON_CEPH: ClaimStatus = {
   place: "ceph-blockpool",
   copy: "yes",
   lostWith: [],
+  data: "unknown",
 };
 
 const loss = (hypervisor: string): HostLoss => ({
@@ -77,12 +84,46 @@ test.each<[string, Partial<AppsStatus>, boolean]>([
   ["a claim of that VM", { claims: [LOCAL] }, false],
   ["a claim of a former worker", { claims: [{ ...LOCAL, storage: "stranded", place: "" }] }, false],
   ["a pool that lacks copies", { claims: [{ ...ON_CEPH, copy: "degraded" }] }, false],
+  ["a claim whose data is gone", { claims: [{ ...GONE, place: "kw2" }] }, false],
   ["claims that were not read", { unread: "no route" }, false],
 ])("a retained volume and %s", (_, apps, advisesPurge) => {
   const orphans = [{ host: "hv1", kind: "volume", name: "kw1.var", text: "a retained volume" }];
   const text = textOf(apps, { orphans });
   expect(text.includes("purge")).toBe(advisesPurge);
   expect(text.includes("Keep them")).toBe(!advisesPurge);
+});
+
+test.each<[string, ClaimStatus["data"], boolean]>([
+  ["hv2", "present", true],
+  ["hv2", "unknown", false],
+  ["hv2", "gone", false],
+  ["hv1", "present", false],
+])("an image on hv1 of a VM on %s, where the data is %s", (hypervisor, data, advisesPurge) => {
+  const orphans = [{ host: "hv1", kind: "volume", name: "kw1.var", text: "a retained volume" }];
+  const vm: Status["vms"][number] = {
+    name: "kw1",
+    hypervisor,
+    address: "",
+    vcpu: 1,
+    memoryMiB: 1,
+    diskMiB: 1,
+    running: true,
+    stale: false,
+    condition: "ok",
+    drifted: [],
+    reason: "",
+  };
+  const claims = [{ ...LOCAL, data, lostWith: [hypervisor] }];
+  const text = textOf({ claims }, { orphans, vms: [vm] });
+  expect(text.includes("purge")).toBe(advisesPurge);
+  expect(text).not.toContain("--erase");
+});
+
+test("a claim whose data is gone is named, and no host has its only copy", () => {
+  const text = textOf({ claims: [GONE, ON_CEPH] });
+  expect(text).toMatch(/^gitea\/gitea-shared-storage +10Gi +gone /m);
+  expect(text).toContain("is gone:\n  gitea/gitea-shared-storage: its directory is missing on kw1");
+  expect(text).not.toMatch(/only copy|Everything is as recorded|.{81}/);
 });
 
 test.each([

@@ -1,12 +1,20 @@
 /** Where the data of a claim is, and whether it outlives a hypervisor. */
 import { locateClaims } from "../../../../clients/apps/claims";
+import type { WorkerDisks } from "../../../../clients/apps/localData";
 import { listAllWorkloads } from "../../../../clients/apps/unready";
 import { DEPLOYMENTS, MEMBERS, NODES, VOLUMES, clusterWith, onNodes, volume } from "./objects";
 
-async function claimsIn(lists: Record<string, object[]>) {
+async function claimsIn(lists: Record<string, object[]>, disks: Partial<WorkerDisks> = {}) {
   const { objects } = clusterWith(lists);
   const workloads = await listAllWorkloads(objects);
-  return locateClaims(objects, { members: MEMBERS, nodes: NODES, workloads });
+  return locateClaims(objects, {
+    members: MEMBERS,
+    nodes: NODES,
+    workloads,
+    closed: () => undefined,
+    findPaths: () => Promise.resolve(new Map()),
+    ...disks,
+  });
 }
 
 test.each([
@@ -23,6 +31,41 @@ test.each([
   expect(await claimsIn({ [VOLUMES]: volumes })).toMatchObject([
     { claim: "shop/data", size: "1Gi", ...expected },
   ]);
+});
+
+describe("the data of a local volume", () => {
+  const local = (node: string, name = "data") => ({
+    ...volume(name, { ...onNodes(node), local: { path: `/${name}` } }),
+    metadata: { name, annotations: { "pv.kubernetes.io/provisioned-by": "openebs.io/local" } },
+  });
+  const disk = (exists: boolean) => ({
+    findPaths: jest.fn(() => Promise.resolve(new Map([["/data", exists]]))),
+  });
+
+  test.each<[string, Partial<WorkerDisks>, string, string | undefined]>([
+    ["its directory", disk(true), "present", undefined],
+    ["an empty disk", disk(false), "gone", "directory missing"],
+    ["a guest that does not answer", {}, "unknown", undefined],
+    ["a host in maintenance", { closed: () => "in maintenance" }, "unknown", undefined],
+    ["a forgotten host", { closed: () => "forgotten" }, "gone", "host forgotten"],
+    ["a worker that has left", { members: {}, nodes: new Map() }, "gone", "node left"],
+    ["a worker that will join again", { ...disk(true), nodes: new Map() }, "present", undefined],
+    ["a node outside the site", { members: {} }, "unknown", undefined],
+  ])("with %s", async (_, disks, data, cause) => {
+    const [found] = await claimsIn({ [VOLUMES]: [local("third")] }, disks);
+    expect([found?.data, found?.loss]).toEqual([data, cause && { node: "third", cause }]);
+  });
+
+  test("is not proved by a directory that no provisioner has made", async () => {
+    const volumes = [{ ...local("kw1"), metadata: { name: "by-hand" } }];
+    expect(await claimsIn({ [VOLUMES]: volumes }, disk(true))).toMatchObject([{ data: "unknown" }]);
+  });
+
+  test("takes one script for each worker", async () => {
+    const disks = disk(true);
+    await claimsIn({ [VOLUMES]: [local("third"), local("third", "logs")] }, disks);
+    expect(disks.findPaths.mock.calls).toEqual([["kw3", MEMBERS.kw3, ["/data", "/logs"]]]);
+  });
 });
 
 describe("a claim on Ceph", () => {

@@ -1,0 +1,110 @@
+/**
+ * Finds out whether local volumes still have their data. Kubernetes does not know: if a worker is
+ * created again with an empty disk, its claims stay Bound to directories that do not exist.
+ */
+import type { ClosedHostReason } from "../../base/configSchema";
+import { getOrCreate } from "../../contract/collections";
+import type { ClusterConfig, ClusterMember } from "../../contract/resources/config";
+import type { KubeLabels } from "../kube/objects";
+import { allowsNode } from "../kube/volumes";
+import type { PersistentVolume } from "../kube/volumes";
+
+const HOSTNAME = "kubernetes.io/hostname";
+const PROVISIONED_BY = "pv.kubernetes.io/provisioned-by";
+
+export interface VolumeData {
+  /**
+   * `gone`: no worker of the site has it, though a retained image may. `unknown`: its worker was
+   * not read, or the volume is not local.
+   */
+  data: "present" | "gone" | "unknown";
+  /** Only if the data is gone. */
+  loss?: VolumeLoss;
+}
+
+export interface VolumeLoss {
+  /** The node that had the data. */
+  node: string;
+  cause: "node left" | "host forgotten" | "directory missing";
+}
+
+export interface WorkerDisks {
+  members: ClusterConfig["members"];
+  /** By the name of the node. */
+  nodes: ReadonlyMap<string, { labels: KubeLabels }>;
+  closed(host: string): ClosedHostReason | undefined;
+  /** Path -> whether it exists in the guest. Omits what could not be read. */
+  findPaths(vm: string, member: ClusterMember, paths: string[]): Promise<Map<string, boolean>>;
+}
+
+export const UNKNOWN_VOLUME_DATA: VolumeData = { data: "unknown" };
+
+/** The only node that can have the data of a local volume, even if it has left the cluster. */
+export function localVolumeNode(
+  { spec: { csi, nodeAffinity } }: PersistentVolume,
+  nodes: WorkerDisks["nodes"],
+): string | undefined {
+  // The affinity of a driver's volume says who reaches the data, not where it is.
+  if (csi !== undefined || nodeAffinity === undefined) return undefined;
+  const allowed = [...nodes].filter(([, { labels }]) => allowsNode(nodeAffinity, labels));
+  const named = nodeAffinity.required.nodeSelectorTerms
+    .flatMap(({ matchExpressions }) => matchExpressions)
+    .flatMap(({ key, operator, values }) => (key === HOSTNAME && operator === "In" ? values : []));
+  const names = allowed.length > 0 ? allowed.map(([name]) => name) : named;
+  return names.length === 1 ? names[0] : undefined;
+}
+
+/** Asks each worker that has some of the volumes once. The result omits other storage. */
+export async function observeLocalData(
+  volumes: readonly PersistentVolume[],
+  disks: WorkerDisks,
+): Promise<Map<PersistentVolume, VolumeData>> {
+  const byNode = new Map<string, PersistentVolume[]>();
+  for (const volume of volumes) {
+    const node = localVolumeNode(volume, disks.nodes);
+    if (node !== undefined) getOrCreate(byNode, node, () => []).push(volume);
+  }
+  const found = await Promise.all([...byNode].map(([node, own]) => observeNode(node, own, disks)));
+  return new Map(found.flat());
+}
+
+async function observeNode(
+  node: string,
+  volumes: readonly PersistentVolume[],
+  disks: WorkerDisks,
+): Promise<[PersistentVolume, VolumeData][]> {
+  const gone = (cause: VolumeLoss["cause"]): VolumeData => ({
+    data: "gone",
+    loss: { node, cause },
+  });
+  const entry = Object.entries(disks.members).find(([vm, { hostName = vm }]) => hostName === node);
+  if (entry === undefined) {
+    return disks.nodes.has(node) ? [] : volumes.map((one) => [one, gone("node left")]);
+  }
+  const [vm, member] = entry;
+  if (disks.closed(member.host) === "forgotten") {
+    return volumes.map((one) => [one, gone("host forgotten")]);
+  }
+  const paths = volumes.flatMap(({ spec }) => spec.local?.path ?? []);
+  if (paths.length === 0) return [];
+  const existing = await disks.findPaths(vm, member, paths);
+  return volumes.map((volume) => {
+    const exists = existing.get(volume.spec.local?.path ?? "");
+    if (exists === false) return [volume, gone("directory missing")];
+    // A provisioner makes a directory only once. Others, such as mount points, come back empty.
+    const isProof = exists === true && PROVISIONED_BY in volume.metadata.annotations;
+    return [volume, isProof ? { data: "present" } : UNKNOWN_VOLUME_DATA];
+  });
+}
+
+/** `kw1 has left the cluster` */
+export function describeVolumeLoss({ node, cause }: VolumeLoss): string {
+  switch (cause) {
+    case "node left":
+      return `${node} has left the cluster`;
+    case "host forgotten":
+      return `the hypervisor of ${node} is forgotten`;
+    case "directory missing":
+      return `its directory is missing on ${node}`;
+  }
+}
