@@ -102,8 +102,8 @@ function claimHint(pods: readonly KubeObject[]): string {
   const name = volumes.find((one) => one.persistentVolumeClaim)?.persistentVolumeClaim?.claimName;
   return name === undefined
     ? ""
-    : " If its node is down, bring that back. Only if its volume is lost, replace the claim " +
-        `${name}: ${DOCS}/gitops.md#a-lost-volume-of-gitea`;
+    : " If its node is down, bring that back. If the volume of its claim " +
+        `${name} is lost, see ${DOCS}/gitops.md#a-lost-volume-of-gitea`;
 }
 
 /** The number of a port that the service names. */

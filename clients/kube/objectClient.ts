@@ -114,6 +114,19 @@ export class KubeRestClient implements ObjectApi {
     return kubeObject.parse(JSON.parse(answer.body));
   }
 
+  /** Deletes the object if it still exists. Fails for another object of that name. */
+  async delete(path: string, uid: string, gracePeriodSeconds?: number): Promise<void> {
+    const body = JSON.stringify({ preconditions: { uid }, gracePeriodSeconds });
+    const headers = {
+      accept: "application/json",
+      "content-type": "application/json",
+      // Node does not state the length of the body of a DELETE.
+      "content-length": String(Buffer.byteLength(body)),
+    };
+    const request = { method: "DELETE", path, headers, body };
+    await this.api.request(this.limits, request).catch(ifNotFound(undefined));
+  }
+
   private async pages(path: string, query: ListQuery, accept: string): Promise<KubeObject[]> {
     const all: KubeObject[] = [];
     let from = "";

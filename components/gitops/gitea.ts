@@ -1,6 +1,6 @@
 /**
  * Gitea: the Git server from which Flux reads. Pulumi always manages it. Its volume is on one node.
- * If the volume is lost, `GitSeed` pushes again.
+ * If the volume is lost, `Seed` replaces it, and `GitSeed` pushes again.
  */
 import { parseValues } from "../../contract/json";
 import type { SeedRelease } from "../../contract/resources/seed";
@@ -74,7 +74,8 @@ export class Gitea extends pulumi.ComponentResource {
     this.ready = server.ready;
     this.writing = [space, admin, ...server.seeds];
     const fullName = helmValueText(release, "fullnameOverride") || releaseName;
-    this.service = { namespace, name: `${fullName}-http`, port: portOf(release), node };
+    const pinned = helmValueText(release, "nodeSelector", "kubernetes.io/hostname") || node;
+    this.service = { namespace, name: `${fullName}-http`, port: portOf(release), node: pinned };
     this.registerOutputs(emptyOutputsAfter(this.ready));
   }
 }

@@ -14,6 +14,7 @@ import type { GitOpsModel } from "../../site/gitops/model";
 import type { GiteaAdminLogin } from "../../gitops/bootstrap/gitServer";
 import type { ClusterSecrets, PushedGitOpsTree, SiteGitOps } from "./gitOps";
 import { fluxForecaster } from "./forecast";
+import { withLiveGiteaWorker } from "./giteaWorker";
 import { refuseUnlessFluxRuns } from "./installed";
 import { NO_PASSWORD, SET, digestOfBuild, needsGiteaPassword, readFluxSubmodules } from "./checks";
 import type { SiteMachines } from "./checks";
@@ -47,7 +48,10 @@ export async function readSiteGitOps(
   const tree = await pushedTree(gitOps, read, site);
   const managesFlux = gitOps.flux !== undefined;
   return {
-    seeds: read.seeds,
+    // Without a push, a new volume of Gitea would stay empty.
+    seeds: tree
+      ? await Promise.all(read.seeds.map((one) => withLiveGiteaWorker(one, site)))
+      : read.seeds,
     tree,
     forecaster:
       read.reading && fluxForecaster(read.reading, tree, managesFlux, site.cluster?.retainVolumes),

@@ -163,8 +163,8 @@ export const outputs = z.object({
   status: z
     .string()
     .describe(
-      "deployed; changed: by somebody else; incomplete: an object is missing or scaled to 0; " +
-        "failed; pending: interrupted; handed over.",
+      "deployed; changed: by somebody else; incomplete: an object is missing or scaled to 0, " +
+        "or Gitea needs a new volume; failed; pending: interrupted; handed over.",
     ),
   revision: z.int().describe("The last revision that Pulumi made. 0: none."),
   generations: z

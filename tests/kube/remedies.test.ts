@@ -39,9 +39,9 @@ const stepsOf = (commands: string, site: Site): Step<Site>[] =>
     .split(/^ *npx pulumi-microvm (up)$/m)
     .map((part) => (part === "up" ? site : byHand(part)));
 
-const seedsOn = (node: string, timeout = "5m"): object => ({
+const seedsOn = (node: string): object => ({
   ...SEEDS,
-  gitea: { chart: platform.chart, node, timeout },
+  gitea: { chart: platform.chart, node, timeout: "5m" },
 });
 const withFlux = (): Site => ({
   ...TREE,
@@ -145,22 +145,14 @@ soakDescribe("a cluster with Gitea and Flux", () => {
   });
 
   test("gets a new volume of Gitea after its hypervisor is forgotten", async () => {
-    const { operator, pods, forgotten, stack } = platform;
-    const [commands = ""] = commandsOf("gitops", "A lost volume of Gitea");
+    const { operator, pods, forgotten } = platform;
     pods.lostNodes.add("kw1");
     forgotten.add("kw1");
     await untilShown("-n gitea deployment gitea", 'status: "False"');
     await sh(`date >lost; ${COMMIT}`);
-    await operator.up(site);
-    expect(stack.warnings.join()).toMatch("Set another worker as gitops.seeds.gitea.node, and see");
-    const refused = { ...site, seeds: seedsOn("kw2", "45s") };
-    expect(await platform.warningsOf(refused)).toMatch("cannot move from the node kw1 to kw2");
-    await followRemedy(operator, {
-      refused,
-      says: ["gitea: timed out", "docs/gitops.md#a-lost-volume-of-gitea"],
-      // The page says to ignore the error of `kubectl create`.
-      steps: stepsOf(`set +e\n${commands}`, changed({ seeds: seedsOn("kw2") })),
-    });
+    changed({ seeds: seedsOn("kw2") });
+    expect(await platform.warningsOf(site)).toMatch("gitea gets a new, empty volume on kw2");
+    await followProcedure(operator, [site]);
   });
 
   test("replaces the manifests of Flux with the flux-operator", async () => {

@@ -97,7 +97,11 @@ export class Storage {
     };
   }
 
-  static async start(api: KubeRequestSender, kubeconfig: string): Promise<Storage> {
+  static async start(
+    api: KubeRequestSender,
+    kubeconfig: string,
+    moreControllers: readonly string[] = [],
+  ): Promise<Storage> {
     const storage = new Storage(api, await ensureK0s());
     const file = join(storage.directory, "kubeconfig");
     writeFileSync(file, kubeconfig, { mode: 0o600 });
@@ -108,7 +112,8 @@ export class Storage {
       await storage.apply({ ...kind, metadata: { name }, provisioner, volumeBindingMode });
     }
     const common = [`--kubeconfig=${file}`, "--leader-elect=false", "--secure-port=0"];
-    const own = [`--controllers=${CONTROLLERS.join()}`, "--pvclaimbinder-sync-period=2s"];
+    const controllers = [...CONTROLLERS, ...moreControllers];
+    const own = [`--controllers=${controllers.join()}`, "--pvclaimbinder-sync-period=2s"];
     storage.spawn("kube-controller-manager", ...common, ...own);
     storage.spawn("kube-scheduler", ...common);
     storage.spawn("k0s", "lab-provisioner");
@@ -128,13 +133,13 @@ export class Storage {
     return new KubeRestClient(this.api, limits());
   }
 
-  async addNode(): Promise<void> {
-    const metadata = { name: NODE, labels: { "kubernetes.io/hostname": NODE } };
+  async addNode(name = NODE): Promise<void> {
+    const metadata = { name, labels: { "kubernetes.io/hostname": name } };
     await this.apply({ apiVersion: "v1", kind: "Node", metadata });
-    await this.objects.patch(`/api/v1/nodes/${NODE}/status`, {
+    await this.objects.patch(`/api/v1/nodes/${name}/status`, {
       status: { allocatable: { pods: "100" } },
     });
-    await this.objects.patch(`/api/v1/nodes/${NODE}`, { spec: { taints: null } });
+    await this.objects.patch(`/api/v1/nodes/${name}`, { spec: { taints: null } });
   }
 
   async apply(object: object): Promise<void> {

@@ -2,6 +2,7 @@
 import type { ObjectApi } from "../../../clients/kube/objectClient";
 import { ProviderError } from "../../../base/errors";
 import {
+  REQUESTED_AT,
   fluxObjectSchema,
   gitRepositoryPath,
   kustomizationPath,
@@ -47,6 +48,15 @@ export async function readFluxSync(api: ObjectApi, names: SyncNames): Promise<Sy
     one(paths.kustomization),
   ]);
   return { gitRepository, kustomization };
+}
+
+/** Asks Flux to fetch now, if the GitRepository exists. Does not wait. */
+export async function requestFluxFetch(context: Context, names: SyncNames): Promise<void> {
+  const api = context.pool.cluster().objects(context);
+  const path = fluxSyncApiPaths(names).gitRepository;
+  if ((await api.get(path)) === undefined) return;
+  const annotations = { [REQUESTED_AT]: new Date().toISOString() };
+  await api.patch(path, { metadata: { annotations } });
 }
 
 /** Lists the GitRepository and the root Kustomization, if they exist, with kind and name. */

@@ -13,7 +13,7 @@ import { within } from "../../../base/wait";
 import type { Context, ResourceDefinition } from "../../lifecycle/resource";
 import { UNKNOWN_VALUE } from "../../../base/wire";
 import { findLossByFluxPrune } from "../flux/loss";
-import { readFluxSync, suspendedError, withFluxApiErrors } from "../flux/sync";
+import { requestFluxFetch, readFluxSync, suspendedError, withFluxApiErrors } from "../flux/sync";
 import {
   LOOK_SECONDS,
   gitServerLacksObjects,
@@ -141,10 +141,10 @@ async function explain(
   before: Inputs | undefined,
 ): Promise<string> {
   const { repository, branch } = wanted;
-  if (observed?.status === "unavailable") {
-    const { suspension } = await lookAtFlux(context, wanted);
-    if (suspension !== undefined && isHandedOver(wanted, observed)) throw suspension;
-    return `${repository}: when Gitea is restored, up will push the commit unless ${branch} has it`;
+  if (observed?.status === "unavailable") return explainRefill(context, wanted, observed);
+  if (before?.node !== undefined && before.node !== wanted.node) {
+    await refuseLeavingCommits(context, wanted, before);
+    return explainRefill(context, wanted, observed);
   }
   const { left, found } = await withNewOrOldPassword(wanted, before, (known) =>
     withGitServer(context, known, LOOK_SECONDS, async (to) => {
@@ -175,6 +175,54 @@ async function explain(
       return aheadOf(wanted, found.head);
     default:
       return `${repository}: up will push ${short} to ${branch}`;
+  }
+}
+
+/** Explains the push to a server that its seed restores first, maybe with an empty volume. */
+async function explainRefill(
+  context: Context,
+  wanted: Inputs,
+  observed: State | undefined,
+): Promise<string> {
+  const { repository, branch, commit, user, password } = wanted;
+  const { sync, suspension } = await lookAtFlux(context, wanted);
+  if (suspension !== undefined && isHandedOver(wanted, observed)) throw suspension;
+  const loss = await ScratchRepo.with(context, wanted, { user, password }, (commits) =>
+    findLossByFluxPrune(context, wanted, commits, { head: commit, isNew: true }, sync),
+  );
+  // Only a warning: its remedy may need the server that this `up` restores.
+  if (loss !== undefined) {
+    context.log.warning(context.urn, `if Gitea starts empty, the up will fail: ${loss.message}`);
+  }
+  return `${repository}: when Gitea is restored, up will push the commit unless ${branch} has it`;
+}
+
+/** Refuses to move a server that still answers, and whose branch has more than the checkout. */
+async function refuseLeavingCommits(
+  context: Context,
+  wanted: Inputs,
+  before: Inputs,
+): Promise<void> {
+  const { repository, branch } = wanted;
+  const check = async (to: ServerBranch): Promise<void> => {
+    const head = await branchHead(to);
+    if (head === "") return;
+    const relation = await ScratchRepo.with(context, wanted, to.server.account, (commits) =>
+      commits.relation(context, to, head),
+    );
+    if (relation === "equal" || relation === "behind") return;
+    throw new ProviderError(
+      "stale",
+      `${repository}: Gitea would move without the commit ${head}, which the checkout lacks`,
+      `Fetch ${branch} from the Git server, merge it, and run up again.`,
+    );
+  };
+  try {
+    await withNewOrOldPassword(wanted, before, (known) =>
+      withGitServer(context, known, LOOK_SECONDS, check),
+    );
+  } catch (error) {
+    if (!isUnanswered(error)) throw error;
   }
 }
 
@@ -219,6 +267,10 @@ async function converge(
       }
     }
     await to.server.setWebhook(to.repository, wanted.webhook, before?.webhook);
+    // No hand-over follows for the same commit, and Flux pauses for minutes after many failures.
+    if (head === "" && recorded?.seeded === commit) {
+      await requestFluxFetch(within(context, LOOK_SECONDS), { ...SYNC, ...wanted.sync });
+    }
     return { status: "seeded", seeded: commit };
   });
 }

@@ -13,6 +13,7 @@ import { vmNameLookup } from "../../../base/clusterConfig";
 import { DRAINED } from "../../../clients/k0s/observed";
 import { DOCS } from "../../../contract/manual";
 import { nodesExpectedDown } from "../member/view";
+import { findGiteaVolumeFault, nodePinnedInValues } from "../shared/giteaVolume";
 
 /** The limit for reading the server and the cluster. */
 export const LOOK_SECONDS = 60;
@@ -97,7 +98,10 @@ export async function changeGitPassword(
  * Whether the site stops the node or closes its hypervisor, or an operator has drained the node. If
  * the API does not answer, the node does not count as drained.
  */
-export async function mayGitNodeBeDown(context: Context, { node }: Inputs): Promise<boolean> {
+export async function mayGitNodeBeDown(
+  context: Context,
+  { node }: Pick<Inputs, "node">,
+): Promise<boolean> {
   if (node === undefined) return false;
   if (nodesExpectedDown(context).has(node)) return true;
   const api = context.pool.cluster().objects(within(context, LOOK_SECONDS));
@@ -105,7 +109,7 @@ export async function mayGitNodeBeDown(context: Context, { node }: Inputs): Prom
   return found?.metadata.annotations[DRAINED] !== undefined;
 }
 
-/** Whether the server is silent because it lacks objects, which its seed restores. */
+/** Whether the server is silent because it lacks objects or its volume, which its seed restores. */
 export async function gitServerLacksObjects(
   context: Context,
   { namespace, service }: Inputs,
@@ -117,7 +121,13 @@ export async function gitServerLacksObjects(
   const path = `/api/v1/namespaces/${namespace}/services/${service}`;
   try {
     const found = await context.pool.cluster().objects(call).get(path);
-    return found === undefined || (await context.pool.releases().hasDamage(call, namespace));
+    const releases = context.pool.releases();
+    if (found === undefined || (await releases.hasDamage(call, namespace))) return true;
+    for (const release of (await releases.observe(call)).made.values()) {
+      const node = release.namespace === namespace ? nodePinnedInValues(release.values) : undefined;
+      if (node !== undefined && (await findGiteaVolumeFault(call, release, node))) return true;
+    }
+    return false;
   } catch {
     return false;
   }

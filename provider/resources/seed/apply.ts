@@ -43,7 +43,7 @@ import {
 } from "./state";
 import type { Inputs, SeenSeed, State, HelmSeedStep } from "./state";
 import { withStorageClass } from "./storageClass";
-import { giteaVolumeRemedy } from "./giteaVolume";
+import { giteaVolumeRemedy, giveUpUnusableGiteaVolume, mustGiteaAwaitNode } from "./giteaVolume";
 import { nodesExpectedDown } from "../member/view";
 import { describeRestoredObjects, warnLines } from "../shared/addOns";
 
@@ -75,6 +75,9 @@ export async function applySeedRelease(
   if (isHandedOver(before, recorded)) return leftToFlux(context, wanted, before, recorded);
   refuseFaults(wanted);
   if (before.release !== undefined) requireOwnSeed(context, wanted, before.release);
+  if (await mustGiteaAwaitNode(context, wanted, before.release)) {
+    return { ...(await finished(context, wanted, before, recorded)), status: "incomplete" };
+  }
   const needsWrites = recorded?.ready !== true || (await tookWrites(context, wanted));
   try {
     const whole = withFirstValues(await withStorageClass(context, wanted, before), before.release);
@@ -88,7 +91,8 @@ export async function applySeedRelease(
   const { release } = after;
   if (release === undefined) throw notListed(wanted);
   await giveFields(context, wanted, release, { from: HELM, to: FLUX });
-  if (before.release !== undefined) await restore(context, wanted, release);
+  const lacksClaim = await giveUpUnusableGiteaVolume(context, wanted, release, HELM);
+  if (before.release !== undefined || lacksClaim) await restore(context, wanted, release);
   const made = await workloadsOfRelease(release, wanted);
   // Flux may adopt the release while this waits for the gate.
   const versions = await translating(wanted.releaseName, wanted.cluster, () =>

@@ -1,14 +1,22 @@
-/** The local volume of a seed that stays with Pulumi: that of Gitea. Pure. */
-import { z } from "zod";
+/**
+ * Gives Gitea a new volume if its own is lost, or is not on the node that the site names. The old
+ * one is retained, and `GitSeed` pushes the repository again. Other seeds are not affected.
+ */
+import { ProviderError } from "../../../base/errors";
+import type { ObjectDrift } from "../../../clients/helm/inventory";
+import type { HelmState } from "../../../clients/helm/release";
+import { translating } from "../../../clients/kube/failure";
 import { DOCS } from "../../../contract/manual";
+import type { Context } from "../../lifecycle/resource";
+import { mayGitNodeBeDown } from "../gitSeed/server";
+import { unreadyWorkloads, warnLines } from "../shared/addOns";
+import { findGiteaVolumeFault, mayNodeLackDisk, nodePinnedInValues } from "../shared/giteaVolume";
+import type { GiteaVolumeFault } from "../shared/giteaVolume";
+import { endPodsOnForgottenNodes, releaseGiteaClaim } from "./giteaClaim";
+import { workloadsOfRelease } from "./look";
 import type { Inputs } from "./state";
 
-export const LOST_PV_GUIDE = `${DOCS}/gitops.md#a-lost-volume-of-gitea`;
-
-const pinned = z.object({ nodeSelector: z.object({ "kubernetes.io/hostname": z.string() }) });
-
-export const nodePinnedInValues = (values: unknown): string | undefined =>
-  pinned.safeParse(values).data?.nodeSelector["kubernetes.io/hostname"];
+const GUIDE = `${DOCS}/gitops.md#a-lost-volume-of-gitea`;
 
 export const giteaVolumeNode = ({ owner, values }: Inputs): string | undefined =>
   owner === "pulumi" ? nodePinnedInValues(JSON.parse(values)) : undefined;
@@ -16,6 +24,111 @@ export const giteaVolumeNode = ({ owner, values }: Inputs): string | undefined =
 /** A further sentence of the remedy for pods that are not ready. Empty without such a volume. */
 export function giteaVolumeRemedy(wanted: Inputs): string {
   const node = giteaVolumeNode(wanted);
-  if (node === undefined) return "";
-  return ` If its volume is lost, or not on the node ${node}, replace its claim: ${LOST_PV_GUIDE}`;
+  return node === undefined ? "" : ` If the node ${node} cannot run it any more, see ${GUIDE}`;
+}
+
+async function findFault(
+  context: Context,
+  wanted: Inputs,
+  release: HelmState | undefined,
+): Promise<GiteaVolumeFault | undefined> {
+  const node = giteaVolumeNode(wanted);
+  if (node === undefined || release === undefined) return undefined;
+  return translating(wanted.releaseName, wanted.cluster, () =>
+    findGiteaVolumeFault(context, release, node),
+  );
+}
+
+/** For each refresh. While Gitea runs, this makes no request and logs in to no worker. */
+export async function observeGiteaVolume(
+  context: Context,
+  wanted: Inputs,
+  release: HelmState | undefined,
+  { workloads }: ObjectDrift,
+): Promise<GiteaVolumeFault | undefined> {
+  const node = giteaVolumeNode(wanted);
+  if (node === undefined) return undefined;
+  const isReady = unreadyWorkloads(workloads).length === 0;
+  if (isReady && !(await mayNodeLackDisk(context, node))) return undefined;
+  return findFault(context, wanted, release);
+}
+
+/** Refuses to take Gitea to a node where it cannot start. */
+export async function refuseUnavailableGiteaNode(
+  context: Context,
+  wanted: Inputs,
+  release: HelmState | undefined,
+): Promise<void> {
+  const node = giteaVolumeNode(wanted);
+  const from = nodePinnedInValues(release?.values);
+  if (node === undefined || from === undefined || from === node) return;
+  if (!(await mayGitNodeBeDown(context, { node }))) return;
+  throw new ProviderError(
+    "input",
+    `${wanted.releaseName} cannot move from the node ${from} to ${node}, which is down or drained`,
+    `Set a worker that takes pods as gitops.seeds.gitea.node, or bring ${node} back first.`,
+  );
+}
+
+/** Whether Gitea needs a new volume, and its node cannot make one now. Warns of that. */
+export async function mustGiteaAwaitNode(
+  context: Context,
+  wanted: Inputs,
+  release: HelmState | undefined,
+): Promise<boolean> {
+  const node = giteaVolumeNode(wanted);
+  if (node === undefined || !(await mayGitNodeBeDown(context, { node }))) return false;
+  const fault = await findFault(context, wanted, release);
+  if (fault === undefined) return false;
+  const remedy = `Bring ${node} back, or set another worker as gitops.seeds.gitea.node.`;
+  warnLines(context, `${wanted.releaseName} stays down, and ${fault.why}`, remedy);
+  return true;
+}
+
+/** Says in a preview that Gitea gets a new volume, and what that lacks. */
+export async function warnOfNewGiteaVolume(
+  context: Context,
+  wanted: Inputs,
+  release: HelmState | undefined,
+): Promise<void> {
+  const node = giteaVolumeNode(wanted);
+  if (node === undefined || (await mustGiteaAwaitNode(context, wanted, release))) return;
+  const name = wanted.releaseName;
+  const fault = await findFault(context, wanted, release);
+  if (fault === undefined) {
+    if ((nodePinnedInValues(release?.values) ?? node) === node) return;
+    warnLines(context, `${name} keeps its claim, so ${node} must be able to mount it: ${GUIDE}`);
+    return;
+  }
+  const { kind, why, volume } = fault;
+  const gets = kind === "in doubt" ? "may get" : "gets";
+  warnLines(
+    context,
+    `${name} ${gets} a new, empty volume on ${node}, because ${why}`,
+    "It then has only what up pushes: no other branches, repositories or accounts.",
+    ...(volume === undefined ? [] : [`The old volume ${volume.metadata.name} is not erased.`]),
+  );
+}
+
+/** Removes an unusable claim after Helm has set the node. True if the caller must restore it. */
+export async function giveUpUnusableGiteaVolume(
+  context: Context,
+  wanted: Inputs,
+  release: HelmState,
+  manager: string,
+): Promise<boolean> {
+  if (giteaVolumeNode(wanted) === undefined) return false;
+  return translating(wanted.releaseName, wanted.cluster, async () => {
+    await endPodsOnForgottenNodes(context);
+    const fault = await findFault(context, wanted, release);
+    if (fault === undefined || fault.kind === "in doubt") return false;
+    context.log.info(context.urn, `${wanted.releaseName}: replacing its claim: ${fault.why}`);
+    const workloads = await workloadsOfRelease(release, wanted);
+    try {
+      await releaseGiteaClaim(context, fault.claim, workloads, manager);
+      return true;
+    } finally {
+      context.pool.releases().forget();
+    }
+  });
 }

@@ -10,6 +10,7 @@ import { isPendingHelmStatus } from "../../../clients/helm/release";
 import type { Context, ResourceDefinition } from "../../lifecycle/resource";
 import { UNKNOWN_VALUE } from "../../../base/wire";
 import { applySeedRelease } from "./apply";
+import { observeGiteaVolume, refuseUnavailableGiteaNode } from "./giteaVolume";
 import { findReleaseDamage, warnOfReleaseHealth } from "./health";
 import { observeSeed, observeSeedIfReachable, helmSeedState } from "./look";
 import { explainSeedChange, handedOverText } from "./report";
@@ -122,8 +123,17 @@ export const helmSeedResource: ResourceDefinition<Inputs, State> = {
       if (recorded?.adopted !== true) warnOfRestarts(context, wanted, state);
       const findings = await findReleaseDamage(context, seen);
       const isRefresh = recorded !== undefined && before === undefined;
-      if (isRefresh) await warnOfReleaseHealth(context, wanted, seen, recorded, findings);
-      const isIncomplete = state?.status === "deployed" && hasObjectsToRestore(findings);
+      const fault = await observeGiteaVolume(context, wanted, seen.release, findings);
+      if (isRefresh && fault === undefined) {
+        await warnOfReleaseHealth(context, wanted, seen, recorded, findings);
+      }
+      // A plan says more, so only `status` warns.
+      if (fault !== undefined && context.project !== undefined) {
+        const remedy = "To give it a new one, and push again, run: pulumi-microvm up";
+        context.log.warning(context.urn, `${wanted.releaseName}: ${fault.why}\n  ${remedy}`);
+      }
+      const isDamaged = fault !== undefined || hasObjectsToRestore(findings);
+      const isIncomplete = state?.status === "deployed" && isDamaged;
       return isIncomplete ? { ...state, status: "incomplete" } : state;
     } catch (error) {
       if (recorded === undefined && isUnanswered(error)) return undefined;
@@ -142,6 +152,7 @@ export const helmSeedResource: ResourceDefinition<Inputs, State> = {
     refuseSuspended(wanted);
     if (!isOwnedByFlux) refuseFaults(wanted);
     if (seen?.release !== undefined) requireOwnSeed(context, wanted, seen.release);
+    await refuseUnavailableGiteaNode(context, wanted, seen?.release);
   },
 
   async converge(context, wanted, _observed, recorded) {

@@ -30,7 +30,7 @@ import type { RenderedChart } from "./render";
 import { seedChart, isHandedOver, nextHelmStep, withFirstValues } from "./state";
 import type { Inputs, SeenSeed, State, HelmSeedStep } from "./state";
 import { withStorageClass } from "./storageClass";
-import { LOST_PV_GUIDE, giteaVolumeNode, nodePinnedInValues } from "./giteaVolume";
+import { giteaVolumeNode, warnOfNewGiteaVolume } from "./giteaVolume";
 
 /** Says what `up` does to the release. Throws what Helm or the API server would refuse. */
 export async function explainSeedChange(
@@ -47,12 +47,12 @@ export async function explainSeedChange(
     return [title, ...remarks].join("\n");
   }
   if (isHandedOver(seen, recorded)) return handedOverText(wanted, seen);
+  await warnOfNewGiteaVolume(context, wanted, seen.release);
   const step = nextHelmStep(wanted, seen.release, seen.hasNewKinds);
   if (step === "nothing") {
     const kept = recorded ? undefined : `${chart} is installed already, and does not change`;
     return (seen.release && (await explainRestoring(context, wanted, seen.release))) ?? kept;
   }
-  warnOfMove(context, wanted, seen);
   warnOfSkippedVersions(context, wanted, seen);
   const whole = withFirstValues(await withStorageClass(context, wanted, seen), seen.release);
   const isUpgrade = step === "upgrade" || step === "unlock";
@@ -164,18 +164,6 @@ function warnOfSkippedVersions(context: Context, wanted: Inputs, { release }: Se
     `${wanted.releaseName}: Rook does not support the upgrade from ${release.chart.version} to ` +
       `${version}, and volumes may become unavailable. First run up with ` +
       `${between.join(", then with ")}, or with a later patch release.`,
-  );
-}
-
-/** The claim of a volume stays on its node, so the pod cannot start on another one. */
-function warnOfMove(context: Context, wanted: Inputs, { release }: SeenSeed): void {
-  const from = nodePinnedInValues(release?.values);
-  const to = giteaVolumeNode(wanted);
-  if (from === undefined || to === undefined || from === to) return;
-  context.log.warning(
-    context.urn,
-    `${wanted.releaseName}: its volume cannot move from the node ${from} to ${to}. The up will ` +
-      `time out, unless you replace the claim: ${LOST_PV_GUIDE}`,
   );
 }
 

@@ -8,6 +8,7 @@ import { ProviderError } from "../../../base/errors";
 import { translating } from "../../../clients/kube/failure";
 import { findDefaultStorageClass } from "../../../clients/readiness/platform";
 import type { Context } from "../../lifecycle/resource";
+import { GITEA_CLAIM } from "../shared/giteaVolume";
 import { withFirstValues } from "./state";
 import type { Inputs, SeenSeed } from "./state";
 
@@ -16,7 +17,7 @@ const claiming = z.object({
   persistence: z.object({
     enabled: z.literal(true).optional(),
     create: z.literal(true).optional(),
-    claimName: z.string().default("gitea-shared-storage"),
+    claimName: z.string().default(GITEA_CLAIM),
     storageClass: z.string(),
   }),
 });

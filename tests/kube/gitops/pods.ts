@@ -150,6 +150,8 @@ export class Pods {
       await request("PATCH", claimPath, { metadata: { finalizers: null } });
     }
     if (this.running === undefined && wanted !== undefined) {
+      const annotations = { "volume.kubernetes.io/selected-node": node };
+      await request("PATCH", claimPath, { metadata: { annotations } });
       const secret = await objects.get(`${place}/secrets/gitea-admin`);
       const { username = "", password = "" } = texts.parse(secret?.["data"]);
       await startGitea(this.gitea, atob(password), atob(username));

@@ -99,6 +99,19 @@ describe("a server that has moved to another node, with an empty volume", () => 
   });
 });
 
+test("the preview refuses a move that leaves commits behind, until the checkout has them", async () => {
+  const { before } = await seeded();
+  const theirs = bench.user.commit("by hand");
+  await bound.update(context(), before, bench.user.inputs(NODE), false);
+  const preview = () =>
+    bound.update(context(), before, bench.user.inputs({ node: "worker-2" }), true);
+  bench.user.git("reset", "--hard", "HEAD^");
+  await expect(preview()).rejects.toThrow(`would move without the commit ${theirs}`);
+  bench.user.git("merge", theirs);
+  await preview();
+  expect(said.join()).toContain("up will push the commit");
+});
+
 test("a node that an older version did not record changes nothing", async () => {
   const { before } = await seeded();
   const inputs = bench.user.inputs();

@@ -1,0 +1,97 @@
+/** Finds out whether Gitea can start with its local volume. `Seed` and `GitSeed` both ask. */
+import { z } from "zod";
+import { vmNameLookup } from "../../../base/clusterConfig";
+import { isUnanswered } from "../../../base/errors";
+import { parseRecord } from "../../../base/record";
+import { describeVolumeLoss, localVolumeNode } from "../../../clients/apps/localData";
+import { observeLocalData } from "../../../clients/apps/localData";
+import { isVolumeClaim, parseManifests } from "../../../clients/helm/manifests";
+import type { HelmState } from "../../../clients/helm/release";
+import { getPersistentVolume, getPvc } from "../../../clients/kube/volumes";
+import type { KubePvc, PersistentVolume } from "../../../clients/kube/volumes";
+import type { Context } from "../../lifecycle/resource";
+import { openWorkerDisks } from "../member/workerDisks";
+
+const SELECTED_NODE = "volume.kubernetes.io/selected-node";
+
+const pinned = z.object({ nodeSelector: z.object({ "kubernetes.io/hostname": z.string() }) });
+const namedClaim = z.object({ persistence: z.object({ claimName: z.string() }) });
+const namedVolume = z.object({ spec: z.object({ volumeName: z.string().min(1) }) });
+
+export const GITEA_CLAIM = "gitea-shared-storage";
+
+export const nodePinnedInValues = (values: unknown): string | undefined =>
+  pinned.safeParse(values).data?.nodeSelector["kubernetes.io/hostname"];
+
+export interface GiteaVolumeFault {
+  /** `in doubt`: this run creates a disk of the node again. Only its guest can then say more. */
+  kind: "elsewhere" | "gone" | "in doubt";
+  /** `its volume is on the node kw1` */
+  why: string;
+  claim: KubePvc;
+  /** Undefined: the claim still waits for one. */
+  volume: PersistentVolume | undefined;
+}
+
+/**
+ * Why Gitea needs a new volume to run on the node. Undefined if it does not, if that is unknown, or
+ * if the user provides the claim or the volume: the chart could not create those again.
+ */
+export async function findGiteaVolumeFault(
+  context: Context,
+  release: HelmState,
+  node: string,
+): Promise<GiteaVolumeFault | undefined> {
+  const { namespace, values, manifest } = release;
+  const name = namedClaim.safeParse(values).data?.persistence.claimName ?? GITEA_CLAIM;
+  const manifests = await parseManifests(manifest, namespace);
+  const stated = manifests.find((one) => isVolumeClaim(one) && one.name === name);
+  if (stated === undefined || namedVolume.safeParse(stated.content).success) return undefined;
+  const objects = context.pool.releases().cluster.objects(context);
+  const claim = await getPvc(objects, { namespace, name });
+  if (claim === undefined) return undefined;
+  if (claim.spec.volumeName === "") {
+    const selected = claim.metadata.annotations[SELECTED_NODE] ?? node;
+    const why = `its claim waits for the node ${selected}`;
+    return selected === node ? undefined : { kind: "elsewhere", why, claim, volume: undefined };
+  }
+  const volume = await getPersistentVolume(objects, claim.spec.volumeName);
+  const fault = volume && (await judgeVolume(context, volume, node));
+  return fault && { ...fault, claim, volume };
+}
+
+async function judgeVolume(
+  context: Context,
+  volume: PersistentVolume,
+  node: string,
+): Promise<Pick<GiteaVolumeFault, "kind" | "why"> | undefined> {
+  const listed = await context.pool.cluster().objects(context).listMetadata("/api/v1/nodes");
+  const nodes = new Map(listed.map(({ metadata }) => [metadata.name, metadata]));
+  const home = localVolumeNode(volume, nodes);
+  if (home === undefined) return undefined;
+  const seen = (await observeLocalData([volume], openWorkerDisks(context, nodes))).get(volume);
+  if (seen?.loss !== undefined) {
+    return { kind: "gone", why: `its volume is lost: ${describeVolumeLoss(seen.loss)}` };
+  }
+  if (home !== node) return { kind: "elsewhere", why: `its volume is on the node ${home}` };
+  if (seen?.data === "present" || !(await mayNodeLackDisk(context, node))) return undefined;
+  return { kind: "in doubt", why: `its volume may be lost with a disk of ${node}` };
+}
+
+/** Whether the node's hypervisor is forgotten, or lacks its VM or an image. Needs no new probe. */
+export async function mayNodeLackDisk(context: Context, node: string): Promise<boolean> {
+  const { pool } = context;
+  const { config } = pool.releases().cluster;
+  const vm = vmNameLookup(config)(node);
+  const host = config.members[vm]?.host;
+  if (host === undefined || !pool.names().includes(host)) return false;
+  if (pool.closed(host) !== undefined) return pool.closed(host) === "forgotten";
+  try {
+    const { vms, records, images } = await pool.get(host).read(context);
+    const own = [...records].filter(([key]) => key.startsWith(`volumes/${vm}.`));
+    return !vms.has(vm) || own.some(([, text]) => !images.has(parseRecord(text)?.image ?? ""));
+  } catch (error) {
+    if (isUnanswered(error)) return false;
+    throw error;
+  }
+}
