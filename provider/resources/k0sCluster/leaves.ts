@@ -114,37 +114,61 @@ async function warnOfData({ context, call, observed, nodes }: Leaves): Promise<v
   const stranded = listed
     .flatMap((one) => localVolume.safeParse(one).data ?? [])
     .filter((volume) => !staying.some((node) => isOn(volume, node)));
-  for (const { name, node, pods } of nodes) {
-    const own = stranded.filter((one) => isOn(one, node));
-    const claims = own.filter(isBound).map(({ spec }) => spec.claimRef);
-    const former = own
-      .filter((one) => !isBound(one) && FORMER_RECLAIM_LABEL in one.metadata.labels)
-      .map(({ spec }) => podName(spec.claimRef));
-    if (former.length > 0) {
-      log.warning(
-        urn,
-        `${name} leaves with the released volumes of the former claims ${list(former)}\n` +
-          "  Before the up, copy the data that you need, and erase them: " +
-          `pulumi-microvm purge ${former.join(" ")}`,
-      );
-    }
-    if (claims.length > 0) {
-      log.warning(
-        urn,
-        `${name} leaves with the local volumes of the claims ${list(claims.map(podName))}: ` +
-          "their pods cannot start on another node\n" +
-          "  First copy the data that you need, and remove these claims in a separate up. " +
-          "Erase a volume that stays with: pulumi-microvm purge NAMESPACE/CLAIM",
-      );
-    }
-    const osds = pods.filter(({ labels }) => labels["app"] === "rook-ceph-osd");
-    if (osds.length === 0) continue;
-    log.warning(
-      urn,
-      `${name} leaves with OSDs of Ceph, which loses their copies: ${list(osds.map(podName))}\n` +
+  for (const leaver of nodes) {
+    const own = stranded.filter((one) => isOn(one, leaver.node));
+    const data = {
+      claims: own.filter(isBound).map(({ spec }) => podName(spec.claimRef)),
+      former: own
+        .filter((one) => !isBound(one) && FORMER_RECLAIM_LABEL in one.metadata.labels)
+        .map(({ spec }) => podName(spec.claimRef)),
+      osds: leaver.pods.filter(({ labels }) => labels["app"] === "rook-ceph-osd").map(podName),
+    };
+    const describe = pool.closed(leaver.host) === "forgotten" ? describeLoss : describeLeave;
+    for (const text of describe(leaver, data)) log.warning(urn, text);
+  }
+}
+
+/** What only one node has: bound claims, released volumes by their former claims, and OSDs. */
+type NodeData = Record<"claims" | "former" | "osds", string[]>;
+
+/** One warning for a node on a forgotten hypervisor, from which nothing can be copied. */
+function describeLoss({ name, host }: Named, { claims, former, osds }: NodeData): string[] {
+  const parts = [
+    ...(claims.length === 0 ? [] : [`the data of the claims ${list(claims)}`]),
+    ...(former.length === 0 ? [] : [`the released volumes of ${list(former)}`]),
+    ...(osds.length === 0 ? [] : [`the copies of Ceph in ${list(osds)}`]),
+  ];
+  if (parts.length === 0) return [];
+  return [
+    `with ${name} on ${host}, the cluster loses ${parts.join("; ")}\n` +
+      "  After the up, see what is left to bring back: pulumi-microvm status",
+  ];
+}
+
+function describeLeave({ name, host }: Named, { claims, former, osds }: NodeData): string[] {
+  const texts: string[] = [];
+  if (former.length > 0) {
+    texts.push(
+      `${name} leaves with the released volumes of the former claims ${list(former)}\n` +
+        "  Before the up, copy the data that you need, and erase them: " +
+        `pulumi-microvm purge ${former.join(" ")}`,
+    );
+  }
+  if (claims.length > 0) {
+    texts.push(
+      `${name} leaves with the local volumes of the claims ${list(claims)}: ` +
+        "their pods cannot start on another node\n" +
+        `  If you need their data, keep ${name} in the site. To take it to another host, set ` +
+        `its hypervisor, and movedFrom: ${host}. See ${DOCS}/operations.md#move-a-vm`,
+    );
+  }
+  if (osds.length > 0) {
+    texts.push(
+      `${name} leaves with OSDs of Ceph, which loses their copies: ${list(osds)}\n` +
         `  Move their data before the up: ${DOCS}/operations.md#retire-a-hypervisor`,
     );
   }
+  return texts;
 }
 
 async function checkDrains(leaves: Leaves): Promise<void> {

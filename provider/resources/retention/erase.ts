@@ -62,7 +62,12 @@ function inUse(volume: PersistentVolume): ProviderError {
     return new ProviderError("input", `the volume ${name} has no former claim`, remedy);
   }
   const what = `the volume ${name} is bound to the claim ${pvcTitle(claimRef)}`;
-  return new ProviderError("input", what, "Delete the claim first.");
+  return new ProviderError(
+    "input",
+    what,
+    "It may be the only copy of that claim's data, so it stays. pulumi-microvm status lists " +
+      "the released volumes.",
+  );
 }
 
 /** A provisioner ignores the volumes of others, and an object that is being deleted. */
@@ -79,8 +84,8 @@ function refuseWithoutProvisioner({ metadata }: PersistentVolume): void {
 async function refuseStranded(objects: ObjectApi, volume: PersistentVolume): Promise<void> {
   if (volume.spec.csi !== undefined) return;
   const remedy =
-    "Its data goes with that disk: pulumi-microvm purge --erase VM. To remove the volume from " +
-    `the list, run: kubectl delete pv ${volume.metadata.name}`;
+    "Its data stays on that disk, which may also have the data of bound claims. To remove the " +
+    `volume from the list, run: kubectl delete pv ${volume.metadata.name}`;
   await refuseVolumeWithoutNode(objects, volume, remedy);
 }
 

@@ -30,6 +30,7 @@ const site = (members: object, taints: object = {}): Inputs =>
 let cluster: ClusterStandIn;
 let api: FakeApi;
 let unit: string;
+let closed: string | undefined;
 
 function show(first: Partial<KubeNode> = {}, second: Partial<KubeNode> = {}): void {
   const nodes = [
@@ -40,6 +41,7 @@ function show(first: Partial<KubeNode> = {}, second: Partial<KubeNode> = {}): vo
 }
 
 beforeEach(() => {
+  closed = undefined;
   [api, unit] = [new FakeApi(), "active"];
   cluster = new ClusterStandIn(observedOf([], [], []), [], new GuestStandIn("c1", EMPTY));
   const selector = { matchLabels: { app: "web" }, matchExpressions: [] };
@@ -56,6 +58,7 @@ async function check(wanted = site({ c1, w2 }), before = site({ c1, w1, w2 })): 
   const vms = new Map(["w1", "w2"].map((name) => [name, { active: "active" }]));
   Object.assign(context.pool, {
     cluster: () => Object.assign(cluster, { objects: () => api.objects(context) }),
+    closed: () => closed,
     get: () => ({ read: () => Promise.resolve({ vms }) }),
     guest: () => ({ read: () => Promise.resolve({ k0s: { ...EMPTY, unit } }) }),
   });
@@ -129,6 +132,14 @@ test("claims whose volumes no other node has are named, also on a dead node", as
   expect(warnings).toContain(
     "w1 leaves with the released volumes of the former claims gitea/kept\n",
   );
+  expect(warnings).toMatch(/another node\n(?!.*purge).*movedFrom: h\./);
+
+  closed = "forgotten";
+  cluster.pods = [pod("osd-0", { labels: { app: "rook-ceph-osd" } })];
+  expect((await check()).split("\n")).toEqual([
+    expect.stringMatching(/^with w1 on h, .* gitea\/data; .* gitea\/kept; .* default\/osd-0$/),
+    expect.stringMatching(/pulumi-microvm status$/),
+  ]);
 });
 
 test("OSDs, finalizers and backups are named", async () => {
