@@ -400,7 +400,8 @@ export class StackHosts {
     }
   }
 
-  private async observeResource(
+  /** Reads one resource, as a refresh does. */
+  async observeResource(
     resource: StackResource,
     project: string,
   ): Promise<Omit<ResourceStatus, "warnings">> {

@@ -1,5 +1,6 @@
 /** `pulumi-microvm up`: shows the plan, asks, and runs `pulumi up`. `apply` shares these steps. */
 import { addTargetToCommands } from "../../base/advice";
+import { MASKED_SECRET } from "../../base/secretMask";
 import { parseUrn } from "../../base/urn";
 import type { ChangedObjects } from "../../clients/apps/changed";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
@@ -23,6 +24,7 @@ import { leavesFluxFailing } from "../report/fluxAfterRun";
 import { lostData, machinesWithEffect } from "../report/overview";
 import { formatPlanSummary } from "../report/text";
 import { cliCommandForStack, watchState } from "../state/pulumi";
+import { doubtAboutRepository, findRepositoryLack } from "../state/repository";
 import type { StackFlags } from "../state/state";
 import { describeApps } from "../state/web";
 import type { Terminal } from "../terminal";
@@ -92,7 +94,7 @@ export async function applyPlan(
   const options = { directory, stack, args, confirmation, leftOut, onStart };
   const recording = await runPulumiUp(options, progress);
   if (recording.exitCode === 0) {
-    await printResult(terminal, flags, plan, leavesFluxFailing(recording.events));
+    await printResult(terminal, flags, plan, recording.events);
     return EXIT.done;
   }
   const problems = problemsOfUp({ ...recording, plan: savedPlan });
@@ -108,12 +110,18 @@ async function printResult(
   terminal: Terminal,
   flags: StackFlags,
   { model, leftOut, stack }: Reported,
-  isFluxFailing: boolean,
+  eventLog: string,
 ): Promise<void> {
-  const changed = objectsChangedByFlux(model);
-  const isApplying = model.flux?.isPushed === true && !isFluxFailing;
+  const doubt = doubtAboutRepository(eventLog);
+  const ofGitea = doubt && (await findRepositoryLack(terminal, flags));
+  const hasFluxFailed = leavesFluxFailing(eventLog);
+  // Flux has failed while Gitea was down. So its warnings are stale, and all apps are read again.
+  const isRecovering = hasFluxFailed && doubt === "push" && ofGitea === undefined;
+  const fault = ofGitea ?? (hasFluxFailed && !isRecovering ? "Flux needs attention" : undefined);
+  const changed = isRecovering ? "unknown" : objectsChangedByFlux(model);
+  const isApplying = isRecovering || (model.flux?.isPushed === true && fault === undefined);
   const apps = await describeApps(terminal, flags, changed, isApplying);
-  const lack = isFluxFailing ? "Flux needs attention" : apps.lack;
+  const lack = fault ?? apps.lack;
   const skipped = leftOut.length === 0 ? [] : [`Not contacted, and not changed: ${list(leftOut)}`];
   const details = [...skipped, ...apps.lines];
   if (lack === undefined) {
@@ -136,9 +144,12 @@ export function objectsChangedByFlux({
   if (flux?.isPushed !== true) return [];
   const hasCommit = changes.some(({ urn }) => parseUrn(urn).type === "microvm:index:GitSeed");
   if (hasCommit && flux.unread.length > 0) return "unknown";
-  return flux.kustomizations
+  const titles = flux.kustomizations
     .filter(({ held }) => held === "")
     .flatMap((one) => [`Kustomization ${one.name}`, ...one.changes.map(({ object }) => object)]);
+  // The apps are found by their namespaces and Kustomizations, whose names the plan may hide.
+  const places = titles.map((one) => (one.startsWith("Kustomization ") ? one : one.split("/")[0]));
+  return places.some((one) => one?.includes(MASKED_SECRET)) ? "unknown" : titles;
 }
 
 /** Whether the plan already shows this message, as a warning or in its lines about Flux. */

@@ -1,10 +1,13 @@
 /** Asks the cluster whether the apps are ready, and their Services have their addresses. */
 import { z } from "zod";
+import { isUnanswered } from "../../base/errors";
 import { pause, within } from "../../base/wait";
 import { findWaitingApps } from "../../clients/apps/changed";
 import type { ChangedObjects } from "../../clients/apps/changed";
+import { findIdleServices } from "../../clients/apps/idle";
 import type { UnreadyWorkload } from "../../clients/apps/unready";
 import { ANSWER_SECONDS } from "../../clients/host/guest";
+import { ApiFailure } from "../../clients/kube/failure";
 import type { ObjectApi } from "../../clients/kube/objectClient";
 import { parseLoadBalancer } from "../../clients/kube/services";
 import { StackHosts } from "../../provider/operations";
@@ -17,11 +20,15 @@ import type { StackFlags } from "./state";
 /** Flux looks at a dependency every 30 seconds. */
 const APPLY_SECONDS = 90;
 const PAUSE_MS = 2_000;
+/** Of a read that fails, also when there is nothing to wait for. */
+const MIN_ATTEMPTS = 3;
 
 export interface AppFindings {
   /** Why each Service of `web` that lacks its address does so. */
   unreachable: Map<string, string>;
   waiting: UnreadyWorkload[];
+  /** The Services of `web` whose apps are scaled to 0. */
+  idle?: string[];
 }
 
 /** Looks at the apps of `web` and at the changed ones. Rejects if the cluster is not read. */
@@ -42,12 +49,32 @@ export async function inspectApps(
       const unreachable = await awaitServiceAddresses(api, web, deadline, signal);
       const services = Object.keys(web).map((label) => `Service ${label}`);
       const watched = changed === "unknown" ? changed : [...changed, ...services];
-      return { unreachable, waiting: await awaitReadyApps(api, watched, deadline, signal) };
+      const waiting = await awaitReadyApps(api, watched, deadline, signal);
+      return { unreachable, waiting, idle: await findIdleServices(api(), Object.keys(web)) };
     } finally {
       hosts.close();
     }
   };
-  return terminal.during("waiting for the apps", () => runInterruptibly(look));
+  return terminal.during("waiting for the apps", () =>
+    runInterruptibly((signal) => repeatAfterErrors(() => look(signal), deadline, signal)),
+  );
+}
+
+/** Repeats a failed read until `deadline`, because a commit can disturb the API for a moment. */
+export async function repeatAfterErrors<T>(
+  read: () => Promise<T>,
+  deadline: number,
+  signal: AbortSignal,
+): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await read();
+    } catch (error) {
+      const isLast = signal.aborted || (attempt >= MIN_ATTEMPTS && Date.now() >= deadline);
+      if (isLast || !(error instanceof ApiFailure || isUnanswered(error))) throw error;
+    }
+    await pause(PAUSE_MS, signal);
+  }
 }
 
 /** Looks until the apps are ready, at most until `deadline`. Returns what they still wait for. */

@@ -3,6 +3,7 @@
  * follows from the tree alone, so the cluster is asked whether the apps are ready.
  */
 import { z } from "zod";
+import { MASKED_SECRET } from "../../base/secretMask";
 import type { ChangedObjects } from "../../clients/apps/changed";
 import { describeUnreadyWorkload } from "../../clients/apps/unready";
 import { parseJson } from "../../contract/json";
@@ -46,13 +47,17 @@ export async function describeApps(
 
 function reportOn(
   web: Readonly<Record<string, string>>,
-  { unreachable, waiting }: AppFindings,
+  { unreachable, waiting, idle = [] }: AppFindings,
   warn: (words: string) => string,
 ): AppAccessReport {
   const ofServices = Object.entries(web).flatMap(([service, command]) => {
     const why = unreachable.get(service);
     if (why !== undefined) return warn(`The Service ${service} ${why}`);
-    if (waiting.some(({ namespace }) => service.startsWith(`${namespace}/`))) return [];
+    if (idle.includes(service)) return `${safeLine(service)} has no pods: it is scaled to 0.`;
+    const mayWait = waiting.some(
+      ({ namespace }) => service.startsWith(`${namespace}/`) || namespace.includes(MASKED_SECRET),
+    );
+    if (mayWait) return [];
     return `To reach ${safeLine(service)}:\n    ${safeLine(command)}`;
   });
   const lines = [...waiting.map(describeUnreadyWorkload).map(warn), ...ofServices];

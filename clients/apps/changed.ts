@@ -6,6 +6,7 @@ import { fluxTroubles } from "../flux/health";
 import type { Trouble } from "../flux/health";
 import { readFlux } from "../flux/view";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
+import { readSubstitutionMask } from "./secretValues";
 import { findUnreadyWorkloads, listAllWorkloads } from "./unready";
 import type { UnreadyWorkload } from "./unready";
 
@@ -37,12 +38,24 @@ export async function findWaitingApps(
   const kustomizations = await readFlux(objects, ["GitRepository", "Kustomization"]);
   const releases = await readFlux(objects, ["HelmRelease"]);
   const workloads = await listAllWorkloads(objects);
-  const unapplied = [...fluxTroubles(kustomizations), ...fluxTroubles(releases)]
-    .filter((trouble) => trouble.state !== "parked" && isAwaited(trouble))
-    .map(({ title, what }) => {
-      return { workload: title, namespace: namespaceIn(title), state: `it ${what}`, cause: "" };
-    });
+  const troubles = [...fluxTroubles(kustomizations), ...fluxTroubles(releases)].filter(
+    (trouble) => trouble.state !== "parked" && isAwaited(trouble),
+  );
+  const unapplied = await describeUnapplied(objects, troubles);
   return [...unapplied, ...(await findUnreadyWorkloads(objects, workloads.filter(isOfChangedApp)))];
+}
+
+async function describeUnapplied(
+  objects: ObjectApi,
+  troubles: readonly Trouble[],
+): Promise<UnreadyWorkload[]> {
+  if (troubles.length === 0) return [];
+  const titles = troubles.map(({ title }) => title);
+  const mask = await readSubstitutionMask(objects, titles);
+  return troubles.map(({ title, what }) => {
+    const workload = mask(title);
+    return { workload, namespace: namespaceIn(workload), state: `it ${mask(what)}`, cause: "" };
+  });
 }
 
 /** Empty for an object of the whole cluster. */

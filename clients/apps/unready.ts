@@ -1,11 +1,12 @@
 /** Finds the workloads of a whole cluster that are not ready, each with its cause. */
 import { z } from "zod";
 import { kubeTitle } from "../helm/manifests";
-import { ONE_PAGE, isConditionTrue } from "../kube/objectClient";
+import { ONE_PAGE, isConditionTrue, parseKubeObject } from "../kube/objectClient";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
 import { labelRequirement, parsePod, selects } from "../kube/objects";
 import { mainCauseOfObject, mainCauseOfPod } from "../readiness/reasons";
 import { lacksReadyPods, whyWorkloadNotReady } from "../readiness/workloads";
+import { readSubstitutionMask } from "./secretValues";
 
 const KINDS = ["Deployment", "StatefulSet", "DaemonSet"];
 
@@ -29,7 +30,7 @@ export async function listAllWorkloads(objects: ObjectApi): Promise<KubeObject[]
   return (await Promise.all(lists)).flat();
 }
 
-/** Explains those of the workloads that are not ready. That takes two requests, or none. */
+/** Explains those of the workloads that are not ready. That takes at most four requests. */
 export async function findUnreadyWorkloads(
   objects: ObjectApi,
   workloads: readonly KubeObject[],
@@ -39,19 +40,30 @@ export async function findUnreadyWorkloads(
     return state === undefined ? [] : { object, state };
   });
   if (suspects.length === 0) return [];
-  const [pods, warnings] = await Promise.all([
+  const titles = suspects.map(({ object }) => kubeTitle({ ...object.metadata, kind: object.kind }));
+  const [pods, events, mask] = await Promise.all([
     objects.list("/api/v1/pods", ONE_PAGE),
     objects.list("/api/v1/events", { ...ONE_PAGE, fieldSelector: "type=Warning" }),
+    readSubstitutionMask(objects, titles),
   ]);
-  const waiting = pods.filter(isWaiting);
+  const waiting = pods.filter(isWaiting).map((pod) => maskMessages(pod, mask));
+  const warnings = events.map((event) => maskMessages(event, mask));
   return suspects.flatMap(({ object, state }) => {
     const pod = findOwnPod(object, waiting);
     // Its pods work. They may stay old on purpose, as with the strategy `OnDelete`.
     if (pod === undefined && !lacksReadyPods(object)) return [];
     const cause = pod ? mainCauseOfPod(pod, warnings) : mainCauseOfObject(object, warnings);
     const { namespace, name } = object.metadata;
-    return { workload: kubeTitle({ kind: object.kind, namespace, name }), namespace, state, cause };
+    const workload = mask(kubeTitle({ kind: object.kind, namespace, name }));
+    return { workload, namespace: mask(namespace), state, cause: mask(cause) };
   });
+}
+
+/** Masks messages before they are shortened, which could leave a part of a secret. */
+function maskMessages(object: KubeObject, mask: (text: string) => string): KubeObject {
+  const masked = (key: string, value: unknown): unknown =>
+    key === "message" && typeof value === "string" ? mask(value) : value;
+  return parseKubeObject(JSON.parse(JSON.stringify(object, masked)));
 }
 
 /** A shutdown leaves the ended pods of its node behind. They explain nothing. */

@@ -13,9 +13,6 @@ import type { Json, JsonMap } from "../tree/json";
 import type { ObjectContent } from "../tree/objects";
 import { alignLists, describeRedactedChange, maskVersions, valueChange } from "./values";
 
-/** A shorter secret would also match parts of ordinary words. */
-const MIN_MASKED_LENGTH = 6;
-
 /** A value, and the same place of the redacted object. */
 interface Side {
   object: Json | undefined;
@@ -135,23 +132,4 @@ export function dryRunChanges(live: JsonMap, next: JsonMap, { redacted }: Object
     return { ...object, metadata: { labels, annotations }, status: null };
   };
   return fieldDifferences({ object: own(live), redacted: {} }, { object: own(next), redacted });
-}
-
-/**
- * Returns a function that replaces secret values, and names made from them, with `[secret]`. It is
- * for text that no build has redacted: names in the cluster, and messages of programs.
- */
-export function secretMasker(values: readonly string[], names: readonly string[]) {
-  const escaped = (texts: readonly string[]): string[] =>
-    [...new Set(texts)]
-      .filter(Boolean)
-      .sort((a, b) => b.length - a.length)
-      .map((text) => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"));
-  const patterns = [
-    ...escaped(values.filter(({ length }) => length >= MIN_MASKED_LENGTH)),
-    ...escaped(names).map((name) => `\\b${name}\\b`),
-  ];
-  const pattern = new RegExp(patterns.join("|"), "g");
-  return (text: string): string =>
-    patterns.length === 0 ? text : text.replace(pattern, "[secret]");
 }

@@ -2,6 +2,7 @@
  * Turns the findings of a forecast into the plan that the preview shows, and refuses a commit with
  * which Flux would delete data by accident. Pure.
  */
+import { secretMasker } from "../../base/secretMask";
 import { FLUX_ACTIONS } from "../../contract/fluxPlan";
 import type { FluxChange, FluxLoss, FluxPlan } from "../../contract/fluxPlan";
 import { isFluxDeletion } from "../../contract/fluxPlanText";
@@ -11,7 +12,7 @@ import { FLUX_NAMESPACE } from "../tree/pulumiObjects";
 import type { Unread } from "../tree/walk";
 import { findUnreadNewOwner } from "./accidents";
 import { OBJECT_REMEDY } from "./applications";
-import { isVersionBump, secretMasker } from "./details";
+import { isVersionBump } from "./details";
 import type { DeletionCause, FluxDraft, ForecastLoss } from "./draft";
 import { HELM_RELEASE, KUSTOMIZATION, KUSTOMIZE, NAMESPACE_KIND, idOf, isKind } from "./inventory";
 import { adviceOf } from "./retention";

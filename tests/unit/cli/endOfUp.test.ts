@@ -1,8 +1,11 @@
 /** `up` says "deployed", and prints the command for an app, only if that is true. */
 import { writeFileSync } from "node:fs";
+import { ProviderError } from "../../../base/errors";
 import { objectsChangedByFlux } from "../../../cli/commands/up";
 import { leavesFluxFailing } from "../../../cli/report/fluxAfterRun";
 import { awaitServiceAddresses, inspectApps } from "../../../cli/state/appAddresses";
+import { repeatAfterErrors } from "../../../cli/state/appAddresses";
+import * as repository from "../../../cli/state/repository";
 import { parseKubeObject } from "../../../clients/kube/objectClient";
 import { FLUX_WARNING_PREFIX } from "../../../contract/gitops";
 import { logOf, said, step, urnOf } from "./eventLog";
@@ -12,6 +15,7 @@ jest.mock("../../../cli/state/appAddresses", () => ({
   ...jest.requireActual<object>("../../../cli/state/appAddresses"),
   inspectApps: jest.fn(),
 }));
+jest.mock("../../../cli/state/repository");
 
 useStandIns();
 afterEach(() => jest.useRealTimers());
@@ -28,6 +32,20 @@ describe("the last lines", () => {
     find.mockResolvedValue(fine);
     const { out } = await run("up", "--yes");
     expect(out).toMatch(/is deployed.*\nTo reach a\/b:\n +curl .* http:\/\/192.0.2.9\/$/);
+  });
+
+  test("have no command for an app that is scaled to 0", async () => {
+    find.mockResolvedValue({ ...fine, idle: ["a/b"] });
+    expect((await run("up", "--yes")).out).toMatch(/is deployed.*\na\/b .* scaled to 0\.$/);
+  });
+
+  test("do not say deployed while Gitea lacks the repository", async () => {
+    find.mockResolvedValue(fine);
+    jest.mocked(repository.doubtAboutRepository).mockReturnValueOnce("member");
+    jest.mocked(repository.findRepositoryLack).mockResolvedValueOnce("Gitea lacks it");
+    const { out, code } = await run("up", "--yes");
+    expect(out).toMatch(/but Gitea lacks it\. .* status$/);
+    expect([code, out.includes("deployed")]).toEqual([0, false]);
   });
 
   test.each([
@@ -53,6 +71,8 @@ test("the changed apps follow from the plan of the push, or are unknown if it ha
   const changedWith = (more: object) =>
     objectsChangedByFlux({ changes: [push], flux: { ...flux, ...more } });
   expect(changedWith({})).toEqual(["Kustomization a/apps", "Secret b/key"]);
+  const hidden = [{ name: "a/b", held: "", changes: [{ object: "Deployment [secret]/web" }] }];
+  expect(changedWith({ kustomizations: hidden })).toBe("unknown");
   expect(changedWith({ isPushed: false })).toEqual([]);
   expect(changedWith({ unread: ["all Kustomizations"] })).toBe("unknown");
 });
@@ -106,4 +126,33 @@ test("Flux still fails after a run, unless the hand-over has looked again", () =
   expect(leavesFluxFailing(logOf(fault, handOver("same")))).toBe(true);
   expect(leavesFluxFailing(logOf(fault, handOver("update")))).toBe(false);
   expect(leavesFluxFailing(logOf(fault, handOver("update"), fault))).toBe(true);
+});
+
+test.each([
+  [{ K0sNode: "create" }, undefined],
+  [{ K0sNode: "same", GitSeed: "refresh" }, undefined],
+  [{ K0sNode: "delete", GitSeed: "same" }, "member"],
+  [{ GitSeed: "update", FluxHandOver: "same" }, "push"],
+  [{ GitSeed: "update", FluxHandOver: "update" }, undefined],
+])("after the steps %j, the doubt about the repository is %s", (steps, doubt) => {
+  const actual = jest.requireActual<typeof repository>("../../../cli/state/repository");
+  const events = Object.entries(steps).map(([type, op]) => step(type, "a", { op }));
+  expect(actual.doubtAboutRepository(logOf(...events))).toBe(doubt);
+});
+
+test.each([
+  [1, 0, "read"],
+  [9, 60_000, "read"],
+  [99, 60_000, "failed"],
+])("after %i errors of the API in a wait of %i ms, the apps are %s", async (errors, ms, result) => {
+  jest.useFakeTimers();
+  let left = errors;
+  const read = () =>
+    left-- > 0
+      ? Promise.reject(new ProviderError("unreachable", "no API"))
+      : Promise.resolve("read");
+  const { signal } = new AbortController();
+  const found = repeatAfterErrors(read, Date.now() + ms, signal).catch(() => "failed");
+  await jest.runAllTimersAsync();
+  expect(await found).toBe(result);
 });

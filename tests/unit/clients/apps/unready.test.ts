@@ -1,6 +1,7 @@
 /** Which workloads are not ready and why, in the whole cluster and among the apps of a commit. */
 import { awaitReadyApps } from "../../../../cli/state/appAddresses";
 import { findWaitingApps } from "../../../../clients/apps/changed";
+import { findIdleServices } from "../../../../clients/apps/idle";
 import { findUnreadyWorkloads, listAllWorkloads } from "../../../../clients/apps/unready";
 import { FLUX_KIND_TABLE } from "../../../../clients/flux/view";
 import { HELM_RELEASES_PATH } from "../../../../clients/helm/helmReleases";
@@ -93,14 +94,58 @@ test("ready pods may stay old", async () => {
   expect(await unreadyIn(lists)).toEqual([]);
 });
 
-test("many failing apps take five requests, none of which has pages", async () => {
+test("many failing apps take six requests, none of which has pages", async () => {
   const names = Array.from({ length: 150 }, (_, index) => `app${index}`);
   const { api, objects } = clusterWith({
     [DEPLOYMENTS]: names.map((name) => workload(name)),
     [PODS]: names.map((name) => pod(name, unscheduled)),
   });
   expect(await findUnreadyWorkloads(objects, await listAllWorkloads(objects))).toHaveLength(150);
-  expect(api.requests).toEqual(Array(5).fill(expect.stringContaining("?limit=0")));
+  expect(api.requests).toEqual(Array(6).fill(expect.stringContaining("?limit=0")));
+});
+
+test("the secret variables of Flux are hidden in names and causes", async () => {
+  const token = "s3cret".repeat(200);
+  const namespace = "flux";
+  const spec = { postBuild: { substituteFrom: [{ kind: "Secret", name: "variables" }] } };
+  const conditions = [{ type: "PodScheduled", status: "False", message: `no node has ${token}` }];
+  const { objects } = clusterWith({
+    [DEPLOYMENTS]: [workload("for-acme"), workload("public")],
+    [PODS]: [pod("for-acme", { phase: "Pending", conditions })],
+    [HELM_RELEASES_PATH]: [{ metadata: { name: "acme", namespace: "shop", generation: 1 } }],
+    [FLUX_KIND_TABLE.Kustomization.path]: [{ metadata: { name: "apps", namespace }, spec }],
+    "/api/v1/secrets": [
+      { metadata: { name: "variables", namespace }, data: { A: btoa("acme\n"), B: btoa(token) } },
+      { metadata: { name: "other", namespace }, data: { A: btoa("public") } },
+    ],
+  });
+  const waiting = await findWaitingApps(objects, ["ConfigMap shop/settings"]);
+  expect(waiting.map((one) => one.workload)).toEqual([
+    "HelmRelease shop/[secret]",
+    "Deployment shop/[secret]",
+    "Deployment shop/public",
+  ]);
+  expect(waiting[1]?.cause).toContain("no node has [secret]");
+  expect(JSON.stringify(waiting)).not.toMatch(/acme|s3cret/);
+});
+
+test.each([
+  [[0], ["shop/web"]],
+  [[0, 1], []],
+  [[], []],
+])("a Service before workloads with %j replicas is idle: %j", async (counts, expected) => {
+  const labels = { app: "web" };
+  const { api, objects } = clusterWith({
+    [DEPLOYMENTS]: [
+      workload("other"),
+      ...counts.map((replicas) => ({
+        ...workload("web"),
+        spec: { replicas, template: { metadata: { labels } } },
+      })),
+    ],
+  });
+  api.set("/api/v1/namespaces/shop/services/web", { spec: { selector: labels } });
+  expect(await findIdleServices(objects, ["shop/web"])).toEqual(expected);
 });
 
 describe("the apps of a commit", () => {
