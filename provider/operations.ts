@@ -55,7 +55,6 @@ export { toReleasedVolume, withClusterApi } from "./resources/retention/released
 export type { ReleasedVolume, RetentionStatus } from "./resources/retention/released";
 export { mayBeClusterMember } from "./resources/microVm/leavingMember";
 export { planRestart, stackVmNames, restartVms } from "./restart";
-export { withRestartLock } from "./restartLock";
 export type { ContextMaker, RestartPlan, VmToRestart } from "./restart";
 export { retryWhileLate } from "./resources/shared/slots";
 export type { Context, DestroyRequest, HostData, HostPool, StackObjects, FreeHostCapacity };
@@ -346,15 +345,17 @@ export class StackHosts {
     const members = config === undefined ? [] : membersOnHost(config, host);
     if (config === undefined || members.length === 0) return undefined;
     const seconds = MARGIN_SECONDS + members.length * config.drain.timeoutSeconds;
-    const call = within(this.context(host, onStatus), seconds);
+    const call = within(this.context(this.state.prefix, onStatus), seconds);
     const wanted = { call, cluster: pool.cluster(), rollout: pool.rollout(), host, members };
+    const underLock = (command: string, work: typeof drainHost): Promise<string[]> =>
+      pool.clusterLock.hold(call, (own) => work({ ...wanted, call: own }), `${command} ${host}`);
     return {
       /** Why the cluster cannot work without this host. */
       refusals: () =>
         rebootQuorumRefusals(wanted.cluster.config, host).map((one) => blockerAndRemedy(one).what),
       describeQuorum: () => describeApiWithoutHost(wanted.cluster.config, host),
-      drain: () => drainHost(wanted),
-      undrain: () => undrainHost(wanted),
+      drain: () => underLock("drain", drainHost),
+      undrain: () => underLock("undrain", undrainHost),
     };
   }
 

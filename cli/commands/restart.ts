@@ -2,8 +2,8 @@
 import { isCheckError } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
 import { list } from "../../contract/plural";
-import { planRestart, stackVmNames, restartVms, withRestartLock } from "../../provider/operations";
-import type { ContextMaker, RestartPlan, StackHosts, VmToRestart } from "../../provider/operations";
+import { planRestart, stackVmNames, restartVms } from "../../provider/operations";
+import type { Context, ContextMaker, RestartPlan, StackHosts, VmToRestart } from "../../provider/operations";
 import { CliError, EXIT, errorText, failUsage } from "../errors";
 import type { ExitCode } from "../errors";
 import { askYesNo } from "../question";
@@ -25,6 +25,16 @@ export async function restartCommand(
   return withStackHosts(terminal, flags, async (stackHosts, state) => {
     requireRecordedVms(names, flags.stack, state);
     const contextOf = contextMaker(terminal, stackHosts, state);
+    const context = contextOf(state.prefix);
+    const { clusterLock, config } = stackHosts.pool;
+    const hasMembers = names.some((name) => config.cluster?.members[name] !== undefined);
+    const underLock = (work: (locked: Context) => Promise<void>): Promise<void> =>
+      hasMembers
+        ? clusterLock.hold(context, work, `restart ${names.join(" ")}`).catch(asBlocked)
+        : work(context);
+    // Names another holder before the plan fails on its half-done work. An open question blocks
+    // nobody.
+    await underLock(() => clusterLock.release());
     const plan = await terminal
       .during("checking the VMs", () => planRestart(contextOf, state.resources, names))
       .catch(asBlocked);
@@ -36,15 +46,11 @@ export async function restartCommand(
         return EXIT.notReviewed;
       }
     }
-    const context = contextOf(state.prefix);
-    const work = async (): Promise<void> => {
-      // Under the lock, so that an up either shows in the state or finds the lock.
+    await underLock(async ({ signal }) => {
       await requireSameState();
       await readAgain(stackHosts, context, plan);
-      await carryOut(terminal, contextOf, plan);
-    };
-    const hasMembers = plan.stages.flat().some(({ member }) => member !== undefined);
-    await (hasMembers ? withRestartLock(context, work).catch(asBlocked) : work());
+      await carryOut(terminal, (urn) => ({ ...contextOf(urn), signal }), plan);
+    });
     return EXIT.done;
   });
 }
@@ -56,14 +62,6 @@ function requireRecordedVms(names: readonly string[], stack: string, state: Stac
     const remedy =
       known.length === 0 ? "It has none yet. Run: pulumi-microvm up" : `Its VMs: ${list(known)}`;
     failUsage(`the stack ${stack} has no VM ${list(unknown)}`, remedy);
-  }
-  // Two processes do not see each other's drains, and could take down a member each.
-  if (state.isBeingUpdated === true) {
-    throw new CliError(
-      `an up of ${stack} is running, or was interrupted; nothing was changed`,
-      EXIT.blocked,
-      "Wait until it has ended. After an interruption, first run: pulumi-microvm up",
-    );
   }
 }
 

@@ -168,6 +168,7 @@ export async function withStackHosts<T>(
     try {
       return await work(stackHosts, state);
     } finally {
+      await stackHosts.pool.clusterLock.release();
       stackHosts.close();
     }
   });

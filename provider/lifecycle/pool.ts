@@ -5,6 +5,7 @@ import { K0sGuest } from "../../clients/k0s/k0sGuest";
 import { ProviderError } from "../../base/errors";
 import { ClusterHelmReleases } from "../../clients/helm/releases";
 import { HostPathChecker } from "../../clients/host/faults";
+import { ClusterLock } from "../rollout/clusterLock";
 import { MemberRollout, RolloutQueue } from "../rollout/rollout";
 import { GUEST_PROBE } from "../../clients/host/facts/guestFacts";
 import type { GuestFacts } from "../../clients/host/facts/guestFacts";
@@ -65,6 +66,12 @@ export class HostPool {
       "take what is new on it out of the site until then.",
   });
 
+  readonly clusterLock: ClusterLock = new ClusterLock({
+    names: () => this.names().filter((name) => this.closed(name) === undefined),
+    get: (name) => this.get(name),
+    forRenewal: (name) => (this.lockConnections ??= new HostPool(this.config)).get(name),
+  });
+
   /** Set before the first change of this process. Previews and refreshes only read. */
   isChanging = false;
   /** Guests and APIs that have not answered. */
@@ -72,6 +79,7 @@ export class HostPool {
   /** `status` logs in to each member of the cluster. A pass of the engine must be cheaper. */
   readsAllMembers = false;
 
+  private lockConnections: HostPool | undefined;
   private access: ClusterClient | undefined;
   private memberChanges: MemberRollout | undefined;
   private addOns: ClusterHelmReleases | undefined;
@@ -208,6 +216,8 @@ export class HostPool {
   }
 
   close(): void {
+    this.clusterLock.close();
+    this.lockConnections?.close();
     this.access?.close();
     for (const guests of this.guests.values()) {
       for (const { host } of guests.values()) host.close();

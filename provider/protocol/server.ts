@@ -114,9 +114,10 @@ export class ProviderServer {
       delete: unary<messages.GrpcDeleteRequest, Empty>((request) => this.remove(request)),
       invoke: unary<messages.GrpcInvokeRequest, Buffer>((request) => this.invoke(request)),
       // The engine also calls it before it ends this process.
-      cancel: unary<Empty, Empty>(() => {
+      cancel: unary<Empty, Empty>(async () => {
         this.cancelled.abort();
         removePluginKubeconfigs(this.registered.clusters());
+        await this.pool?.clusterLock.release();
         return new Empty();
       }),
       attach: unary<unknown, Empty>(() => new Empty()),

@@ -22,6 +22,7 @@ import {
   drainRefusal,
   podVerdict,
 } from "./podRules";
+import { hasLostClusterLock } from "./clusterLock";
 import type { TargetNode } from "./podRules";
 
 /**
@@ -139,6 +140,7 @@ export async function uncordonEvenIfCancelled(
   call: Call,
   { api, node }: Pick<Drain, "api" | "node">,
 ): Promise<void> {
+  if (hasLostClusterLock(call)) return;
   const staysCordoned = isCordonedByOthers(node);
   if (staysCordoned && !hasStoppingLabel(node)) return;
   const own = withCancelGrace(within(call, RETURN_SECONDS), UNCORDON_SECONDS);

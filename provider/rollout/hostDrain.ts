@@ -2,12 +2,12 @@
  * Drains a hypervisor before an operator works on it, and undrains it afterwards. Its members get a
  * separate annotation. Until the undrain, `up` does not uncordon them, and counts them as down.
  */
-import { randomUUID } from "node:crypto";
-import { ProviderError, errorText } from "../../base/errors";
+import { errorText } from "../../base/errors";
 import { warnCall } from "../../clients/host/operation";
 import type { Call } from "../../clients/host/operation";
 import { withCancelGrace, within } from "../../base/wait";
 import { announceAgain, moveServiceAddresses } from "./announcements";
+import { hasLostClusterLock } from "./clusterLock";
 import { drainCordonedNodes } from "./disruption";
 import type { DisruptedMember } from "./disruption";
 import { gateAll } from "./gate";
@@ -30,7 +30,7 @@ export interface HostDrain {
 /**
  * Drains the members and returns their names. Throws without any change if the cluster does not
  * allow it. After a later failure, it undoes its own changes and a killed drain's changes. Nodes
- * that were cordoned before keep their state. It does not undo a later drain of the same members.
+ * that were cordoned before keep their state. The caller holds the lock of the cluster.
  */
 export async function drainHost(wanted: HostDrain): Promise<string[]> {
   const { call, cluster, members } = wanted;
@@ -49,29 +49,19 @@ export async function drainHost(wanted: HostDrain): Promise<string[]> {
         annotations[DRAINED] === undefined || annotations[DRAINING_KEY] !== undefined,
     ),
   };
-  const run = randomUUID();
   try {
-    const marked = await mark(wanted, undrained, run);
+    const marked = await mark(wanted, undrained, "true");
     const others = own.nodes.filter(({ name }) => !marked.some((node) => node.name === name));
     const ready = [...marked, ...others].filter(({ isReady }) => isReady);
     await drainCordonedNodes(wanted, ready);
     await moveServiceAddresses(call, await cluster.api(call), ready);
-    // Another member may have failed meanwhile. Or an `up` that did not see the annotations has
-    // stopped one.
+    // Another member may have failed meanwhile.
     await allowed();
-    const kept = await markedBy(run, undrained, wanted);
-    if (kept.nodes.length < undrained.nodes.length || kept.etcd.length < undrained.etcd.length) {
-      throw new ProviderError(
-        "stale",
-        `${wanted.host}: another drain or undrain has changed the members during this drain`,
-        `Wait until the other command has ended. Then run: pulumi-microvm drain ${wanted.host}`,
-      );
-    }
     await mark(wanted, undrained, null);
   } catch (error) {
+    if (hasLostClusterLock(call)) throw error;
     const limits = withCancelGrace(within(call, UNCORDON_SECONDS), UNCORDON_SECONDS);
-    await markedBy(run, undrained, { call: limits, cluster })
-      .then((kept) => release(limits, cluster, kept))
+    await release(limits, cluster, undrained)
       .catch((reason: unknown) => warnCall(call, `the nodes stay cordoned: ${errorText(reason)}`));
     throw error;
   }
@@ -93,34 +83,14 @@ const namesOf = ({ nodes, etcd }: Marked): string[] =>
 const ownOf = <T>(members: readonly MemberNames[], objects: ReadonlyMap<string, T>): T[] =>
   members.flatMap(({ hostName }) => objects.get(hostName) ?? []);
 
-/**
- * The members that still have the mark of this run. A lost SSH session does not end a drain at
- * once, so the operator may have repeated it, or run an undrain.
- */
-async function markedBy(
-  run: string,
-  { nodes, etcd }: Marked,
-  { call, cluster }: Pick<HostDrain, "call" | "cluster">,
-): Promise<Marked> {
-  cluster.forget();
-  const now = await cluster.observe(call);
-  return {
-    nodes: nodes.filter(({ name }) => now.nodes.get(name)?.annotations[DRAINING_KEY] === run),
-    etcd: etcd.filter(({ name }) => now.etcd.get(name)?.annotations[DRAINING_KEY] === run),
-  };
-}
-
-/**
- * Sets the annotations and cordons the nodes. Returns the nodes. `run`: the id of the drain. Null:
- * the members are drained.
- */
+/** Sets the annotations, cordons the nodes, and returns them. `draining` is null at the end. */
 async function mark(
   { call, cluster, host }: HostDrain,
   { nodes, etcd }: Marked,
-  run: string | null,
+  draining: "true" | null,
 ): Promise<KubeNode[]> {
   const api = await cluster.api(call);
-  const marks = { [DRAINED]: host, [DRAINING_KEY]: run };
+  const marks = { [DRAINED]: host, [DRAINING_KEY]: draining };
   await Promise.all(etcd.map(({ name }) => api.annotateEtcdMember(name, marks)));
   const annotations = { ...marks, [CORDON_ANNOTATION]: null };
   return Promise.all(
@@ -146,7 +116,7 @@ const UNMARKED = { [DRAINED]: null, [DRAINING_KEY]: null };
 
 /**
  * Removes the annotations and uncordons the nodes. A node that an `up` had cordoned before the
- * drain stays cordoned, because that `up` may still drain it.
+ * drain stays cordoned, because that `up` has not finished its change.
  */
 async function release(call: Call, cluster: MemberAccess, { nodes, etcd }: Marked): Promise<void> {
   const api = await cluster.api(call);

@@ -4,7 +4,6 @@
  * updated.
  */
 import { declaration } from "../../../contract/resources/hypervisorReboot";
-import { refuseDuringRestart } from "../../restartLock";
 import { awaitDuties, awaitMembersReady, disruptMembers } from "../../rollout/disruption";
 import type { MemberDisruption } from "../../rollout/disruption";
 import { describeHostReboot, membersOnHost, rebootQuorumRefusals } from "../../rollout/hostReboot";
@@ -126,8 +125,8 @@ async function rebootDrained(task: TrialBootTask, facts: HostFacts): Promise<Hos
   const { context, wanted } = task;
   requireSwitched(wanted, facts);
   refuseUnsafeReboot(context, wanted, facts);
-  await refuseDuringRestart(context, wanted.host);
   return disruptMembers(disruptionOf(task), async () => {
+    await context.pool.clusterLock.confirm();
     await rebootToTrial(task, facts);
     return makeBootDefault(task);
   });
@@ -207,9 +206,11 @@ export const hypervisorRebootResource: ResourceDefinition<Inputs, State> = {
     const state = stateOf(facts, wanted);
     if (!state.rebootRequired && !hasBootedOnTrial(facts, wanted.toplevel)) return state;
     const { machineId } = recorded ?? state;
-    const task = { context: asSystem(context), wanted, machineId, target };
-    // After a wait on the host, the cluster must allow the reboot again.
-    return stateOf(await inHostSlot(task, () => rebootIfRequired(task)), wanted);
+    return context.pool.clusterLock.hold(context, async (locked) => {
+      const task = { context: asSystem(locked), wanted, machineId, target };
+      // After a wait on the host, the cluster must allow the reboot again.
+      return stateOf(await inHostSlot(task, () => rebootIfRequired(task)), wanted);
+    });
   },
 
   /** There is nothing to remove on the host. */

@@ -317,9 +317,9 @@ export const k0sClusterResource: ResourceDefinition<Inputs, State> = {
   },
 
   converge: (context, wanted, _observed, recorded, before) =>
-    converge(context, wanted, recorded, before),
+    context.pool.clusterLock.hold(context, (locked) => converge(locked, wanted, recorded, before)),
 
   owned: ({ ownership }) => ownership === "owned",
 
-  remove: (context, wanted) => removeCluster(context, wanted),
+  remove: (context, wanted) => context.pool.clusterLock.hold(context, (locked) => removeCluster(locked, wanted)),
 };

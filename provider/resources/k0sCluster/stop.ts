@@ -25,7 +25,6 @@ import type { K0sGuest } from "../../../clients/k0s/k0sGuest";
 import { controllerMembers, nameList, pureWorkers } from "../../../clients/k0s/members";
 import type { Context } from "../../lifecycle/resource";
 import { areAllStopped, apiStoppedError, isApiStopped } from "../../lifecycle/stoppedApi";
-import { refuseDuringRestart } from "../../restartLock";
 import { disruptMembers } from "../../rollout/disruption";
 import { gateAll } from "../../rollout/gate";
 import { ifClusterAnswers } from "../member/drainCheck";
@@ -154,7 +153,7 @@ export async function stopCluster(
   view: ClusterView,
 ): Promise<void> {
   const members = await membersLeftToStop(context, wanted);
-  await refuseDuringRestart(context, `the cluster ${wanted.name}`);
+  await context.pool.clusterLock.confirm();
   const cluster = context.pool.cluster();
   const rollout = context.pool.rollout();
   const stop = (): Promise<void> => stopInOrder(context, members);

@@ -21,7 +21,6 @@ import { ANSWER_SECONDS, isGuestPortOpen } from "../../../clients/host/guest";
 import { Wait, within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
-import { refuseDuringRestart } from "../../restartLock";
 import { MAX_SLOT_WAIT_SECONDS, retryWhileLate } from "../shared/slots";
 import { importedVmInputs } from "../vm/memberVm";
 import { contactGuest, guestOf } from "../member/view";
@@ -132,12 +131,12 @@ async function changeNow(
 ): Promise<boolean> {
   const found = await findVm(context, node);
   if (found === undefined) return true;
-  await refuseDuringRestart(context, node.name);
   const rollout = context.pool.rollout();
   const change = (requireAllowed?: () => Promise<void>): Promise<void> =>
     changeVm(context, node, found, async () => {
       // Another change may have failed during the drain or a wait.
       rollout.queueOf(node.role).refuseAfterFailure(node.name);
+      await context.pool.clusterLock.confirm();
       await requireAllowed?.();
     });
   if (!(await answers(context, cluster)) && (await mayBringApiBack(context, node))) {

@@ -40,6 +40,12 @@ async function remove(context: Context, wanted: Inputs): Promise<void> {
   await warnOfStuckFinalizers(context, wanted);
 }
 
+function removeUnderLock(context: Context, wanted: Inputs): Promise<void> {
+  return context.pool.clusterLock.hold(context, (locked) =>
+    translated(wanted, () => remove(locked, wanted)),
+  );
+}
+
 /** Turns errors of the API into errors of the provider. */
 function translated<T>({ name: vm, cluster }: Inputs, work: () => Promise<T>): Promise<T> {
   return translating(vm, cluster, work);
@@ -169,13 +175,15 @@ export const k0sNodeResource: ResourceDefinition<Inputs, State> = {
   },
 
   converge: (context, wanted, _observed, recorded, before) =>
-    convergeK0sNode({ context, wanted, recorded, before: recorded && before }),
+    context.pool.clusterLock.hold(context, (locked) =>
+      convergeK0sNode({ context: locked, wanted, recorded, before: recorded && before }),
+    ),
 
-  remove: (context, wanted) => translated(wanted, () => remove(context, wanted)),
+  remove: removeUnderLock,
 
   /**
    * Removes the member's vote from etcd. Throws if the member still works, because nobody can stop
    * it.
    */
-  forget: (context, wanted) => translated(wanted, () => remove(context, wanted)),
+  forget: removeUnderLock,
 };

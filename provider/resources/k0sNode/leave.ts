@@ -21,7 +21,6 @@ import type { MemberRollout } from "../../rollout/rollout";
 import type { K0sGuestApi } from "../../../clients/k0s/k0sGuest";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import type { Context } from "../../lifecycle/resource";
-import { refuseDuringRestart } from "../../restartLock";
 import { contactGuest, guestOf } from "../member/view";
 import { refuseImportedLeave } from "./refusals";
 
@@ -258,7 +257,7 @@ export interface LeavingGuest {
 
 /** Removes the member from the cluster, according to what its guest reports now. */
 export async function probeAndLeaveCluster(call: Context, wanted: LeavingMember): Promise<void> {
-  await refuseDuringRestart(call, wanted.name);
+  await call.pool.clusterLock.confirm();
   const leaving = { call, cluster: call.pool.cluster(), rollout: call.pool.rollout(), wanted };
   await leaveCluster({ ...leaving, ...(await probeGuest(call, wanted)) });
 }

@@ -169,27 +169,6 @@ test("a killed drain can be repeated, and undone by a drain that fails", async (
   expect(statesOf(cluster)).toEqual(["ready", "ready", "ready"]);
 });
 
-test("a drain that was repeated meanwhile does not undo the second one", async () => {
-  const cluster = clusterOf(node("w1"), node("w2"));
-  cluster.kube.evict = async () => {
-    cluster.pods = [];
-    await drainHost(drainOf(cluster));
-    throw new Error("the session is lost");
-  };
-  await expect(drainHost(drainOf(cluster))).rejects.toThrow("the session is lost");
-  expect(statesOf(cluster)).toEqual(["drained", "drained", "drained"]);
-});
-
-test("a drain fails after an undrain, and does not cordon the nodes again", async () => {
-  const cluster = clusterOf(node("w1"), node("w2"));
-  cluster.kube.evict = async () => {
-    cluster.pods = [];
-    await undrainHost(drainOf(cluster));
-  };
-  await expect(drainHost(drainOf(cluster))).rejects.toThrow(/hv2: another drain or undrain/);
-  expect(statesOf(cluster)).toEqual(["ready", "ready", "ready"]);
-});
-
 test("a node that people have cordoned stays so; one of an interrupted drain is ours", async () => {
   const theirs = node("w1", { isUnschedulable: true });
   const left = node("w2", {
