@@ -36,7 +36,7 @@ const LAYERS = [
 /** The same for the folders of clients/. */
 const CLIENTS = [["git", "flux", "helm", "readiness"], ["k0s"], ["kube"], ["host"], ["ssh"]];
 /** The folders of provider/resources that all resources may import. */
-const COMMON = ["vm", "member", "shared"];
+const COMMON = ["vm", "member", "move", "shared"];
 /** The other folders there that one may import, because it works on the same object. */
 const BUILDS_ON = {
   hypervisorReboot: ["nixosSystem"],

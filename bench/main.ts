@@ -15,6 +15,7 @@ import { measureEvaluation } from "./evaluation/measure";
 import { figuresOf, startFiguresOf, startTable, table } from "./figures";
 import { forecastTable, measureForecast } from "./forecast";
 import { helpTable, measureHelp } from "./help";
+import { measureMove, moveTable } from "./move/measure";
 import { measureNoop } from "./noop";
 import { parseOptions, type Options } from "./options";
 import { Ours } from "./ours";
@@ -50,6 +51,8 @@ async function figures(options: Options): Promise<string> {
       return print(clusterFiguresOf(await measured(measureCluster, "k0s")), clusterTable);
     case "copies":
       return print(await measured(measureCopies, "k0s"), copiesTable);
+    case "move":
+      return print(await measured(measureMove), moveTable);
     case "bootstrap": {
       const times = await measured(measureBootstrap, "k0s", "flux", "gitea");
       return print(clusterFiguresOf(times), clusterTable);

@@ -10,6 +10,7 @@ const NAMES = [
   "cluster",
   "bootstrap",
   "copies",
+  "move",
   "help",
   "forecast",
 ] as const;
@@ -31,6 +32,7 @@ export const USAGE =
   "                cluster: an up of 3+2 from nothing, and passes over nodes (--sizes 100);\n" +
   "                bootstrap: an up of 1+2 from nothing until Flux runs it, and passes over it;\n" +
   "                copies: copy up of 1+1, compared with a plain up;\n" +
+  "                move: the copy of an image, compared with ssh tar -S | ssh tar -x;\n" +
   "                help: pulumi-microvm --help, compared with node -e 0;\n" +
   "                forecast: what Flux does with one changed file (--sizes 100 Kustomizations);\n" +
   "                evaluation: Nix for real systems, cold and after edits (--sizes 30), with\n" +
@@ -57,6 +59,7 @@ const SUBJECTS: Readonly<Record<Subject, SubjectOptions>> = {
   cluster: { defaultSizes: "100", mostVms: MOST_NODES },
   bootstrap: { defaultSizes: "3", mostVms: 3 },
   copies: { defaultSizes: "2", mostVms: 2 },
+  move: { defaultSizes: "1", mostVms: 1 },
   help: { defaultSizes: "1", mostVms: 1 },
   forecast: { defaultSizes: "100", mostVms: 1000 },
 };
@@ -99,7 +102,7 @@ export function parseOptions(words: string[]): Options {
 function subject(text: string): Subject {
   const known = NAMES.find((one) => one === text);
   if (known !== undefined) return known;
-  const names = "noop, starts, evaluation, cluster, bootstrap, copies, help or forecast";
+  const names = "noop, starts, evaluation, cluster, bootstrap, copies, move, help or forecast";
   throw new Error(`--only: ${JSON.stringify(text)} is not ${names}\n${USAGE}`);
 }
 

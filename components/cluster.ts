@@ -184,6 +184,7 @@ function registerNode(args: NodesArgs, vm: VmModel, after: Dependencies): K0sNod
       k0sUnit,
       k0sVersion,
       renamedFrom: vm.renamedFrom,
+      movedFrom: vm.movedFrom,
       machineId: host.machineId,
       name: vm.name,
       hostName: vm.hostName,

@@ -19,7 +19,9 @@ export interface HypervisorHostArgs {
   hypervisor: HypervisorModel;
   /** The VMs that run on it. */
   vms: VmModel[];
-  /** The derivations of their runners. */
+  /** The VMs that move from it to another hypervisor. Default: none. */
+  leavingVms?: VmModel[] | undefined;
+  /** The derivations of the runners of `vms`. */
   runners: string[];
   /** The name of the site's cluster. No other stack on a shared hypervisor may use it. */
   cluster?: string | undefined;
@@ -82,6 +84,9 @@ export class HypervisorHost extends pulumi.ComponentResource {
   private hypervisor(args: HypervisorHostArgs, dependsOn: NixosSystem | undefined): Hypervisor {
     const { hypervisor, vms, system, cluster, serviceAddresses, virtualIp, lifetime = {} } = args;
     const stopped = vms.filter(({ running }) => !running).map(({ name }) => name);
+    const moves = [...vms, ...(args.leavingVms ?? [])].flatMap(({ name, movedFrom }) =>
+      movedFrom === undefined ? [] : [[name, movedFrom] as const],
+    );
     return new Hypervisor(
       hypervisor.name,
       {
@@ -106,6 +111,7 @@ export class HypervisorHost extends pulumi.ComponentResource {
             renamedFrom === undefined ? [] : [[name, renamedFrom]],
           ),
         ),
+        movedVms: moves.length > 0 ? Object.fromEntries(moves) : undefined,
         // The input of NixosSystem, not its output, since a preview knows it.
         system: system?.toplevel.outPath,
         checks: perHostCheck((check) => hypervisor.checks[check]),

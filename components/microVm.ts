@@ -108,6 +108,7 @@ export class MicroVm extends pulumi.ComponentResource {
       {
         host: vm.hypervisor,
         renamedFrom: vm.renamedFrom,
+        movedFrom: vm.movedFrom,
         machineId: host.machineId,
         vm: vm.name,
         name,
@@ -138,6 +139,7 @@ export class MicroVm extends pulumi.ComponentResource {
       {
         host: vm.hypervisor,
         renamedFrom: vm.renamedFrom,
+        movedFrom: vm.movedFrom,
         machineId: host.machineId,
         name: vm.name,
         roots: { runner, toplevel, closureInfo },
@@ -160,6 +162,7 @@ export class MicroVm extends pulumi.ComponentResource {
       {
         host: vm.hypervisor,
         renamedFrom: vm.renamedFrom,
+        movedFrom: vm.movedFrom,
         machineId: host.machineId,
         name: vm.name,
         toplevel: machine.toplevel.outPath,

@@ -21,10 +21,10 @@ export function clusterJson({ cluster, vms }: SiteModel): string | undefined {
   }
   const { name, endpoint, nodeLocalLoadBalancing, maxUnavailable, drain, backup } = cluster;
   const members = vms.flatMap((vm) => {
-    const { role, hypervisor: host, ip: address, hostName, running } = vm;
+    const { role, hypervisor: host, ip: address, hostName, running, movedFrom } = vm;
     if (role === undefined) return [];
     const stops = running ? {} : { running };
-    return [[vm.name, { host, address, role, hostName, ...stops }] as const];
+    return [[vm.name, { host, address, role, hostName, movedFrom, ...stops }] as const];
   });
   return JSON.stringify({
     name,

@@ -149,11 +149,22 @@ function registerHosts(
     }
     const system = hypervisor.system && requireSystem(built.hypervisors, hypervisor.name);
     const runners = vms.map((vm) => requireSystem(built.machines, vm.name).runner.drvPath);
-    const hasMembers = cluster !== undefined && vms.some(({ role }) => role !== undefined);
+    const leavingVms = model.vms.filter((vm) => vm.movedFrom === hypervisor.name);
+    const hasMembers =
+      cluster !== undefined && [...vms, ...leavingVms].some(({ role }) => role !== undefined);
     const members = hasMembers ? joined : undefined;
     const host = new HypervisorHost(
       hypervisor.name,
-      { hypervisor, vms, runners, system, members, ...claimed, lifetime: siteLifetime(model, vms) },
+      {
+        hypervisor,
+        vms,
+        leavingVms,
+        runners,
+        system,
+        members,
+        ...claimed,
+        lifetime: siteLifetime(model, vms),
+      },
       options,
     );
     hosts.set(hypervisor.name, host);

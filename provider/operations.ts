@@ -34,6 +34,7 @@ import { orphanAsVm, orphanAsVolume } from "./resources/hypervisor/orphans";
 import type { Orphan, Stack, StackResource } from "./resources/hypervisor/orphans";
 import { eraseCopy, notACopyError, objectsOn } from "./resources/hypervisor/stackObjects";
 import type { StackObjects } from "./resources/hypervisor/stackObjects";
+import { pendingMemberMoves } from "./resources/member/view";
 import { observeRetention } from "./resources/retention/released";
 import type { RetentionStatus } from "./resources/retention/released";
 import { drainHost, undrainHost } from "./rollout/hostDrain";
@@ -336,6 +337,14 @@ export class StackHosts {
     const context = within(this.context(urnPrefixForStack(stack)), PURGE_SECONDS);
     for (const { host } of listed) await this.pool.get(host).readAgain(context);
     await Promise.all(listed.map(({ host, identities }) => eraseCopy(context, host, identities)));
+  }
+
+  /** Throws while a member is on another host than the state says. */
+  async refusePendingMoves(): Promise<void> {
+    const [name] = (await pendingMemberMoves(this.context(this.state.prefix))).keys();
+    if (name === undefined) return;
+    const remedy = "Finish the move, or undo its edit. For both, run: pulumi-microvm up";
+    throw new ProviderError("checks", `the move of ${name} has not ended`, remedy);
   }
 
   /** The drain of a hypervisor. Undefined if no member of a cluster runs there. */

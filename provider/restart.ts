@@ -5,6 +5,7 @@
  */
 import { ProviderError } from "../base/errors";
 import { parseUrn } from "../base/urn";
+import { vmMoveRecord } from "../clients/host/vmPlace";
 import { nameList } from "../clients/k0s/members";
 import type { ObservedMember, WantedMember } from "../clients/k0s/members";
 import { translating } from "../clients/kube/failure";
@@ -133,7 +134,8 @@ async function observeVm(context: Context, { urn, inputs }: StackResource) {
   const facts = await context.pool.get(host).read(context);
   requireMachineId(facts, host, recorded.machineId);
   const state = microVmState(facts, recorded, context);
-  if (state === undefined || state.runner === "") throw unfinished(name);
+  if (state === undefined || state.runner === "" || vmMoveRecord(facts, name))
+    throw unfinished(name);
   const wanted = restartInputs(recorded, state);
   await refuseVmChange(context, wanted, state, state);
   // A failed start may be repeated. A switch or a rename needs the inputs of its `up`.

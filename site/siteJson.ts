@@ -93,6 +93,7 @@ function hostSlice(site: SiteModel, host: HypervisorModel): object {
 /** A key of a VM is either in its slice or listed here. Otherwise, the slice does not compile. */
 type NotForNix =
   | "renamedFrom"
+  | "movedFrom"
   | "isMacDerived"
   | "labels"
   | "taints"

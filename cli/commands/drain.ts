@@ -58,6 +58,7 @@ function onHost(
   work: (wanted: Drain, stackHosts: StackHosts) => Promise<void>,
 ): Promise<ExitCode> {
   return withStackHosts(terminal, flags, async (stackHosts, { config: { cluster: config } }) => {
+    await stackHosts.refusePendingMoves();
     const wanted = stackHosts.drainOf(host, (line) => terminal.note(`${host}: ${line}`));
     if (wanted === undefined) {
       const hosts = new Set(Object.values(config?.members ?? {}).map((member) => member.host));

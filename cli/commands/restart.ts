@@ -3,7 +3,13 @@ import { isCheckError } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
 import { list } from "../../contract/plural";
 import { planRestart, stackVmNames, restartVms } from "../../provider/operations";
-import type { Context, ContextMaker, RestartPlan, StackHosts, VmToRestart } from "../../provider/operations";
+import type {
+  Context,
+  ContextMaker,
+  RestartPlan,
+  StackHosts,
+  VmToRestart,
+} from "../../provider/operations";
 import { CliError, EXIT, errorText, failUsage } from "../errors";
 import type { ExitCode } from "../errors";
 import { askYesNo } from "../question";

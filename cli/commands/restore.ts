@@ -40,7 +40,11 @@ export async function restoreCommand(
     // The archive refuses other content too, but only at its end, when k0s is stopped already.
     if ((await digestOfFile(sealed.file)) !== digest) throw backupChangedError(sealed);
     const archive = () => openBackup(sealed, plan.target.address, verified);
-    const failed = await context.pool.clusterLock.hold(context, (locked) => restoreCluster(locked, plan, archive), "restore");
+    const failed = await context.pool.clusterLock.hold(
+      context,
+      (locked) => restoreCluster(locked, plan, archive),
+      "restore",
+    );
     terminal.print(
       `${plan.target.name} runs the restored cluster of ${stack}. ` +
         "Join the others: pulumi-microvm up",

@@ -306,6 +306,8 @@ function volumeText(step: EngineStep, inputs: EngineValueMap): string {
   if (isImportStep(step)) return `the existing image ${valueText(inputs["image"])} is taken over`;
   const parts = changedStepValues(step).flatMap(({ path, before, after, isIntended }) => {
     if (!isIntended || INCIDENTAL.includes(path) || path === "wipe") return [];
+    // The line of the VM describes its move.
+    if (path === "host" && inputs["movedFrom"] !== undefined) return [];
     if (path === "sizeMiB") return [`grows from ${sizeText(before)} to ${size}`];
     const key = siteKeyField(step, path).siteKey ?? path;
     return [`${key} changes from ${valueText(before) || "none"} to ${valueText(after) || "none"}`];
@@ -314,4 +316,4 @@ function volumeText(step: EngineStep, inputs: EngineValueMap): string {
 }
 
 /** Inputs of a volume that affect only how a change is applied. */
-const INCIDENTAL: readonly string[] = ["address", "renamedFrom", "machineId"];
+const INCIDENTAL: readonly string[] = ["address", "renamedFrom", "movedFrom", "machineId"];

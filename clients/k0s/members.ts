@@ -56,6 +56,8 @@ export interface ObservedMember {
   hasDiskPressure?: true;
   /** The site says that its hypervisor is gone for good. */
   isForgotten?: boolean;
+  /** The hypervisor that has it, if it must still move to that of the site. */
+  movesFrom?: string | undefined;
   /** It is down because the site stops it. */
   isStopped?: boolean;
   /** The version of its kubelet: `v1.36.3+k0s`. Absent: it has no node. */

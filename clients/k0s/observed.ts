@@ -25,8 +25,8 @@ export interface K0sState {
 export const DRAINED = "pulumi-microvm/drained";
 
 /**
- * Annotation that these members also have until all pods on their hypervisor are evicted. Its value
- * is the id of the drain. If the drain was killed, it stays.
+ * Annotation that these members also have until all pods on their hypervisor are evicted. If the
+ * drain was killed, it stays.
  */
 export const DRAINING_KEY = "pulumi-microvm/draining";
 
@@ -36,7 +36,8 @@ export function drainedHypervisor(
   { name, annotations }: Pick<KubeNode | EtcdMember, "name" | "annotations">,
 ): string | undefined {
   const marked = annotations[DRAINED];
-  return marked && (config.members[vmNameLookup(config)(name)]?.host ?? marked);
+  const member = marked === undefined ? undefined : config.members[vmNameLookup(config)(name)];
+  return member === undefined || member.movedFrom === marked ? marked : member.host;
 }
 
 /** The label that k0s sets on the node of a controller. */

@@ -107,7 +107,7 @@ export class SshChannel extends Duplex {
     while (unsent.bytes.length > 0) {
       const part = unsent.bytes.subarray(0, Math.min(this.credit, this.largest, MAX_CHANNEL_BYTES));
       if (part.length === 0) return;
-      this.send(SSH_MESSAGE.data, strings(part));
+      this.send(SSH_MESSAGE.data, uint32(part.length), part);
       this.credit -= part.length;
       unsent.bytes = unsent.bytes.subarray(part.length);
     }

@@ -80,11 +80,13 @@ export class Client {
 
   /** The first byte of a message is the length of its padding. */
   private send(type: number, ...fields: Buffer[]): void {
-    this.socket.write(strings(Buffer.concat([Buffer.from([0, type]), ...fields])));
+    const message = Buffer.concat([uint32(0), Buffer.from([0, type]), ...fields]);
+    message.writeUInt32BE(message.length - 4);
+    this.socket.write(message);
   }
 
   private read(chunk: Buffer): void {
-    this.unread = Buffer.concat([this.unread, chunk]);
+    this.unread = this.unread.length === 0 ? chunk : Buffer.concat([this.unread, chunk]);
     while (this.unread.length >= 4 && this.unread.length >= 4 + this.unread.readUInt32BE()) {
       const message = new SshWireReader(this.unread).string();
       this.unread = this.unread.subarray(4 + message.length);

@@ -38,7 +38,10 @@ export const VM_DRIFT_FACTS = {
   memoryTargetMiB: { what: "Another memory target is recorded.", mended: "live" },
   memoryPending: { what: "The VMM has not received the memory target.", mended: "live" },
   ownership: { what: "The ownership record is missing or was edited.", mended: "recorded" },
-  status: { what: "A start, a live switch or a rename was interrupted.", mended: "restored" },
+  status: {
+    what: "A start, a live switch, a rename or a move was interrupted.",
+    mended: "restored",
+  },
 } as const satisfies Facts;
 export type VmDriftProperty = keyof typeof VM_DRIFT_FACTS;
 

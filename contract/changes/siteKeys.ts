@@ -72,6 +72,7 @@ const VM: Rows = {
   import: "varies",
   protect: "nextRun",
   renamedFrom: "name",
+  movedFrom: "movedFrom",
 };
 
 const ENDPOINT: Rows = { port: "access", user: "access", hostKey: "access", jumpHost: "access" };

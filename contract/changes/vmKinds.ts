@@ -84,13 +84,17 @@ export const VM_CHANGE_KINDS = {
       "remain unless they have another onDelete, and its /etc share remains.",
   },
   move: {
-    what: "another hypervisor",
+    what: "another hypervisor, without movedFrom",
     vms: effectInAllStates("refused"),
     remedy:
-      "A VM and its volumes cannot move to another hypervisor. Remove the VM from the site, run " +
-      "up, and add it there: it starts with empty volumes. onDelete decides about the old ones. " +
-      "The only controller needs a second one first " +
-      `(${DOCS}/cluster.md#replace-the-only-controller).`,
+      "To move the VM with its data, also set movedFrom to its present hypervisor " +
+      `(${DOCS}/operations.md#move-a-vm).`,
+  },
+  movedFrom: {
+    what: "it moves to another hypervisor",
+    vms: effectIfRunning("restart", "recorded"),
+    host: "Its images and its /etc share are copied. The old ones stay as retained data.",
+    note: "See [operations.md](operations.md#move-a-vm).",
   },
   devices: {
     what: "the PCI devices of the VM",

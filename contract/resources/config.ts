@@ -96,6 +96,7 @@ export type HostConfig = z.infer<typeof hostSchema>;
 const member = z
   .object({
     host: z.string().describe("Name of its hypervisor in `hosts`."),
+    movedFrom: z.string().optional().describe("The hypervisor that it leaves. Default: none."),
     address: z.ipv4().describe("The guest's IPv4 address."),
     role: roleRule,
     hostName: z

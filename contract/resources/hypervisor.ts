@@ -63,6 +63,10 @@ export const inputs = z.object({
     .record(nameField, nameField)
     .default({})
     .describe("VM -> the name that it had before. Default: none."),
+  movedVms: z
+    .record(nameField, nameField)
+    .optional()
+    .describe("VM -> the hypervisor that it leaves, which may be this one. Default: none."),
   stoppedVms: z
     .array(nameField)
     .optional()

@@ -52,9 +52,9 @@ export const outputs = z.object({
     .string()
     .default("")
     .describe(
-      "The pending change of its VM: install, live, restart, start or stop; finish: complete an " +
-        "interrupted change; record: record on the host that it has joined; maintenance: what " +
-        "the site changed while its host was in maintenance. Empty: none.",
+      "The pending change of its VM: install, live, restart, start, stop or move; finish: " +
+        "complete an interrupted change; record: record on the host that it has joined; " +
+        "maintenance: what the site changed while its host was in maintenance. Empty: none.",
     ),
   running: z.boolean().default(true).describe("Its VM runs."),
   runner: z.string().default("").describe("The installed runner of its VM. Empty: not known."),

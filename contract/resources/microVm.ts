@@ -1,5 +1,6 @@
 /** The inputs and outputs of `MicroVm`. */
 import { z } from "zod";
+import { movedFromField } from "./placement";
 import { SECRET_PROPERTIES } from "./secrets";
 import { vmInputsSchema } from "./vm";
 
@@ -51,8 +52,10 @@ export const outputs = z.object({
     .default("ready")
     .describe(
       "ready; starting or switching: started, but the guest has not responded yet; activating: " +
-        "in a live switch; renaming: it has its former name on the host.",
+        "in a live switch; renaming: it has its former name on the host; moving: its move to " +
+        "another host must be made, finished or undone.",
     ),
+  movedFrom: movedFromField,
   // The size of the balloon is not an output: it changes slowly and when memory is short.
   memoryTargetMiB: z.int().default(0).describe("The recorded target, MiB. 0: no target."),
   memoryPending: z

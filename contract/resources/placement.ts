@@ -18,4 +18,8 @@ const machineId = z
 /** For a resource that makes the first contact, and records the machine-id itself. */
 export const hostInputFields = { host: hypervisorNameField, renamedFrom };
 
-export const pinnedHostFields = { ...hostInputFields, machineId };
+export const movedFromField = nameField
+  .optional()
+  .describe("The hypervisor from which the VM moves to `host`. Default: it does not move.");
+
+export const pinnedHostFields = { ...hostInputFields, machineId, movedFrom: movedFromField };

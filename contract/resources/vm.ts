@@ -129,6 +129,7 @@ export const memberVmSchema = vmInputsSchema
   .omit({
     host: true,
     renamedFrom: true,
+    movedFrom: true,
     machineId: true,
     name: true,
     toplevel: true,

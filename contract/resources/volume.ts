@@ -1,7 +1,7 @@
 /** The inputs and outputs of `Volume`. */
 import { z } from "zod";
 import { absolutePathField, ipField, nameField } from "./fields";
-import { pinnedHostFields } from "./placement";
+import { movedFromField, pinnedHostFields } from "./placement";
 
 export const inputs = z.object({
   ...pinnedHostFields,
@@ -49,6 +49,7 @@ export const CONTENT_OK = "as stated";
 
 export const outputs = z.object({
   sizeMiB: z.number(),
+  movedFrom: movedFromField,
   status: z
     .string()
     .describe(

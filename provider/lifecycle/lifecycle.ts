@@ -135,7 +135,7 @@ class Lifecycle<I extends object, S extends object> implements ResourceHandler {
     const { resource, values } = this;
     if (isHostOffLimits(context, news)) {
       if (isMoved(before.inputs, news, Object.keys(resource.immutable))) {
-        refuseIfClosed(context, news, "renamed");
+        refuseIfClosed(context, news, news["movedFrom"] === undefined ? "renamed" : "moved");
       }
       if (preview) context.log.notice(skippedChangeNotice(context, news));
       return values.markSecrets({ ...before.state, ...toPropertyMap(resource.skipped ?? {}) });

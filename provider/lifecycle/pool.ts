@@ -14,12 +14,15 @@ import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { ReportedHostFailures } from "../../clients/host/failures";
 import type { GuestAddress } from "../../clients/host/guest";
 import { GuestLogin } from "../../clients/host/guestLogin";
+import { callFromWait } from "../../clients/host/operation";
+import { hostOfMember } from "../../clients/host/vmPlace";
 import { MachineClient } from "../../clients/host/host";
 import type { HostClient } from "../../clients/host/host";
 import { requireHostConfig, hostNameNow } from "../../base/configSchema";
 import type { ClosedHostReason, HostConfig, ProviderConfig } from "../../base/configSchema";
 import { connectSsh } from "../../clients/ssh/connection";
 import { SshTransport } from "../../clients/ssh/transport";
+import type { SshConnector } from "../../clients/ssh/transport";
 import { TaskLimiter } from "../../base/limit";
 import { getOrCreate } from "../../contract/collections";
 import { NoAnswerCache } from "../../base/silences";
@@ -56,6 +59,8 @@ export class HostPool {
   private readonly machines = new Map<string, string>();
   /** Builds on the operator's machine. */
   readonly builds = new TaskLimiter(BUILDS_AT_ONCE, "a build slot on this machine");
+  /** Moves share the link of this machine, so a second one would keep both VMs down for longer. */
+  readonly moves = new TaskLimiter(1, "the move of another VM");
   readonly failures = new ReportedHostFailures();
   /** Host -> the NixOS system that this run changes it to. */
   readonly newSystems = new Map<string, string>();
@@ -115,8 +120,12 @@ export class HostPool {
   private members(): MemberConnector {
     return {
       guest: (name, { host, address }) => new K0sGuest(this.guest(host, { name, address })),
-      stream: (limits, { host, address }, port) =>
-        this.get(host).stream({ urn: "", status: () => undefined, ...limits }, address, port),
+      stream: async (limits, { host, address }, port) => {
+        const call = { urn: "", status: () => undefined, ...limits };
+        const members = Object.entries(this.config.cluster?.members ?? {});
+        const [name = ""] = members.find(([, one]) => one.address === address) ?? [];
+        return this.get(await hostOfMember(this, call, { name, host })).stream(call, address, port);
+      },
       closed: (host) => this.closed(host),
     };
   }
@@ -159,7 +168,12 @@ export class HostPool {
     const isChanging = (): boolean => this.isChanging;
     const login = new GuestLogin(this.get(hypervisor), guest, this.config, isChanging);
     const parameters = { guest_address: guest.address };
-    const transport = new SshTransport(guest.name, (wait) => login.open(wait), parameters);
+    const connect: SshConnector = async (wait) => {
+      const now = await hostOfMember(this, callFromWait(wait), { name: guest.name, host: via });
+      if (now === via) return login.open(wait);
+      return new GuestLogin(this.get(now), guest, this.config, isChanging).open(wait);
+    };
+    const transport = new SshTransport(guest.name, connect, parameters);
     const { waitTimeoutSeconds: waitSeconds } = this.configOf(hypervisor);
     const host = new MachineClient<GuestFacts>(transport, { probe: GUEST_PROBE, waitSeconds });
     guests.set(key, { host, login });

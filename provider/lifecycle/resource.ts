@@ -104,7 +104,8 @@ export interface ResourceDefinition<I extends object, S extends object> {
    */
   recordedName?(recorded: I): string;
   /**
-   * Whether this immutable input may differ because of a rename. Other values may be unknown. Pure.
+   * Whether this immutable input may differ because of a rename or a move. Other values may be
+   * unknown. Pure.
    */
   isRenamed?(property: string, news: RevealedMap, olds: RevealedMap): boolean;
   /**
@@ -147,9 +148,10 @@ export interface ResourceDefinition<I extends object, S extends object> {
   ): Promise<string | undefined> | string | undefined;
   /**
    * The same information for programs: the effect of the creation or update on the machine. Absent
-   * if there is never an effect. Must not contain inputs that can be secret. Pure.
+   * if there is never an effect. Undefined if `explain` has sent it. Must not contain inputs that
+   * can be secret. Pure.
    */
-  plan?(inputs: I, observed: S | undefined, before: I | undefined): ResourcePlan;
+  plan?(inputs: I, observed: S | undefined, before: I | undefined): ResourcePlan | undefined;
   /**
    * The resource is observed through the Kubernetes API. If the API does not answer, a preview
    * shows the recorded state, and an update fails.

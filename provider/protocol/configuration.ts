@@ -82,15 +82,22 @@ function hostsOf({ hosts }: WireMap): z.infer<typeof hostsSchema> | undefined {
   return hosts === undefined ? undefined : hostsSchema.safeParse(opened(hosts)).data;
 }
 
-/** Older states lack these marks, and must give an empty preview. They change no resource. */
+/** They change no resource. Older states lack the first two, and the last goes after a move. */
+const NOT_COMPARED = ["isUserStated", "isPortStated", "movedFrom"];
+
 const compared = (key: string, value: unknown): unknown =>
-  key === "isUserStated" || key === "isPortStated" ? undefined : value;
+  NOT_COMPARED.includes(key) ? undefined : value;
 
 /** Compares two configurations. Changes of the connection settings never replace the provider. */
 export function diffProviderConfig(olds: WireMap, news: WireMap): PathChanges {
   const structured = (map: WireMap): WireMap => {
     const hosts = hostsOf(map);
-    return hosts === undefined ? map : { ...map, hosts: JSON.stringify(hosts, compared) };
+    const cluster = opened(map["cluster"] ?? null);
+    return {
+      ...map,
+      ...(hosts && { hosts: JSON.stringify(hosts, compared) }),
+      ...(typeof map["cluster"] === "string" && { cluster: JSON.stringify(cluster, compared) }),
+    };
   };
   return diffProperties(structured(olds), structured(news), true);
 }

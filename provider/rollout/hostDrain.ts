@@ -61,8 +61,9 @@ export async function drainHost(wanted: HostDrain): Promise<string[]> {
   } catch (error) {
     if (hasLostClusterLock(call)) throw error;
     const limits = withCancelGrace(within(call, UNCORDON_SECONDS), UNCORDON_SECONDS);
-    await release(limits, cluster, undrained)
-      .catch((reason: unknown) => warnCall(call, `the nodes stay cordoned: ${errorText(reason)}`));
+    await release(limits, cluster, undrained).catch((reason: unknown) =>
+      warnCall(call, `the nodes stay cordoned: ${errorText(reason)}`),
+    );
     throw error;
   }
   return namesOf(own);
@@ -110,6 +111,18 @@ export async function undrainHost({
   const drained = { nodes: drainedOf(nodes), etcd: drainedOf(etcd) };
   await release(call, cluster, drained);
   return namesOf(drained);
+}
+
+/** Ends the drain of a member that has moved away from a drained hypervisor. */
+export async function undrainMovedMember(
+  call: Call,
+  cluster: MemberAccess,
+  member: MemberNames & { movedFrom?: string | undefined },
+): Promise<void> {
+  const { nodes, etcd } = await cluster.observe(call);
+  const marked = <T extends KubeNode | EtcdMember>(objects: ReadonlyMap<string, T>): T[] =>
+    ownOf([member], objects).filter(({ annotations }) => annotations[DRAINED] === member.movedFrom);
+  await release(call, cluster, { nodes: marked(nodes), etcd: marked(etcd) });
 }
 
 const UNMARKED = { [DRAINED]: null, [DRAINING_KEY]: null };

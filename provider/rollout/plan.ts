@@ -187,12 +187,16 @@ function isChanged(desired: DesiredCluster, member: ObservedMember): boolean {
 const UNCHANGED: MemberChange = { reasons: [], isDisruptive: false };
 
 /** The change that the site requires. None if it is unknown what the member runs. */
-function changeOf(desired: DesiredCluster, { name, role, runs }: ObservedMember): MemberChange {
+function changeOf(desired: DesiredCluster, member: ObservedMember): MemberChange {
+  const { name, role, runs, movesFrom } = member;
   const wanted = findMember(desired.members, name);
   if (wanted === undefined || runs === undefined) return UNCHANGED;
   const change = changeBetween(runs, wanted.runs);
-  if (wanted.role === role) return change;
-  return { reasons: [`role ${wanted.role}`, ...change.reasons], isDisruptive: true };
+  const more = [
+    ...(wanted.role === role ? [] : [`role ${wanted.role}`]),
+    ...(movesFrom === undefined ? [] : [`moves from ${movesFrom} to ${wanted.host}`]),
+  ];
+  return more.length === 0 ? change : { reasons: [...more, ...change.reasons], isDisruptive: true };
 }
 
 const down = (members: Members): Members => members.filter((member) => !isMemberUsable(member));

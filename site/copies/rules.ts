@@ -45,7 +45,7 @@ export function checkCopyRules(site: SiteDraft): Issue[] {
       cluster?.virtualRouterId,
     ]),
     ...refuse("a copy takes nothing over", [
-      ...vms.map((vm) => vm.import),
+      ...vms.flatMap((vm) => [vm.import, vm.movedFrom]),
       ...[...vms, ...hypervisors].map(({ renamedFrom }) => renamedFrom),
       cluster?.caFingerprint,
     ]),

@@ -36,7 +36,8 @@ export function resolveHostNetworks(
 ) {
   const place = site.at("hypervisors").at(name);
   const stated = read(UPLINK_KEYS, place);
-  const vms = allVms.filter(({ hypervisor }) => hypervisor.value === name);
+  // The host changes first, so it keeps the network of a VM that is about to leave.
+  const vms = allVms.filter((vm) => vm.hypervisor.value === name || vm.movedFrom.value === name);
   const addresses = staticHostAddresses(place);
   const needsLan = stated.bridge.isStated || vms.some(({ origin }) => origin.card.isInLan);
   const isAlone = addresses.some((one) => ipFamily(one) === 4 && cidrBits(one) > 30);

@@ -8,6 +8,7 @@ import { checkNameExists } from "../parse/value";
 import type { DraftValue } from "../parse/value";
 import type { VmDraft, VolumeDraft } from "./resolve";
 import { WRITABLE_STORE } from "./machine";
+import { checkVmMove } from "./move";
 
 /** Checks one VM's references, memory, MAC, volumes and mount points. */
 export function checkVmRules(file: Cursor, vm: VmDraft): Issue[] {
@@ -20,6 +21,7 @@ export function checkVmRules(file: Cursor, vm: VmDraft): Issue[] {
     ...statedSomewhere(vm.memoryMiB, "memory"),
     ...checkMemory(vm),
     ...checkMac(vm),
+    ...checkVmMove(file, vm),
     ...vm.volumes.flatMap((volume) => [...checkVolume(vm, volume), ...checkWipe(volume)]),
     ...[...vm.volumes.filter(({ mountPoint }) => mountPoint.value !== "/"), ...vm.shares].flatMap(
       ({ mountPoint }) => checkMountPoint(mountPoint),

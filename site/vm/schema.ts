@@ -146,6 +146,11 @@ export const VM_SITE_KEYS = {
       "volumes move to the new name. The volumes keep their labels. Remove the key after the " +
       "next successful up. The old name must not be in the site.",
   ),
+  movedFrom: key(
+    scalar.nameSchema,
+    "The previous hypervisor of this VM, which [moves](operations.md#move-a-vm) with its data. " +
+      "Remove the key after the next successful up.",
+  ),
 };
 
 const MAX_COUNT = 250;

@@ -66,13 +66,6 @@ describe.each([
     expect(statSync(at(IMAGE)).blocks * 512).toBeLessThan(IMAGE_MIB * 2 ** 20);
     expect(readdirSync(dirname(at(IMAGE)))).toEqual(["var.img"]);
   });
-
-  test("leaves no half image on another hypervisor", () => {
-    const target = IMAGE.replace(".11", ".12");
-    const [source, before] = [fill(IMAGE), fill(target)];
-    expect([follow("root@192.0.2.12", cut), hashOf(target)]).toEqual([false, before]);
-    expect([follow("root@192.0.2.12"), hashOf(target)]).toEqual([true, source]);
-  });
 });
 
 test("a volume from the trash does not replace a newer one", () => {

@@ -113,7 +113,10 @@ const SHAPES: ReadonlyMap<string, readonly RegExp[]> = new Map([
   ["bridge", [NAME_PATTERN, /^(up|down)$/, ANY_TEXT]],
   ["unit", [NAME_PATTERN, ANY_TEXT]],
   ["nix", [/^(version|flakes)$/, ANY_TEXT]],
-  ["record", [/^(hosts|vms|shares|volumes|closures|systems|clusters)$/, NAME_PATTERN, ANY_TEXT]],
+  [
+    "record",
+    [/^(hosts|vms|shares|volumes|closures|systems|clusters|moves)$/, NAME_PATTERN, ANY_TEXT],
+  ],
   ["held", [NAME_PATTERN]],
   ["image", [PATH_PATTERN, NUMBER_PATTERN, NUMBER_PATTERN]],
   ["identity", [PATH_PATTERN, ANY_TEXT, ANY_TEXT]],

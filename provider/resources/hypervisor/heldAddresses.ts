@@ -23,7 +23,7 @@ const OTHERS_SECONDS = 20;
 /** The time limit for a host that has left the site. A failed run may have left its VMs running. */
 const RETIRED_SECONDS = 5;
 
-type HostVms = Pick<Inputs, "host" | "wants" | "renamedVms">;
+type HostVms = Pick<Inputs, "host" | "wants" | "renamedVms" | "movedVms">;
 
 /** A running VM. */
 interface Holder {
@@ -104,7 +104,8 @@ async function otherHolders(context: Context, host: string, machineId: string): 
 function linesOf(vm: VmWants, wanted: HostVms, all: readonly Holder[]): string[] {
   const { host, renamedVms } = wanted;
   const own = [vm.name, renamedVms[vm.name]];
-  const others = all.filter((one) => one.host !== host || !own.includes(one.name));
+  const hosts = [host, wanted.movedVms?.[vm.name]];
+  const others = all.filter((one) => !hosts.includes(one.host) || !own.includes(one.name));
   return others.flatMap((holder) => {
     const held = addressConflicts(wantedVmAddresses(vm), holder.addresses, holder.host === host);
     return held.length === 0 ? [] : [describe(vm, wanted, holder, held)];

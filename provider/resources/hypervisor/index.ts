@@ -18,6 +18,7 @@ import { checkCopyOf, refuseCopyBlockingStack, refuseCopyOverOldData } from "./c
 import { describeErasure, describeKeptData, releaseOrEraseHost } from "./onDestroy";
 import { shortageAtStart, collectHostDemand } from "./demand";
 import { isFormerName } from "../shared/renamed";
+import { refuseMovesToHost } from "../move/refusals";
 import { memoryPeakWarning } from "./capacity";
 import { refuseHeldVmAddresses } from "./heldAddresses";
 import { explainForeignRemovals, explainStrayVolumes, refuseUnsafeRemovals } from "./leaving";
@@ -174,7 +175,11 @@ function refuseTakeover({ confirmation, urn }: Context, host: string, facts: Hos
 async function explainStrayVms(context: Context, wanted: Inputs): Promise<string | undefined> {
   const facts = await context.pool.get(wanted.host).read(context);
   const names = wanted.wants.map(({ name }) => name);
-  const stated = new Set([...names, ...Object.values(wanted.renamedVms)]);
+  const stated = new Set([
+    ...names,
+    ...Object.values(wanted.renamedVms),
+    ...Object.keys(wanted.movedVms ?? {}),
+  ]);
   const left = ownVms(facts, context.urn).filter((vm) => !stated.has(vm));
   if (left.length === 0) return undefined;
   return (
@@ -228,7 +233,7 @@ export const hypervisorResource: ResourceDefinition<Inputs, State> = {
   formerName: ({ renamedFrom }) => renamedFrom,
   recordedName: ({ host }) => host,
   isRenamed: isFormerName,
-  incidental: ["renamedFrom", "renamedVms", "stoppedVms", "memoryLimitMiB"],
+  incidental: ["renamedFrom", "renamedVms", "movedVms", "stoppedVms", "memoryLimitMiB"],
   settled,
   check: checkCopyOf,
   mirrored: [],
@@ -281,6 +286,7 @@ export const hypervisorResource: ResourceDefinition<Inputs, State> = {
     // A preview does not call the provider for the removal of a VM.
     const isRemoved = (vm: string): boolean => !wanted.wants.some(({ name }) => name === vm);
     refuseRemovalOfOpenImage(wanted.host, facts, context.urn, isRemoved);
+    await refuseMovesToHost(context, wanted, before);
     await refuseHeldVmAddresses(context, wanted, before);
     await refuseNewDevices(context, wanted, facts, before);
   },

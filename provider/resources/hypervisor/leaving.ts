@@ -32,7 +32,10 @@ function unwantedVolumes({ records }: HostFacts, wanted: Inputs): RecordedVolume
   return [...records].flatMap(([path, text]) => {
     const record = path.startsWith("volumes/") ? parseRecord(text) : undefined;
     if (record?.image === undefined || images.has(record.image)) return [];
-    return [{ key: path.slice("volumes/".length), text, record, image: record.image }];
+    const key = path.slice("volumes/".length);
+    const isMoving = wanted.movedVms?.[key.slice(0, key.indexOf("."))] === wanted.host;
+    if (isMoving && record.phase !== "retained") return [];
+    return [{ key, text, record, image: record.image }];
   });
 }
 

@@ -6,6 +6,7 @@ import { parseRecord } from "../../../base/record";
 import { urnWithoutParents } from "../../../base/urn";
 import type { WireMap } from "../../../base/wire";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { vmMoveRecord } from "../../../clients/host/vmPlace";
 import { NOTHING_CONFIRMED, NO_IMAGE_IDENTITY } from "../../../contract/confirmation";
 import type { ConfirmedLosses } from "../../../contract/confirmation";
 import { HOST_STATE_DIRECTORY } from "../../../contract/names";
@@ -55,7 +56,16 @@ export function hostOrphans(
     const isOther = name !== host && inputs["machineId"] !== machineId;
     return isOther && Object.hasOwn(config.hosts, name);
   };
-  const here = resources.filter((resource) => !isElsewhere(resource));
+  // During a move, the resources of one VM name both hosts. Only its record here tells which copy
+  // is not needed.
+  const vmName = ({ inputs }: StackResource): unknown => inputs["vm"] ?? inputs["name"];
+  const namesHost = (one: StackResource): boolean =>
+    [one.inputs["movedFrom"], one.outputs["movedFrom"]].includes(host) ||
+    (one.inputs["movedFrom"] !== undefined && !isElsewhere(one));
+  const moving = new Set(resources.filter(namesHost).map(vmName));
+  const mayBeHere = (vm: unknown): boolean =>
+    typeof vm === "string" && moving.has(vm) && vmMoveRecord({ records }, vm)?.phase !== "left";
+  const here = resources.filter((one) => !isElsewhere(one) || mayBeHere(vmName(one)));
   const known = new Set(here.map(({ urn }) => urnWithoutParents(urn)));
   return [...records]
     .flatMap(([key, text]): Orphan[] => {
@@ -74,7 +84,9 @@ export function hostOrphans(
       const size =
         bytes === undefined ? "its image is missing" : formatSize(Math.ceil(bytes / BYTES_PER_MIB));
       const what = record.phase === "retained" ? "a retained volume" : "a volume";
-      return [{ host, kind: "volume", name, urn, text: `${what}, ${size}: ${image}` }];
+      const move = vmMoveRecord({ records }, name.slice(0, name.indexOf(".")));
+      const age = move?.phase === "left" ? ` from before its move to ${move.peer}` : "";
+      return [{ host, kind: "volume", name, urn, text: `${what}${age}, ${size}: ${image}` }];
     })
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }

@@ -215,6 +215,17 @@ function warnOfRetainedVolumes(context: Context, wanted: Inputs, before: Inputs 
   );
 }
 
+/** A moved member starts with the system of the site, whether or not its upgrade is due. */
+function refuseMoveInUpgrade({ movesFrom }: ClusterView, [upgrade]: K0sUpgrade[]): void {
+  const [name] = movesFrom?.keys() ?? [];
+  if (name === undefined || upgrade === undefined) return;
+  throw new ProviderError(
+    "input",
+    `${name} cannot move in the run that upgrades k0s to ${upgrade.to}`,
+    "Make one of the two changes, and run up. Then make the other.",
+  );
+}
+
 const FIXED = remedyForChange("clusterFixed");
 
 export const k0sClusterResource: ResourceDefinition<Inputs, State> = {
@@ -299,6 +310,7 @@ export const k0sClusterResource: ResourceDefinition<Inputs, State> = {
     await refuseNewEtcdIdentity(context, wanted, before);
     const view = await readClusterView(context, wanted, before);
     refuseRejectedLogins(view);
+    refuseMoveInUpgrade(view, pendingK0sUpgrades(wanted, view, before));
     refuseChangesWhileStopped(context, wanted, view, before);
     const onLoss = lossWarning(context, wanted, view, recorded);
     refuseClusterChange(context, wanted, view, recorded, before, onLoss);
@@ -321,5 +333,6 @@ export const k0sClusterResource: ResourceDefinition<Inputs, State> = {
 
   owned: ({ ownership }) => ownership === "owned",
 
-  remove: (context, wanted) => context.pool.clusterLock.hold(context, (locked) => removeCluster(locked, wanted)),
+  remove: (context, wanted) =>
+    context.pool.clusterLock.hold(context, (locked) => removeCluster(locked, wanted)),
 };

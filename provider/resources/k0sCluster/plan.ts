@@ -78,7 +78,8 @@ function compare(wanted: Inputs, view: ClusterView, before: Inputs | undefined, 
   const members = observedClusterMembers(wanted, view, before).map((one) =>
     one.runs && started.includes(one.name) ? { ...one, runs: { ...one.runs, running: true } } : one,
   );
-  const observed = exists ? asResumed(members, view, wanted) : undefined;
+  const placed = members.map((one) => ({ ...one, movesFrom: view.movesFrom?.get(one.name) }));
+  const observed = exists ? asResumed(placed, view, wanted) : undefined;
   const desired = {
     members: Object.entries(wanted.members).map(([name, member]) => {
       const stays = isMemberImported(member) || view.closed?.includes(member.host) === true;

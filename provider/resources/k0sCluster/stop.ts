@@ -20,6 +20,7 @@ import { vmHostName } from "../../../base/clusterConfig";
 import { ProviderError, isCheckError, isUnanswered, errorText } from "../../../base/errors";
 import { refuseOtherOwners, stackOwnership } from "../../../base/ownership";
 import { parseRecord } from "../../../base/record";
+import { hostOfMember } from "../../../clients/host/vmPlace";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import type { K0sGuest } from "../../../clients/k0s/k0sGuest";
 import { controllerMembers, nameList, pureWorkers } from "../../../clients/k0s/members";
@@ -69,8 +70,9 @@ function stoppedWithApi(context: Context, wanted: Inputs): Named[] {
 export async function membersLeftToStop(context: Context, wanted: Inputs): Promise<Named[]> {
   const found = stoppedWithApi(context, wanted).map(async (member) => {
     try {
-      const { vms } = await context.pool.get(member.host).read(context);
-      return isVmDown(vms.get(member.name)) ? [] : [member];
+      const host = await hostOfMember(context.pool, context, member);
+      const { vms } = await context.pool.get(host).read(context);
+      return isVmDown(vms.get(member.name)) ? [] : [{ ...member, host }];
     } catch (error) {
       if (context.pool.isChanging || !isUnanswered(error)) throw error;
       return [];

@@ -66,10 +66,11 @@ export async function changeMember(
 ): Promise<void> {
   const found = await findVm(context, node);
   if (!hasChange(found)) return;
-  requireRunnerOnHost(found.facts, found.wanted, { urn: found.owner });
+  if (!found.movesFrom) requireRunnerOnHost(found.facts, found.wanted, { urn: found.owner });
   // `K0sCluster` has stopped it together with the API.
   const isOff = isApiStopped(context) && !found.state.running;
-  if (isOff || vmChange(found) === "install") return changeVm(context, node, found);
+  const staysOff = found.movesFrom !== undefined && !found.state.running && !found.wanted.running;
+  if (isOff || staysOff || vmChange(found) === "install") return changeVm(context, node, found);
   const cluster = context.pool.cluster();
   // A member that is down comes first. Its change makes nothing unavailable, and may repair it.
   const rank = (await isHealthy(context, cluster, node)) ? RANKS.healthy : RANKS.down;

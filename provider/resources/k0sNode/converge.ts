@@ -5,6 +5,7 @@ import type { K0sState } from "../../../clients/k0s/observed";
 import { PartialFailure, ProviderError, asError } from "../../../base/errors";
 import type { Context } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
+import { undrainMovedMember } from "../../rollout/hostDrain";
 import { hasJoinedCluster, joinCluster } from "./join";
 import type { JoinedMember } from "./join";
 import { RANKS, inMemberSlot, changeMember, waitNodeBack, joinTask, recordMember } from "./change";
@@ -30,6 +31,7 @@ export function k0sNodeSteps(wanted: Inputs, recorded: State | undefined, hasApi
     ["recordOrChange", isNew && runs],
     ["rejoin", !isNew && runs && hasApi],
     ["record", !isNew && runs && hasApi],
+    ["undrain", wanted.movedFrom !== undefined && hasApi],
     ["updateNode", hasApi],
     // Last, because an OSD may need the new taints or labels.
     ["finishReturn", !isNew && runs && hasApi],
@@ -96,6 +98,12 @@ const ACTIONS = {
 
   record: ({ context, wanted }) => recordMember(context, wanted),
 
+  async undrain(run) {
+    const cluster = run.context.pool.cluster();
+    await undrainMovedMember(run.context, cluster, run.wanted);
+    run.observed = await cluster.observe(run.context);
+  },
+
   async updateNode(run) {
     const { context, wanted, recorded } = run;
     const cluster = context.pool.cluster();
@@ -111,8 +119,9 @@ async function observe(run: Run): Promise<K0sState> {
   return (run.observed ??= await run.context.pool.cluster().observeAgain(run.context));
 }
 
-async function change({ context, wanted, before }: Run): Promise<void> {
-  await recordLabelsInGuest(context, wanted, before);
+async function change({ context, wanted, recorded, before }: Run): Promise<void> {
+  // A move that is undone has left the zone of the other host in the guest.
+  await recordLabelsInGuest(context, wanted, recorded?.pending === "move" ? undefined : before);
   await changeMember(context, wanted, before);
 }
 

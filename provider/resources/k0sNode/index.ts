@@ -24,7 +24,8 @@ import { refuseImportedJoin, refuseTakenAddress, refuseTakenHostName } from "./r
 import { refreshedNodeState, nodeStateWithoutApi, predictNodeStatus, nodeVmOutputs } from "./state";
 import type { Inputs, State } from "./state";
 import { findVm, hasChange } from "./vm";
-import { isFormerName, hasSameMachineId } from "../shared/renamed";
+import { mayChangeHost } from "../move/place";
+import { isFormerName } from "../shared/renamed";
 import { retryWhileLate } from "../shared/slots";
 import { convergeK0sNode } from "./converge";
 
@@ -81,12 +82,14 @@ export const k0sNodeResource: ResourceDefinition<Inputs, State> = {
   },
   incidental: [
     "renamedFrom",
+    "movedFrom",
     "vm.startTimeoutSeconds",
     ...VM_INPUTS_WITHOUT_DIFF.map((key) => `vm.${key}` as const),
   ],
   formerName: ({ renamedFrom }) => renamedFrom,
   isRenamed: (property, news, olds) =>
-    property === "host" ? hasSameMachineId(news, olds) : isFormerName(property, news, olds),
+    mayChangeHost(property, news, olds) ||
+    (property !== "host" && isFormerName(property, news, olds)),
   settled: ({ imported }) => (imported ? ["closure", "k0sUnit", "k0sVersion", "vm"] : []),
   mirrored: ["labels", "taints"],
   skipped: { pending: "maintenance" },

@@ -10,6 +10,9 @@ import { memberVmInputs } from "../vm/memberVm";
 import { refuseEtcdAlarm } from "../member/alarms";
 import { checkDrainBeforeRestart, ifClusterAnswers } from "../member/drainCheck";
 import { refuseOperatorKeyLoss } from "../vm/operatorKeys";
+import { explainVmMove } from "../move/explain";
+import { isOnOtherHost, refuseUnstatedMove } from "../move/place";
+import { osdMoveError } from "../move/refusals";
 import { contactGuest } from "../member/view";
 import {
   refuseK0sDowngrade,
@@ -31,6 +34,10 @@ export async function refuseMemberChange(
 ): Promise<void> {
   const found = await findVm(context, node);
   if (!hasChange(found)) return;
+  if (found.movesFrom && isOnOtherHost(found.movesFrom, node)) {
+    refuseUnstatedMove(context, node, found.movesFrom);
+    if (found.state.running && !isApiStopped(context)) await refuseMoveOfOsd(context, node);
+  }
   await refuseOperatorKeyLoss(context, found.wanted, found.state, before?.vm?.operatorKeys);
   refuseK0sDowngrade(node, await versionSeen(context, node));
   refuseHostDeclaredVm(found.facts, found.wanted, found.state);
@@ -49,6 +56,15 @@ export async function refuseMemberChange(
   if (isDrainedFirst(found, node, before)) {
     await checkDrainBeforeRestart(context, [{ ...node, isLeaving: losesNode(node, before) }]);
   }
+}
+
+/** The host shows only an OSD that has a raw volume of its own. */
+function refuseMoveOfOsd(context: Context, { name, hostName }: Inputs): Promise<void> {
+  return ifClusterAnswers(context, name, async (call) => {
+    const pods = await (await context.pool.cluster().api(call)).listPods(hostName);
+    const osd = pods.find(({ labels }) => labels["app"] === "rook-ceph-osd");
+    if (osd !== undefined) throw osdMoveError(name, `it runs the OSD ${osd.name}`);
+  });
 }
 
 /** Throws if the cluster does not list the member, and cannot take it in. */
@@ -122,6 +138,10 @@ export async function explainMemberChange(
   const { restartsOnlyK0s, text } = areAllStopped(context)
     ? { restartsOnlyK0s: false, text: "" }
     : effectOnMember(found, node, before);
+  if (found.movesFrom) {
+    // `MicroVm` moves a member that is down.
+    return state.running ? explainVmMove(context, wanted, found.movesFrom, text) : undefined;
+  }
   const ofVm = plan(wanted, state, earlier);
   const effect = restartsOnlyK0s ? "k0sRestart" : ofVm.effect;
   const reason = [ofVm.reason, text].filter((part) => part !== "").join("; ");

@@ -6,11 +6,13 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../../base/record";
 import { refuseOtherOwners, stackOwnership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
-import { requireMachineId } from "../shared/fields";
+import type { VmPlace } from "../../../clients/host/vmPlace";
+import { findVmPlace, isMovePending } from "../move/place";
+import { moveVm } from "../move/steps";
 import { activate } from "../vm/activation";
 import { decideVmEffect } from "../vm/decision";
 import { importedVmInputs, restartInputs, memberVmInputs } from "../vm/memberVm";
-import { microVmState } from "../vm/state";
+import { MOVING_STATUS, microVmState } from "../vm/state";
 import type { VmSpec, State as VmState } from "../vm/state";
 import type { Inputs } from "../../../contract/resources/k0sNode";
 import { requireRunnerOnHost } from "../vm/refusals";
@@ -21,6 +23,8 @@ export interface FoundMemberVm {
   state: VmState;
   /** The URN of its `MicroVm`, from the record on the host. */
   owner: string;
+  /** Where it is, if a move is pending. `facts` and `state` are those of that host. */
+  movesFrom?: VmPlace;
 }
 
 /**
@@ -28,10 +32,10 @@ export interface FoundMemberVm {
  * if only `MicroVm` changes it.
  */
 export async function findVm(context: Context, node: Inputs): Promise<FoundMemberVm | undefined> {
-  const { host, machineId, name } = node;
+  const { name } = node;
   if (node.vm === undefined) return undefined;
-  const facts = await context.pool.get(host).read(context);
-  requireMachineId(facts, host, machineId);
+  const place = await findVmPlace(context, node);
+  const { host, facts } = place;
   const text = facts.records.get(`vms/${name}`);
   refuseOtherOwners(stackOwnership(text, context), `${host}: VM ${name}`);
   const record = parseRecord(text);
@@ -42,6 +46,9 @@ export async function findVm(context: Context, node: Inputs): Promise<FoundMembe
   if (wanted === undefined || state === undefined) return undefined;
   const own = node.imported ? importedVmInputs(wanted, state) : wanted;
   const found = { wanted: own, facts, state, owner: record.urn };
+  if (isMovePending(place, node)) {
+    return { ...found, state: { ...state, status: MOVING_STATUS }, movesFrom: place };
+  }
   if (context.isRestart !== true) return found;
   // A restart does not record that the VM has joined.
   return { ...found, wanted: { ...restartInputs(own, state), member: state.member || undefined } };
@@ -52,7 +59,8 @@ export async function findVm(context: Context, node: Inputs): Promise<FoundMembe
  * changes it. `finish`: complete an interrupted change. `install`: install a system without
  * disturbing the running one. Empty: no change.
  */
-export type VmChange = "" | "record" | "finish" | "install" | "live" | "restart" | "start" | "stop";
+export type VmChange =
+  "" | "record" | "finish" | "install" | "live" | "restart" | "start" | "stop" | "move";
 
 /** Decides which change the member's VM still needs. */
 export function vmChange({ wanted, state }: Pick<FoundMemberVm, "wanted" | "state">): VmChange {
@@ -60,6 +68,7 @@ export function vmChange({ wanted, state }: Pick<FoundMemberVm, "wanted" | "stat
   if (state.member !== wanted.member) return state.running ? "record" : "";
   // An imported VM does not change. If it does not run, it may be booting.
   if (wanted.keepsSystem === true) return "";
+  if (state.status === MOVING_STATUS) return "move";
   if (state.status !== "ready") return "finish";
   const { effect } = decideVmEffect(wanted, state);
   switch (effect) {
@@ -157,12 +166,16 @@ export function secondsOf({ workSeconds }: Context, { vm }: Inputs): number {
 export async function changeVm(
   context: Context,
   node: Inputs,
-  { wanted, facts, state, owner }: FoundMemberVm,
+  { wanted, facts, state, owner, movesFrom }: FoundMemberVm,
   requireAllowed?: () => Promise<void>,
 ): Promise<void> {
   const own = { ...context, urn: owner, workSeconds: secondsOf(context, node) };
   try {
-    await activate(own, wanted, { facts, observed: state, isKnown: true, requireAllowed });
+    const moved = movesFrom && (await moveVm(own, wanted, movesFrom, requireAllowed));
+    const before = moved
+      ? { facts: moved, observed: microVmState(moved, wanted, own) }
+      : { facts, observed: state, requireAllowed };
+    await activate(own, wanted, { ...before, isKnown: true });
   } catch (error) {
     // The partial state belongs to `MicroVm`, so only the error is used.
     throw error instanceof PartialFailure ? error.failure : error;

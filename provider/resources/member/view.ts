@@ -6,6 +6,7 @@ import type { ObservedMember } from "../../../clients/k0s/members";
 import { listedMembers } from "../../../clients/k0s/observed";
 import { ProviderError, hasReason, errorText } from "../../../base/errors";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
+import { hostOfMember } from "../../../clients/host/vmPlace";
 import { parseRecord } from "../../../base/record";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { stackOwnership } from "../../../base/ownership";
@@ -51,6 +52,8 @@ export interface ClusterView {
   unread?: readonly unknown[];
   /** Hypervisors that must not be contacted. Nothing changes there. */
   closed?: readonly string[];
+  /** Members that are not on their hypervisor yet -> the one that has them. */
+  movesFrom?: ReadonlyMap<string, string>;
   /** The members according to the API. Undefined if the API was not asked, or does not answer. */
   workers?: readonly ObservedMember[] | undefined;
   /** Controller -> when the certificate of its API expires. */
@@ -107,7 +110,10 @@ export async function readClusterView(
   wanted: Inputs,
   before: Inputs | undefined,
 ): Promise<ClusterView> {
-  const view = await readK0sControllers(context, wanted, membersOfLastUpdate(wanted, before));
+  const view = {
+    ...(await readK0sControllers(context, wanted, membersOfLastUpdate(wanted, before))),
+    movesFrom: await pendingMemberMoves(context),
+  };
   if (before === undefined && withData(view).length === 0) {
     return findClusterFounder(context, wanted, view);
   }
@@ -121,6 +127,18 @@ export async function readClusterView(
     if (context.signal.aborted) throw error;
     return view;
   }
+}
+
+/** See `ClusterView.movesFrom`. The resources of a host that cannot be read report that. */
+export async function pendingMemberMoves(context: Context): Promise<Map<string, string>> {
+  const { pool } = context;
+  const moves = new Map<string, string>();
+  for (const [name, { host }] of Object.entries(pool.config.cluster?.members ?? {})) {
+    if (pool.closed(host) !== undefined) continue;
+    const now = await hostOfMember(pool, context, { name, host }).catch(() => host);
+    if (now !== host) moves.set(name, now);
+  }
+  return moves;
 }
 
 export interface GuestLocation {
@@ -164,7 +182,7 @@ export async function contactGuest(
   if (closed !== undefined) {
     return { ...absent("not contacted"), isForgotten: closed === "forgotten" };
   }
-  const hypervisor = context.pool.get(host);
+  const hypervisor = context.pool.get(await hostOfMember(context.pool, context, { name, host }));
   const { vms } = await (isAnew ? hypervisor.readAgain(context) : hypervisor.read(context));
   const vm = vms.get(name);
   if (vm === undefined) return absent("no VM");

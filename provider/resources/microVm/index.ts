@@ -16,11 +16,13 @@ import { activate } from "../vm/activation";
 import { hasOtherGuestHostKey } from "../vm/guestKey";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
 import { runVmStopScript } from "../vm/start";
-import { RENAMING_STATUS, vmNameOnHost, microVmState } from "../vm/state";
+import { MOVING_STATUS, RENAMING_STATUS, vmNameOnHost, microVmState } from "../vm/state";
 import type { VmSpec, State } from "../vm/state";
 import { mustReconnectTap, decideVmEffect, explainVmChange, plan } from "../vm/decision";
 import { requireRecords } from "../shared/lostRecords";
-import { isFormerName, hasSameMachineId } from "../shared/renamed";
+import { withVmMove } from "./onVmHost";
+import { mayChangeHost } from "../move/place";
+import { isFormerName } from "../shared/renamed";
 import { renameVmIfPending } from "../vm/rename";
 import type { VmDriftProperty } from "../../../contract/changes/drift";
 import { vmHostAndSizeText } from "../../../contract/sizes";
@@ -164,7 +166,8 @@ const OF_MEMBERS: Readonly<Record<Compared, (state: State, wanted: VmSpec) => bo
   system: () => false,
   taps: (state, wanted) => requiredTapChange(state, wanted) === "tap",
   autostart: ({ autostart }, wanted) => wanted.running && !autostart,
-  status: ({ status }) => status === RENAMING_STATUS,
+  status: ({ status, running }) =>
+    status === RENAMING_STATUS || (status === MOVING_STATUS && !running),
 };
 
 export function microVmDrift(wanted: VmSpec, state: State): string[] {
@@ -173,7 +176,7 @@ export function microVmDrift(wanted: VmSpec, state: State): string[] {
     .map(([property]) => property);
 }
 
-export const microVmResource: ResourceDefinition<VmSpec, State> = {
+const onOneHost: ResourceDefinition<VmSpec, State> = {
   ...declaration,
   timeoutSeconds: 600,
   immutable: {
@@ -182,11 +185,19 @@ export const microVmResource: ResourceDefinition<VmSpec, State> = {
     name: "If the VM has a new name, set renamedFrom to its old name.",
   },
   mirrored: MIRRORED,
-  incidental: ["renamedFrom", "hostName", "member", "guestKey", ...VM_INPUTS_WITHOUT_DIFF],
+  incidental: [
+    "renamedFrom",
+    "movedFrom",
+    "hostName",
+    "member",
+    "guestKey",
+    ...VM_INPUTS_WITHOUT_DIFF,
+  ],
   formerName: ({ renamedFrom }) => renamedFrom,
   recordedName: ({ name }) => name,
   isRenamed: (property, news, olds) =>
-    property === "host" ? hasSameMachineId(news, olds) : isFormerName(property, news, olds),
+    mayChangeHost(property, news, olds) ||
+    (property !== "host" && isFormerName(property, news, olds)),
   id: (wanted) => `${wanted.host}/${wanted.name}`,
 
   drift: microVmDrift,
@@ -286,3 +297,5 @@ export const microVmResource: ResourceDefinition<VmSpec, State> = {
     return state && { inputs: { ...wanted, restart: state.restart }, state };
   },
 };
+
+export const microVmResource = withVmMove(onOneHost);

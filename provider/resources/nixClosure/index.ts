@@ -2,15 +2,16 @@
 import { UNRECORDED_OWNER, declaration } from "../../../contract/resources/nixClosure";
 import type { Inputs, State } from "../../../contract/resources/nixClosure";
 import { remedyForChange } from "../../../contract/changes/kinds";
-import { ProviderError } from "../../../base/errors";
+import { ProviderError, isUnanswered } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { makeOwnershipRecord, checkOwnership, refuseOtherOwners } from "../../../base/ownership";
 import type { Owner } from "../../../base/ownership";
 import { packageDiffText, diffPackageVersions } from "../shared/packages";
-import type { ResourceDefinition } from "../../lifecycle/resource";
+import type { Context, ResourceDefinition } from "../../lifecycle/resource";
 import { deliverClosures } from "../shared/closures";
 import { copyClosuresInBatch } from "../shared/deliveryGroups";
-import { isFormerName, hasSameMachineId, recordKeyOnHost } from "../shared/renamed";
+import { mayChangeHost } from "../move/place";
+import { isFormerName, recordKeyOnHost } from "../shared/renamed";
 import { withLimit } from "../shared/slots";
 import { requireMachineId } from "../shared/fields";
 
@@ -59,10 +60,32 @@ export function explainClosureChange(
   const keys = differing(state, wanted);
   if (keys.length === 0) return undefined;
   if (keys.every((key) => before?.roots[key]?.outPath === wanted.roots[key]?.outPath)) {
-    return `${wanted.name}: its closure is restored on ${wanted.host}`;
+    const how = before?.machineId === wanted.machineId ? "restored on" : "copied to";
+    return `${wanted.name}: its closure is ${how} ${wanted.host}`;
   }
   const packages = packageDiffText(before?.packages, wanted.packages);
   return packages && `${wanted.name}: ${packages}`;
+}
+
+async function removeClosure(context: Context, wanted: Inputs): Promise<void> {
+  await context.pool.get(wanted.host).operate(context, {
+    script: "closure-remove",
+    machineId: wanted.machineId,
+    parameters: { name: wanted.name },
+    seconds: MARGIN_SECONDS,
+  });
+}
+
+/**
+ * Until a VM has moved, its own links keep its runner on the former host. That host may be gone if
+ * the move is being undone.
+ */
+async function leaveFormerHost(context: Context, before: Inputs): Promise<void> {
+  if (context.pool.closed(before.host) !== undefined) return;
+  await removeClosure(context, before).catch((error: unknown) => {
+    if (!isUnanswered(error)) throw error;
+    context.log.warning(context.urn, `the GC roots of ${before.name} stay: ${error.what}`);
+  });
 }
 
 export const nixClosureResource: ResourceDefinition<Inputs, State> = {
@@ -72,8 +95,9 @@ export const nixClosureResource: ResourceDefinition<Inputs, State> = {
   formerName: ({ renamedFrom }) => renamedFrom,
   recordedName: ({ name }) => name,
   isRenamed: (property, news, olds) =>
-    property === "host" ? hasSameMachineId(news, olds) : isFormerName(property, news, olds),
-  incidental: ["renamedFrom", "packages"],
+    mayChangeHost(property, news, olds) ||
+    (property !== "host" && isFormerName(property, news, olds)),
+  incidental: ["renamedFrom", "movedFrom", "packages"],
   mirrored: [],
   id: (wanted) => `${wanted.host}/${wanted.name}`,
 
@@ -113,7 +137,7 @@ export const nixClosureResource: ResourceDefinition<Inputs, State> = {
 
   owned: (state) => state.ownership === "owned",
 
-  async converge(context, wanted, observed) {
+  async converge(context, wanted, observed, _recorded, before) {
     const keys = differing(observed, wanted);
     const missing = keys.flatMap((key) => wanted.roots[key] ?? []);
     const { host, name, build } = wanted;
@@ -143,17 +167,11 @@ export const nixClosureResource: ResourceDefinition<Inputs, State> = {
     const facts = await (build === "host"
       ? withLimit(context, builds, host, name, apply)
       : apply());
+    if (before && before.machineId !== wanted.machineId) await leaveFormerHost(context, before);
     const state = stateOf(facts, wanted, context, undefined);
     if (state !== undefined) return state;
     throw new ProviderError("operation", `${host}: closure ${name} was not created`);
   },
 
-  async remove(context, wanted) {
-    await context.pool.get(wanted.host).operate(context, {
-      script: "closure-remove",
-      machineId: wanted.machineId,
-      parameters: { name: wanted.name },
-      seconds: MARGIN_SECONDS,
-    });
-  },
+  remove: removeClosure,
 };

@@ -10,7 +10,7 @@ import type { VmEffect, LiveSwitchBlocker, VmState } from "../../../contract/cha
 import type { KindName } from "../../../contract/changes/kinds";
 import { printable } from "../../../base/printable";
 import { formatHardwareValue } from "../../../contract/sizes";
-import { RENAMING_STATUS } from "./state";
+import { MOVING_STATUS, RENAMING_STATUS } from "./state";
 import type { VmSpec, State } from "./state";
 import { requiredTapChange } from "./tap";
 
@@ -76,7 +76,9 @@ function kindsOfRunning(wanted: VmSpec, state: State): KindName[] {
   if (!wanted.running) return ["running"];
   const tap = requiredTapChange(state, wanted);
   const restarts = wanted.restartsNow === true || state.restart !== wanted.restart;
+  const moves = state.status === MOVING_STATUS && wanted.keepsSystem !== true;
   return [
+    ...(moves ? (["movedFrom"] as const) : []),
     ...(state.status === RENAMING_STATUS ? (["name"] as const) : []),
     ...(restarts ? (["restart"] as const) : []),
     ...(tap === undefined ? [] : [tap]),

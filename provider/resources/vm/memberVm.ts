@@ -11,7 +11,7 @@ export function memberVmInputs(member: NodeInputs, memoryTargetMiB?: number): Vm
   const { host, machineId, name, hostName, address, cluster, closure, vm } = member;
   if (vm === undefined) return undefined;
   const own = { host, machineId, name, hostName, address, toplevel: closure, member: cluster };
-  return inputs.parse({ ...vm, ...own, memoryTargetMiB });
+  return inputs.parse({ ...vm, ...own, movedFrom: member.movedFrom, memoryTargetMiB });
 }
 
 export function withInstalledSystem(wanted: VmSpec, { runner, toplevel, restart }: State): VmSpec {

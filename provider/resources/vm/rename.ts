@@ -10,6 +10,7 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { refuseOtherOwners, stackOwnership } from "../../../base/ownership";
 import { parseRecord } from "../../../base/record";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
+import { vmMoveRecord } from "../../../clients/host/vmPlace";
 import type { Context } from "../../lifecycle/resource";
 import { retryWhileLate, withLimit } from "../shared/slots";
 import { VM_STOP_SECONDS, slotParameters } from "./start";
@@ -39,6 +40,7 @@ export function checkVmRename(facts: HostFacts, vm: RenamableVm, urn: string): v
   const from = unmovedName(facts, vm.renamedFrom, urn);
   if (from === undefined) return;
   refuseUnmovable(facts, vm, from, urn);
+  refuseMoving(facts, vm, from);
   refuseMember(facts, vm, from);
   refuseMountPoint(facts, vm, from);
   refuseReplaced(vm.host, facts, (image) => image.vm === from);
@@ -68,6 +70,15 @@ function refuseUnmovable(facts: HostFacts, { host }: RenamableVm, from: string, 
       `Run up with the old name ${from} first: it finishes the removal.`,
     );
   }
+}
+
+function refuseMoving(facts: HostFacts, { host, name }: RenamableVm, from: string): void {
+  if ([undefined, "arrived"].includes(vmMoveRecord(facts, from)?.phase)) return;
+  throw new ProviderError(
+    "operation",
+    `${host}: VM ${from} cannot be renamed to ${name}: it has moved, or its move was interrupted`,
+    `Run up with the old name ${from} first.`,
+  );
 }
 
 /** A rename stops the VM, and only K0sNode stops a member in the turn of its cluster. */

@@ -12,7 +12,9 @@ import { UNKNOWN_VALUE, toPropertyMap } from "../../../base/wire";
 import type { RevealedMap } from "../../../base/wire";
 import { parseImportedInputs, notAnId, requireMachineId, splitImportId } from "../shared/fields";
 import { requireRecords } from "../shared/lostRecords";
-import { isFormerName, hasSameMachineId, pathAfterRename } from "../shared/renamed";
+import { onHostOfVm } from "./onVmHost";
+import { mayChangeHost } from "../move/place";
+import { isFormerName, pathAfterRename } from "../shared/renamed";
 import { reportImageIdentity, requireConfirmedWipe } from "./confirmed";
 import { growFileSystemInGuest } from "./guest";
 import { runVolumeScript, volumeScriptParameters, removeVolume } from "./operation";
@@ -55,7 +57,7 @@ function stated(image: DiskImageContent, id: string): Pick<Inputs, "sizeMiB" | "
     : { sizeMiB, fsType: "ext4", label: image.label };
 }
 
-export const volumeResource: ResourceDefinition<Inputs, State> = {
+const onOneHost: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 86_400,
   immutable: {
@@ -66,12 +68,12 @@ export const volumeResource: ResourceDefinition<Inputs, State> = {
     image: NEVER,
     fsType: NEVER,
   },
-  incidental: ["renamedFrom", "address"],
+  incidental: ["renamedFrom", "movedFrom", "address"],
   formerName: ({ renamedFrom, name }) =>
     renamedFrom === undefined ? undefined : `${renamedFrom}-${name}`,
   recordedName: ({ vm, name }) => `${vm}-${name}`,
   isRenamed(property, news, olds) {
-    if (property === "host") return hasSameMachineId(news, olds);
+    if (mayChangeHost(property, news, olds)) return true;
     if (!isFormerName("vm", news, olds)) return false;
     return property === "vm" || (property === "image" && isMovedImage(news, olds));
   },
@@ -208,3 +210,5 @@ export const volumeResource: ResourceDefinition<Inputs, State> = {
     return { inputs: wanted, state: { sizeMiB: wanted.sizeMiB, ...state } };
   },
 };
+
+export const volumeResource = onHostOfVm(onOneHost);

@@ -80,6 +80,11 @@ probe_holds() {
   for file in "$STATE"/held/*/*; do
     [ -f "$file" ] || continue
     held=${file##*/}
+    if [ "$held" = move ]; then
+      vm=${file%/*}
+      if first_line "$file"; then fact record moves "${vm##*/}" "$first"; fi
+      continue
+    fi
     # A power failure can leave VM.VOLUME.new, which holds the VM too. A volume can be called `new`.
     case $held in *.*.new) held=${held%.new} ;; esac
     fact held "$held"

@@ -74,7 +74,7 @@ erase_directory() {
     rm -rf --one-file-system "./$1"
   else
     enter "$1"
-    rm -rf --one-file-system ./etc
+    rm -rf --one-file-system ./etc ./etc.pulumi-microvm-new
     # What the VMM and virtiofsd leave.
     find . -maxdepth 1 ! -type d \( -type s -o -name '*.sock' -o -name '*.sock.pid' \
       -o -name supervisord.pid -o -name 'supervisord.log*' \) -delete
@@ -104,6 +104,7 @@ erase_vm() {
   for erased in $(images_of "$1"); do erase_image "$erased"; done
   erase_directory "$1"
   rm -rf "$GCROOTS/pulumi-microvm/$1" "$STATE/held/$1" "$STATE/imported/$1"
+  remove_files "$STATE/held/.$1"
   erase_traces "$1"
   # shellcheck disable=SC2046
   rm -f $(own "$STATE/vms/$1".* "$STATE/closures/$1".* "$STATE/volumes/$1".* \

@@ -222,6 +222,7 @@ start_vm() {
   begin_start
   status "starting"
   journal "starting $p_name"
+  end_arrival "$p_name"
   start_unit || start_failed "did not start"
 }
 
@@ -302,6 +303,7 @@ update_running_vm() {
 
 apply_vm() {
   require_free
+  require_current_copy "$p_name"
   if [ -n "${p_guest_public:-}" ]; then require_stack_key "$p_name" "$p_guest_public"; fi
   require_in_time
   restart=no

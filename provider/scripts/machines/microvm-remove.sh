@@ -2,15 +2,7 @@
 # Stops a VM gracefully and removes what microvm-apply.sh created. The guest's /etc share and the
 # images of its volumes stay, because they are data. p_name
 
-remove_links() {
-  enter_vm "$p_name"
-  remove_files ./current ./old ./booted ./toplevel
-  cd "$MICROVMS"
-  rmdir "./$p_name" 2>/dev/null || true
-}
-
-# Removes the record last: it becomes the record of the /etc share. Without a record, the VM is not
-# ours or was removed already.
+# Without a record, the VM is not ours or was removed already.
 remove_vm() {
   require_listed_record "$record" "VM $p_name"
   if [ ! -e "$record" ]; then
@@ -30,16 +22,7 @@ remove_vm() {
       ;;
   esac
   journal "removing $p_name"
-  remove_files "$STATE/autostart/$p_name"
-  stop_for_good
-  if [ -d "$directory" ]; then remove_links; fi
-  remove_files "$GCROOTS/microvm/$p_name" "$GCROOTS/microvm/booted-$p_name" \
-    "$GCROOTS/microvm/old-$p_name"
-  forget_memory_target "$p_name"
-  remove_files "$STATE/hardware/$p_name" "$STATE/guests/$p_name"
-  mkdir -p "$STATE/shares"
-  rm -f "$record.new" # of an interrupted write
-  mv -fT "$record" "$share_record"
+  uninstall_vm
 }
 
 lock 4 host shared

@@ -116,6 +116,7 @@ move_settings() {
 
 # Moves the hold of interrupted work on a volume, which is found under the new key.
 move_holds() {
+  end_arrival "$p_from"
   holds=$STATE/held/$p_from
   [ -d "$holds" ] || return 0
   mkdir -p "$STATE/held/$p_name"

@@ -1,4 +1,4 @@
-# needs: begin memory slots tap open-images
+# needs: begin memory slots tap open-images move-record
 # Shared by the scripts of a VM: its paths, its record, its links, and its rollback.
 # Phases of the record:
 #   ready       nothing is pending
@@ -102,6 +102,27 @@ stop_for_good() {
   esac
   # shellcheck disable=SC2086
   systemctl reset-failed "$unit" $parts 2>/dev/null || true
+}
+
+remove_links() {
+  enter_vm "$p_name"
+  remove_files ./current ./old ./booted ./toplevel
+  cd "$MICROVMS"
+  rmdir "./$p_name" 2>/dev/null || true
+}
+
+# uninstall_vm: keeps only the data. The record goes last: it becomes that of the /etc share.
+uninstall_vm() {
+  remove_files "$STATE/autostart/$p_name"
+  stop_for_good
+  if [ -d "$directory" ]; then remove_links; fi
+  remove_files "$GCROOTS/microvm/$p_name" "$GCROOTS/microvm/booted-$p_name" \
+    "$GCROOTS/microvm/old-$p_name"
+  forget_memory_target "$p_name"
+  remove_files "$STATE/hardware/$p_name" "$STATE/guests/$p_name"
+  mkdir -p "$STATE/shares"
+  rm -f "$record.new" # of an interrupted write
+  mv -fT "$record" "$share_record"
 }
 
 # install_previous: installs the runner that `old` names.

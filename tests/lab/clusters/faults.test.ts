@@ -24,7 +24,9 @@ import { clusterBackups } from "./clusterBackups";
 import { clusterSecrets, foundWatched } from "./clusterSecrets";
 import { clusterTakeover } from "../clusterTakeover";
 import { journalEnd, mutations } from "../journal";
+import { Gate } from "../kill";
 import {
+  MAIN,
   STACK,
   STACK_NAME,
   bootId,
@@ -38,6 +40,7 @@ import {
   previewText,
   program,
   pulumi,
+  start,
   state,
   until,
   up,
@@ -96,35 +99,29 @@ test("the cluster was founded once, and the state has its CA", async () => {
   await expectSame();
 });
 
-test("restart: a worker and the controller restart in turn, and no edit is applied", async () => {
+test("restart: a worker and the controller restart in turn, with no edit and no up", async () => {
   const boots = () => Promise.all(["c1", "w1"].map(bootId));
   const before = await boots();
   await site.set({ ...current, "vms.w1.memory": "272MiB" });
-  const text = await ok(program("restart", "w1", "c1", "--yes"));
-  await site.set(current);
+  const gate = new Gate("hv1");
+  await gate.install();
+  await gate.stopAt(1, "restarting w1");
+  const restart = start(["exec", process.execPath, MAIN, STACK, "restart", "w1", "c1", "--yes"]);
+  try {
+    expect(await gate.reached(restart)).toBe(true);
+    await site.set(current);
+    expect(await failingUp()).toContain("is locked by restart w1 c1");
+    expect(await kubectl("c1", "get node w1")).toContain("SchedulingDisabled");
+  } finally {
+    await gate.remove();
+  }
+  const text = await ok(restart.ended);
   expect(text).toContain("is drained, and restarts");
   expect(text).toMatch(/c1 runs again[^]*w1 runs again/);
   expect((await boots()).filter((boot) => before.includes(boot))).toEqual([]);
   expect(await kubectl("c1", "get nodes -o jsonpath='{.items[*].spec.unschedulable}'")).toBe("");
   const report: unknown = JSON.parse((await program("preview", "--json")).stdout);
   expect(report).toMatchObject({ changes: [], drift: [] });
-});
-
-test("up takes no member down while a restart has the lock", async () => {
-  const before = await bootId("w1");
-  // The restart above has left the file of its lock.
-  const lock = "/run/pulumi-microvm/locks/restart-*";
-  await on("hv1", `systemd-run --unit=restarting -E PATH="$PATH" flock ${lock} sleep infinity`);
-  try {
-    await until("the lock is held", 60, () => on("hv1", `! flock -n -s ${lock} true`));
-    await site.set({ ...current, "vms.w1.restart": "1" });
-    expect(await failingUp()).toContain("w1 is not changed: a restart of this stack is running");
-    expect(await bootId("w1")).toBe(before);
-  } finally {
-    await on("hv1", "systemctl stop restarting");
-  }
-  await converge(current);
-  await expectSame();
 });
 
 describe("its secrets", () => clusterSecrets(site));
@@ -316,3 +313,22 @@ soakDescribe("a cluster that other tools have built", () => {
 
 const LAST = SOAK ? { controllers: 3, workers: 2 } : SHAPE;
 describe("backups of the cluster that was taken over", () => clusterBackups(site, LAST));
+
+test("one up moves a controller and a worker, which stay the same members", async () => {
+  const moved = ["c1", "w1"];
+  const own = "cat /var/written /etc/ssh/ssh_host_ed25519_key.pub /sys/class/net/host0/address";
+  const identities = async () => [
+    ...(await Promise.all(moved.map((vm) => on(vm, own)))),
+    await kubectl("c1", "get node w1 -o jsonpath={.metadata.uid}"),
+  ];
+  for (const vm of moved) await on(vm, "echo precious >/var/written");
+  const before = await identities();
+  const arrived = { ...clusterSite(LAST), ...each(moved, "hypervisor", "hv2") };
+  await site.set({ ...arrived, ...each(moved, "movedFrom", "hv1") });
+  const text = await ok(pulumi("up", "--yes", STACK));
+  expect(text).toMatch(/w1: moves from hv1 to hv2: it is down while \d+MiB are .*drained first/);
+  expect(await identities()).toEqual(before);
+  expect(await on("hv2", "systemctl is-active microvm@c1 microvm@w1")).toBe("active\nactive");
+  await site.set(arrived);
+  await expectNoChanges();
+});

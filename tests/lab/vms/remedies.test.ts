@@ -5,7 +5,7 @@
 import { blocks, read } from "../../documents";
 import { followProcedure, followRemedy } from "../../remedies/follow";
 import { soakDescribe } from "../../selection";
-import { STACK, STACK_NAME, answers, bootId, destroy, lab, ok, on, program, pulumi } from "../lab";
+import { STACK, STACK_NAME, answers, bootId, destroy, ok, on, program, pulumi } from "../lab";
 import { operatorOf } from "../operator";
 import type { Changes } from "../operator";
 import { SiteCopy } from "../site";
@@ -81,19 +81,16 @@ soakDescribe("a site of two VMs", () => {
     await expectData("a");
   });
 
-  test("a volume is copied to another hypervisor, and the first one is retired", async () => {
-    const copy = async (): Promise<void> => {
-      const archive = await on("hv2", "tar -C /var/lib/microvms/a -cSzf - var.img | base64");
-      await ok(lab(["ssh", "hv1", "base64 -d | tar -C /var/lib/microvms/a -xzf -"], archive));
-    };
-    await followProcedure(operator, [
-      only({ b }),
-      only({ a: vm("hv1", 41, STOPPED), b }),
-      copy,
-      only(moved),
-      () => ok(program("purge", "a.var", "--host", "hv2", "--confirm", "a.var")),
-      only(moved, { "hypervisors.hv2": undefined }),
-    ]);
+  test("a VM moves to another hypervisor, and the first one is retired", async () => {
+    await followRemedy(operator, {
+      refused: only(moved),
+      says: ["also set movedFrom"],
+      steps: [
+        only({ a: vm("hv1", 41, { movedFrom: "hv2" }), b }),
+        () => ok(program("purge", "--erase", "a", "--host", "hv2", "--confirm", "a")),
+        only(moved, { "hypervisors.hv2": undefined }),
+      ],
+    });
     await expectData("a");
     const left = "find /var/lib/*microvm* -path '*/a/*.img' -o -name host.json";
     expect(await on("hv2", left)).toBe("");

@@ -1,0 +1,91 @@
+/** Until a VM has moved, its resources work on the host that has it. */
+import { ProviderError } from "../../../base/errors";
+import type { RevealedMap } from "../../../base/wire";
+import { locateVm, moveRecordPath } from "../../../clients/host/vmPlace";
+import type { VmPlace } from "../../../clients/host/vmPlace";
+import type { Context } from "../../lifecycle/resource";
+import { requireMachineId } from "../shared/fields";
+import { hasSameMachineId } from "../shared/renamed";
+
+/** Where the site wants a VM. */
+export interface VmDestination {
+  name: string;
+  host: string;
+  machineId: string;
+  movedFrom?: string | undefined;
+}
+
+/** The recorded inputs or outputs of a resource, which can name further hosts. */
+type Earlier = { host?: string; movedFrom?: string | undefined } | undefined;
+
+export async function findVmPlace(
+  context: Context,
+  { name, host, machineId, movedFrom }: VmDestination,
+  ...earlier: Earlier[]
+): Promise<VmPlace> {
+  const { pool } = context;
+  requireMachineId(await pool.get(host).read(context), host, machineId);
+  const others = earlier.flatMap((one) => [one?.movedFrom, one?.host]);
+  return locateVm(pool, context, name, host, [movedFrom, ...others]);
+}
+
+export const isOnOtherHost = ({ facts }: VmPlace, wanted: { machineId: string }): boolean =>
+  facts.machineId !== wanted.machineId;
+
+/** Whether a move must be made, finished or undone. */
+export function isMovePending(place: VmPlace, wanted: { machineId: string }): boolean {
+  const isBegun = place.move?.phase === "leaving" || place.move?.phase === "arriving";
+  return place.isFound && (isBegun || isOnOtherHost(place, wanted));
+}
+
+/** The inputs for work on the host that has the VM. */
+export function inputsAtPlace<I extends Omit<VmDestination, "name">>(wanted: I, place: VmPlace): I {
+  if (!isOnOtherHost(place, wanted)) return wanted;
+  return { ...wanted, host: place.host, machineId: place.facts.machineId };
+}
+
+/** The output `movedFrom`. With it, the VM is also found if the site drops that key too early. */
+export const movedFromOutput = (
+  place: VmPlace,
+  wanted: { machineId: string },
+): { movedFrom?: string } => (isOnOtherHost(place, wanted) ? { movedFrom: place.host } : {});
+
+/**
+ * Whether `host` or `machineId` may change: the host has a new name, the VM moves, or that edit is
+ * undone. Only the hosts know whether it is too late for that: `refuseUnstatedMove`. Pure.
+ */
+export function mayChangeHost(property: string, news: RevealedMap, olds: RevealedMap): boolean {
+  if (property === "host" && hasSameMachineId(news, olds)) return true;
+  const moves = news["movedFrom"] !== undefined || olds["movedFrom"] === news["host"];
+  return ["host", "machineId"].includes(property) && news["host"] !== olds["host"] && moves;
+}
+
+/** Throws if the VM would have to move although the site does not say so, or would use old data. */
+export function refuseUnstatedMove({ pool }: Context, wanted: VmDestination, place: VmPlace): void {
+  const { name, host, movedFrom } = wanted;
+  const { move } = place;
+  if (!place.isFound && (move?.phase === "left" || move?.phase === "arriving")) {
+    throw outdatedCopyError(wanted, move.phase === "left", move.peer);
+  }
+  if (!isOnOtherHost(place, wanted) || movedFrom === place.host) return;
+  // With a record, the VM has not started since its move, which may thus be undone.
+  if (move !== undefined && pool.nameOf(move.peer) === host) return;
+  throw new ProviderError(
+    "input",
+    `${name} and its data are on ${place.host}, but the site has it on ${host}`,
+    `To move it, set movedFrom: ${place.host} for it. Otherwise set hypervisor: ${place.host}.`,
+  );
+}
+
+function outdatedCopyError({ name, host }: VmDestination, hasLeft: boolean, peer: string): Error {
+  const erase = `pulumi-microvm purge --erase ${name} --host ${host}`;
+  const keep = `If ${peer} is lost and old data will do, delete ${moveRecordPath(name)} on ${host}.`;
+  return new ProviderError(
+    "data-loss",
+    hasLeft
+      ? `${host} has outdated data of ${name}, from before its move to ${peer}`
+      : `${host} has an unfinished copy of ${name}, from ${peer}`,
+    `For its newest data, set hypervisor: ${peer}. ${hasLeft ? `${keep} ` : ""}` +
+      `For empty volumes, run up without ${name} in the site, and then: ${erase}`,
+  );
+}

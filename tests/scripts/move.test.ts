@@ -1,0 +1,121 @@
+/** The move of a VM, with the real resources and scripts. moveKills.test.ts interrupts it. */
+import * as fs from "node:fs";
+import { StackHosts, hostOrphans, parseProviderConfig } from "../../provider/operations";
+import { FIRST, MOVED, expectNewestData, expectSettled, hosts, hv1, hv2 } from "./movedVm";
+import { killMoveAt, runningOn, siteWith, snapshot, stack, useMovedVm, write } from "./movedVm";
+import { IMAGE } from "./remedies/site";
+
+useMovedVm();
+
+/** The stack as a command sees it. */
+function asCommand() {
+  const prefix = "urn:pulumi:lab::model::";
+  const resources = [...stack.state].map(([key, recorded]) => {
+    const type = `microvm:index:${key.split(" ")[0]}`;
+    return { ...recorded, type, urn: `${prefix}${type}::${key.split(" ")[1]}` };
+  });
+  const state = { config: parseProviderConfig(hosts.config()), resources, prefix };
+  const command = new StackHosts(state, new AbortController().signal);
+  const orphans = async (host: string) => hostOrphans(host, await command.facts(host), state);
+  return { command, orphans };
+}
+
+describe("a VM that has moved", () => {
+  let afterMove: (() => void) | undefined;
+  let oldState: typeof stack.state;
+  beforeEach(async () => {
+    if (afterMove) return afterMove();
+    oldState = new Map(stack.state);
+    await stack.dryRun(MOVED);
+    await stack.up(MOVED);
+    expectNewestData("hv2");
+    expectNewestData("hv1");
+    write("hv2", "newer");
+    afterMove = snapshot("moved");
+  });
+
+  test("has a sparse image, and needs neither the key nor its old image", async () => {
+    expect(fs.statSync(hv2.moved(IMAGE)).blocks * 512).toBeLessThan(1024 * 1024);
+    expect(fs.readdirSync(hv1.path("gcroots/microvm"))).toEqual([]);
+    const { command, orphans } = asCommand();
+    const found = await orphans("hv1");
+    expect(found.map(({ text }) => text)).toEqual([
+      expect.stringContaining("before its move to hv2"),
+    ]);
+    await command.purge(found[0], await command.facts("hv1"));
+    expect(fs.existsSync(hv1.moved(IMAGE))).toBe(false);
+    await expectSettled(siteWith("hv2"), "hv2");
+  });
+
+  test("returns only by another move, even with an older state", async () => {
+    await expect(stack.dryRun(FIRST)).rejects.toThrow("set movedFrom: hv2");
+    stack.restore(oldState);
+    await expect(stack.up(FIRST)).rejects.toThrow("set movedFrom: hv2");
+    await stack.up(siteWith("hv1", "hv2"));
+    await expectSettled(FIRST, "hv1");
+    expect(fs.readdirSync(hv1.path("microvms/kc1"))).toContainEqual(
+      expect.stringMatching(/^var\.img\.trash-/),
+    );
+  });
+
+  test("does not start from its old image after a destroy, unless that is wanted", async () => {
+    await stack.destroy();
+    await expect(stack.up(FIRST)).rejects.toThrow(/outdated data of kc1[^]*held\/kc1\/move on hv1/);
+    fs.rmSync(hv1.path("state/held/kc1/move"));
+    await stack.up(FIRST);
+    expect(runningOn()).toEqual(["hv1"]);
+  });
+});
+
+test("a stopped VM moves, and the undone edit brings it back before its first start", async () => {
+  await stack.up(siteWith("hv2", "hv1", false));
+  expect(runningOn()).toEqual([]);
+  expect(await stack.preview(siteWith("hv2", "hv1", false))).toEqual([]);
+  await stack.up(FIRST);
+  await expectSettled(FIRST, "hv1");
+});
+
+test("a changed stream and a full disk end the attempt, and the next up finishes", async () => {
+  hv2.stub("tee", 'PATH=$REAL_PATH; sed s/precious/precioux/ | tee "$@"');
+  await expect(stack.up(MOVED)).rejects.toThrow(/differs from what hv1 has sent[^]*undo the edit/);
+  fs.rmSync(hv2.path("bin/tee"));
+  hv2.stub("tar", "echo 'tar: No space left on device' >&2; exit 2");
+  await expect(stack.up(MOVED)).rejects.toThrow(/hv2: cannot write .*No space left/);
+  expect(runningOn()).toEqual([]);
+  expect([await asCommand().orphans("hv1"), await asCommand().orphans("hv2")]).toEqual([[], []]);
+  fs.rmSync(hv2.path("bin/tar"));
+  await stack.up(MOVED);
+  await expectSettled(MOVED, "hv2");
+});
+
+test("a late step of a killed run cannot hand over a VM whose move was undone", async () => {
+  const late: (() => Promise<unknown>)[] = [];
+  hosts.onStep = (step, again) => step === "hand-over" && late.push(again);
+  await killMoveAt("hand-over");
+  await stack.up(FIRST);
+  await expect(late[0]()).rejects.toThrow("another run has changed the move");
+  await expectSettled(FIRST, "hv1");
+  expect(fs.readdirSync(hv2.path("microvms"))).toEqual([]);
+});
+
+test("a destroy in the middle keeps the original, and no copy", async () => {
+  await killMoveAt("install");
+  await stack.destroy();
+  expectNewestData("hv1");
+  expect(fs.readdirSync(hv2.path("state/volumes"))).toEqual([]);
+  await expect(stack.up(MOVED)).rejects.toThrow("hv1 has its data, but no such VM");
+});
+
+test("another hypervisor alone is refused, and names the key", () =>
+  expect(stack.dryRun(siteWith("hv2"))).rejects.toThrow("also set movedFrom"));
+
+test.each([
+  ["hv2 is riscv64", () => hv2.stub("uname", "echo riscv64")],
+  ["has room for 1MiB", () => hv2.stub("df", "echo 1 /dev/sda /")],
+  ["own.img on hv1 is no volume", () => hv1.write("microvms/kc1/own.img", "")],
+  ["data of an earlier VM", () => fs.mkdirSync(hv2.path("microvms/kc1/etc"), { recursive: true })],
+  ["as an OSD", () => hv1.stub("blkid", `echo DEVNAME=${IMAGE}; echo TYPE=ceph_bluestore`)],
+])("the preview refuses: %s", async (reason, arrange) => {
+  arrange();
+  await expect(stack.dryRun(MOVED)).rejects.toThrow(reason);
+});
