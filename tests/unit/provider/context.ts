@@ -4,6 +4,7 @@ import { HostPool } from "../../../provider/lifecycle/pool";
 import { silentLog } from "../../../base/log";
 import type { EngineLog } from "../../../base/log";
 import type { Context } from "../../../provider/lifecycle/resource";
+import { ClusterLock } from "../../../provider/rollout/clusterLock";
 import type { ScriptedHost } from "../../grpc/scriptedHost";
 
 /** A pool whose hypervisor `h` is this host. `privateKey`: the key that the host accepts. */
@@ -20,13 +21,16 @@ export function contextOf(urn: string, log: Partial<EngineLog> = {}, maintenance
     hostKey: "ssh-ed25519 AAAA",
     maintenance,
   };
+  const pool = new HostPool(localConfigSchema.parse({ hosts: { h }, agent: false }));
+  const granting = () => ({ ask: () => Promise.resolve(["taken\tboot"]) });
+  const clusterLock = new ClusterLock({ names: () => ["h"], get: granting, forRenewal: granting });
   return {
     urn,
     deadline: Date.now() + 60_000,
     workSeconds: 30,
     signal: new AbortController().signal,
     status: () => undefined,
-    pool: new HostPool(localConfigSchema.parse({ hosts: { h }, agent: false })),
+    pool: Object.assign(pool, { clusterLock }),
     log: { ...silentLog, ...log },
   };
 }

@@ -7,7 +7,7 @@ export const path = (name: string): string => `/nix/store/${"0".repeat(32)}-${na
 export const siteVm = (more: Partial<VmSpec> = {}): VmSpec =>
   inputs.parse({
     host: "hv1",
-    machineId: "0".repeat(32),
+    machineId: "0123456789abcdef".repeat(2),
     name: "kw1",
     runner: path("runner-b"),
     toplevel: path("system-b"),
