@@ -15,6 +15,8 @@ import type { VmInputSources } from "./vmInputs";
 
 export interface MicroVmArgs extends VmInputSources {
   host: HypervisorHost;
+  /** The hypervisor in `movedFrom`. Its switch must not cut the copy. */
+  formerHost?: HypervisorHost | undefined;
   /** Name of the site's cluster. */
   cluster?: string | undefined;
   /** The guest's private SSH host key, in OpenSSH format. Default: the host creates one. */
@@ -60,8 +62,7 @@ export class MicroVm extends pulumi.ComponentResource {
     const type = `${COMPONENT_PREFIX}MicroVm`;
     super(type, name, {}, pulumi.mergeOptions(opts, aliases));
     this.closure = this.makeClosure();
-    if (args.vm.renamedFrom === undefined)
-      this.volumes = this.makeVolumes(args.host.ready.then((host) => [host]));
+    if (args.vm.renamedFrom === undefined) this.volumes = this.makeVolumes(this.hostsReady());
   }
 
   /** The VM, for `dependsOn`. Throws before `register`. Rejects if the VM has failed. */
@@ -93,6 +94,11 @@ export class MicroVm extends pulumi.ComponentResource {
     });
     this.registerOutputs({ output });
     return output;
+  }
+
+  private hostsReady(): Dependencies {
+    const { host, formerHost } = this.args;
+    return Promise.all(formerHost ? [host.ready, formerHost.ready] : [host.ready]);
   }
 
   private makeVolumes(dependsOn: Dependencies): Volume[] {
@@ -148,7 +154,7 @@ export class MicroVm extends pulumi.ComponentResource {
       },
       {
         parent: this,
-        dependsOn: host.ready,
+        dependsOn: this.hostsReady(),
         ...timeoutOptions(hypervisor.buildTimeoutSeconds, "create", "update"),
         ...renameAliases(vm.renamedFrom),
       },

@@ -168,11 +168,16 @@ function registerHosts(
       options,
     );
     hosts.set(hypervisor.name, host);
-    for (const vm of vms) {
+  }
+  for (const hypervisor of model.hypervisors) {
+    const host = hosts.get(hypervisor.name);
+    if (host === undefined) continue;
+    for (const vm of model.vms.filter((one) => one.hypervisor === hypervisor.name)) {
+      const formerHost = hosts.get(vm.movedFrom ?? "");
       const machine = requireSystem(built.machines, vm.name);
       const args = { vm, hypervisor, host, machine, cluster, operatorKeys: model.operatorKeys };
       const guestKey = Object.hasOwn(guestKeys, vm.name) ? guestKeys[vm.name] : undefined;
-      machines.set(vm.name, new MicroVm(vm.name, { ...args, guestKey }, options));
+      machines.set(vm.name, new MicroVm(vm.name, { ...args, formerHost, guestKey }, options));
     }
   }
   return { hosts, machines };

@@ -29,6 +29,7 @@ import { freeHostCapacity } from "./resources/hypervisor/demand";
 import type { FreeHostCapacity } from "./resources/hypervisor/demand";
 import { eraseHostData, findStackData, findVmDataOnHost } from "./resources/hypervisor/erasure";
 import type { DestroyRequest, HostData } from "./resources/hypervisor/erasure";
+import { withoutMovedVms } from "./resources/hypervisor/movedOrphans";
 import { orphanConfirmation, hostOrphans } from "./resources/hypervisor/orphans";
 import { orphanAsVm, orphanAsVolume } from "./resources/hypervisor/orphans";
 import type { Orphan, Stack, StackResource } from "./resources/hypervisor/orphans";
@@ -402,7 +403,10 @@ export class StackHosts {
       const facts = await this.facts(host);
       const wanted = hypervisorInputs.safeParse(this.hypervisorOf(host)?.inputs).data;
       const room = wanted && freeHostCapacity(facts, wanted, this.state.prefix);
-      return { host, reason: "", remedy: "", orphans: hostOrphans(host, facts, this.state), room };
+      const unknown = hostOrphans(host, facts, this.state);
+      const { prefix, resources } = this.state;
+      const orphans = await withoutMovedVms(this.context(prefix), unknown, resources);
+      return { host, reason: "", remedy: "", orphans, room };
     } catch (error) {
       const isOurs = error instanceof ProviderError;
       const [reason, remedy] = isOurs ? [error.what, error.remedy ?? ""] : [errorText(error), ""];

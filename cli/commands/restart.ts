@@ -34,6 +34,7 @@ export async function restartCommand(
     const context = contextOf(state.prefix);
     const { clusterLock, config } = stackHosts.pool;
     const hasMembers = names.some((name) => config.cluster?.members[name] !== undefined);
+    if (!hasMembers) refuseDuringUp(flags.stack, state);
     const underLock = (work: (locked: Context) => Promise<void>): Promise<void> =>
       hasMembers
         ? clusterLock.hold(context, work, `restart ${names.join(" ")}`).catch(asBlocked)
@@ -69,6 +70,16 @@ function requireRecordedVms(names: readonly string[], stack: string, state: Stac
       known.length === 0 ? "It has none yet. Run: pulumi-microvm up" : `Its VMs: ${list(known)}`;
     failUsage(`the stack ${stack} has no VM ${list(unknown)}`, remedy);
   }
+}
+
+/** The lock of a cluster does not cover other VMs. */
+function refuseDuringUp(stack: string, { isBeingUpdated }: StackState): void {
+  if (isBeingUpdated !== true) return;
+  throw new CliError(
+    `an up of ${stack} is running, or was interrupted; nothing was changed`,
+    EXIT.blocked,
+    "Wait until it has ended. After an interruption, first run: pulumi-microvm up",
+  );
 }
 
 /** Contexts whose progress and warnings go to the terminal, with the name of the VM. */

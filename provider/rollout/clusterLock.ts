@@ -8,7 +8,7 @@
  * `restart` sleeps for a minute, `up` gets the lock, and `restart` stops at its next renewal.
  */
 import { setMaxListeners } from "node:events";
-import { PartialFailure, ProviderError, asError } from "../../base/errors";
+import { PartialFailure, ProviderError, asError, isLoginRejected } from "../../base/errors";
 import { sha256 } from "../../base/hash";
 import { SharedTask } from "../../base/shared";
 import { parseUrn, urnStackPrefix } from "../../base/urn";
@@ -28,7 +28,7 @@ const RELEASE_MS = 3_000;
 export interface LockHosts {
   names(): string[];
   get(host: string): Pick<HostClient, "ask">;
-  /** Another connection, because a host may allow only one session on each. */
+  /** Another connection, if a renewal hangs: a host may allow only one session on each. */
   forRenewal(host: string): Pick<HostClient, "ask">;
 }
 
@@ -135,12 +135,18 @@ class Lease {
   }
 
   private startRenewals(): void {
-    const busy = new Set<string>();
+    const pending = new Map<string, number>();
+    const rejecting = new Set<string>();
     const renew = async (host: string): Promise<void> => {
-      if (busy.has(host)) return;
-      busy.add(host);
-      await this.ask(host, this.hosts.forRenewal(host)).catch(() => undefined);
-      busy.delete(host);
+      const earlier = pending.get(host) ?? 0;
+      if (earlier > 1 || rejecting.has(host)) return;
+      pending.set(host, earlier + 1);
+      const client = earlier === 0 ? this.hosts.get(host) : this.hosts.forRenewal(host);
+      await this.ask(host, client).catch((error: unknown) => {
+        // Repeated logins could get this machine banned.
+        if (earlier === 0 && isLoginRejected(error)) rejecting.add(host);
+      });
+      pending.set(host, (pending.get(host) ?? 1) - 1);
     };
     this.renewals = setInterval(() => void Promise.all(this.hosts.names().map(renew)), RENEWAL_MS);
     this.renewals.unref();

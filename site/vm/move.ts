@@ -22,6 +22,12 @@ function findObstacle(hosts: Cursor, vm: VmDraft, source: string): Obstacle | un
     return { what: `the site has no hypervisor ${source}`, remedy: `${leaves}, and keep it there` };
   }
   if (source === vm.hypervisor.value) return { what: "is the present hypervisor", remedy: leaves };
+  if (hosts.at(vm.hypervisor.value ?? "").at("forget").value === true) {
+    return {
+      what: `its new hypervisor has forget: true, which would remove the VM from ${source} too`,
+      remedy: `undo the move: set hypervisor: ${source} without movedFrom`,
+    };
+  }
   if (vm.import.value === true || vm.renamedFrom.value !== undefined) {
     return {
       what: "a VM cannot move while it has import or renamedFrom",

@@ -1,9 +1,12 @@
 /** The move of a VM, with the real resources and scripts. moveKills.test.ts interrupts it. */
 import * as fs from "node:fs";
-import { StackHosts, hostOrphans, parseProviderConfig } from "../../provider/operations";
+import { StackHosts, parseProviderConfig } from "../../provider/operations";
+import { findDiskShortages } from "../../provider/resources/hypervisor/capacity";
 import { FIRST, MOVED, expectNewestData, expectSettled, hosts, hv1, hv2 } from "./movedVm";
 import { killMoveAt, runningOn, siteWith, snapshot, stack, useMovedVm, write } from "./movedVm";
 import { IMAGE } from "./remedies/site";
+
+const RETAINED = JSON.stringify({ version: 1, urn: "", digest: "", phase: "retained" });
 
 useMovedVm();
 
@@ -16,7 +19,8 @@ function asCommand() {
   });
   const state = { config: parseProviderConfig(hosts.config()), resources, prefix };
   const command = new StackHosts(state, new AbortController().signal);
-  const orphans = async (host: string) => hostOrphans(host, await command.facts(host), state);
+  const orphans = async (host: string) =>
+    (await command.observe()).hosts.flatMap((one) => (one.host === host ? one.orphans : []));
   return { command, orphans };
 }
 
@@ -50,6 +54,7 @@ describe("a VM that has moved", () => {
   test("returns only by another move, even with an older state", async () => {
     await expect(stack.dryRun(FIRST)).rejects.toThrow("set movedFrom: hv2");
     stack.restore(oldState);
+    expect(await asCommand().orphans("hv2")).toEqual([]);
     await expect(stack.up(FIRST)).rejects.toThrow("set movedFrom: hv2");
     await stack.up(siteWith("hv1", "hv2"));
     await expectSettled(FIRST, "hv1");
@@ -106,6 +111,36 @@ test("a destroy in the middle keeps the original, and no copy", async () => {
   await expect(stack.up(MOVED)).rejects.toThrow("hv1 has its data, but no such VM");
 });
 
+describe("a source that dies", () => {
+  const without = Object.fromEntries(Object.entries(MOVED).slice(1));
+
+  test("before the copy gives the VM no empty volumes", async () => {
+    await killMoveAt("hold");
+    hosts.forgetsHv1 = true;
+    await expect(stack.up(without)).rejects.toThrow("kc1 cannot move: hv1 has forget: true");
+    expect(fs.existsSync(hv2.moved(IMAGE))).toBe(false);
+  });
+
+  test("after the copy leaves data that can be used", async () => {
+    await killMoveAt("hand-over");
+    hosts.forgetsHv1 = true;
+    await expect(stack.up(without)).rejects.toThrow(/a complete copy[^]*held\/kc1\/move on hv2/);
+    fs.rmSync(hv2.path("state/held/kc1/move"));
+    await stack.up(without);
+    await expectSettled(without, "hv2");
+  });
+});
+
+test("the check of the disk counts what an interrupted copy has taken", async () => {
+  fs.writeFileSync(hv1.moved(IMAGE), fs.readFileSync(hv1.moved(IMAGE)).fill(1, 4096));
+  await killMoveAt("install");
+  hv2.stub("df", "echo 512 /dev/sda /");
+  const own = [{ name: "kc1", volumes: [{ image: IMAGE, sizeMiB: 2 }] }];
+  expect(findDiskShortages(await asCommand().command.facts("hv2"), { own, others: [] })).toEqual(
+    [],
+  );
+});
+
 test("another hypervisor alone is refused, and names the key", () =>
   expect(stack.dryRun(siteWith("hv2"))).rejects.toThrow("also set movedFrom"));
 
@@ -114,6 +149,7 @@ test.each([
   ["has room for 1MiB", () => hv2.stub("df", "echo 1 /dev/sda /")],
   ["own.img on hv1 is no volume", () => hv1.write("microvms/kc1/own.img", "")],
   ["data of an earlier VM", () => fs.mkdirSync(hv2.path("microvms/kc1/etc"), { recursive: true })],
+  ["retained volume kc1.old", () => hv1.write("state/volumes/kc1.old.json", `${RETAINED}\n`)],
   ["as an OSD", () => hv1.stub("blkid", `echo DEVNAME=${IMAGE}; echo TYPE=ceph_bluestore`)],
 ])("the preview refuses: %s", async (reason, arrange) => {
   arrange();

@@ -89,6 +89,7 @@ export function snapshot(name: string): () => void {
     hosts.each((box) => box.restore(name));
     hosts.off.clear();
     hosts.kill = undefined;
+    hosts.forgetsHv1 = false;
     stack.restore(state);
     newest = data;
   };

@@ -16,6 +16,7 @@ export type HostName = keyof typeof MACHINE_IDS;
 export class TwoHosts {
   readonly boxes = { hv1: new Sandbox(), hv2: new Sandbox() };
   readonly off = new Set<string>();
+  forgetsHv1 = false;
   /** Before this command of this step, the script dies, and both hosts go off. */
   kill: { step: string; command: number } | undefined;
   /** Step -> the number of its commands in its last run. */
@@ -37,9 +38,9 @@ export class TwoHosts {
     });
   }
 
-  config(more: Record<string, object> = {}) {
+  config() {
     const endpoint = { address: "127.0.0.1", user: "root", hostKey: HOST_KEY };
-    const hosts = { hv1: { ...endpoint, ...more["hv1"] }, hv2: { ...endpoint, ...more["hv2"] } };
+    const hosts = { hv1: { ...endpoint, forget: this.forgetsHv1 }, hv2: endpoint };
     return { hosts: JSON.stringify(hosts), agent: "false" };
   }
 

@@ -120,7 +120,7 @@ function diskShortage(facts: HostFacts, demand: Demand, place: FileSystemFact): 
   const shares = sharesOf(demand, (vm) => sum(here(vm).map(({ sizeMiB }) => sizeMiB)));
   const vms = [...demand.own, ...demand.others.flatMap((other) => other.vms)];
   // Images are sparse: their allocated space is part of their size, and is not free any more.
-  const allocated = new Set(vms.flatMap(here).map(({ image }) => image));
+  const allocated = new Set(vms.flatMap(here).flatMap(({ image }) => [image, staged(image)]));
   const bytes = sum([...allocated].map((image) => facts.images.get(image)?.allocatedBytes ?? 0));
   const has = Math.floor(place.freeKiB / 1024 + bytes / BYTES_PER_MIB);
   if (!isShort(shares, has)) return undefined;
@@ -129,6 +129,10 @@ function diskShortage(facts: HostFacts, demand: Demand, place: FileSystemFact): 
     `${breakdown(shares)}, which has room for ${has} MiB`
   );
 }
+
+/** Where a move has the unfinished copy of an image. */
+const staged = (image: string): string =>
+  `${image}.pulumi-microvm-new${image.slice(image.lastIndexOf("/"))}`;
 
 /** A file system can be mounted at several places. Its device identifies it if that is a path. */
 function keyOf({ device, mountPoint }: FileSystemFact): string {

@@ -120,8 +120,9 @@ async function observe(run: Run): Promise<K0sState> {
 }
 
 async function change({ context, wanted, recorded, before }: Run): Promise<void> {
-  // A move that is undone has left the zone of the other host in the guest.
-  await recordLabelsInGuest(context, wanted, recorded?.pending === "move" ? undefined : before);
+  // The guest can have the zone of another host: after an undone move, or one while it was stopped.
+  const isUnsure = recorded?.pending === "move" || before?.vm?.running === false;
+  await recordLabelsInGuest(context, wanted, isUnsure ? undefined : before);
   await changeMember(context, wanted, before);
 }
 

@@ -6,7 +6,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { declaration } from "../../../contract/resources/k0sNode";
 import { VM_INPUTS_WITHOUT_DIFF } from "../../../contract/resources/vm";
-import { isController } from "../../../contract/names";
+import { ZONE_LABEL, isController } from "../../../contract/names";
 import { remedyForChange } from "../../../contract/changes/kinds";
 import { translating } from "../../../clients/kube/failure";
 import type { K0sState } from "../../../clients/k0s/observed";
@@ -160,7 +160,9 @@ export const k0sNodeResource: ResourceDefinition<Inputs, State> = {
     await refuseMemberChange(context, wanted, before);
     if (isApiStopped(context)) {
       // The start would not know which labels and taints to remove.
-      const marks = ({ labels, taints }: Inputs) => [labels, taints];
+      // It does replace the zone of a member that has moved.
+      const zone = before?.host === wanted.host ? {} : { [ZONE_LABEL]: "" };
+      const marks = ({ labels, taints }: Inputs): unknown[] => [{ ...labels, ...zone }, taints];
       if (before === undefined || isDeepStrictEqual(marks(before), marks(wanted))) return;
       throw apiStoppedError(context, `the labels and taints of ${wanted.name}`);
     }

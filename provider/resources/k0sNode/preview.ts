@@ -35,7 +35,7 @@ export async function refuseMemberChange(
   const found = await findVm(context, node);
   if (!hasChange(found)) return;
   if (found.movesFrom && isOnOtherHost(found.movesFrom, node)) {
-    refuseUnstatedMove(context, node, found.movesFrom);
+    await refuseUnstatedMove(context, node, found.movesFrom);
     if (found.state.running && !isApiStopped(context)) await refuseMoveOfOsd(context, node);
   }
   await refuseOperatorKeyLoss(context, found.wanted, found.state, before?.vm?.operatorKeys);

@@ -7,6 +7,7 @@ import type { Context, ResourceDefinition } from "../../lifecycle/resource";
 import { explainVmMove } from "../move/explain";
 import { findVmPlace, inputsAtPlace, isMovePending, movedFromOutput } from "../move/place";
 import { isOnOtherHost, refuseUnstatedMove } from "../move/place";
+import { refuseRepeatedMove } from "../move/refusals";
 import { endBegunMove, moveVm } from "../move/steps";
 import { MOVING_STATUS, microVmState } from "../vm/state";
 import type { State, VmSpec } from "../vm/state";
@@ -60,10 +61,11 @@ export function withVmMove(vm: Definition): Definition {
 
     async refuse(context, wanted, observed, ...earlier) {
       const place = await findVmPlace(context, wanted, observed);
-      refuseUnstatedMove(context, wanted, place);
+      await refuseUnstatedMove(context, wanted, place);
       if (isOnOtherHost(place, wanted)) {
         refuseMoveWithoutRole(wanted, observed);
         const target = context.pool.get(wanted.host);
+        refuseRepeatedMove(wanted, place, await target.read(context));
         if (wanted.address !== "") await requireSshForwarding(target, context, wanted);
       }
       await vm.refuse?.(context, atPlace(wanted, place), observed, ...earlier);

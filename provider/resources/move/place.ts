@@ -2,10 +2,11 @@
 import { ProviderError } from "../../../base/errors";
 import type { RevealedMap } from "../../../base/wire";
 import { locateVm, moveRecordPath } from "../../../clients/host/vmPlace";
-import type { VmPlace } from "../../../clients/host/vmPlace";
+import type { VmMoveRecord, VmPlace } from "../../../clients/host/vmPlace";
 import type { Context } from "../../lifecycle/resource";
 import { requireMachineId } from "../shared/fields";
 import { hasSameMachineId } from "../shared/renamed";
+import { refuseEmptyStart } from "./refusals";
 
 /** Where the site wants a VM. */
 export interface VmDestination {
@@ -61,15 +62,20 @@ export function mayChangeHost(property: string, news: RevealedMap, olds: Reveale
 }
 
 /** Throws if the VM would have to move although the site does not say so, or would use old data. */
-export function refuseUnstatedMove({ pool }: Context, wanted: VmDestination, place: VmPlace): void {
+export async function refuseUnstatedMove(
+  context: Context,
+  wanted: VmDestination,
+  place: VmPlace,
+): Promise<void> {
   const { name, host, movedFrom } = wanted;
   const { move } = place;
   if (!place.isFound && (move?.phase === "left" || move?.phase === "arriving")) {
-    throw outdatedCopyError(wanted, move.phase === "left", move.peer);
+    throw outdatedCopyError(name, place, move);
   }
+  if (!place.isFound && movedFrom) await refuseEmptyStart(context, name, movedFrom, place.facts);
   if (!isOnOtherHost(place, wanted) || movedFrom === place.host) return;
   // With a record, the VM has not started since its move, which may thus be undone.
-  if (move !== undefined && pool.nameOf(move.peer) === host) return;
+  if (move !== undefined && context.pool.nameOf(move.peer) === host) return;
   throw new ProviderError(
     "input",
     `${name} and its data are on ${place.host}, but the site has it on ${host}`,
@@ -77,15 +83,24 @@ export function refuseUnstatedMove({ pool }: Context, wanted: VmDestination, pla
   );
 }
 
-function outdatedCopyError({ name, host }: VmDestination, hasLeft: boolean, peer: string): Error {
-  const erase = `pulumi-microvm purge --erase ${name} --host ${host}`;
-  const keep = `If ${peer} is lost and old data will do, delete ${moveRecordPath(name)} on ${host}.`;
-  return new ProviderError(
-    "data-loss",
-    hasLeft
-      ? `${host} has outdated data of ${name}, from before its move to ${peer}`
-      : `${host} has an unfinished copy of ${name}, from ${peer}`,
-    `For its newest data, set hypervisor: ${peer}. ${hasLeft ? `${keep} ` : ""}` +
-      `For empty volumes, run up without ${name} in the site, and then: ${erase}`,
-  );
+function outdatedCopyError(
+  name: string,
+  { host, facts }: VmPlace,
+  { phase, peer }: VmMoveRecord,
+): Error {
+  const newest = `For its newest data, set hypervisor: ${peer}.`;
+  const use = `If ${peer} is lost and this data will do, delete ${moveRecordPath(name)} on ${host}.`;
+  const erase =
+    `For empty volumes, run up without ${name} in the site, and then: ` +
+    `pulumi-microvm purge --erase ${name} --host ${host}`;
+  const error = (what: string, ...remedies: string[]): Error =>
+    new ProviderError("data-loss", `${host} has ${what}`, [newest, ...remedies].join(" "));
+  if (phase === "left") {
+    return error(`outdated data of ${name}, from before its move to ${peer}`, use, erase);
+  }
+  // The /etc share, which has the key, gets its name last.
+  if (facts.vms.get(name)?.hostKey === undefined) {
+    return error(`an unfinished copy of ${name}, from ${peer}`, erase);
+  }
+  return error(`a complete copy of ${name}, but ${peer} does not confirm that it is current`, use);
 }

@@ -7,6 +7,7 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { hasVmInService, locateVm, vmMoveRecord } from "../../../clients/host/vmPlace";
 import type { VmPlace } from "../../../clients/host/vmPlace";
 import { sum } from "../../../contract/collections";
+import { cidrHas } from "../../../contract/ip";
 import { DOCS } from "../../../contract/manual";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import type { Inputs } from "../../../contract/resources/hypervisor";
@@ -50,14 +51,13 @@ export async function refuseMovesToHost(
     if (from === undefined) continue;
     const source = await locateVm(context.pool, context, name, host, [from]);
     if (!source.isFound) {
-      await refuseEmptyStart(context, name, from, facts);
+      if (source.move === undefined) await refuseEmptyStart(context, name, from, facts);
     } else if (source.host !== host) {
       refuseChangedVm(vm, source);
       refuseBoundVm(name, source);
+      refuseOtherLan(vm, source, host, facts);
       await refuseUnfitTarget(context, vm, source, host);
-      // An earlier attempt has taken space, which the next one frees first.
-      const isBegun = vmMoveRecord(facts, name)?.phase === "arriving";
-      if (!isBegun) volumes.push(...volumesToMove(source.facts, name));
+      volumes.push(...volumesNeedingRoom(name, source, facts));
     } else if (before?.wants.some((one) => one.name === name) !== true) {
       await refuseNamesake(context, name, from, host);
     }
@@ -65,8 +65,37 @@ export async function refuseMovesToHost(
   refuseWithoutRoom(host, facts, volumes);
 }
 
+/** For a run in which the hypervisor knows of no new move: a retry, or an undone edit. */
+export function refuseRepeatedMove(
+  { name, host }: { name: string; host: string },
+  source: VmPlace,
+  target: HostFacts,
+): void {
+  refuseBoundVm(name, source);
+  refuseWithoutRoom(host, target, volumesNeedingRoom(name, source, target));
+}
+
+/** An earlier attempt has taken space, which the next one frees first. */
+const volumesNeedingRoom = (vm: string, source: VmPlace, target: HostFacts): MovedVolume[] =>
+  vmMoveRecord(target, vm)?.phase === "arriving" ? [] : volumesToMove(source.facts, vm);
+
+/** The site does not show the network of a host with DHCP. */
+function refuseOtherLan(
+  { name, ip, card }: VmWants,
+  source: VmPlace,
+  host: string,
+  target: HostFacts,
+): void {
+  if (ip === "" || card?.network !== undefined) return;
+  const hasLan = ({ networks }: HostFacts): boolean | undefined =>
+    networks?.addresses.some(({ cidr }) => cidrHas(cidr, ip));
+  if (hasLan(source.facts) !== true || hasLan(target) !== false) return;
+  const why = `${host} has no address in the network of ${ip}`;
+  throw refusal(name, why, inTwoSteps(`connect ${host} to that network`));
+}
+
 /** No host runs the VM. It must not start with empty volumes while its data is on the source. */
-async function refuseEmptyStart(
+export async function refuseEmptyStart(
   context: Context,
   vm: string,
   from: string,
@@ -124,7 +153,13 @@ function refuseBoundVm(vm: string, { host, facts }: VmPlace): void {
     const remedy = `Remove microvm.vms.${vm} from the configuration of ${host}, and activate it.`;
     throw refusal(vm, `${host} installs it again at each boot`, remedy);
   }
-  for (const { key, image } of volumesToMove(facts, vm)) {
+  for (const { key, image, phase } of recordedVmVolumes(facts, vm)) {
+    if (phase === "retained") {
+      const remedy =
+        `${inTwoSteps("add that volume again")} ` +
+        `If nobody needs its data, run: pulumi-microvm purge ${key}`;
+      throw refusal(vm, `its retained volume ${key} would stay on ${host}`, remedy);
+    }
     const type = facts.images.get(image)?.content?.fsType ?? "";
     const mayBeOsd = type !== "" && RAW_TYPES.includes(type) && record.member !== undefined;
     if (mayBeOsd || type === "ceph_bluestore") {

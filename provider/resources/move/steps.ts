@@ -14,7 +14,7 @@
  * deletes the copy. After it, the only way back is another move.
  */
 import { randomUUID } from "node:crypto";
-import { ProviderError, errorText, isUnanswered } from "../../../base/errors";
+import { ProviderError, errorText, isUnanswered, isWaitTimeout } from "../../../base/errors";
 import { makeOwnershipRecord } from "../../../base/ownership";
 import { Wait, within } from "../../../base/wait";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
@@ -63,8 +63,7 @@ export async function moveVm(
   if (!isOnOtherHost(source, wanted)) return source.facts;
   const work = async (): Promise<HostFacts> => {
     refuseUnfinishedVolumes(source, name);
-    await requireAllowed?.();
-    return transfer(context, wanted, source).catch((error: unknown) => {
+    return transfer(context, wanted, source, requireAllowed).catch((error: unknown) => {
       throw withWaysOut(error, name, source.host);
     });
   };
@@ -72,7 +71,12 @@ export async function moveVm(
   return pool.moves.run(wait, work, { name, onQueue: status });
 }
 
-async function transfer(context: Context, wanted: MovedVm, found: VmPlace): Promise<HostFacts> {
+async function transfer(
+  context: Context,
+  wanted: MovedVm,
+  found: VmPlace,
+  requireAllowed: (() => Promise<void>) | undefined,
+): Promise<HostFacts> {
   const { name, host, runner } = wanted;
   const id = randomUUID();
   const from = { host: found.host, machineId: found.facts.machineId };
@@ -90,7 +94,13 @@ async function transfer(context: Context, wanted: MovedVm, found: VmPlace): Prom
   const arriving: VmMoveRecord = { id, peer: source.host, phase: "arriving" };
   const target = await step(await readPlace(context, host, name), "prepare", arriving, cargo);
 
-  await runVmStopScript(context, { ...from, name }, "microvm-stop");
+  try {
+    await runVmStopScript(context, { ...from, name }, "microvm-stop", {}, requireAllowed);
+  } catch (error) {
+    // The VM still runs, and the cluster may refuse the next attempt.
+    if (isWaitTimeout(error)) await endBegunMove(context, name, source);
+    throw error;
+  }
   const paths = [`${VMS_DIRECTORY}/${name}/etc`, ...volumes.map(({ image }) => image)];
   const expectedBytes = bytesToMove(source, name, survey);
   await copyVmFiles(context, { name, id, from, to: wanted, paths, expectedBytes });

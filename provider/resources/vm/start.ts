@@ -89,17 +89,22 @@ export function slotParameters(
   };
 }
 
-/** Runs a script that stops a VM, within the host's limit of parallel operations on VMs. */
+/**
+ * Runs a script that stops a VM, within the host's limit of parallel operations on VMs.
+ * `requireAllowed`: as in `activate`.
+ */
 export async function runVmStopScript(
   context: Context,
   { host, machineId, name }: Pick<VmSpec, "host" | "machineId" | "name">,
   script: "microvm-stop" | "microvm-remove",
   more: Record<string, string> = {},
+  requireAllowed?: () => Promise<void>,
 ): Promise<void> {
   const parameters = { name, ...more, ...slotParameters(context, { host }) };
   const operation = { script, machineId, parameters, seconds: VM_STOP_SECONDS };
+  const once = (): Promise<HostFacts> => context.pool.get(host).operate(context, operation);
   await withLimit(context, context.pool.limitsOf(host).vms, host, name, () =>
-    retryWhileLate(context, () => context.pool.get(host).operate(context, operation)),
+    requireAllowed === undefined ? retryWhileLate(context, once) : requireAllowed().then(once),
   );
 }
 

@@ -27,7 +27,7 @@ export function onHostOfVm(volume: Definition): Definition {
     },
     async refuse(context, wanted, observed, ...earlier) {
       const place = await findVmPlace(context, destination(wanted), observed);
-      refuseUnstatedMove(context, destination(wanted), place);
+      await refuseUnstatedMove(context, destination(wanted), place);
       await volume.refuse?.(context, inputsAtPlace(wanted, place), observed, ...earlier);
     },
     async foresee(context, change) {

@@ -233,7 +233,9 @@ image_paths() {
   find -H "$MICROVMS" -mindepth 2 -maxdepth 2 -type f ! -path "$UNSAFE" \
     \( -name '*.img' -o -name '*.raw' \) -print 2>/dev/null || true
   set -- "$STATE"/volumes/*.json
-  if [ -f "$1" ]; then sed -n 's/.*"image":"\([^"]*\)".*/\1/p' "$@"; fi
+  [ -f "$1" ] || return 0
+  # Each image, and its unfinished copy in a move: move-receive.sh.
+  sed -n 's|.*"image":"\([^"]*\(/[^"/]*\)\)".*|\1\n\1.pulumi-microvm-new\2|p' "$@"
 }
 
 # Without -p: with it, blkid ends at the first image whose content it does not know. It escapes the

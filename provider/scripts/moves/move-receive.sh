@@ -17,4 +17,6 @@ summed | checked unpack
 [ ! -L "./$file" ] || fail foreign "$p_path is a link on the other host" \
   "Move the data to the path of the link there."
 checked sync -f .
+# A full disk would pause the other VMs of this host.
+[ ! -e "$notes/failed" ] || rm -rf "./$file"
 end_stream write

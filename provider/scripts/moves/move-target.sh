@@ -50,7 +50,7 @@ trash_earlier_images() {
 
 # Deletes what an attempt has copied. The source has the original, and hands it over no more.
 delete_copy() {
-  journal "deleting the unfinished copy of $p_name"
+  journal "deleting the earlier copy of $p_name"
   for volume in "$STATE/volumes/$p_name".*.json; do
     [ -e "$volume" ] || continue
     read_image "$(cat "$volume")"
@@ -73,11 +73,14 @@ prepare_target() {
   require_absent "$directory/current" "$directory/flake"
   case $(move_field "$p_name" phase) in
     '') require_absent "$record" "$directory/etc" "$STATE/volumes/$p_name".*.json ;;
-    left) trash_earlier_images ;;
+    left)
+      trash_earlier_images
+      delete_copy
+      ;;
+    arriving) delete_copy ;;
   esac
   journal "expecting $p_name from another host"
   put_move "$p_name" "$p_move"
-  [ -z "$p_id" ] || delete_copy
   mkdir -p "$STATE/volumes"
   for word in $p_volumes; do
     read_volume "$word"

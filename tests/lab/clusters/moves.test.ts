@@ -65,4 +65,13 @@ soakDescribe("a cluster of a controller and a worker", () => {
     await up();
     await expectWhole("hv2");
   });
+
+  test("the members of a stopped cluster move back", async () => {
+    const back = { ...FIRST, "vms.c1.movedFrom": "hv2", "vms.w1.movedFrom": "hv2" };
+    await site.set({ ...back, "cluster.running": false });
+    await ok(program("up", "--yes"));
+    await site.set(FIRST);
+    await up();
+    await expectWhole("hv1");
+  });
 });

@@ -10,7 +10,11 @@ afterEach(() => jest.useRealTimers());
 /** The notes during a drain that takes a minute. */
 async function notesWith(facts: () => Promise<object>): Promise<string[]> {
   const drain = () => new Promise((resolve) => setTimeout(resolve, 60_000, ["kw2"]));
-  const hosts = { facts, drainOf: () => ({ refusals: () => [], describeQuorum: () => "", drain }) };
+  const hosts = {
+    facts,
+    refusePendingMoves: () => Promise.resolve(),
+    drainOf: () => ({ refusals: () => [], describeQuorum: () => "", drain }),
+  };
   jest.mocked(withStackHosts).mockImplementation((_, __, work) => work(hosts, { config: {} }));
   const notes: string[] = [];
   const terminal = {

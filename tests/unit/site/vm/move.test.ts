@@ -13,6 +13,7 @@ test.each([
   ["the site has no hypervisor hv9", move("old", "hv9")],
   ["is the present hypervisor", move("old", "hv3")],
   ["while it has import or renamedFrom", { ...move("old"), "vms.old.renamedFrom": "older" }],
+  ["has forget: true", { ...move("old"), "hypervisors.hv3.forget": true }],
   ["its PCI devices", { ...move("old"), "vms.old.pciDevices": ["0000:03:00.0"] }],
   ["its shares", { ...move("old"), "vms.old.shares.a": { source: "/srv", mountPoint: "/srv" } }],
   ["the nat network private belongs to one host", move("kc1", "hv1")],
