@@ -92,7 +92,14 @@ export async function warnOfUnready(
   const title = `${name} is not ready: ${unready.map(({ why }) => why).join("; ")}`;
   const down = await workersDown(context);
   if (down.length > 0) {
-    warnLines(context, title, `First bring back what is down: ${shortList(MOST, down)}`);
+    const names = shortList(
+      MOST,
+      down.map(({ vm, host }) => `${vm} on ${host}`),
+    );
+    // The user knows of a closed host, which may never come back. A plan merges equal warnings.
+    const isKnown = down.every(({ host }) => context.pool.closed(host) !== undefined);
+    if (isKnown) warnLines(context, `pods of add-ons are not ready without ${names}`);
+    else warnLines(context, title, `First bring back what is down: ${names}`);
     return;
   }
   const about = unready.flatMap((one) => one.about);
@@ -100,14 +107,14 @@ export async function warnOfUnready(
   warnLines(context, title, ...capList(MOST, reasons), remedy);
 }
 
-/** `kw2 on hv2` for each node that should run, and does not report. */
-async function workersDown(context: Context): Promise<string[]> {
+/** The workers that should run, and do not report. */
+async function workersDown(context: Context): Promise<{ vm: string; host: string }[]> {
   const { cluster } = context.pool.releases();
   // Without the list, the warning has its usual causes.
   const silent = await listSilentNodes(cluster.objects(context)).catch((): string[] => []);
   return silent.map(vmNameLookup(cluster.config)).flatMap((vm) => {
     const member = cluster.config.members[vm];
-    return member === undefined || member.running === false ? [] : `${vm} on ${member.host}`;
+    return member === undefined || member.running === false ? [] : { vm, host: member.host };
   });
 }
 

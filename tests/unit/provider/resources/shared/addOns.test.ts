@@ -6,13 +6,13 @@ const node = (name: string, status: string) => ({
   status: { conditions: [{ type: "Ready", status }] },
 });
 
-async function warningWith(status: string, running = true): Promise<string[]> {
+async function warningWith(status: string, running = true, closed?: string): Promise<string[]> {
   const warnings: string[] = [];
   const members = { kw1: { host: "hv1" }, kw2: { host: "hv2", hostName: "second", running } };
   const list = () => Promise.resolve([node("kw1", "True"), node("second", status)]);
   const cluster = { config: { members }, objects: () => ({ list }) };
   const log = { warning: (_: string, text: string) => warnings.push(text) };
-  const context = { urn: "", log, pool: { releases: () => ({ cluster }) } };
+  const context = { urn: "", log, pool: { closed: () => closed, releases: () => ({ cluster }) } };
   await warnOfUnready(context, "gitea", [{ why: "0 of 1", about: [] }], "Replace its claim.");
   return warnings;
 }
@@ -27,4 +27,10 @@ test("a node that reports, or that the site stops, leaves the remedy", async () 
   const usual = ["gitea is not ready: 0 of 1\n  Replace its claim."];
   expect(await warningWith("True")).toEqual(usual);
   expect(await warningWith("Unknown", false)).toEqual(usual);
+});
+
+test("a host that the run leaves out gives all add-ons one warning, without advice", async () => {
+  expect(await warningWith("Unknown", true, "in maintenance")).toEqual([
+    "pods of add-ons are not ready without kw2 on hv2",
+  ]);
 });
