@@ -43,6 +43,7 @@ const BUILDS_ON = {
   nixosSystem: ["hypervisor"],
   k0sCluster: ["k0sNode"],
   gitSeed: ["flux"],
+  seed: ["gitSeed", "retention"],
 };
 const RESOURCES = readdirSync(`${import.meta.dirname}/provider/resources`).filter(
   (name) => !name.endsWith(".ts"),

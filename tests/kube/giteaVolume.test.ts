@@ -113,12 +113,22 @@ test("a worker that does not answer keeps the volume", async () => {
   expect(await storage.volumeOf(CLAIM)).toBe(volume);
 });
 
+test("a VM that has crashed gets an update, in case it starts with a new disk", async () => {
+  hasDirectory = undefined;
+  const context = seeds.pass("gitea");
+  const read = () => Promise.resolve({ vms: new Map([["w1", { active: "inactive" }]]) });
+  Object.assign(context.pool, { names: () => ["w1"], get: () => ({ read }) });
+  expect((await bound.read(context, "", state, state))?.properties["status"]).toBe("incomplete");
+  await bound.update(context, { state, inputs: state }, on("w1"), false);
+  expect(await storage.volumeOf(CLAIM)).toBe(volume);
+});
+
 test("Gitea does not move to a node that is down", async () => {
   forgotten = "w2";
   await expect(seeds.update("gitea", state, on("w2"), true)).rejects.toThrow("w2, which is down");
 });
 
-test("on a forgotten host, it waits for another worker, and the preview announces that", async () => {
+test("on a forgotten host, it waits for another worker, and then moves", async () => {
   forgotten = "w1";
   state = await seeds.update("gitea", state, on("w1"));
   expect(seeds.said.join()).toMatch(/stays down[^]*set another worker/);
@@ -143,7 +153,7 @@ async function interruptAfter(last: RegExp, node: string): Promise<void> {
   expect(await changes(node)).toContain("status");
 }
 
-test("a missing directory is drift, which is repaired despite an interruption at each step", async () => {
+test("a missing directory is repaired, despite an interruption at each step", async () => {
   hasDirectory = false;
   expect(await changes("w2")).toEqual(["status"]);
   await interruptAfter(/^PATCH .*persistentvolumes/, "w2");

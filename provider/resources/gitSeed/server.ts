@@ -13,7 +13,7 @@ import { vmNameLookup } from "../../../base/clusterConfig";
 import { DRAINED } from "../../../clients/k0s/observed";
 import { DOCS } from "../../../contract/manual";
 import { nodesExpectedDown } from "../member/view";
-import { findGiteaVolumeFault, nodePinnedInValues } from "../shared/giteaVolume";
+import { findGiteaVolumeFault, nodePinnedInValues } from "../member/giteaVolume";
 
 /** The limit for reading the server and the cluster. */
 export const LOOK_SECONDS = 60;

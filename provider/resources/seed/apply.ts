@@ -43,7 +43,14 @@ import {
 } from "./state";
 import type { Inputs, SeenSeed, State, HelmSeedStep } from "./state";
 import { withStorageClass } from "./storageClass";
-import { giteaVolumeRemedy, giveUpUnusableGiteaVolume, mustGiteaAwaitNode } from "./giteaVolume";
+import { endPodsOnForgottenNodes } from "./giteaClaim";
+import {
+  findSeedVolumeFault,
+  giteaVolumeNode,
+  giteaVolumeRemedy,
+  giveUpUnusableGiteaVolume,
+  mustGiteaAwaitNode,
+} from "./giteaVolume";
 import { nodesExpectedDown } from "../member/view";
 import { describeRestoredObjects, warnLines } from "../shared/addOns";
 
@@ -75,7 +82,8 @@ export async function applySeedRelease(
   if (isHandedOver(before, recorded)) return leftToFlux(context, wanted, before, recorded);
   refuseFaults(wanted);
   if (before.release !== undefined) requireOwnSeed(context, wanted, before.release);
-  if (await mustGiteaAwaitNode(context, wanted, before.release)) {
+  const fault = await findSeedVolumeFault(context, wanted, before.release);
+  if (fault !== undefined && (await mustGiteaAwaitNode(context, wanted, fault))) {
     return { ...(await finished(context, wanted, before, recorded)), status: "incomplete" };
   }
   const needsWrites = recorded?.ready !== true || (await tookWrites(context, wanted));
@@ -91,8 +99,11 @@ export async function applySeedRelease(
   const { release } = after;
   if (release === undefined) throw notListed(wanted);
   await giveFields(context, wanted, release, { from: HELM, to: FLUX });
-  const lacksClaim = await giveUpUnusableGiteaVolume(context, wanted, release, HELM);
-  if (before.release !== undefined || lacksClaim) await restore(context, wanted, release);
+  if (giteaVolumeNode(wanted) !== undefined) {
+    await translating(wanted.releaseName, wanted.cluster, () => endPodsOnForgottenNodes(context));
+  }
+  if (fault !== undefined) await giveUpUnusableGiteaVolume(context, wanted, release, HELM);
+  if (before.release !== undefined) await restore(context, wanted, release);
   const made = await workloadsOfRelease(release, wanted);
   // Flux may adopt the release while this waits for the gate.
   const versions = await translating(wanted.releaseName, wanted.cluster, () =>

@@ -88,7 +88,7 @@ async function endPodsOfClaim(objects: KubeRestClient, claim: KubePvc): Promise<
 
 /**
  * Lets Deployments replace their pods on the dead nodes of forgotten hypervisors. Gitea may need
- * them, for example the provisioner of its volume, and these nodes leave only at the end of the run.
+ * them, such as the provisioner of its volume, and these nodes leave only at the end of the run.
  */
 export async function endPodsOnForgottenNodes(context: Context): Promise<void> {
   const { pool } = context;

@@ -10,9 +10,9 @@ import { DOCS } from "../../../contract/manual";
 import type { Context } from "../../lifecycle/resource";
 import { mayGitNodeBeDown } from "../gitSeed/server";
 import { unreadyWorkloads, warnLines } from "../shared/addOns";
-import { findGiteaVolumeFault, mayNodeLackDisk, nodePinnedInValues } from "../shared/giteaVolume";
-import type { GiteaVolumeFault } from "../shared/giteaVolume";
-import { endPodsOnForgottenNodes, releaseGiteaClaim } from "./giteaClaim";
+import { findGiteaVolumeFault, mayNodeLackDisk, nodePinnedInValues } from "../member/giteaVolume";
+import type { GiteaVolumeFault } from "../member/giteaVolume";
+import { releaseGiteaClaim } from "./giteaClaim";
 import { workloadsOfRelease } from "./look";
 import type { Inputs } from "./state";
 
@@ -27,7 +27,8 @@ export function giteaVolumeRemedy(wanted: Inputs): string {
   return node === undefined ? "" : ` If the node ${node} cannot run it any more, see ${GUIDE}`;
 }
 
-async function findFault(
+/** Why the installed release needs a new volume on the wanted node, if it does. */
+export async function findSeedVolumeFault(
   context: Context,
   wanted: Inputs,
   release: HelmState | undefined,
@@ -50,7 +51,7 @@ export async function observeGiteaVolume(
   if (node === undefined) return undefined;
   const isReady = unreadyWorkloads(workloads).length === 0;
   if (isReady && !(await mayNodeLackDisk(context, node))) return undefined;
-  return findFault(context, wanted, release);
+  return findSeedVolumeFault(context, wanted, release);
 }
 
 /** Refuses to take Gitea to a node where it cannot start. */
@@ -70,16 +71,14 @@ export async function refuseUnavailableGiteaNode(
   );
 }
 
-/** Whether Gitea needs a new volume, and its node cannot make one now. Warns of that. */
+/** Whether the node cannot make the new volume now. Warns of that. */
 export async function mustGiteaAwaitNode(
   context: Context,
   wanted: Inputs,
-  release: HelmState | undefined,
+  fault: GiteaVolumeFault,
 ): Promise<boolean> {
   const node = giteaVolumeNode(wanted);
   if (node === undefined || !(await mayGitNodeBeDown(context, { node }))) return false;
-  const fault = await findFault(context, wanted, release);
-  if (fault === undefined) return false;
   const remedy = `Bring ${node} back, or set another worker as gitops.seeds.gitea.node.`;
   warnLines(context, `${wanted.releaseName} stays down, and ${fault.why}`, remedy);
   return true;
@@ -92,43 +91,44 @@ export async function warnOfNewGiteaVolume(
   release: HelmState | undefined,
 ): Promise<void> {
   const node = giteaVolumeNode(wanted);
-  if (node === undefined || (await mustGiteaAwaitNode(context, wanted, release))) return;
+  if (node === undefined) return;
   const name = wanted.releaseName;
-  const fault = await findFault(context, wanted, release);
+  const fault = await findSeedVolumeFault(context, wanted, release);
   if (fault === undefined) {
     if ((nodePinnedInValues(release?.values) ?? node) === node) return;
     warnLines(context, `${name} keeps its claim, so ${node} must be able to mount it: ${GUIDE}`);
     return;
   }
+  if (await mustGiteaAwaitNode(context, wanted, fault)) return;
   const { kind, why, volume } = fault;
-  const gets = kind === "in doubt" ? "may get" : "gets";
+  if (kind === "in doubt") {
+    warnLines(context, `${name} gets a new, empty volume only if ${node} starts without its data`);
+    return;
+  }
   warnLines(
     context,
-    `${name} ${gets} a new, empty volume on ${node}, because ${why}`,
+    `${name} gets a new, empty volume on ${node}, because ${why}`,
     "It then has only what up pushes: no other branches, repositories or accounts.",
     ...(volume === undefined ? [] : [`The old volume ${volume.metadata.name} is not erased.`]),
   );
 }
 
-/** Removes an unusable claim after Helm has set the node. True if the caller must restore it. */
+/** Removes the claim if it is still unusable after Helm's upgrade. The caller restores it. */
 export async function giveUpUnusableGiteaVolume(
   context: Context,
   wanted: Inputs,
   release: HelmState,
   manager: string,
-): Promise<boolean> {
-  if (giteaVolumeNode(wanted) === undefined) return false;
-  return translating(wanted.releaseName, wanted.cluster, async () => {
-    await endPodsOnForgottenNodes(context);
-    const fault = await findFault(context, wanted, release);
-    if (fault === undefined || fault.kind === "in doubt") return false;
-    context.log.info(context.urn, `${wanted.releaseName}: replacing its claim: ${fault.why}`);
-    const workloads = await workloadsOfRelease(release, wanted);
-    try {
-      await releaseGiteaClaim(context, fault.claim, workloads, manager);
-      return true;
-    } finally {
-      context.pool.releases().forget();
-    }
-  });
+): Promise<void> {
+  const fault = await findSeedVolumeFault(context, wanted, release);
+  if (fault === undefined || fault.kind === "in doubt") return;
+  context.log.info(context.urn, `${wanted.releaseName}: replacing its claim: ${fault.why}`);
+  const workloads = await workloadsOfRelease(release, wanted);
+  try {
+    await translating(wanted.releaseName, wanted.cluster, () =>
+      releaseGiteaClaim(context, fault.claim, workloads, manager),
+    );
+  } finally {
+    context.pool.releases().forget();
+  }
 }

@@ -8,7 +8,7 @@ import { ProviderError } from "../../../base/errors";
 import { translating } from "../../../clients/kube/failure";
 import { findDefaultStorageClass } from "../../../clients/readiness/platform";
 import type { Context } from "../../lifecycle/resource";
-import { GITEA_CLAIM } from "../shared/giteaVolume";
+import { GITEA_CLAIM } from "../member/giteaVolume";
 import { withFirstValues } from "./state";
 import type { Inputs, SeenSeed } from "./state";
 

@@ -99,7 +99,7 @@ describe("a server that has moved to another node, with an empty volume", () => 
   });
 });
 
-test("the preview refuses a move that leaves commits behind, until the checkout has them", async () => {
+test("the preview refuses a move that leaves commits behind, until they are merged", async () => {
   const { before } = await seeded();
   const theirs = bench.user.commit("by hand");
   await bound.update(context(), before, bench.user.inputs(NODE), false);

@@ -2,15 +2,15 @@
 import { z } from "zod";
 import { vmNameLookup } from "../../../base/clusterConfig";
 import { isUnanswered } from "../../../base/errors";
-import { parseRecord } from "../../../base/record";
 import { describeVolumeLoss, localVolumeNode } from "../../../clients/apps/localData";
 import { observeLocalData } from "../../../clients/apps/localData";
 import { isVolumeClaim, parseManifests } from "../../../clients/helm/manifests";
 import type { HelmState } from "../../../clients/helm/release";
+import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { getPersistentVolume, getPvc } from "../../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume } from "../../../clients/kube/volumes";
 import type { Context } from "../../lifecycle/resource";
-import { openWorkerDisks } from "../member/workerDisks";
+import { openWorkerDisks } from "./workerDisks";
 
 const SELECTED_NODE = "volume.kubernetes.io/selected-node";
 
@@ -24,7 +24,7 @@ export const nodePinnedInValues = (values: unknown): string | undefined =>
   pinned.safeParse(values).data?.nodeSelector["kubernetes.io/hostname"];
 
 export interface GiteaVolumeFault {
-  /** `in doubt`: this run creates a disk of the node again. Only its guest can then say more. */
+  /** `in doubt`: this run starts the node's VM, maybe with a new disk. Its guest then tells. */
   kind: "elsewhere" | "gone" | "in doubt";
   /** `its volume is on the node kw1` */
   why: string;
@@ -75,10 +75,10 @@ async function judgeVolume(
   }
   if (home !== node) return { kind: "elsewhere", why: `its volume is on the node ${home}` };
   if (seen?.data === "present" || !(await mayNodeLackDisk(context, node))) return undefined;
-  return { kind: "in doubt", why: `its volume may be lost with a disk of ${node}` };
+  return { kind: "in doubt", why: `the VM of ${node} does not run` };
 }
 
-/** Whether the node's hypervisor is forgotten, or lacks its VM or an image. Needs no new probe. */
+/** Whether the node's hypervisor is forgotten, or its VM is down by accident. */
 export async function mayNodeLackDisk(context: Context, node: string): Promise<boolean> {
   const { pool } = context;
   const { config } = pool.releases().cluster;
@@ -86,10 +86,11 @@ export async function mayNodeLackDisk(context: Context, node: string): Promise<b
   const host = config.members[vm]?.host;
   if (host === undefined || !pool.names().includes(host)) return false;
   if (pool.closed(host) !== undefined) return pool.closed(host) === "forgotten";
+  // `status` starts no VM, and neither does a run whose site stops it.
+  if (context.project !== undefined || config.members[vm]?.running === false) return false;
   try {
-    const { vms, records, images } = await pool.get(host).read(context);
-    const own = [...records].filter(([key]) => key.startsWith(`volumes/${vm}.`));
-    return !vms.has(vm) || own.some(([, text]) => !images.has(parseRecord(text)?.image ?? ""));
+    const found = (await pool.get(host).read(context)).vms.get(vm);
+    return found === undefined || isVmDown(found);
   } catch (error) {
     if (isUnanswered(error)) return false;
     throw error;
