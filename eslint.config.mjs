@@ -27,14 +27,20 @@ const up = (...names) => `^(\\.\\.?/)+(${names.join("|")})(/|$)`;
 /** The provider's folders. Each line imports only from itself and from the lines below it. */
 const LAYERS = [
   ["main", "plugin", "operations"],
-  ["protocol"],
+  ["protocol", "claims"],
   ["resources"],
   ["lifecycle"],
   ["rollout"],
   ["backup"],
 ];
 /** The same for the folders of clients/. */
-const CLIENTS = [["git", "flux", "helm", "readiness"], ["k0s"], ["kube"], ["host"], ["ssh"]];
+const CLIENTS = [
+  ["git", "flux", "helm", "k8up", "readiness"],
+  ["k0s"],
+  ["kube"],
+  ["host"],
+  ["ssh"],
+];
 /** The folders of provider/resources that all resources may import. */
 const COMMON = ["vm", "member", "move", "shared"];
 /** The other folders there that one may import, because it works on the same object. */
@@ -140,7 +146,7 @@ export default tseslint.config(
   boundary(
     ["site/**/*.ts"],
     `${up("components", "provider", "cli", "lab")}|^@pulumi/|^node:(fs|net|child_process)`,
-    ["site/load.ts"],
+    ["site/load.ts", "site/stack.ts"],
   ),
   { ignores: ["tests/**"], rules: { "no-restricted-syntax": ["error", ...PACKED] } },
   {

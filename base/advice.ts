@@ -28,7 +28,7 @@ export interface AdviceTarget {
 
 export const PROJECT_COMMANDS = (
   "guest-key validate doctor up kubeconfig status ssh logs preview apply drift copy reattach " +
-  "purge destroy drain undrain authorize-keys backup restore restart"
+  "purge destroy drain undrain authorize-keys backup restore restart claims"
 ).split(" ");
 
 /** Pulumi's commands that work on a stack, and those that need only the project. */

@@ -54,6 +54,12 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   undrain: ["hv2"],
   "authorize-keys": [""],
   backup: ["", "list", "fetch -o prod.age", "verify prod.age --identity key.txt"],
+  claims: [
+    "add-backups s3:https://s3.example.org/backups",
+    "add-backups -n shop",
+    "backup",
+    "restore shop/data",
+  ],
   restore: ["prod.age --identity key.txt"],
 };
 

@@ -6,6 +6,7 @@ import { resolve } from "node:path";
 import { Command } from "commander";
 import type { ParseOptionsResult } from "commander";
 import { setAdviceTarget } from "./advice";
+import { addClaimCommands } from "./commandLine/claims";
 import { addCopyCommands } from "./commandLine/copies";
 import { addDailyCommands } from "./commandLine/daily";
 import type { CliContext } from "./commandLine/invocation";
@@ -72,6 +73,7 @@ export function makeProgram(
   addCopyCommands(program.commandsGroup("Temporary clusters:"), invocation);
   addMaintenanceCommands(program.commandsGroup("Maintain:"), invocation);
   addBackupCommands(program, invocation);
+  addClaimCommands(program, invocation);
   program.commandsGroup("Help:").helpCommand(true);
   addHelpExamples(program);
   return program;

@@ -44,6 +44,12 @@ import { blockerAndRemedy } from "./rollout/planText";
 
 export { backUpCluster, fetchBackup, listBackups } from "./backup/backups";
 export type { ClusterBackup, BackupListing } from "./backup/backups";
+export { isVolumeDataGone } from "./appStatus";
+export { backUpNamespace, selectBackupSchedules } from "./claims/backup";
+export { acceptClaimVolume, listBackupsOfClaim, planClaimRestore } from "./claims/plan";
+export type { ClaimRestorePlan } from "./claims/plan";
+export type { ClaimWork } from "./claims/pods";
+export { restoreClaims } from "./claims/restore";
 export { isApiStopped } from "./lifecycle/stoppedApi";
 export { parseProviderConfig } from "./protocol/configuration";
 export { hostOrphans };
@@ -58,6 +64,7 @@ export type { ReleasedVolume, RetentionStatus } from "./resources/retention/rele
 export { mayBeClusterMember } from "./resources/microVm/leavingMember";
 export { planRestart, stackVmNames, restartVms } from "./restart";
 export type { ContextMaker, RestartPlan, VmToRestart } from "./restart";
+export { GITEA_CLAIM } from "./resources/shared/giteaVolume";
 export { retryWhileLate } from "./resources/shared/slots";
 export type { Context, DestroyRequest, HostData, HostPool, StackObjects, FreeHostCapacity };
 export type { AppsStatus, Orphan, Stack, StackResource };

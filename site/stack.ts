@@ -1,8 +1,12 @@
 /** The site of a stack, among the other sites of its repository. It reads their files. */
-import { parse } from "node:path";
+import { existsSync } from "node:fs";
+import { join, parse } from "node:path";
+import { parseDocument } from "yaml";
+import { tryReadFile } from "../base/files";
 import { shellWord } from "../base/shell";
-import { shownPath, siteFileOf } from "../base/project";
+import { findProjectFile, shownPath, siteFileOf } from "../base/project";
 import { siteFilesByStack } from "../base/stackFiles";
+import { BACKUP_PATH_SETTING, CLAIM_BACKUPS_DIRECTORY } from "../contract/claimBackups";
 import { parseCopyStackName, copyStackName } from "../contract/copies";
 import type { NumberedCopy } from "../contract/copies";
 import { findCopyConflict } from "./copies/neighbours";
@@ -51,7 +55,7 @@ export function findStackSiteFile(project: string, stack: string, configured?: s
 export function loadStackSite(site: StackSite, isStrict = false): LoadedSite {
   const { project, copy } = site;
   const file = shownPath(site.file);
-  const loaded = loadSiteWithWarnings(file, site);
+  const loaded = withBackupPaths(loadSiteWithWarnings(file, site), site);
   if (loaded.model.copies === undefined && !isStrict) return loaded;
   const all = project === undefined ? [] : [...siteFilesByStack(project)];
   const others = new Map(all.filter(([, one]) => shownPath(one) !== file));
@@ -68,6 +72,33 @@ export function loadStackSite(site: StackSite, isStrict = false): LoadedSite {
   issues.push(...found.filter(({ isCertain }) => isCertain));
   if (issues.length > 0) throw new SiteError(locateSiteIssues(file, issues));
   return { ...loaded, warnings: [...loaded.warnings, ...locateSiteIssues(file, found)] };
+}
+
+/** PROJECT.STACK: the directory of its backups. A restic server allows only a few levels. */
+export function claimBackupPath({
+  file,
+  project = ".",
+  stack = parse(file).name,
+}: StackSite): string {
+  const name = parseDocument(tryReadFile(findProjectFile(project) ?? "") ?? "").get("name");
+  return typeof name === "string" ? `${name}.${stack}` : stack;
+}
+
+/**
+ * Gives a tree with backups of claims the setting for their address. The site file cannot change
+ * it, so a stack with a copy of prod's file still has its own backups.
+ */
+function withBackupPaths(loaded: LoadedSite, site: StackSite): LoadedSite {
+  const tree = loaded.model.gitOps?.tree;
+  if (!tree || !existsSync(join(tree.directory, CLAIM_BACKUPS_DIRECTORY))) return loaded;
+  const withPath = (model: SiteModel): SiteModel => {
+    const { gitOps, copy } = model;
+    if (gitOps === undefined) return model;
+    const path = claimBackupPath(copy ? { ...site, stack: copyStackName(copy) } : site);
+    const settings = { ...gitOps.settings, [BACKUP_PATH_SETTING]: path };
+    return { ...model, gitOps: { ...gitOps, settings } };
+  };
+  return { ...loaded, model: withPath(loaded.model), copies: loaded.copies.map(withPath) };
 }
 
 /** Only warnings: a copy never blocks a lasting stack. */

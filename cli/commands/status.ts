@@ -12,7 +12,12 @@ import type { ExitCode } from "../errors";
 import { runInterruptibly } from "../interrupt";
 import { buildClusterLayout } from "../loss/layout";
 import { assessHostLosses, withObservedBackups } from "../loss/losses";
-import { buildStackStatus, addUnfinishedWork, unreadHypervisors } from "../report/status";
+import {
+  buildStackStatus,
+  addAppsStatus,
+  addUnfinishedWork,
+  unreadHypervisors,
+} from "../report/status";
 import type { Status } from "../report/status";
 import { statusText } from "../report/statusText";
 import { readStackState } from "../state/state";
@@ -80,9 +85,8 @@ async function observe(
     const services = announced.map(({ name }) => name);
     const losses = assessHostLosses(layout, services, unreadHypervisors(status));
     return {
-      ...status,
+      ...addAppsStatus(status, apps),
       losses: backups ? withObservedBackups(losses, backups) : losses,
-      ...(apps && { apps }),
       fluxRevisions,
       ...(volumes && { volumes }),
     };

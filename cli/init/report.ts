@@ -141,6 +141,12 @@ export function describeNextSteps(remaining: InitNextSteps): string {
     ...(remaining.ageKeyFile === undefined
       ? []
       : [`Keep a copy of ${remaining.ageKeyFile} too: it opens the secrets in gitops/.`]),
+    ...(remaining.ageKeyFile === undefined || copies !== undefined
+      ? []
+      : [
+          "Nothing backs up the data of your apps yet. To add daily backups:\n" +
+            indentLines([`${programOf(remaining)} claims add-backups s3:https://HOST/BUCKET`]),
+        ]),
     ...(copies?.keyFile === undefined
       ? []
       : [

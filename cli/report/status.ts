@@ -8,6 +8,7 @@ import type { HostStatus, StackObservations, ResourceStatus } from "../../provid
 import type { AppsStatus, RetentionStatus, FreeHostCapacity } from "../../provider/operations";
 import { parseSize } from "../../site/parse/units";
 import type { HostLoss } from "../loss/losses";
+import { claimBackupWarnings } from "./claimBackups";
 import { describeServiceProblems, buildServiceStatuses } from "./services";
 import type { ServiceStatus } from "./services";
 
@@ -124,6 +125,14 @@ export function buildStackStatus(
 /** The status with these findings, each of which needs attention. */
 export const addUnfinishedWork = (status: Status, unfinished: string[]): Status =>
   unfinished.length === 0 ? status : { ...status, unfinished, isFine: false };
+
+/** A trouble with the backups of claims is a finding. A claim without a schedule is none. */
+export function addAppsStatus(status: Status, apps: AppsStatus | undefined): Status {
+  if (apps === undefined) return status;
+  const added = claimBackupWarnings(apps);
+  const isFine = status.isFine && added.length === 0;
+  return { ...status, apps, warnings: [...status.warnings, ...added], isFine };
+}
 
 /** The names of the hypervisors that do not answer, or that the site says not to contact. */
 export const unreadHypervisors = ({ hypervisors }: Status): string[] =>

@@ -7,6 +7,7 @@ import type { AppsStatus, RetentionStatus } from "../../provider/operations";
 import type { HostLoss } from "../loss/losses";
 import { describeLostServices, hostLossColumns } from "../loss/table";
 import type { Terminal } from "../terminal";
+import { adviseOnGoneClaims, adviseOnMissingBackups, backupAgeCell } from "./claimBackups";
 import { CLAIM_COLUMNS, adviseOnOrphans, claimTableRow, describeLostClaims } from "./claims";
 import { describeGoneClaims } from "./claims";
 import { safeLine, warningText } from "./escape";
@@ -86,7 +87,7 @@ export function statusText(status: Status, terminal: Terminal, showsOwnership = 
     lossTable(status.losses, unreadHypervisors(status), titled),
     ...describeLostServices(status.losses),
     describeLostClaims(status.apps?.claims ?? []),
-    gone === "" ? "" : bad(gone),
+    gone && status.apps ? [bad(gone), ...adviseOnGoneClaims(status.apps)].join("\n") : "",
     (status.apps?.unready ?? [])
       .map((one) => warn(warningText(describeUnreadyWorkload(one))))
       .join("\n"),
@@ -148,12 +149,16 @@ function clusterText({ cluster, fluxRevisions }: Status): string {
   return lines.join("\n");
 }
 
-function claimSection({ claims, unread }: AppsStatus, titled: Titled): string {
+function claimSection(apps: AppsStatus, titled: Titled): string {
+  const { claims, backups, unread } = apps;
   if (unread !== undefined) return `The apps and their claims were not read: ${safeLine(unread)}`;
   if (claims.length === 0) return "";
-  const rows = claims.map((one) => claimTableRow(one).map((cell) => safeLine(cell)));
-  const table = titled("Claims", CLAIM_COLUMNS, rows);
-  return `${table}\nNo backup of these claims is known. A backup of the cluster lacks their data.`;
+  const rows = claims.map((one) => [
+    ...claimTableRow(one).map((cell) => safeLine(cell)),
+    backupAgeCell(backups?.claims[one.claim]),
+  ]);
+  const table = titled("Claims", [...CLAIM_COLUMNS, "BACKUP"], rows);
+  return [table, ...adviseOnMissingBackups(apps)].join("\n");
 }
 
 function volumeSections(volumes: RetentionStatus, titled: Titled): string[] {

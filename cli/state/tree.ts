@@ -35,7 +35,7 @@ export async function checkGitTree(
   const { tree } = gitOps;
   const warn = (text: string): void => terminal.note(`warning: ${text}`);
   const isNeeded = tree !== undefined || needsGiteaPassword(gitOps);
-  const stated = isNeeded && flags !== undefined ? await secretsOf(flags) : undefined;
+  const stated = isNeeded && flags !== undefined ? await readTreeSecrets(flags) : undefined;
   if (stated?.hasPassword === false && needsGiteaPassword(gitOps)) warn(NO_PASSWORD);
   const secrets = stated ?? { areUnknown: true };
   if (tree !== undefined) exampleAgeKeyWarnings(tree.directory).forEach((text) => warn(text));
@@ -117,7 +117,10 @@ interface StackSecrets extends GitOpsSecrets {
 }
 
 /** Undefined if Pulumi cannot decrypt them. */
-async function secretsOf({ directory, stack }: StackFlags): Promise<StackSecrets | undefined> {
+export async function readTreeSecrets({
+  directory,
+  stack,
+}: StackFlags): Promise<StackSecrets | undefined> {
   const args = ["config", "--json", "--open", "--show-secrets", ...stackOption(stack)];
   const text = await tryPulumi(directory, args);
   if (text === undefined) return undefined;

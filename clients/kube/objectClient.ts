@@ -1,6 +1,7 @@
 /** Reads and patches objects of any kind by their API paths, for example Helm and Flux objects. */
 import { z } from "zod";
 import type { Limits } from "../../base/wait";
+import { OWN_FIELD_MANAGER } from "../../contract/names";
 import type { HttpAnswer, KubeApiRequest } from "./connection";
 import { ifNotFound } from "./failure";
 
@@ -114,17 +115,32 @@ export class KubeRestClient implements ObjectApi {
     return kubeObject.parse(JSON.parse(answer.body));
   }
 
-  /** Deletes the object if it still exists. Fails for another object of that name. */
+  /** Reads what is no object, such as the log of a pod. */
+  async getText(path: string): Promise<string> {
+    return (await this.read(path, "*/*")).body;
+  }
+
+  /** `path` is that of the list. */
+  async create(path: string, object: object): Promise<KubeObject> {
+    const answer = await this.send("POST", `${path}?fieldManager=${OWN_FIELD_MANAGER}`, object);
+    return kubeObject.parse(JSON.parse(answer.body));
+  }
+
+  /** Succeeds if the object is gone. The UID protects a new object of the same name. */
   async delete(path: string, uid: string, gracePeriodSeconds?: number): Promise<void> {
-    const body = JSON.stringify({ preconditions: { uid }, gracePeriodSeconds });
+    const options = { preconditions: { uid }, gracePeriodSeconds };
+    await this.send("DELETE", path, options).catch(ifNotFound(undefined));
+  }
+
+  private send(method: string, path: string, content: object): Promise<HttpAnswer> {
+    const body = JSON.stringify(content);
     const headers = {
       accept: "application/json",
       "content-type": "application/json",
       // Node does not state the length of the body of a DELETE.
       "content-length": String(Buffer.byteLength(body)),
     };
-    const request = { method: "DELETE", path, headers, body };
-    await this.api.request(this.limits, request).catch(ifNotFound(undefined));
+    return this.api.request(this.limits, { method, path, headers, body });
   }
 
   private async pages(path: string, query: ListQuery, accept: string): Promise<KubeObject[]> {

@@ -4,6 +4,7 @@
  */
 import { join } from "node:path";
 import { FLUX_NAMESPACE } from "../../contract/gitops";
+import { BACKUP_PATH_SETTING } from "../../contract/claimBackups";
 import { IP_POOL_SETTING } from "../../contract/loadBalancer";
 import type { GitOpsModel } from "../../site/gitops/model";
 import { InputError } from "../../contract/errors";
@@ -51,7 +52,7 @@ interface StackSecrets {
 }
 
 /** Settings that the site has without `gitops.settings`. */
-export const DEFAULT_SETTINGS = ["CLUSTER_NAME", "API_HOST", "API_PORT"];
+export const DEFAULT_SETTINGS = ["CLUSTER_NAME", "API_HOST", "API_PORT", BACKUP_PATH_SETTING];
 
 /** The settings that the user has written, and can move. Those of a range are derived. */
 export function userSettingNames({ settings }: Pick<GitOpsModel, "settings">): string[] {
@@ -221,8 +222,16 @@ function objectFaults(
     const what = `${first.origin.file} has it too`;
     return [{ object, path: [], what, remedy: "keep one of the two in gitops.flux.bootstrap" }];
   }
+  if (!isSame(object, kubeKey(SETTINGS_MAP))) return [];
+  const ofStack = gitOps.settings[BACKUP_PATH_SETTING];
+  const stated = textAt(object.object, "data", BACKUP_PATH_SETTING);
+  if (ofStack !== undefined && !["", ofStack].includes(stated)) {
+    const what = "this stack would write into the backups of another one";
+    const remedy = `give each stack its own ConfigMap, this one with the value ${ofStack}`;
+    return [{ object, path: ["data", BACKUP_PATH_SETTING], what, remedy }];
+  }
   const own = userSettingNames(gitOps);
-  if (own.length === 0 || !isSame(object, kubeKey(SETTINGS_MAP))) return [];
+  if (own.length === 0) return [];
   const what = "it takes the place of gitops.settings";
   return [{ object, path: ["data"], what, remedy: `move ${own.join(", ")} from the site to here` }];
 }

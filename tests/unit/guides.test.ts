@@ -44,8 +44,8 @@ const PLACES = ["", join(".github", "workflows")];
 /** Of Ansible, in the guide about it. */
 const PLAYBOOK = /^(\w+-microvms|(bootstrap|git-push)-[\w-]+)\.yaml$|^(kubernetes|bootstrap)\//;
 
-/** An annotation of Cilium. */
-const ANNOTATION = /^lbipam\.cilium\.io\//;
+/** An annotation of Cilium, or the claim of the examples. */
+const OF_CLUSTER = /^lbipam\.cilium\.io\/|^shop\/data$/;
 
 function exists(path: string): boolean {
   if (MADE.some((made) => path === made || (made.endsWith("/") && path.startsWith(made)))) {
@@ -58,7 +58,7 @@ function exists(path: string): boolean {
 function pathsIn(words: readonly string[]): string[] {
   const isPath = /^(\.\/)?[.\w][\w.-]*\/[\w./-]*$|^[\w.-]+\.(nix|ya?ml|js|json|lock)$/;
   const isOther = (word: string): boolean =>
-    PLAYBOOK.test(word) || ANNOTATION.test(word) || word.includes("STACK");
+    PLAYBOOK.test(word) || OF_CLUSTER.test(word) || word.includes("STACK");
   return words.filter((word) => isPath.test(word) && !isOther(word));
 }
 

@@ -19,12 +19,7 @@ import { z } from "zod";
 import { ProviderError, UnconfirmedLoss } from "../../../base/errors";
 import { PollAgain, poll } from "../../../base/wait";
 import type { RetryAttempt, Limits } from "../../../base/wait";
-import {
-  ifNotFound,
-  isConflict,
-  isNamespaceEnding,
-  isNotFound,
-} from "../../../clients/kube/failure";
+import { isConflict, isNamespaceEnding, isNotFound } from "../../../clients/kube/failure";
 import { KubeRestClient } from "../../../clients/kube/objectClient";
 import type { KubeRequestSender } from "../../../clients/kube/objectClient";
 import {
@@ -178,7 +173,7 @@ class Reattachment {
   private isClaimDeleted = false;
 
   constructor(
-    private readonly api: KubeRequestSender,
+    api: KubeRequestSender,
     private readonly limits: Limits,
     private readonly request: ReattachRequest,
     { metadata, spec: { claimRef } }: PersistentVolume,
@@ -352,12 +347,12 @@ class Reattachment {
 
   private async deleteClaim({ metadata }: KubePvc, pods: readonly PodUsingPvc[]): Promise<Waiting> {
     if (metadata.deletionTimestamp === undefined) {
-      await this.delete(pvcApiPath(metadata), metadata.uid);
+      await this.objects.delete(pvcApiPath(metadata), metadata.uid);
     }
     this.isClaimDeleted = true;
     // The scheduler gives no node to a pod whose claim is being deleted.
     for (const { name, uid } of pods) {
-      await this.delete(`/api/v1/namespaces/${metadata.namespace}/pods/${name}`, uid);
+      await this.objects.delete(`/api/v1/namespaces/${metadata.namespace}/pods/${name}`, uid);
     }
     return "waiting for the pods and the claim to end";
   }
@@ -369,10 +364,10 @@ class Reattachment {
   private async createClaim(volume: PersistentVolume): Promise<Waiting> {
     const saved = savedClaimOf(volume);
     if (saved === undefined) return undefined;
-    const path = `${claimsApiPath(this.claimName.namespace)}?fieldManager=${OWN_FIELD_MANAGER}`;
+    const path = claimsApiPath(this.claimName.namespace);
     try {
       const spec = { ...saved.spec, volumeName: this.name };
-      await this.send("POST", path, { metadata: saved.metadata, spec });
+      await this.objects.create(path, { metadata: saved.metadata, spec });
     } catch (error) {
       if (isNotFound(error) || isNamespaceEnding(error)) return undefined;
       throw error;
@@ -407,26 +402,14 @@ class Reattachment {
     await patchObject(this.objects, pvApiPath(volume), { metadata: { annotations } });
     return undefined;
   }
-
-  /** The UID protects a new object of the same name. */
-  private async delete(path: string, uid: string): Promise<void> {
-    await this.send("DELETE", path, { preconditions: { uid } }).catch(ifNotFound(undefined));
-  }
-
-  private send(method: string, path: string, content: object): Promise<unknown> {
-    const body = JSON.stringify(content);
-    const headers = {
-      accept: "application/json",
-      "content-type": "application/json",
-      // Node does not state the length of the body of a DELETE.
-      "content-length": String(Buffer.byteLength(body)),
-    };
-    return this.api.request(this.limits, { method, path, headers, body });
-  }
 }
 
 const changed = (what: string): UnconfirmedLoss =>
   new UnconfirmedLoss(`${what} has changed since the question; no volume is lost`);
+
+/** Whether the manifest of the claim has `volumeName`. Flux would undo a change of it. */
+export const statesItsVolume = ({ metadata: { annotations }, spec }: KubePvc): boolean =>
+  spec.volumeName !== "" && !(BOUND_BY_CONTROLLER in annotations) && !(REATTACHED in annotations);
 
 /** Throws if the volume cannot become that of the claim. Pure. */
 function refuseUnfit({ volume, claim }: Found, claimName: PvcName): void {
@@ -452,9 +435,7 @@ function refuseUnfit({ volume, claim }: Found, claimName: PvcName): void {
     const what = `the claim ${wanted} has another volumeMode than the volume ${name}`;
     throw new ProviderError("input", what, instead(`volumeMode: ${volume.spec.volumeMode}`));
   }
-  const { annotations } = claim.metadata;
-  const isStated = !(BOUND_BY_CONTROLLER in annotations) && !(REATTACHED in annotations);
-  if (isStated && ![name, ""].includes(volumeName)) {
+  if (statesItsVolume(claim) && volumeName !== name) {
     const what = `the claim ${wanted} asks for the volume ${volumeName}`;
     throw new ProviderError("input", what, instead(`volumeName: ${name}`));
   }

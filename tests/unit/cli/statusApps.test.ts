@@ -56,10 +56,11 @@ function textOf(apps: Partial<AppsStatus>, more: Partial<Status> = {}): string {
 test("claims and losses are tables at 80 columns", () => {
   expect(textOf({ claims: [LOCAL, ON_CEPH] }, { losses: [loss("hv1")] }).split("\n")).toEqual([
     "Claims:",
-    "CLAIM                       SIZE  DATA                 SECOND HOST",
-    "gitea/gitea-shared-storage  10Gi  kw1 on hv1           no copy",
-    "shop/data                   10Gi  pool ceph-blockpool  has a copy",
+    "CLAIM                       SIZE  DATA                 SECOND HOST  BACKUP",
+    "gitea/gitea-shared-storage  10Gi  kw1 on hv1           no copy      none",
+    "shop/data                   10Gi  pool ceph-blockpool  has a copy   none",
     expect.stringContaining("No backup of these claims is known"),
+    expect.stringContaining("recovery.md#back-up-claims"),
     "",
     "What would happen if a hypervisor failed:",
     "IF DOWN  QUORUM  API   GITEA  BACKUP     CEPH ZONES   WORKER MEMORY  SERVICES",

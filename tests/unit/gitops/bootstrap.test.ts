@@ -63,6 +63,14 @@ test("the root Kustomization is found by its path, and Gitea gets the URL's port
   });
 });
 
+test("a stated cluster-settings cannot lead a stack into the backups of another", async () => {
+  const objects = [SOURCE, ROOT, { ...SETTINGS, data: { CLAIM_BACKUP_PATH: "site.prod" } }];
+  await expect(read(objects, siteOf({ CLAIM_BACKUP_PATH: "site.staging" }))).rejects.toThrow(
+    /backups of another one.* site\.staging/,
+  );
+  await expect(read(objects, siteOf({ CLAIM_BACKUP_PATH: "site.prod" }))).resolves.toBeDefined();
+});
+
 test("templates of kluctl in the path and the URL are filled from the site", async () => {
   const url = "http://gitea-http.git.svc.cluster.local/a/{{ args.name }}.git";
   const path = "./{{ args.path }}";

@@ -1,0 +1,95 @@
+/** The commands for backups of claims. */
+import { InvalidArgumentError } from "commander";
+import type { Command } from "commander";
+import type { PvcName } from "../../clients/kube/volumes";
+import type { CliContext } from "./invocation";
+
+const NAMESPACE = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
+const CLAIM = /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/;
+
+const CREDENTIALS = `
+The first run takes the credentials from the environment:
+  s3:    BACKUP_ACCESS_KEY, BACKUP_SECRET_KEY, and optionally BACKUP_REGION
+  rest:  BACKUP_REST_USER and BACKUP_REST_PASSWORD, if the server needs them
+  both:  BACKUP_PASSWORD for existing backups; default: a new random password`;
+
+export function addClaimCommands(program: Command, { terminal, shared, end }: CliContext): void {
+  const claims = program.command("claims").description("back up and restore the data of apps");
+  claims
+    .command("add-backups")
+    .description("add daily backups by K8up to the GitOps tree, and commit them")
+    .argument("[address]", "s3:https://HOST/BUCKET or rest:https://HOST; only the first time")
+    .option(
+      "-n, --namespace <name>",
+      "once for each; default: those of the tree's apps that can have claims",
+      collectNamespace,
+    )
+    .addHelpText("after", CREDENTIALS)
+    .action(async (address: string | undefined, { namespace = [] }: { namespace?: string[] }) => {
+      const { addClaimBackupsCommand } = await import("../commands/addClaimBackups.js");
+      end(await addClaimBackupsCommand(terminal, address, namespace, await shared()));
+    });
+  claims
+    .command("password")
+    .description("print the password that opens the backups")
+    .action(async () => {
+      const { claimsPasswordCommand } = await import("../commands/addClaimBackups.js");
+      end(await claimsPasswordCommand(terminal, await shared()));
+    });
+  claims
+    .command("backup")
+    .description("make a backup now, and wait for it")
+    .argument("[namespaces...]", "default: all that have a schedule", collectNamespace)
+    .action(async (namespaces: string[]) => {
+      const { claimsBackupCommand } = await import("../commands/claims.js");
+      end(await claimsBackupCommand(terminal, namespaces, await shared()));
+    });
+  claims
+    .command("snapshots")
+    .description("list the backups of a claim")
+    .argument("<claim>", "NAMESPACE/NAME", parseClaim)
+    .action(async (name: PvcName) => {
+      const { claimsSnapshotsCommand } = await import("../commands/claims.js");
+      end(await claimsSnapshotsCommand(terminal, name, await shared()));
+    });
+  claims
+    .command("restore")
+    .description("give claims new volumes with the data of their backups")
+    .argument("<claims...>", "NAMESPACE/NAME", collectClaim)
+    .option("--snapshot <id>", "default: the last backup before the loss", parseSnapshotId)
+    .option("-y, --yes", "do not ask")
+    .action(async (names: PvcName[], flags: { snapshot?: string; yes?: boolean }) => {
+      const { claimsRestoreCommand } = await import("../commands/claims.js");
+      end(await claimsRestoreCommand(terminal, names, { ...flags, ...(await shared()) }));
+    });
+  claims
+    .command("accept")
+    .description("keep the present data of claims whose earlier volume has backups")
+    .argument("<claims...>", "NAMESPACE/NAME", collectClaim)
+    .action(async (names: PvcName[]) => {
+      const { claimsAcceptCommand } = await import("../commands/claims.js");
+      end(await claimsAcceptCommand(terminal, names, await shared()));
+    });
+}
+
+function collectNamespace(text: string, earlier: string[] = []): string[] {
+  if (!NAMESPACE.test(text)) throw new InvalidArgumentError("It must be the name of a namespace.");
+  return [...new Set([...earlier, text])];
+}
+
+function parseClaim(text: string): PvcName {
+  const [namespace = "", name = "", more] = text.split("/");
+  if (NAMESPACE.test(namespace) && CLAIM.test(name) && more === undefined)
+    return { namespace, name };
+  throw new InvalidArgumentError("It must be NAMESPACE/NAME, as status lists it.");
+}
+
+function collectClaim(text: string, earlier: PvcName[] = []): PvcName[] {
+  const others = earlier.filter(({ namespace, name }) => `${namespace}/${name}` !== text);
+  return [...others, parseClaim(text)];
+}
+
+function parseSnapshotId(text: string): string {
+  if (/^[0-9a-f]{8,64}$/.test(text)) return text;
+  throw new InvalidArgumentError("It must be an ID that `claims snapshots` lists.");
+}

@@ -1,0 +1,239 @@
+/** `pulumi-microvm claims add-backups` and `claims password`: the backups in the GitOps tree. */
+import { existsSync, readFileSync } from "node:fs";
+import { gitOutput } from "../../base/git";
+import { shownPath } from "../../base/project";
+import { KubeRestClient } from "../../clients/kube/objectClient";
+import { BACKUP_PATH_SETTING } from "../../contract/claimBackups";
+import { DOCS } from "../../contract/manual";
+import { list } from "../../contract/plural";
+import { loadGitOps } from "../../gitops/readGitOps";
+import { mapDisksByNode } from "../../gitops/releases/cephDisks";
+import { PROGRAMS } from "../../gitops/tree/commands";
+import { parseGoYaml } from "../../gitops/tree/goYaml";
+import { dig, mapAt, textAt } from "../../gitops/tree/json";
+import { isSame, kubeKey } from "../../gitops/tree/objects";
+import type { TreeObject } from "../../gitops/tree/objects";
+import { SETTINGS_MAP } from "../../gitops/tree/pulumiObjects";
+import { decrypt } from "../../gitops/tree/sops";
+import type { FluxTree } from "../../gitops/tree/walk";
+import { withClusterApi } from "../../provider/operations";
+import type { GitOpsModel, GitOpsTreeModel } from "../../site/gitops/model";
+import type { SiteModel } from "../../site/model";
+import { claimBackupPath } from "../../site/stack";
+import { CliError, EXIT, errorText, failUsage } from "../errors";
+import type { ExitCode } from "../errors";
+import { writeAtomically } from "../init/repository";
+import { withStackCluster } from "../state/cluster";
+import { readConfigValue } from "../state/pulumi";
+import { readSiteModel, readSiteQuietly, siteFile } from "../state/site";
+import type { StackFlags } from "../state/state";
+import { readTreeSecrets } from "../state/tree";
+import type { Terminal } from "../terminal";
+import { backupFilePaths, findRootKustomizeFile, planBackupFiles } from "../claims/files";
+import {
+  POD_SECURITY_LABEL,
+  findNamespacesWithData,
+  podSecurityInTree,
+} from "../claims/namespaces";
+import { parseBackupStore, repositoryInStore } from "../claims/store";
+
+export async function addClaimBackupsCommand(
+  terminal: Terminal,
+  address: string | undefined,
+  named: readonly string[],
+  flags: StackFlags,
+): Promise<ExitCode> {
+  const store = address === undefined ? undefined : parseBackupStore(address);
+  const stackSite = await siteFile(flags.directory, flags.stack);
+  const site = readSiteModel(terminal, stackSite);
+  const { gitOps, tree } = requireTree(site);
+  const ofStack = claimBackupPath(stackSite);
+  const settings = { ...gitOps.settings, [BACKUP_PATH_SETTING]: ofStack };
+  const { read, withData } = await terminal.during("reading the GitOps tree", () =>
+    readTree({ ...gitOps, settings }, site, flags),
+  );
+  await refuseUnfitTree(read, tree, ofStack);
+  const namespaces = named.length > 0 ? named : withData;
+  for (const name of namespaces) {
+    const level = await podSecurityInTree(read.objects, name);
+    const isKnown = level !== undefined || withData.includes(name);
+    refuseRestricted(name, isKnown ? level : await podSecurityInCluster(terminal, flags, name));
+  }
+
+  const root = read.root ?? {};
+  const files = await planBackupFiles({ tree, root, store, namespaces, env: process.env });
+  const committed = await writeAndCommit(tree, files);
+
+  const lines = [
+    committed.length === 0
+      ? "The tree needs no change."
+      : `Committed:\n  ${committed.join("\n  ")}`,
+    namespaces.length === 0
+      ? "No app of the tree has a claim yet. When one has, run: pulumi-microvm claims add-backups"
+      : `The claims in ${list(namespaces)} get backups from the next up on.`,
+  ];
+  if (store !== undefined) {
+    lines.push(
+      `The restic repository of this stack:\n  ${repositoryInStore(store, ofStack)}`,
+      "Keep its password in a safe place, away from the hosts.\n" +
+        "Nothing opens the backups without it. To print it:\n  pulumi-microvm claims password",
+    );
+    if (!files.has(backupFilePaths(tree).credentials)) {
+      lines.push("The tree keeps the credentials that it had. Change them with sops.");
+    }
+  }
+  lines.push(
+    `Next:\n  pulumi-microvm up${namespaces.length > 0 ? "\n  pulumi-microvm claims backup" : ""}`,
+  );
+  terminal.print(lines.join("\n\n"));
+  return EXIT.done;
+}
+
+export async function claimsPasswordCommand(
+  terminal: Terminal,
+  flags: StackFlags,
+): Promise<ExitCode> {
+  const { tree } = requireTree(await readSiteQuietly(terminal, flags));
+  const { credentials } = backupFilePaths(tree);
+  if (!existsSync(credentials)) {
+    const remedy = "To add them, see: pulumi-microvm claims add-backups --help";
+    failUsage("the tree has no backups of claims yet", remedy);
+  }
+  const sops = { run: PROGRAMS.command, ageKey: await readConfigValue(flags, "ageKey") };
+  const secret = await decrypt(sops, mapAt(parseGoYaml(readFileSync(credentials, "utf8"))));
+  const password = textAt(secret, "stringData", "RESTIC_PASSWORD");
+  if (password === "") {
+    throw new CliError(`${shownPath(credentials)} has no stringData.RESTIC_PASSWORD`, EXIT.failed);
+  }
+  // The terminal would wrap a long password.
+  process.stdout.write(`${password}\n`);
+  return EXIT.done;
+}
+
+function requireTree({ gitOps }: SiteModel): { gitOps: GitOpsModel; tree: GitOpsTreeModel } {
+  if (gitOps?.tree !== undefined && gitOps.flux !== undefined) return { gitOps, tree: gitOps.tree };
+  failUsage(
+    "backups of claims need gitops.tree and gitops.flux in the site file",
+    `Set up Flux first: ${DOCS}/gitops.md#set-up-flux`,
+  );
+}
+
+async function readTree(
+  gitOps: GitOpsModel,
+  site: SiteModel,
+  flags: StackFlags,
+): Promise<{ read: FluxTree; withData: string[] }> {
+  const secrets = (await readTreeSecrets(flags)) ?? { areUnknown: true };
+  const disks = mapDisksByNode(site.vms, site.hypervisors);
+  // The next preview shows the warnings.
+  const reader = { warn: (): void => undefined, isOffline: true };
+  const { reading, seeds } = await loadGitOps(
+    { ...gitOps, site },
+    disks,
+    secrets,
+    PROGRAMS,
+    reader,
+  );
+  if (reading === undefined) throw new Error("the GitOps tree was not read");
+  return {
+    read: reading.tree,
+    withData: await findNamespacesWithData(reading.tree.objects, seeds),
+  };
+}
+
+async function refuseUnfitTree(
+  { root, objects }: FluxTree,
+  tree: GitOpsTreeModel,
+  ofStack: string,
+): Promise<void> {
+  if (dig(root, "spec", "decryption") === undefined) {
+    failUsage(
+      "Flux could not decrypt the credentials: its root Kustomization has no key",
+      `Set the secret ageKey, or spec.decryption in your own root: ${DOCS}/gitops.md#secrets`,
+    );
+  }
+  if (tree.path === "" && findRootKustomizeFile(tree) === undefined) {
+    failUsage(
+      "Flux applies every file of the tree, so it would apply the schedule without a namespace",
+      `List your manifests in a kustomization.yaml in ${shownPath(tree.directory) || "."}.`,
+    );
+  }
+  const isK8up = ({ kind, name }: TreeObject): boolean =>
+    name === "k8up" && ["HelmRelease", "Kustomization"].includes(kind);
+  const other = existsSync(backupFilePaths(tree).list) ? undefined : objects.find(isK8up);
+  if (other !== undefined) {
+    failUsage(
+      `the tree has its own K8up, in ${other.origin.file}`,
+      "Add a Schedule of your own to each namespace: status reads it too. Or remove that K8up.",
+    );
+  }
+  for (const one of objects.filter((object) => isSame(object, kubeKey(SETTINGS_MAP)))) {
+    if (textAt((await one.read()).object, "data", BACKUP_PATH_SETTING) === ofStack) continue;
+    failUsage(
+      "the tree has its own cluster-settings, so up cannot give each stack its own backups",
+      `Add "${BACKUP_PATH_SETTING}: ${ofStack}" to its data.`,
+    );
+  }
+}
+
+/** For a namespace that a chart or a person has made. */
+async function podSecurityInCluster(
+  terminal: Terminal,
+  flags: StackFlags,
+  name: string,
+): Promise<string | undefined> {
+  const found = await withStackCluster(terminal, flags, ({ context }) =>
+    withClusterApi(context, `the namespace ${name}, which the tree lacks`, (api) =>
+      new KubeRestClient(api, context).get(`/api/v1/namespaces/${name}`),
+    ),
+  );
+  if (found !== undefined) return found.metadata.labels[POD_SECURITY_LABEL];
+  failUsage(
+    `neither the tree nor the cluster has the namespace ${name}`,
+    "Check the name, or add the namespace to the tree first.",
+  );
+}
+
+function refuseRestricted(namespace: string, level: string | undefined): void {
+  if (level !== "restricted") return;
+  failUsage(
+    `the namespace ${namespace} forbids pods that run as root, and only root can read every file`,
+    `Set its label ${POD_SECURITY_LABEL} to baseline. Or name only other namespaces with -n.`,
+  );
+}
+
+/** Commits only the files of the backups, also those of an interrupted run. Returns their paths. */
+async function writeAndCommit(
+  tree: GitOpsTreeModel,
+  files: ReadonlyMap<string, string>,
+): Promise<string[]> {
+  const git = (...args: string[]): Promise<string> =>
+    gitOutput(tree.directory, ["--literal-pathspecs", ...args]);
+  const rootFile = findRootKustomizeFile(tree);
+  if (
+    rootFile &&
+    files.has(rootFile) &&
+    (await git("status", "--porcelain", "--", rootFile)).trim()
+  ) {
+    failUsage(
+      `${shownPath(rootFile)} has uncommitted changes`,
+      "Commit them, and repeat the command.",
+    );
+  }
+  for (const [file, text] of files) writeAtomically(file, text, 0o666);
+  const paths = [...new Set([...Object.values(backupFilePaths(tree)), ...files.keys()])];
+  try {
+    await git("add", "--force", "--", ...paths);
+    const staged = await git("diff", "--cached", "--name-only", "-z", "--", ...paths);
+    const changed = staged.split("\0").filter(Boolean);
+    const message = "--message=Back up claims with K8up";
+    if (changed.length > 0) await git("commit", "--quiet", "--only", message, "--", ...paths);
+    return changed;
+  } catch (error) {
+    throw new CliError(
+      `the files are written, but Git has not committed them: ${errorText(error)}`,
+      EXIT.failed,
+      "Commit them, and repeat the command for the next steps.",
+    );
+  }
+}

@@ -1,0 +1,150 @@
+/** What `status` says of the backups of claims. Pure. */
+import type { ClaimStatus } from "../../clients/apps/claims";
+import type { ClaimBackup } from "../../clients/k8up/health";
+import { formatSnapshotTime } from "../../clients/k8up/history";
+import { CLAIM_BACKUPS_PAGE } from "../../contract/claimBackups";
+import { DOCS } from "../../contract/manual";
+import { shortList } from "../../contract/plural";
+import { GITEA_CLAIM } from "../../provider/operations";
+import type { AppsStatus } from "../../provider/operations";
+
+const MAX_NAMES = 12;
+const UNSCHEDULED: ClaimBackup = { state: "unscheduled" };
+
+const command = (name: string, words: readonly string[]): string =>
+  ["pulumi-microvm claims", name, ...words].join(" ");
+
+const namespacesOf = (claims: readonly string[]): string[] => [
+  ...new Set(claims.map((claim) => claim.replace(/\/.*/, ""))),
+];
+
+/** The names of the matching claims. Gitea's needs no backup: `up` pushes the repository again. */
+function select(
+  { claims, backups }: AppsStatus,
+  matches: (claim: ClaimStatus & ClaimBackup) => boolean,
+): string[] {
+  return claims
+    .map((one) => ({ ...one, ...(backups?.claims[one.claim] ?? UNSCHEDULED) }))
+    .filter((one) => !(isGiteaClaim(one) && one.state === "unscheduled") && matches(one))
+    .map(({ claim }) => claim);
+}
+
+const isGiteaClaim = ({ claim }: ClaimStatus): boolean => claim.endsWith(`/${GITEA_CLAIM}`);
+
+/** The cell of the table: `3h ago`. */
+export function backupAgeCell(
+  { state, newest }: ClaimBackup = UNSCHEDULED,
+  now = Date.now(),
+): string {
+  if (newest === undefined) return state === "excluded" ? "excluded" : "none";
+  const minutes = Math.max(0, Math.floor((now - Date.parse(newest)) / 60_000));
+  if (minutes < 120) return `${minutes}m ago`;
+  const hours = Math.floor(minutes / 60);
+  return hours < 48 ? `${hours}h ago` : `${Math.floor(hours / 24)}d ago`;
+}
+
+/** The lines below the table: how the claims without a backup get one. They are no findings. */
+export function adviseOnMissingBackups(apps: AppsStatus): string[] {
+  if (apps.backups === undefined) {
+    return [
+      "No backup of these claims is known. A backup of the cluster lacks their data.",
+      `To add backups: ${CLAIM_BACKUPS_PAGE}`,
+    ];
+  }
+  const lines: string[] = [];
+  const unscheduled = select(apps, ({ state, data }) => state === "unscheduled" && data !== "gone");
+  if (unscheduled.length > 0) {
+    const options = namespacesOf(unscheduled).map((namespace) => `-n ${namespace}`);
+    lines.push(
+      `Nothing backs up ${shortList(MAX_NAMES, unscheduled)}. To change that, run this and up:`,
+      `  ${command("add-backups", options)}`,
+    );
+  }
+  const fresh = select(
+    apps,
+    ({ state, data, newest, unrestored, isRestored }) =>
+      ["scheduled", "overdue"].includes(state) &&
+      data !== "gone" &&
+      !newest &&
+      !unrestored &&
+      !isRestored,
+  );
+  if (fresh.length > 0) {
+    lines.push(
+      `This cluster knows of no backup of ${shortList(MAX_NAMES, fresh)} yet. To make one now:`,
+      `  ${command("backup", namespacesOf(fresh))}`,
+      "If it replaces a lost cluster, bring the data back instead:",
+      `  ${command("restore", fresh)}`,
+    );
+  }
+  return lines;
+}
+
+/** The lines below the claims whose data is gone. */
+export function adviseOnGoneClaims(apps: AppsStatus): string[] {
+  const gone = select(apps, ({ data }) => data === "gone");
+  const saved = select(
+    apps,
+    (one) => one.data === "gone" && (one.newest ?? one.unrestored ?? one.isRestored) !== undefined,
+  );
+  const unsaved = gone.filter((claim) => !saved.includes(claim));
+  const lines: string[] = [];
+  if (apps.claims.some((one) => isGiteaClaim(one) && one.data === "gone")) {
+    lines.push(
+      "To bring Gitea back, set gitops.seeds.gitea.node to a worker that runs. Then:",
+      "  pulumi-microvm up",
+    );
+  }
+  if (saved.length > 0)
+    lines.push("To bring the data back from the backups:", `  ${command("restore", saved)}`);
+  if (unsaved.length > 0) {
+    lines.push(
+      `This cluster knows of no backup of ${shortList(MAX_NAMES, unsaved)}. See:`,
+      `  ${DOCS}/recovery.md#the-data-of-a-lost-disk`,
+    );
+  }
+  return lines;
+}
+
+/** The findings, each with its remedy in further lines. */
+export function claimBackupWarnings(apps: AppsStatus): string[] {
+  if (apps.backups === undefined) return [];
+  const { claims, failed, failedPrunes, restoring } = apps.backups;
+  const retry = (namespace: string): string =>
+    `To repeat it and see the cause:\n${command("backup", [namespace])}`;
+  const overdue = select(apps, ({ state, data }) => state === "overdue" && data !== "gone");
+  const replaced = select(
+    apps,
+    ({ claim, unrestored, data }) =>
+      unrestored !== undefined && data !== "gone" && !restoring.includes(claim),
+  );
+  const warnings = [
+    ...failed.map((name) => `The last backup in ${name} has failed. ${retry(name)}`),
+    ...namespacesOf(overdue).map((name) => {
+      const own = overdue.filter((claim) => claim.startsWith(`${name}/`));
+      return `The backup of ${shortList(MAX_NAMES, own)} is overdue. ${retry(name)}`;
+    }),
+    ...failedPrunes.map(
+      (name) =>
+        `The last pruning of the backups of ${name} has failed. For details:\n` +
+        `kubectl -n ${name} describe prunes`,
+    ),
+    ...restoring.map(
+      (claim) =>
+        `The restore of ${claim} has not ended. Unless it still runs, repeat it:\n` +
+        command("restore", [claim]),
+    ),
+  ];
+  if (replaced.length === 0) return warnings;
+  const lines = [
+    "These claims have new volumes, without the data of their earlier backups:",
+    ...replaced.map(
+      (claim) => `${claim}: last backed up ${formatSnapshotTime(claims[claim]?.unrestored ?? "")}`,
+    ),
+    "Bring that data back before the schedule prunes it:",
+    command("restore", replaced),
+    "Or keep the present data:",
+    command("accept", replaced),
+  ];
+  return [...warnings, lines.join("\n")];
+}

@@ -1,0 +1,20 @@
+/** Names that the backups of claims use in the GitOps tree and in the cluster. */
+import { DOCS } from "./manual";
+
+/** The directory of the tree that `claims add-backups` writes. */
+export const CLAIM_BACKUPS_DIRECTORY = "claim-backups";
+
+/** The setting with PROJECT.STACK, which is the end of the address of a stack's repository. */
+export const BACKUP_PATH_SETTING = "CLAIM_BACKUP_PATH";
+
+export const CLAIM_BACKUPS_PAGE = `${DOCS}/recovery.md#back-up-claims`;
+
+/** Annotates the new volume of an unfinished restore, and its interim claim: NAMESPACE/CLAIM. */
+export const RESTORING_CLAIM = "pulumi-microvm/restoring";
+/** Annotates a volume with the ID of the snapshot that has filled it. */
+export const RESTORED_SNAPSHOT = "pulumi-microvm/restored-snapshot";
+/**
+ * Annotates a volume that was restored, or that the user has accepted: since when it has the data
+ * of its claim, in RFC 3339.
+ */
+export const CLAIM_DATA_SINCE = "pulumi-microvm/data-since";

@@ -1,0 +1,160 @@
+/** `claims add-backups` in a Git repository, with stand-ins for Pulumi and sops. */
+import { execFileSync } from "node:child_process";
+import { appendFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { parse, parseAllDocuments } from "yaml";
+import { messageWithRemedy } from "../../../cli/errors";
+import { loadStackSite } from "../../../site/stack";
+import { copyCase } from "../../fixtures/gitops-cases/cases";
+import { place, run, useStandIns } from "./standIns";
+import type { Result } from "./standIns";
+
+useStandIns();
+
+const S3 = "s3:https://s3.example.org/backups/";
+const SECRET = "a'b\"${c}: #d";
+const SOPS = `#!/bin/sh
+echo "$*" >'${place("sops-arguments")}'
+cat /dev/stdin >'${place("sops-input")}'
+echo '{ apiVersion: v1, kind: Secret, metadata: { name: claim-backups } }'
+`;
+const SCHEDULE = "case/tree/claim-backups/prod/namespace/schedule.yaml";
+
+const read = (name: string): string => readFileSync(place(name), "utf8");
+const git = (...args: string[]): string =>
+  execFileSync("git", args, { cwd: place("case"), env: process.env, encoding: "utf8" });
+const add = (...words: string[]): Promise<Result> =>
+  run("-s", "prod", "claims", "add-backups", ...words);
+
+function addApp(namespace: string, labels = {}): void {
+  const objects = [
+    { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace, labels } },
+    { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name: "data", namespace } },
+  ];
+  const text = objects.map((one) => `---\n${JSON.stringify(one)}\n`).join("");
+  appendFileSync(place("case/tree/prod/apps.yaml"), text);
+}
+
+const coveredNamespaces = (): unknown[] =>
+  parseAllDocuments(read("case/tree/prod/claim-backups.yaml"), { version: "1.1" }).flatMap(
+    (one) => one.getIn(["spec", "targetNamespace"]) ?? [],
+  );
+
+beforeEach(() => {
+  Object.assign(process.env, { BACKUP_ACCESS_KEY: "id", BACKUP_SECRET_KEY: SECRET });
+  writeFileSync(place("Pulumi.yaml"), "name: site\n");
+  writeFileSync(place("sops"), SOPS, { mode: 0o755 });
+  rmSync(place("case"), { recursive: true, force: true });
+  const site = copyCase({ name: "flux-instance-chart" }, place("case"));
+  const config = { "site:site": { value: site }, "site:ageKey": { value: "key" } };
+  writeFileSync(place("config"), JSON.stringify(config));
+  rmSync(place("case/tree/prod/instance.yaml"));
+  addApp("shop");
+  git("init", "--quiet", "--initial-branch=main");
+  git("config", "user.name", "test");
+  git("config", "user.email", "test@example.org");
+  git("add", ".");
+  git("commit", "--quiet", "--message=first");
+});
+
+test("commits only its files, and gives the secrets only to the input of sops", async () => {
+  writeFileSync(place("case/notes"), "");
+  git("add", "notes");
+  const { failure, out } = await add(S3);
+  expect(failure).toBeUndefined();
+  expect(out).toMatch(/backups\/site\.prod\n[^]*claims password/);
+  expect(git("status", "--porcelain")).toBe("A  notes\n");
+  expect(parse(read(SCHEDULE))).toMatchObject({
+    spec: {
+      backend: { s3: { bucket: "backups/${CLAIM_BACKUP_PATH}" } },
+      podSecurityContext: { runAsUser: 0 },
+    },
+  });
+  expect(parse(read("sops-input"))).toMatchObject({
+    stringData: { AWS_SECRET_ACCESS_KEY: SECRET },
+  });
+  const [password = ""] = /[0-9a-f]{48}/.exec(read("sops-input")) ?? [];
+  for (const secret of [password, "${c}"]) {
+    expect(out + read("sops-arguments") + git("show")).not.toContain(secret);
+  }
+});
+
+test("a repeated command keeps the password and the address, and adds new namespaces", async () => {
+  await add(S3);
+  const credentials = read("sops-input");
+  expect((await add(S3)).out).toContain("needs no change");
+  expect(String((await add(`${S3}other`)).failure)).toContain("has another address");
+  addApp("no");
+  expect((await add()).failure).toBeUndefined();
+  expect(coveredNamespaces()).toEqual(["shop", "no"]);
+  expect(read("sops-input")).toBe(credentials);
+});
+
+test("another stack has its own repository, even with prod's site file", async () => {
+  const pathOf = (stack: string): string | undefined =>
+    loadStackSite({ file: place("case/site.yaml"), stack, project: place("") }).model.gitOps
+      ?.settings["CLAIM_BACKUP_PATH"];
+  expect(pathOf("prod")).toBeUndefined();
+  await add(S3);
+  appendFileSync(place("case/site.yaml"), "  settings: { CLAIM_BACKUP_PATH: site.prod }\n");
+  expect(["prod", "staging"].map(pathOf)).toEqual(["site.prod", "site.staging"]);
+
+  const shared = read("case/site.yaml")
+    .replace("nic:", "shared: true, nic:")
+    .replace(/, mac: ".*"/g, "");
+  writeFileSync(place("case/site.yaml"), `${shared}copies: { count: 2, addressStep: 30 }\n`);
+  const { copies } = loadStackSite({
+    file: place("case/site.yaml"),
+    stack: "dev",
+    project: place(""),
+  });
+  expect(copies.map(({ gitOps }) => gitOps?.settings["CLAIM_BACKUP_PATH"])).toEqual([
+    "site.dev-1",
+    "site.dev-2",
+  ]);
+});
+
+test("a restic server, in a tree whose root lists its files", async () => {
+  const file = "case/tree/prod/kustomization.yaml";
+  writeFileSync(place(file), "resources:\n  - apps.yaml # ours\n");
+  expect(String((await add("rest:https://nas:8000")).failure)).toContain("uncommitted changes");
+  git("add", ".");
+  git("commit", "--quiet", "--message=list");
+  await add("rest:https://nas:8000");
+  expect(read(file)).toBe("resources:\n  - apps.yaml # ours\n  - claim-backups.yaml\n");
+  expect(read(SCHEDULE)).toContain("rest:https://nas:8000/${CLAIM_BACKUP_PATH}");
+  expect(git("status", "--porcelain")).toBe("");
+});
+
+async function expectRefusal(words: string[], says: string): Promise<void> {
+  const { failure } = await add(...words);
+  expect(failure).toMatchObject({ exitCode: 2 });
+  expect(messageWithRemedy(failure)).toContain(says);
+  expect(messageWithRemedy(failure)).not.toContain("hunter2");
+  expect(git("ls-files", "--cached", "--others")).not.toContain("claim-backups");
+}
+
+test.each([
+  [[], "no backups of claims yet"],
+  [["s3://bucket"], "is not valid"],
+  [["s3:https://host/${A}"], "is not valid"],
+  [["s3:https://host/"], "has no bucket"],
+  [["rest:http://localhost:8000"], "the pod itself"],
+  [["rest:https://me:hunter2@host"], "must not contain credentials"],
+])("the address %j is refused", expectRefusal);
+
+test("the key of Pulumi's state is not taken for that of the backups", async () => {
+  Object.assign(process.env, { BACKUP_SECRET_KEY: "", AWS_SECRET_ACCESS_KEY: "hunter2" });
+  await expectRefusal([S3], "Export BACKUP_SECRET_KEY");
+});
+
+test("nothing is written if sops fails", async () => {
+  writeFileSync(place("sops"), "#!/bin/sh\necho no matching creation rules >&2; exit 1\n");
+  await expectRefusal([S3], "no matching creation rules");
+});
+
+test("a namespace that forbids root is refused, and can be left out", async () => {
+  addApp("vault", { "pod-security.kubernetes.io/enforce": "restricted" });
+  await expectRefusal([S3], "vault forbids pods that run as root");
+  await add(S3, "-n", "shop");
+  expect(coveredNamespaces()).toEqual(["shop"]);
+});

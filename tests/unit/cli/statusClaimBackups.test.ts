@@ -1,0 +1,99 @@
+/** What `status` says of the backups of claims, from the objects of K8up. */
+import { addAppsStatus, buildStackStatus } from "../../../cli/report/status";
+import { statusText } from "../../../cli/report/statusText";
+import { makeStdioTerminal } from "../../../cli/terminal";
+import type { ClaimStatus } from "../../../clients/apps/claims";
+import { observeClaimBackups } from "../../../clients/k8up/health";
+import { CLAIM_DATA_SINCE, RESTORING_CLAIM } from "../../../contract/claimBackups";
+import { VOLUMES, clusterWith } from "../clients/apps/objects";
+import { hoursAgo, run, schedule, snapshot } from "../clients/k8up/objects";
+import { parseCommandLine } from "./commandLine";
+
+const CLAIM: ClaimStatus = {
+  claim: "shop/data",
+  size: "1Gi",
+  storage: "local",
+  place: "kw1",
+  copy: "no",
+  lostWith: ["hv1"],
+  data: "present",
+};
+const GONE = { data: "gone", loss: { node: "kw1", cause: "node left" } } as const;
+
+interface Case {
+  schedules?: object[];
+  snapshots?: object[];
+  backups?: object[];
+  prunes?: object[];
+  volumeHours?: number;
+  /** Of the claim and of its volume. */
+  annotations?: object;
+  claim?: Partial<ClaimStatus>;
+}
+
+async function expectStatus(given: Case, says: RegExp, isFine: boolean): Promise<void> {
+  const { annotations, volumeHours = 1000 } = given;
+  const metadata = { name: "data", annotations, creationTimestamp: hoursAgo(volumeHours) };
+  const { api, objects } = clusterWith({
+    "/apis/k8up.io/v1/schedules": given.schedules ?? [schedule("shop")],
+    "/apis/k8up.io/v1/snapshots": given.snapshots ?? [snapshot(3), snapshot(27)],
+    "/apis/k8up.io/v1/backups": given.backups ?? [],
+    "/apis/k8up.io/v1/prunes": given.prunes ?? [],
+    "/api/v1/persistentvolumeclaims": [
+      { metadata: { ...metadata, namespace: "shop" }, spec: { volumeName: "data" } },
+    ],
+    [VOLUMES]: [{ metadata, spec: {} }],
+  });
+  const backups = await observeClaimBackups(objects);
+  const apps = { unready: [], claims: [{ ...CLAIM, ...given.claim }], ...(backups && { backups }) };
+  const status = addAppsStatus(buildStackStatus({ hosts: [], resources: [] }), apps);
+  const text = statusText(status, { ...makeStdioTerminal(), paint: (_, words) => words });
+  expect(text).toMatch(says);
+  expect(status.isFine).toBe(isFine);
+  expect(api.requests).toHaveLength(backups ? 6 : 1);
+  expect(text.split("\n").filter((line) => line.length > 80)).toEqual([]);
+  for (const [, words = ""] of text.matchAll(/^ {2}pulumi-microvm (.*)/gm)) {
+    await parseCommandLine(words.split(" "));
+  }
+}
+
+test.each<[string, Case, RegExp]>([
+  ["a recent backup", {}, /no copy +3h ago\n\n/],
+  ["no K8up", { schedules: [] }, /none\nNo backup of these claims/],
+  ["a new namespace", { schedules: [schedule("blog")], snapshots: [] }, /add-backups -n shop/],
+  ["a new cluster", { snapshots: [], volumeHours: 1 }, /claims restore shop\/data/],
+  ["a new schedule", { schedules: [schedule("shop", "@daily", 1)], snapshots: [] }, /backup shop/],
+  [
+    "a weekly schedule",
+    { schedules: [schedule("shop", "0 3 * * 0")], snapshots: [snapshot(100)] },
+    /4d ago/,
+  ],
+  ["a success after a failure", { backups: [run(3, "Succeeded"), run(5, "Failed")] }, /3h ago/],
+  ["an excluded claim", { snapshots: [], annotations: { "k8up.io/backup": "false" } }, /excluded/],
+  [
+    "an accepted volume",
+    { volumeHours: 5, annotations: { [CLAIM_DATA_SINCE]: hoursAgo(5) } },
+    /3h ago/,
+  ],
+  ["lost data", { claim: GONE }, /is gone:\n.*\n.*\n.* claims restore shop\/data/],
+  ["lost data without a backup", { claim: GONE, snapshots: [] }, /no backup of shop\/data\. See/],
+])("no finding: %s", (_, given, says) => expectStatus(given, says, true));
+
+test.each<[string, Case, RegExp]>([
+  ["an old backup", { snapshots: [snapshot(31)] }, /shop\/data is overdue/],
+  [
+    "only backups of other claims and repositories",
+    {
+      snapshots: [
+        snapshot(1, {}, "blog"),
+        snapshot(1, { paths: ["/data/data2"] }),
+        snapshot(1, { repository: "s3:former" }),
+      ],
+    },
+    /none\n[^]*is overdue/,
+  ],
+  ["a failure", { backups: [run(1), run(2, "Failed"), run(3, "Succeeded")] }, /shop has failed/],
+  ["a failed pruning", { prunes: [run(2, "Failed")] }, /pruning .* has failed/],
+  ["a backup of an empty volume", { volumeHours: 5 }, /before the schedule prunes it:\n.*restore/],
+  ["an interrupted restore", { annotations: { [RESTORING_CLAIM]: "shop/data" } }, /has not ended/],
+])("a finding: %s", (_, given, says) => expectStatus(given, says, false));
