@@ -64,7 +64,7 @@ export type { ReleasedVolume, RetentionStatus } from "./resources/retention/rele
 export { mayBeClusterMember } from "./resources/microVm/leavingMember";
 export { planRestart, stackVmNames, restartVms } from "./restart";
 export type { ContextMaker, RestartPlan, VmToRestart } from "./restart";
-export { GITEA_CLAIM } from "./resources/shared/giteaVolume";
+export { GITEA_CLAIM } from "./resources/member/giteaVolume";
 export { retryWhileLate } from "./resources/shared/slots";
 export type { Context, DestroyRequest, HostData, HostPool, StackObjects, FreeHostCapacity };
 export type { AppsStatus, Orphan, Stack, StackResource };
