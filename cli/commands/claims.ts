@@ -136,12 +136,20 @@ export function claimsRestoreCommand(
     const isDataGone = (volume: PersistentVolume): Promise<boolean> =>
       isVolumeDataGone(context, volume);
     const plans: ClaimRestorePlan[] = [];
+    let code: ExitCode = EXIT.done;
     for (const name of names) {
-      const plan = await planClaimRestore(work, { name, snapshot, isDataGone });
-      if (plan !== undefined) plans.push(plan);
-      else terminal.print(alreadyRestoredText(pvcTitle(name)));
+      try {
+        const plan = await planClaimRestore(work, { name, snapshot, isDataGone });
+        if (plan !== undefined) plans.push(plan);
+        else terminal.print(alreadyRestoredText(pvcTitle(name)));
+      } catch (error) {
+        // A claim without a usable backup must not hold up the others.
+        if (names.length === 1 || !hasReason(error, "input")) throw error;
+        terminal.note(`error: ${errorText(error)}`);
+        code = EXIT.failed;
+      }
     }
-    if (plans.length === 0) return EXIT.done;
+    if (plans.length === 0) return code;
 
     terminal.note(plans.map(planText).join("\n"));
     const question = `Restore in the stack ${parseUrn(context.urn).stack}? [y/N] `;
@@ -150,10 +158,10 @@ export function claimsRestoreCommand(
 
     for (const { claim, replaced } of await restoreClaims(api, work, plans)) {
       terminal.print(`${claim} has the data of its backup, and restic has verified it.`);
-      if (replaced.length > 0) terminal.print(`  Kept as released: ${list(replaced)}`);
+      if (replaced.length > 0) terminal.print(`  Released: ${list(replaced)}`);
     }
     terminal.print("To see whether the apps are ready: pulumi-microvm status");
-    return EXIT.done;
+    return code;
   });
 }
 
@@ -170,7 +178,7 @@ function planText({ name, claim, pods, source }: ClaimRestorePlan): string {
     lines.push(describeClaimSnapshot(source.snapshot));
     if (source.newer > 0) lines.push(`This passes over ${plural(source.newer, "newer backup")}.`);
   }
-  if (claim?.spec.volumeName) lines.push("Its present volume is kept, but no longer used.");
+  if (claim?.spec.volumeName) lines.push("Its present volume is released, and not erased.");
   for (const { name, hasController } of pods) {
     lines.push(
       `The pod ${name} ${hasController ? "restarts" : "ends, and nothing makes it again"}.`,

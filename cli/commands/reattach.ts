@@ -1,7 +1,8 @@
 /** `pulumi-microvm reattach NAME`: gives a released volume back to its claim. */
 import { parseUrn } from "../../base/urn";
+import type { PersistentVolume } from "../../clients/kube/volumes";
 import { list } from "../../contract/plural";
-import { reattachVolume, withClusterApi } from "../../provider/operations";
+import { isVolumeDataGone, reattachVolume, withClusterApi } from "../../provider/operations";
 import type { PodUsingPvc, ReattachResult } from "../../provider/operations";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
@@ -28,7 +29,9 @@ export function reattachCommand(
       const answer = flags.yes ? "y" : await ask(question, "Pass --yes.", context.signal);
       if (!/^y(es)?$/i.test(answer)) throw new CliError("no pod was restarted", EXIT.usage);
     };
-    const request = { name, confirm, status: context.status };
+    const isDataGone = (volume: PersistentVolume): Promise<boolean> =>
+      isVolumeDataGone(context, volume);
+    const request = { name, confirm, isDataGone, status: context.status };
     const done = await withClusterApi(context, name, (api) =>
       reattachVolume(api, context, request),
     );

@@ -83,9 +83,11 @@ export function adviseOnMissingBackups(apps: AppsStatus): string[] {
 /** The lines below the claims whose data is gone. */
 export function adviseOnGoneClaims(apps: AppsStatus): string[] {
   const gone = select(apps, ({ data }) => data === "gone");
+  // The repository can have backups that the cluster does not list.
   const saved = select(
     apps,
-    (one) => one.data === "gone" && (one.newest ?? one.unrestored ?? one.isRestored) !== undefined,
+    ({ data, state, newest }) =>
+      data === "gone" && (["scheduled", "overdue"].includes(state) || newest !== undefined),
   );
   const unsaved = gone.filter((claim) => !saved.includes(claim));
   const lines: string[] = [];
@@ -109,7 +111,7 @@ export function adviseOnGoneClaims(apps: AppsStatus): string[] {
 /** The findings, each with its remedy in further lines. */
 export function claimBackupWarnings(apps: AppsStatus): string[] {
   if (apps.backups === undefined) return [];
-  const { claims, failed, failedPrunes, restoring } = apps.backups;
+  const { claims, failed, failedPrunes, restoring, withFormerSnapshots } = apps.backups;
   const retry = (namespace: string): string =>
     `To repeat it and see the cause:\n${command("backup", [namespace])}`;
   const overdue = select(apps, ({ state, data }) => state === "overdue" && data !== "gone");
@@ -118,7 +120,24 @@ export function claimBackupWarnings(apps: AppsStatus): string[] {
     ({ claim, unrestored, data }) =>
       unrestored !== undefined && data !== "gone" && !restoring.includes(claim),
   );
+  // K8up gives the volume of its pod the name of the claim.
+  const misnamed = select(
+    apps,
+    ({ claim, state }) => ["scheduled", "overdue"].includes(state) && !/\/[^.]{1,63}$/.test(claim),
+  );
   const warnings = [
+    ...misnamed.map(
+      (claim) =>
+        `${claim} makes the backups of its namespace fail.\n` +
+        "K8up needs a name without a dot, of at most 63 characters. To exclude it,\n" +
+        'annotate it with k8up.io/backup: "false".',
+    ),
+    ...withFormerSnapshots.map(
+      (name) =>
+        `K8up lists the backups of ${name} under a former address.\n` +
+        "To list them anew, which deletes no backup:\n" +
+        `kubectl -n ${name} delete snapshots.k8up.io --all\n${command("backup", [name])}`,
+    ),
     ...failed.map((name) => `The last backup in ${name} has failed. ${retry(name)}`),
     ...namespacesOf(overdue).map((name) => {
       const own = overdue.filter((claim) => claim.startsWith(`${name}/`));

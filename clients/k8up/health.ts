@@ -46,6 +46,8 @@ export interface ClaimBackups {
   failedPrunes: string[];
   /** The claims whose restore has not ended. */
   restoring: string[];
+  /** The namespaces with snapshots of a former address, which can keep K8up from listing others. */
+  withFormerSnapshots: string[];
 }
 
 /** Takes six requests. Undefined after the first one, if no namespace has a schedule. */
@@ -86,11 +88,13 @@ export async function observeClaimBackups(
   const restoring = [...claims, ...volumes].flatMap(
     ({ metadata }) => metadata.annotations[RESTORING_CLAIM] ?? [],
   );
+  const former = snapshots.filter((one) => isOfFormerRepository(one, schedules));
   return {
     claims: found,
     failed: findFailing(backups.map(parseK8upRun), schedules),
     failedPrunes: findFailing(prunes.map(parseK8upRun), schedules),
     restoring: [...new Set(restoring)],
+    withFormerSnapshots: [...new Set(former.map(({ namespace }) => namespace))],
   };
 }
 

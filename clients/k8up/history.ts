@@ -64,7 +64,23 @@ export function chooseClaimSnapshot(
   if (mayBeOfEmptyVolume(snapshot, all)) {
     return { doubt: "the last backup before the loss may be that of an empty volume" };
   }
+  if (hasShrunkSharply(snapshot, all)) {
+    return { doubt: "the last backup before the loss is much smaller than those before it" };
+  }
   return { snapshot };
+}
+
+const RECENT_SNAPSHOTS = 7;
+const SHARP_FALL = 3;
+
+/** restic leaves out what a dying disk cannot read, and K8up counts that as a success. */
+function hasShrunkSharply(snapshot: ClaimSnapshot, all: readonly ClaimSnapshot[]): boolean {
+  const { files = Infinity, bytes = Infinity } = snapshot.content ?? {};
+  return all
+    .slice(0, all.indexOf(snapshot))
+    .slice(-RECENT_SNAPSHOTS)
+    .flatMap(({ content }) => content ?? [])
+    .some((one) => one.files > SHARP_FALL * files || one.bytes > SHARP_FALL * bytes);
 }
 
 /**

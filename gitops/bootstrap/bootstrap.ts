@@ -225,7 +225,7 @@ function objectFaults(
   if (!isSame(object, kubeKey(SETTINGS_MAP))) return [];
   const ofStack = gitOps.settings[BACKUP_PATH_SETTING];
   const stated = textAt(object.object, "data", BACKUP_PATH_SETTING);
-  if (ofStack !== undefined && !["", ofStack].includes(stated)) {
+  if (ofStack !== undefined && stated !== ofStack) {
     const what = "this stack would write into the backups of another one";
     const remedy = `give each stack its own ConfigMap, this one with the value ${ofStack}`;
     return [{ object, path: ["data", BACKUP_PATH_SETTING], what, remedy }];

@@ -1,7 +1,8 @@
 /** Finds the pods of a claim, and a node for its new volume on which they can run. */
 import { z } from "zod";
+import { ProviderError } from "../../base/errors";
 import { K8UP_JOB } from "../../clients/k8up/objects";
-import { isConditionTrue } from "../../clients/kube/objectClient";
+import { isConditionTrue, statusConditions } from "../../clients/kube/objectClient";
 import type { ObjectApi } from "../../clients/kube/objectClient";
 import { allowsNode, listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
 import type { PvcName } from "../../clients/kube/volumes";
@@ -15,6 +16,7 @@ const appPod = z.object({
     ownerReferences: z.array(z.object({ controller: z.boolean().optional() })).default([]),
   }),
   spec: z.object({
+    nodeName: z.string().optional(),
     nodeSelector: z.unknown().optional(),
     affinity: z.unknown().optional(),
     tolerations: z.unknown().optional(),
@@ -32,6 +34,21 @@ const claimNames = ({ spec }: AppPod): string[] =>
 export async function listPodsOfClaim(objects: ObjectApi, claim: PvcName): Promise<AppPod[]> {
   const pods = await objects.list(podsApiPath(claim.namespace), { labelSelector: `!${K8UP_JOB}` });
   return pods.map((one) => appPod.parse(one)).filter((pod) => claimNames(pod).includes(claim.name));
+}
+
+/** Such a node would never confirm the end of its pod, so the claim could not be made anew. */
+export async function refusePodsOnSilentNodes(objects: ObjectApi, claim: PvcName): Promise<void> {
+  for (const { spec } of await listPodsOfClaim(objects, claim)) {
+    const node = spec.nodeName ? await objects.get(`/api/v1/nodes/${spec.nodeName}`) : undefined;
+    const ready = node && statusConditions(node).find(({ type }) => type === "Ready");
+    if (ready?.status !== "Unknown") continue;
+    throw new ProviderError(
+      "input",
+      `a pod of ${pvcTitle(claim)} is on ${spec.nodeName ?? ""}, which does not answer`,
+      "Bring it back. If its hypervisor is lost, set forget: true for that, and run " +
+        "pulumi-microvm up. Then repeat the command.",
+    );
+  }
 }
 
 const cordoned = z.object({ unschedulable: z.literal(true) });

@@ -17,7 +17,7 @@ import {
 import type { KubePvc, PersistentVolume, PvcName } from "../../clients/kube/volumes";
 import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT, RESTORING_CLAIM } from "../../contract/claimBackups";
 import { statesItsVolume } from "../resources/retention/reattach";
-import { listPodsOfClaim } from "./placement";
+import { listPodsOfClaim, refusePodsOnSilentNodes } from "./placement";
 import type { ClaimWork } from "./pods";
 import { findResticAccess, listResticSnapshots } from "./restic";
 import type { ResticAccess } from "./restic";
@@ -66,6 +66,7 @@ export async function planClaimRestore(
   const { name, snapshot: wanted } = request;
   const title = pvcTitle(name);
   const { claim, volume, filled } = await readClaim(work, name);
+  await refusePodsOnSilentNodes(work.objects, name);
   const pods = (await listPodsOfClaim(work.objects, name)).map(({ metadata }) => ({
     name: metadata.name,
     uid: metadata.uid,
@@ -147,7 +148,7 @@ async function readHistory(
   throw new ProviderError(
     "input",
     `${resticRepository(access.schedule) ?? ""} has no backup of ${pvcTitle(name)}`,
-    "The project, the stack, the namespace and the claim need their former names.",
+    "If it had one, the project, the stack, the namespace and the claim need their former names.",
   );
 }
 

@@ -90,7 +90,7 @@ const METRICS =
   'apiserver_requested_deprecated_apis{group="policy",removed_release="1.37",' +
   'resource="evictions",subresource="",version="v1beta1"} 1\n';
 
-const QUESTIONS = ["k0s-owner-check", "k0s-status", "k0s-identity-read", "cluster-lock"];
+const QUESTIONS = ["k0s-owner-check", "k0s-status", "k0s-identity-read"];
 
 export class ScriptedCluster {
   readonly machines = new Machines((runner, name) => this.systemOf(runner, name));

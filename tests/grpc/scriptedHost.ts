@@ -198,6 +198,10 @@ function serveExec(host: ScriptedHost, connection: Connection, session: Session)
     channel.on("data", (chunk: Buffer) => chunks.push(chunk));
     channel.on("end", () => {
       const exec = execOf(connection, channel, Buffer.concat(chunks).toString());
+      if (exec.stdin.includes(assembleScript("cluster-lock"))) {
+        exec.answer(["taken\tboot", `${exec.nonce} done`], 0);
+        return;
+      }
       if (exec.operation !== undefined) host.operations.push(exec.operation);
       else if (exec.stdin.includes(assembleScript("obstacles"))) host.counts.obstacles += 1;
       else host.counts.probes += 1;

@@ -90,8 +90,6 @@ export class Machines {
   readonly backups: string[] = [];
   /** The alarms of etcd. */
   readonly alarms = new Set<string>();
-  /** What the hypervisors answer to a request for the lock of the cluster. */
-  lock = "taken\tboot";
   private readonly disks = new Map<string, Disk>();
   private readonly founders = new Map<string, string>();
 
@@ -166,7 +164,7 @@ export class Machines {
         if (this.disk(name).lacksIdentity === true) return ["data\tyes"];
         return ["data\tyes", ...pems.map(([field, text]) => `${field}\t${base64(text)}`)];
       case "cluster-lock":
-        return [this.lock];
+        return ["taken\tboot"];
       case "image-k0s":
         return this.factsInImage(image === "" ? name : basename(dirname(image)));
       case "k0s-status":

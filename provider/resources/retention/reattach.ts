@@ -70,6 +70,8 @@ export interface ReattachRequest {
   /** Called once, before a change that ends pods. Throws to refuse. */
   confirm: (claim: string, pods: readonly PodUsingPvc[]) => Promise<void>;
   status: (text: string) => void;
+  /** Absent: the data is known to be there. */
+  isDataGone?: (volume: PersistentVolume) => Promise<boolean>;
 }
 
 export interface ReattachResult {
@@ -88,7 +90,12 @@ export async function reattachVolume(
   request: ReattachRequest,
 ): Promise<ReattachResult> {
   const volumes = await listPersistentVolumes(new KubeRestClient(api, limits));
-  return new Reattachment(api, limits, request, choosePvToAttach(volumes, request.name)).run();
+  const volume = choosePvToAttach(volumes, request.name);
+  if (isVolumeReleased(volume) && (await request.isDataGone?.(volume))) {
+    const what = `no worker has the data of the volume ${volume.metadata.name}`;
+    throw new ProviderError("input", what, REJOIN);
+  }
+  return new Reattachment(api, limits, request, volume).run();
 }
 
 /**

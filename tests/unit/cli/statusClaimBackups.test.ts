@@ -33,14 +33,18 @@ interface Case {
 
 async function expectStatus(given: Case, says: RegExp, isFine: boolean): Promise<void> {
   const { annotations, volumeHours = 1000 } = given;
-  const metadata = { name: "data", annotations, creationTimestamp: hoursAgo(volumeHours) };
+  const metadata = {
+    name: given.claim?.claim?.split("/")[1] ?? "data",
+    annotations,
+    creationTimestamp: hoursAgo(volumeHours),
+  };
   const { api, objects } = clusterWith({
     "/apis/k8up.io/v1/schedules": given.schedules ?? [schedule("shop")],
     "/apis/k8up.io/v1/snapshots": given.snapshots ?? [snapshot(3), snapshot(27)],
     "/apis/k8up.io/v1/backups": given.backups ?? [],
     "/apis/k8up.io/v1/prunes": given.prunes ?? [],
     "/api/v1/persistentvolumeclaims": [
-      { metadata: { ...metadata, namespace: "shop" }, spec: { volumeName: "data" } },
+      { metadata: { ...metadata, namespace: "shop" }, spec: { volumeName: metadata.name } },
     ],
     [VOLUMES]: [{ metadata, spec: {} }],
   });
@@ -76,7 +80,8 @@ test.each<[string, Case, RegExp]>([
     /3h ago/,
   ],
   ["lost data", { claim: GONE }, /is gone:\n.*\n.*\n.* claims restore shop\/data/],
-  ["lost data without a backup", { claim: GONE, snapshots: [] }, /no backup of shop\/data\. See/],
+  ["lost data with unlisted backups", { claim: GONE, snapshots: [] }, /claims restore/],
+  ["lost data without a backup", { claim: GONE, schedules: [] }, /no backup of shop\/data\. See/],
 ])("no finding: %s", (_, given, says) => expectStatus(given, says, true));
 
 test.each<[string, Case, RegExp]>([
@@ -90,9 +95,10 @@ test.each<[string, Case, RegExp]>([
         snapshot(1, { repository: "s3:former" }),
       ],
     },
-    /none\n[^]*is overdue/,
+    /none\n[^]*delete snapshots[^]*is overdue/,
   ],
   ["a failure", { backups: [run(1), run(2, "Failed"), run(3, "Succeeded")] }, /shop has failed/],
+  ["a name with a dot", { claim: { claim: "shop/a.b" } }, /a name without a dot/],
   ["a failed pruning", { prunes: [run(2, "Failed")] }, /pruning .* has failed/],
   ["a backup of an empty volume", { volumeHours: 5 }, /before the schedule prunes it:\n.*restore/],
   ["an interrupted restore", { annotations: { [RESTORING_CLAIM]: "shop/data" } }, /has not ended/],

@@ -68,6 +68,8 @@ test("a stated cluster-settings cannot lead a stack into the backups of another"
   await expect(read(objects, siteOf({ CLAIM_BACKUP_PATH: "site.staging" }))).rejects.toThrow(
     /backups of another one.* site\.staging/,
   );
+  const unstated = read([SOURCE, ROOT, SETTINGS], siteOf({ CLAIM_BACKUP_PATH: "site.prod" }));
+  await expect(unstated).rejects.toThrow("backups of another one");
   await expect(read(objects, siteOf({ CLAIM_BACKUP_PATH: "site.prod" }))).resolves.toBeDefined();
 });
 

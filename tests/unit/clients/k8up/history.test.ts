@@ -31,6 +31,7 @@ test.each<[string, ClaimSnapshot[], object | undefined, boolean, string]>([
     false,
     "day 1",
   ],
+  ["a dying disk", [on(2), on(3, 2, 2), on(4, 2, 2)], made(1), true, "much smaller"],
   ["a healthy volume", [on(2)], made(1), false, "no loss"],
   ["two lost volumes", [on(1), on(3)], made(2), true, "both have backups"],
   ["an empty cluster in between", [on(1), on(2, 8), on(3, 8, 8)], made(4), false, "empty volume"],
