@@ -88,7 +88,9 @@ async function explain(
   if (pod !== undefined) return explainResticPod(objects, pod);
   const labelSelector = `k8up.io/owned-by=backup_${name}`;
   const jobs = await objects.list(`/apis/batch/v1/namespaces/${namespace}/jobs`, { labelSelector });
-  const warnings = await listWarningEvents(objects, namespace);
+  const all = await listWarningEvents(objects, namespace);
+  const rejections = all.filter((event) => event["reason"] === "FailedCreate");
+  const warnings = rejections.length > 0 ? rejections : all;
   return (
     jobs.map((job) => mainCauseOfObject({ ...job, kind: "Job" }, warnings)).find(Boolean) ?? ""
   );

@@ -54,15 +54,17 @@ export const listWarningEvents = (
 /** Why the pod has not succeeded: the first error of restic, or what Kubernetes reports. */
 export async function explainResticPod(objects: KubeRestClient, pod: KubeObject): Promise<string> {
   const { namespace, name } = pod.metadata;
-  const log = await objects
-    .getText(`${podsApiPath(namespace)}/${name}/log?tailLines=200`)
-    .catch((error: unknown) => {
-      // A container that has not started has no log.
-      if (error instanceof ApiFailure) return "";
-      throw error;
-    });
-  const fault = /Fatal: [^\n\t]*|[^\n\t]*(returned|ignoring) error[^\n\t]*/.exec(log)?.[0];
-  return (
-    fault?.replace(/"}$/, "") ?? mainCauseOfPod(pod, await listWarningEvents(objects, namespace))
-  );
+  // A container that has just restarted has not failed yet.
+  for (const previous of ["false", "true"]) {
+    const log = await objects
+      .getText(`${podsApiPath(namespace)}/${name}/log?tailLines=200&previous=${previous}`)
+      .catch((error: unknown) => {
+        // A container that has not started has no log.
+        if (error instanceof ApiFailure) return "";
+        throw error;
+      });
+    const fault = /Fatal: [^\n\t]*|[^\n\t]*(returned|ignoring) error[^\n\t]*/.exec(log)?.[0];
+    if (fault !== undefined) return fault.replace(/(\\?"})+$/, "");
+  }
+  return mainCauseOfPod(pod, await listWarningEvents(objects, namespace));
 }
