@@ -1,6 +1,7 @@
 /** The lock of a cluster, with its real script on two hosts. */
 import * as fs from "node:fs";
 import { once } from "node:events";
+import { z } from "zod";
 import { sha256 } from "../../base/hash";
 import { HostPool } from "../../provider/lifecycle/pool";
 import { parseProviderConfig } from "../../provider/protocol/configuration";
@@ -33,11 +34,12 @@ function caller(stack = "prod", status: (text: string) => void = () => undefined
 }
 
 function heldBy(more: object, expiry = 999_999_999): void {
-  const holder = { ...(JSON.parse(newLockHolder("drain hv1")) as object), id: "1", ...more };
+  const fields = z.looseObject({}).parse(JSON.parse(newLockHolder("drain hv1")));
+  const holder = { ...fields, id: "1", ...more };
   hosts.each((box) => box.write(FILE, `${expiry} ${JSON.stringify(holder)}\n`));
 }
 
-test("a second caller learns who holds it, also with a host off, until it is released", async () => {
+test("a second caller learns who holds it, also with a host off", async () => {
   const first = caller();
   await first.hold();
   const refusal = new RegExp(`prod is locked by restart kw2 \\(\\S+@\\S+, process ${process.pid},`);

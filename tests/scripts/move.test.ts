@@ -28,7 +28,10 @@ describe("a VM that has moved", () => {
   let afterMove: (() => void) | undefined;
   let oldState: typeof stack.state;
   beforeEach(async () => {
-    if (afterMove) return afterMove();
+    if (afterMove) {
+      afterMove();
+      return;
+    }
     oldState = new Map(stack.state);
     await stack.dryRun(MOVED);
     await stack.up(MOVED);

@@ -2,6 +2,7 @@
 import { spawn } from "node:child_process";
 import * as fs from "node:fs";
 import { Duplex } from "node:stream";
+import { z } from "zod";
 import { ProviderError } from "../../base/errors";
 import { exec } from "../../clients/ssh/exec";
 import type { ScriptRun } from "../../clients/ssh/exec";
@@ -11,7 +12,8 @@ import { HOST_KEY } from "../k0s/machines";
 import { Sandbox } from "./sandbox";
 
 export const MACHINE_IDS = { hv1: "1".repeat(32), hv2: "2".repeat(32) };
-export type HostName = keyof typeof MACHINE_IDS;
+const hostName = z.enum(["hv1", "hv2"]);
+export type HostName = z.infer<typeof hostName>;
 
 export class TwoHosts {
   readonly boxes = { hv1: new Sandbox(), hv2: new Sandbox() };
@@ -26,7 +28,7 @@ export class TwoHosts {
 
   constructor() {
     for (const [name, box] of Object.entries(this.boxes)) {
-      box.write("machine-id", `${MACHINE_IDS[name as HostName]}\n`);
+      box.write("machine-id", `${MACHINE_IDS[hostName.parse(name)]}\n`);
     }
     const serve = this.serve.bind(this);
     jest.spyOn(SshTransport.prototype, "run").mockImplementation(function (
@@ -34,7 +36,7 @@ export class TwoHosts {
       run,
       doing,
     ) {
-      return serve(this.name as HostName, run, doing);
+      return serve(hostName.parse(this.name), run, doing);
     });
   }
 
@@ -83,17 +85,16 @@ function runIn(box: Sandbox, name: string, run: ScriptRun, killAt: number): Prom
       done(null);
     },
   });
-  const channel = Object.assign(stream, { stderr: child.stderr, exitCode: null as number | null });
+  const channel = Object.assign(stream, { stderr: child.stderr, exitCode: child.exitCode });
   child.stdin.on("error", () => undefined);
   child.stdout.on("data", (chunk) => channel.push(chunk));
   const ended = new Promise((resolve) => child.on("close", resolve)).then(() => {
     channel.exitCode = child.exitCode;
     channel.once("end", () => channel.destroy()).push(null);
   });
-  const parameters = JSON.parse(box.moved(JSON.stringify(run.parameters))) as Record<
-    string,
-    string
-  >;
+  const parameters = z
+    .record(z.string(), z.string())
+    .parse(JSON.parse(box.moved(JSON.stringify(run.parameters))));
   const payload = run.payload && movedPayload(box, run.payload);
   return exec(name, channel, {
     ...run,

@@ -89,7 +89,8 @@ function outdatedCopyError(
   { phase, peer }: VmMoveRecord,
 ): Error {
   const newest = `For its newest data, set hypervisor: ${peer}.`;
-  const use = `If ${peer} is lost and this data will do, delete ${moveRecordPath(name)} on ${host}.`;
+  const record = moveRecordPath(name);
+  const use = `If ${peer} is lost and this data will do, delete ${record} on ${host}.`;
   const erase =
     `For empty volumes, run up without ${name} in the site, and then: ` +
     `pulumi-microvm purge --erase ${name} --host ${host}`;

@@ -142,7 +142,10 @@ async function discardCopy(context: Context, name: string, host: string): Promis
   const warn = (why: string): void =>
     context.log.warning(context.urn, `${host} keeps an unfinished copy of ${name}: ${why}`);
   const closed = context.pool.closed(host);
-  if (closed !== undefined) return warn(`it is ${closed}`);
+  if (closed !== undefined) {
+    warn(`it is ${closed}`);
+    return;
+  }
   try {
     const target = await readPlace(context, host, name);
     if (target.move?.phase === "arriving") await stepRunner(context, name)(target, "discard");

@@ -194,8 +194,7 @@ function refuseOtherImage(what: string, facts: HostFacts, wanted: Inputs, owner:
   throw new ProviderError(
     "data-loss",
     `${what}: the host has volume ${key} with another image: ${kept}`,
-    `To get its data back, set image: ${kept}. For a new volume, use another name. ` +
-      `Or delete the data first: pulumi-microvm purge ${key}`,
+    `To get its data back, set image: ${kept}. For a new volume, use another name.`,
   );
 }
 

@@ -8,7 +8,7 @@
 # p_runner: what it will start with
 # p_imported: yes if another tool has created the VM
 p_vm=$p_name
-STAGE=pulumi-microvm-new
+STAGING=pulumi-microvm-new
 
 # read_image TEXT: sets `image` to the path in the record of a volume, and `file` to its name.
 read_image() {
@@ -56,12 +56,12 @@ delete_copy() {
     read_image "$(cat "$volume")"
     require_mounted "$image"
     enter_image_directory "$image"
-    rm -rf "./$file" "./$file.$STAGE"
+    rm -rf "./$file" "./$file.$STAGING"
     sync .
     remove_files "$volume"
   done
   enter_vm "$p_name"
-  rm -rf --one-file-system ./etc "./etc.$STAGE"
+  rm -rf --one-file-system ./etc "./etc.$STAGING"
   remove_files "$record" "$share_record" "$STATE/imported/$p_name"
 }
 
@@ -92,7 +92,7 @@ prepare_target() {
 
 # unstage NAME: gives the verified copy in the current directory its name.
 unstage() {
-  enter "$1.$STAGE"
+  enter "$1.$STAGING"
   require_own_directory
   if [ -f "./$1" ]; then
     chown microvm:kvm "./$1"
@@ -100,7 +100,7 @@ unstage() {
   fi
   mv -nT "./$1" "../$1"
   cd -P ..
-  rmdir "./$1.$STAGE"
+  rmdir "./$1.$STAGING"
   sync -f .
 }
 
