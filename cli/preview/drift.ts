@@ -169,6 +169,8 @@ function isEcho(refresh: EngineStep, after: ResourceState, path: string): boolea
   const resource = resourceSchemasFor(parseUrn(refresh.urn).type);
   if (resource === undefined || valuesOf(refresh, after) !== after.outputs) return false;
   const [key = ""] = splitPropertyPath(path);
+  // It is also an output during a move, which the plan has as a step.
+  if (key === "movedFrom") return true;
   return key in resource.inputs.shape && !(key in resource.outputs.shape);
 }
 

@@ -64,6 +64,7 @@ soakDescribe("a cluster of a controller and a worker", () => {
     await killAt(target, "taking w1 over");
     await up();
     await expectWhole("hv2");
+    await ok(program("drift"));
   });
 
   test("the members of a stopped cluster move back", async () => {

@@ -27,6 +27,11 @@ test("an output that only repeats an input is no drift", () => {
   expect(model.drift).toEqual([]);
 });
 
+test.each(["MicroVm", "Volume"])("a %s has no drift when the site drops movedFrom", (type) => {
+  const read = refresh(type, "web", { oldOutputs: { movedFrom: "hv1" }, newOutputs: {} });
+  expect(build([read, END]).model.drift).toEqual([]);
+});
+
 test("everything else remains drift", () => {
   expect(driftOfVm({ ...NEW, ownership: "missing" })).toEqual(["ownership"]);
   expect(driftOfVm({ ...NEW, running: false })).toContain("running");
