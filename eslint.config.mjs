@@ -146,7 +146,7 @@ export default tseslint.config(
   boundary(
     ["site/**/*.ts"],
     `${up("components", "provider", "cli", "lab")}|^@pulumi/|^node:(fs|net|child_process)`,
-    ["site/load.ts", "site/stack.ts"],
+    ["site/load.ts", "site/module/process.ts", "site/stack.ts"],
   ),
   { ignores: ["tests/**"], rules: { "no-restricted-syntax": ["error", ...PACKED] } },
   {

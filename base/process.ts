@@ -1,5 +1,5 @@
 /** The one way in which the product starts a program on this machine. No shell is involved. */
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import type { ChildProcess, StdioOptions } from "node:child_process";
 import { nodeErrorCode } from "../contract/errors";
 
@@ -90,3 +90,33 @@ export async function outputOf(...command: Parameters<typeof startProgram>): Pro
 export const isAbortError = (error: unknown): boolean => nodeErrorCode(error) === "ABORT_ERR";
 
 export const isProgramMissing = (error: unknown): boolean => nodeErrorCode(error) === "ENOENT";
+
+export interface BlockingResult extends Pick<Finished, "code" | "signal"> {
+  /** Set if the program could not start, or has exceeded a limit. */
+  error: Error | undefined;
+  /** The standard output, and then the standard error. */
+  printed: string;
+  /** What the program has written to descriptor 3. */
+  answer: string;
+}
+
+/** Runs a program for a caller that cannot await it. Kills it at a limit of time or output. */
+export function runProgramBlocking(
+  program: string,
+  args: readonly string[],
+  options: Pick<ProgramOptions, "cwd" | "env"> & { timeoutMs: number; maxBytes: number },
+): BlockingResult {
+  const { error, status, signal, output } = spawnSync(program, args, {
+    cwd: options.cwd,
+    env: options.env,
+    timeout: options.timeoutMs,
+    maxBuffer: options.maxBytes,
+    killSignal: "SIGKILL",
+    stdio: ["ignore", "pipe", "pipe", "pipe"],
+    encoding: "utf8",
+  });
+  // The output is null if the program could not start.
+  const [, stdout, stderr, answer] = Array.isArray(output) ? output : [];
+  const printed = (stdout ?? "") + (stderr ?? "");
+  return { error, code: status ?? -1, signal, printed, answer: answer ?? "" };
+}

@@ -6,21 +6,28 @@ import { existsSync, readdirSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 
 const SITES = "stacks";
-/** The first one wins, as for Pulumi.yaml. */
-const ENDINGS = [".yaml", ".yml"];
+/** .yaml wins over .yml, as for Pulumi.yaml. For the others, see `findSecondSiteFile`. */
+const SITE_FILE_ENDINGS: readonly string[] = [".yaml", ".yml", ".ts", ".mts", ".cts"];
+
+/** Whether a site file is TypeScript. Any other one is YAML. */
+export const isSiteModule = (file: string): boolean => /\.[cm]?ts$/.test(file);
+
+/** The files stacks/STACK.* that exist. The first one is the stack's site by default. */
+export const defaultSiteFiles = (project: string, stack: string): string[] =>
+  SITE_FILE_ENDINGS.map((end) => join(project, SITES, stack + end)).filter((one) =>
+    existsSync(one),
+  );
 
 export class NoSiteFile extends Error {}
 
 /**
- * `site` of the stack's configuration, relative to the project, or else stacks/STACK.yaml or
- * .yml of the project. Throws NoSiteFile if nothing is configured and neither file exists.
+ * `site` of the stack's configuration, relative to the project, or else stacks/STACK.yaml, .yml
+ * or .ts of the project. Throws NoSiteFile if nothing is configured and no such file exists.
  */
 export function siteFileOf(project: string, stack: string, configured: string | undefined): string {
   if (configured !== undefined) return resolve(project, configured);
   const file = join(SITES, `${stack}.yaml`);
-  const found = ENDINGS.map((end) => join(project, SITES, stack + end)).find((one) =>
-    existsSync(one),
-  );
+  const [found] = defaultSiteFiles(project, stack);
   if (found !== undefined) return found;
   const others = siteFiles(join(project, SITES));
   throw new NoSiteFile(
@@ -34,7 +41,7 @@ export function siteFileOf(project: string, stack: string, configured: string | 
 function siteFiles(directory: string): string[] {
   if (!existsSync(directory)) return [];
   return readdirSync(directory)
-    .filter((name) => /\.ya?ml(\.|$)/i.test(name))
+    .filter((name) => /\.(ya?ml|[cm]?[jt]s)(\.|$)/i.test(name))
     .sort();
 }
 

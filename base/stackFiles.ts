@@ -3,7 +3,8 @@ import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseDocument } from "yaml";
 import { nodeErrorCode, unlessThrown } from "../contract/errors";
-import { findProjectFile } from "./project";
+import { tryReadFile } from "./files";
+import { defaultSiteFiles, findProjectFile, isSiteModule } from "./project";
 
 const SETTINGS = /^Pulumi\.(.+)\.ya?ml$/;
 
@@ -11,15 +12,56 @@ export const stacksWithSettings = (project: string): string[] => [
   ...new Map(filesByStack(project, SETTINGS)).keys(),
 ];
 
-/** Stack -> `site` of its Pulumi.STACK.yaml, or else stacks/STACK.yaml. Only files that exist. */
+/** Stack -> `site` of its Pulumi.STACK.yaml, or else its file in stacks/. Only files that exist. */
 export function siteFilesByStack(project: string): Map<string, string> {
-  const name = textIn(findProjectFile(project) ?? "", "name") ?? "";
-  const files = new Map(filesByStack(join(project, "stacks"), /^(.+)\.ya?ml$/));
-  for (const [stack, settings] of filesByStack(project, SETTINGS)) {
-    const site = siteIn(settings, name);
-    if (site !== undefined) files.set(stack, resolve(project, site));
-  }
+  const files = new Map([
+    ...siteModules(project),
+    ...filesByStack(join(project, "stacks"), /^(.+)\.ya?ml$/),
+    ...configuredSites(project),
+  ]);
   return new Map([...files].filter(([, file]) => mayBeFile(file)));
+}
+
+function configuredSites(project: string): Map<string, string> {
+  const name = textIn(findProjectFile(project) ?? "", "name") ?? "";
+  return new Map(
+    filesByStack(project, SETTINGS).flatMap(([stack, settings]) => {
+      const site = siteIn(settings, name);
+      return site === undefined ? [] : [[stack, resolve(project, site)] as const];
+    }),
+  );
+}
+
+const DEFAULT_EXPORT = /^\s*export\s+default\b|\bexport\s*\{[^}]*\bdefault\s*[,}]/m;
+
+/** Tells sites from the modules that they share, without running either. */
+function siteModules(project: string): [stack: string, file: string][] {
+  return filesByStack(join(project, "stacks"), /^(.+)(?<!\.d)\.[cm]?ts$/).filter(
+    ([stack, file]) => {
+      if (!mayBeFile(file)) return false;
+      const text = tryReadFile(file);
+      return (
+        text === undefined ||
+        DEFAULT_EXPORT.test(text) ||
+        stacksWithSettings(project).includes(stack)
+      );
+    },
+  );
+}
+
+/**
+ * Another file that claims the stack of `file`, such as stacks/prod.ts beside stacks/prod.yaml.
+ * Undefined if there is none, or if the stack's configuration decides between them.
+ */
+export function findSecondSiteFile(
+  project: string,
+  stack: string,
+  file: string,
+): string | undefined {
+  const all = defaultSiteFiles(resolve(project), stack);
+  if (!all.includes(resolve(file)) || !all.some(isSiteModule)) return undefined;
+  const second = all.find((one) => one !== resolve(file));
+  return second === undefined || configuredSites(project).has(stack) ? undefined : second;
 }
 
 /** The result of a read. Undefined only if the path does not exist. */

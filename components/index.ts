@@ -2,6 +2,9 @@
 import "./sdk/diagnostics";
 import "./sdk/promiseTraces";
 
+export { defineSite } from "../site/module/define";
+export type * from "../site/module/definition";
+
 export { run, siteArgs } from "./program";
 export { loadSite, projectDirectory } from "./project/project";
 export { withStackMacs } from "./macs";

@@ -3,7 +3,7 @@
  * resources.
  *
  * Configuration of the stack:
- * - `site`: the site file, relative to the project. Default: `stacks/<stack>.yaml`.
+ * - `site`: the site file, relative to the project. Default: `stacks/<stack>.yaml` or `.ts`.
  * - `sshPrivateKey` (secret): a private key for the hosts, in addition to the agent and key files.
  * - `guestKey-VM` (secret): the SSH host key of that VM, from `pulumi-microvm guest-key`.
  * - `helm`: the path of the program `helm`. Default: `helm` on the PATH.

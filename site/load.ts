@@ -1,18 +1,21 @@
-/** Reads a site file. Only this file and stack.ts have side effects in `site/`. */
+/** Reads a site file. Only this file, stack.ts and module/ have side effects in `site/`. */
 import { closeSync, fstatSync, openSync, readFileSync, readSync, statSync } from "node:fs";
 import { dirname, parse, resolve } from "node:path";
 import { parse as parseYaml } from "yaml";
 import { sha256 } from "../base/hash";
+import { isSiteModule } from "../base/project";
 import type { NumberedCopy } from "../contract/copies";
 import { unlessThrown, errorText } from "../contract/errors";
+import { parseValues, sortJsonKeys } from "../contract/json";
 import { siteClusterWarnings } from "./cluster/warnings";
 import { buildCopyModels } from "./copies/models";
 import { absoluteFlakeRef } from "./flakePath";
 import type { FileKind, Paths } from "./flakePath";
 import { hostLockOutWarnings, findExampleSshKeys } from "./hypervisor/lockOut";
 import type { SiteModel } from "./model";
+import { runSiteModule } from "./module/run";
 import { loopbackDnsWarnings } from "./network/rules";
-import { checkSiteSchema } from "./parse/checkSchema";
+import { checkSiteSchema, withoutYamlAdvice } from "./parse/checkSchema";
 import { findTextDamage, findSuspectCharacters } from "./parse/damage";
 import { parseSiteDocument } from "./parse/document";
 import type { SiteDocument } from "./parse/document";
@@ -47,6 +50,12 @@ interface Reader {
   copy?: NumberedCopy;
 }
 
+/** Each site as this process has last loaded it, with clean values, by its absolute path. */
+const lastContents = new Map<string, unknown>();
+
+/** The last export of each module. A load never uses it, so that it sees each edit. */
+const lastExports = new Map<string, string>();
+
 function loaded(model: SiteModel, copies: SiteModel[], issues: LocatedIssue[]): LoadedSite {
   const examples = issues.filter(({ code }) => code === "example");
   const lockOuts = issues.filter(({ code }) => code === "lock-out");
@@ -67,23 +76,49 @@ export function loadSiteWithWarnings(file: string, reader: Reader = {}): LoadedS
     throw new SiteError([{ file, path: [], code: "unreadable", what, remedy }]);
   }
   if (bytes === undefined) throw tooLarge(file);
-  return load(decode(bytes), file, reader);
+  return isSiteModule(file) ? loadModule(file, reader) : load(decode(bytes), file, reader);
 }
 
-/** Whether the file has the key `copies`. Undefined if it cannot be read as YAML. */
+/** The issues of a module have a path but no position, because any code can compute a value. */
+function loadModule(file: string, { copy, stack = parse(file).name }: Reader): LoadedSite {
+  const { json, warnings } = runSiteModule(file);
+  lastExports.set(resolve(file), json);
+  const document = parseSiteDocument({ text: json, isLossy: false });
+  const { model, copies = [], issues } = read(document, file, copy ?? { of: stack });
+  const located = [...locateSiteIssues(file, issues), ...warnings];
+  if (model === undefined) throw new SiteError(located);
+  return loaded(model, copies, located);
+}
+
+/** The JSON that a module has exported. Runs it only if this process has not. Throws a SiteError. */
+export function lastSiteExport(file: string): string {
+  const json = lastExports.get(resolve(file)) ?? runSiteModule(file).json;
+  lastExports.set(resolve(file), json);
+  return json;
+}
+
+/** Whether the file has the key `copies`. Undefined if it cannot be read as YAML, or be run. */
 export function hasCopiesKey(file: string): boolean | undefined {
+  if (isSiteModule(file)) return unlessThrown(() => "copies" in parseValues(lastSiteExport(file)));
   const bytes = unlessThrown(() => readUpTo(file, LIMITS.bytes));
   const tree = bytes && documentOf(bytes).tree;
   return tree?.kind === "map" ? tree.entries.has("copies") : undefined;
 }
 
 /**
- * Identifies the content of a site file, so that `status` can tell whether an `up` has seen it.
- * Comments, quotes and layout do not count. Call it only for a file that has been loaded.
+ * Identifies a site as it was last loaded, so that `status` can tell whether an `up` has seen it.
+ * Only the values count, and not the form of the file, its layout or the order of its keys.
  */
 export function siteFileDigest(file: string): string {
+  if (!lastContents.has(resolve(file))) loadSiteWithWarnings(file);
+  return sha256(JSON.stringify(sortJsonKeys(lastContents.get(resolve(file)))));
+}
+
+/** The digest that releases up to 0.10 have recorded. Call it only for a loaded file. */
+export function legacySiteFileDigest(file: string): string {
+  const text = isSiteModule(file) ? lastSiteExport(file) : readFileSync(file, "utf8");
   const options = { schema: "failsafe", maxAliasCount: -1, logLevel: "silent" } as const;
-  const content: unknown = parseYaml(readFileSync(file, "utf8"), options);
+  const content: unknown = parseYaml(text, options);
   return sha256(JSON.stringify(content));
 }
 
@@ -94,6 +129,7 @@ function documentOf(bytes: Buffer): SiteDocument {
 
 /** Gives positions to issues that were found after the site at `file` was loaded. */
 export function locateSiteIssues(file: string, issues: readonly Issue[]): LocatedIssue[] {
+  if (isSiteModule(file)) return issues.map((issue) => ({ file, ...withoutYamlAdvice(issue) }));
   const document = documentOf(readFileSync(file));
   return inOrder(issues.map((issue) => locate(issue, document, file)));
 }
@@ -120,8 +156,8 @@ const START = { line: 1, column: 1 };
 const tooLarge = (file: string) => new SiteError([{ file, position: START, ...FILE_SIZE_ISSUE }]);
 
 /**
- * Like loadSiteWithWarnings, but parses `text`. Messages name `file`, and relative paths start at
- * its directory.
+ * Like loadSiteWithWarnings, but parses the YAML `text`. Messages name `file`, and relative paths
+ * start at its directory.
  */
 export function parseSiteWithWarnings(text: string, file: string, reader: Reader = {}): LoadedSite {
   if (Buffer.byteLength(text) > LIMITS.bytes) throw tooLarge(file);
@@ -131,10 +167,9 @@ export function parseSiteWithWarnings(text: string, file: string, reader: Reader
 /** If damage of the text causes the issues, it is reported instead of them. */
 function load({ text: raw, isLossy }: DecodedText, file: string, reader: Reader): LoadedSite {
   const { copy, stack = parse(file).name } = reader;
-  const paths = pathsFrom(dirname(resolve(file)));
   const readText = (text: string) => {
     const document = parseSiteDocument({ text, isLossy });
-    const { issues, ...models } = read(document, paths, copy ?? { of: stack });
+    const { issues, ...models } = read(document, file, copy ?? { of: stack });
     return { ...models, issues: inOrder(issues.map((issue) => locate(issue, document, file))) };
   };
   const text = normalizeLineBreaks(raw);
@@ -154,7 +189,7 @@ function load({ text: raw, isLossy }: DecodedText, file: string, reader: Reader)
  */
 function read(
   document: SiteDocument,
-  paths: Paths,
+  file: string,
   wanted: { of: string; number?: number },
 ): { model?: SiteModel; copies?: SiteModel[]; issues: readonly Issue[] } {
   if (document.tree === undefined) return { issues: document.issues };
@@ -164,9 +199,11 @@ function read(
   const known = [...document.issues, ...clean.issues];
   const checked = checkSiteSchema(siteSchema, clean.value, known);
   if (checked.file === undefined) return { issues: [...known, ...checked.issues] };
+  const paths = pathsFrom(dirname(resolve(file)));
   const draft = resolveSiteDraft(checked.file, paths);
   const issues = [...known, ...checked.issues, ...checkSiteRules(draft)];
   if (issues.length > 0) return { issues };
+  lastContents.set(resolve(file), clean.value);
   const warnings = [
     ...siteClusterWarnings(draft),
     ...findExampleSshKeys(draft),

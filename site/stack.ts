@@ -5,7 +5,7 @@ import { parseDocument } from "yaml";
 import { tryReadFile } from "../base/files";
 import { shellWord } from "../base/shell";
 import { findProjectFile, shownPath, siteFileOf } from "../base/project";
-import { siteFilesByStack } from "../base/stackFiles";
+import { findSecondSiteFile, siteFilesByStack } from "../base/stackFiles";
 import { BACKUP_PATH_SETTING, CLAIM_BACKUPS_DIRECTORY } from "../contract/claimBackups";
 import { parseCopyStackName, copyStackName } from "../contract/copies";
 import type { NumberedCopy } from "../contract/copies";
@@ -37,7 +37,7 @@ export function findStackSiteFile(project: string, stack: string, configured?: s
   if (copy !== undefined) {
     const files = siteFilesByStack(project);
     const file = configured === undefined ? (files.get(stack) ?? files.get(copy.of)) : ownFile();
-    // If the file of dev is not YAML, its error says more than that dev-2 has no file.
+    // If the file of dev cannot be read, its error says more than that dev-2 has no file.
     const isCopy =
       file !== undefined &&
       parse(file).name !== stack &&
@@ -55,6 +55,7 @@ export function findStackSiteFile(project: string, stack: string, configured?: s
 export function loadStackSite(site: StackSite, isStrict = false): LoadedSite {
   const { project, copy } = site;
   const file = shownPath(site.file);
+  requireOneSiteFile(site);
   const loaded = withBackupPaths(loadSiteWithWarnings(file, site), site);
   if (loaded.model.copies === undefined && !isStrict) return loaded;
   const all = project === undefined ? [] : [...siteFilesByStack(project)];
@@ -99,6 +100,17 @@ function withBackupPaths(loaded: LoadedSite, site: StackSite): LoadedSite {
     return { ...model, gitOps: { ...gitOps, settings } };
   };
   return { ...loaded, model: withPath(loaded.model), copies: loaded.copies.map(withPath) };
+}
+
+/** Throws a SiteError if the stack has a site in two forms. An edit of one would have no effect. */
+export function requireOneSiteFile({ project, file, stack, copy }: StackSite): void {
+  const owner = copy?.of ?? stack;
+  if (project === undefined || owner === undefined) return;
+  const second = findSecondSiteFile(project, owner, file);
+  if (second === undefined) return;
+  const what = `the stack ${owner} also has the site file ${shownPath(second)}`;
+  const remedy = "remove one of the two, or move it out of stacks/";
+  throw new SiteError([{ file: shownPath(file), path: [], code: "inconsistent", what, remedy }]);
 }
 
 /** Only warnings: a copy never blocks a lasting stack. */

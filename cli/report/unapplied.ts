@@ -9,12 +9,12 @@ import type { Status } from "./status";
 const MAX_NAMES = 12;
 
 /**
- * One sentence for each kind of difference. Empty if the stack has all of the site. `digest`: that
- * of the site file now. It finds the edits that have no sentence of their own.
+ * One sentence for each kind of difference. Empty if the stack has all of the site. `digests`:
+ * those of the site file now, in each format. They find the edits that have no sentence.
  */
 export function describeUnappliedEdits(
   site: SiteModel,
-  digest: string,
+  digests: readonly string[],
   { resources, declared = [] }: Pick<StackState, "resources" | "declared">,
   vms: Status["vms"],
 ): string[] {
@@ -58,7 +58,7 @@ export function describeUnappliedEdits(
     ...sentence("With another size in the site", named("VM", resized)),
   ];
   const recorded = sites[0]?.outputs?.["siteDigest"];
-  const isEdited = recorded !== undefined && recorded !== digest;
+  const isEdited = typeof recorded === "string" && !digests.includes(recorded);
   return found.length === 0 && isEdited ? ["The site file has changed since the last up"] : found;
 }
 

@@ -29,7 +29,7 @@ export function siteFromArg({ directory, stack }: StackPlace, given: string): St
 }
 
 /**
- * Finds the file as the program does: the stack's configuration `site`, else `stacks/STACK.yaml`.
+ * Finds the file as the program does: the stack's configuration `site`, else its file in stacks/.
  * With `withoutState`, the files of the repository answer if Pulumi cannot, and it gets the error.
  */
 export async function siteFile(

@@ -1,6 +1,6 @@
 /** What a stack still lacks by its last run and by its site file. The hosts cannot tell that. */
 import { NoSiteFile } from "../../base/project";
-import { siteFileDigest } from "../../site/load";
+import { legacySiteFileDigest, siteFileDigest } from "../../site/load";
 import { errorText } from "../errors";
 import type { Status } from "../report/status";
 import { describeUnappliedEdits } from "../report/unapplied";
@@ -52,7 +52,8 @@ async function ofSiteFile(
   });
   if (site === undefined) return [];
   const model = readSiteModel({ ...terminal, note: () => undefined }, site);
-  const parts = describeUnappliedEdits(model, siteFileDigest(site.file), state, vms);
+  const digests = [siteFileDigest(site.file), legacySiteFileDigest(site.file)];
+  const parts = describeUnappliedEdits(model, digests, state, vms);
   if (parts.length === 0) return [];
   return [
     ["The stack differs from its site file.", ...parts, "See the plan: pulumi-microvm up"].join(

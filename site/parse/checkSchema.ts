@@ -113,6 +113,16 @@ function outOfRange(path: Path, remedy: string): Issue {
   return { path, code: "out-of-range", what: "is out of range", remedy };
 }
 
+const NULL_REMEDY = "write one, in quotes if it starts with # or is ~ or null, or delete the line";
+const READ_AS_MAP = ', but YAML reads ": " and { } as a map';
+
+/** The issue for a site in TypeScript: without a position, and without advice on YAML's quotes. */
+export function withoutYamlAdvice({ path, code, what, remedy }: Issue): Issue {
+  if (remedy === NULL_REMEDY) return { path, code, what, remedy: "write one, or omit the key" };
+  if (!what.endsWith(READ_AS_MAP)) return { path, code, what, remedy };
+  return { path, code, what: what.replace(READ_AS_MAP, ", not a map"), remedy: "write a string" };
+}
+
 function wrongType(expected: string, value: unknown): FaultAndRemedy {
   // Only an item of a list has keys that zod requires.
   if (value === undefined) return { what: "is missing", remedy: `set it (${wordFor(expected)})` };
@@ -127,10 +137,7 @@ function wrongType(expected: string, value: unknown): FaultAndRemedy {
   };
   const remedy = remedies[expected];
   if (remedy !== undefined) return { what, remedy };
-  if (value === null) {
-    const remedy = "write one, in quotes if it starts with # or is ~ or null, or delete the line";
-    return { what: "has no value", remedy };
-  }
+  if (value === null) return { what: "has no value", remedy: NULL_REMEDY };
   if (typeof value === "boolean") {
     return { what: `${what}, not a flag`, remedy: "write the value itself, or delete the line" };
   }
@@ -138,7 +145,7 @@ function wrongType(expected: string, value: unknown): FaultAndRemedy {
     const remedy = value.length > 1 ? "choose one of them" : "write it without [ ] or -";
     return { what: "must be one value, not a list", remedy };
   }
-  const why = isJsonMap(value) ? ', but YAML reads ": " and { } as a map' : "";
+  const why = isJsonMap(value) ? READ_AS_MAP : "";
   return { what: `${what}${why}`, remedy: "put the whole value in quotes" };
 }
 

@@ -14,6 +14,8 @@ type IssueCode =
   | "syntax"
   | "documents"
   | "alias"
+  /** A site in TypeScript fails, prints, or exports something else than data. */
+  | "module"
   /** A key that is not allowed, that occurs twice, or that the schema does not have. */
   | "forbidden-key"
   | "duplicate-key"
@@ -57,7 +59,7 @@ export interface LineAndColumn {
 
 export interface LocatedIssue extends Issue {
   file: string;
-  /** Absent when the file could not be read. */
+  /** Absent when the file could not be read, or is TypeScript. */
   position?: LineAndColumn;
 }
 

@@ -13,6 +13,9 @@ export const LIMITS = {
   items: 5_000,
   /** Of one key or value. Values of charts and `gitops.settings` have no such limit. */
   characters: 65_536,
+  /** For the process that runs a site in TypeScript. */
+  moduleSeconds: 60,
+  moduleMemoryMiB: 1024,
 } as const;
 
 export const formatLimit = (limit: number): string =>

@@ -39,6 +39,11 @@ test.each([
   expect(found("stacks/prod.yaml", text)).toEqual([expected]);
 });
 
+test("a chart is found in a site in TypeScript", () => {
+  const text = 'chart: {\n  repository: "https://a.org",\n  name: "c",\n  version: "1.2.3",\n}';
+  expect(found("stacks/prod.ts", text)).toEqual(["https://a.org c 1.2.3"]);
+});
+
 test("the flake and the package have the same repository and tag", () => {
   expect(found("flake.nix")).toEqual([
     expect.stringMatching(/^https:\S+\/pulumi-microvm v[\d.]+$/),

@@ -131,6 +131,10 @@ const FORMAT = [
         formatLimit(LIMITS.aliasNodes),
       ],
       ["text that all aliases repeat", formatLimit(LIMITS.aliasCharacters)],
+      [
+        "time and memory for a site in TypeScript, whose size is that of its JSON",
+        `${LIMITS.moduleSeconds} s, ${formatLimit(LIMITS.moduleMemoryMiB)} MiB`,
+      ],
     ],
   ),
   `A run shows up to ${MAX_SHOWN_ISSUES.ofOneValue} issues of one kind for each list or map, and ` +

@@ -5,7 +5,9 @@ import { checkout } from "../../support/paths";
 import { changesPage } from "./changesPage";
 import { jsonSchema } from "./jsonSchema";
 import { siteFilePage } from "./siteFilePage";
+import { siteTypes } from "./siteTypes";
 
 writeFileSync(join(checkout, "site.schema.json"), jsonSchema());
+writeFileSync(join(checkout, "site", "module", "definition.ts"), siteTypes());
 writeFileSync(join(checkout, "docs", "changes.md"), changesPage());
 writeFileSync(join(checkout, "docs", "site-file.md"), siteFilePage());

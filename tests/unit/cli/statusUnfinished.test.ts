@@ -1,7 +1,10 @@
 /** `status` compares the stack with its site file and its last run. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { parse } from "yaml";
+import { sha256 } from "../../../base/hash";
 import { StackHosts } from "../../../provider/operations";
-import { siteFileDigest } from "../../../site/load";
+import { loadSiteWithWarnings, siteFileDigest } from "../../../site/load";
+import { convertToModule } from "../../siteModules";
 import { urnOf } from "./eventLog";
 import { place, run, useStandIns } from "./standIns";
 
@@ -31,6 +34,7 @@ function record(own: ReturnType<typeof resource>[], more: object = {}): void {
   const type = "pulumi:providers:microvm";
   const hosts = JSON.stringify({ hv1: { address: "192.0.2.11", user: "root", hostKey: KEY } });
   const provider = { urn: `urn:pulumi:prod::site::${type}::prod`, type, inputs: { hosts } };
+  loadSiteWithWarnings(FILE);
   const outputs = { siteDigest: siteFileDigest(FILE) };
   const site = { urn: "", type: "pulumi-microvm:components:Site", outputs };
   const deployment = { resources: [provider, site, ...own], ...more };
@@ -108,4 +112,15 @@ test.each([
 ])("the edit of %s to %s is a finding", async (from, to, finding) => {
   writeFileSync(FILE, SITE.replace(from, to));
   await expectFinding(finding);
+});
+
+test("the digest of 0.10 still counts, and a change to TypeScript is no edit", async () => {
+  const state = readFileSync(place("outputs"), "utf8");
+  const old = sha256(JSON.stringify(parse(SITE, { schema: "failsafe" })));
+  writeFileSync(place("outputs"), state.replace(/(?<="siteDigest":")\w+/, old));
+  expect((await run("status")).out).toContain(FINE);
+  writeFileSync(place("outputs"), state);
+  const file = convertToModule(FILE);
+  const { out } = await run("status").finally(() => rmSync(file));
+  expect(out).toContain(FINE);
 });

@@ -1,0 +1,37 @@
+/** What a site's modules get when they import this package or Pulumi's SDK. */
+import { createRequire } from "node:module";
+import { SiteModuleError } from "./data";
+import { defineSite } from "./define";
+
+/** Outside of a program, these answer with placeholders, which would silently change the site. */
+const STACK_READERS = ["Config", "getStack", "getProject", "getOrganization", "isDryRun"];
+
+/** The packages by name, for the site at `file`. `defineSite` alone loads neither of them. */
+export function packagesForSite(file: string): Record<string, object> {
+  const refusals = Object.fromEntries(STACK_READERS.map((name) => [name, refusal(name)]));
+  return {
+    "pulumi-microvm": lazyPackage(file, "pulumi-microvm", { defineSite }),
+    "@pulumi/pulumi": lazyPackage(file, "@pulumi/pulumi", refusals),
+  };
+}
+
+/** Has the exports `own`. Any other name loads the installed package. */
+function lazyPackage(file: string, name: string, own: object): object {
+  const load: (id: string) => object = createRequire(file);
+  // Each import reads `default` and `then`.
+  const known = { ...own, default: undefined, then: undefined };
+  return new Proxy(known, {
+    has: (): boolean => true,
+    get: (_, key): unknown => Reflect.get(key in known ? known : load(name), key),
+  });
+}
+
+function refusal(name: string): () => never {
+  // An arrow function cannot be called with `new`.
+  return function (): never {
+    throw new SiteModuleError({
+      what: `uses pulumi.${name}, but commands also read the site without Pulumi`,
+      remedy: "write the value in the site file of each stack, and pass it to shared modules",
+    });
+  };
+}
