@@ -6,6 +6,7 @@ import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, statSync }
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { withCliTarget, setAdviceTarget } from "../advice";
+import { isSiteModule } from "../../base/project";
 import type { SiteModel } from "../../site/model";
 import { encodeLikeOriginal } from "../../site/parse/encoding";
 import { CliError, EXIT } from "../errors";
@@ -39,6 +40,7 @@ import {
 import { resolveInitRequest } from "../init/request";
 import type { InitFlags, InitArgs } from "../init/request";
 import { setUpProject } from "../init/setUp";
+import { describeSiteEntries } from "../init/siteModule";
 import { requireNewStack } from "../init/stack";
 import { askYesNo } from "../question";
 import { savedPassphraseFile } from "../state/passphrase";
@@ -133,7 +135,9 @@ async function write(
   for (const key of keys)
     terminal.print(`May log in to ${machines}: ${key.replace(/ \S+(\S{8})/, " ...$1")}`);
   printNotes(terminal, draft.notesWith(kept));
-  const question = `${site === undefined ? "Write" : "Add"} this to ${siteFile}?`;
+  const question = isSiteModule(siteFile)
+    ? `Print the entries for ${siteFile}, and write the files that they need?`
+    : `${site === undefined ? "Write" : "Add"} this to ${siteFile}?`;
   if (
     flags.yes !== true &&
     !(await askYesNo(question, "Pass --yes to accept this proposal.", true))
@@ -156,6 +160,13 @@ async function write(
   // Last, because a second run takes a site with these hosts for a complete repository.
   if (site === undefined) {
     writeMissingFiles(directory, new Map([[request.sitePath, { content: plan.siteText }]]));
+  } else if (isSiteModule(siteFile)) {
+    terminal.print(`\n${describeSiteEntries(site.text, plan.siteText)}`);
+    throw new CliError(
+      `init cannot edit ${request.sitePath}, because it is a program`,
+      EXIT.failed,
+      "Put the entries above into it, and run the same command again: it resumes.",
+    );
   } else if (readFileSync(siteFile).equals(site.bytes)) {
     const content = encodeLikeOriginal(site.bytes, plan.siteText);
     writeAtomically(realpathSync(siteFile), content, statSync(siteFile).mode);

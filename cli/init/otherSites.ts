@@ -1,12 +1,15 @@
 /** The site files of the repository's other stacks. They may not be up yet. */
 import { readFileSync } from "node:fs";
 import { relative } from "node:path";
+import { isSiteModule } from "../../base/project";
 import { siteFilesByStack } from "../../base/stackFiles";
 import { parseCopyStackName, copyStackName } from "../../contract/copies";
+import { unlessThrown } from "../../contract/errors";
 import { hasCopiesKey } from "../../site/load";
 import type { SiteModel } from "../../site/model";
 import { decode } from "../../site/parse/encoding";
 import { tryLoadSites } from "../../site/stack";
+import { siteModuleAsYaml } from "./siteModule";
 
 export interface OtherSiteFile {
   stack: string;
@@ -31,13 +34,20 @@ export function readOtherSites(directory: string, own: string): OtherSiteFile[] 
   return [...new Map(sites.map(([stack, file]) => [file, stack]))]
     .filter(([, stack]) => stack !== own)
     .flatMap(([file, stack]) => {
-      const site = { file, path: relative(directory, file), text: decode(readFileSync(file)).text };
-      return (tryLoadSites(file, stack) ?? [undefined]).map((model) => ({
+      const models = tryLoadSites(file, stack);
+      const site = { file, path: relative(directory, file), text: readSiteText(file) };
+      return (models ?? [undefined]).map((model) => ({
         ...site,
         stack: model?.copy === undefined ? stack : copyStackName(model.copy),
         model,
       }));
     });
+}
+
+/** The YAML of a site. For a module that fails, its source is all that is known. */
+function readSiteText(file: string): string {
+  const exported = isSiteModule(file) ? unlessThrown(() => siteModuleAsYaml(file)) : undefined;
+  return exported ?? decode(readFileSync(file)).text;
 }
 
 export const entriesWithHostKey = (sites: readonly OtherSiteFile[], hostKey: string) =>

@@ -2,17 +2,20 @@
 import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { findProgram } from "../../base/programs";
+import { defaultSiteFiles, isSiteModule } from "../../base/project";
 import { parseCopyStackName } from "../../contract/copies";
 import { DOCS } from "../../contract/manual";
 import { MAX_COPIES } from "../../site/copies/schema";
 import { loadSiteWithWarnings } from "../../site/load";
 import { decode } from "../../site/parse/encoding";
+import { requireOneSiteFile } from "../../site/stack";
 import { failUsage } from "../errors";
 import { readProjectName } from "../state/pulumi";
 import { parseIPv4Range } from "./lan";
 import { readOtherSites } from "./otherSites";
 import type { OtherSiteFile } from "./otherSites";
 import { installedGitPin, packageRoot } from "./pin";
+import { siteModuleAsYaml } from "./siteModule";
 
 /** Where the volumes of apps are: on one worker with OpenEBS, or also replicated by Ceph. */
 export type StorageKind = "local" | "ceph";
@@ -58,10 +61,10 @@ export function resolveInitRequest(destinations: readonly string[], flags: InitF
   const isNested = flags.fromInventory !== undefined && isTaken(given);
   const directory = isNested ? join(given, NESTED) : given;
   const shortStack = stack.split("/").pop() ?? stack;
-  const paths = ["yaml", "yml"].map((extension) => `stacks/${shortStack}.${extension}`);
-  const found = paths.find((path) => existsSync(join(directory, path)));
-  const sitePath = found ?? `stacks/${shortStack}.yaml`;
+  const [found] = defaultSiteFiles(directory, shortStack);
+  const sitePath = `stacks/${basename(found ?? `${shortStack}.yaml`)}`;
   const siteFile = join(directory, sitePath);
+  requireOneSiteFile({ project: directory, stack: shortStack, file: siteFile });
   if (found === undefined && flags.add === true) {
     failUsage(`there is no ${siteFile} to extend`, "Name the site with -C and -s, or omit --add.");
   }
@@ -70,7 +73,7 @@ export function resolveInitRequest(destinations: readonly string[], flags: InitF
   const hasProject =
     existsSync(join(directory, "Pulumi.yaml")) &&
     existsSync(stacks) &&
-    readdirSync(stacks).some((name) => /\.ya?ml$/.test(name));
+    readdirSync(stacks).some((name) => /\.ya?ml$/.test(name) || isSiteModule(name));
   const project = hasProject ? readProjectName(directory) : (flags.name ?? nameAfter(given));
   if (flags.name !== undefined && flags.name !== project) {
     failUsage(`the project in ${directory} already has the name ${project}`, "Omit --name.");
@@ -193,6 +196,7 @@ const nameAfter = (directory: string): string =>
 function siteIn(file: string, { add, gitops }: InitFlags) {
   const { model } = loadSiteWithWarnings(file);
   const bytes = readFileSync(file);
+  if (isSiteModule(file)) return { bytes, text: siteModuleAsYaml(file), model };
   const { text, isLossy } = decode(bytes);
   if (isLossy && (add === true || gitops === true)) {
     const flag = add === true ? "--add" : "--gitops";

@@ -6,6 +6,7 @@ import { EXAMPLE_AGE_KEY } from "../../../components/gitops/exampleKey";
 import { isEmptyYaml } from "../../../gitops/tree/noObjects";
 import { gitOutput, runGit } from "../../../base/git";
 import { outputOf, runProgram } from "../../../base/process";
+import { isSiteModule } from "../../../base/project";
 import { CliError, EXIT, errorText } from "../../errors";
 import { withSavedPassphrase } from "../../state/passphrase";
 import { stackSecrets, setStackSecret } from "../../state/pulumi";
@@ -100,7 +101,9 @@ async function commit(init: InitArgs, manifests: string, paths: readonly string[
   const settings = `Pulumi.${shortStack}.yaml`;
   const isDone =
     !isEmptyYaml(await committed(manifests)) &&
-    (await committed(sitePath)).includes(fluxManifestsPath(shortStack)) &&
+    // A module may compute the path.
+    (isSiteModule(sitePath) ||
+      (await committed(sitePath)).includes(fluxManifestsPath(shortStack))) &&
     (await committed(settings)).includes(":ageKey:");
   if (isDone) return;
 

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isMap, isNode, isScalar, parse, parseDocument } from "yaml";
 import { z } from "zod";
+import { isSiteModule } from "../../../base/project";
 import { ipOfCidr } from "../../../contract/ip";
 import { DOCS } from "../../../contract/manual";
 import { formatSize } from "../../../contract/sizes";
@@ -183,8 +184,9 @@ function withKey(text: string, key: object, { root, siteFile }: InitArgs): strin
   const template = readFileSync(join(templateDir(root), "stacks", "prod.yaml"), "utf8");
   if (old.includes("#") || JSON.stringify(keyIn(text)) !== JSON.stringify(keyIn(template))) {
     const line = text.slice(0, start).split("\n").length;
+    const place = isSiteModule(siteFile) ? siteFile : `${siteFile}:${line}`;
     failUsage(
-      `${siteFile}:${line}: gitops differs from what init writes, and --gitops would replace it`,
+      `${place}: gitops differs from what init writes, and --gitops would replace it`,
       `Remove the key, run init again, and move your settings to ${TREE}/. Or ${BY_HAND}.`,
     );
   }

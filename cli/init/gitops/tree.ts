@@ -1,5 +1,5 @@
 /** The files of the tree that a stack gets from the template. Nothing is written here. */
-import { existsSync, readFileSync, readdirSync } from "node:fs";
+import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { sha256 } from "../../../base/hash";
 import { failUsage } from "../../errors";
@@ -25,12 +25,8 @@ export interface GitOpsTreeFiles {
 }
 
 /** Whether another site refers to the tree. */
-function isShared({ directory, sitePath }: InitArgs): boolean {
-  const stacks = join(directory, "stacks");
-  return (existsSync(stacks) ? readdirSync(stacks) : [])
-    .filter((name) => /\.ya?ml$/.test(name) && `stacks/${name}` !== sitePath)
-    .some((name) => /^[^#\n]*\btree"?:/m.test(readFileSync(join(stacks, name), "utf8")));
-}
+const isShared = ({ otherSites, sitePath }: InitArgs): boolean =>
+  otherSites.some(({ path, text }) => path !== sitePath && /^[^#\n]*\btree"?:/m.test(text));
 
 /** The values of Ceph name the workers of one stack, so each further stack has its own add-ons. */
 const addOnsPath = (request: InitArgs): string =>

@@ -34,6 +34,7 @@ import { makeOwnershipRecord } from "../../../../base/ownership";
 import { findClaimConflicts } from "../../../../provider/resources/hypervisor/reservations";
 import { loadSiteWithWarnings } from "../../../../site/load";
 import { LOCK } from "../../../setUpPrograms";
+import { convertToModule, pasteEntries } from "../../../siteModules";
 import { parseCommandLine } from "../commandLine";
 import { run } from "../standIns";
 
@@ -664,4 +665,15 @@ test("a worker of an entry with count gets its volume for Ceph from the user", a
   expect(String((await flux("1", "--storage=ceph")).failure)).toContain("with count: kw1");
   edit(["volumes", "osd"], { size: "32GiB", fsType: "none" });
   expect((await flux("1")).failure).toBeUndefined();
+});
+
+test("a site in TypeScript gets Flux with the printed entries, and keeps its add-ons", async () => {
+  await init("1", "--yes");
+  const file = convertToModule(place("site/stacks/prod.yaml"));
+  pasteEntries(file, (await flux("1")).out);
+  expect((await flux("1")).failure).toBeUndefined();
+  expect(loadSiteWithWarnings(file).model.gitOps?.flux).toBeDefined();
+  expect(git("show", "HEAD:stacks/prod.ts")).toContain("helmRelease");
+  expect((await flux("2", "-s", "staging")).failure).toBeUndefined();
+  expect(readdirSync(place("site/gitops"))).toContain("infrastructure-staging");
 });

@@ -24,6 +24,7 @@ import {
 import { sshFingerprint, sshKeyBlob } from "../../../../clients/ssh/hostKey";
 import { loadSiteWithWarnings } from "../../../../site/load";
 import { LOCK } from "../../../setUpPrograms";
+import { convertToModule, pasteEntries } from "../../../siteModules";
 import { run } from "../standIns";
 
 const PEERS = ["192.0.2.11", "192.0.2.12", "192.0.2.13", "192.0.2.14"];
@@ -251,4 +252,22 @@ test.each<[string, () => unknown, RegExp]>([
   expect(failure).toMatchObject({ exitCode: 2 });
   expect(String(failure)).toMatch(reason);
   expect(readdirSync(place("site"), { recursive: true })).toEqual(files);
+});
+
+test("--add prints the entries for a site in TypeScript, and resumes with them", async () => {
+  await init("1", "--yes");
+  const yaml = read("site/stacks/prod.yaml");
+  await init("2", "--yes", "--add");
+  const { model } = site();
+  rmSync(place("site/hosts/hv2.nix"));
+  put("site/stacks/prod.yaml", yaml);
+  const file = convertToModule(place("site/stacks/prod.yaml"));
+  const text = read("site/stacks/prod.ts");
+
+  const { out, failure } = await init("2", "--yes", "--add");
+  expect(String(failure)).toContain("init cannot edit stacks/prod.ts");
+  expect(read("site/stacks/prod.ts")).toBe(text);
+  pasteEntries(file, out);
+  expect(loadSiteWithWarnings(file).model).toEqual(model);
+  expect((await init("2", "--yes", "--add")).out).toContain("saved in hosts/hv2.nix");
 });
