@@ -4,7 +4,7 @@
  * after a failed program, so this also covers the resources of other providers, and Flux.
  */
 import { appendFileSync } from "node:fs";
-import { relative, sep } from "node:path";
+import { join } from "node:path";
 import { readConfirmation } from "../base/confirmation";
 import { REPEAT_REMEDY } from "../base/errors";
 import { tryReadFile } from "../base/files";
@@ -15,6 +15,7 @@ import { NOTICES_FILE_ENV } from "../contract/notices";
 import type { ProviderNotice } from "../contract/notices";
 import { shortList } from "../contract/plural";
 import type { FlakeOutput } from "../evaluation/evaluate";
+import { loadedProgramFiles } from "./programFiles";
 import { stateUrns } from "./sdk/lastState";
 import * as pulumi from "./sdk/pulumi";
 import { errorWithoutStack } from "./sdk/registration";
@@ -41,12 +42,10 @@ export function writeCliNotice(notice: ProviderNotice): void {
 
 /** The user's own code that this process has loaded. Read it before any step that takes long. */
 export function readProgramSources(project: string): Sources {
-  const files = Object.keys(require.cache).map((file) => [relative(project, file), file] as const);
-  const own = files.filter(([name]) => !name.split(sep).some((part) => OUTSIDE.includes(part)));
-  return Object.fromEntries(own.map(([name, file]) => [name, tryReadFile(file)]));
+  if ((process.env[NOTICES_FILE_ENV] ?? "") === "") return {};
+  const names = loadedProgramFiles(project);
+  return Object.fromEntries(names.map((name) => [name, tryReadFile(join(project, name))]));
 }
-
-const OUTSIDE = ["..", "node_modules"];
 
 /** Has only the keys of the configuration, because their values may be short-lived credentials. */
 function siteSources({ model, built, gitOps }: PlanInputs, file = "the site file"): Sources {
