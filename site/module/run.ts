@@ -36,11 +36,19 @@ export interface SiteModuleData {
 /** What Pulumi gives only to a program. The site must be the same for the CLI. */
 const PROGRAM_VARIABLES = /^PULUMI_(NODEJS_|CONFIG$|CONFIG_SECRET_KEYS$)/;
 
+/** Marks the module's process. A site that loads itself would start processes without end. */
+const IN_MODULE = "PULUMI_MICROVM_IN_SITE_MODULE";
+
 /** Throws a SiteError with one issue if the module fails, or exports anything but plain data. */
 export function runSiteModule(
   file: string,
   timeoutSeconds: number = LIMITS.moduleSeconds,
 ): SiteModuleData {
+  if (process.env[IN_MODULE] !== undefined) {
+    const what = "a site cannot load a site in TypeScript";
+    const remedy = "import the other site's module, and do not import the program";
+    throw new SiteError([{ file, path: [], code: "module", what, remedy }]);
+  }
   const directory = dirname(resolve(file));
   const variables = Object.entries(process.env).filter(([name]) => !PROGRAM_VARIABLES.test(name));
   const args = [
@@ -53,7 +61,7 @@ export function runSiteModule(
   ];
   const result = runProgramBlocking(process.execPath, args, {
     cwd: nearestProject(directory) ?? directory,
-    env: Object.fromEntries(variables),
+    env: { ...Object.fromEntries(variables), [IN_MODULE]: "1" },
     timeoutMs: 1000 * timeoutSeconds,
     maxBytes: 4 * LIMITS.bytes,
   });

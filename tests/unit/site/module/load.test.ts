@@ -172,6 +172,13 @@ test.each([
   expect(load).toThrow(new RegExp(`^.*stacks/prod.ts${message.source}.*$`));
 });
 
+test("a site cannot start the process of a further site", () => {
+  const loader = JSON.stringify(join(checkout, "bin/site/module/run.js"));
+  put("other.ts", "export default {};");
+  put("stacks/prod.ts", siteWith("", `require(${loader}).runSiteModule("other.ts");`));
+  expect(load).toThrow("a site cannot load a site in TypeScript");
+});
+
 test("an endless module is ended", () => {
   expect(() => runSiteModule(put("a.ts", "for (;;);"), 0.2)).toThrow("still runs after 0.2 s");
 });
