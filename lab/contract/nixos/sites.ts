@@ -47,15 +47,15 @@ export function editedTemplate(): Site {
   return { ...site, json: { ...site.json, hypervisors: {} } };
 }
 
-/** The first cluster adds its keys to the first site, and replaces its VM. */
+/** The manual's site with one VM, and the README's cluster with the manual's virtual IP. */
 export function guides(): Site[] {
-  const page = "docs/set-up.md";
-  const part = z.looseObject({});
-  const first = part.parse(parse(block(page, "yaml", "flake:")));
-  const added = part.parse(parse(block(page, "yaml", "cluster:")));
+  const part = z.looseObject({ cluster: z.looseObject({}) });
+  const site = part.parse(parse(block("README.md", "yaml", "flake:")));
+  const added = part.parse(parse(block("docs/cluster.md", "yaml", "virtualIp: 192.0.2.20 }")));
+  const cluster = { ...site.cluster, ...added.cluster };
   return [
-    siteOf("the first VM", stringify(first)),
-    siteOf("the first cluster", stringify({ ...first, ...added })),
+    siteOf("the first VM", block("docs/set-up.md", "yaml", "flake:")),
+    siteOf("the first cluster", stringify({ ...site, cluster })),
   ].map(oneOfEachKind);
 }
 
