@@ -90,7 +90,7 @@ function loadModule(file: string, { copy, stack = parse(file).name }: Reader): L
   return loaded(model, copies, located);
 }
 
-/** The JSON that a module has exported. Runs it only if this process has not. Throws a SiteError. */
+/** The JSON of a module's export. Runs it only if this process has not. Throws a SiteError. */
 export function lastSiteExport(file: string): string {
   const json = lastExports.get(resolve(file)) ?? runSiteModule(file).json;
   lastExports.set(resolve(file), json);
