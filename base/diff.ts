@@ -28,15 +28,17 @@ const leavesOf = (before: WireMap, after: WireMap) =>
 
 /**
  * The changes for Pulumi's display, which compares a list by position. Where that would show items
- * as changed that have only shifted, the items that do differ replace the path of the list.
+ * as changed that have only shifted, the items that do differ replace the path of the list. It
+ * also prints each unchanged item in full, so an object that is edited in place gives its fields.
  */
 export function withItems(changes: PathChanges, before: WireMap, after: WireMap): PathChanges {
   const shown = new Map(changes);
   if (changes.size === 0) return shown;
   for (const { key: path, before: was, after: is } of leavesOf(before, after)) {
     if (Array.isArray(was) && Array.isArray(is) && changes.get(path)?.inputDiff === true) {
-      for (const [index, kind] of changedItems(was, is)) {
-        shown.set(`${path}[${index}]`, { inputDiff: true, kind }).delete(path);
+      const items = changedItems(was, is).map(([index, kind]) => [`[${index}]`, kind] as const);
+      for (const [part, kind] of items.length > 0 ? items : editedFields(was, is)) {
+        shown.set(`${path}${part}`, { inputDiff: true, kind }).delete(path);
       }
     }
   }
@@ -52,6 +54,19 @@ function changedItems(was: WireValue[], is: WireValue[]): [number, PropertyChang
   const hasShifted = pairs.some((pair) => pair.from !== pair.to && !single.includes(pair));
   if (!hasShifted || isListReordered(pairs)) return [];
   return mergeReplacements(single).map(({ from, to }) => [to ?? from ?? 0, kindOf(from, to)]);
+}
+
+/** Paths such as `[2].memoryMiB`. Empty unless both lists have the same named objects in order. */
+function editedFields(was: WireValue[], is: WireValue[]): [string, PropertyChangeKind][] {
+  if (containsUnknown(was) || containsUnknown(is)) return [];
+  const nameOf = (item: WireValue): WireValue => (isPropertyMap(item) ? (item["name"] ?? "") : "");
+  const names = was.map(nameOf);
+  if (names.includes("") || !equal(names, is.map(nameOf))) return [];
+  return was
+    .map((before, index) => ({ key: `[${index}]`, before, after: is[index] }))
+    .flatMap((item) => pairedLeaves<WireValue>(item, isPropertyMap, joinPropertyPath))
+    .filter(({ before, after }) => !equal(before, after))
+    .map(({ key, before, after }) => [key, kindOf(before, after)]);
 }
 
 function kindOf(was: WireValue | undefined, is: WireValue | undefined): PropertyChangeKind {

@@ -204,7 +204,7 @@ function changesOf(
   diff: NonNullable<RawStep["detailedDiff"]>,
 ): Record<string, PropertyChange> {
   const entries = Object.entries(diff).map(([path, { diffKind, inputDiff }]) => {
-    const whole = inputDiff && isOwnUrn(urn) ? path.replace(/\[\d+\]$/, "") : path;
+    const whole = inputDiff && isOwnUrn(urn) ? path.replace(/\[\d+\](\.[\w-]+)*$/, "") : path;
     return [whole, { kind: whole === path ? diffKind : "update", inputDiff }] as const;
   });
   return Object.fromEntries(entries);

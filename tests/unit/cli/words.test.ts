@@ -40,6 +40,14 @@ test("Pulumi's diff names the removed item, and the plan is that of the whole li
   expect(planOf("vm.l[1]")).toEqual(planOf("vm.l"));
 });
 
+test("Pulumi's diff has only the edited field of a list, and the plan is the same", () => {
+  const [old, now] = [{ l: [a, b] }, { l: [a, { ...b, size: 2 }] }];
+  expect([...withItems(diffProperties(old, now, true), old, now).keys()]).toEqual(["l[1].size"]);
+  const planOf = (path: string) =>
+    build([step("Hypervisor", "n", { old, new: now, diff: { [path]: "input" } }), END]);
+  expect(planOf("l[1].size")).toEqual(planOf("l"));
+});
+
 test("Pulumi's diff keeps a list whose order changes", () => {
   const [old, now] = [{ l: [a, b] }, { l: [b, a] }];
   expect([...withItems(diffProperties(old, now, true), old, now).keys()]).toEqual(["l"]);
