@@ -5,14 +5,19 @@ import { checkCopyRules } from "./copies/rules";
 import { checkGitOpsRules } from "./gitops/rules";
 import { checkHypervisorRules } from "./hypervisor/rules";
 import { checkNetworkRules } from "./network/rules";
+import type { SiteOutline, VmOutline } from "./outline";
 import { mustBeUnique, duplicateIssues } from "./parse/issues";
 import type { UniqueValue, Issue, Path } from "./parse/issues";
 import { checkRequiredKeys } from "./parse/value";
 import type { DraftValue } from "./parse/value";
 import type { SiteDraft } from "./resolve";
 import { addVmCountIssues } from "./vm/countRules";
-import type { VmDraft } from "./vm/resolve";
-import { checkUniqueDisksAndMounts, checkVmHardware, checkVmRules } from "./vm/rules";
+import {
+  checkPciUsers,
+  checkUniqueDisksAndMounts,
+  checkVmHardware,
+  checkVmRules,
+} from "./vm/rules";
 
 /** Every issue that the schema cannot see, each once: a profile's issue is found in each VM. */
 export function checkSiteRules(draft: SiteDraft): Issue[] {
@@ -24,13 +29,10 @@ export function checkSiteRules(draft: SiteDraft): Issue[] {
     ...checkFlake(site),
     ...site.origin.countIssues,
     ...checkHypervisorRules(site),
-    ...site.vms.flatMap((vm) => checkVmRules(site.origin.file, vm)),
+    ...site.vms.flatMap((vm) => checkVmRules(site, vm)),
     ...checkNetworkRules(site),
-    ...checkUniqueness(site),
+    ...checkSiteIdentities(site),
     ...checkVmHardware(site.vms),
-    ...checkRenames("VM", site.vms),
-    ...checkRenames("hypervisor", site.hypervisors),
-    ...site.vms.flatMap((vm) => checkImport(site, vm)),
     ...checkClusterRules(site),
     ...checkGitOpsRules(site),
   ];
@@ -46,9 +48,20 @@ function checkFlake({ flake: { path, value }, origin }: SiteDraft): Issue[] {
   return [{ path, code: "malformed", what, remedy: `write ./${value}` }];
 }
 
-function checkUniqueness(site: SiteDraft): Issue[] {
+/** Checks what identifies the machines and their parts: names, former names and addresses. */
+export function checkSiteIdentities(site: SiteOutline): Issue[] {
+  return [
+    ...checkUniqueness(site),
+    ...checkPciUsers(site.vms),
+    ...checkRenames("VM", site.vms),
+    ...checkRenames("hypervisor", site.hypervisors),
+    ...site.vms.flatMap((vm) => checkImport(site, vm)),
+  ];
+}
+
+function checkUniqueness(site: SiteOutline): Issue[] {
   const { hypervisors, vms } = site;
-  const onHost = (vm: VmDraft): string => `${vm.hypervisor.value ?? ""} `;
+  const onHost = (vm: VmOutline): string => `${vm.hypervisor.value ?? ""} `;
   const hasHost = vms.filter((vm) => vm.hypervisor.value !== undefined);
   const hostNames = hypervisors.map(({ origin: { path }, name }) => ({
     path,
@@ -81,7 +94,7 @@ function checkUniqueness(site: SiteDraft): Issue[] {
   ];
 }
 
-function endpoints({ hypervisors }: SiteDraft): UniqueValue[] {
+function endpoints({ hypervisors }: SiteOutline): UniqueValue[] {
   return hypervisors.flatMap(({ endpoint: { address, port, origin } }) => {
     const { jumpHost } = origin;
     if (address.value === undefined || port.value === undefined || jumpHost.isFaulty) return [];
@@ -92,7 +105,7 @@ function endpoints({ hypervisors }: SiteDraft): UniqueValue[] {
 }
 
 /** The IP addresses of hypervisors, gateways and VMs in the VMs' networks. */
-function addresses({ hypervisors, vms, origin }: SiteDraft): UniqueValue[] {
+function addresses({ hypervisors, vms, origin }: SiteOutline): UniqueValue[] {
   const claims = (path: Path, all: readonly string[] = []): UniqueValue[] =>
     all.flatMap((one) => mustBeUnique({ path, value: ipOfCidr(one) }, "address"));
   const ofNat = origin.networks.flatMap(({ kind, place, gateways }) =>
@@ -127,7 +140,7 @@ function addresses({ hypervisors, vms, origin }: SiteDraft): UniqueValue[] {
 }
 
 /** Pulumi knows a volume as `<vm>-<volume>`, also with the previous name of its VM. */
-function resourceNames({ name, renamedFrom, volumes }: VmDraft): UniqueValue[] {
+function resourceNames({ name, renamedFrom, volumes }: VmOutline): UniqueValue[] {
   return volumes.flatMap((volume) =>
     [name, renamedFrom.value ?? []].flat().map((vm) => {
       const value = `${vm}-${volume.name}`;
@@ -172,7 +185,7 @@ function checkOldName(
  * Refuses `import: true` together with a rename. The engine imports a resource under its new id,
  * but knows it under the old one.
  */
-function checkImport({ hypervisors }: SiteDraft, vm: VmDraft): Issue[] {
+function checkImport({ hypervisors }: SiteOutline, vm: VmOutline): Issue[] {
   if (vm.import.value !== true) return [];
   const host = hypervisors.find(({ name }) => name === vm.hypervisor.value);
   const renamed = [

@@ -2,11 +2,20 @@
 import { labSiteFile, siteWithoutAddOns } from "../lab/stack/site";
 import { loadSiteWithWarnings, parseSiteWithWarnings } from "../site/load";
 import type { SiteModel } from "../site/model";
+import type { LoadedSite } from "../site/load";
+import { checkSiteModel } from "../site/modelRules";
 
-export const loadSite = (file: string): SiteModel => loadSiteWithWarnings(file).model;
+export const loadSite = (file: string): SiteModel => checkedModel(loadSiteWithWarnings(file));
 
 export const parseSite = (text: string, file: string): SiteModel =>
-  parseSiteWithWarnings(text, file).model;
+  checkedModel(parseSiteWithWarnings(text, file));
+
+/** Proves with the site of each test that `Site` accepts what the loader accepts. */
+function checkedModel({ model, copies }: LoadedSite): SiteModel {
+  const issues = [model, ...copies].flatMap((one) => checkSiteModel(one, one.gitOps?.seeds));
+  if (issues.length > 0) throw new Error(`Site refuses a loaded model: ${JSON.stringify(issues)}`);
+  return model;
+}
 
 /** The lab's site without its add-ons, and without the disk for Ceph. */
 export function plainLabSite() {

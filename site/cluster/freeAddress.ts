@@ -1,10 +1,10 @@
 /** What the virtual IP and the addresses of Services share: no machine owns them. Pure. */
 import { ipOfCidr, isUsableIp, isIPv4Network, familyIp } from "../../contract/ip";
-import type { SiteDraft } from "../resolve";
+import type { SiteOutline } from "../outline";
 import type { VmDraft } from "../vm/resolve";
 
 /** Each address of a machine that the site names -> that machine, for messages. */
-export function ipOwners({ vms, hypervisors, network, origin }: SiteDraft): Map<string, string> {
+export function ipOwners({ vms, hypervisors, network, origin }: SiteOutline): Map<string, string> {
   const owners = new Map<string, string>();
   const add = (owner: string, all: readonly (string | undefined)[] = []): void => {
     for (const address of all.map((one = "") => ipOfCidr(one))) {

@@ -9,6 +9,7 @@ import type { VmDraft } from "../vm/resolve";
 import { vmIPv4Network, whyOffSubnet, ipOwners } from "./freeAddress";
 import { looksLikeRangeEnds } from "./range";
 import type { ClusterDraft } from "./resolve";
+import type { ClusterOutline, LoadBalancerOutline, SiteOutline } from "../outline";
 
 type LoadBalancerDraft = NonNullable<ClusterDraft["loadBalancer"]>;
 
@@ -27,13 +28,14 @@ export function checkLoadBalancer(site: SiteDraft, cluster: ClusterDraft): Issue
   const ofWorkers = checkWorkers(site, workers, pathOf(cluster));
   if (ofWorkers.length > 0) return ofWorkers;
   const ofRange = [
-    ...checkOwners(site, cluster, loadBalancer),
+    ...checkRangeIsFree(site, cluster, loadBalancer),
+    ...checkAddressesOfCopies(site, loadBalancer),
     ...checkNetwork(workers, loadBalancer),
   ].slice(0, 1);
   return [
     ...checkCilium(site, cluster),
     // The fixed addresses may be right once the range is corrected.
-    ...(ofRange.length > 0 ? ofRange : checkFixed(loadBalancer)),
+    ...(ofRange.length > 0 ? ofRange : checkFixedAddresses(loadBalancer)),
     ...checkNames(site, loadBalancer),
   ];
 }
@@ -82,10 +84,11 @@ function checkCilium({ origin: { file } }: SiteDraft, cluster: ClusterDraft): Is
   return [{ path: pathOf(cluster), code: "missing", what, remedy }];
 }
 
-function checkOwners(
-  site: SiteDraft,
-  { virtualIp, endpoint }: ClusterDraft,
-  { range: { path, value = [] }, addresses }: LoadBalancerDraft,
+/** Checks that neither a machine nor the API has an address of the range. */
+export function checkRangeIsFree(
+  site: SiteOutline,
+  { virtualIp, endpoint }: ClusterOutline,
+  { range: { path, value = [] } }: LoadBalancerOutline,
 ): Issue[] {
   const owners = new Map([
     [endpoint.value, "the API's endpoint"],
@@ -93,10 +96,15 @@ function checkOwners(
     ...ipOwners(site),
   ]);
   const taken = value.find((address) => owners.has(address));
-  if (taken !== undefined) {
-    const what = `${taken} is the address of ${owners.get(taken) ?? ""}`;
-    return [{ path, code: "not-unique", what, remedy: "use addresses that no machine has" }];
-  }
+  if (taken === undefined) return [];
+  const what = `${taken} is the address of ${owners.get(taken) ?? ""}`;
+  return [{ path, code: "not-unique", what, remedy: "use addresses that no machine has" }];
+}
+
+function checkAddressesOfCopies(
+  site: SiteDraft,
+  { range: { path, value = [] }, addresses }: LoadBalancerDraft,
+): Issue[] {
   // A name that both keys have has its own issue.
   return Object.entries(site.copies?.addresses.value ?? {})
     .filter(([name, one]) => value.includes(one) && !Object.hasOwn(addresses.value ?? {}, name))
@@ -123,7 +131,11 @@ function checkNetwork(workers: readonly VmDraft[], { range }: LoadBalancerDraft)
     .map((what) => wrong(path, what, remedy));
 }
 
-function checkFixed({ range: { value: range }, addresses }: LoadBalancerDraft): Issue[] {
+/** Checks that each name has its own address of the range. */
+export function checkFixedAddresses({
+  range: { value: range },
+  addresses,
+}: LoadBalancerOutline): Issue[] {
   if (range === undefined) return [];
   const fixed = Object.entries(addresses.value ?? {}).map(([name, value]) => ({
     path: [...addresses.path, name],

@@ -12,6 +12,7 @@ import { checkLoadBalancer } from "./loadBalancer";
 import { checkMemberReachability } from "./reachability";
 import type { ClusterDraft } from "./resolve";
 import { checkVirtualIp } from "./virtualIp";
+import type { ClusterOutline, SiteOutline } from "../outline";
 
 /** Older versions lack learners, which controllers join as, and the leave protocol. */
 const LOWEST_MINOR = 36;
@@ -28,7 +29,7 @@ export function checkClusterRules(site: SiteDraft): Issue[] {
   if (cluster === undefined) return ofNodes;
   return [
     ...ofNodes,
-    ...checkControllers(site, cluster),
+    ...checkHasController(site, cluster),
     ...checkVersion(cluster),
     ...checkStop(site, cluster),
     ...checkVirtualIp(site, cluster),
@@ -41,8 +42,8 @@ export function checkClusterRules(site: SiteDraft): Issue[] {
   ];
 }
 
-function checkControllers(site: SiteDraft, { origin }: ClusterDraft): Issue[] {
-  if (!site.origin.knowsMembers || origin.controllers.length > 0) return [];
+export function checkHasController(site: SiteOutline, { origin }: ClusterOutline): Issue[] {
+  if (!site.origin.knowsMembers || site.vms.some(({ role }) => isController(role.value))) return [];
   const remedy =
     "set role: controller for one or three VMs; to remove a cluster, remove cluster, gitops, " +
     "and all roles, labels and taints";
@@ -113,23 +114,31 @@ interface Network {
   cidr: string;
 }
 
-/** The networks inside the cluster must not overlap each other or those of the VMs. */
+/** Checks the networks inside the cluster, and the addresses that must be outside them. */
 function checkNetworks(site: SiteDraft, cluster: ClusterDraft): Issue[] {
   const pods = namedNetwork("the network of the pods", cluster.podNetwork.value);
   const services = namedNetwork("the network of the services", cluster.serviceNetwork.value);
-  const outside = networksOutside(site);
   const isVirtual = cluster.virtualIp.isStated && !cluster.endpoint.isStated;
   return [
     ...checkBase(cluster.podNetwork),
     ...checkBase(cluster.serviceNetwork),
     ...checkPodSize(site, cluster.podNetwork),
     ...checkServiceSize(cluster.serviceNetwork),
-    ...overlaps(cluster.podNetwork, outside),
-    ...overlaps(cluster.serviceNetwork, [...pods, ...outside]),
+    ...checkClusterOverlaps(site, cluster),
     ...[...pods, ...services].flatMap((network) => [
       ...(isVirtual ? [] : inside(cluster.endpoint, network, "the endpoint")),
       ...nameserversInside(site, network),
     ]),
+  ];
+}
+
+/** The networks inside the cluster must not overlap each other or those of the VMs. */
+export function checkClusterOverlaps(site: SiteOutline, cluster: ClusterOutline): Issue[] {
+  const pods = namedNetwork("the network of the pods", cluster.podNetwork.value);
+  const outside = networksOutside(site);
+  return [
+    ...overlaps(cluster.podNetwork, outside),
+    ...overlaps(cluster.serviceNetwork, [...pods, ...outside]),
   ];
 }
 
@@ -138,7 +147,7 @@ function namedNetwork(name: string, value = ""): Network[] {
 }
 
 /** The networks of VMs and hypervisors. Each appears once, with the name of its first owner. */
-function networksOutside({ vms, hypervisors }: SiteDraft): Network[] {
+function networksOutside({ vms, hypervisors }: SiteOutline): Network[] {
   const all = [
     ...hypervisors.flatMap(({ name, hostIp }) =>
       namedNetwork(`the network of ${name}`, hostIp.value),

@@ -5,6 +5,7 @@ import type { Issue } from "../parse/issues";
 import type { SiteDraft } from "../resolve";
 import { vmIPv4Network, whyOffSubnet, ipOwners } from "./freeAddress";
 import type { ClusterDraft } from "./resolve";
+import type { ClusterOutline, SiteOutline } from "../outline";
 
 /** The last byte of the virtual IP, so that two clusters in one /24 differ. VRRP has no id 0. */
 export function vrrpRouterId(address: string): number {
@@ -24,13 +25,18 @@ export function checkVirtualIp(site: SiteDraft, cluster: ClusterDraft): Issue[] 
     return [{ path: id.path, code: "inconsistent", what: "needs a virtual IP", remedy }];
   }
   if (virtualIp.value === undefined) return [];
+  const taken = checkVirtualIpIsFree(site, cluster);
+  return taken.length > 0 ? taken : checkNetwork(cluster, virtualIp.value).slice(0, 1);
+}
+
+/** Checks that no machine has the virtual IP. */
+export function checkVirtualIpIsFree(site: SiteOutline, { virtualIp }: ClusterOutline): Issue[] {
   const { path, value } = virtualIp;
+  if (value === undefined) return [];
   const owner = ipOwners(site).get(value.address);
-  if (owner !== undefined) {
-    const what = `${value.address} is the address of ${owner}`;
-    return [{ path, code: "not-unique", what, remedy: "use an address that no machine has" }];
-  }
-  return checkNetwork(cluster, value).slice(0, 1);
+  if (owner === undefined) return [];
+  const what = `${value.address} is the address of ${owner}`;
+  return [{ path, code: "not-unique", what, remedy: "use an address that no machine has" }];
 }
 
 /** With another prefix than 32 or that of the network, the holder would get a wrong route. */

@@ -8,6 +8,8 @@ import { missingIssue } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
 import type { GitOpsTreePath, GitOpsDraft, HelmReleaseDraft, AddOnDraft } from "./resolve";
+import type { SiteOutline } from "../outline";
+import type { DraftValue } from "../parse/value";
 
 /** The keys of a seed that say what is installed. A valid seed states one of them. */
 const WAYS = ["skip", "helmRelease", "helmReleases", "chart", "releases"];
@@ -161,15 +163,24 @@ function checkNamesOfGitea({ values }: HelmReleaseDraft): Issue[] {
  */
 function checkGitea(site: SiteDraft, seed: AddOnDraft): Issue[] {
   const { path, value, isFaulty } = seed.node;
-  const workers = site.vms.filter(({ role }) => isWorker(role.value)).map(({ name }) => name);
   if (value === undefined) {
     if (isFaulty) return [];
-    const remedy = `set the worker that has Gitea's volume: ${workers.join(", ")}`;
+    const remedy = `set the worker that has Gitea's volume: ${workerNames(site).join(", ")}`;
     return [missingIssue(path, remedy)];
   }
   const vm = site.vms.find(({ name }) => name === value);
+  return vm && isWorker(vm.role.value) ? checkTaints(vm, seed) : checkIsWorker(site, seed.node);
+}
+
+const workerNames = ({ vms }: SiteOutline): string[] =>
+  vms.filter(({ role }) => isWorker(role.value)).map(({ name }) => name);
+
+/** An issue if the value is not the name of a worker. */
+export function checkIsWorker(site: SiteOutline, { path, value }: DraftValue<string>): Issue[] {
+  const workers = workerNames(site);
+  if (value === undefined || workers.includes(value)) return [];
+  const vm = site.vms.find(({ name }) => name === value);
   if (vm?.role.isFaulty === true) return [];
-  if (vm !== undefined && workers.includes(value)) return checkTaints(vm, seed);
   if (vm === undefined) {
     if (!site.origin.knowsMembers) return [];
     const remedy = didYouMean(value, workers);

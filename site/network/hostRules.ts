@@ -3,12 +3,14 @@ import { ipOfCidr, ipFamily, isUsableIp, isLinkLocal, familyIp } from "../../con
 import { overlap, cidrBits } from "../../contract/ip";
 import type { HypervisorDraft } from "../hypervisor/resolve";
 import { mustBeUnique, duplicateIssues } from "../parse/issues";
-import type { UniqueValue, Issue } from "../parse/issues";
+import type { UniqueValue, Issue, Path } from "../parse/issues";
 import { checkNameExists, missingIssue } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import { forwardsOf } from "./host";
 import { reachesGateway } from "./named";
 import { onlyForNetworkKinds, networkRemedy, wrong } from "./rules";
+import type { PortForward } from "../../contract/resources/network";
+import type { HypervisorOutline } from "../outline";
 
 type OnHost = HypervisorDraft["origin"]["networks"]["own"][number];
 
@@ -25,7 +27,7 @@ export function checkHostNetworks(site: SiteDraft, host: HypervisorDraft): Issue
     }),
     ...own.flatMap((one) => [...checkKeys(host, one), ...checkAddresses(host, one)]),
     ...checkBonds(host),
-    ...checkInterfaces(host),
+    ...checkHostInterfaces(host),
     ...checkOverlaps(host),
     ...checkPorts(host),
   ];
@@ -146,14 +148,14 @@ function checkBonds({ bonds = [] }: HypervisorDraft): Issue[] {
 }
 
 /** An interface has one name, and is in at most one bridge or bond. */
-function checkInterfaces({
+export function checkHostInterfaces({
   nic,
   bridge,
   lacksLan,
   bonds = [],
   networks = [],
   origin,
-}: HypervisorDraft): Issue[] {
+}: HypervisorOutline): Issue[] {
   const { own, stated } = origin.networks;
   const each = own.flatMap((keys) => {
     const network = networks.find(({ name }) => name === keys.named.name);
@@ -224,12 +226,20 @@ function checkOverlaps({ name, networks = [], origin }: HypervisorDraft): Issue[
   });
 }
 
-function checkPorts({ name, endpoint, origin }: HypervisorDraft): Issue[] {
-  const all = origin.networks.own.flatMap(({ named: { forward }, users }) =>
+function checkPorts(host: HypervisorDraft): Issue[] {
+  const all = host.origin.networks.own.flatMap(({ named: { forward }, users }) =>
     (forward.value ?? []).flatMap((stated, index) =>
       forwardsOf(stated, users).map((one) => ({ ...one, path: [...forward.path, index, "port"] })),
     ),
   );
+  return checkForwardedPorts(host, all);
+}
+
+/** Checks that the host forwards each port once, and not that of SSH. */
+export function checkForwardedPorts(
+  { name, endpoint }: HypervisorOutline,
+  all: readonly (PortForward & { path: Path })[],
+): Issue[] {
   const claims = all.map(({ path, protocol, port, to }) => ({
     path,
     value: `${protocol} ${port} ${ipFamily(to)}`,

@@ -1,28 +1,30 @@
 /** The rules of `movedFrom`: what the site file shows of a VM that cannot move. Pure. */
 import { cidrHas, familyIp, ipFamily } from "../../contract/ip";
-import { staticHostAddresses } from "../network/card";
+import type { HypervisorOutline, VmOutline } from "../outline";
 import type { Issue } from "../parse/issues";
-import type { Cursor } from "../parse/place";
-import type { VmDraft } from "./resolve";
 
 type Obstacle = Pick<Issue, "what" | "remedy">;
+type Hosts = readonly HypervisorOutline[];
 
-export function checkVmMove(file: Cursor, vm: VmDraft): Issue[] {
+const findHost = (hosts: Hosts, name: string | undefined): HypervisorOutline | undefined =>
+  hosts.find((one) => one.name === name);
+
+export function checkVmMove(hosts: Hosts, vm: VmOutline): Issue[] {
   const { path, value: source } = vm.movedFrom;
   if (source === undefined) return [];
-  const obstacle = findObstacle(file.at("hypervisors"), vm, source);
+  const obstacle = findObstacle(hosts, vm, source);
   if (obstacle === undefined) return [];
   const remedy = `${obstacle.remedy}. If the move is done, remove movedFrom`;
   return [{ path, code: "inconsistent", what: obstacle.what, remedy }];
 }
 
-function findObstacle(hosts: Cursor, vm: VmDraft, source: string): Obstacle | undefined {
+function findObstacle(hosts: Hosts, vm: VmOutline, source: string): Obstacle | undefined {
   const leaves = "set the hypervisor that the VM leaves";
-  if (!hosts.names.includes(source)) {
+  if (findHost(hosts, source) === undefined) {
     return { what: `the site has no hypervisor ${source}`, remedy: `${leaves}, and keep it there` };
   }
   if (source === vm.hypervisor.value) return { what: "is the present hypervisor", remedy: leaves };
-  if (hosts.at(vm.hypervisor.value ?? "").at("forget").value === true) {
+  if (findHost(hosts, vm.hypervisor.value)?.forget.value === true) {
     return {
       what: `its new hypervisor has forget: true, which would remove the VM from ${source} too`,
       remedy: `undo the move: set hypervisor: ${source} without movedFrom`,
@@ -54,14 +56,14 @@ function findObstacle(hosts: Cursor, vm: VmDraft, source: string): Obstacle | un
   };
 }
 
-function networkDifference(hosts: Cursor, vm: VmDraft, source: string): string | undefined {
+function networkDifference(hosts: Hosts, vm: VmOutline, source: string): string | undefined {
   const { card, origin } = vm;
   const { kind, name = "" } = card?.network ?? {};
   if (kind === "nat" || kind === "routed") return `the ${kind} network ${name} belongs to one host`;
   const ip = vm.ip.value;
   if (!origin.card.isInLan || !ip) return undefined;
   const [from, to] = [source, vm.hypervisor.value ?? ""].map((host) =>
-    familyIp(staticHostAddresses(hosts.at(host)), ipFamily(ip)),
+    familyIp(findHost(hosts, host)?.origin.networks.addresses ?? [], ipFamily(ip)),
   );
   const leavesLan = from && to && cidrHas(from, ip) && !cidrHas(to, ip);
   return leavesLan ? `the new host is in another network: ${to}` : undefined;

@@ -3,7 +3,8 @@ import { MAX_DISK_SERIAL_LENGTH, volumeSerial } from "../../contract/names";
 import { formatSize } from "../../contract/sizes";
 import { mustBeUnique, duplicateIssues, didYouMean } from "../parse/issues";
 import type { Issue, Path } from "../parse/issues";
-import type { Cursor } from "../parse/place";
+import type { VmOutline } from "../outline";
+import type { SiteDraft } from "../resolve";
 import { checkNameExists } from "../parse/value";
 import type { DraftValue } from "../parse/value";
 import type { VmDraft, VolumeDraft } from "./resolve";
@@ -11,7 +12,8 @@ import { WRITABLE_STORE } from "./machine";
 import { checkVmMove } from "./move";
 
 /** Checks one VM's references, memory, MAC, volumes and mount points. */
-export function checkVmRules(file: Cursor, vm: VmDraft): Issue[] {
+export function checkVmRules(site: SiteDraft, vm: VmDraft): Issue[] {
+  const { file } = site.origin;
   const hypervisors = file.at("hypervisors");
   return [
     ...(hypervisors.ifPresent((map) => checkNameExists(vm.hypervisor, "hypervisor", map)) ?? []),
@@ -21,7 +23,7 @@ export function checkVmRules(file: Cursor, vm: VmDraft): Issue[] {
     ...statedSomewhere(vm.memoryMiB, "memory"),
     ...checkMemory(vm),
     ...checkMac(vm),
-    ...checkVmMove(file, vm),
+    ...checkVmMove(site.hypervisors, vm),
     ...vm.volumes.flatMap((volume) => [...checkVolume(vm, volume), ...checkWipe(volume)]),
     ...[...vm.volumes.filter(({ mountPoint }) => mountPoint.value !== "/"), ...vm.shares].flatMap(
       ({ mountPoint }) => checkMountPoint(mountPoint),
@@ -152,7 +154,7 @@ function checkTag(path: Path, tag: string): Issue[] {
 }
 
 /** Checks that the labels, serial numbers and mount points within one guest are unique. */
-export function checkUniqueDisksAndMounts({ volumes, shares }: VmDraft): Issue[] {
+export function checkUniqueDisksAndMounts({ volumes, shares }: VmOutline): Issue[] {
   const formatted = volumes.filter(({ fsType }) => fsType.value !== "none");
   const serials = volumes.map(({ origin: { path }, name }) => {
     const serial = volumeSerial(name);
@@ -176,7 +178,7 @@ export function checkUniqueDisksAndMounts({ volumes, shares }: VmDraft): Issue[]
 
 /** Checks the PCI devices and the writable store of each VM. */
 export function checkVmHardware(vms: readonly VmDraft[]): Issue[] {
-  return [...vms.flatMap(checkBalloon), ...vms.flatMap(checkWritableLayer), ...checkUsers(vms)];
+  return [...vms.flatMap(checkBalloon), ...vms.flatMap(checkWritableLayer)];
 }
 
 /** A device can write to any page of the guest, so the hypervisor must keep all of them. */
@@ -207,7 +209,8 @@ function checkWritableLayer({ writableStore, volumes, shares }: VmDraft): Issue[
   return [...below, ...readOnly];
 }
 
-function checkUsers(vms: readonly VmDraft[]): Issue[] {
+/** Checks that each PCI device of a hypervisor is used once. */
+export function checkPciUsers(vms: readonly VmOutline[]): Issue[] {
   const repeated = vms.flatMap(({ pciDevices: { path, value = [] } }) =>
     value
       .filter((address, index) => address === value[index - 1])
