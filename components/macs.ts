@@ -3,7 +3,7 @@ import { z } from "zod";
 import type { SiteModel } from "../site/model";
 import type { Issue } from "../site/parse/issues";
 import { deriveMacs } from "../site/vm/macs";
-import { siteIssuesError, inheritSiteFile } from "./project/project";
+import { siteIssuesError } from "./project/project";
 import { requireSameStackKind } from "./project/stackKind";
 import { lastStateResources, readLastStackState } from "./sdk/lastState";
 import * as pulumi from "./sdk/pulumi";
@@ -14,7 +14,8 @@ import { hasDerivedVolumeLabels, withSavedVolumeLabels } from "./volumeLabels";
  * a new VM gets one that derives from the names of the project, the stack and the VM. Rejects with
  * a RunError if the state cannot be read, or if a stated MAC is that of such a deployed VM.
  * Likewise, a deployed volume without `label` keeps its label. Also rejects if a deployed stack
- * would become a copy, or the reverse.
+ * would become a copy, or the reverse. It is required before `evaluateSite` if a VM has no `mac` or
+ * was renamed; `siteArgs` calls it.
  */
 export async function withStackMacs(model: SiteModel): Promise<SiteModel> {
   if (!model.vms.some(({ isMacDerived }) => isMacDerived)) {
@@ -22,7 +23,7 @@ export async function withStackMacs(model: SiteModel): Promise<SiteModel> {
     // The labels do not require the state, because the provider refuses a wrong one.
     const resources = await lastStateResources().catch(() => []);
     requireSameStackKind(model, resources);
-    return inheritSiteFile(model, withSavedVolumeLabels(model, resources));
+    return withSavedVolumeLabels(model, resources);
   }
   const stack = `${pulumi.getProject()}/${pulumi.getStack()}`;
   const { resources, outputs } = await readLastStackState();
@@ -36,7 +37,7 @@ export async function withStackMacs(model: SiteModel): Promise<SiteModel> {
   );
   refuseTaken(model, macs);
   const vms = model.vms.map((vm) => ({ ...vm, mac: macs.get(vm.name) ?? vm.mac }));
-  return inheritSiteFile(model, withSavedVolumeLabels({ ...model, vms }, resources));
+  return withSavedVolumeLabels({ ...model, vms }, resources);
 }
 
 function refuseTaken(model: SiteModel, macs: ReadonlyMap<string, string>): void {

@@ -11,23 +11,32 @@ import { locateSiteIssues, siteFileDigest } from "../../site/load";
 import { loadStackSite, findStackSiteFile } from "../../site/stack";
 import type { StackSite } from "../../site/stack";
 
-/** The file of each site that was read, and its content at that time. */
-const files = new WeakMap<SiteModel, { file: string; digest: string }>();
-
-export const loadedSiteFile = (model: SiteModel): string | undefined => files.get(model)?.file;
-
-export const digestOfSite = (model: SiteModel): string | undefined => files.get(model)?.digest;
-
-/** Returns `changed`, which now has the file of the model that it was made from. */
-export function inheritSiteFile(model: SiteModel, changed: SiteModel): SiteModel {
-  const file = files.get(model);
-  if (file !== undefined) files.set(changed, file);
-  return changed;
+/** The file of a site, and its content when it was read. */
+interface Source {
+  file: string;
+  digest: string;
 }
 
+/** A spread copy of a model keeps a symbol, and neither JSON nor the state has it. */
+const SOURCE = Symbol("the site file");
+
+type LoadedModel = SiteModel & { [SOURCE]?: Source };
+
+/** The flake of each site that was read -> its file. */
+const filesByFlake = new Map<string, string>();
+
+/**
+ * The file that the model comes from. A deep copy has lost it, and gets that of a site with the
+ * same flake, so that the guard against a stale checkout still finds the repository.
+ */
+export const loadedSiteFile = (model: LoadedModel): string | undefined =>
+  model[SOURCE]?.file ?? filesByFlake.get(model.flake);
+
+export const digestOfSite = (model: LoadedModel): string | undefined => model[SOURCE]?.digest;
+
 /** Locates issues in the site file. A model that a program has made has no positions. */
-export function siteIssuesError(model: SiteModel, issues: readonly Issue[]): pulumi.RunError {
-  const file = loadedSiteFile(model);
+export function siteIssuesError(model: LoadedModel, issues: readonly Issue[]): pulumi.RunError {
+  const file = model[SOURCE]?.file;
   const located =
     file === undefined
       ? issues.map((one) => ({ ...one, file: "site" }))
@@ -37,9 +46,11 @@ export function siteIssuesError(model: SiteModel, issues: readonly Issue[]): pul
 
 /**
  * The directory of Pulumi.yaml. Paths in the stack's configuration are relative to it, wherever
- * this package is installed. Older language hosts do not pass it. In that case, it is the nearest
- * parent of the working directory that has a Pulumi.yaml. The path has no symbolic links, so the
- * state does not depend on the way by which the user has entered the project.
+ * this package is installed.
+ *
+ * Older language hosts do not pass it. In that case, it is the nearest parent of the working
+ * directory that has a Pulumi.yaml. The path has no symbolic links, so the state does not depend on
+ * the way by which the user has entered the project.
  */
 export function projectDirectory(): string {
   const passed = pulumi.getRootDirectory();
@@ -51,8 +62,9 @@ export function projectDirectory(): string {
 
 /**
  * Reads the site file at `file`, relative to the project. Default: `site` in the stack
- * configuration, or else stacks/STACK.yaml. Throws a RunError with all faults of the file, or with
- * the keys in it that are still our examples. For the stack of a copy, it returns that copy.
+ * configuration, or else the stack's file in stacks/. Throws a RunError with all faults of the
+ * file, or with the keys in it that are still our examples. For the stack of a copy, it returns
+ * that copy.
  */
 export function loadSite(file?: string): SiteModel {
   const model = readSiteInProgram(findSite(file), { refusesExamples: true });
@@ -80,8 +92,9 @@ export function readSiteInProgram(site: StackSite, { refusesExamples = false } =
     const { model, warnings, examples } = loadStackSite(site, true);
     if (refusesExamples && examples.length > 0) throw new SiteError(examples);
     for (const warning of warnings) void pulumi.log.warn(formatSiteIssue(warning));
-    files.set(model, { file: shownPath(site.file), digest: siteFileDigest(site.file) });
-    return model;
+    const source: Source = { file: shownPath(site.file), digest: siteFileDigest(site.file) };
+    filesByFlake.set(model.flake, source.file);
+    return Object.assign(model, { [SOURCE]: source });
   } catch (error) {
     if (error instanceof SiteError) throw new pulumi.RunError(error.message);
     throw error;

@@ -3,7 +3,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import * as pulumi from "../../../components/sdk/pulumi";
-import { readSiteInProgram } from "../../../components/project/project";
+import {
+  digestOfSite,
+  loadedSiteFile,
+  readSiteInProgram,
+} from "../../../components/project/project";
 
 const EXAMPLE = readFileSync(resolve(__dirname, "../../../stacks/example-production.yaml"), "utf8");
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-site-"));
@@ -41,4 +45,14 @@ test("a fault ends the run, without warnings", () => {
   const wrong = EXAMPLE.replace("hypervisor: rack1-hv3", "hypervisor: rack1-hv2");
   expect(() => read(wrong.replace('"1.36"', '"1.30"'))).toThrow(pulumi.RunError);
   expect(logged).not.toHaveBeenCalled();
+});
+
+test("a copy of the model keeps its file, which the guard against a stale checkout needs", () => {
+  const model = read(EXAMPLE);
+  const spread = { ...model, flake: "path:/other", vms: [] };
+  for (const copy of [spread, structuredClone(model)]) {
+    expect(resolve(loadedSiteFile(copy) ?? "")).toBe(file);
+  }
+  expect(digestOfSite(spread)).toMatch(/^[0-9a-f]{64}$/);
+  expect(JSON.stringify(model)).not.toContain("site.yaml");
 });
