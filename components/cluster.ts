@@ -33,22 +33,27 @@ interface ClusterAddress {
 /** Name of the resource. It is constant, because a stack has at most one cluster. */
 const CLUSTER = "cluster";
 
+/** The k0s cluster with its members, from `site.getCluster()`. Its add-ons are not part of it. */
 export class Cluster extends pulumi.ComponentResource {
+  /** The stack output `cluster`. */
   readonly output: pulumi.Output<ClusterOutput>;
-  /** Secret. Undefined if the cluster has failed in this run. */
+  /** The administrator's login. Secret. Undefined if the cluster has failed in this run. */
   readonly kubeconfig: pulumi.Output<string | undefined>;
+  /** The cluster as a whole. It exists before the workers join. */
   readonly resource: K0sCluster;
-  /** The members that have joined. */
+  /** The members that have joined, for `dependsOn`. */
   readonly members: Promise<K0sNode>[];
-  /** VM -> its member. */
+  /** The members by the name of their VM. */
   readonly nodes: ReadonlyMap<string, K0sNode>;
 
+  /** @internal */
   constructor(args: ClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     super(`${COMPONENT_PREFIX}Cluster`, CLUSTER, {}, opts);
     const { name, endpoint } = args.cluster;
     const cluster = this.cluster(args);
     this.resource = cluster;
     this.nodes = registerNodes({ ...args, parent: this, resource: cluster });
+    for (const [vm, node] of this.nodes) args.machines.get(vm)?.setNode(node);
     this.members = joined(this.nodes);
     this.output = ifRegistered(cluster.caFingerprint).apply((caFingerprint): ClusterOutput => {
       return { name, endpoint, ...(caFingerprint !== undefined && { caFingerprint }) };
@@ -209,7 +214,7 @@ function registerNode(args: NodesArgs, vm: VmModel, after: Dependencies): K0sNod
  */
 async function neededBy(machine: MicroVm, after: Dependencies): Promise<pulumi.Resource[]> {
   const made = await Promise.all([machine.started, ...after]);
-  return [...made, ...(machine.volumes ?? [])];
+  return [...made, ...machine.volumes];
 }
 
 /** The VM as a member. Undefined without a role; with one, the evaluation requires `k0s`. */

@@ -16,6 +16,7 @@ import { perHostCheck } from "../contract/names";
 import { COMPONENT_PREFIX } from "../contract/components";
 
 export interface HypervisorHostArgs {
+  /** Its entry of the model. */
   hypervisor: HypervisorModel;
   /** The VMs that run on it. */
   vms: VmModel[];
@@ -54,6 +55,10 @@ interface HypervisorValues {
   verdicts: Record<string, HostCheckResult>;
 }
 
+/**
+ * A hypervisor with its system, its checks and its reboot, but without its VMs. It comes from
+ * `site.getHypervisor(NAME)`. On its own, it requires the option `providers`.
+ */
 export class HypervisorHost extends pulumi.ComponentResource {
   /** Known after the checks, so that nothing is created on a host that fails them. */
   readonly machineId: pulumi.Output<string>;
@@ -61,7 +66,9 @@ export class HypervisorHost extends pulumi.ComponentResource {
   readonly ready: Promise<Hypervisor>;
   /** The reboot that drains members, for `dependsOn`. Rejects if it fails. */
   readonly rebooted: Promise<HypervisorReboot> | undefined;
+  /** Its entry of the stack output `hypervisors`. */
   readonly output: pulumi.Output<HypervisorOutput>;
+  readonly #resource: Hypervisor;
 
   constructor(name: string, args: HypervisorHostArgs, opts?: pulumi.ComponentResourceOptions) {
     refuseInlineProgram();
@@ -74,11 +81,17 @@ export class HypervisorHost extends pulumi.ComponentResource {
     const reboot =
       args.system && hypervisor.system && this.reboot(args, args.system, hypervisor.system);
     const checks = this.hypervisor(args, system);
+    this.#resource = checks;
     this.machineId = checks.machineId;
     this.ready = dependencyOrFail(checks, `Hypervisor ${hypervisor.name}`);
     this.rebooted = reboot && dependencyOrFail(reboot, `The reboot of ${hypervisor.name}`);
     this.output = ifRegistered(outputOf(checks, reboot ?? system)).apply((known) => ({ ...known }));
     this.registerOutputs({ output: this.output });
+  }
+
+  /** The checked and claimed host. */
+  get resource(): Hypervisor {
+    return this.#resource;
   }
 
   private hypervisor(args: HypervisorHostArgs, dependsOn: NixosSystem | undefined): Hypervisor {

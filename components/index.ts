@@ -15,9 +15,12 @@ export { Site, providerArgs } from "./site";
 export type { SiteArgs } from "./site";
 export { HypervisorHost } from "./hypervisorHost";
 export type { HypervisorHostArgs, HypervisorOutput } from "./hypervisorHost";
+export { MicroVm } from "./microVm";
 export type { VmOutput } from "./microVm";
-
+export { Cluster } from "./cluster";
 export type { ClusterOutput } from "./cluster";
+export { GitOpsComponent } from "./gitops/gitOps";
+export { FluxComponent } from "./gitops/flux";
 
 export {
   Hypervisor,

@@ -28,8 +28,11 @@ const runLocally: RunShell = async (command, environment) => {
 export function evaluateForPulumi(
   model: SiteModel,
   directory: string,
+  /** @internal */
   run: RunShell = runLocally,
+  /** @internal */
   inspect: RunShell = runDirectly,
+  /** @internal */
   report?: Pick<EvaluationReporter, "progress" | "note">,
 ): Promise<evaluation.FlakeOutput> {
   const stack = pulumi.getStackResource();

@@ -12,6 +12,7 @@ import { dependencyOrFail, ifRegistered } from "./sdk/registration";
 import { MicroVmResource, NixClosure, Volume } from "./resources";
 import { buildVmInputs } from "./vmInputs";
 import type { VmInputSources } from "./vmInputs";
+import type { K0sNode } from "./resources";
 
 export interface MicroVmArgs extends VmInputSources {
   host: HypervisorHost;
@@ -48,42 +49,80 @@ export interface VmRuntimeOutputs {
 
 type Dependencies = Promise<pulumi.Resource[]>;
 
+/** A VM with its volumes and its system, from `site.getVm(NAME)`. */
 export class MicroVm extends pulumi.ComponentResource {
+  /** Its system in the Nix store of the hypervisor. */
   readonly closure: NixClosure;
-  volumes: Volume[] | undefined;
-  private resource: MicroVmResource | undefined;
+  readonly #args: MicroVmArgs;
+  #volumes: Volume[] | undefined;
+  #resource: MicroVmResource | undefined;
+  #output: pulumi.Output<VmOutput> | undefined;
+  #node: K0sNode | undefined;
 
-  constructor(
-    name: string,
-    readonly args: MicroVmArgs,
-    opts?: pulumi.ComponentResourceOptions,
-  ) {
+  /** @internal */
+  constructor(name: string, args: MicroVmArgs, opts?: pulumi.ComponentResourceOptions) {
     const aliases = renameAliases(args.vm.renamedFrom);
     const type = `${COMPONENT_PREFIX}MicroVm`;
     super(type, name, {}, pulumi.mergeOptions(opts, aliases));
+    this.#args = args;
     this.closure = this.makeClosure();
-    if (args.vm.renamedFrom === undefined) this.volumes = this.makeVolumes(this.hostsReady());
+    if (args.vm.renamedFrom === undefined) this.#volumes = this.makeVolumes(this.hostsReady());
   }
 
-  /** The VM, for `dependsOn`. Throws before `register`. Rejects if the VM has failed. */
+  /** Its disks, in the order of the model. */
+  get volumes(): readonly Volume[] {
+    return this.#volumes ?? this.notRegistered();
+  }
+
+  /** The VM itself. */
+  get resource(): MicroVmResource {
+    return this.#resource ?? this.notRegistered();
+  }
+
+  /** Its member of the cluster, which also restarts it. Undefined for a plain VM. */
+  get node(): K0sNode | undefined {
+    return this.#node;
+  }
+
+  /** Its entry of the stack output `vms`. */
+  get output(): pulumi.Output<VmOutput> {
+    return this.#output ?? this.notRegistered();
+  }
+
+  /** For `dependsOn`. Unlike the component, it also waits for the join or restart of a member. */
+  get ready(): Promise<pulumi.Resource> {
+    if (this.#node === undefined) return this.started;
+    return dependencyOrFail(this.#node, `The member ${this.args.vm.name}`);
+  }
+
+  /** @internal */
+  get args(): MicroVmArgs {
+    return this.#args;
+  }
+
+  /** @internal The VM, for `dependsOn`. Throws before `register`. Rejects if the VM has failed. */
   get started(): Promise<MicroVmResource> {
-    const { name } = this.args.vm;
-    if (this.resource === undefined) throw new Error(`${name} is not registered yet`);
-    return dependencyOrFail(this.resource, `The VM ${name}`);
+    return dependencyOrFail(this.resource, `The VM ${this.args.vm.name}`);
   }
 
-  /** Registers the VM itself. `ready` resolves when VMs may be changed. */
-  register(ready: Promise<void>): pulumi.Output<VmOutput> {
+  /** @internal Takes the outputs from the member, which changes the VM later in the run. */
+  setNode(node: K0sNode): void {
+    this.#node = node;
+    this.#output = withMember(this.output, node);
+  }
+
+  /** @internal Registers the VM itself. `ready` resolves when VMs may be changed. */
+  register(ready: Promise<void>): void {
     const { name, ip, hypervisor, mac, isMacDerived } = this.args.vm;
     const closure = dependencyOrFail(this.closure, `The closure of ${name}`);
     // The first volume of a renamed VM stops the VM, so it waits for all closures, as a start does.
-    this.volumes ??= this.makeVolumes(
+    this.#volumes ??= this.makeVolumes(
       ready.then(() => Promise.all([this.args.host.ready, closure])),
     );
-    const volumes = this.volumes.map((volume) => dependencyOrFail(volume, `A volume of ${name}`));
+    const volumes = this.#volumes.map((volume) => dependencyOrFail(volume, `A volume of ${name}`));
     const parts = [...volumes, closure];
     const vm = this.makeVm(ready.then(() => Promise.all<pulumi.Resource>(parts)));
-    this.resource = vm;
+    this.#resource = vm;
     const values = pulumi
       .all([vm.running, vm.runner, vm.stale, vm.guestHostKey])
       .apply(([running, runner, stale, guestHostKey]): VmRuntimeOutputs => {
@@ -93,7 +132,11 @@ export class MicroVm extends pulumi.ComponentResource {
       return { address: ip, hypervisor, ...(isMacDerived && { mac }), ...known };
     });
     this.registerOutputs({ output });
-    return output;
+    this.#output = output;
+  }
+
+  private notRegistered(): never {
+    throw new Error(`${this.args.vm.name} is not registered yet`);
   }
 
   private hostsReady(): Dependencies {
@@ -197,4 +240,20 @@ export class MicroVm extends pulumi.ComponentResource {
       },
     );
   }
+}
+
+/**
+ * The outputs of a VM, updated from its K0sNode, which changes the VM of a cluster member later in
+ * the run.
+ */
+function withMember(vm: pulumi.Output<VmOutput>, node: K0sNode): pulumi.Output<VmOutput> {
+  const { running, runner, stale } = node;
+  const values = pulumi
+    .all([running, runner, stale])
+    .apply(([isRunning, now, isStale]) => ({ running: isRunning, runner: now, stale: isStale }));
+  return pulumi.all([vm, ifRegistered(values)]).apply(([{ address, hypervisor, ...more }, now]) => {
+    const { guestHostKey, mac } = more;
+    const key = guestHostKey === undefined ? {} : { guestHostKey };
+    return { address, hypervisor, ...(mac !== undefined && { mac }), ...key, ...now };
+  });
 }

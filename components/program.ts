@@ -20,6 +20,7 @@ import { findLargeLinkedTrees } from "./project/links";
 import { requireNodeJsVersion } from "./project/nodeVersion";
 import { loadedSiteFile, loadSite, projectDirectory } from "./project/project";
 import { keepLastStackOutputs } from "./sdk/lastState";
+import { withOnlyOwnOutputs } from "./sdk/managed";
 import { Site, siteOutputs } from "./site";
 import type { SiteArgs, SiteOutputs } from "./site";
 import type { SiteGitOps } from "./gitops/gitOps";
@@ -73,7 +74,8 @@ export async function run(): Promise<SiteOutputs & Pick<SiteGitOps, "web">> {
   const kept = keepLastStackOutputs();
   const args = await siteArgs().finally(() => kept);
   const web = args.gitOps?.web;
-  return { ...siteOutputs(new Site(pulumi.getStack(), args)), ...(web && { web }) };
+  const site = withOnlyOwnOutputs(() => new Site(pulumi.getStack(), args));
+  return { ...siteOutputs(site), ...(web && { web }) };
 }
 
 function warnOfLinks(project: string): void {

@@ -6,8 +6,9 @@
 import type { HostCheckMode } from "../contract/names";
 import type { ResourceInputs } from "../contract/resources";
 import type { ProviderConfig } from "../contract/resources/config";
+import type { InputDescriptions } from "../contract/resources/generated";
 import { resourceClass } from "./sdk/managed";
-import type { ResourceArgs } from "./sdk/managed";
+import type { DescribedArgs, ResourceArgs } from "./sdk/managed";
 import * as pulumi from "./sdk/pulumi";
 import { refuseInlineProgram } from "./sdk/registration";
 
@@ -16,8 +17,9 @@ export type ProviderArgs = {
   [K in keyof ProviderConfig]:
     | pulumi.Input<K extends "hosts" | "cluster" ? string : NonNullable<ProviderConfig[K]>>
     | Extract<ProviderConfig[K], undefined>;
-};
+} & InputDescriptions["Provider"];
 
+/** Reaches the hosts over SSH. `providerArgs` gives its arguments. */
 export class Provider extends pulumi.ProviderResource {
   constructor(name: string, args: ProviderArgs, opts?: pulumi.ResourceOptions) {
     refuseInlineProgram();
@@ -35,7 +37,8 @@ export class Provider extends pulumi.ProviderResource {
 
 export type HypervisorArgs = ResourceArgs<
   Omit<ResourceInputs<"Hypervisor">, "checks"> & { checks: Record<string, HostCheckMode> }
->;
+> &
+  InputDescriptions["Hypervisor"];
 
 /** A host that runs microVMs. It has passed its preflight checks and is claimed for this stack. */
 export class Hypervisor extends resourceClass(
@@ -44,12 +47,12 @@ export class Hypervisor extends resourceClass(
   "verdicts",
 )<HypervisorArgs> {}
 
-export type NixosSystemArgs = ResourceArgs<ResourceInputs<"NixosSystem">>;
+export type NixosSystemArgs = DescribedArgs<"NixosSystem">;
 
 /** The NixOS system of a hypervisor. */
 export class NixosSystem extends resourceClass("NixosSystem", "rebootRequired")<NixosSystemArgs> {}
 
-export type HypervisorRebootArgs = ResourceArgs<ResourceInputs<"HypervisorReboot">>;
+export type HypervisorRebootArgs = DescribedArgs<"HypervisorReboot">;
 
 /** Drains the cluster members on a hypervisor and reboots it. */
 export class HypervisorReboot extends resourceClass(
@@ -57,17 +60,17 @@ export class HypervisorReboot extends resourceClass(
   "rebootRequired",
 )<HypervisorRebootArgs> {}
 
-export type VolumeArgs = ResourceArgs<ResourceInputs<"Volume">>;
+export type VolumeArgs = DescribedArgs<"Volume">;
 
 /** The image of a VM's disk. */
 export class Volume extends resourceClass("Volume")<VolumeArgs> {}
 
-export type NixClosureArgs = ResourceArgs<ResourceInputs<"NixClosure">, "packages">;
+export type NixClosureArgs = DescribedArgs<"NixClosure", "packages">;
 
 /** Store paths on a host, protected by GC roots. */
 export class NixClosure extends resourceClass("NixClosure")<NixClosureArgs> {}
 
-export type MicroVmResourceArgs = ResourceArgs<ResourceInputs<"MicroVm">>;
+export type MicroVmResourceArgs = DescribedArgs<"MicroVm">;
 
 /** A VM in the directory layout of microvm.nix. */
 export class MicroVmResource extends resourceClass(
@@ -86,7 +89,7 @@ export type K0sMember = Pick<PlannedMember, "updatePolicy"> & {
   [K in keyof Omit<PlannedMember, "updatePolicy">]-?: NonNullable<PlannedMember[K]>;
 };
 
-export type K0sClusterArgs = ResourceArgs<ResourceInputs<"K0sCluster">>;
+export type K0sClusterArgs = DescribedArgs<"K0sCluster">;
 
 /** A k0s cluster as a whole: created once, or taken over. */
 export class K0sCluster extends resourceClass(
@@ -95,7 +98,7 @@ export class K0sCluster extends resourceClass(
   "kubeconfig",
 )<K0sClusterArgs> {}
 
-export type K0sNodeArgs = ResourceArgs<ResourceInputs<"K0sNode">, "imported">;
+export type K0sNodeArgs = DescribedArgs<"K0sNode", "imported">;
 
 /** A member of a k0s cluster: joins it, changes in its turn, and leaves it in order. */
 export class K0sNode extends resourceClass("K0sNode", "running", "runner", "stale")<K0sNodeArgs> {}

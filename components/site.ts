@@ -10,7 +10,7 @@ import { COMPONENT_PREFIX } from "../contract/components";
 import { StaleCheckoutGuard } from "./behind";
 import { Cluster } from "./cluster";
 import type { ClusterOutput } from "./cluster";
-import type { K0sNode, ProviderArgs } from "./resources";
+import type { ProviderArgs } from "./resources";
 import { GitOpsComponent } from "./gitops/gitOps";
 import type { SiteGitOps } from "./gitops/gitOps";
 import { LoadBalancer, VolumeRetention } from "./gitops/resources";
@@ -21,10 +21,15 @@ import { MicroVm } from "./microVm";
 import type { VmOutput } from "./microVm";
 import { clusterJson, providerHostsJson } from "./providerInputs";
 import { digestOfSite } from "./project/project";
-import { awaitRegistrations, dependencyOrFail, ifRegistered } from "./sdk/registration";
+import { awaitRegistrations, dependencyOrFail } from "./sdk/registration";
 import { Provider } from "./resources";
+import { didYouMean } from "../site/parse/issues";
+import type { FluxComponent } from "./gitops/flux";
+import { claimSiteNames, requireValidSiteArgs } from "./siteChecks";
+import { registerUserProvider } from "./userProvider";
 
 export interface SiteArgs {
+  /** The site with its defaults. `Site` checks its references, and that nothing collides. */
   model: SiteModel;
   /** The evaluated output of the site's flake. */
   built: FlakeOutput;
@@ -41,22 +46,41 @@ export interface SiteArgs {
   gitOps?: SiteGitOps | undefined;
 }
 
+/** What the methods of a Site return, or need for it. */
+interface Parts extends RegisteredHosts {
+  name: string;
+  model: SiteModel;
+  microvm: pulumi.ProviderResource;
+  cluster: Cluster | undefined;
+  gitOps: GitOpsComponent | undefined;
+  /** Pods can run after these. */
+  podsCanRun: Dependencies;
+}
+
+/**
+ * All hypervisors and VMs of a site, its cluster and its add-ons. `siteArgs` gives the arguments.
+ * A method throws if the site lacks the part.
+ */
 export class Site extends pulumi.ComponentResource {
   /** Stack output by the name of the hypervisor. */
   readonly hypervisors: pulumi.Output<Record<string, HypervisorOutput>>;
+  /** Stack output by the name of the VM. */
   readonly vms: pulumi.Output<Record<string, VmOutput>>;
-  /** Absent for a site without a cluster. */
+  /** Its name, its endpoint and the fingerprint of its CA. Absent for a site without a cluster. */
   readonly cluster?: pulumi.Output<ClusterOutput>;
-  /** Secret. Absent for a site without a cluster. */
+  /** The administrator's login. Secret. Absent for a site without a cluster. */
   readonly kubeconfig?: pulumi.Output<string | undefined>;
   /**
    * Maps each object in the cluster to its manager: Pulumi or a controller of Flux. Absent for a
    * site without `gitops`.
    */
   readonly ownership?: pulumi.Output<Record<string, string>>;
+  // If a program exports a resource, each of its ordinary properties becomes a stack output.
+  readonly #parts: Parts;
+  #kubernetes: pulumi.ProviderResource | undefined;
 
   constructor(name: string, args: SiteArgs, opts?: pulumi.ComponentResourceOptions) {
-    requireGitOps(args);
+    requireValidSiteArgs(name, args);
     super(`${COMPONENT_PREFIX}Site`, name, {}, opts);
     // The option `providers`, or a parent, may provide one.
     const given = this.getProvider("microvm:index:Hypervisor");
@@ -65,11 +89,12 @@ export class Site extends pulumi.ComponentResource {
     const dependsOn = unlessRefused(guard.locally).then(() => []);
     const microvm = given ?? new Provider(name, providerArgs(args), { parent: this, dependsOn });
     const checkout = unlessRefused(guard.fully(microvm));
-    const options = { parent: this, providers: { microvm }, dependsOn: checkout.then(() => []) };
+    const checked = Promise.all([checkout, unlessRefused(claimSiteNames(this, name, args.model))]);
+    const options = { parent: this, providers: { microvm }, dependsOn: checked.then(() => []) };
 
     const joined = new Deferred<pulumi.Resource[]>();
     const { hosts, machines } = registerHosts(args, joined.promise, options);
-    const vms = registerVms(machines);
+    registerVms(machines);
     const cluster = registerCluster(args, { hosts, machines }, options);
     // Otherwise, the state would have a dependency from each host to each member.
     if (cluster) joined.resolve(Promise.all(cluster.members).then(() => [cluster.resource]));
@@ -78,15 +103,23 @@ export class Site extends pulumi.ComponentResource {
     const retained = cluster ? registerRetention(args, cluster, settled, ownOptions) : [];
     const gitOps = cluster && registerGitOps(args, cluster, [...settled, ...retained], options);
     if (cluster) registerLoadBalancer(args, cluster, gitOps, ownOptions);
+    const podsCanRun = gitOps?.network ?? [...settled, ...retained];
+    this.#parts = {
+      name,
+      model: args.model,
+      microvm,
+      hosts,
+      machines,
+      cluster,
+      gitOps,
+      podsCanRun,
+    };
 
     this.hypervisors = pulumi.output(
       Object.fromEntries([...hosts].map(([host, { output }]) => [host, output] as const)),
     );
-    const nodes = cluster?.nodes;
     this.vms = pulumi.output(
-      Object.fromEntries(
-        Object.entries(vms).map(([name, vm]) => [name, withMember(vm, nodes?.get(name))] as const),
-      ),
+      Object.fromEntries([...machines].map(([vm, { output }]) => [vm, output] as const)),
     );
     if (cluster) {
       this.cluster = cluster.output;
@@ -95,6 +128,54 @@ export class Site extends pulumi.ComponentResource {
     if (gitOps) this.ownership = gitOps.ownership;
     // `status` compares the digest with the site file.
     this.registerOutputs({ ...siteOutputs(this), checkout, siteDigest: digestOfSite(args.model) });
+  }
+
+  /** The hypervisor of that name. */
+  getHypervisor(name: string): HypervisorHost {
+    const { hosts } = this.#parts;
+    return (
+      hosts.get(name) ?? this.#lacks(`hypervisor ${name}`, didYouMean(name, [...hosts.keys()]))
+    );
+  }
+
+  /** The VM of that name. In a copy of a site, the name in the site file works too. */
+  getVm(name: string): MicroVm {
+    const { machines, model } = this.#parts;
+    const inCopy = model.vms.find(({ nameInSite }) => nameInSite === name)?.name;
+    const found = machines.get(inCopy ?? name);
+    return found ?? this.#lacks(`VM ${name}`, didYouMean(name, [...machines.keys()]));
+  }
+
+  /** The k0s cluster with its members. */
+  getCluster(): Cluster {
+    return this.#parts.cluster ?? this.#lacks("cluster", "set cluster");
+  }
+
+  /** The add-ons, the push of the GitOps tree, and Flux. */
+  getGitOps(): GitOpsComponent {
+    return this.#parts.gitOps ?? this.#lacks("add-ons", "set gitops.seeds");
+  }
+
+  /** The Flux that the site installs. */
+  getFlux(): FluxComponent {
+    return this.#parts.gitOps?.flux ?? this.#lacks("Flux", "set gitops.flux");
+  }
+
+  /**
+   * A provider of `@pulumi/kubernetes` for the cluster. The first call registers it. Its resources
+   * are created after the members and the pod network, and deleted before them.
+   */
+  getKubernetesProvider(): pulumi.ProviderResource {
+    const { model, microvm, podsCanRun: after } = this.#parts;
+    const cluster = model.cluster ?? this.#lacks("cluster", "set cluster");
+    return (this.#kubernetes ??= registerUserProvider(
+      { cluster, vms: model.vms, resource: this.getCluster().resource, after },
+      { parent: this, provider: microvm },
+    ));
+  }
+
+  #lacks(part: string, remedy: string): never {
+    throw new pulumi.RunError(`the Site ${this.#parts.name} has no ${part}; ${remedy}`);
   }
 }
 
@@ -105,18 +186,6 @@ export class Site extends pulumi.ComponentResource {
  */
 function unlessRefused<T>(promise: Promise<T>): Promise<T> {
   return new Promise((resolve) => void promise.then(resolve));
-}
-
-/**
- * Otherwise, a new cluster would have no pod network, and the add-ons of an existing cluster would
- * leave the state.
- */
-function requireGitOps({ model, gitOps }: SiteArgs): void {
-  if (model.gitOps === undefined || gitOps !== undefined) return;
-  throw new pulumi.RunError(
-    "the site file has `gitops`, but the arguments of Site have no `gitOps`. Pass the result of " +
-      "`await siteArgs(FILE)`",
-  );
 }
 
 interface RegisteredHosts {
@@ -184,12 +253,10 @@ function registerHosts(
 }
 
 /** All closures are built and copied before the first VM changes: docs/design.md#order-of-an-up. */
-function registerVms(
-  machines: ReadonlyMap<string, MicroVm>,
-): Record<string, pulumi.Output<VmOutput>> {
-  const all = [...machines];
-  const ready = awaitRegistrations(all.map(([, machine]) => machine.closure));
-  return Object.fromEntries(all.map(([name, machine]) => [name, machine.register(ready)]));
+function registerVms(machines: ReadonlyMap<string, MicroVm>): void {
+  const all = [...machines.values()];
+  const ready = awaitRegistrations(all.map(({ closure }) => closure));
+  for (const machine of all) machine.register(ready);
 }
 
 /** Undefined if the site has no cluster. */
@@ -255,23 +322,6 @@ function registerLoadBalancer(
     { cluster: cluster.name, caFingerprint: resource.caFingerprint, ...cluster.loadBalancer },
     { ...options, dependsOn: gitOps?.network ?? members, deletedWith: resource },
   );
-}
-
-/**
- * The outputs of a VM, updated from its K0sNode, which changes the VM of a cluster member later in
- * the run.
- */
-function withMember(vm: pulumi.Output<VmOutput>, node?: K0sNode): pulumi.Output<VmOutput> {
-  if (node === undefined) return vm;
-  const { running, runner, stale } = node;
-  const values = pulumi
-    .all([running, runner, stale])
-    .apply(([isRunning, now, isStale]) => ({ running: isRunning, runner: now, stale: isStale }));
-  return pulumi.all([vm, ifRegistered(values)]).apply(([{ address, hypervisor, ...more }, now]) => {
-    const { guestHostKey, mac } = more;
-    const key = guestHostKey === undefined ? {} : { guestHostKey };
-    return { address, hypervisor, ...(mac !== undefined && { mac }), ...key, ...now };
-  });
 }
 
 /** A promise that is passed to resources before the resources that resolve it are registered. */

@@ -70,9 +70,16 @@ export interface FluxArgs {
   after: pulumi.Input<pulumi.Resource>[];
 }
 
+/**
+ * Flux, from `site.getFlux()`. It is complete when the root Kustomization is ready at the pushed
+ * commit. Other Kustomizations and Helm releases may still be at work.
+ */
 export class FluxComponent extends pulumi.ComponentResource {
-  readonly writing: readonly ResourceWithWriters[];
+  /** The commit that Flux has applied. */
+  readonly revision: pulumi.Output<string>;
+  readonly #writing: readonly ResourceWithWriters[];
 
+  /** @internal */
   constructor(args: FluxArgs, opts?: pulumi.ComponentResourceOptions) {
     super(`${COMPONENT_PREFIX}Flux`, NAME, {}, opts);
     const { manifests, settings, secrets, ageKey, source, path, push, objects, after } = args;
@@ -154,8 +161,14 @@ export class FluxComponent extends pulumi.ComponentResource {
       },
     );
     // The hand-over reports who changes the GitRepository and the root Kustomization.
-    this.writing = [...needed, ...credentials, controllers, handOver];
+    this.#writing = [...needed, ...credentials, controllers, handOver];
+    this.revision = handOver.revision;
     this.registerOutputs(emptyOutputsAfter([handOver]));
+  }
+
+  /** @internal The resources that report who changes the objects of Flux. */
+  get writing(): readonly ResourceWithWriters[] {
+    return this.#writing;
   }
 }
 

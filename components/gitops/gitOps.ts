@@ -18,7 +18,7 @@ import { GITEA_USER, Gitea } from "./gitea";
 import type { FluxSetup } from "../../gitops/bootstrap/bootstrap";
 import { FluxComponent } from "./flux";
 import type { FluxForecaster } from "./forecast";
-import { kubeconfigForPlugin, kubernetesProvider } from "./kubernetes";
+import { OWN_OBJECT_SETTINGS, kubeconfigForPlugin, kubernetesProvider } from "./kubernetes";
 import { KubeObjectRegistrar } from "./objects";
 import { kubeApiForResource } from "./clusterAccess";
 import type { GitCheckoutState } from "../../gitops/repository";
@@ -119,20 +119,24 @@ interface DirectAccess {
   objects: KubeObjectRegistrar;
 }
 
+/** The add-ons, the push of the GitOps tree, and Flux, from `site.getGitOps()`. */
 export class GitOpsComponent extends pulumi.ComponentResource {
   /** Object in the cluster -> who changes it, as this run has observed it. */
   readonly ownership: pulumi.Output<KubeObjectWriters>;
-  /** Ready when Cilium runs on all members. */
+  /** For `dependsOn`: Cilium runs on all members. */
   readonly network: pulumi.Input<pulumi.Resource>[];
-  private readonly seeds: ReadonlyMap<AddOnName, ClusterAddOnSpec>;
+  /** Undefined if the site does not install Flux. */
+  readonly flux: FluxComponent | undefined;
+  // These contain plain secrets. As ordinary properties, they could become stack outputs.
+  readonly #args: GitOpsArgs;
+  readonly #seeds: ReadonlyMap<AddOnName, ClusterAddOnSpec>;
 
-  constructor(
-    private readonly args: GitOpsArgs,
-    opts?: pulumi.ComponentResourceOptions,
-  ) {
+  /** @internal */
+  constructor(args: GitOpsArgs, opts?: pulumi.ComponentResourceOptions) {
     super(`${COMPONENT_PREFIX}GitOps`, NAME, {}, opts);
     const { cluster, resource, after } = args;
-    this.seeds = new Map(args.seeds.map((seed) => [seed.name, seed]));
+    this.#args = args;
+    this.#seeds = new Map(args.seeds.map((seed) => [seed.name, seed]));
     const parent = { parent: this };
 
     const cilium = this.add("cilium", (seed) => {
@@ -160,6 +164,7 @@ export class GitOpsComponent extends pulumi.ComponentResource {
       );
       return { gitea, flux: this.handOver(gitea, direct, network) };
     });
+    this.flux = server?.flux;
     if (args.watched !== undefined) {
       const { directory, path } = args.watched;
       const tree = { tree: relativeToProject(directory), path, isPushed: args.tree !== undefined };
@@ -176,13 +181,13 @@ export class GitOpsComponent extends pulumi.ComponentResource {
 
   /** Resolves when the forecast is reported, and rejects if it refuses the tree. */
   private forecast(after: pulumi.Input<pulumi.Resource>[]): Promise<void> {
-    const { forecaster, isStopped = false, resource } = this.args;
+    const { forecaster, isStopped = false, resource } = this.#args;
     if (forecaster === undefined || isStopped) return Promise.resolve();
     return forecaster(this, resource.caFingerprint, after);
   }
 
   private add<T>(name: AddOnName, make: (seed: ClusterAddOnSpec) => T): T | undefined {
-    const seed = this.seeds.get(name);
+    const seed = this.#seeds.get(name);
     return seed && make(seed);
   }
 
@@ -191,15 +196,15 @@ export class GitOpsComponent extends pulumi.ComponentResource {
    * because Helm connects through the hypervisors.
    */
   private directAccess(parent: pulumi.Resource | undefined): DirectAccess {
-    const { cluster, resource, after } = this.args;
+    const { cluster, resource, after } = this.#args;
     const api = new ClusterApi(
       NAME,
       {
         cluster: cluster.name,
         endpoint: cluster.endpoint,
         caFingerprint: resource.caFingerprint,
-        digests: digestsOf(this.args),
-        ...(this.args.isStopped === true && { stopped: true }),
+        digests: digestsOf(this.#args),
+        ...(this.#args.isStopped === true && { stopped: true }),
         ...(cluster.retainVolumes === true && { retainsVolumes: true }),
       },
       // A new endpoint is in the certificate of a controller only after its restart.
@@ -217,10 +222,12 @@ export class GitOpsComponent extends pulumi.ComponentResource {
     };
     const { caFingerprint } = resource;
     const connection = knownOutput(pulumi.output(api.connection));
-    const kubeconfig = kubeconfigForPlugin(resource.kubeconfig, connection, this.args.isStopped);
-    const provider = kubernetesProvider(NAME, { caFingerprint, kubeconfig }, options);
+    const kubeconfig = kubeconfigForPlugin(resource.kubeconfig, connection, this.#args.isStopped);
+    const settings = OWN_OBJECT_SETTINGS;
+    const provider = kubernetesProvider(NAME, { caFingerprint, kubeconfig, settings }, options);
     const access = ready.then(async () => {
-      const runs = this.args.isStopped !== true && (await knownOutput(caFingerprint)) !== undefined;
+      const runs =
+        this.#args.isStopped !== true && (await knownOutput(caFingerprint)) !== undefined;
       // A run that does not target `api` goes on without the API.
       const answers = runs && (await knownOutput(api.status)) === "ready";
       return answers ? kubeApiForResource(this) : undefined;
@@ -233,7 +240,7 @@ export class GitOpsComponent extends pulumi.ComponentResource {
     { api, objects }: DirectAccess,
     network: pulumi.Input<pulumi.Resource>[],
   ): FluxComponent | undefined {
-    const { tree, settings, manifests, secrets, resource, bootstrap, isStopped } = this.args;
+    const { tree, settings, manifests, secrets, resource, bootstrap, isStopped } = this.#args;
     if (tree === undefined) return undefined;
     const { directory, commit, content, branch, repository, path, notApplied } = tree;
     const { namespace, name: service, port, node } = gitea.service;
@@ -268,12 +275,12 @@ export class GitOpsComponent extends pulumi.ComponentResource {
     return new FluxComponent(
       {
         manifests: join(directory, manifests),
-        digest: this.args.manifestsDigest,
+        digest: this.#args.manifestsDigest,
         bootstrap,
         caFingerprint: resource.caFingerprint,
         settings,
         secrets: secrets.clusterSecrets,
-        areSecretsEmpty: this.args.areSecretsEmpty,
+        areSecretsEmpty: this.#args.areSecretsEmpty,
         ageKey: secrets.ageKey,
         source: { url, branch, ...account, hasSubmodules: tree.submodules !== undefined },
         path,
@@ -288,8 +295,8 @@ export class GitOpsComponent extends pulumi.ComponentResource {
   }
 
   private account(): { user: string; password: pulumi.Output<string> } {
-    const { giteaPassword: password } = this.args.secrets;
-    const user = this.args.bootstrap?.administrator?.user ?? GITEA_USER;
+    const { giteaPassword: password } = this.#args.secrets;
+    const user = this.#args.bootstrap?.administrator?.user ?? GITEA_USER;
     if (password !== undefined) return { user, password };
     throw new pulumi.RunError(
       "gitops.seeds.gitea needs a password: pulumi config set --secret giteaPassword",

@@ -30,6 +30,16 @@ const STOPPED = JSON.stringify({
 /** Up to 0.8.0, a stopped cluster got this kubeconfig. A change would show in the preview. */
 const FORMERLY_STOPPED = "{}";
 
+/** The settings for our own objects. Those of a user keep the defaults of the plugin. */
+export const OWN_OBJECT_SETTINGS = {
+  deleteUnreachable: false,
+  // Without this option, changed data would replace the object.
+  enableSecretMutable: true,
+  enableConfigMapMutable: true,
+  // Repeats an interrupted creation. A field of another manager is still a conflict.
+  upsertExistingObjects: true,
+};
+
 export interface KubernetesProviderArgs {
   /**
    * SHA-256 of the CA. As long as it stays the same, no other change replaces the objects in the
@@ -37,6 +47,7 @@ export interface KubernetesProviderArgs {
    */
   caFingerprint: pulumi.Input<string>;
   kubeconfig: pulumi.Input<string>;
+  settings?: typeof OWN_OBJECT_SETTINGS;
 }
 
 /**
@@ -68,7 +79,7 @@ async function stoppedKubeconfig(): Promise<string> {
  */
 export function kubernetesProvider(
   name: string,
-  { caFingerprint, kubeconfig }: KubernetesProviderArgs,
+  { caFingerprint, kubeconfig, settings }: KubernetesProviderArgs,
   opts?: pulumi.ResourceOptions,
 ): pulumi.ProviderResource {
   const { Provider } = loadPluginSdk<typeof provider>("@pulumi/kubernetes/provider");
@@ -77,13 +88,9 @@ export function kubernetesProvider(
     clusterIdentifier: caFingerprint,
     kubeconfig: pulumi.secret(kubeconfig),
     enableServerSideApply: true,
+    // Otherwise, the refresh would fail, and no `up` could bring the API back.
     skipUpdateUnreachable: true,
-    deleteUnreachable: false,
-    // Without this option, changed data would replace the object.
-    enableSecretMutable: true,
-    enableConfigMapMutable: true,
-    // Repeats an interrupted creation. A field of another manager is still a conflict.
-    upsertExistingObjects: true,
+    ...settings,
     kubeClientSettings: { timeout: timeout ?? TIMEOUT_SECONDS },
   };
   const ignoreChanges = timeout === undefined ? ["kubeClientSettings"] : [];
@@ -134,6 +141,12 @@ const ANNOTATIONS = {
   "fluxcd.controlplane.io/prune": "disabled",
 };
 
+/**
+ * What each reconciliation changes in an object of Flux: hundreds of lines in `--diff`. Other kinds
+ * hide nothing, because the engine prints a hidden path even if it has not changed.
+ */
+const WRITTEN_BY_FLUX = ["metadata", "status"];
+
 const FORCED = { "pulumi.com/patchForce": "true" };
 
 /** The object as the API gets it. Its content can have outputs. */
@@ -175,8 +188,9 @@ export function registerKubeObject(
   } else {
     const file = "@pulumi/kubernetes/apiextensions/customResource";
     const { CustomResource } = loadPluginSdk<typeof custom>(file);
+    const quiet = { ...options, hideDiffs: WRITTEN_BY_FLUX };
     object = withoutCallSite(
-      () => new CustomResource(resourceName, { apiVersion, kind, ...args }, options),
+      () => new CustomResource(resourceName, { apiVersion, kind, ...args }, quiet),
     );
   }
   const path = namespace === undefined ? name : `${namespace}/${name}`;

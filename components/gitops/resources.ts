@@ -2,6 +2,7 @@
 import type { SeedChart } from "../../contract/gitops";
 import type { ResourceInputs, ResourceType } from "../../contract/resources";
 import type { KubeObjectWriters } from "../../contract/resources/fields";
+import type { InputDescriptions } from "../../contract/resources/generated";
 import type { SeedGate } from "../../contract/resources/seed";
 import { resourceClass } from "../sdk/managed";
 import type { ResourceArgs } from "../sdk/managed";
@@ -28,7 +29,9 @@ export class FluxControllers extends resourceClass("FluxControllers", "writers")
 > {}
 
 /** Flux has applied what was pushed. */
-export class FluxHandOver extends resourceClass("FluxHandOver", "writers")<Args<"FluxHandOver">> {}
+export class FluxHandOver extends resourceClass("FluxHandOver", "revision", "writers")<
+  Args<"FluxHandOver">
+> {}
 
 /** Reports on a Flux that Pulumi does not install. */
 export class FluxWatch extends resourceClass("FluxWatch")<Args<"FluxWatch">> {}
@@ -42,7 +45,8 @@ export class VolumeRetention extends resourceClass("VolumeRetention")<Args<"Volu
 export type SeedArgs = ResourceArgs<
   Omit<ResourceInputs<"Seed">, "chart" | "gate"> & { chart: SeedChart; gate: SeedGate },
   "gate" | "timeoutSeconds"
->;
+> &
+  InputDescriptions["Seed"];
 
 /** A Helm release that is installed once. Flux manages it as soon as its HelmRelease exists. */
 export class Seed extends resourceClass(

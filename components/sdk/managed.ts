@@ -1,5 +1,7 @@
 /** Makes the classes of resources, and their types, from the declarations in contract/resources. */
-import type { ResourceOutputs, ResourceType } from "../../contract/resources";
+import type { ResourceInputs, ResourceOutputs, ResourceType } from "../../contract/resources";
+import { PROPERTY_NAMES } from "../../contract/resources/generated";
+import type { InputDescriptions, OutputDescriptions } from "../../contract/resources/generated";
 import { SECRET_PROPERTIES } from "../../contract/resources/secrets";
 import { hideCallSite } from "./callSite";
 import { noteResource } from "./declared";
@@ -13,6 +15,12 @@ import { expectRegistration } from "./unfinished";
 export type ResourceArgs<Inputs, Optional extends keyof Inputs = never> = {
   [K in keyof Omit<Inputs, Optional>]: Argument<Inputs[K]>;
 } & { [K in keyof Pick<Inputs, Optional>]?: Argument<Inputs[K] | undefined> };
+
+/** The arguments of a resource, with their descriptions for editors. */
+export type DescribedArgs<
+  T extends ResourceType,
+  Optional extends keyof ResourceInputs<T> = never,
+> = ResourceArgs<ResourceInputs<T>, Optional> & InputDescriptions[T];
 
 type Argument<T> = pulumi.Input<WithInputs<T>>;
 
@@ -41,34 +49,55 @@ export function muteRejections<R extends pulumi.Resource>(resource: R): R {
 /** The SDK's class is abstract. */
 export class CustomResourceBase extends pulumi.CustomResource {}
 
+type AsOutputs<Values> = { readonly [K in keyof Required<Values>]: pulumi.Output<Values[K]> };
+
+/** The outputs of a resource. Each input is an output too, unless an output has its name. */
+export type ResourceProperties<T extends ResourceType> = AsOutputs<ResourceOutputs<T>> &
+  Readonly<OutputDescriptions[T]> &
+  Omit<AsOutputs<ResourceInputs<T>> & Readonly<InputDescriptions[T]>, keyof ResourceOutputs<T>>;
+
 /** A subclass states its arguments: `extends resourceClass("Volume")<VolumeArgs>`. */
-export type ResourceClass<State> = typeof CustomResourceBase &
+export type ResourceClass<T extends ResourceType> = typeof CustomResourceBase &
   (new <Args extends object>(
     name: string,
     args: Args,
     opts?: pulumi.CustomResourceOptions,
-  ) => CustomResourceBase & { readonly [K in keyof State]: pulumi.Output<State[K]> });
+  ) => CustomResourceBase & ResourceProperties<T>);
 
 type Secrets = Partial<Record<"secretInputs" | "secretOutputs", readonly string[]>>;
 const secrets: Partial<Record<ResourceType, Secrets>> = SECRET_PROPERTIES;
 
+let hasAllOutputs = true;
+
 /**
- * The base class of a resource. `outputs`: only those that the program reads, since each one costs
- * time in each pass.
+ * Makes resources that have only the outputs that our components read. Each output costs time in
+ * each pass, so this is for a Site that no user's code gets.
  */
-export function resourceClass<
-  T extends ResourceType,
-  Name extends keyof ResourceOutputs<T> = never,
->(type: T, ...outputs: Name[]): ResourceClass<Pick<ResourceOutputs<T>, Name>>;
-export function resourceClass(type: ResourceType, ...outputs: string[]): object {
+export function withOnlyOwnOutputs<T>(construct: () => T): T {
+  hasAllOutputs = false;
+  try {
+    return construct();
+  } finally {
+    hasAllOutputs = true;
+  }
+}
+
+/** The base class of a resource. `ownOutputs`: those that our components read. */
+export function resourceClass<T extends ResourceType>(
+  type: T,
+  ...ownOutputs: (keyof ResourceOutputs<T> & string)[]
+): ResourceClass<T>;
+export function resourceClass(type: ResourceType, ...ownOutputs: string[]): object {
   const { secretInputs = [], secretOutputs } = secrets[type] ?? {};
   const marked = ([key, value]: [string, unknown]): [string, unknown] =>
     secretInputs.includes(key) && value !== undefined ? [key, pulumi.secret(value)] : [key, value];
-  // The SDK makes an output for each property that it gets.
-  const unset = outputs.map((key): [string, unknown] => [key, undefined]);
+  const allOutputs = PROPERTY_NAMES[type] ?? ownOutputs;
   const secret = secretOutputs && { additionalSecretOutputs: [...secretOutputs] };
   return class extends CustomResourceBase {
     constructor(name: string, args: object, opts?: pulumi.CustomResourceOptions) {
+      // The SDK makes an output for each property that it gets.
+      const outputs = hasAllOutputs ? allOutputs : ownOutputs;
+      const unset = outputs.map((key): [string, unknown] => [key, undefined]);
       const properties = Object.fromEntries([...unset, ...Object.entries(args).map(marked)]);
       const options = secret ? pulumi.mergeOptions(opts, secret) : opts;
       const restore = hideCallSite();

@@ -118,7 +118,7 @@ export type HostLinks = Pick<Inputs, "bridge" | "nic" | "bonds" | "networks">;
 
 export const outputs = z.object({
   machineId: z.string().describe("/etc/machine-id, recorded at first contact."),
-  hostname: z.string(),
+  hostname: z.string().describe("The host name that the machine reports."),
   verdicts: z.record(z.string(), verdict).describe("Check -> ok, failed or off."),
   networkFaults: z
     .array(z.string())

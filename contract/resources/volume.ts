@@ -6,7 +6,7 @@ import { movedFromField, pinnedHostFields } from "./placement";
 export const inputs = z.object({
   ...pinnedHostFields,
   vm: nameField.describe("The VM that uses the volume."),
-  name: nameField,
+  name: nameField.describe("Its name among the volumes of that VM."),
   image: absolutePathField.describe("The image's path on the host."),
   sizeMiB: z
     .int()
@@ -48,7 +48,7 @@ export type Inputs = z.infer<typeof inputs>;
 export const CONTENT_OK = "as stated";
 
 export const outputs = z.object({
-  sizeMiB: z.number(),
+  sizeMiB: z.number().describe("The size of the image, in MiB."),
   movedFrom: movedFromField,
   status: z
     .string()

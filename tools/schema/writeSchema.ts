@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { checkout } from "../../support/paths";
 import { changesPage } from "./changesPage";
 import { jsonSchema } from "./jsonSchema";
+import { libraryPage } from "./libraryPage";
+import { resourceProperties } from "./resourceProperties";
 import { siteFilePage } from "./siteFilePage";
 import { siteTypes } from "./siteTypes";
 
@@ -11,3 +13,5 @@ writeFileSync(join(checkout, "site.schema.json"), jsonSchema());
 writeFileSync(join(checkout, "site", "module", "definition.ts"), siteTypes());
 writeFileSync(join(checkout, "docs", "changes.md"), changesPage());
 writeFileSync(join(checkout, "docs", "site-file.md"), siteFilePage());
+writeFileSync(join(checkout, "contract", "resources", "generated.ts"), resourceProperties());
+writeFileSync(join(checkout, "docs", "library.md"), libraryPage());

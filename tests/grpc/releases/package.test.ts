@@ -158,7 +158,8 @@ function compile(sets: Record<string, Declarations>): {
     Object.entries(sets).flatMap(([set, texts]) =>
       // Classes with private members are never assignable to each other.
       Object.entries(texts).map(
-        ([path, text]) => [join(root, set, path), text.replace(/^ *private .*/gm, "")] as const,
+        ([path, text]) =>
+          [join(root, set, path), text.replace(/^ *(private |#private;).*/gm, "")] as const,
       ),
     ),
   );

@@ -250,6 +250,13 @@ test("a second up records the adoption", async () => {
   );
 });
 
+soakTest("pulumi preview --diff of a resize fits on two screens", async () => {
+  await setSite("lab", { "vms.w2.memory": "272MiB" });
+  const { code, text } = await pulumi("preview", "--diff", STACK).finally(() => setSite("lab"));
+  expect({ code, text }).toMatchObject({ code: 0, text: expect.stringContaining("272 MiB") });
+  expect(text.trimEnd().split("\n").slice(120)).toEqual([]);
+});
+
 soakTest("the preview of a commit has the plan of Flux that the README shows", async () => {
   const [now, shown] = [await previewOfCommit(gitOps.tree), readRecording("flux")].map(
     (recording) => buildPreview(recording, "key").model.flux?.kustomizations,

@@ -4,6 +4,7 @@ import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { getMonitor } from "@pulumi/pulumi/runtime/settings";
 import { z } from "zod";
 import "../../../components/sdk/promiseTraces";
+import { withOnlyOwnOutputs } from "../../../components/sdk/managed";
 import { Site } from "../../../components/site";
 import type { FlakeOutput } from "../../../evaluation/evaluate";
 import type { SiteGitOps } from "../../../components/gitops/gitOps";
@@ -88,7 +89,8 @@ export async function registerSite(
   // Resources in the options are registered with the mocks too.
   const opts = typeof options === "function" ? options() : options;
   const args = { model, built, privateKey, helm: "helm", gitOps: gitOps?.() };
-  return { requests, site: new Site("lab", args, opts) };
+  // As in `run`, so that a test fails if a component reads an output that is missing there.
+  return { requests, site: withOnlyOwnOutputs(() => new Site("lab", args, opts)) };
 }
 
 /** The requests and the outputs after the whole site is registered. */

@@ -19,6 +19,7 @@ import { releasesWith, stateOf } from "../../../releases";
 import { parseSite } from "../../../siteFiles";
 import { propertiesOf, registerSite, until } from "../registrations";
 import type { Answer } from "../registrations";
+import { knownOutput } from "../../../../components/sdk/registration";
 
 const KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIK1BP2FxcZgl/MDbgbNVrmHOgZKU28m9OepzjxrxIP6q";
 const SITE_TEXT = `
@@ -178,6 +179,39 @@ test("the plugin's provider cannot be replaced by a renewed kubeconfig", async (
   // A provider that leaves its former place must not replace what it has made.
   const [alias] = provider?.getAliasesList() ?? [];
   expect(alias?.getSpec()?.getParenturn()).toMatch(/components:GitOps::gitops$/);
+});
+
+test("a user's resource can wait for Flux, and the user's provider only for Cilium", async () => {
+  const { requests, site } = await registerSite(SITE, undefined, false, undefined, gitOps);
+  const provider = site.getKubernetesProvider();
+  const app = new pulumi.ComponentResource(
+    "test:index:App",
+    "app",
+    {},
+    { dependsOn: site.getFlux() },
+  );
+  await knownOutput(pulumi.all([app.urn, provider.urn]));
+  const awaitedBy = (name: string): string | undefined =>
+    requests
+      .find((one) => nameOf(one) === name)
+      ?.getDependenciesList()
+      .join();
+  expect(awaitedBy("App app")).toContain("FluxHandOver::flux");
+  expect(awaitedBy("ClusterApi cluster")).toContain("Seed::cilium-cilium");
+  expect(awaitedBy("ClusterApi cluster")).not.toContain("Flux");
+  expect(await knownOutput(site.getFlux().revision)).toBe("c".repeat(40));
+  // These would be stack outputs if a program exported the component.
+  const keys = Object.keys(site.getGitOps()).filter((key) => !key.startsWith("__"));
+  expect(keys.sort()).toEqual(["flux", "network", "ownership", "urn"]);
+});
+
+test("only the objects whose status Flux writes hide a part of their diff", async () => {
+  const { requests } = await complete();
+  const hiding = requests.filter((one) => one.getHidediffsList().length > 0);
+  expect(hiding.map((one) => [shortType(one), ...one.getHidediffsList()])).toEqual([
+    ["GitRepository", "metadata", "status"],
+    ["Kustomization", "metadata", "status"],
+  ]);
 });
 
 test("every object is kept when it is forgotten, and waits for the API", async () => {
@@ -420,7 +454,10 @@ test("OpenEBS is ready only when its provisioner is", async () => {
 
 test("Gitea keeps its node if the hypervisor of that node is forgotten", async () => {
   jest.spyOn(pulumi.log, "warn").mockResolvedValue();
-  const lost = SITE.hypervisors.map((one) => ({ ...one, name: "hv2", forget: true }));
+  const lost = SITE.hypervisors.map((one) => {
+    const endpoint = { ...one.endpoint, address: "192.0.2.12" };
+    return { ...one, name: "hv2", endpoint, hostIp: "192.0.2.12/24", forget: true };
+  });
   const vms = SITE.vms.map((vm) => (vm.name === "kw1" ? { ...vm, hypervisor: "hv2" } : vm));
   const site = { ...SITE, hypervisors: [...SITE.hypervisors, ...lost], vms };
   const { find, names } = await registered(undefined, false, gitOps, site);

@@ -1,0 +1,44 @@
+/** The provider of @pulumi/kubernetes for the resources of a user's program. */
+import { stopsApi } from "../contract/stoppedCluster";
+import type { ClusterModel, VmModel } from "../site/model";
+import { kubeconfigForPlugin, kubernetesProvider } from "./gitops/kubernetes";
+import { ClusterApi } from "./gitops/resources";
+import type { K0sCluster } from "./resources";
+import * as pulumi from "./sdk/pulumi";
+import { dependencyOrFail, knownOutput } from "./sdk/registration";
+
+const NAME = "cluster";
+
+export interface UserProviderArgs {
+  cluster: ClusterModel;
+  vms: readonly VmModel[];
+  resource: K0sCluster;
+  /** What pods need: the members and the pod network. */
+  after: pulumi.Input<pulumi.Resource>[];
+}
+
+/**
+ * Registers the provider once the API answers and pods can run. It depends on the members, so a
+ * destroy deletes its resources while the workers can still end their pods.
+ */
+export function registerUserProvider(
+  { cluster: { name, endpoint }, vms, resource, after }: UserProviderArgs,
+  options: { parent: pulumi.Resource; provider: pulumi.ProviderResource },
+): pulumi.ProviderResource {
+  const { caFingerprint } = resource;
+  const isStopped = stopsApi(vms);
+  const api = new ClusterApi(
+    NAME,
+    { cluster: name, endpoint, caFingerprint, ...(isStopped && { stopped: true }) },
+    { ...options, dependsOn: [resource, ...after] },
+  );
+  // `--target` can skip the creation of `api`, but skips no provider. The engine cannot read a
+  // state in which a provider depends on a resource that does not exist.
+  const dependsOn = dependencyOrFail(api, `The API of ${name}`).then(async () =>
+    pulumi.isDryRun() || (await knownOutput(api.id)) ? [api] : [],
+  );
+  const connection = knownOutput(api.connection);
+  const kubeconfig = kubeconfigForPlugin(resource.kubeconfig, connection, isStopped);
+  const { parent } = options;
+  return kubernetesProvider(NAME, { caFingerprint, kubeconfig }, { parent, dependsOn });
+}
