@@ -174,6 +174,8 @@ export default tseslint.config(
       "@typescript-eslint/no-unsafe-assignment": "off",
     },
   },
+  // Each example is a project of its own. tests/grpc/examples.test.ts checks its types.
+  { files: ["examples/**/*.ts"], ...tseslint.configs.disableTypeChecked },
   {
     files: ["**/*.mjs", "**/*.cjs"],
     ...tseslint.configs.disableTypeChecked,

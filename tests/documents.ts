@@ -29,8 +29,14 @@ export const EVERY_PAGE: readonly string[] = [
     .filter((name) => name.endsWith(".md"))
     .map((name) => join("docs", name)),
   ...["README.md", "CONTRIBUTING.md", "CHANGELOG.md"],
+  join("examples", "README.md"),
   join("templates", "site", "README.md"),
 ];
+
+/** The projects in examples/. */
+export const EXAMPLES: readonly string[] = readdirSync(join(checkout, "examples")).filter(
+  (name) => name !== "README.md",
+);
 
 export const read = (page: string): string => readFileSync(join(checkout, page), "utf8");
 

@@ -5,6 +5,7 @@ import { z } from "zod";
 import { MIN_NODE_MAJOR } from "../../base/version";
 import { requireNodeJsVersion } from "../../components/project/nodeVersion";
 import { checkout } from "../../lab/paths";
+import { EXAMPLES } from "../documents";
 
 const read = (...path: string[]): string => readFileSync(join(checkout, ...path), "utf8");
 const versions = z.record(z.string(), z.string()).default({});
@@ -36,6 +37,17 @@ test("the template pins the SDK that the tests run, and has the same Node", () =
   expect(template.dependencies["@pulumi/pulumi"]).toMatch(/^[\d.]+$/);
   expect(template.dependencies["@pulumi/pulumi"]).toBe(ours.devDependencies["@pulumi/pulumi"]);
   expect(template.engines).toEqual(ours.engines);
+});
+
+test.each(EXAMPLES)("the example %s has the versions and the script of the template", (name) => {
+  const { dependencies } = manifest.parse(JSON.parse(read("examples", name, "package.json")));
+  expect({ ...ours.dependencies, ...template.dependencies }).toMatchObject(dependencies);
+  const inputs = read("examples", name, "flake.nix").match(/\S+\.url = .*/g) ?? [];
+  expect(inputs.length).toBeGreaterThan(3);
+  for (const input of inputs) expect(read("templates", "site", "flake.nix")).toContain(input);
+  for (const file of ["plugins/pulumi-resource-microvm", "site/site.json"]) {
+    expect(read("examples", name, file)).toBe(read("templates", "site", file));
+  }
 });
 
 test("the SDKs of plugins are pinned, because the program loads single files of them", () => {
@@ -84,7 +96,7 @@ test("the manual names each class and function that the package exports", () => 
   const names = [...read("components", "index.ts").matchAll(/^export \{([^}]*)\}/gm)].flatMap(
     ([, list = ""]) => list.replaceAll(/\w+ as /g, "").match(/\w+/g) ?? [],
   );
-  const page = read("docs", "cli.md");
+  const page = read("docs", "library.md");
   expect(names).toEqual(expect.arrayContaining(["Site", "evaluateSite"]));
   expect(names.filter((name) => !new RegExp(`\`${name}[\`(]`).test(page))).toEqual([]);
 });

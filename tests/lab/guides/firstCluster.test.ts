@@ -1,6 +1,7 @@
 /**
  * The commands of "Getting started" without Flux, from two hosts to Ready nodes. `init` runs from
- * a compiled copy: firstWeek.test.ts lets npx fetch and compile the package.
+ * a compiled copy: firstWeek.test.ts lets npx fetch and compile the package. The program is
+ * that of examples/kubernetes, which so needs no cluster of its own.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,6 +15,13 @@ const commands = user.firstCommands.map((line) =>
   line.replace(/^npx .*git\+\S+ init --gitops/, `node ${user.compiledCli} init`),
 );
 
+const USE_EXAMPLE = [
+  "rm index.js",
+  "cp node_modules/pulumi-microvm/examples/kubernetes/index.ts .",
+  "npm pkg set type=module main=index.ts",
+  "git add index.ts",
+];
+
 awaitBuilt("k0s");
 beforeAll(() => user.prepare("compiled"));
 afterAll(() => user.remove());
@@ -24,8 +32,16 @@ test("with the step on the hosts, at most six commands lead to Ready nodes", asy
   const [init = "", ...others] = commands;
   const printed = await ok(user.shell([init]));
   expect(printed).toContain("kubectl --kubeconfig kubeconfig get nodes");
+  await ok(user.shell(USE_EXAMPLE));
   const text = await ok(user.shell(others));
   expect(text).toMatch(/^kw\d+ +Ready .*\nkw\d+ +Ready /m);
+});
+
+test("that first up has also made the Deployment of the example", async () => {
+  const wait = "wait deployment/whoami --for=condition=Available --timeout=120s";
+  expect(await ok(user.later(`kubectl --kubeconfig kubeconfig ${wait}`))).toContain(
+    "condition met",
+  );
 });
 
 test("a Service gets an address of the range that init has chosen", async () => {
@@ -46,4 +62,11 @@ test("the repository has the package, Git has all files, and the preview is empt
   expect(file("package.json")).toContain('"file:vendor/pulumi-microvm.tgz"');
   expect(await ok(user.later("git ls-files --others --exclude-standard"))).toBe("");
   await ok(user.later("pulumi preview --expect-no-changes"));
+});
+
+test("a destroy deletes that Deployment before any VM", async () => {
+  const text = await ok(user.later("pulumi destroy --yes --skip-preview --refresh=false"));
+  const [beforeVms, ...others] = text.split(/index:MicroVm \S+ deleting/);
+  expect(others).not.toEqual([]);
+  expect(beforeVms).toContain("Deployment whoami deleted");
 });
