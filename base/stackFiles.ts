@@ -32,20 +32,18 @@ function configuredSites(project: string): Map<string, string> {
   );
 }
 
-const DEFAULT_EXPORT = /^\s*export\s+default\b|\bexport\s*\{[^}]*\bdefault\s*[,}]/m;
+const DEFAULT_EXPORT = /(^|[;}])\s*export\s+default\b|\bexport\s*\{[^}]*\bdefault\s*[,}]/m;
+
+function mayExportSite(file: string): boolean {
+  const text = tryReadFile(file);
+  return text === undefined || DEFAULT_EXPORT.test(text);
+}
 
 /** Tells sites from the modules that they share, without running either. */
 function siteModules(project: string): [stack: string, file: string][] {
   return filesByStack(join(project, "stacks"), /^(.+)(?<!\.d)\.[cm]?ts$/).filter(
-    ([stack, file]) => {
-      if (!mayBeFile(file)) return false;
-      const text = tryReadFile(file);
-      return (
-        text === undefined ||
-        DEFAULT_EXPORT.test(text) ||
-        stacksWithSettings(project).includes(stack)
-      );
-    },
+    ([stack, file]) =>
+      mayBeFile(file) && (mayExportSite(file) || stacksWithSettings(project).includes(stack)),
   );
 }
 
@@ -58,7 +56,9 @@ export function findSecondSiteFile(
   stack: string,
   file: string,
 ): string | undefined {
-  const all = defaultSiteFiles(resolve(project), stack);
+  const all = defaultSiteFiles(resolve(project), stack).filter(
+    (one) => !isSiteModule(one) || mayExportSite(one),
+  );
   if (!all.includes(resolve(file)) || !all.some(isSiteModule)) return undefined;
   const second = all.find((one) => one !== resolve(file));
   return second === undefined || configuredSites(project).has(stack) ? undefined : second;

@@ -9,10 +9,24 @@ const STACK_READERS = ["Config", "getStack", "getProject", "getOrganization", "i
 /** The packages by name, for the site at `file`. `defineSite` alone loads neither of them. */
 export function packagesForSite(file: string): Record<string, object> {
   const refusals = Object.fromEntries(STACK_READERS.map((name) => [name, refusal(name)]));
+  const runtime = new Proxy({}, { get: refusal("runtime") });
   return {
     "pulumi-microvm": lazyPackage(file, "pulumi-microvm", { defineSite }),
-    "@pulumi/pulumi": lazyPackage(file, "@pulumi/pulumi", refusals),
+    "@pulumi/pulumi": lazyPackage(file, "@pulumi/pulumi", { ...refusals, runtime }),
   };
+}
+
+/** Whether `lazyPackage` has loaded an installed package, and with it the SDK. */
+let hasLoadedPackage = false;
+
+/** Throws if a module got the SDK from Node itself, which loads JavaScript without the refusals. */
+export function refuseUnguardedSdk(): void {
+  const isSdk = (path: string): boolean => path.includes("/node_modules/@pulumi/pulumi/");
+  if (hasLoadedPackage || !Object.keys(require.cache).some(isSdk)) return;
+  throw new SiteModuleError({
+    what: "imports JavaScript that loads Pulumi, but commands also read the site without Pulumi",
+    remedy: "move the shared values to a module that imports no package of Pulumi",
+  });
 }
 
 /** Has the exports `own`. Any other name loads the installed package. */
@@ -22,7 +36,11 @@ function lazyPackage(file: string, name: string, own: object): object {
   const known = { ...own, default: undefined, then: undefined };
   return new Proxy(known, {
     has: (): boolean => true,
-    get: (_, key): unknown => Reflect.get(key in known ? known : load(name), key),
+    get: (_, key): unknown => {
+      if (key in known) return Reflect.get(known, key);
+      hasLoadedPackage = true;
+      return Reflect.get(load(name), key);
+    },
   });
 }
 

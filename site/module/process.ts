@@ -5,32 +5,43 @@
 import "../../base/compileCache";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { createJiti } from "jiti";
+import type { Jiti } from "jiti";
 import { cacheDirectory, pruneCache } from "../../base/cache";
-import { unlessThrown } from "../../contract/errors";
+import { errorText, unlessThrown } from "../../contract/errors";
 import { isJsonMap } from "../../contract/json";
 import { SiteModuleError, siteDataToJson } from "./data";
-import { packagesForSite } from "./imports";
+import { packagesForSite, refuseUnguardedSdk } from "./imports";
 import type { SiteModuleAnswer } from "./run";
+import { strictSitePlugin } from "./strictness";
 import { explainThrown } from "./thrown";
 
 const ANSWER_DESCRIPTOR = 3;
 
 /** The directory for compiled modules. jiti uses an entry only for the same source text. */
 function prepareCache(): string {
-  const directory = cacheDirectory("modules");
+  const directory = cacheDirectory("modules-1");
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   pruneCache(directory);
   return directory;
 }
 
+function createLoader(file: string): Jiti {
+  try {
+    return createJiti(file, {
+      virtualModules: packagesForSite(file),
+      tsconfigPaths: true,
+      interopDefault: true,
+      fsCache: unlessThrown(prepareCache) ?? false,
+      transformOptions: { babel: { plugins: [strictSitePlugin] } },
+    });
+  } catch (error) {
+    const what = `its tsconfig.json cannot be read: ${errorText(error)}`;
+    throw new SiteModuleError({ what, remedy: "correct that file, or run npm install" });
+  }
+}
+
 async function importSite(file: string): Promise<unknown> {
-  const jiti = createJiti(file, {
-    virtualModules: packagesForSite(file),
-    tsconfigPaths: true,
-    interopDefault: true,
-    fsCache: unlessThrown(prepareCache) ?? false,
-  });
-  const exported = await jiti.import(file);
+  const exported = await createLoader(file).import(file);
   const remedy = "write: export default defineSite({ ... })";
   if (!isJsonMap(exported) || !Object.hasOwn(exported, "default")) {
     throw new SiteModuleError({ what: "the module has no default export", remedy });
@@ -57,5 +68,9 @@ const [file = "", bytes, depth] = process.argv.slice(2);
 const limits = { bytes: Number(bytes), depth: Number(depth) };
 process.on("uncaughtException", fail);
 importSite(file)
-  .then((site) => finish({ json: siteDataToJson(site, limits) }))
+  .then((site) => {
+    const json = siteDataToJson(site, limits);
+    refuseUnguardedSdk();
+    finish({ json });
+  })
   .catch(fail);

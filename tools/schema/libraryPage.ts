@@ -34,7 +34,7 @@ export function libraryPage(): string {
     ...schemaResources().flatMap((one) => resourceSection(one, exported)),
     "## Objects in inputs and outputs",
     ...schemaObjects().flatMap(({ name, fields }) => [
-      `### ${name}`,
+      `### Type ${name}`,
       ...propertyTable("field", fields),
     ]),
   ]);

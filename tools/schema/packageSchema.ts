@@ -99,5 +99,5 @@ function typeText(spec: unknown): string {
   if (type === "object") return `map of ${typeText(additionalProperties)}`;
   if ($ref === undefined) return type;
   const words = namedType($ref)?.enum?.map(({ value }) => `\`${value}\``);
-  return words?.join(", ") ?? `[${lastPart($ref)}](#${lastPart($ref).toLowerCase()})`;
+  return words?.join(", ") ?? `[${lastPart($ref)}](#type-${lastPart($ref).toLowerCase()})`;
 }

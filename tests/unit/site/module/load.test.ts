@@ -179,6 +179,26 @@ test("a site cannot start the process of a further site", () => {
   expect(load).toThrow("a site cannot load a site in TypeScript");
 });
 
+test.each([
+  ['import { isProd } from "../a"; isProd;', /prod.ts:\d: ..\/a exports no value .* isProd;/],
+  ['import "../barrel";', /barrel.ts:1: .\/a exports no value with the name gone;/],
+  ['const vms = { a: 1,\n"a": 2 };', /prod.ts:2: the key a is written twice;/],
+  ['import "../stack.cjs";', /imports JavaScript that loads Pulumi/],
+])("a mistake that would silently change the site is refused: %s", (head, error) => {
+  symlinkSync(join(checkout, "node_modules"), join(project, "node_modules"));
+  put("a.ts", "export const vlan = undefined;");
+  put("barrel.ts", 'export { vlan, type Size, gone } from "./a";');
+  put("stack.cjs", 'exports.stack = require("@pulumi/pulumi").getStack();');
+  put("stacks/prod.ts", siteWith("", `import { vlan } from "../a"; vlan; ${head}`));
+  expect(load).toThrow(error);
+});
+
+test("a module without a default export may have the name of a site in YAML", () => {
+  put("stacks/prod.ts", "export const extras = [];");
+  put("stacks/prod.yaml", stringify(BASE));
+  expect(load().model.vms).toHaveLength(1);
+});
+
 test("an endless module is ended", () => {
   expect(() => runSiteModule(put("a.ts", "for (;;);"), 0.2)).toThrow("still runs after 0.2 s");
 });
