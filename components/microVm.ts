@@ -84,7 +84,7 @@ export class MicroVm extends pulumi.ComponentResource {
     return this.#node;
   }
 
-  /** Its entry of the stack output `vms`. */
+  /** Its entry of the stack output `vms`, in which `address` is the `ip` of the site. */
   get output(): pulumi.Output<VmOutput> {
     return this.#output ?? this.notRegistered();
   }

@@ -2,6 +2,8 @@
 import { fluxDataLossLines, fluxPlanLines, isFluxDeletion } from "../../contract/fluxPlanText";
 import { serviceOutageLines } from "../../contract/outages";
 import type { PlannedMachine, MachineEffect, PreviewModel, PlanProblem } from "../preview/model";
+import { isDeletion } from "../preview/plan";
+import { isUserResourceUrn } from "../preview/urn";
 import type { Terminal } from "../terminal";
 import { clusterPlanLines } from "./cluster";
 import type { RunInfo } from "./comment";
@@ -63,6 +65,7 @@ export function formatPlanSummary(
     ),
     ...(model.newAddOns ?? []).map(({ name, text }) => `new add-on ${name}: ${safeLine(text)}`),
     ...ofFlux.slice(ofData.length),
+    ...userResourceLines(model),
     ...(model.uncoveredClaims ? [safeLine(unretainedText(model.uncoveredClaims), MAX_TEXT)] : []),
     ...model.drift
       .filter(({ isConsequence }) => !isConsequence)
@@ -87,6 +90,17 @@ function colorOf(model: PreviewModel): "red" | "yellow" | "green" {
   ];
   const doubts = [deletions, unread, urgentWarnings(model), ...ofFlux];
   return doubts.some(({ length }) => length > 0) ? "yellow" : "green";
+}
+
+/** Names the changed inputs, without values. A deletion already has its line. */
+function userResourceLines({ changes }: PreviewModel): string[] {
+  return changes
+    .filter((one) => isUserResourceUrn(one.urn) && !isDeletion(one))
+    .filter(({ op }) => op !== "create-replacement")
+    .map(({ op, resource, paths }) => {
+      const inputs = paths.map(({ path }) => path).join(", ");
+      return safeLine(`${op} ${resource}${inputs && `: ${inputs}`}`, MAX_TEXT);
+    });
 }
 
 function warningLines(warnings: readonly PlanProblem[], paint: Paint): string[] {

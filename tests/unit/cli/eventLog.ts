@@ -69,6 +69,11 @@ export const componentStep = (name: string, parts: StepParts): object => ({
   ),
 });
 
+/** Of a resource that the user's program adds. */
+export const commandStep = (name: string, parts: StepParts): object => ({
+  resourcePreEvent: metadata(`urn:pulumi:prod::site::command:local:Command::${name}`, parts),
+});
+
 /** Of a provider without a parent. */
 export const providerStep = (name: string, parts: StepParts, of = "command"): object => ({
   resourcePreEvent: metadata(`urn:pulumi:prod::site::pulumi:providers:${of}::${name}`, parts),

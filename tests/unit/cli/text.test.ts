@@ -5,7 +5,7 @@ import { renderPlanOverview } from "../../../cli/report/overview";
 import { formatPlanSummary } from "../../../cli/report/text";
 import { makeStdioTerminal } from "../../../cli/terminal";
 import { fluxPlanLines } from "../../../contract/fluxPlanText";
-import { END, build, logOf, said, step, urnOf } from "./eventLog";
+import { END, build, commandStep, logOf, said, step, urnOf } from "./eventLog";
 
 const paint = (style: string, text: string): string => `<${style}>${text}`;
 const terminal = { ...makeStdioTerminal(), paint };
@@ -25,6 +25,18 @@ test("an erased volume is red, also if its VM stays as it is", () => {
     "Resources: 1 to update",
     "<red>data lost kw1.osd: all of its data is erased",
     "plan h",
+  ]);
+});
+
+test("the user's own resources are named", () => {
+  const lines = linesOf(
+    commandStep("a", { op: "create", old: null }),
+    commandStep("b", { old: { create: "x" }, new: { create: "y" }, diff: { create: "input" } }),
+    commandStep("c", { op: "same" }),
+  );
+  expect(lines.slice(2, -1)).toEqual([
+    "create command:local:Command a",
+    "update command:local:Command b: create",
   ]);
 });
 
