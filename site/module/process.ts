@@ -5,7 +5,6 @@
 import "../../base/compileCache";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { createJiti } from "jiti";
-import type { Jiti } from "jiti";
 import { cacheDirectory, pruneCache } from "../../base/cache";
 import { errorText, unlessThrown } from "../../contract/errors";
 import { isJsonMap } from "../../contract/json";
@@ -25,7 +24,7 @@ function prepareCache(): string {
   return directory;
 }
 
-function createLoader(file: string): Jiti {
+function createLoader(file: string): ReturnType<typeof createJiti> {
   try {
     return createJiti(file, {
       virtualModules: packagesForSite(file),
