@@ -22,6 +22,7 @@ import { protectsVolume } from "../../site/protection";
 import type { ProtectedItems } from "../../site/protection";
 import { eraseVmData } from "../destroy/vmData";
 import type { PurgeTargetFlags } from "../destroy/vmData";
+import { refuseWantedOrphan } from "../destroy/wantedOrphan";
 import { confirmByTypingName } from "../question";
 import { refuseOutdatedCheckout } from "../state/behind";
 import { K0S_CLUSTER_TYPE, openStackCluster } from "../state/cluster";
@@ -107,6 +108,7 @@ async function purgeOrphan(
     }
     const site = await readSiteIfPresent(terminal, flags);
     refuseProtected(orphan, facts, findStackProtection(site, current));
+    refuseWantedOrphan(orphan, facts, site);
   };
   await refuseNeeded(state);
   if (state.resources.length === 0) refuseRunningOrphan(orphan, facts);

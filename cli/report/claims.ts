@@ -52,7 +52,7 @@ type Orphan = Status["orphans"][number];
 const orphanVm = ({ name }: Orphan): string | undefined => name.split(".")[0];
 
 /** Says how to remove the orphans, unless one of them may have the only copy of a bound claim. */
-export function adviseOnOrphans({ orphans, apps, vms }: Status): string {
+export function adviseOnOrphans({ orphans, apps, vms, unfinished = [] }: Status): string {
   if (orphans.length === 0) return "";
   if (apps?.unread !== undefined) {
     return "Keep them for now: they may have the data of claims, which were not read.";
@@ -63,6 +63,8 @@ export function adviseOnOrphans({ orphans, apps, vms }: Status): string {
   if (atRisk.length > 0) {
     return `Keep them until you have checked the data of ${namesOf(atRisk)}: it may be only there.`;
   }
+  // The state may be older than the hosts.
+  if (unfinished.length > 0) return "Keep them for now: the next up may take them over.";
   const lines = ["Remove them for good: pulumi-microvm purge NAME..."];
   if (orphans.some((orphan) => !vms.some(({ name }) => name === orphanVm(orphan)))) {
     lines.push("Erase all data of a removed VM, with its /etc: pulumi-microvm purge --erase VM");

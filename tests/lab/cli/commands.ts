@@ -109,6 +109,7 @@ export function commands(site: SiteCopy): void {
       expect((await status()).found.orphans).toMatchObject([
         { host: "hv2", kind: "VM", name: "kw2", text: "a running VM" },
       ]);
+      await site.set({ "vms.kw2": undefined });
       expect((await program("purge", "kw2", "--confirm", "kw2")).code).toBe(0);
       await on(
         "hv2",

@@ -223,6 +223,18 @@ describe("purge", () => {
     await operator.expectEmptyPreview({ vm: null });
   });
 
+  guardTest("keeps what the site has and an older state lacks", async () => {
+    mockSite.vms.push({ ...VM, hypervisor: "hv1", volumes: [{ ...VOLUME, protect: false }] });
+    for (const title of ["MicroVm kc1", "Volume kc1-var"]) stack.state.delete(title);
+    await expect(runPurge(["kc1"], false)).rejects.toThrow("the site has VM kc1 on hv1");
+    await expect(runPurge(["kc1.var"], false)).rejects.toThrow("the site has volume kc1.var");
+    await operator.up({});
+    expectData();
+    await operator.up({ vm: null });
+    await runPurge(["kc1.var"], false);
+    expect(has("microvms/kc1/var.img")).toBe(false);
+  });
+
   guardTest("--erase keeps a VM that only the state lacks", async () => {
     stack.state.clear();
     await expect(runPurge(["kc1"])).rejects.toThrow("was not in the state");

@@ -80,6 +80,13 @@ test("all is not well with a failing app, or with apps that were not read", () =
   expect(textOf({ unread: "no route" })).toMatch(/: no route\n\nNot read: the apps\./);
 });
 
+test("nothing is called left over while the stack differs from its site file", () => {
+  const orphans = [{ host: "hv1", kind: "VM", name: "added", text: "a running VM" }];
+  const text = textOf({}, { orphans, unfinished: ["The stack differs from its site file."] });
+  expect(text).toContain("the next up may take them over");
+  expect(text).not.toContain("purge");
+});
+
 test.each<[string, Partial<AppsStatus>, boolean]>([
   ["claims elsewhere", { claims: [ON_CEPH, { ...LOCAL, place: "kw2" }] }, true],
   ["a claim of that VM", { claims: [LOCAL] }, false],
