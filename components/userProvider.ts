@@ -40,5 +40,6 @@ export function registerUserProvider(
   const connection = knownOutput(api.connection);
   const kubeconfig = kubeconfigForPlugin(resource.kubeconfig, connection, isStopped);
   const { parent } = options;
-  return kubernetesProvider(NAME, { caFingerprint, kubeconfig }, { parent, dependsOn });
+  const args = { caFingerprint, kubeconfig, isForUser: true };
+  return kubernetesProvider(NAME, args, { parent, dependsOn });
 }

@@ -18,7 +18,7 @@ import { GITEA_USER, Gitea } from "./gitea";
 import type { FluxSetup } from "../../gitops/bootstrap/bootstrap";
 import { FluxComponent } from "./flux";
 import type { FluxForecaster } from "./forecast";
-import { OWN_OBJECT_SETTINGS, kubeconfigForPlugin, kubernetesProvider } from "./kubernetes";
+import { kubeconfigForPlugin, kubernetesProvider } from "./kubernetes";
 import { KubeObjectRegistrar } from "./objects";
 import { kubeApiForResource } from "./clusterAccess";
 import type { GitCheckoutState } from "../../gitops/repository";
@@ -223,8 +223,7 @@ export class GitOpsComponent extends pulumi.ComponentResource {
     const { caFingerprint } = resource;
     const connection = knownOutput(pulumi.output(api.connection));
     const kubeconfig = kubeconfigForPlugin(resource.kubeconfig, connection, this.#args.isStopped);
-    const settings = OWN_OBJECT_SETTINGS;
-    const provider = kubernetesProvider(NAME, { caFingerprint, kubeconfig, settings }, options);
+    const provider = kubernetesProvider(NAME, { caFingerprint, kubeconfig }, options);
     const access = ready.then(async () => {
       const runs =
         this.#args.isStopped !== true && (await knownOutput(caFingerprint)) !== undefined;

@@ -31,7 +31,7 @@ const STOPPED = JSON.stringify({
 const FORMERLY_STOPPED = "{}";
 
 /** The settings for our own objects. Those of a user keep the defaults of the plugin. */
-export const OWN_OBJECT_SETTINGS = {
+const OWN_OBJECT_SETTINGS = {
   deleteUnreachable: false,
   // Without this option, changed data would replace the object.
   enableSecretMutable: true,
@@ -47,7 +47,8 @@ export interface KubernetesProviderArgs {
    */
   caFingerprint: pulumi.Input<string>;
   kubeconfig: pulumi.Input<string>;
-  settings?: typeof OWN_OBJECT_SETTINGS;
+  /** The provider is for the resources of the user. */
+  isForUser?: boolean;
 }
 
 /**
@@ -79,7 +80,7 @@ async function stoppedKubeconfig(): Promise<string> {
  */
 export function kubernetesProvider(
   name: string,
-  { caFingerprint, kubeconfig, settings }: KubernetesProviderArgs,
+  { caFingerprint, kubeconfig, isForUser = false }: KubernetesProviderArgs,
   opts?: pulumi.ResourceOptions,
 ): pulumi.ProviderResource {
   const { Provider } = loadPluginSdk<typeof provider>("@pulumi/kubernetes/provider");
@@ -90,7 +91,7 @@ export function kubernetesProvider(
     enableServerSideApply: true,
     // Otherwise, the refresh would fail, and no `up` could bring the API back.
     skipUpdateUnreachable: true,
-    ...settings,
+    ...(!isForUser && OWN_OBJECT_SETTINGS),
     kubeClientSettings: { timeout: timeout ?? TIMEOUT_SECONDS },
   };
   const ignoreChanges = timeout === undefined ? ["kubeClientSettings"] : [];

@@ -54,6 +54,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "vms.*.count": "unit/site/vm/count.test.ts",
   "vms.*.without": "unit/site/vm/count.test.ts",
   flake: "lab/hosts/firstSwitch.test.ts",
+  "vms.*.movedFrom": "lab/clusters/faults.test.ts",
   "vms.*.renamedFrom": "lab/hosts/goneAndMoved.test.ts",
   "vms.*.volumes.*.wipe": "lab/vms/volumes.test.ts",
   "vms.*.volumes.*.size": "lab/vms/volumes.test.ts",
