@@ -318,7 +318,7 @@ test("a claim that kubectl deletes keeps its volume, until purge erases it", asy
   await kubectl("c1", `wait --for=jsonpath={.status.phase}=Released pv/${volume}`);
   const empty = await volumeOfClaim();
   // The lab makes the directory of a volume only for a pod.
-  await on("w1", `mkdir -p /var/openebs/local/${empty}`);
+  await on("w1", `mkdir -p /var/openebs/local/${volume} /var/openebs/local/${empty}`);
   const { text } = await program("status");
   expect(text).toMatch(new RegExp(`^${volume} +hello/data +1Mi `, "m"));
   expect(text).toContain("the next up retains: hello/data\n");
