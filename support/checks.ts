@@ -29,7 +29,7 @@ async function runCheck(check: Check, root: string, start: Start): Promise<Resul
     say(`verify: skipped: ${program} is not installed`);
     return { passed: 0, failed: 0, skipped: 1, code: 0 };
   }
-  // With a larger heap for young objects, ESLint collects less garbage.
+  // With a larger heap for young objects, tsc and ESLint collect less garbage.
   const nodeOptions = `${process.env["NODE_OPTIONS"] ?? ""} --max-semi-space-size=64`;
   const env = { ...process.env, CGO_ENABLED: "0", NODE_OPTIONS: nodeOptions };
   const ran = await start(check, { cwd: root, env, timeoutSeconds: TIMEOUT_SECONDS });

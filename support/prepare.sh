@@ -68,13 +68,13 @@ ensure_dependencies() {
   installed=node_modules/.package-lock.json
   if [ ! -e "$installed" ] || [ -n "$(find package-lock.json -newer "$installed")" ]; then
     echo "lab: npm ci" >&2
-    # No dependency needs its script, and our own would compile without checking the types.
+    # No dependency needs its script, and our own only compiles, which is the next step.
     npm ci --ignore-scripts --no-audit --no-fund --loglevel=error >&2
     touch "$installed"
   fi
 }
 
-# Sets PATH, installs what is missing, and compiles.
+# Sets PATH, installs what is missing, and compiles. $1: an option of tools/compile, or empty.
 prepare_checkout() {
   # lab/install/nix.ts fills the second directory if the machine has no supported Nix, and
   # systemTools.ts the last one. The PATH of an ordinary user lacks sbin, which has mkfs.ext4.
@@ -84,6 +84,6 @@ prepare_checkout() {
   ensure_node
   lock "build-$(printf %s "$PWD" | cksum | cut -d ' ' -f 1)"
   ensure_dependencies
-  tools/compile
+  tools/compile "$1"
   unlock
 }

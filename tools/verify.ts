@@ -1,4 +1,4 @@
-/** `npm run verify`: the linters. tools/compile has checked the types of the source. */
+/** `npm run verify`: the types of the source, and the linters. */
 import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { filesBelow, runChecks, verdict } from "../support/checks";
@@ -19,6 +19,7 @@ export async function verifySource(root = checkout): Promise<Result> {
     longLines(file, readFileSync(join(root, file), "utf8")),
   );
   const checks: Check[] = [
+    ["tsc", "-p", "tools/tsconfig.source.json"],
     ["eslint", "."],
     ["prettier", "--check", "--log-level", "warn", "."],
     ["shellcheck", ...shell],

@@ -98,7 +98,8 @@ export function ownFlakeFiles(root: string): RepoFiles {
 /** Packs this package. `npm pack` would build an installed one again, which lacks its sources. */
 export async function packSelf(root: string, scratch: string): Promise<Buffer> {
   if (!isInstalled(root)) {
-    const options = ["--ignore-scripts", "--silent", "--pack-destination", scratch];
+    // The script `prepack` writes the type declarations, which a checkout may lack.
+    const options = ["--ignore-scripts=false", "--silent", "--pack-destination", scratch];
     const name = (await outputOf("npm", ["pack", ...options], { cwd: root }))
       .trim()
       .split("\n")

@@ -121,8 +121,9 @@ export class NewUser {
     this.copySources();
     cpSync(join(checkout, "bin"), join(this.published, "bin"), { recursive: true });
     for (const part of ["templates", "bin/cli"]) useLabCharts(join(this.published, part));
-    // `npm pack` would compile the copy, even with --ignore-scripts.
-    await run(["npm", "pkg", "delete", "scripts.prepare", "--prefix", this.published]);
+    // `npm pack` would compile the copy.
+    const scripts = ["scripts.prepare", "scripts.prepack"];
+    await run(["npm", "pkg", "delete", ...scripts, "--prefix", this.published]);
     symlinkSync(join(checkout, "node_modules"), join(this.published, "node_modules"));
   }
 

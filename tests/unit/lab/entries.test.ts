@@ -40,6 +40,7 @@ test.each([
 });
 
 describe("tools/compile", () => {
+  const program = join(checkout, "tools", "compile");
   const outputs = ["site/a.js", "site/a.d.ts", "cli/a.js", "cli/a.d.ts"].map((one) => `bin/${one}`);
 
   beforeEach(() => {
@@ -51,27 +52,47 @@ describe("tools/compile", () => {
     for (const file of [...files, ...folders.map((folder) => `${folder}/a.ts`)]) write(file);
     for (const file of [...outputs, "templates/site/.gitignore"]) write(file);
     write("evaluation/recorder/default.nix");
-    stub("tsc", 'echo "$*" >>compilations; mkdir -p bin/provider bin/cli bin/evaluation');
-    stub("esbuild", "");
+    const code = "echo code >>steps; mkdir -p bin/provider bin/cli bin/evaluation";
+    stub("esbuild", `case $* in *--outdir*) ${code} ;; esac`);
+    stub("tsc", "echo declarations >>steps");
   });
 
-  /** Returns for each compilation so far whether it checked the types. */
-  function compile(...options: string[]): boolean[] {
-    expect(run(join(checkout, "tools", "compile"), ...options).status).toBe(0);
-    const lines = fs.readFileSync(join(root, "compilations"), "utf8").trimEnd().split("\n");
-    return lines.map((line) => !line.includes("tsconfig.package.json"));
+  /** Returns what it has written. */
+  function compile(option = "", ...variables: string[]): string[] {
+    write("steps");
+    expect(run("env", ...variables, program, option).status).toBe(0);
+    return fs.readFileSync(join(root, "steps"), "utf8").split("\n").slice(0, -1);
   }
 
+  const prepare = (command: string, from: string): string[] =>
+    compile("--prepare", `npm_command=${command}`, `INIT_CWD=${fs.realpathSync(from)}`);
+
   test("compiles a moved source again, and removes its old output", () => {
-    expect([compile(), compile()]).toEqual([[true], [true]]);
+    expect([compile(), compile()]).toEqual([["code"], []]);
     fs.renameSync(join(root, "site/a.ts"), join(root, "site/b.ts"));
-    expect(compile()).toEqual([true, true]);
-    expect(outputs.filter((one) => fs.existsSync(join(root, one)))).toEqual(outputs.slice(2));
+    expect(compile()).toEqual(["code"]);
+    expect(outputs.filter((one) => fs.existsSync(join(root, one)))).toEqual(["bin/cli/a.js"]);
   });
 
-  test("checks the types of what npm has compiled without a check", () => {
-    expect([compile("--no-check"), compile("--no-check")]).toEqual([[false], [false]]);
-    expect(compile()).toEqual([false, true]);
-    expect(compile("--no-check")).toEqual([false, true]);
+  test.each(["install", "ci"])("compiles once for `npm %s` and the next command", (command) => {
+    expect([prepare(command, root), compile()]).toEqual([["code"], []]);
+  });
+
+  test.each([
+    ["npm run build", () => compile("--declarations")],
+    ["npm pack", () => prepare("pack", root)],
+    ["an installation from Git", () => prepare("install", tmpdir())],
+    ["another package manager", () => compile("--prepare")],
+  ])("%s gets the declarations of the current source", (_, build) => {
+    expect([build(), build()]).toEqual([["code", "declarations"], []]);
+    write("site/b.ts");
+    expect([compile(), build()]).toEqual([["code"], ["declarations"]]);
+  });
+
+  test("fails each time while a source does not compile", () => {
+    compile();
+    write("site/b.ts");
+    stub("esbuild", "case $* in *--outdir*) exit 1 ;; esac");
+    expect([run(program).status, run(program).status]).toEqual([1, 1]);
   });
 });

@@ -28,7 +28,7 @@ describe("verify", () => {
   beforeEach(() => {
     root = mkdtempSync(join(tmpdir(), "pulumi-microvm-verify-"));
     mkdirSync(join(root, "programs"));
-    for (const program of ["eslint", "prettier", "shellcheck"]) {
+    for (const program of ["tsc", "eslint", "prettier", "shellcheck"]) {
       writeFileSync(join(root, "programs", program), "#!/bin/sh\n", { mode: 0o755 });
     }
     process.env["PATH"] = `${join(root, "programs")}:${path ?? ""}`;
@@ -48,6 +48,11 @@ describe("verify", () => {
     expect(await verifySource(root)).toMatchObject({ failed: 0, code: 0 });
     writeFileSync(join(root, file), `${head}# ${"a".repeat(99)}\n`);
     expect(await verifySource(root)).toMatchObject({ failed: 1, code: 1 });
+  });
+
+  test("fails if the compiler finds a wrong type", async () => {
+    writeFileSync(join(root, "programs", "tsc"), "#!/bin/sh\nexit 2\n");
+    expect(await verifySource(root)).toMatchObject({ causes: ["tsc"], code: 1 });
   });
 
   test("counts a program that is not installed as skipped", async () => {
