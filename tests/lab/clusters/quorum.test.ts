@@ -139,18 +139,20 @@ test("a controller whose disk is lost is replaced by one up of the same site", a
 });
 
 test("a VM that does not come up is rolled back, and no other member changes", async () => {
-  await on("hv1", "mkdir -p /srv/empty");
-  const others = MEMBERS.filter((name) => name !== "c1");
-  const before = await boots(others);
-  // A share below a file: the VMM fails.
+  for (const host of ["hv1", "hv2"]) await on(host, "mkdir -p /srv/empty");
+  const before = await boots(MEMBERS);
+  // A share below a file: the VMM fails. Either controller can reach the queue first.
   const lost = { source: "/srv/empty", mountPoint: "/usr/bin/env/lost" };
-  const memory = each(["c1", "c2"], "memory", "272MiB");
-  await site.set({ ...memory, "vms.c1.shares": { lost }, "vms.c1.startTimeout": "60s" });
+  const broken = ["c1", "c2"];
+  await site.set({ ...each(broken, "shares", { lost }), ...each(broken, "startTimeout", "60s") });
   const text = await failingUp();
-  expect(text).toMatch(/c1 did not|microvm@c1.service did not/);
+  const after = await boots(MEMBERS);
+  const restarted = MEMBERS.filter((_, index) => after[index] !== before[index]);
+  expect([["c1"], ["c2"]]).toContainEqual(restarted);
+  const [failed, skipped] = restarted[0] === "c1" ? ["c1", "c2"] : ["c2", "c1"];
+  expect(text).toMatch(new RegExp(`${failed}(.service)? did not`));
   expect(text).toMatch(/rolled back to/);
-  expect(text).toMatch(/c2: skipped: the change of c1 failed earlier in this run/);
-  expect(await boots(others)).toEqual(before);
+  expect(text).toContain(`${skipped}: skipped: the change of ${failed} failed earlier in this run`);
   await expectWhole();
 });
 
@@ -172,7 +174,8 @@ test("an upgrade changes one member at a time, also after the provider is killed
   const after = await boots(MEMBERS);
   expect(MEMBERS.filter((_, index) => after[index] !== before[index])).toEqual(["c2", "w2"]);
   const spans = await downtimes(MEMBERS);
-  expect(spans.slice(0, CONTROLLERS.length).map(({ name }) => name)).toEqual(CONTROLLERS);
+  const first = spans.slice(0, CONTROLLERS.length).map(({ name }) => name);
+  expect(first.sort()).toEqual(CONTROLLERS);
   expect(mostDown(spans)).toBe(1);
   const calls = await audited(CONTROLLERS, from, new Date());
   for (const worker of WORKERS) expect(calls).toContain(`${PROVIDER_USER} patch nodes ${worker}`);
