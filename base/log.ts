@@ -1,7 +1,7 @@
 /** Messages to the engine, which shows them next to the resource. stdout is not used. */
 import { appendFileSync } from "node:fs";
-import type { FailureNotice, ProviderNotice } from "../contract/notices";
-import { addTargetToCommands } from "./advice";
+import type { ProviderNotice } from "../contract/notices";
+import { adviseThroughEngine } from "./adviceFile";
 import { parseUrn } from "./urn";
 
 export interface EngineLog {
@@ -20,21 +20,23 @@ export const silentLog: EngineLog = {
   notice: () => undefined,
 };
 
-/** The log, with the stack of the resource in each command that it advises. */
+const named = (urn: string, text: string): string =>
+  adviseThroughEngine(text, { stack: parseUrn(urn).stack });
+
+/** A line of the file of notices. Its commands have the stack of the resource. */
+export function formatNoticeLine(notice: { urn: string }): string {
+  const withStack = (_key: string, value: unknown): unknown =>
+    typeof value === "string" ? named(notice.urn, value) : value;
+  return `${JSON.stringify(notice, withStack)}\n`;
+}
+
+/** The log, with the stack of the resource in each command of a message. */
 export function logWithStackName(log: EngineLog): EngineLog {
-  const named = (urn: string, text: string): string =>
-    addTargetToCommands(text, { stack: parseUrn(urn).stack || undefined });
-  const namedFailure = (notice: FailureNotice): FailureNotice => {
-    const { urn, what, remedy } = notice;
-    // In an error, the remedy is an indented line.
-    const advice = remedy && { remedy: named(urn, `\n  ${remedy}`).trimStart() };
-    return { ...notice, what: named(urn, what), ...advice };
-  };
   return {
     warning: (urn, message) => log.warning(urn, named(urn, message)),
     info: (urn, message) => log.info(urn, named(urn, message)),
     status: (urn, message) => log.status(urn, named(urn, message)),
-    notice: (notice) => log.notice(notice.kind === "failure" ? namedFailure(notice) : notice),
+    notice: (notice) => log.notice(notice),
   };
 }
 
@@ -45,7 +47,7 @@ export function logWithNoticeFile(log: EngineLog, file: string | undefined): Eng
     ...log,
     notice(notice) {
       try {
-        appendFileSync(file, `${JSON.stringify(notice)}\n`);
+        appendFileSync(file, formatNoticeLine(notice));
       } catch (error) {
         const urn = notice.urn;
         log.warning(urn, `no report of this run: cannot write ${file}: ${String(error)}`);

@@ -1,3 +1,5 @@
+import { withoutCommandMarks } from "../contract/commands";
+
 /**
  * Makes text from other programs safe for the operator's terminal: one line, without control
  * characters and without characters that change the writing direction.
@@ -20,7 +22,7 @@ const NO_DIRECTIVE = "<{\u200b%";
  * call changes nothing.
  */
 export const toEngineText = (text: string): string =>
-  printableLines(text).replaceAll(DIRECTIVE, NO_DIRECTIVE);
+  printableLines(withoutCommandMarks(text)).replaceAll(DIRECTIVE, NO_DIRECTIVE);
 
 /** A message of the engine without its colour directives, and with the text that it was given. */
 export const unescapeEngineText = (text: string): string =>

@@ -4,6 +4,7 @@
  */
 import { existsSync, readdirSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
+import { pulumiCommand, pulumiProjectCommand } from "../contract/commands";
 
 const SITES = "stacks";
 /** .yaml wins over .yml, as for Pulumi.yaml. For the others, see `findSecondSiteFile`. */
@@ -33,8 +34,9 @@ export function siteFileOf(project: string, stack: string, configured: string | 
   throw new NoSiteFile(
     `stack ${stack} has no site file: ${file} does not exist. ` +
       (others.length === 0 ? "" : `${SITES} has ${others.join(", ")}. `) +
-      "Create it, select the stack of an existing file with `pulumi stack select`, or set " +
-      "another file with `pulumi config set site FILE`",
+      "Create it, select the stack of an existing file with " +
+      `\`${pulumiProjectCommand("stack select")}\`, or set another file with ` +
+      `\`${pulumiCommand("config set", "site FILE")}\``,
   );
 }
 

@@ -1,8 +1,9 @@
 /** Remedies that several errors share. A command stands at the end, so that it can be copied. */
+import { ownCommand } from "../contract/commands";
 import { DOCS } from "../contract/manual";
 
 export const k0sLogRemedy = (vm: string): string =>
-  `Check the log of k0s: pulumi-microvm ssh ${vm} journalctl -u k0s`;
+  `Check the log of k0s: ${ownCommand(`ssh ${vm} journalctl -u k0s`)}`;
 
 /** `gitops` requires `cluster`, and labels and taints require a role. */
 export const REMOVE_CLUSTER_REMEDY =

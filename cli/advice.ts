@@ -1,8 +1,9 @@
 /** The target of this process, which each command in its output gets: base/advice.ts. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { addTargetToCommands } from "../base/advice";
+import { addTargetToCommands, fillTargetMarks } from "../base/advice";
 import type { AdviceTarget } from "../base/advice";
+import { readAdviceFile } from "../base/adviceFile";
 import { findProgram } from "../base/programs";
 import { nearestProject, ancestorDirectories } from "../base/project";
 import { shellWord } from "../base/shell";
@@ -18,8 +19,32 @@ export function setAdviceTarget(place: StackPlace): void {
   current = adviceTargetFor(place);
 }
 
-/** Adds the stack and the directory of this process to each command in the text. */
-export const withCliTarget = (text: string): string => addTargetToCommands(text, current);
+/** The files of base/adviceFile.ts that running engines append to. */
+const adviceFiles = new Set<string>();
+/** A line as an engine reports it -> the line with its marks. */
+const engineLines = new Map<string, string>();
+
+function readEngineLines(file: string): void {
+  for (const [plain, marked] of readAdviceFile(file)) engineLines.set(plain, marked);
+}
+
+/** Follows the file of a run of Pulumi. Call the result before the file is deleted. */
+export function followAdviceFile(file: string): () => void {
+  adviceFiles.add(file);
+  return () => {
+    readEngineLines(file);
+    adviceFiles.delete(file);
+  };
+}
+
+/** Adds the stack and the directory of this process to each command, for `wrapForTerminal`. */
+export function withCliTarget(text: string): string {
+  adviceFiles.forEach(readEngineLines);
+  // The longest first, because one line can be a part of another.
+  const lines = [...engineLines].sort(([a], [b]) => b.length - a.length);
+  const marked = lines.reduce((all, [plain, line]) => all.replaceAll(plain, () => line), text);
+  return fillTargetMarks(marked, current);
+}
 
 /** Adds only the stack, for a text that is also read on other machines. */
 export const addStackToCommands = (text: string): string =>

@@ -1,9 +1,11 @@
 /** What the program writes to people: results to stdout, progress and errors to stderr. */
 import { styleText } from "node:util";
 import { printableLines } from "../base/printable";
+import { withoutCommandMarks } from "../contract/commands";
 import { withCliTarget } from "./advice";
 import { fitLine } from "./progress/display";
 import type { TtyScreen } from "./progress/display";
+import { isJsonOutput } from "./wrap";
 
 type Style = "red" | "yellow" | "green";
 
@@ -20,10 +22,11 @@ export interface Terminal {
   screen?: TtyScreen;
 }
 
-/** The terminal, with the target of this process in each command that it shows. */
+/** The terminal, with the target of this process in each command that it shows. JSON gets none. */
 export const withCompletedCommands = (terminal: Terminal): Terminal => ({
   ...terminal,
-  print: (text) => terminal.print(withCliTarget(text)),
+  print: (text) =>
+    terminal.print(isJsonOutput(text) ? withoutCommandMarks(text) : withCliTarget(text)),
   note: (text) => terminal.note(withCliTarget(text)),
 });
 
@@ -36,7 +39,7 @@ const MARKS = /(\u001b\[(?:[12]|22|3[1239])m)/;
 
 /** Results have texts of hosts, guests and the API, which must not control the terminal. */
 const safe = (text: string): string =>
-  text
+  withoutCommandMarks(text)
     .split(MARKS)
     .map((part) => (MARKS.test(part) ? part : printableLines(part)))
     .join("");
@@ -56,7 +59,9 @@ export function makeStdioTerminal(): Terminal {
       const tick = (): void => {
         const seconds = Math.round((Date.now() - start) / 1000);
         const line = `${typeof what === "string" ? what : what()} ... ${seconds} s`;
-        process.stderr.write(isTerminal ? `${clear}${fitLine(line, process.stderr)}` : `${line}\n`);
+        process.stderr.write(
+          isTerminal ? `${clear}${fitLine(line, process.stderr)}` : `${safe(line)}\n`,
+        );
         timer = setTimeout(tick, isTerminal ? EVERY_MS.terminal : EVERY_MS.log);
       };
       const first = setTimeout(tick, AFTER_MS);

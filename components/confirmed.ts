@@ -11,6 +11,7 @@ import { tryReadFile } from "../base/files";
 import { sha256 } from "../base/hash";
 import { parseUrn } from "../base/urn";
 import { sortJsonKeys } from "../contract/json";
+import { formatNoticeLine } from "../base/log";
 import { NOTICES_FILE_ENV } from "../contract/notices";
 import type { ProviderNotice } from "../contract/notices";
 import { shortList } from "../contract/plural";
@@ -37,7 +38,7 @@ const NAMES_SHOWN = 5;
 /** Appends a notice for the CLI, if the CLI has started this run. */
 export function writeCliNotice(notice: ProviderNotice): void {
   const file = process.env[NOTICES_FILE_ENV] ?? "";
-  if (file !== "") appendFileSync(file, `${JSON.stringify(notice)}\n`);
+  if (file !== "") appendFileSync(file, formatNoticeLine(notice));
 }
 
 /** The user's own code that this process has loaded. Read it before any step that takes long. */

@@ -1,4 +1,5 @@
 /** The SSH host keys of guests among the secrets of the stack: docs/machines.md. */
+import { ownCommand, pulumiCommand } from "../contract/commands";
 import { GuestHostKey, KEY_FORMAT, guestKeySecretName } from "../contract/guestKey";
 import type { SiteModel } from "../site/model";
 import * as pulumi from "./sdk/pulumi";
@@ -15,7 +16,7 @@ export function readGuestKeySecrets({ vms }: SiteModel): Record<string, pulumi.O
     .map(
       ({ name, secret }) =>
         `the secret ${secret} of the stack is not ${KEY_FORMAT}; run: ` +
-        `pulumi config rm ${secret} && pulumi-microvm guest-key ${name}`,
+        `${pulumiCommand("config rm", secret)} && ${ownCommand(`guest-key ${name}`)}`,
     );
   if (faults.length > 0) throw new pulumi.RunError(faults.join("\n"));
   return Object.fromEntries(found.map(({ name, secret }) => [name, config.requireSecret(secret)]));
@@ -34,10 +35,11 @@ export function warnOfStrayGuestKeys({ vms }: SiteModel): void {
     const renamed = vms.find(({ renamedFrom }) => renamedFrom === owner)?.name;
     void pulumi.log.warn(
       renamed === undefined
-        ? `the secret ${secret} belongs to no VM. If the VM has a new name, run: pulumi-microvm ` +
-            `guest-key NAME. If nobody needs this secret any more, run: pulumi config rm ${secret}`
+        ? `the secret ${secret} belongs to no VM. If the VM has a new name, run: ` +
+            `${ownCommand("guest-key NAME")}. If nobody needs this secret any more, run: ` +
+            pulumiCommand("config rm", secret)
         : `the key of ${renamed} is the secret ${secret}, which it finds only by renamedFrom. ` +
-            `To rename the secret, run: pulumi-microvm guest-key ${renamed}`,
+            `To rename the secret, run: ${ownCommand(`guest-key ${renamed}`)}`,
     );
   }
 }

@@ -1,19 +1,22 @@
 /** Connects the evaluation of the flake to Pulumi's engine. */
 import type * as localRun from "@pulumi/command/local/run";
-import { toEngineText } from "../base/printable";
 import { InputError } from "../contract/errors";
 import * as evaluation from "../evaluation/evaluate";
 import { runDirectly } from "../evaluation/nix";
 import type { RunShell } from "../evaluation/nix";
 import type { EvaluationReporter } from "../evaluation/report";
 import type { SiteModel } from "../site/model";
+import { finishProgramMessage } from "./sdk/messages";
 import { loadPluginSdk } from "./sdk/pluginSdk";
 import * as pulumi from "./sdk/pulumi";
 
-/** Rethrows an InputError as a RunError, which has no stack. Escapes the stack of others. */
+/** Rethrows an InputError as a RunError, which has no stack. Finishes the text of others. */
 export function rethrowForPulumi(error: unknown): never {
   if (error instanceof InputError) throw new pulumi.RunError(error.message);
-  if (error instanceof Error && error.stack !== undefined) error.stack = toEngineText(error.stack);
+  if (error instanceof Error && error.stack !== undefined) {
+    error.stack = finishProgramMessage(error.stack);
+    Reflect.set(error, "message", finishProgramMessage(error.message));
+  }
   throw error;
 }
 

@@ -31,6 +31,7 @@ export const kubeResponseSchema = z.union([
   /** The API has refused the request. */
   z.object({ code: z.number(), reason: z.string(), message: z.string() }),
   /** Why it has not answered. */
-  z.object({ silence: z.string() }),
+  // The error, from `exportMarkedText`.
+  z.object({ silence: z.array(z.string()) }),
 ]);
 export type AskClusterResponse = z.infer<typeof kubeResponseSchema>;

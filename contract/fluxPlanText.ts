@@ -1,4 +1,5 @@
 /** The plan of contract/fluxPlan.ts as plain text, for Pulumi's log and the terminal. Pure. */
+import { ownCommand } from "./commands";
 import { FLUX_ACTIONS } from "./fluxPlan";
 import type { FluxAction, FluxChange, FluxPlan, KustomizationPlan } from "./fluxPlan";
 import { DOCS } from "./manual";
@@ -19,7 +20,8 @@ export const FLUX_VERBS: Readonly<Record<FluxAction, string>> = {
 export const NO_CLUSTER_YET_NOTE =
   "what the cluster has: it does not run yet, so each object counts as new";
 
-export const REATTACH_COMMAND = "pulumi-microvm reattach NAMESPACE/CLAIM";
+export const reattachAdvice = (claim = "NAMESPACE/CLAIM"): string =>
+  ownCommand(`reattach ${claim}`);
 const RECOVERY = `${DOCS}/recovery.md#a-deleted-claim`;
 
 /** The plan as text: lost data, the changes of each Kustomization, and what was not read. */
@@ -34,7 +36,7 @@ export function fluxPlanLines(plan: FluxPlan): string[] {
 
 /** The first lines of the plan: one for each loss, and then the advice and what is released. */
 export function fluxDataLossLines({ losses, advice, released = [] }: FluxPlan): string[] {
-  const wayBack = `To use it again, run ${REATTACH_COMMAND}: ${RECOVERY}`;
+  const wayBack = `To use it again, run ${reattachAdvice()}: ${RECOVERY}`;
   return [
     ...losses.map(({ object, why }) => `data lost: Flux deletes ${object} (${why})`),
     ...(advice === undefined ? [] : [advice]),

@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { shellQuoted } from "../base/shell";
+import { ownCommand } from "../contract/commands";
 import { withRemedyBelow } from "../contract/faults";
 import { decodeFlakePath } from "../site/flakePath";
 import { ancestorDirectories } from "../base/project";
@@ -25,7 +26,7 @@ export function withNixHint(flake: string, message: string): string {
   const error = message.slice(Math.max(0, message.search(/^\s*error:/m)));
   const hint = NO_NETWORK.some((pattern) => pattern.test(error))
     ? "Nix cannot download an input of the flake. Check the network and the proxy of this " +
-      "machine. `pulumi-microvm validate --no-flake` checks the site file without them."
+      `machine. \`${ownCommand("validate --no-flake")}\` checks the site file without them.`
     : (outdatedHint(error) ?? revisionHint(error) ?? untrackedHint(flake, error));
   return withRemedyBelow(message, hint);
 }

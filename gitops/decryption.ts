@@ -1,5 +1,6 @@
 /** Finds what Flux could not decrypt. Recipients are plain text, so sops never runs. */
 import { ageKeyOf, isAgePublicKey, parseAgeIdentity } from "../contract/age";
+import { pulumiCommand } from "../contract/commands";
 import { derivePublicKey } from "../contract/guestKey";
 import { DOCS } from "../contract/manual";
 import { capList, shortList } from "../contract/plural";
@@ -92,7 +93,9 @@ function findingsOf(
   if (kind !== "Secret" || !seal.locks.some(({ entry }) => entry === "")) return [];
   if (bootstrap === undefined && origin.kustomization === `${FLUX_NAMESPACE}/${FLUX_SYNC}`) {
     const what = "Flux cannot decrypt it: the stack has no ageKey";
-    return [{ what, remedy: "run pulumi config set --secret ageKey", isCertain: true }];
+    return [
+      { what, remedy: `run ${pulumiCommand("config set", "--secret ageKey")}`, isCertain: true },
+    ];
   }
   const what = `Flux cannot decrypt it: Kustomization ${origin.kustomization} has no decryption`;
   return [{ what, remedy: "add spec.decryption there", isCertain: false }];

@@ -1,6 +1,7 @@
 /** What the provider does without the engine. The CLI imports no other file of the provider. */
 import { urnPrefixForStack } from "../base/urn";
 import type { StackName } from "../base/urn";
+import { ownCommand } from "../contract/commands";
 import type { FailureNotice } from "../contract/notices";
 import { InitFailed, ProviderError, errorText } from "../base/errors";
 import type { HostFacts } from "../clients/host/facts/hostFacts";
@@ -351,7 +352,7 @@ export class StackHosts {
   async refusePendingMoves(): Promise<void> {
     const [name] = (await pendingMemberMoves(this.context(this.state.prefix))).keys();
     if (name === undefined) return;
-    const remedy = "Finish the move, or undo its edit. For both, run: pulumi-microvm up";
+    const remedy = `Finish the move, or undo its edit. For both, run: ${ownCommand("up")}`;
     throw new ProviderError("checks", `the move of ${name} has not ended`, remedy);
   }
 

@@ -9,6 +9,7 @@ import { vmMoveRecord } from "../clients/host/vmPlace";
 import { nameList } from "../clients/k0s/members";
 import type { ObservedMember, WantedMember } from "../clients/k0s/members";
 import { translating } from "../clients/kube/failure";
+import { ownCommand } from "../contract/commands";
 import { isController } from "../contract/names";
 import { list } from "../contract/plural";
 import * as cluster from "../contract/resources/k0sCluster";
@@ -229,12 +230,12 @@ const stoppedBySite = ({ urn }: StackResource): ProviderError =>
   new ProviderError(
     "checks",
     `${parseUrn(urn).name} is stopped by the site`,
-    "To start it, remove running: false from the site, and run: pulumi-microvm up",
+    `To start it, remove running: false from the site, and run: ${ownCommand("up")}`,
   );
 
 const unfinished = (who: string): ProviderError =>
   new ProviderError(
     "checks",
     `${who} cannot restart: the last up has not finished there, or the host has changed since`,
-    "First run: pulumi-microvm up",
+    `First run: ${ownCommand("up")}`,
   );

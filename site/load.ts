@@ -4,6 +4,7 @@ import { dirname, parse, resolve } from "node:path";
 import { parse as parseYaml } from "yaml";
 import { sha256 } from "../base/hash";
 import { isSiteModule } from "../base/project";
+import { pulumiCommand } from "../contract/commands";
 import type { NumberedCopy } from "../contract/copies";
 import { unlessThrown, errorText } from "../contract/errors";
 import { parseValues, sortJsonKeys } from "../contract/json";
@@ -72,7 +73,7 @@ export function loadSiteWithWarnings(file: string, reader: Reader = {}): LoadedS
     bytes = readUpTo(file, LIMITS.bytes);
   } catch (error) {
     const what = `the site file cannot be read: ${errorText(error)}`;
-    const remedy = "correct its path: `pulumi config set site FILE`";
+    const remedy = `correct its path: \`${pulumiCommand("config set", "site FILE")}\``;
     throw new SiteError([{ file, path: [], code: "unreadable", what, remedy }]);
   }
   if (bytes === undefined) throw tooLarge(file);

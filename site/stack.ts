@@ -7,6 +7,7 @@ import { shellWord } from "../base/shell";
 import { findProjectFile, shownPath, siteFileOf } from "../base/project";
 import { findSecondSiteFile, siteFilesByStack } from "../base/stackFiles";
 import { BACKUP_PATH_SETTING, CLAIM_BACKUPS_DIRECTORY } from "../contract/claimBackups";
+import { ownProjectCommand } from "../contract/commands";
 import { parseCopyStackName, copyStackName } from "../contract/copies";
 import type { NumberedCopy } from "../contract/copies";
 import { findCopyConflict } from "./copies/neighbours";
@@ -151,7 +152,7 @@ function compare(copies: readonly SiteModel[], others: ReadonlyMap<string, strin
     const models = tryLoadSites(file, stack);
     if (models === undefined) {
       const what = `${file} has errors, so the copies are not compared with it`;
-      return issue(false, what, `run: pulumi-microvm validate --site ${shellWord(file)}`);
+      return issue(false, what, `run: ${ownProjectCommand(`validate --site ${shellWord(file)}`)}`);
     }
     const common = models[0]?.hypervisors.filter(({ endpoint }) => keys.has(endpoint.hostKey));
     const { name } = common?.find(({ shared }) => !shared) ?? {};

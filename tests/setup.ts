@@ -1,5 +1,6 @@
 /** Runs before each test file. Property tests have a fixed seed; a soak run sets MODEL_SEED. */
 import type * as FastCheck from "fast-check";
+import "./commandMarks";
 
 // Tests never read the SSH configuration or the keys of the user.
 process.env["PULUMI_MICROVM_SSH_CONFIG"] = "none";

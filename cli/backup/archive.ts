@@ -11,6 +11,7 @@ import { parse, parseDocument } from "yaml";
 import { z } from "zod";
 import { UnconfirmedLoss, asError } from "../../base/errors";
 import { startProgram } from "../../base/process";
+import { ownCommand } from "../../contract/commands";
 import type { BackupOrigin } from "../../provider/operations";
 import { installRemedy } from "../doctor/programs";
 import { CliError, EXIT, errorText } from "../errors";
@@ -168,7 +169,7 @@ function explained(file: string, identity: string, says: string): CliError {
   return new CliError(`${what}: ${reason}`, EXIT.findings, remedy);
 }
 
-const PASS_FILE = "Pass the file that `pulumi-microvm backup fetch` wrote.";
+const PASS_FILE = `Pass the file that \`${ownCommand("backup fetch")}\` wrote.`;
 
 /** Failures of age with which another backup would not help. */
 const causesOf = (file: string, identity: string): [RegExp, string, string][] => [
@@ -186,7 +187,7 @@ const causesOf = (file: string, identity: string): [RegExp, string, string][] =>
   [/ plugin: /, `the key in ${identity} cannot be used`, "Install its plugin of age, and retry."],
 ];
 
-const TAKE_ANOTHER = "Take another backup: pulumi-microvm backup list";
+const TAKE_ANOTHER = `Take another backup: ${ownCommand("backup list")}`;
 
 export interface VerifiedBackup extends BackupOrigin {
   /** Size of etcd's database. */

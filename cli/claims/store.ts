@@ -1,6 +1,7 @@
 /** The place of the backups: its address, its credentials, and their form for K8up. */
 import { randomBytes } from "node:crypto";
 import { BACKUP_PATH_SETTING } from "../../contract/claimBackups";
+import { ownCommand } from "../../contract/commands";
 import { list } from "../../contract/plural";
 import { failUsage } from "../errors";
 
@@ -21,7 +22,7 @@ export function parseBackupStore(address: string): BackupStore {
   if (address.includes("@")) {
     failUsage(
       "the address must not contain credentials, because it is committed as plain text",
-      "Remove them, and set the variables that pulumi-microvm claims add-backups --help lists.",
+      `Remove them, and set the variables that ${ownCommand("claims add-backups --help")} lists.`,
     );
   }
   // The address has no character that YAML, Flux or Kubernetes would expand.

@@ -4,6 +4,7 @@ import { gitOutput } from "../../base/git";
 import { shownPath } from "../../base/project";
 import { KubeRestClient } from "../../clients/kube/objectClient";
 import { BACKUP_PATH_SETTING } from "../../contract/claimBackups";
+import { ownCommand } from "../../contract/commands";
 import { DOCS } from "../../contract/manual";
 import { list } from "../../contract/plural";
 import { loadGitOps } from "../../gitops/readGitOps";
@@ -69,21 +70,22 @@ export async function addClaimBackupsCommand(
       ? "The tree needs no change."
       : `Committed:\n  ${committed.join("\n  ")}`,
     namespaces.length === 0
-      ? "No app of the tree has a claim yet. When one has, run: pulumi-microvm claims add-backups"
+      ? `No app of the tree has a claim yet. When one has, run: ${ownCommand("claims add-backups")}`
       : `The claims in ${list(namespaces)} get backups from the next up on.`,
   ];
   if (store !== undefined) {
     lines.push(
       `The restic repository of this stack:\n  ${repositoryInStore(store, ofStack)}`,
       "Keep its password in a safe place, away from the hosts.\n" +
-        "Nothing opens the backups without it. To print it:\n  pulumi-microvm claims password",
+        `Nothing opens the backups without it. To print it:\n  ${ownCommand("claims password")}`,
     );
     if (!files.has(backupFilePaths(tree).credentials)) {
       lines.push("The tree keeps the credentials that it had. Change them with sops.");
     }
   }
   lines.push(
-    `Next:\n  pulumi-microvm up${namespaces.length > 0 ? "\n  pulumi-microvm claims backup" : ""}`,
+    `Next:\n  ${ownCommand("up")}` +
+      `${namespaces.length > 0 ? `\n  ${ownCommand("claims backup")}` : ""}`,
   );
   terminal.print(lines.join("\n\n"));
   return EXIT.done;
@@ -96,7 +98,7 @@ export async function claimsPasswordCommand(
   const { tree } = requireTree(await readSiteQuietly(terminal, flags));
   const { credentials } = backupFilePaths(tree);
   if (!existsSync(credentials)) {
-    const remedy = "To add them, see: pulumi-microvm claims add-backups --help";
+    const remedy = `To add them, see: ${ownCommand("claims add-backups --help")}`;
     failUsage("the tree has no backups of claims yet", remedy);
   }
   const sops = { run: PROGRAMS.command, ageKey: await readConfigValue(flags, "ageKey") };

@@ -1,4 +1,5 @@
 /** `pulumi-microvm apply`: runs `pulumi up` if the plan has not changed since its review. */
+import { ownCommand } from "../../contract/commands";
 import { withJobLock } from "../copy/jobLock";
 import type { JobLockFlags, OnEngineStart } from "../copy/jobLock";
 import { CliError, EXIT } from "../errors";
@@ -32,17 +33,17 @@ export interface ApplyFlags extends JobLockFlags {
  */
 const REVIEW =
   "Open a pull request, for example with an empty commit, and review the plan in its comment. Or " +
-  "run `pulumi-microvm preview` on the merged branch, and then, with the hash that it prints, " +
-  "`pulumi-microvm apply --hash HASH`.";
+  `run \`${ownCommand("preview")}\` on the merged branch, and then, ` +
+  `with the hash that it prints, \`${ownCommand("apply --hash HASH")}\`.`;
 
 /** The remedy for `--hash` with the hash of another plan. */
 const REVIEW_HERE =
-  "Run `pulumi-microvm preview` on this machine, and pass the hash that it prints. If the plan " +
-  "contains secrets, the hash in a comment is valid only with the workflow's " +
+  `Run \`${ownCommand("preview")}\` on this machine, and pass the hash that it prints. ` +
+  "If the plan contains secrets, the hash in a comment is valid only with the workflow's " +
   "PULUMI_MICROVM_PLAN_KEY.";
 
 /** The remedy if no terminal can ask. */
-const PASS_HASH = "Review the plan above, and pass its hash: pulumi-microvm apply --hash HASH";
+const PASS_HASH = `Review the plan above, and pass its hash: ${ownCommand("apply --hash HASH")}`;
 
 /** A plan that a person has seen. */
 interface Reviewed {
@@ -70,7 +71,7 @@ async function applyReviewed(
 ): Promise<ExitCode> {
   const requireSameState = await watchState(flags, "apply");
   if (flags.hash === undefined) await refuseOutdatedRun(terminal, flags.account);
-  const now = await makePreviewReport(terminal, flags, args, "pulumi-microvm apply");
+  const now = await makePreviewReport(terminal, flags, args, ownCommand("apply"));
   terminal.print(formatPlanSummary(now.model, now.run, terminal));
   if (now.hash === undefined) return endAfterFailedPreview(terminal, now);
   const takesOver = now.model.takenOverVms !== undefined;

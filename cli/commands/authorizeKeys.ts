@@ -10,6 +10,7 @@ import { isVmDown } from "../../clients/host/facts/vmFacts";
 import { KEY_HOURS, authorizeKeysInGuest, hasOwnKey } from "../../clients/host/guestKeys";
 import { GuestLogin } from "../../clients/host/guestLogin";
 import { offeredPublicKeys } from "../../clients/ssh/ownKeys";
+import { ownCommand } from "../../contract/commands";
 import type { HostPool } from "../../provider/operations";
 import { withHostPool } from "../../provider/operations";
 import { CliError, EXIT, errorText, failUsage } from "../errors";
@@ -59,7 +60,7 @@ export async function runAuthorizeKeys(terminal: Terminal, flags: StackFlags): P
   );
   if (results.has(AUTHORIZED)) {
     terminal.print(
-      `Run pulumi-microvm up within ${KEY_HOURS} hours. The keys expire unless the systems of ` +
+      `Run ${ownCommand("up")} within ${KEY_HOURS} hours. The keys expire unless the systems of ` +
         "the VMs have them by then.",
     );
   }

@@ -2,6 +2,7 @@
 import { createWriteStream, openSync, renameSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { shellWord } from "../../base/shell";
+import { ownCommand } from "../../contract/commands";
 import { plural } from "../../contract/plural";
 import { BYTES_PER_MIB } from "../../contract/sizes";
 import { backUpCluster, fetchBackup, listBackups } from "../../provider/operations";
@@ -36,7 +37,8 @@ export function backupListCommand(terminal: Terminal, flags: StackFlags): Promis
     for (const one of backups) {
       terminal.print(`${one.name}  ${mebibytes(one.bytes).padStart(9)}  ${one.hosts.join(", ")}`);
     }
-    if (backups.length === 0) terminal.note("There is no backup. Make one: pulumi-microvm backup");
+    if (backups.length === 0)
+      terminal.note(`There is no backup. Make one: ${ownCommand("backup")}`);
     for (const [host, reason] of unread) terminal.note(`not read: ${host}: ${reason}`);
     return unread.size === 0 ? EXIT.done : EXIT.findings;
   });
@@ -79,14 +81,14 @@ function choose({ backups, unread }: BackupListing, name: string | undefined): C
     throw new CliError(
       `there is no backup${name === undefined ? "" : ` ${name}`}${away}`,
       EXIT.failed,
-      "pulumi-microvm backup list shows all.",
+      `${ownCommand("backup list")} shows all.`,
     );
   }
   if (name !== undefined || unread.size === 0) return found;
   throw new CliError(
     `there may be a newer backup than ${found.name}${away}`,
     EXIT.failed,
-    `To fetch this one all the same: pulumi-microvm backup fetch ${found.name}`,
+    `To fetch this one all the same: ${ownCommand(`backup fetch ${found.name}`)}`,
   );
 }
 
@@ -104,7 +106,7 @@ function openPrivately(file: string): number {
 }
 
 export const backupCheckHint = (file: string): string =>
-  `pulumi-microvm backup verify ${shellWord(file)} --identity KEYFILE`;
+  ownCommand(`backup verify ${shellWord(file)} --identity KEYFILE`);
 
 /** Checks that a cluster can be restored from the backup. Contacts no host. */
 export async function backupVerifyCommand(terminal: Terminal, sealed: Sealed): Promise<ExitCode> {

@@ -8,6 +8,7 @@ import { KubeRestClient } from "../../clients/kube/objectClient";
 import type { KubeRequestSender } from "../../clients/kube/objectClient";
 import { pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume, PvcName } from "../../clients/kube/volumes";
+import { ownCommand } from "../../contract/commands";
 import { list, plural } from "../../contract/plural";
 import {
   acceptClaimVolume,
@@ -160,14 +161,14 @@ export function claimsRestoreCommand(
       terminal.print(`${claim} has the data of its backup, and restic has verified it.`);
       if (replaced.length > 0) terminal.print(`  Released: ${list(replaced)}`);
     }
-    terminal.print("To see whether the apps are ready: pulumi-microvm status");
+    terminal.print(`To see whether the apps are ready: ${ownCommand("status")}`);
     return code;
   });
 }
 
 const alreadyRestoredText = (claim: string): string =>
   `${claim} is restored already. To restore it again, add --snapshot with an ID of: ` +
-  `pulumi-microvm claims snapshots ${claim}`;
+  ownCommand(`claims snapshots ${claim}`);
 
 function planText({ name, claim, pods, source }: ClaimRestorePlan): string {
   const lines = [];

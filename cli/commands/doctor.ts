@@ -3,6 +3,7 @@
  * nothing.
  */
 import { findProgram } from "../../base/programs";
+import { ownCommand, pulumiProjectCommand } from "../../contract/commands";
 import { withRemedyBelow } from "../../contract/faults";
 import type { StackSite } from "../../site/stack";
 import { CliError, EXIT, errorText } from "../errors";
@@ -45,7 +46,9 @@ async function findStack(place: StackPlace): Promise<{ stack?: string; faults: D
   try {
     return { stack: (await resolveStack(place)).stack, faults: [] };
   } catch (error) {
-    return { faults: [findingOf(error, "Check your login: pulumi whoami --verbose")] };
+    return {
+      faults: [findingOf(error, `Check your login: ${pulumiProjectCommand("whoami --verbose")}`)],
+    };
   }
 }
 
@@ -90,7 +93,7 @@ async function siteFindings(
   } catch (error) {
     return [
       ...(await checkPulumiPlugins(directory, undefined)),
-      findingOf(error, "Correct the site file: pulumi-microvm validate"),
+      findingOf(error, `Correct the site file: ${ownCommand("validate")}`),
     ];
   }
 }

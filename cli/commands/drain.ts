@@ -1,5 +1,6 @@
 /** `pulumi-microvm drain HOST` and `undrain HOST`: before and after manual work on a hypervisor. */
 import { hasReason } from "../../base/errors";
+import { ownCommand } from "../../contract/commands";
 import type { StackHosts } from "../../provider/operations";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
@@ -25,7 +26,7 @@ export function runDrain(terminal: Terminal, host: string, flags: StackFlags): P
       .finally(() => clearTimeout(timer));
     const names = drained.length === 0 ? "no member there has joined" : drained.join(", ");
     terminal.print(`${host} is drained: ${names}. ${wanted.describeQuorum()}`);
-    terminal.print(`After your work: pulumi-microvm undrain ${host}`);
+    terminal.print(`After your work: ${ownCommand(`undrain ${host}`)}`);
   });
 }
 

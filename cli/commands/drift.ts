@@ -1,4 +1,5 @@
 /** `pulumi-microvm drift`: previews the merged site, and reports drift in an issue. */
+import { ownCommand } from "../../contract/commands";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { writeDriftIssue } from "../forge/driftIssue";
@@ -26,7 +27,7 @@ export async function driftCommand(
 ): Promise<ExitCode> {
   // A host that is off may have drift, so --continue-on-error must not leave it out.
   const options = optionsForCommand("preview", args);
-  const reported = await makePreviewReport(terminal, flags, options, "pulumi-microvm drift");
+  const reported = await makePreviewReport(terminal, flags, options, ownCommand("drift"));
   const { model, run } = reported;
   terminal.print(formatPlanSummary(model, run, terminal));
   const hasDrift = hasDriftOrFault(model);

@@ -3,6 +3,7 @@
  * prints its age recipient. It changes no host.
  */
 import { randomBytes } from "node:crypto";
+import { ownCommand, pulumiCommand } from "../../contract/commands";
 import { GuestHostKey, KEY_FORMAT, SEED_BYTES, guestKeySecretName } from "../../contract/guestKey";
 import { DOCS } from "../../contract/manual";
 import type { VmModel } from "../../site/model";
@@ -106,7 +107,9 @@ function choose(
   const stored = text === undefined ? undefined : GuestHostKey.parse(text);
   const isReplaced = fromHost && found.key !== undefined;
   if (text !== undefined && stored === undefined && !isReplaced) {
-    throw new Error(`the secret ${secret} is not ${KEY_FORMAT}\n  Run: pulumi config rm ${secret}`);
+    throw new Error(
+      `the secret ${secret} is not ${KEY_FORMAT}\n  Run: ${pulumiCommand("config rm", secret)}`,
+    );
   }
   const key =
     (isReplaced ? found.key : stored) ?? found.key ?? new GuestHostKey(randomBytes(SEED_BYTES));
@@ -132,7 +135,7 @@ function requireSame(vm: string, { publicKey }: GuestHostKey, found: ExistingVmH
   }
   throw new Error(
     `${vm} has another SSH host key than the stack's secret; nothing was changed\n` +
-      `  To keep the key of the VM, run: pulumi-microvm guest-key --from-host ${vm}\n` +
+      `  To keep the key of the VM, run: ${ownCommand(`guest-key --from-host ${vm}`)}\n` +
       `  To give it the secret, see ${DOCS}/machines.md#two-different-keys.`,
   );
 }

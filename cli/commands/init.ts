@@ -5,6 +5,7 @@
 import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { pulumiProjectCommand } from "../../contract/commands";
 import { withCliTarget, setAdviceTarget } from "../advice";
 import { isSiteModule } from "../../base/project";
 import type { SiteModel } from "../../site/model";
@@ -226,7 +227,7 @@ async function finish(
   const back =
     other === undefined || selected !== stack
       ? ""
-      : withCliTarget(` To change that: pulumi stack select ${other}`);
+      : withCliTarget(` To change that: ${pulumiProjectCommand(`stack select ${other}`)}`);
   if (!isAddition) terminal.print(`The stack ${selected} is selected.${back}\n`);
   const linesOf = ({ name }: NewHost): string =>
     readFileSync(join(directory, hostModulePath(name)), "utf8");

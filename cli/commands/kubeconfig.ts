@@ -5,6 +5,7 @@ import { shellWord } from "../../base/shell";
 import { revealSecrets } from "../../base/wire";
 import { isFuture } from "../../clients/host/facts/k0sFacts";
 import { kubeconfigValidity, isOwnKubeconfig } from "../../clients/k0s/kubeconfig";
+import { ownCommand, pulumiProjectCommand } from "../../contract/commands";
 import { unlessThrown } from "../../contract/errors";
 import { CliError, EXIT, errorText } from "../errors";
 import type { ExitCode } from "../errors";
@@ -45,7 +46,7 @@ export async function saveKubeconfig(
   const replaced = lostClusters(textIn(path), text);
   const kept = writePrivately(terminal, path, text);
   if (replaced.length > 0) {
-    const own = stack && `pulumi-microvm kubeconfig kubeconfig-${bareStackName(stack)}`;
+    const own = stack && ownCommand(`kubeconfig kubeconfig-${bareStackName(stack)}`);
     const advice = own ? ` To keep one file for each stack, name it: ${own}` : "";
     terminal.note(`warning: ${path} no longer reaches ${replaced.join(", ")}.${advice}`);
   }
@@ -64,7 +65,7 @@ function refuseInvalid(text: string): void {
   throw new CliError(
     `the kubeconfig of the stack ${hasExpired ? "has expired" : "is not valid yet"}`,
     EXIT.failed,
-    "Check the clock of this machine. Then run pulumi-microvm up, which renews the kubeconfig " +
+    `Check the clock of this machine. Then run ${ownCommand("up")}, which renews the kubeconfig ` +
       "while the cluster runs, and repeat this command.",
   );
 }
@@ -105,9 +106,10 @@ async function exportedKubeconfig(
   const text: unknown = isMap && "kubeconfig" in outputs ? outputs.kubeconfig : undefined;
   if (typeof text === "string" && text !== "") return text;
   const remedy = isStateEmpty
-    ? "Its state is empty. If its VMs run, check the backend: pulumi whoami --verbose. " +
-      "Otherwise, run pulumi-microvm up."
-    : "Add a cluster to the site and run: pulumi-microvm up";
+    ? "Its state is empty. If its VMs run, check the backend: " +
+      `${pulumiProjectCommand("whoami --verbose")}. ` +
+      `Otherwise, run ${ownCommand("up")}.`
+    : `Add a cluster to the site and run: ${ownCommand("up")}`;
   throw new CliError("the stack has no kubeconfig", EXIT.failed, remedy);
 }
 

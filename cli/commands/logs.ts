@@ -6,6 +6,7 @@ import { PassThrough, Writable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import { hasReason } from "../../base/errors";
 import { printable } from "../../base/printable";
+import { ownCommand } from "../../contract/commands";
 import { withHostPool } from "../../provider/operations";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
@@ -29,7 +30,7 @@ export async function logsCommand(
 ): Promise<ExitCode> {
   const { config, host, vm } = await findMachineByName(terminal, flags, name);
   if (vm === undefined) {
-    const remedy = `For its journal, run: pulumi-microvm ssh ${name} journalctl -b`;
+    const remedy = `For its journal, run: ${ownCommand(`ssh ${name} journalctl -b`)}`;
     throw new CliError(`${name} is a hypervisor, not a VM`, EXIT.usage, remedy);
   }
   return runInterruptibly(async (signal) => {

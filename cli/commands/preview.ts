@@ -1,6 +1,7 @@
 /** `pulumi-microvm preview`: runs a preview, and writes the report for a pull request. */
 import { appendFileSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { ownCommand, withoutCommandMarks } from "../../contract/commands";
 import { unlessThrown } from "../../contract/errors";
 import { list } from "../../contract/plural";
 import { CliError, EXIT, errorText } from "../errors";
@@ -118,7 +119,7 @@ export async function previewCommand(
   args: readonly string[],
 ): Promise<ExitCode> {
   const workflow = readCiWorkflowRun(process.env);
-  const reported = await makePreviewReport(terminal, flags, args, "pulumi-microvm preview");
+  const reported = await makePreviewReport(terminal, flags, args, ownCommand("preview"));
   const { model, run, hash } = reported;
   terminal.print(flags.json ? jsonOf(reported) : formatPlanSummary(model, run, terminal));
   if (flags.out !== undefined) writeFiles(terminal, flags.out, reported);
@@ -130,11 +131,12 @@ export async function previewCommand(
 
 function jsonOf({ model, hash, run }: Reported): string {
   const { commit, jobUrl } = run;
-  return JSON.stringify(
+  const json = JSON.stringify(
     { version: 1, hash: hash?.hash ?? null, commit, jobUrl, ...model },
     null,
     2,
   );
+  return withoutCommandMarks(json);
 }
 
 /** The comment with its hidden marker. Each stack has at most one comment on a pull request. */

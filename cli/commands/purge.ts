@@ -1,4 +1,5 @@
 /** `pulumi-microvm purge NAME...`: removes orphans and released volumes, with their data. */
+import { ownCommand, pulumiProjectCommand } from "../../contract/commands";
 import { CliError, EXIT, failUsage } from "../errors";
 import type { ExitCode } from "../errors";
 import { isUnanswered } from "../../base/errors";
@@ -72,7 +73,7 @@ async function purgeOne(
   const ofCluster = (): Context => openStackCluster(terminal, stackHosts, state).context;
   if (name.includes("/")) {
     if (await purgeReleasedVolume(terminal, ofCluster(), name, flags)) return;
-    const remedy = "pulumi-microvm status lists the released volumes.";
+    const remedy = `${ownCommand("status")} lists the released volumes.`;
     throw new CliError(`the cluster has no released volume ${name}`, EXIT.failed, remedy);
   }
   const isStack = name === parseUrn(prefix).stack && parseCopyStackName(name) !== undefined;
@@ -214,7 +215,7 @@ export function selectOrphan(
   throw new CliError(
     `no host has an orphan ${name} of this stack${away}`,
     EXIT.failed,
-    "pulumi-microvm status lists orphans. To remove other objects, remove them from the site. " +
+    `${ownCommand("status")} lists orphans. To remove other objects, remove them from the site. ` +
       "For all data of a removed VM, add --erase.",
   );
 }
@@ -229,7 +230,7 @@ export function refuseRunningOrphan({ host, name }: Orphan, { vms }: Pick<HostFa
   throw new CliError(
     `${host}: ${vm} runs, but the state of the stack is empty`,
     EXIT.failed,
-    "Check that Pulumi uses the right backend: pulumi whoami --verbose. " +
+    `Check that Pulumi uses the right backend: ${pulumiProjectCommand("whoami --verbose")}. ` +
       `If it does, stop the VM first: systemctl stop microvm@${vm} on ${host}`,
   );
 }

@@ -1,6 +1,7 @@
 /** `pulumi-microvm reattach NAME`: gives a released volume back to its claim. */
 import { parseUrn } from "../../base/urn";
 import type { PersistentVolume } from "../../clients/kube/volumes";
+import { ownCommand } from "../../contract/commands";
 import { list } from "../../contract/plural";
 import { isVolumeDataGone, reattachVolume, withClusterApi } from "../../provider/operations";
 import type { PodUsingPvc, ReattachResult } from "../../provider/operations";
@@ -55,7 +56,7 @@ function resultText(stack: string, done: ReattachResult): string {
   if (!isBound) {
     return (
       `The volume ${volume} is reserved for the next claim ${claim} of ${stack}.\n` +
-      "Commit that claim unless the tree has it, and run pulumi-microvm up. If it asks " +
+      `Commit that claim unless the tree has it, and run ${ownCommand("up")}. If it asks ` +
       `for more than ${size} or for other access modes, repeat this command then.`
     );
   }

@@ -1,6 +1,7 @@
 /** `pulumi-microvm restart VM...`: shows the order of the restarts, asks, and restarts the VMs. */
 import { isCheckError } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
+import { ownCommand } from "../../contract/commands";
 import { list } from "../../contract/plural";
 import { planRestart, stackVmNames, restartVms } from "../../provider/operations";
 import type {
@@ -67,7 +68,7 @@ function requireRecordedVms(names: readonly string[], stack: string, state: Stac
   const unknown = names.filter((name) => !known.includes(name));
   if (unknown.length > 0) {
     const remedy =
-      known.length === 0 ? "It has none yet. Run: pulumi-microvm up" : `Its VMs: ${list(known)}`;
+      known.length === 0 ? `It has none yet. Run: ${ownCommand("up")}` : `Its VMs: ${list(known)}`;
     failUsage(`the stack ${stack} has no VM ${list(unknown)}`, remedy);
   }
 }
@@ -78,7 +79,7 @@ function refuseDuringUp(stack: string, { isBeingUpdated }: StackState): void {
   throw new CliError(
     `an up of ${stack} is running, or was interrupted; nothing was changed`,
     EXIT.blocked,
-    "Wait until it has ended. After an interruption, first run: pulumi-microvm up",
+    `Wait until it has ended. After an interruption, first run: ${ownCommand("up")}`,
   );
 }
 
@@ -155,6 +156,6 @@ async function carryOut(
   throw new CliError(
     [...new Set(errors.map(errorText))].join("\n"),
     EXIT.failed,
-    `To continue, run: pulumi-microvm restart ${[...left].join(" ")}`,
+    `To continue, run: ${ownCommand(`restart ${[...left].join(" ")}`)}`,
   );
 }

@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { parseUrn } from "../../base/urn";
+import { ownCommand } from "../../contract/commands";
 import { planClusterRestore, restoreCluster } from "../../provider/operations";
 import type { ClusterRestorePlan } from "../../provider/operations";
 import { list } from "../../contract/plural";
@@ -47,7 +48,7 @@ export async function restoreCommand(
     );
     terminal.print(
       `${plan.target.name} runs the restored cluster of ${stack}. ` +
-        "Join the others: pulumi-microvm up",
+        `Join the others: ${ownCommand("up")}`,
     );
     for (const [name, reason] of failed) {
       terminal.note(`${name}: restart this VM, because its k0s did not restart: ${reason}`);
@@ -91,7 +92,7 @@ export function refuseRestoreWithQuorum(
   if (plan.answering.length === 0 || !yes || force) return;
   failUsage(
     `${quorumOf(plan)}; nothing was changed`,
-    "To repair single members, run pulumi-microvm up. To go back to the backup all the same, " +
+    `To repair single members, run ${ownCommand("up")}. To go back to the backup all the same, ` +
       "pass --force too.",
   );
 }

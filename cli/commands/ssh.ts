@@ -3,6 +3,7 @@ import { constants } from "node:os";
 import { join } from "node:path";
 import { findProgram } from "../../base/programs";
 import { startProgram } from "../../base/process";
+import { ownCommand } from "../../contract/commands";
 import type { SshHop } from "../../contract/resources/config";
 import { requireHostConfig } from "../../base/configSchema";
 import { hasReason } from "../../base/errors";
@@ -72,7 +73,8 @@ function guestHop({ config, host }: MachineAccess, vm: VmLocation, call: Call): 
     const via = pool.get(host);
     const facts = (await via.read(call)).vms.get(name);
     if (isVmDown(facts)) {
-      const remedy = `Start it with pulumi-microvm up. If that fails: pulumi-microvm logs ${name}`;
+      const remedy =
+        `Start it with ${ownCommand("up")}. If that fails: ` + ownCommand(`logs ${name}`);
       throw new CliError(`${name} does not run on ${host}`, EXIT.failed, remedy);
     }
     const guest = { name, address: facts?.guestAddress ?? vm.address };

@@ -3,6 +3,7 @@ import { addTargetToCommands } from "../../base/advice";
 import { MASKED_SECRET } from "../../base/secretMask";
 import { parseUrn } from "../../base/urn";
 import type { ChangedObjects } from "../../clients/apps/changed";
+import { ownCommand } from "../../contract/commands";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { list } from "../../contract/plural";
 import { hasUnconfirmedLoss } from "../confirmation";
@@ -37,7 +38,7 @@ export async function upCommand(
   args: readonly string[],
 ): Promise<ExitCode> {
   const requireSameState = await watchState(flags, "up");
-  const plan = await makePreviewReport(terminal, flags, args, "pulumi-microvm up");
+  const plan = await makePreviewReport(terminal, flags, args, ownCommand("up"));
   terminal.print(formatPlanSummary(plan.model, { hash: "" }, terminal));
   if (plan.hash === undefined) return endAfterFailedPreview(terminal, plan);
   const takesOver = plan.model.takenOverVms !== undefined && flags.takeOver !== true;

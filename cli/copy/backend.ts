@@ -16,6 +16,7 @@ import { tryReadFile } from "../../base/files";
 import type { Finished, ProgramOptions, StartedProgram } from "../../base/process";
 import { findProjectFile, shownPath } from "../../base/project";
 import { PollAgain, poll, retry } from "../../base/wait";
+import { pulumiCommand, pulumiProjectCommand } from "../../contract/commands";
 import { CliError, EXIT, failUsage } from "../errors";
 import type { TtyScreen } from "../progress/display";
 import { runPulumiWithProgress } from "../progress/engine";
@@ -130,7 +131,8 @@ export class CopyStackBackend {
     // Callers with different backends would take the same number.
     return failUsage(
       `Pulumi's backend has no stack ${this.base}`,
-      `Log in to the backend of this site. If the site is new, run: pulumi stack init ${this.base}`,
+      "Log in to the backend of this site. If the site is new, run: " +
+        pulumiProjectCommand(`stack init ${this.base}`),
     );
   }
 
@@ -316,13 +318,13 @@ export class CopyStackBackend {
       tryReadFile(this.settings) ??
       failUsage(
         `${shown} does not exist, and copies and locks get their configuration from it`,
-        `Commit it. If the site is new, run: pulumi stack init ${this.base}`,
+        `Commit it. If the site is new, run: ${pulumiProjectCommand(`stack init ${this.base}`)}`,
       );
     const provider =
       encryption.safeParse(parse(text)).data ??
       failUsage(
         `${shown} has no key for secrets that copies and locks can share`,
-        `Run: pulumi stack change-secrets-provider passphrase --stack ${this.base}`,
+        `Run: ${pulumiCommand("stack change-secrets-provider", "passphrase", this.base)}`,
       );
     const file = join(this.scratch.cwd, `Pulumi.${stack}.yaml`);
     writeFileSync(file, text);

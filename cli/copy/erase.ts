@@ -16,6 +16,7 @@ import { z } from "zod";
 import type { ProviderConfig } from "../../base/configSchema";
 import { urnPrefixForStack } from "../../base/urn";
 import type { StackName } from "../../base/urn";
+import { pulumiCommand } from "../../contract/commands";
 import { COMPONENT_PREFIX, siteUrnPrefix } from "../../contract/components";
 import { shortList } from "../../contract/plural";
 import { StackHosts } from "../../provider/operations";
@@ -68,7 +69,8 @@ export async function erase(run: CopyRun, copy: Held, { keepsNumber = false } = 
     const destroy = ["destroy", "--refresh=false", "--target-dependents"];
     destroy.push(...targets.map(({ urn }) => `--target=${urn}`));
     if (targets.length > 0 && !(await backend.deploy(stack, destroy, signal))) {
-      const remedy = `Fix the error above, or drop them: pulumi state delete --stack ${stack} URN`;
+      const remedy =
+        "Fix the error above, or drop them: " + pulumiCommand("state delete", "URN", stack);
       throw new CliError(`${stack} still has resources of your own program`, EXIT.failed, remedy);
     }
     await terminal.during(`erasing ${stack}`, () => hosts.removeCopy(name, visited));
@@ -89,7 +91,7 @@ function refuseProtected(stack: string, resources: readonly RecordedResource[]):
   throw new CliError(
     `the stack ${stack} protects ${shortList(8, names)}, and stays`,
     EXIT.blocked,
-    `If it may go, run: pulumi state unprotect --all --yes --stack ${stack}`,
+    `If it may go, run: ${pulumiCommand("state unprotect", "--all --yes", stack)}`,
   );
 }
 

@@ -8,6 +8,7 @@
  */
 import type { ChildProcess } from "node:child_process";
 import { withPrivateDirectory } from "../../base/privateDirectory";
+import { pulumiCommand } from "../../contract/commands";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
 import { CopyStackBackend, Locked } from "./backend";
@@ -58,7 +59,7 @@ async function recover(terminal: Terminal, backend: CopyStackBackend, lock: stri
   const stack = backend.base;
   await cancelKilledUpdate(backend, stack, lock).catch((error: unknown) => {
     if (!(error instanceof Locked)) throw error;
-    const cancel = `pulumi cancel --yes --stack ${backend.qualified(stack)}`;
+    const cancel = pulumiCommand("cancel", "--yes", backend.qualified(stack));
     throw new Locked(error.message, `Wait for that run. If it has ended, run: ${cancel}`);
   });
   terminal.note(`An earlier job of ${stack} was killed. Its locks are removed.`);

@@ -13,6 +13,7 @@
 import { z } from "zod";
 import { printable } from "../../base/printable";
 import { printableShellWord } from "../../base/shell";
+import { ownProjectCommand, pulumiCommand } from "../../contract/commands";
 import { parseCopyStackName } from "../../contract/copies";
 import { unlessThrown } from "../../contract/errors";
 import { fromJson } from "../../contract/json";
@@ -170,7 +171,7 @@ export class CopyLeases {
     return new CliError(
       `${host} has objects of ${stack} that were not created as a copy; nothing was changed`,
       EXIT.failed,
-      `To keep it as a lasting stack, run: pulumi stack tag rm ${TAG} --stack ${stack}`,
+      `To keep it as a lasting stack, run: ${pulumiCommand("stack tag rm", TAG, stack)}`,
     );
   }
 
@@ -180,7 +181,7 @@ export class CopyLeases {
   command(verb: string, holder: string): string {
     const stack = this.backend.qualified(this.backend.base);
     const separator = holder.startsWith("-") ? "-- " : "";
-    return `pulumi-microvm -s ${stack} copy ${verb} ${separator}${printableShellWord(holder)}`;
+    return ownProjectCommand(`-s ${stack} copy ${verb} ${separator}${printableShellWord(holder)}`);
   }
 
   /** Parses the tag. A damaged one is an error, because its holder would get a second copy. */
@@ -191,7 +192,7 @@ export class CopyLeases {
       `the lease of ${stack} has an unknown form: ${printable(tag)}`,
       EXIT.failed,
       "Update pulumi-microvm. If the tag is damaged, remove it: " +
-        `pulumi stack tag rm ${TAG} --stack ${this.backend.qualified(stack)}`,
+        pulumiCommand("stack tag rm", TAG, this.backend.qualified(stack)),
     );
   }
 

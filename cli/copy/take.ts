@@ -10,6 +10,7 @@ import { z } from "zod";
 import { sha256 } from "../../base/hash";
 import { runGit } from "../../base/git";
 import { printableShellWord } from "../../base/shell";
+import { ownProjectCommand, pulumiCommand, pulumiProjectCommand } from "../../contract/commands";
 import { copyStackName } from "../../contract/copies";
 import { fromJson } from "../../contract/json";
 import type { StackObjects } from "../../provider/operations";
@@ -111,7 +112,9 @@ export function whyLeftoversMustStay(
   const fields = leftovers.holderSha256 === undefined ? parseOldLease(lease) : leftovers;
   const end = Date.parse(fields.expires ?? "");
   if (Number.isNaN(end)) {
-    const remedy = `pulumi stack init ${stack}, and pulumi-microvm purge ${stack} --stack ${stack}`;
+    const remedy =
+      `${pulumiProjectCommand(`stack init ${stack}`)}, ` +
+      `and ${ownProjectCommand(`purge ${stack} --stack ${stack}`)}`;
     return `${host} has it without a holder. If no other backend has this stack, run ${remedy}`;
   }
   if (end <= Date.now() || fields.holderSha256 === sha256(holder)) return undefined;
@@ -132,7 +135,7 @@ function parseOldLease(lease: string): Pick<StackObjects, "holderSha256" | "expi
 export function describeCopyHolder({ stack, lease }: CopyStack): string {
   if (lease !== undefined)
     return `${stack}: held by ${printableShellWord(lease.holder)} until ${lease.expires}`;
-  const remedy = `pulumi destroy --remove --stack ${stack}`;
+  const remedy = pulumiCommand("destroy", "--remove", stack);
   return `${stack}: a stack without a holder. If nobody needs it, run: ${remedy}`;
 }
 

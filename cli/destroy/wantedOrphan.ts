@@ -1,6 +1,7 @@
 /** A state can be older than the hosts. What only the state lacks is not left over. Pure. */
 import { parseRecord } from "../../base/record";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { ownCommand } from "../../contract/commands";
 import type { Orphan } from "../../provider/operations";
 import type { SiteModel } from "../../site/model";
 import { CliError, EXIT } from "../errors";
@@ -21,6 +22,6 @@ export function refuseWantedOrphan(
   throw new CliError(
     `the site has ${kind} ${name} on ${host}, so it stays: the state may be older than the host`,
     EXIT.failed,
-    "If it may go, first remove it from the site file. To take it over, run: pulumi-microvm up",
+    `If it may go, first remove it from the site file. To take it over, run: ${ownCommand("up")}`,
   );
 }

@@ -1,6 +1,7 @@
 /** The programs that the add-ons of a site need on this machine. */
 import { runGit } from "../../base/git";
 import { findProgram } from "../../base/programs";
+import { pulumiCommand } from "../../contract/commands";
 import type { GitOpsModel, GitOpsTreeModel } from "../../site/gitops/model";
 import { readConfigValue } from "../state/pulumi";
 import { localFinding } from "./finding";
@@ -19,7 +20,8 @@ export async function checkAddOnTools(
   const configured = stack && (await readConfigValue({ directory, stack }, "helm"));
   const helm = await toolVersion(configured ?? "helm", "version", "--short");
   const remedy = configured
-    ? `The stack names ${configured}. To use the one on PATH, run pulumi config rm helm.`
+    ? `The stack names ${configured}. To use the one on PATH, ` +
+      `run ${pulumiCommand("config rm", "helm")}.`
     : installRemedy("kubernetes-helm");
   return [
     ...checkMinVersion("Helm", helm, OLDEST_HELM, remedy),

@@ -1,4 +1,5 @@
 /** Finds missing requirements on the hypervisors of a site, with the checks of the provider. */
+import { ownCommand } from "../../contract/commands";
 import { HOST_CHECK_NAMES } from "../../contract/names";
 import { hostLinks, vmHostWants } from "../../components/vmInputs";
 import { ProviderError } from "../../base/errors";
@@ -60,7 +61,7 @@ async function findingsOf(
       return [{ where: name, what: errorText(error), remedy: "Run doctor again." }];
     }
     const remedy =
-      error.remedy ?? `Check its log: pulumi-microvm ssh ${name} journalctl -t pulumi-microvm`;
+      error.remedy ?? `Check its log: ${ownCommand(`ssh ${name} journalctl -t pulumi-microvm`)}`;
     return [{ where: name, what: error.what, remedy }];
   }
 }

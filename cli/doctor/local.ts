@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { outputOf } from "../../base/process";
 import { findLargeLinkedTrees } from "../../components/project/links";
 import { MIN_NODE_MAJOR } from "../../base/version";
+import { pulumiProjectCommand } from "../../contract/commands";
 import { isInIPv4Cidr } from "../../contract/ip";
 import { stateAccessRemedy } from "../state/access";
 import { runPulumiCommand, stackOption } from "../state/pulumi";
@@ -94,7 +95,8 @@ async function stackFindings(directory: string, stack: string): Promise<DoctorFi
   if (code === 0) return [];
   const remedy =
     stateAccessRemedy(stderr) ??
-    "Check `pulumi whoami -v`, `pulumi stack ls`, and PULUMI_CONFIG_PASSPHRASE or its file.";
+    `Check \`${pulumiProjectCommand("whoami -v")}\`, ` +
+      `\`${pulumiProjectCommand("stack ls")}\`, and PULUMI_CONFIG_PASSPHRASE or its file.`;
   return [localFinding(`the stack cannot be read: ${stderr.trim()}`, remedy)];
 }
 

@@ -1,4 +1,6 @@
 /** `pulumi-microvm copy comment`: reports on a pull request how the test of its copy has ended. */
+import { addTargetToCommands } from "../../base/advice";
+import { ownProjectCommand } from "../../contract/commands";
 import { EXIT, failUsage } from "../errors";
 import type { ExitCode } from "../errors";
 import { code, markdownLink } from "../report/escape";
@@ -36,7 +38,7 @@ export async function copyCommentCommand(
     failUsage("there is no pull request to comment on", "Run it in a workflow of a pull request.");
   }
   const stack = `${readProjectName(flags.directory)}/${site}`;
-  const list = code(`npx pulumi-microvm --stack ${site} copy list`);
+  const list = code(addTargetToCommands(ownProjectCommand(`--stack ${site} copy list`), {}));
   const body = [
     // It has no signature, because no command acts on it.
     formatCommentMarker({ kind: "copy", stack, commit, hash: "", entries: {} }, undefined),

@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { shownPath } from "../../base/project";
 import { vmHostWants } from "../../components/vmInputs";
+import { ownProjectCommand } from "../../contract/commands";
 import { copyStackName } from "../../contract/copies";
 import type { FaultAndRemedy } from "../../contract/faults";
 import { vmReservationSchema } from "../../contract/resources/vm";
@@ -109,7 +110,7 @@ function requireReadable({ destination, hostKey }: Hop, facts: Survey, { otherSi
   if (faulty === undefined) return;
   failUsage(
     `${faulty.path} also uses ${destination}, but has errors, so its VMs are unknown`,
-    `Correct them: npx pulumi-microvm validate --site ${shellWord(shownPath(faulty.file))}`,
+    `Correct them: ${ownProjectCommand(`validate --site ${shellWord(shownPath(faulty.file))}`)}`,
   );
 }
 

@@ -1,7 +1,9 @@
 /** From hosts to all files that init writes. Nothing is written here. */
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { addTargetToCommands } from "../../base/advice";
 import { findProgram } from "../../base/programs";
+import { ownCommand } from "../../contract/commands";
 import { DOCS } from "../../contract/manual";
 import { isLocalEndpoint } from "../../site/hypervisor/thisMachine";
 import { parseSiteWithWarnings } from "../../site/load";
@@ -315,7 +317,7 @@ export function notesOf(
       model.cluster !== undefined &&
       missing.length > 0 &&
       `The cluster needs ${missing.join(" and ")} on PATH. For the commands that install ` +
-        "them, run: npx pulumi-microvm doctor",
+        `them, run: ${addTargetToCommands(ownCommand("doctor"), {})}`,
     unignored.length > 0 &&
       `.gitignore stays as it is. Add these lines to it: ${unignored.join(" ")}`,
   ];

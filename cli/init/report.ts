@@ -1,5 +1,7 @@
 /** What init prints: the proposal, and the commands that remain. Pure. */
 import { basename, dirname, join } from "node:path";
+import { addTargetToCommands } from "../../base/advice";
+import { ownCommand, ownProjectCommand } from "../../contract/commands";
 import { rangeText } from "../../contract/loadBalancer";
 import { DOCS } from "../../contract/manual";
 import { addressInEachCopy } from "./copies";
@@ -109,7 +111,7 @@ export function describeNextSteps(remaining: InitNextSteps): string {
   const open = kept.filter(({ host }) => !isPrepared(host));
   const commands = [
     ...(remaining.isCurrentDirectory ? [] : [`cd ${shellWord(directory)}`]),
-    ...(steps === undefined ? [] : [`${programOf(remaining)} preview`]),
+    ...(steps === undefined ? [] : [commandFor(remaining, "preview")]),
     ...firstCommands(remaining).slice(0, isAddition ? 1 : undefined),
   ];
   return [
@@ -145,7 +147,7 @@ export function describeNextSteps(remaining: InitNextSteps): string {
       ? []
       : [
           "Nothing backs up the data of your apps yet. To add daily backups:\n" +
-            indentLines([`${programOf(remaining)} claims add-backups s3:https://HOST/BUCKET`]),
+            indentLines([commandFor(remaining, "claims add-backups s3:https://HOST/BUCKET")]),
         ]),
     ...(copies?.keyFile === undefined
       ? []
@@ -165,22 +167,22 @@ export function describeNextSteps(remaining: InitNextSteps): string {
   ].join("\n\n");
 }
 
-const programOf = ({ stack }: InitNextSteps): string =>
-  `npx pulumi-microvm${stack === undefined ? "" : ` --stack=${stack}`}`;
+/** The user runs these commands in the new project, so they need no directory. */
+const commandFor = ({ stack }: InitNextSteps, words: string): string =>
+  addTargetToCommands(ownCommand(words), { stack });
 
 function firstCommands(remaining: InitNextSteps): string[] {
   const { copies, hasCluster, kubeconfig, firstVm } = remaining;
   const nodes = (file = "kubeconfig"): string => `kubectl --kubeconfig ${file} get nodes`;
   if (copies !== undefined) {
-    const copy = `npx pulumi-microvm --stack ${copies.stack} copy`;
+    const copy = addTargetToCommands(ownProjectCommand(`--stack ${copies.stack} copy`), {});
     const use = hasCluster ? [nodes(`kubeconfig-${basename(copies.stack)}-1`)] : [];
     return [`${copy} up first`, ...use, `${copy} down first`];
   }
-  const program = programOf(remaining);
-  const up = `${program} up`;
-  const write = `${program} kubeconfig ${kubeconfig ?? ""}`.trimEnd();
+  const up = commandFor(remaining, "up");
+  const write = commandFor(remaining, `kubeconfig ${kubeconfig ?? ""}`).trimEnd();
   if (hasCluster) return [up, write, nodes(kubeconfig)];
-  return [up, ...(firstVm === undefined ? [] : [`${program} ssh ${firstVm}`])];
+  return [up, ...(firstVm === undefined ? [] : [commandFor(remaining, `ssh ${firstVm}`)])];
 }
 
 const isPrepared = ({ facts, uplink }: NewHost): boolean =>

@@ -5,6 +5,7 @@ import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { z } from "zod";
 import { isProgramMissing, outputOf } from "../../base/process";
+import { pulumiProjectCommand } from "../../contract/commands";
 import { CliError, EXIT, errorText, failUsage } from "../errors";
 import { defaultPassphraseFile } from "../state/passphrase";
 import { bareStackName } from "../state/target";
@@ -45,7 +46,9 @@ export async function requireNewStack(scratch: string, project: string, stack: s
   const stacks = await stackNames(scratch, ["--all"], local).catch((error: unknown) => {
     // The creation of the stack reports it, after the files are written.
     if (isProgramMissing(error)) return [];
-    const remedy = "Check your login with `pulumi whoami --verbose`, and run init again.";
+    const remedy =
+      `Check your login with \`${pulumiProjectCommand("whoami --verbose")}\`, ` +
+      "and run init again.";
     throw new CliError(`the stacks cannot be listed: ${errorText(error)}`, EXIT.failed, remedy);
   });
   if (!stacks.some((name) => `/${name}`.endsWith(`/${project}/${bareStackName(stack)}`))) return;

@@ -1,5 +1,6 @@
 /** Hypervisors that are off: which of them a run leaves out, and what the user is told. */
 import { siteFilesByStack } from "../../base/stackFiles";
+import { ownCommand } from "../../contract/commands";
 import { unlessThrown } from "../../contract/errors";
 import { list } from "../../contract/plural";
 import { loadStackSite, findStackSiteFile } from "../../site/stack";
@@ -28,7 +29,7 @@ export function offlineHostsAdvice(hosts: readonly string[]): string {
   return (
     `To go on without ${list(hosts)}, set maintenance: true for ` +
     `${hosts.length === 1 ? "it" : "them"} in the site file.\n` +
-    `For one run only: pulumi-microvm up -- ${CONTINUE_ON_ERROR}`
+    `For one run only: ${ownCommand(`up -- ${CONTINUE_ON_ERROR}`)}`
   );
 }
 

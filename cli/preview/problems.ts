@@ -1,12 +1,13 @@
 /** Errors and warnings of a preview, and hosts that it could not read. Pure. */
 import { addTargetToCommands } from "../../base/advice";
 import { parseUrn } from "../../base/urn";
+import { withoutCommandMarks } from "../../contract/commands";
 import type { FluxNotice } from "../../contract/fluxPlan";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { HOST_CHECK_NAMES } from "../../contract/names";
 import { UNREAD_CAUSES } from "../../contract/notices";
 import type { FailureNotice } from "../../contract/notices";
-import { plain as withoutMarks } from "./events";
+import { plain as withoutColors } from "./events";
 import type { EngineDiagnostic, PulumiLog } from "./events";
 import type { PlanProblem, UnreadHost } from "./model";
 import type { RunNotices } from "./notices";
@@ -116,7 +117,10 @@ const hasStoppedApi = ({ steps }: PulumiLog): boolean =>
 /** The plan as the program logs it, and as older releases did. */
 function loggedLines(notice: FluxNotice): string[] {
   const { stack } = parseUrn(notice.urn);
-  return fluxPlanLines(notice).flatMap((line) => [addTargetToCommands(line, { stack }), line]);
+  return fluxPlanLines(notice).flatMap((line) => [
+    addTargetToCommands(line, { stack }),
+    withoutCommandMarks(line),
+  ]);
 }
 
 /** All warnings except those that repeat a problem, the plan, or an unreadable host. */
@@ -125,7 +129,7 @@ export function collectPreviewWarnings(
   problems: readonly PlanProblem[],
   { flux }: RunNotices,
 ): PlanProblem[] {
-  const ofFlux = new Set(flux.flatMap(loggedLines).map(withoutMarks));
+  const ofFlux = new Set(flux.flatMap(loggedLines).map(withoutColors));
   const repeats = (text: string): boolean =>
     text.startsWith(NOT_READ) ||
     (NO_API.test(text) && hasStoppedApi(log)) ||

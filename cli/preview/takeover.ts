@@ -4,6 +4,7 @@
  */
 import { COLLEAGUE_DOCS_LINK } from "../../base/remedies";
 import { parseUrn } from "../../base/urn";
+import { ownCommand } from "../../contract/commands";
 import type { ConfirmedLosses } from "../../contract/confirmation";
 import { shortList } from "../../contract/plural";
 import { failUsage } from "../errors";
@@ -18,7 +19,7 @@ const NAMES_SHOWN = 5;
 
 const REMEDY =
   `If a colleague has the state, log in to that backend: ${COLLEAGUE_DOCS_LINK}\n` +
-  "  If the state is lost, take the VMs over: pulumi-microvm up --take-over";
+  `  If the state is lost, take the VMs over: ${ownCommand("up --take-over")}`;
 
 /** Whether the plan has hypervisors, and the state has none. */
 export function startsWithoutState(steps: readonly EngineStep[]): boolean {

@@ -1,4 +1,5 @@
 /** Lines at the bottom of a terminal that are replaced, below text that stays. */
+import { withoutCommandMarks } from "../../contract/commands";
 import { withCliTarget } from "../advice";
 import { printable, printableLines } from "../../base/printable";
 import { wrapForTerminal } from "../wrap";
@@ -17,7 +18,7 @@ const CONTINUATION = "    ";
 /** Cuts a line to the screen. The last column stays empty, because some terminals wrap there. */
 export function fitLine(line: string, { columns }: Pick<TtyScreen, "columns">): string {
   const width = (columns || 80) - 1;
-  const characters = Array.from(printable(line));
+  const characters = Array.from(printable(withoutCommandMarks(line)));
   if (characters.length <= width) return characters.join("");
   return `${characters.slice(0, Math.max(0, width - 1)).join("")}…`;
 }
@@ -27,7 +28,7 @@ export function fitLine(line: string, { columns }: Pick<TtyScreen, "columns">): 
  * ends with its reason, which one row would hide.
  */
 function fitRows(line: string, screen: TtyScreen, count: number): string[] {
-  const text = printable(line);
+  const text = printable(withoutCommandMarks(line));
   const cut = fitLine(text, screen);
   const end = cut.lastIndexOf(" ");
   if (cut === text || count === 1 || end <= CONTINUATION.length) return [cut];

@@ -3,6 +3,7 @@ import type { ClaimStatus } from "../../clients/apps/claims";
 import type { ClaimBackup } from "../../clients/k8up/health";
 import { formatSnapshotTime } from "../../clients/k8up/history";
 import { CLAIM_BACKUPS_PAGE } from "../../contract/claimBackups";
+import { ownCommand } from "../../contract/commands";
 import { DOCS } from "../../contract/manual";
 import { shortList } from "../../contract/plural";
 import { GITEA_CLAIM } from "../../provider/operations";
@@ -12,7 +13,7 @@ const MAX_NAMES = 12;
 const UNSCHEDULED: ClaimBackup = { state: "unscheduled" };
 
 const command = (name: string, words: readonly string[]): string =>
-  ["pulumi-microvm claims", name, ...words].join(" ");
+  ownCommand(["claims", name, ...words].join(" "));
 
 const namespacesOf = (claims: readonly string[]): string[] => [
   ...new Set(claims.map((claim) => claim.replace(/\/.*/, ""))),
@@ -94,7 +95,7 @@ export function adviseOnGoneClaims(apps: AppsStatus): string[] {
   if (apps.claims.some((one) => isGiteaClaim(one) && one.data === "gone")) {
     lines.push(
       "To bring Gitea back, set gitops.seeds.gitea.node to a worker that runs. Then:",
-      "  pulumi-microvm up",
+      `  ${ownCommand("up")}`,
     );
   }
   if (saved.length > 0)

@@ -1,6 +1,7 @@
 /** The claims of a status in words. Pure. */
 import type { ClaimStatus } from "../../clients/apps/claims";
 import { describeVolumeLoss } from "../../clients/apps/localData";
+import { ownCommand } from "../../contract/commands";
 import { list, plural, shortList } from "../../contract/plural";
 import { safeLine } from "./escape";
 import type { Status } from "./status";
@@ -65,9 +66,9 @@ export function adviseOnOrphans({ orphans, apps, vms, unfinished = [] }: Status)
   }
   // The state may be older than the hosts.
   if (unfinished.length > 0) return "Keep them for now: the next up may take them over.";
-  const lines = ["Remove them for good: pulumi-microvm purge NAME..."];
+  const lines = [`Remove them for good: ${ownCommand("purge NAME...")}`];
   if (orphans.some((orphan) => !vms.some(({ name }) => name === orphanVm(orphan)))) {
-    lines.push("Erase all data of a removed VM, with its /etc: pulumi-microvm purge --erase VM");
+    lines.push(`Erase all data of a removed VM, with its /etc: ${ownCommand("purge --erase VM")}`);
   }
   return lines.join("\n");
 }

@@ -3,6 +3,7 @@
  * minute. Pure.
  */
 import { addTargetToCommands } from "../../base/advice";
+import { withoutCommandMarks } from "../../contract/commands";
 import { MAX_FLUX_CHANGES_SHOWN } from "../../contract/fluxPlanText";
 import type { PreviewModel } from "../preview/model";
 import { clusterStepsSection } from "./cluster";
@@ -100,8 +101,8 @@ function blocks(model: PreviewModel, run: RunInfo, kind: Kind, mostOfFlux: numbe
     fixed(again(run, renewal)),
   ];
   const stack = run.stackOption;
-  if (stack === undefined) return all;
-  const named = (text: string): string => addTargetToCommands(text, { stack });
+  const named = (text: string): string =>
+    stack === undefined ? withoutCommandMarks(text) : addTargetToCommands(text, { stack });
   return all.map((one) => ({
     ...one,
     head: named(one.head),

@@ -2,6 +2,7 @@
  * Values in Markdown. Every text that does not come from this program goes through this file: as
  * code, in which GitHub, Gitea and Forgejo interpret no Markdown, HTML, mention or reference. Pure.
  */
+import { charactersWithMarks } from "../../contract/commands";
 
 const MAX_VALUE = 300;
 const MAX_BLOCK = 2_000;
@@ -12,7 +13,7 @@ const INVISIBLE = /[\p{Cc}\p{Cf}\u2028\u2029]+/gu;
 /** One line without invisible characters, cut where it is too long. */
 export function safeLine(text: string, longest = MAX_VALUE): string {
   const line = text.replace(INVISIBLE, " ").trim();
-  const characters = Array.from(line);
+  const characters = charactersWithMarks(line);
   return characters.length <= longest ? line : `${characters.slice(0, longest - 1).join("")}…`;
 }
 
@@ -34,7 +35,8 @@ export function mdCell(text: string, longest = MAX_VALUE): string {
 export function markdownCodeBlock(text: string): string {
   const lines = text.split("\n").map((line) => line.replace(INVISIBLE, " ").trimEnd());
   const whole = lines.join("\n");
-  const short = whole.length <= MAX_BLOCK ? whole : `${whole.slice(0, MAX_BLOCK)}\n…`;
+  const start = charactersWithMarks(whole).slice(0, MAX_BLOCK).join("");
+  const short = start === whole ? whole : `${start}\n…`;
   const fence = "`".repeat(Math.max(3, longestRun(short) + 1));
   return `${fence}text\n${short}\n${fence}`;
 }

@@ -2,7 +2,7 @@
 import type { FluxChange, FluxLoss, FluxPlan, KustomizationPlan } from "../../contract/fluxPlan";
 import {
   FLUX_VERBS,
-  REATTACH_COMMAND,
+  reattachAdvice,
   formatFluxCounts,
   isFluxDeletion,
   truncateFluxChanges,
@@ -22,7 +22,7 @@ export const allFluxChanges = (plan: FluxPlan | undefined): FluxChange[] =>
 /** The items of the overview with every loss, and with every claim whose volume is released. */
 export function fluxDataLossItems(plan: FluxPlan | undefined): string {
   const { losses = [], released = [], advice = "" } = plan ?? {};
-  const wayBack = `Their data stays. To use it again, run ${code(REATTACH_COMMAND)}`;
+  const wayBack = `Their data stays. To use it again, run ${code(reattachAdvice())}`;
   return [
     dataItem("Data that Flux deletes", losses, code(advice)),
     dataItem("Claims whose volumes are released", released, wayBack),

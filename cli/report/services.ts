@@ -2,6 +2,7 @@
 import { CILIUM_LB_CLASSES, L2_CLASS, l2PoliciesForService } from "../../clients/kube/servicePools";
 import type { LoadBalancerService } from "../../clients/kube/services";
 import { hasIpInSpans } from "../../contract/addressSpans";
+import { ownCommand } from "../../contract/commands";
 import { rangeText } from "../../contract/loadBalancer";
 import { list } from "../../contract/plural";
 import type { ServiceObservations } from "../../provider/operations";
@@ -25,7 +26,7 @@ type Cause = Pick<ServiceStatus, "reason" | "remedy">;
 type Cluster = ServiceObservations & { range: readonly string[] };
 
 const RANGE = "cluster.loadBalancer.range";
-const VALIDATE = "Run pulumi-microvm validate, which names what the tree lacks. Then run up.";
+const VALIDATE = `Run ${ownCommand("validate")}, which names what the tree lacks. Then run up.`;
 const NO_CAUSE: Cause = { reason: "", remedy: "" };
 
 /** The state of each Service, with the cause and a remedy if it cannot be reached. */

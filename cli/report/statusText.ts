@@ -1,6 +1,7 @@
 /** The status of a stack on a terminal. Pure. */
 import { describeUnreadyWorkload } from "../../clients/apps/unready";
 import { siteKeyForProperty } from "../../contract/changes/siteWords";
+import { ownCommand } from "../../contract/commands";
 import { list, plural, shortList } from "../../contract/plural";
 import { formatSize, formatRoundedSize } from "../../contract/sizes";
 import type { AppsStatus, RetentionStatus } from "../../provider/operations";
@@ -128,7 +129,7 @@ function verdictText(status: Status, terminal: Terminal): string {
   const host = status.vms.find(({ name }) => name === drained?.name)?.hypervisor;
   if (host !== undefined) {
     const what = drained?.state === "drained" ? "is drained" : "has an unfinished drain";
-    lines.push(`${host} ${what}. To let pods return, run: pulumi-microvm undrain ${host}`);
+    lines.push(`${host} ${what}. To let pods return, run: ${ownCommand(`undrain ${host}`)}`);
   }
   if (lines.length > 0) return lines.map(warn).join("\n");
   return terminal.paint("green", "Everything is as recorded.");

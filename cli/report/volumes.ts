@@ -1,4 +1,5 @@
 /** The volumes of claims in a status and a preview. Pure. */
+import { ownCommand } from "../../contract/commands";
 import { plural, shortList } from "../../contract/plural";
 import type { ReleasedVolume, RetentionStatus } from "../../provider/operations";
 import { safeLine } from "./escape";
@@ -33,8 +34,8 @@ export const unretainedText = (claims: readonly string[]): string =>
 export function pvRetentionText({ released, uncovered, unbound, unread }: RetentionStatus): string {
   const lines = unread === undefined ? [] : [`The volumes were not read: ${safeLine(unread)}`];
   if (released.length > 0) {
-    lines.push("Give one back to its claim: pulumi-microvm reattach NAMESPACE/CLAIM");
-    lines.push("Erase one for good: pulumi-microvm purge VOLUME");
+    lines.push(`Give one back to its claim: ${ownCommand("reattach NAMESPACE/CLAIM")}`);
+    lines.push(`Erase one for good: ${ownCommand("purge VOLUME")}`);
   }
   if (uncovered.length > 0) lines.push(unretainedText(uncovered));
   if (unbound.length > 0) {

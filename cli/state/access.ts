@@ -1,6 +1,7 @@
 /** Remedies for a state that Pulumi cannot find or decrypt, as in a colleague's new clone. */
 import { homedir } from "node:os";
 import { COLLEAGUE_DOCS_LINK, LOST_STATE_DOCS_LINK } from "../../base/remedies";
+import { pulumiProjectCommand } from "../../contract/commands";
 import { defaultPassphraseFile } from "./passphrase";
 
 /** Without a login, Pulumi assumes Pulumi Cloud. */
@@ -16,7 +17,7 @@ export function stateAccessRemedy(stderr: string): string | undefined {
   if (stderr.includes("no stack named")) {
     return (
       `${LOG_IN}\n` +
-      "  To list the stacks of the present backend: pulumi stack ls\n" +
+      `  To list the stacks of the present backend: ${pulumiProjectCommand("stack ls")}\n` +
       `  If the state is lost: ${LOST_STATE_DOCS_LINK}`
     );
   }

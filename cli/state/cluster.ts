@@ -1,4 +1,5 @@
 /** The cluster of a stack, for commands that do something to it. */
+import { ownCommand } from "../../contract/commands";
 import type { Context, StackHosts } from "../../provider/operations";
 import { CliError, EXIT } from "../errors";
 import type { Terminal } from "../terminal";
@@ -65,6 +66,6 @@ export function noClusterError(): CliError {
   return new CliError(
     "the stack has no cluster",
     EXIT.failed,
-    "Set `cluster` and the roles of its members in the site, and run: pulumi-microvm up",
+    `Set \`cluster\` and the roles of its members in the site, and run: ${ownCommand("up")}`,
   );
 }

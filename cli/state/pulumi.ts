@@ -1,9 +1,11 @@
 /** Runs Pulumi's commands for the state and the configuration of a stack. */
 import { readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { parse } from "yaml";
 import { z } from "zod";
-import { addTargetToCommands } from "../../base/advice";
+import { fillTargetMarks } from "../../base/advice";
+import { ADVICE_FILE_ENV } from "../../base/adviceFile";
 import {
   makePrivateDirectory,
   removePrivateDirectory,
@@ -12,7 +14,8 @@ import {
 import { runProgram, startProgram } from "../../base/process";
 import { findProjectFile } from "../../base/project";
 import type { Finished, ProgramOptions, StartedProgram } from "../../base/process";
-import { adviceTargetFor } from "../advice";
+import { ownCommand } from "../../contract/commands";
+import { adviceTargetFor, followAdviceFile } from "../advice";
 import { CliError, EXIT, errorText } from "../errors";
 import { PULUMI_NOT_LOGGED_IN, stateAccessRemedy } from "./access";
 import type { StackFlags } from "./target";
@@ -59,16 +62,18 @@ export const runPulumiCommand = (
 export function startPulumi(args: readonly string[], options: ProgramOptions): StartedProgram {
   sweepPrivateDirectories();
   const TMPDIR = makePrivateDirectory(tmpdir());
-  const env = { ...(options.env ?? process.env), TMPDIR };
+  const adviceFile = join(TMPDIR, "advice");
+  const env = { ...(options.env ?? process.env), TMPDIR, [ADVICE_FILE_ENV]: adviceFile };
   const { child, finished } = startProgram("pulumi", args, { ...options, env });
-  return { child, finished: finished.finally(() => removePrivateDirectory(TMPDIR)) };
+  const followed = finished.finally(followAdviceFile(adviceFile));
+  return { child, finished: followed.finally(() => removePrivateDirectory(TMPDIR)) };
 }
 
 export const stackOption = (stack: string): string[] => [`--stack=${stack}`];
 
 /** A command of ours for the same stack, as a user types it. */
 export const cliCommandForStack = (flags: StackFlags, words: string): string =>
-  addTargetToCommands(`pulumi-microvm ${words}`, adviceTargetFor(flags));
+  fillTargetMarks(ownCommand(words), adviceTargetFor(flags));
 
 /**
  * Returns a check that throws if the state has changed since this call. A plan takes no lock, so
@@ -85,7 +90,7 @@ export async function watchState(
     throw new CliError(
       "another run has changed the stack since the preview began; nothing was changed",
       EXIT.notReviewed,
-      `Run \`pulumi-microvm ${command}\` again.`,
+      `Run \`${ownCommand(command)}\` again.`,
     );
   };
 }

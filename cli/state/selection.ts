@@ -1,6 +1,7 @@
 /** The only place that asks Pulumi which stack is selected. */
 import { z } from "zod";
 import { siteFilesByStack, stacksWithSettings } from "../../base/stackFiles";
+import { pulumiProjectCommand } from "../../contract/commands";
 import { unlessThrown } from "../../contract/errors";
 import { list } from "../../contract/plural";
 import { findStackSiteFile } from "../../site/stack";
@@ -81,6 +82,6 @@ function onlyStack(directory: string, ofBackend: readonly string[]): string {
   throw new CliError(
     `no stack is selected, and the project has ${list(stacks) || "none"}`,
     EXIT.failed,
-    "Pass --stack NAME, or run: pulumi stack select NAME",
+    `Pass --stack NAME, or run: ${pulumiProjectCommand("stack select NAME")}`,
   );
 }

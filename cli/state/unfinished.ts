@@ -1,5 +1,6 @@
 /** What a stack still lacks by its last run and by its site file. The hosts cannot tell that. */
 import { NoSiteFile } from "../../base/project";
+import { ownCommand } from "../../contract/commands";
 import { legacySiteFileDigest, siteFileDigest } from "../../site/load";
 import { errorText } from "../errors";
 import type { Status } from "../report/status";
@@ -31,13 +32,13 @@ async function ofLastRun(flags: StackFlags, state: StackState): Promise<string[]
   if (last === undefined || last.result === "succeeded") return [];
   if (last.result !== "failed") return [NOT_ENDED];
   const time = last.startTime.replace(/T(\d\d:\d\d).*/, " $1 UTC");
-  const remedy = `Correct its cause, and continue with: pulumi-microvm ${last.command}`;
+  const remedy = `Correct its cause, and continue with: ${ownCommand(last.command)}`;
   return [`The last ${last.command} failed. It began at ${time}.\n${remedy}`];
 }
 
 const NOT_ENDED =
   "The last run has not ended: it still runs, or it was killed.\n" +
-  "If it was killed, continue with: pulumi-microvm up";
+  `If it was killed, continue with: ${ownCommand("up")}`;
 
 async function ofSiteFile(
   terminal: Terminal,
@@ -56,7 +57,7 @@ async function ofSiteFile(
   const parts = describeUnappliedEdits(model, digests, state, vms);
   if (parts.length === 0) return [];
   return [
-    ["The stack differs from its site file.", ...parts, "See the plan: pulumi-microvm up"].join(
+    ["The stack differs from its site file.", ...parts, `See the plan: ${ownCommand("up")}`].join(
       "\n",
     ),
   ];

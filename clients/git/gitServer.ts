@@ -4,6 +4,7 @@
  */
 import { Agent, request as httpRequest } from "node:http";
 import { z } from "zod";
+import { pulumiCommand } from "../../contract/commands";
 import type { Webhook } from "../../contract/resources/gitSeed";
 import { setAgentConnector, sendHttpRequest } from "../kube/connection";
 import type { HttpAnswer } from "../kube/connection";
@@ -227,7 +228,8 @@ export function wrongGitPasswordError(title: string, user: string): ProviderErro
   return new ProviderError(
     "authentication",
     `${title}: the Git server rejects the password of ${user}`,
-    "Set the password that the server has: pulumi config set --secret giteaPassword. Or restart " +
+    "Set the password that the server has: " +
+      `${pulumiCommand("config set", "--secret giteaPassword")}. Or restart ` +
       "the pod of the server: it takes the password of its Secret.",
   );
 }

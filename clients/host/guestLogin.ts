@@ -1,5 +1,6 @@
 /** Logs in to a guest through its hypervisor, with the key that the hypervisor's probe reports. */
 import type { Duplex } from "node:stream";
+import { ownCommand } from "../../contract/commands";
 import type { SshHop } from "../../contract/resources/config";
 import { ProviderError, hasReason, isUnanswered } from "../../base/errors";
 import type { ErrorReason } from "../../base/errors";
@@ -77,7 +78,7 @@ export class GuestLogin {
       "unreachable",
       `${where(this.guest)}: its VM does not run on ${this.via.name}`,
       "up starts it, unless the site has running: false for it. To see why it stopped: " +
-        `pulumi-microvm logs ${this.guest.name}`,
+        ownCommand(`logs ${this.guest.name}`),
     );
   }
 
@@ -161,7 +162,7 @@ export async function readGuestFacts(
     throw new ProviderError(
       "guest",
       `${where(guest)} runs, but its SSH server did not answer in ${took} s: ${error.what}`,
-      error.remedy ?? `Check what the guest prints: pulumi-microvm logs ${guest.name}`,
+      error.remedy ?? `Check what the guest prints: ${ownCommand(`logs ${guest.name}`)}`,
     );
   }
 }
@@ -171,7 +172,7 @@ function where({ name, address }: GuestAddress): string {
 }
 
 function adviceOf(hypervisor: string, name: string): LoginRemedies {
-  const logs = `Check what the guest prints: pulumi-microvm logs ${name}`;
+  const logs = `Check what the guest prints: ${ownCommand(`logs ${name}`)}`;
   const silent = `The guest is still booting, hangs, or does not have this address. ${logs}`;
   const noServer = `The guest is still booting, or its sshd has failed. ${logs}`;
   return {
@@ -181,7 +182,8 @@ function adviceOf(hypervisor: string, name: string): LoginRemedies {
       `If the guest's key was replaced, restart microvm@${name}.`,
     refused:
       "Add a key that the guest knows to the SSH agent or to ssh.identityFiles. If that " +
-      "key is lost, put your new key into ssh.operatorKeys, and run: pulumi-microvm authorize-keys",
+      "key is lost, put your new key into ssh.operatorKeys, and run: " +
+      ownCommand("authorize-keys"),
     network: { name: logs, refused: noServer, route: silent, timeout: silent },
     notSsh: noServer,
     broken: logs,

@@ -6,6 +6,7 @@ import { PollAgain, poll, within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { printable } from "../../base/printable";
 import { SLOW_ANSWER_MS, NoAnswerCache } from "../../base/silences";
+import { ownCommand } from "../../contract/commands";
 import { API_CONNECT_SECONDS } from "./connection";
 import type { HttpAnswer, ApiConnection, KubeApiRequest } from "./connection";
 import { API_PORT } from "../../contract/names";
@@ -107,7 +108,7 @@ export class KubeApiFailover {
     throw new ProviderError(
       "unreachable",
       `the API does not reach the pod ${pod.namespace}/${pod.pod}: ${causes.join("; ")}`,
-      "Check the node of that pod, and its hypervisor: pulumi-microvm status",
+      `Check the node of that pod, and its hypervisor: ${ownCommand("status")}`,
       `cluster ${this.cluster}`,
     );
   }

@@ -1,7 +1,7 @@
 /** Errors of the Kubernetes API. */
 import { z } from "zod";
-import { fillSshMachineName } from "../../base/advice";
 import { ProviderError } from "../../base/errors";
+import { ownCommand } from "../../contract/commands";
 import { fromJson } from "../../contract/json";
 import { DOCS } from "../../contract/manual";
 import { connectionRemedy } from "./noAnswer";
@@ -87,20 +87,20 @@ export function noControllerError(
       "unreachable",
       `${what}: each is on a hypervisor that is in maintenance or forgotten`,
       "Until one is back, only VMs without a role can change: " +
-        "pulumi-microvm up -- --continue-on-error",
+        ownCommand("up -- --continue-on-error"),
       `cluster ${cluster}`,
     );
   }
+  const controllers = causes.map((cause) => /^[\w.-]+(?=:| \()/.exec(cause)?.[0] ?? "NAME");
+  const [first = "NAME"] = controllers;
   const remedy =
-    connectionRemedy(errors) ??
+    connectionRemedy(errors, controllers) ??
     "If k0s is stopped on the controllers, up starts it, like systemctl start k0s. Otherwise, " +
-      "check its log: pulumi-microvm ssh NAME journalctl -u k0s";
-  const cause = causes[errors.findIndex((one) => connectionRemedy([one]) === remedy)] ?? causes[0];
-  const controller = /^[\w.-]+(?=:| \()/.exec(cause ?? "")?.[0];
+      `check its log: ${ownCommand(`ssh ${first} journalctl -u k0s`)}`;
   return new ProviderError(
     "unreachable",
     `${what}: ${causes.join("; ")}`,
-    controller === undefined ? remedy : fillSshMachineName(remedy, controller),
+    remedy,
     `cluster ${cluster}`,
   );
 }

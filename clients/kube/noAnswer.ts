@@ -1,5 +1,6 @@
 /** The remedy when no controller answers. It depends on why they do not. Pure. */
 import { ProviderError, isLoginRejected, errorText } from "../../base/errors";
+import { ownCommand } from "../../contract/commands";
 import { nodeErrorCode } from "../../contract/errors";
 
 export function errorWithoutRemedy(error: unknown): string {
@@ -7,12 +8,18 @@ export function errorWithoutRemedy(error: unknown): string {
 }
 
 const CLOCKS = "Compare the clocks of this machine and of the controllers.";
-const RESTART =
-  "If they are right, restart k0s on one controller after the other, which renews it: " +
-  "pulumi-microvm ssh NAME systemctl restart k0s";
-const TLS_REMEDIES: readonly [code: RegExp, remedy: string][] = [
-  [/^CERT_HAS_EXPIRED$/, `The certificate of the API has expired. ${CLOCKS} ${RESTART}`],
-  [/^CERT_NOT_YET_VALID$/, `The certificate of the API is not valid yet. ${CLOCKS} ${RESTART}`],
+const RESTART = "If they are right, restart k0s on one controller after the other, which renews it";
+
+/** `restart`: the command that restarts k0s on the controller. */
+const tlsRemedies = (restart: string): [code: RegExp, remedy: string][] => [
+  [
+    /^CERT_HAS_EXPIRED$/,
+    `The certificate of the API has expired. ${CLOCKS} ${RESTART}: ${restart}`,
+  ],
+  [
+    /^CERT_NOT_YET_VALID$/,
+    `The certificate of the API is not valid yet. ${CLOCKS} ${RESTART}: ${restart}`,
+  ],
   [
     /ALERT_(CERTIFICATE_EXPIRED|BAD_CERTIFICATE)$/,
     `The API rejects the provider's certificate. ${CLOCKS} Then run up, which renews it.`,
@@ -20,7 +27,7 @@ const TLS_REMEDIES: readonly [code: RegExp, remedy: string][] = [
   [
     /^ERR_TLS_CERT_ALTNAME_INVALID$/,
     "The certificate of the API is for other addresses. Restart k0s on that controller, which " +
-      "renews it: pulumi-microvm ssh NAME systemctl restart k0s",
+      `renews it: ${restart}`,
   ],
   [
     /^(UNABLE_TO_(VERIFY|GET_ISSUER)|CERT_SIGNATURE_FAILURE|\w*SELF_SIGNED_CERT)/,
@@ -29,17 +36,23 @@ const TLS_REMEDIES: readonly [code: RegExp, remedy: string][] = [
   ],
 ];
 
-function remedyOf(error: unknown): string | undefined {
+function remedyOf(error: unknown, controller = "NAME"): string | undefined {
   if (error instanceof ProviderError) return error.remedy;
   const code = String(nodeErrorCode(error));
-  return TLS_REMEDIES.find(([codes]) => codes.test(code))?.[1];
+  const restart = ownCommand(`ssh ${controller} systemctl restart k0s`);
+  return tlsRemedies(restart).find(([codes]) => codes.test(code))?.[1];
 }
 
 /**
  * The remedy of a failed connection. Undefined if only k0s itself can be the cause. A refused login
- * comes first: that controller may be healthy.
+ * comes first: that controller may be healthy. `controllers`: the name for each error.
  */
-export function connectionRemedy(errors: readonly unknown[]): string | undefined {
+export function connectionRemedy(
+  errors: readonly unknown[],
+  controllers: readonly string[],
+): string | undefined {
   const ordered = [...errors.filter(isLoginRejected), ...errors];
-  return ordered.map(remedyOf).find((remedy) => remedy !== undefined);
+  return ordered
+    .map((error) => remedyOf(error, controllers[errors.indexOf(error)]))
+    .find((remedy) => remedy !== undefined);
 }

@@ -3,7 +3,6 @@ import { isUtf8 } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { finished } from "node:stream";
 import type { Readable, Writable } from "node:stream";
-import { fillSshMachineName } from "../../base/advice";
 import { ProviderError, parseErrorReason, errorText } from "../../base/errors";
 import { printable } from "../../base/printable";
 import { BYTES_PER_MIB } from "../../contract/sizes";
@@ -15,6 +14,7 @@ import { SCRIPT_LOADER, encodeScriptStdin } from "./script";
 import type { Parameters } from "./script";
 import { loginShellError } from "./shellErrors";
 import type { Wait } from "../../base/wait";
+import { fillScriptCommands } from "./scriptAdvice";
 
 /** The probe of a host with hundreds of VMs prints a few hundred KiB. */
 const MAX_OUTPUT_BYTES = 4 * 1024 * 1024;
@@ -249,7 +249,7 @@ const FAILURE = /^\S+ fail (\S+)\t([^\t]*)(?:\t([^\t]*))?$/;
 
 function failed(name: string, cause: string, what: string, remedy = ""): ProviderError {
   const text = `${name}: ${printable(what)}`;
-  const advice = remedy === "" ? undefined : fillSshMachineName(printable(remedy), name);
+  const advice = remedy === "" ? undefined : fillScriptCommands(printable(remedy), name);
   return new ProviderError(parseErrorReason(cause), text, advice);
 }
 

@@ -2,6 +2,7 @@
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { sha256 } from "../../base/hash";
+import { pulumiCommand } from "../../contract/commands";
 import { InputError, errorText } from "../../contract/errors";
 import { FLUX_NAMESPACE } from "../../contract/gitops";
 import type { GitOpsModel } from "../../site/gitops/model";
@@ -28,8 +29,8 @@ export type SiteMachines = Pick<SiteModel, "vms" | "hypervisors" | "cluster" | "
 export const isTakeover = ({ vms, cluster }: SiteMachines): boolean =>
   cluster?.caFingerprint !== undefined || vms.some(isImportedMember);
 
-export const SET = "pulumi config set --secret";
-export const NO_PASSWORD = `gitops.seeds.gitea needs a password: ${SET} giteaPassword`;
+export const SET_GITEA_PASSWORD = pulumiCommand("config set", "--secret giteaPassword");
+export const NO_PASSWORD = `gitops.seeds.gitea needs a password: ${SET_GITEA_PASSWORD}`;
 
 /** Whether the stack must have `giteaPassword`. A bootstrap may have it in a Secret instead. */
 export const needsGiteaPassword = ({ seeds, flux }: GitOpsModel): boolean =>

@@ -4,6 +4,7 @@ import { ApiFailure } from "../../clients/kube/failure";
 import type { KubeRequestSender } from "../../clients/kube/objectClient";
 import { ASK_CLUSTER_TOKEN, KEEP_FIELDS, kubeResponseSchema } from "../../contract/askCluster";
 import type { KeepFieldsRequest } from "../../contract/askCluster";
+import { importMarkedText } from "../../contract/commands";
 import { textAt } from "../../gitops/tree/json";
 import { askEngine, unwrapPulumiSecrets, asPulumiSecret } from "../sdk/lastState";
 import * as pulumi from "../sdk/pulumi";
@@ -37,7 +38,7 @@ async function call(
   const text = textAt(result, "answer");
   if (text === "") throw new Error("the configuration of the provider is not known yet");
   const said = kubeResponseSchema.parse(JSON.parse(text));
-  if ("silence" in said) throw new Error(said.silence);
+  if ("silence" in said) throw new Error(importMarkedText(said.silence));
   if ("code" in said) throw new ApiFailure(said.code, said.reason, said.message);
   return said;
 }

@@ -4,6 +4,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { printableLines } from "../../base/printable";
+import { ownCommand } from "../../contract/commands";
 import { errorText } from "../../contract/errors";
 import type { FluxPlan } from "../../contract/fluxPlan";
 import { fluxDataLossLines, fluxPlanLines } from "../../contract/fluxPlanText";
@@ -108,7 +109,7 @@ function unknownAfter(error: unknown, isPushed: boolean): FluxForecast {
   }
   const refusal =
     `Nothing is pushed, because it is unknown what Flux would delete: ${cause}\n` +
-    "Check the cluster with pulumi-microvm status, and run up when its API answers.";
+    `Check the cluster with ${ownCommand("status")}, and run up when its API answers.`;
   return { plan, warnings: [], refusal };
 }
 

@@ -5,6 +5,7 @@
 import { join } from "node:path";
 import { sha256 } from "../../base/hash";
 import { relativeToProject } from "../../base/project";
+import { pulumiCommand } from "../../contract/commands";
 import type { AddOnName } from "../../contract/gitops";
 import * as pulumi from "../sdk/pulumi";
 import { ClusterApi, FluxWatch, GitSeed } from "./resources";
@@ -298,7 +299,8 @@ export class GitOpsComponent extends pulumi.ComponentResource {
     const user = this.#args.bootstrap?.administrator?.user ?? GITEA_USER;
     if (password !== undefined) return { user, password };
     throw new pulumi.RunError(
-      "gitops.seeds.gitea needs a password: pulumi config set --secret giteaPassword",
+      "gitops.seeds.gitea needs a password: " +
+        pulumiCommand("config set", "--secret giteaPassword"),
     );
   }
 }

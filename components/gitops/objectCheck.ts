@@ -14,6 +14,7 @@ import type { ObjectToApply } from "../../clients/kube/apply";
 import { isHttpUnprocessable, redactRejectedValues } from "../../clients/kube/failure";
 import { manualFields, ownsUnwantedFields } from "../../clients/kube/managedFields";
 import { KubeRestClient } from "../../clients/kube/objectClient";
+import { ownCommand } from "../../contract/commands";
 import { errorText } from "../../contract/errors";
 import { OWN_FIELD_MANAGER } from "../../contract/names";
 import { isJsonMap, helmMerge, sortedJson } from "../../gitops/tree/json";
@@ -77,7 +78,7 @@ export class KubeApplyCheck {
       throw errorWithoutStack(
         `${this.title} was not updated, because entries that others have added could be lost: ` +
           `${firstLineOf(error)}\n` +
-          "Check the cluster with pulumi-microvm status, and run up when its API answers.",
+          `Check the cluster with ${ownCommand("status")}, and run up when its API answers.`,
       );
     });
     return true;

@@ -1,4 +1,5 @@
 /** Registers objects with the plugin `kubernetes`, each between the steps of objectCheck.ts. */
+import { ownCommand } from "../../contract/commands";
 import { isJsonMap, mapAt } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
 import { isSame, kubeKey } from "../../gitops/tree/objects";
@@ -103,7 +104,7 @@ export class KubeObjectRegistrar {
     if (found.status === "unknown") {
       throw errorWithoutStack(
         `It is unknown whether ${check.title} was applied: ${found.cause}\n` +
-          "Check the cluster with pulumi-microvm status, and run up when its API answers.",
+          `Check the cluster with ${ownCommand("status")}, and run up when its API answers.`,
       );
     }
     const options = { provider: this.provider, ...(this.site && { parent: this.site }) };

@@ -9,6 +9,7 @@
  * The files of `gitops.flux.bootstrap` can take the place of each.
  */
 import { z } from "zod";
+import { pulumiCommand } from "../../contract/commands";
 import * as pulumi from "../sdk/pulumi";
 import type { GitOpsModel } from "../../site/gitops/model";
 import type { GiteaAdminLogin } from "../../gitops/bootstrap/gitServer";
@@ -16,7 +17,13 @@ import type { ClusterSecrets, PushedGitOpsTree, SiteGitOps } from "./gitOps";
 import { fluxForecaster } from "./forecast";
 import { withLiveGiteaWorker } from "./giteaWorker";
 import { refuseUnlessFluxRuns } from "./installed";
-import { NO_PASSWORD, SET, digestOfBuild, needsGiteaPassword, readFluxSubmodules } from "./checks";
+import {
+  NO_PASSWORD,
+  SET_GITEA_PASSWORD,
+  digestOfBuild,
+  needsGiteaPassword,
+  readFluxSubmodules,
+} from "./checks";
 import type { SiteMachines } from "./checks";
 import { exampleAgeKeyWarnings } from "./exampleKey";
 import { readGitOpsInProgram, readCheckoutToPush, refusePush } from "./reader";
@@ -77,7 +84,8 @@ async function withPasswordOf(
   const { password, file } = administrator;
   if (secrets.giteaPassword !== undefined && (await valueOf(secrets.giteaPassword)) !== password) {
     throw new pulumi.RunError(
-      `giteaPassword differs from the password in ${file}: pulumi config rm giteaPassword`,
+      `giteaPassword differs from the password in ${file}: ` +
+        pulumiCommand("config rm", "giteaPassword"),
     );
   }
   if (Buffer.byteLength(password) < MIN_PASSWORD_BYTES) {
@@ -94,7 +102,7 @@ async function requirePassword({ giteaPassword }: ClusterSecrets): Promise<void>
   if (Buffer.byteLength(await valueOf(giteaPassword)) >= MIN_PASSWORD_BYTES) return;
   throw new pulumi.RunError(
     `giteaPassword has fewer than ${MIN_PASSWORD_BYTES} characters, so Gitea would not start ` +
-      `again: ${SET} giteaPassword`,
+      `again: ${SET_GITEA_PASSWORD}`,
   );
 }
 

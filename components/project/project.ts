@@ -1,6 +1,7 @@
 /** The user's Pulumi project: its directory, and the site file of the stack. */
 import { realpathSync } from "node:fs";
 import { isAbsolute } from "node:path";
+import { ownProjectCommand } from "../../contract/commands";
 import * as pulumi from "../sdk/pulumi";
 import { NoSiteFile, nearestProject, shownPath } from "../../base/project";
 import { unlessThrown } from "../../contract/errors";
@@ -72,7 +73,8 @@ export function loadSite(file?: string): SiteModel {
   const stack = pulumi.getStack();
   const what = `only the copies of this site can be deployed, such as ${stack}-1, and not ${stack}`;
   const remedy =
-    `run: pulumi-microvm copy up HOLDER --stack ${stack}. If ${stack} is a lasting stack, ` +
+    `run: ${ownProjectCommand(`copy up HOLDER --stack ${stack}`)}. ` +
+    `If ${stack} is a lasting stack, ` +
     "move copies to a site file with another name and other addresses";
   throw siteIssuesError(model, [{ path: ["copies"], code: "inconsistent", what, remedy }]);
 }

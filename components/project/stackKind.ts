@@ -1,5 +1,6 @@
 /** A stack stays what it was deployed as, because `destroy` erases a copy. */
 import { z } from "zod";
+import { pulumiCommand } from "../../contract/commands";
 import type { SiteModel } from "../../site/model";
 import * as pulumi from "../sdk/pulumi";
 import { siteIssuesError } from "./project";
@@ -25,6 +26,6 @@ export function requireSameStackKind(model: SiteModel, resources: readonly unkno
   const remedy =
     other.copyOf === undefined
       ? `restore its own site file, such as stacks/${stack}.yaml`
-      : `restore its site, or erase it first: pulumi destroy --stack ${stack}`;
+      : `restore its site, or erase it first: ${pulumiCommand("destroy", "", stack)}`;
   throw siteIssuesError(model, [{ path: ["copies"], code: "inconsistent", what, remedy }]);
 }

@@ -2,16 +2,17 @@
 import { RunError as SdkRunError } from "@pulumi/pulumi/errors";
 import * as sdkLog from "@pulumi/pulumi/log";
 import { getStack } from "@pulumi/pulumi/metadata";
-import { addTargetToCommands } from "../../base/advice";
+import { adviseThroughEngine } from "../../base/adviceFile";
 import { toEngineText } from "../../base/printable";
 import { parseCopyStackName } from "../../contract/copies";
 
-function shown(message: string): string {
+/** The message as the engine and the user's program get it: plain, and with the stack. */
+export function finishProgramMessage(message: string): string {
   const stack = getStack() || undefined;
   // `copy up` sets this variable, and gives the copy the configuration of its site's stack.
   const isCopy = process.env["PULUMI_MICROVM_COPY_HOLDER"] !== undefined;
   const configStack = isCopy ? parseCopyStackName(stack ?? "")?.of : undefined;
-  return toEngineText(addTargetToCommands(message, { stack, configStack }));
+  return toEngineText(adviseThroughEngine(message, { stack, configStack }));
 }
 
 type Send = typeof sdkLog.info;
@@ -19,13 +20,13 @@ type Send = typeof sdkLog.info;
 const sender =
   (severity: "debug" | "info" | "warn"): Send =>
   (message, ...more) =>
-    sdkLog[severity](shown(message), ...more);
+    sdkLog[severity](finishProgramMessage(message), ...more);
 
 export const log = { debug: sender("debug"), info: sender("info"), warn: sender("warn") };
 
 /** Ends the program with only this message, without a stack. */
 export class RunError extends SdkRunError {
   constructor(message: string) {
-    super(shown(message));
+    super(finishProgramMessage(message));
   }
 }

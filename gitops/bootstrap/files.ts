@@ -1,6 +1,7 @@
 /** Reads the objects of `gitops.flux.bootstrap`, as `sops --decrypt` and `kubectl apply` would. */
 import { statSync } from "node:fs";
 import { join, relative } from "node:path";
+import { pulumiCommand } from "../../contract/commands";
 import { InputError, errorText } from "../../contract/errors";
 import { shownPath } from "../../base/project";
 import { findKustomization, listManifestPaths, readLimited, decodeUtfText } from "../tree/artifact";
@@ -87,7 +88,8 @@ async function decrypted({ programs, ageKey, guessed }: Reader, object: JsonMap)
       guessed.add(name);
       return withSecretPlaceholders(object);
     }
-    const remedy = "give sops a key for it, or run pulumi config set --secret ageKey";
+    const remedy =
+      "give sops a key for it, " + `or run ${pulumiCommand("config set", "--secret ageKey")}`;
     throw new Error(`${errorText(error)}; ${remedy}`, { cause: error });
   }
 }

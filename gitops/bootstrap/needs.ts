@@ -2,6 +2,7 @@
  * Warns where a tree expects another start of Flux than the site gives it: another Git server,
  * other keys, other settings. Someone may have provided for that by hand, so nothing is refused.
  */
+import { pulumiCommand } from "../../contract/commands";
 import { IP_POOL_SETTING } from "../../contract/loadBalancer";
 import { DOCS } from "../../contract/manual";
 import { capList } from "../../contract/plural";
@@ -126,7 +127,7 @@ async function missingKeys(
     const key = { ...ours, namespace: one.namespace, name: textAt(object, ...KEY) };
     if (key.name === "" || made.includes(namespacedKey(key))) return [];
     const [why, remedy] = isSame(key, ours)
-      ? ["the stack has no ageKey", "run pulumi config set --secret ageKey"]
+      ? ["the stack has no ageKey", `run ${pulumiCommand("config set", "--secret ageKey")}`]
       : [`ageKey becomes only ${namespacedKey(ours)}`, "add the Secret to gitops.flux.bootstrap"];
     const what = `Flux can apply it only if somebody makes the Secret ${key.name}: ${why}`;
     return [{ object: one, path: KEY, what, remedy: `${remedy}, or remove spec.decryption` }];

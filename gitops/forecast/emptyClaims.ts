@@ -4,7 +4,7 @@
  * An example: a commit removes an app with its claim `shop/data`, and a later one brings the app
  * back. Kubernetes gives the new claim a new volume, so the app seems to have lost its data.
  */
-import { REATTACH_COMMAND } from "../../contract/fluxPlanText";
+import { reattachAdvice } from "../../contract/fluxPlanText";
 import { list } from "../../contract/plural";
 import { textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
@@ -77,6 +77,6 @@ function warningText({ ref }: ChangeCandidate, claim: Ref, volumes: readonly str
   return (
     `${shown(claim)} ${starts} empty. The data of an earlier claim of this name is in the ` +
     `released ${isOnly ? "volume" : "volumes"} ${list(volumes)}\n` +
-    `  To use it, first run: ${REATTACH_COMMAND.replace("NAMESPACE/CLAIM", name)}`
+    `  To use it, first run: ${reattachAdvice(name)}`
   );
 }

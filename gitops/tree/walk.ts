@@ -3,6 +3,7 @@
  * Kustomization, and of the Kustomizations that it applies. kustomize starts for each of them as
  * soon as its source is known. The results are taken in a fixed order, once variables are known.
  */
+import { pulumiCommand } from "../../contract/commands";
 import { errorText } from "../../contract/errors";
 import type { SourceFiles } from "./artifact";
 import { applyFluxPostBuild } from "./build";
@@ -240,7 +241,7 @@ function neverReady(
   const names = required.map(({ what }) => what);
   const lack = isPartial ? "may be in a part that was not read" : "the tree does not have";
   const why = `its substituteFrom names ${names.join(", ")}, which ${lack}`;
-  const remedy = "; run pulumi config set --secret --path clusterSecrets.NAME";
+  const remedy = `; run ${pulumiCommand("config set", "--secret --path clusterSecrets.NAME")}`;
   return { kustomization, why: names.includes(OF_STACK) ? `${why}${remedy}` : why, isFault: true };
 }
 

@@ -5,6 +5,7 @@
 import type { Writable } from "node:stream";
 import { ProviderError, errorText } from "../../base/errors";
 import type { Call } from "../../clients/host/operation";
+import { ownCommand } from "../../contract/commands";
 import { copyOlderBackups, copyNew } from "./copies";
 import { compareByName, collectBackups, listOn } from "./hosts";
 import type { BackupHosts, BackupOnHost } from "./hosts";
@@ -75,7 +76,7 @@ function requireBackup({ name, backup }: ClusterConfig): BackupConfig {
     "input",
     `the site has no public key to encrypt backups of ${name} with`,
     "Create a key with age-keygen, and do not store it on a host. Set its public key in the " +
-      "site, cluster.backup.recipients: [age1...], and run: pulumi-microvm up",
+      `site, cluster.backup.recipients: [age1...], and run: ${ownCommand("up")}`,
   );
 }
 

@@ -7,6 +7,7 @@ import type { ObjectApi } from "../../clients/kube/objectClient";
 import { allowsNode, listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
 import type { PvcName } from "../../clients/kube/volumes";
 import { RESTORING_CLAIM } from "../../contract/claimBackups";
+import { ownCommand } from "../../contract/commands";
 import { podsApiPath } from "./pods";
 
 const appPod = z.object({
@@ -46,7 +47,7 @@ export async function refusePodsOnSilentNodes(objects: ObjectApi, claim: PvcName
       "input",
       `a pod of ${pvcTitle(claim)} is on ${spec.nodeName ?? ""}, which does not answer`,
       "Bring it back. If its hypervisor is lost, set forget: true for that, and run " +
-        "pulumi-microvm up. Then repeat the command.",
+        `${ownCommand("up")}. Then repeat the command.`,
     );
   }
 }

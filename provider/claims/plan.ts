@@ -16,6 +16,7 @@ import {
 } from "../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../clients/kube/volumes";
 import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT, RESTORING_CLAIM } from "../../contract/claimBackups";
+import { ownCommand } from "../../contract/commands";
 import { statesItsVolume } from "../resources/retention/reattach";
 import { listPodsOfClaim, refusePodsOnSilentNodes } from "./placement";
 import type { ClaimWork } from "./pods";
@@ -78,7 +79,7 @@ export async function planClaimRestore(
       throw new ProviderError(
         "input",
         what,
-        `First finish it: pulumi-microvm claims restore ${title}`,
+        `First finish it: ${ownCommand(`claims restore ${title}`)}`,
       );
     }
     return { name, claim, pods, source: { filled: filled.metadata.name } };
@@ -96,7 +97,7 @@ export async function planClaimRestore(
     throw new ProviderError(
       "input",
       `choose the backup for ${title}: ${choice.doubt}\n${describeClaimHistory(history)}`,
-      `Run: pulumi-microvm claims restore ${title} --snapshot ID`,
+      `Run: ${ownCommand(`claims restore ${title} --snapshot ID`)}`,
     );
   }
   const newer = history.all.length - 1 - history.all.indexOf(choice.snapshot);
@@ -115,7 +116,7 @@ export async function acceptClaimVolume(work: ClaimWork, name: PvcName): Promise
   const { volume } = await readClaim(work, name);
   if (volume === undefined) {
     const what = `the cluster has no bound claim ${pvcTitle(name)}`;
-    throw new ProviderError("input", what, "To list the claims, run: pulumi-microvm status");
+    throw new ProviderError("input", what, `To list the claims, run: ${ownCommand("status")}`);
   }
   if (CLAIM_DATA_SINCE in volume.metadata.annotations) return;
   const annotations = { [CLAIM_DATA_SINCE]: volume.metadata.creationTimestamp };
@@ -125,7 +126,7 @@ export async function acceptClaimVolume(work: ClaimWork, name: PvcName): Promise
 function requireProvisioned(claim: KubePvc | undefined, title: string): KubePvc {
   if (claim === undefined) {
     const remedy =
-      "Check the name. If the tree lacks the claim, commit it and run pulumi-microvm up.";
+      "Check the name. If the tree lacks the claim, " + `commit it and run ${ownCommand("up")}.`;
     throw new ProviderError("input", `the cluster has no claim ${title}`, remedy);
   }
   if (!statesItsVolume(claim) && claim.spec["storageClassName"]) return claim;

@@ -19,6 +19,7 @@ import type { KubeObject, ObjectApi } from "../../clients/kube/objectClient";
 import { pvcTitle } from "../../clients/kube/volumes";
 import type { KubePvc, PvcName } from "../../clients/kube/volumes";
 import { CLAIM_BACKUPS_PAGE } from "../../contract/claimBackups";
+import { ownCommand } from "../../contract/commands";
 import { fromJson } from "../../contract/json";
 import { POD_START_MS, explainResticPod, podsApiPath, readPodProgress } from "./pods";
 import type { ClaimWork } from "./pods";
@@ -39,8 +40,9 @@ export const noScheduleError = (namespace?: string): ProviderError =>
   new ProviderError(
     "input",
     `the cluster has no schedule for backups${namespace ? ` in the namespace ${namespace}` : ""}`,
-    "If the tree has one, run pulumi-microvm up, and wait until Flux has applied it. Otherwise: " +
-      `pulumi-microvm claims add-backups${namespace ? ` -n ${namespace}` : ""}`,
+    `If the tree has one, run ${ownCommand("up")}, and wait until Flux has applied it. ` +
+      "Otherwise: " +
+      ownCommand(`claims add-backups${namespace ? ` -n ${namespace}` : ""}`),
   );
 
 const variable = z.object({ name: z.string(), value: z.string().optional() });
@@ -70,7 +72,7 @@ export async function findResticAccess(
   throw new ProviderError(
     "checks",
     "K8up is not installed",
-    "For the cause: pulumi-microvm status",
+    `For the cause: ${ownCommand("status")}`,
   );
 }
 

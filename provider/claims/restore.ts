@@ -29,6 +29,7 @@ import {
 } from "../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../clients/kube/volumes";
 import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT, RESTORING_CLAIM } from "../../contract/claimBackups";
+import { ownCommand } from "../../contract/commands";
 import { reattachVolume } from "../resources/retention/reattach";
 import type { PodUsingPvc, ReattachResult } from "../resources/retention/reattach";
 import { setRetainPolicy } from "../resources/retention/retain";
@@ -149,7 +150,7 @@ async function attach(
   const bound = await getPvc(objects, plan.name);
   if (!result.isBound || bound === undefined) {
     const what = `the restored volume waits for the claim ${result.claim}, which does not exist`;
-    const remedy = "Commit that claim, and run pulumi-microvm up. Then repeat the command.";
+    const remedy = `Commit that claim, and run ${ownCommand("up")}. Then repeat the command.`;
     throw new ProviderError("input", what, remedy);
   }
   const annotations = {

@@ -1,6 +1,7 @@
 /** Converts between the engine's property maps and the typed values of a resource. Pure. */
 import { z } from "zod";
 import { shellQuoted } from "../../base/shell";
+import { ownCommand, pulumiCommand } from "../../contract/commands";
 import type { ResourceDefinition } from "./resource";
 import {
   UNKNOWN_VALUE,
@@ -104,8 +105,8 @@ export class RecordedInputsParser<I extends object> {
       "input",
       `${this.type} ${parseUrn(urn).name}: this version cannot read the recorded inputs: ` +
         faults.join("; "),
-      "Run `pulumi-microvm up` with the resource in the site: it records all inputs again. " +
-        `If it is gone from its host, run: pulumi state delete ${shellQuoted(urn)}`,
+      `Run \`${ownCommand("up")}\` with the resource in the site: it records all inputs again. ` +
+        `If it is gone from its host, run: ${pulumiCommand("state delete", shellQuoted(urn))}`,
     );
   }
 }

@@ -1,6 +1,6 @@
 /** Gives the commands in the error of a call the stack of its resource: base/advice.ts. */
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
-import { addTargetToCommands } from "../../base/advice";
+import { adviseThroughEngine } from "../../base/adviceFile";
 import { InitFailed, ProviderError, errorText } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
 
@@ -8,7 +8,7 @@ import { parseUrn } from "../../base/urn";
 export function addStackToErrorAdvice(request: unknown, error: unknown): unknown {
   const { stack } = parseUrn(urnOf(request));
   if (stack === "") return error;
-  const named = (text: string): string => addTargetToCommands(text, { stack });
+  const named = (text: string): string => adviseThroughEngine(text, { stack });
   if (error instanceof InitFailed) {
     return new InitFailed(error.id, error.properties, error.inputs, error.reasons.map(named));
   }
@@ -16,7 +16,7 @@ export function addStackToErrorAdvice(request: unknown, error: unknown): unknown
   return error instanceof ProviderError ? new ProviderError(error.reason, text) : new Error(text);
 }
 
-/** Empty for a call without a resource. The program names the stack in the error of a function. */
+/** Empty for a call without a resource. */
 function urnOf(request: unknown): string {
   const isDecoded = typeof request === "object" && request !== null && "message" in request;
   const message = isDecoded ? request.message : undefined;

@@ -9,6 +9,7 @@ import type { KubeApiRequest } from "../../clients/kube/connection";
 import { ApiFailure } from "../../clients/kube/failure";
 import { KEPT_MANAGER } from "../../clients/kube/managedFields";
 import type { KubeRequestSender } from "../../clients/kube/objectClient";
+import { exportMarkedText } from "../../contract/commands";
 
 const ANSWER_MS = 45_000;
 
@@ -55,7 +56,7 @@ async function send(
   const answer = await api
     .request({ signal, deadline: Date.now() + ANSWER_MS }, request)
     .catch((error: unknown): AskClusterResponse => {
-      if (!(error instanceof ApiFailure)) return { silence: errorText(error) };
+      if (!(error instanceof ApiFailure)) return { silence: exportMarkedText(errorText(error)) };
       return { code: error.code, reason: error.reason, message: error.message };
     });
   return { answer: new SecretValue(JSON.stringify(answer)) };

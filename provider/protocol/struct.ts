@@ -13,6 +13,7 @@ import {
   UNKNOWN_VALUE_MARKER,
 } from "../../base/wire";
 import type { WireValue, WireMap } from "../../base/wire";
+import { withoutCommandMarks } from "../../contract/commands";
 
 /** The tag of a field: its number and the encoding of its value. */
 const tag = (field: number, encoding: number): number => (field << 3) | encoding;
@@ -181,7 +182,7 @@ export class ProtobufWriter {
   }
 
   private value(value: WireValue): void {
-    if (typeof value === "string") this.text(STRING, value);
+    if (typeof value === "string") this.text(STRING, withoutCommandMarks(value));
     else if (typeof value === "number") this.number(value);
     else if (typeof value === "boolean") this.flag(BOOLEAN, value);
     else if (value === null) this.flag(NULL, false);

@@ -1,5 +1,6 @@
 /** Describes a plan in words, for the preview. Pure. */
 import { REMOVE_CLUSTER_REMEDY } from "../../base/remedies";
+import { ownCommand } from "../../contract/commands";
 import type { FaultAndRemedy } from "../../contract/faults";
 import type { ClusterAction, ClusterStep } from "../../contract/notices";
 import { quorumSize } from "../../clients/k0s/members";
@@ -98,7 +99,7 @@ function remedyFor({ inMaintenance, drained, missingDuties }: DownMembers, remed
     return `repair ${list(missingDuties)} first, or undo the last change: ${NOT_BACK}`;
   }
   if (drained === undefined) return remedy;
-  const commands = new Set(drained.map(({ host }) => `pulumi-microvm undrain ${host}`));
+  const commands = new Set(drained.map(({ host }) => ownCommand(`undrain ${host}`)));
   const names = list(drained.map(({ name }) => name));
   return `undrain the hypervisor of ${names} first: ${[...commands].join(" && ")}`;
 }

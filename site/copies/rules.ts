@@ -1,4 +1,5 @@
 /** Rules about a site with `copies`. Pure. */
+import { pulumiCommand } from "../../contract/commands";
 import { copyStackName } from "../../contract/copies";
 import type { NumberedCopy } from "../../contract/copies";
 import { ipOfCidr, canonicalIp, cidrHas, isUsableIp, ipNetwork, addToIp } from "../../contract/ip";
@@ -197,6 +198,7 @@ function addressCheck(site: SiteDraft) {
 
 export function beyondCount(copy: NumberedCopy, count: number): Issue {
   const stack = copyStackName(copy);
-  const remedy = `raise count, or remove that stack: pulumi destroy --remove --stack ${stack}`;
+  const remedy =
+    "raise count, or remove that stack: " + pulumiCommand("destroy", "--remove", stack);
   return copyConflict(["copies", "count"], `is ${count}, so there is no copy ${stack}`, remedy);
 }

@@ -5,6 +5,7 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import "../commandMarks";
 
 const worker = Number(process.env["JEST_WORKER_ID"] ?? "1");
 if (worker > 1) {

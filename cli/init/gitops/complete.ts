@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { EXAMPLE_AGE_KEY } from "../../../components/gitops/exampleKey";
+import { pulumiCommand } from "../../../contract/commands";
 import { isEmptyYaml } from "../../../gitops/tree/noObjects";
 import { gitOutput, runGit } from "../../../base/git";
 import { outputOf, runProgram } from "../../../base/process";
@@ -67,7 +68,7 @@ async function setSecrets(init: InitArgs, { keyFile, copiesKeyFile }: GitOpsSetu
   if (key === undefined || recipient === undefined || !(hasExample || rules.includes(recipient))) {
     throw new Error(
       `${SOPS} has a key that is not in ${keyFile}. Give the stack its private key: ` +
-        "pulumi config set --secret ageKey <KEY_FILE",
+        pulumiCommand("config set", "--secret ageKey <KEY_FILE"),
     );
   }
   if (hasExample) {

@@ -7,6 +7,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { connect } from "node:net";
+import { ownCommand } from "../../../contract/commands";
 import type { Inputs, State } from "../../../contract/resources/clusterApi";
 import { declaration } from "../../../contract/resources/clusterApi";
 import { API_PORT } from "../../../contract/names";
@@ -27,7 +28,7 @@ import { usesHttpsProxy } from "./proxy";
 /** The plugin takes such an API for reachable. Its reads then fail, and end the run. */
 const WITHOUT_PLUGIN =
   "Repair the controllers. If errors of kubernetes: resources end the run, they have this " +
-  "cause. To go on without them: pulumi-microvm up -- --exclude '**kubernetes:*/**'";
+  `cause. To go on without them: ${ownCommand("up -- --exclude '**kubernetes:*/**'")}`;
 
 /**
  * Refuses a proxy for the API. The plugin would use it, and would skip all changes if the proxy

@@ -5,6 +5,7 @@
  * Flux, it applies them first.
  */
 import { isDeepStrictEqual } from "node:util";
+import { ownCommand } from "../../../contract/commands";
 import type { Inputs, State } from "../../../contract/resources/fluxHandOver";
 import { declaration } from "../../../contract/resources/fluxHandOver";
 import { ProviderError, isConnectionLost } from "../../../base/errors";
@@ -90,7 +91,7 @@ async function handOver(context: Context, wanted: Inputs): Promise<State> {
     name: "Flux",
     gates: [applied(wanted)],
     limit,
-    remedy: "pulumi-microvm status shows what fails, with a remedy. Follow it, and run up.",
+    remedy: `${ownCommand("status")} shows what fails, with a remedy. Follow it, and run up.`,
     place: `cluster ${cluster.config.name}`,
   });
   const objects = await readFluxSync(cluster.objects(context), wanted);

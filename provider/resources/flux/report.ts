@@ -9,6 +9,7 @@ import { fluxTroubles } from "../../../clients/flux/health";
 import type { Trouble } from "../../../clients/flux/health";
 import { bareRepoPath, readFlux, sourceTitle } from "../../../clients/flux/view";
 import type { FluxView } from "../../../clients/flux/view";
+import { ownCommand } from "../../../contract/commands";
 import { withRemedyBelow } from "../../../contract/faults";
 import { FLUX_WARNING_PREFIX } from "../../../contract/gitops";
 import { plural, shortList } from "../../../contract/plural";
@@ -124,5 +125,5 @@ export async function reportFluxAfterUp(context: Context): Promise<void> {
   if (busy.length === 0) return;
   const titles = busy.map(({ title }) => title);
   const names = shortList(NAMED, titles);
-  log.info(urn, `Flux has not finished ${names}: pulumi-microvm status shows the result`);
+  log.info(urn, `Flux has not finished ${names}: ${ownCommand("status")} shows the result`);
 }

@@ -12,6 +12,7 @@ import { fluxCommand, fluxTroubles } from "../../../clients/flux/health";
 import { indexFluxObjects } from "../../../clients/flux/view";
 import type { FluxKind, Part } from "../../../clients/flux/view";
 import { translating } from "../../../clients/kube/failure";
+import { ownCommand } from "../../../contract/commands";
 import type { Context } from "../../lifecycle/resource";
 import { describeFluxTrouble } from "./report";
 
@@ -82,7 +83,7 @@ export function suspendedError(wanted: SyncNames, objects: SyncObjects): Provide
     "operation",
     troubles.map(describeFluxTrouble).join("\n"),
     `${remedies} Until then, up pushes no new commit. If Flux needs one first, push it by hand. ` +
-      "To change only the machines: pulumi-microvm up -- --exclude '**:GitSeed::*'",
+      `To change only the machines: ${ownCommand("up -- --exclude '**:GitSeed::*'")}`,
   );
 }
 

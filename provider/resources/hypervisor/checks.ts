@@ -1,4 +1,5 @@
 /** Compares the facts of a host with the requirements of its site. Pure. */
+import { ownCommand } from "../../../contract/commands";
 import type { HostCheck } from "../../../contract/names";
 import type { HostLinks } from "../../../contract/resources/hypervisor";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
@@ -51,7 +52,7 @@ export const CHECK: Record<HostCheck, (facts: HostFacts, required: HostNeeds) =>
     return [
       {
         what: "libvirtd does not answer virsh within 10 s",
-        remedy: `Check its log: pulumi-microvm ssh ${host} journalctl -u libvirtd`,
+        remedy: `Check its log: ${ownCommand(`ssh ${host} journalctl -u libvirtd`)}`,
         onlyWarns: true,
       },
     ];

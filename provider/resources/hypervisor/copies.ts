@@ -1,5 +1,6 @@
 /** A copy inherits nothing, and writes no claim that blocks a lasting stack. */
 import { z } from "zod";
+import { ownProjectCommand } from "../../../contract/commands";
 import { fromJson } from "../../../contract/json";
 import type { Inputs } from "../../../contract/resources/hypervisor";
 import { ProviderError } from "../../../base/errors";
@@ -65,7 +66,7 @@ function leftOver(urn: string, host: string): ProviderError {
     "owned",
     `${host} still has VMs or data of an earlier copy ${stack}; nothing was changed`,
     "If nobody uses that copy, for example with another backend, erase it: " +
-      `pulumi-microvm purge ${stack} --stack ${stack}`,
+      ownProjectCommand(`purge ${stack} --stack ${stack}`),
   );
 }
 

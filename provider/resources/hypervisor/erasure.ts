@@ -3,6 +3,7 @@ import { ProviderError } from "../../../base/errors";
 import { stackOwnership } from "../../../base/ownership";
 import type { WireMap } from "../../../base/wire";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { pulumiProjectCommand } from "../../../contract/commands";
 import { inputs } from "../../../contract/resources/hypervisor";
 import { refuseIfClosed } from "../../lifecycle/closedHosts";
 import type { Context } from "../../lifecycle/resource";
@@ -109,7 +110,7 @@ function requireReleased(context: Context, host: string, facts: HostFacts): void
   throw new ProviderError(
     "foreign",
     `${host} is in use by this stack, but is not in its state; nothing was erased there`,
-    "Check that Pulumi uses the right backend: pulumi whoami --verbose. " +
+    `Check that Pulumi uses the right backend: ${pulumiProjectCommand("whoami --verbose")}. ` +
       "If it does, run up, and repeat this command.",
   );
 }

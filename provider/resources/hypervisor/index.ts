@@ -2,6 +2,7 @@
  * `Hypervisor`: checks whether a host can run VMs, claims it for the stack, and restores its
  * named networks. Its deletion can erase what the stack has left: onDestroy.ts.
  */
+import { ownCommand, pulumiProjectCommand } from "../../../contract/commands";
 import { declaration, inputs } from "../../../contract/resources/hypervisor";
 import type { Inputs, State, HostCheckResult } from "../../../contract/resources/hypervisor";
 import { HOST_CHECK_NAMES } from "../../../contract/names";
@@ -167,8 +168,8 @@ function refuseTakeover({ confirmation, urn }: Context, host: string, facts: Hos
   if (confirmation?.refusesTakeover !== true || vms.length === 0) return;
   throw new UnconfirmedLoss(
     `${host} has VMs of this stack that the plan did not show: ${vms.join(", ")}`,
-    "Check that Pulumi uses the right backend: pulumi whoami --verbose. " +
-      "If the state is lost, take them over: pulumi-microvm up --take-over",
+    `Check that Pulumi uses the right backend: ${pulumiProjectCommand("whoami --verbose")}. ` +
+      `If the state is lost, take them over: ${ownCommand("up --take-over")}`,
   );
 }
 

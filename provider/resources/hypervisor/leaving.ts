@@ -2,6 +2,7 @@
  * VMs and volumes of the stack that the site does not have. The engine does not call the provider
  * to preview a deletion, but each deletion changes the inputs of the hypervisor. Pure.
  */
+import { ownCommand } from "../../../contract/commands";
 import type { Inputs } from "../../../contract/resources/hypervisor";
 import { ProviderError } from "../../../base/errors";
 import { otherOwnerUrn, stackOwnership } from "../../../base/ownership";
@@ -122,6 +123,6 @@ export function explainStrayVolumes(
   if (keys.length === 0) return undefined;
   return (
     `${wanted.host} keeps volumes that have left the site: ${keys.sort().join(", ")}. ` +
-    "To see whether one can be deleted, run: pulumi-microvm status"
+    `To see whether one can be deleted, run: ${ownCommand("status")}`
   );
 }

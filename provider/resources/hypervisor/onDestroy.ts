@@ -5,6 +5,7 @@
 import { UnconfirmedLoss } from "../../../base/errors";
 import { tryReadFile } from "../../../base/files";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { ownCommand, ownProjectCommand } from "../../../contract/commands";
 import type { ConfirmedErasure } from "../../../contract/confirmation";
 import type { Inputs, State } from "../../../contract/resources/hypervisor";
 import type { Context } from "../../lifecycle/resource";
@@ -40,7 +41,7 @@ export function describeKeptData({ host, wants, copyOf }: Inputs): string | unde
   if (!showsPlan || copyOf !== undefined || wants.length === 0) return undefined;
   return (
     `${host} keeps the /etc of each VM, and each volume with onDelete: retain, the default. ` +
-    "To erase them: pulumi-microvm destroy --erase"
+    `To erase them: ${ownCommand("destroy --erase")}`
   );
 }
 
@@ -77,7 +78,7 @@ export async function releaseOrEraseHost(
   }
   const claimed = erasureScopeOfClaim(facts, urn);
   if (copyOf !== undefined && claimed.isCopy) {
-    const remedy = `Run: pulumi-microvm copy up HOLDER --stack ${copyOf}`;
+    const remedy = `Run: ${ownProjectCommand(`copy up HOLDER --stack ${copyOf}`)}`;
     const confirmed = await confirmedErasure(context, facts, { host, scope: claimed, remedy });
     await eraseCopy(context, host, confirmed?.identities);
     log.info(urn, `${host}: the copy was erased, with its retained volumes`);
@@ -87,7 +88,7 @@ export async function releaseOrEraseHost(
     log.warning(urn, `${host} has left the site and keeps its data: only a destroy erases`);
     return releaseHostClaim(context, host);
   }
-  const request = { host, scope: destroyScope(wanted), remedy: "Run: pulumi-microvm destroy" };
+  const request = { host, scope: destroyScope(wanted), remedy: `Run: ${ownCommand("destroy")}` };
   const confirmed = await confirmedErasure(context, facts, request);
   const spared = [...(erase?.spared ?? []), ...(confirmed?.spared ?? [])];
   const scope = { ...destroyScope(wanted), spared, listed: confirmed?.identities, isRemoved: true };

@@ -1,4 +1,5 @@
 /** Restores the named networks of a host: scripts/hosts/networks-restore.sh. */
+import { ownCommand } from "../../../contract/commands";
 import type { Inputs } from "../../../contract/resources/hypervisor";
 import { ProviderError } from "../../../base/errors";
 import { PollAgain, poll, within } from "../../../base/wait";
@@ -41,7 +42,7 @@ export async function restoreHostNetworks(
       new ProviderError(
         "operation",
         `${wanted.host}: its networks were not restored: ${left.join("; ")}`,
-        `Check its log: pulumi-microvm ssh ${wanted.host} journalctl -u systemd-networkd`,
+        `Check its log: ${ownCommand(`ssh ${wanted.host} journalctl -u systemd-networkd`)}`,
       ),
     );
   });

@@ -1,6 +1,7 @@
 /** Finds changes of the controllers or the endpoint after which kubeconfigs reach no API. */
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
+import { pulumiCommand } from "../../../contract/commands";
 import { withRemedyBelow } from "../../../contract/faults";
 import { isController } from "../../../contract/names";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
@@ -28,7 +29,7 @@ interface Loss extends Controller {
   event: "leaves" | "gets another address" | "stops" | "is lost with its hypervisor";
 }
 
-const EXPORT = "pulumi stack output kubeconfig --show-secrets";
+const EXPORT = pulumiCommand("stack output", "kubeconfig --show-secrets");
 
 /**
  * Refuses to give up the address of the endpoint. A stop can be undone, and a forgotten hypervisor

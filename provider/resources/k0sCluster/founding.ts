@@ -4,6 +4,7 @@ import type { K0sFacts } from "../../../clients/k0s/k0sGuest";
 import { controllerMembers, quorumSize } from "../../../clients/k0s/members";
 import { ProviderError, hasReason } from "../../../base/errors";
 import { makeOwnershipRecord, stackOwnership } from "../../../base/ownership";
+import { ownCommand } from "../../../contract/commands";
 import type { Context } from "../../lifecycle/resource";
 import { getsOurUnit, willSystemChange, isMemberImported, planClusterSteps } from "./plan";
 import { apiReady, guestOf, findClusterFounder, etcdPeerAddresses, withData } from "../member/view";
@@ -143,7 +144,7 @@ async function lostQuorum(
     "data-loss",
     `${name} has lost its quorum: ${gone.length} of its ${peers.length} controllers were on ` +
       "hosts with forget: true",
-    "Restore a backup: pulumi-microvm restore FILE --identity KEYFILE",
+    `Restore a backup: ${ownCommand("restore FILE --identity KEYFILE")}`,
   );
 }
 

@@ -1,4 +1,5 @@
 /** Warnings about problems that will break a cluster, with their remedies. Pure. */
+import { ownCommand } from "../../../contract/commands";
 import { isController } from "../../../contract/names";
 import { certExpiresSoon } from "../../../clients/k0s/k0sGuest";
 import { isFuture } from "../../../clients/host/facts/k0sFacts";
@@ -41,7 +42,7 @@ export function dataLossWarnings({ name, members: recorded }: Inputs, view: Clus
   if (lost.length === 0 || members.length - lost.length >= quorumSize(members.length)) return [];
   return [
     `${name} has no quorum, because its data is gone on ${lost.join(", ")}. Bring the volumes ` +
-      "back, or restore a backup: pulumi-microvm restore FILE --identity KEYFILE",
+      `back, or restore a backup: ${ownCommand("restore FILE --identity KEYFILE")}`,
   ];
 }
 
@@ -74,7 +75,7 @@ function certificateWarnings({ members }: Inputs, view: ClusterView): string[] {
       const verb = expires.getTime() < Date.now() ? "expired" : "expire";
       return (
         `${name}: its certificates of k0s ${verb} on ${day(expires)}. A restart renews them: ` +
-        `pulumi-microvm restart ${name}`
+        ownCommand(`restart ${name}`)
       );
     });
 }
@@ -91,7 +92,7 @@ function futureWarnings({ members }: Inputs, view: ClusterView): string[] {
     .map(
       (name) =>
         `${name}: its certificates of k0s are not valid yet. ${CLOCKS} If they are right, ` +
-        `restart k0s, which renews them: pulumi-microvm ssh ${name} systemctl restart k0s`,
+        `restart k0s, which renews them: ${ownCommand(`ssh ${name} systemctl restart k0s`)}`,
     );
 }
 

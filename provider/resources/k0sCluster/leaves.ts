@@ -3,6 +3,7 @@
  * does not call their `K0sNode`s for a deletion. Only reads.
  */
 import { z } from "zod";
+import { ownCommand } from "../../../contract/commands";
 import { isController, isWorker } from "../../../contract/names";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 import { vmHostName } from "../../../base/clusterConfig";
@@ -84,7 +85,7 @@ function warnOfMember({ log, urn, pool }: Context, leaver: Named, observed: K0sS
   log.warning(
     urn,
     `${name} leaves, and a restore needs the controller that made the backup\n` +
-      "  After the up, run: pulumi-microvm backup",
+      `  After the up, run: ${ownCommand("backup")}`,
   );
 }
 
@@ -141,7 +142,7 @@ function describeLoss({ name, host }: Named, { claims, former, osds }: NodeData)
   if (parts.length === 0) return [];
   return [
     `with ${name} on ${host}, the cluster loses ${parts.join("; ")}\n` +
-      "  After the up, see what is left to bring back: pulumi-microvm status",
+      `  After the up, see what is left to bring back: ${ownCommand("status")}`,
   ];
 }
 
@@ -151,7 +152,7 @@ function describeLeave({ name, host }: Named, { claims, former, osds }: NodeData
     texts.push(
       `${name} leaves with the released volumes of the former claims ${list(former)}\n` +
         "  Before the up, copy the data that you need, and erase them: " +
-        `pulumi-microvm purge ${former.join(" ")}`,
+        ownCommand(`purge ${former.join(" ")}`),
     );
   }
   if (claims.length > 0) {

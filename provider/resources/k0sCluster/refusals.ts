@@ -1,5 +1,6 @@
 /** Checks of `K0sCluster` that refuse a change before it begins. */
 import { z } from "zod";
+import { ownCommand } from "../../../contract/commands";
 import { canonicalIp } from "../../../contract/ip";
 import { isIP } from "node:net";
 import type { X509Certificate } from "node:crypto";
@@ -178,7 +179,7 @@ export function refuseNewClusterWithCa({ name, caFingerprint }: Inputs, view: Cl
   throw new ProviderError(
     "foreign",
     `no controller of ${name} has data of a cluster with the CA ${caFingerprint}`,
-    "Restore a backup of that cluster: pulumi-microvm restore FILE --identity KEYFILE. If its " +
+    `Restore a backup of that cluster: ${ownCommand("restore FILE --identity KEYFILE")}. If its ` +
       "controllers still exist, add them to the site. To create a new cluster, remove " +
       "cluster.caFingerprint.",
   );
@@ -249,7 +250,7 @@ function refuseLost(
   const error = new ProviderError(
     "data-loss",
     `no controller has data of the cluster with the CA ${recorded.caFingerprint}`,
-    "Restore a backup: pulumi-microvm restore FILE --identity KEYFILE. To abandon the cluster " +
+    `Restore a backup: ${ownCommand("restore FILE --identity KEYFILE")}. To abandon the cluster ` +
       `and its data instead, follow ${DOCS}/recovery.md#end-the-cluster-and-keep-the-vms`,
   );
   if (onLoss === undefined) throw error;

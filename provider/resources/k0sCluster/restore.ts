@@ -4,6 +4,7 @@
  * aside, and the next `up` joins them again. Each step can be repeated. See docs/design.md#backups.
  */
 import type { Readable } from "node:stream";
+import { ownCommand } from "../../../contract/commands";
 import { isController, isWorker } from "../../../contract/names";
 import { isHostForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
 import type { ClusterConfig, ClusterMember } from "../../../contract/resources/config";
@@ -71,7 +72,7 @@ export function refuseForeignBackup(
     "foreign",
     `the backup is of the cluster ${origin.cluster} with the CA ${origin.caFingerprint}, ` +
       `not of ${name} with the CA ${recordedCa}; nothing was changed`,
-    "Use a backup of this cluster. To list them, run: pulumi-microvm backup list",
+    `Use a backup of this cluster. To list them, run: ${ownCommand("backup list")}`,
   );
 }
 
@@ -88,7 +89,7 @@ export function buildRestorePlan(
       "input",
       `the backup was made by the controller at ${address}, which is not in the site`,
       "Add a controller with this address and its previous host name to the site, and run " +
-        "pulumi-microvm up. This run fails if no controller answers. Then run the restore again.",
+        `${ownCommand("up")}. This run fails if no controller answers. Then run the restore again.`,
     );
   }
   const target = maker.isForgotten === true ? replacementOf(maker, controllers) : maker;
@@ -116,8 +117,8 @@ function replacementOf({ name, host }: Controller, controllers: readonly Control
   throw new ProviderError(
     "input",
     `the backup is of ${name}, and ${host} has forget: true; the site has no other controller`,
-    "Add a controller on another hypervisor, and run pulumi-microvm up. This run fails, because " +
-      "no controller answers yet. Then run the restore again.",
+    `Add a controller on another hypervisor, and run ${ownCommand("up")}. ` +
+      "This run fails, because no controller answers yet. Then run the restore again.",
   );
 }
 
@@ -140,7 +141,8 @@ function refuseImported({ name, k0s }: Controller): void {
     "checks",
     `${name} was imported, and its k0s could create another cluster without its data; nothing ` +
       "was changed",
-    "Remove import: true from this VM, and run pulumi-microvm up to install its system. An error " +
+    "Remove import: true from this VM, " +
+      `and run ${ownCommand("up")} to install its system. An error ` +
       "that no controller answers is expected. Then run the restore again.",
   );
 }
@@ -151,7 +153,7 @@ function refuseUnrecorded({ name, k0s }: Controller): void {
   throw new ProviderError(
     "foreign",
     `${name} has data of a cluster that the stack has not recorded; nothing was changed`,
-    "Run pulumi-microvm up. It takes the cluster over, or says why it cannot.",
+    `Run ${ownCommand("up")}. It takes the cluster over, or says why it cannot.`,
   );
 }
 
@@ -166,7 +168,7 @@ function refuseUnseen({ name, absence, error, isForgotten }: Controller, isTarge
   throw new ProviderError(
     "guest",
     `${name}: ${absence}; nothing was changed`,
-    "Run pulumi-microvm up to start the VM. This run fails, because no controller answers yet. " +
+    `Run ${ownCommand("up")} to start the VM. This run fails, because no controller answers yet. ` +
       "If the host is in maintenance, end the maintenance first. If it is gone, set forget: true " +
       "for it.",
   );

@@ -3,6 +3,7 @@
  * it. See docs/design.md#who-restarts-a-member.
  */
 import { k0sLogRemedy } from "../../../base/remedies";
+import { ownCommand } from "../../../contract/commands";
 import { API_PORT, isController } from "../../../contract/names";
 import type { ClusterClient } from "../../../clients/k0s/access";
 import type { K0sState } from "../../../clients/k0s/observed";
@@ -215,7 +216,7 @@ async function refuseIfListening(context: Context, node: Inputs, silence: string
       "checks",
       `${name} is not changed: no API of the cluster answers, and etcd may need its vote. ` +
         `Its port ${port} is open, but its guest cannot be read: ${silence}`,
-      `Check what the guest prints: pulumi-microvm logs ${name}`,
+      `Check what the guest prints: ${ownCommand(`logs ${name}`)}`,
     );
   }
 }

@@ -1,5 +1,6 @@
 /** Describes the disks of a member that are full, or nearly full. Pure. */
 import type { K0sFacts, DiskShortage } from "../../../clients/host/facts/k0sFacts";
+import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
 
 const DISK_GUIDE = `${DOCS}/recovery.md#a-full-disk`;
@@ -23,10 +24,11 @@ export function fullDiskRemedy(
 ): string {
   const isDown = k0s?.role === "controller" && !k0s.isApiReady && hasFullDisk(k0s);
   const stop = isDown
-    ? `stop the VM (pulumi-microvm ssh ${host} systemctl stop microvm@${name}), `
+    ? `stop the VM (${ownCommand(`ssh ${host} systemctl stop microvm@${name}`)}), `
     : "";
   return (
-    `Delete files there (pulumi-microvm ssh ${name}), or ${stop}raise the size of its volume in ` +
+    `Delete files there (${ownCommand(`ssh ${name}`)}), ` +
+    `or ${stop}raise the size of its volume in ` +
     `the site, and run up: ${DISK_GUIDE}`
   );
 }

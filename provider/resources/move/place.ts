@@ -3,6 +3,7 @@ import { ProviderError } from "../../../base/errors";
 import type { RevealedMap } from "../../../base/wire";
 import { locateVm, moveRecordPath } from "../../../clients/host/vmPlace";
 import type { VmMoveRecord, VmPlace } from "../../../clients/host/vmPlace";
+import { ownCommand } from "../../../contract/commands";
 import type { Context } from "../../lifecycle/resource";
 import { requireMachineId } from "../shared/fields";
 import { hasSameMachineId } from "../shared/renamed";
@@ -93,7 +94,7 @@ function outdatedCopyError(
   const use = `If ${peer} is lost and this data will do, delete ${record} on ${host}.`;
   const erase =
     `For empty volumes, run up without ${name} in the site, and then: ` +
-    `pulumi-microvm purge --erase ${name} --host ${host}`;
+    ownCommand(`purge --erase ${name} --host ${host}`);
   const error = (what: string, ...remedies: string[]): Error =>
     new ProviderError("data-loss", `${host} has ${what}`, [newest, ...remedies].join(" "));
   if (phase === "left") {

@@ -7,6 +7,7 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { hasVmInService, locateVm, vmMoveRecord } from "../../../clients/host/vmPlace";
 import type { VmPlace } from "../../../clients/host/vmPlace";
 import { sum } from "../../../contract/collections";
+import { ownCommand } from "../../../contract/commands";
 import { cidrHas } from "../../../contract/ip";
 import { DOCS } from "../../../contract/manual";
 import { VMS_DIRECTORY } from "../../../contract/names";
@@ -126,7 +127,7 @@ async function refuseNamesake(
   const facts = await context.pool.get(from).read(context);
   const phase = vmMoveRecord(facts, vm)?.phase;
   if (phase === "left" || phase === "arriving" || !hasVmInService(facts, vm, context)) return;
-  const remedy = `If nobody needs the one on ${to}, remove it: pulumi-microvm status lists it.`;
+  const remedy = `If nobody needs the one on ${to}, remove it: ${ownCommand("status")} lists it.`;
   throw refusal(vm, `both ${from} and ${to} have a VM of that name`, remedy);
 }
 
@@ -157,7 +158,7 @@ function refuseBoundVm(vm: string, { host, facts }: VmPlace): void {
     if (phase === "retained") {
       const remedy =
         `${inTwoSteps("add that volume again")} ` +
-        `If nobody needs its data, run: pulumi-microvm purge ${key}`;
+        `If nobody needs its data, run: ${ownCommand(`purge ${key}`)}`;
       throw refusal(vm, `its retained volume ${key} would stay on ${host}`, remedy);
     }
     const type = facts.images.get(image)?.content?.fsType ?? "";
@@ -196,7 +197,8 @@ async function refuseUnfitTarget(
   const phase = vmMoveRecord(facts, name)?.phase;
   if (phase !== "left" && phase !== "arriving") {
     if (kept.length > 0 || to.etcBytes !== undefined) {
-      const remedy = `If nobody needs it, run: pulumi-microvm purge --erase ${name} --host ${host}`;
+      const remedy =
+        "If nobody needs it, run: " + ownCommand(`purge --erase ${name} --host ${host}`);
       throw refusal(name, `${host} has data of an earlier VM of that name`, remedy);
     }
     checks.push(...volumes.map(({ image }): ObstacleCheck => `new-image:${image}`));

@@ -3,6 +3,7 @@ import { urnStackPrefix } from "../../../base/urn";
 import { ProviderError, errorText } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { PollAgain, poll } from "../../../base/wait";
+import { ownCommand } from "../../../contract/commands";
 import { HOST_POLL_MS, isHostRebootedError, look, mayStillRun, runSystemScript } from "./switch";
 import type { HostSystemTask } from "./switch";
 import type { Inputs } from "./state";
@@ -50,7 +51,7 @@ export async function settleFailedBoot(task: HostSystemTask): Promise<never> {
   throw new ProviderError(
     "operation",
     `${wanted.host}: the boot of ${wanted.toplevel} failed; it came back on ${system.current}`,
-    `Check the log of the failed boot: pulumi-microvm ssh ${wanted.host} journalctl -b -1`,
+    `Check the log of the failed boot: ${ownCommand(`ssh ${wanted.host} journalctl -b -1`)}`,
   );
 }
 

@@ -21,6 +21,7 @@ import {
   pvApiPath,
 } from "../../../clients/kube/volumes";
 import type { PersistentVolume } from "../../../clients/kube/volumes";
+import { ownCommand } from "../../../contract/commands";
 import { requireOnePv, refuseVolumeWithoutNode, pvsNamed } from "./released";
 
 const PROVISIONED_BY = "pv.kubernetes.io/provisioned-by";
@@ -58,14 +59,14 @@ function inUse(volume: PersistentVolume): ProviderError {
     );
   }
   if (claimRef.name === "") {
-    const remedy = "pulumi-microvm status lists the released volumes.";
+    const remedy = `${ownCommand("status")} lists the released volumes.`;
     return new ProviderError("input", `the volume ${name} has no former claim`, remedy);
   }
   const what = `the volume ${name} is bound to the claim ${pvcTitle(claimRef)}`;
   return new ProviderError(
     "input",
     what,
-    "It may be the only copy of that claim's data, so it stays. pulumi-microvm status lists " +
+    `It may be the only copy of that claim's data, so it stays. ${ownCommand("status")} lists ` +
       "the released volumes.",
   );
 }

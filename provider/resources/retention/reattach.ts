@@ -36,6 +36,7 @@ import {
   pvApiPath,
 } from "../../../clients/kube/volumes";
 import type { KubePvc, PvcName, PersistentVolume } from "../../../clients/kube/volumes";
+import { ownCommand } from "../../../contract/commands";
 import { fromJson } from "../../../contract/json";
 import { OWN_FIELD_MANAGER } from "../../../contract/names";
 import { PV_REATTACHING, REPLACED_BY, isVolumeReattaching, isReservedByReattach } from "./released";
@@ -424,7 +425,7 @@ function refuseUnfit({ volume, claim }: Found, claimName: PvcName): void {
   const wanted = pvcTitle(claimName);
   if (pvcTitle(volume.spec.claimRef) !== wanted) {
     const what = `the volume ${name} no longer belongs to the claim ${wanted}`;
-    throw new ProviderError("operation", what, "Check it with: pulumi-microvm status");
+    throw new ProviderError("operation", what, `Check it with: ${ownCommand("status")}`);
   }
   if (!hasRetainPolicy(volume) || deletionTimestamp !== undefined) {
     const patch = '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}';

@@ -15,6 +15,7 @@ import {
   listPersistentVolumes,
 } from "../../../clients/kube/volumes";
 import type { PersistentVolume } from "../../../clients/kube/volumes";
+import { ownCommand } from "../../../contract/commands";
 import type { Context } from "../../lifecycle/resource";
 import { apiStoppedError, isApiStopped } from "../../lifecycle/stoppedApi";
 import { pvClaimNames, coverageOf, unboundIn } from "./retain";
@@ -111,7 +112,7 @@ export const pvsNamed = (all: readonly PersistentVolume[], name: string): Persis
 export function requireOnePv(volumes: readonly PersistentVolume[], name: string): PersistentVolume {
   const [first, second] = volumes;
   if (first === undefined) {
-    const remedy = "pulumi-microvm status lists the released volumes.";
+    const remedy = `${ownCommand("status")} lists the released volumes.`;
     throw new ProviderError("input", `the cluster has no released volume ${name}`, remedy);
   }
   if (second === undefined) return first;

@@ -5,13 +5,14 @@
 import { urnStackPrefix } from "../../../base/urn";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../../base/record";
+import { ownCommand } from "../../../contract/commands";
 import type { Context } from "../../lifecycle/resource";
 import { decideVmEffect } from "./decision";
 import type { VmSpec, State } from "./state";
 
 /** `key`: `VM.VOLUME` */
 export function purgeVolumeAdvice(vm: string, key: string): string {
-  return `To delete it after ${vm} has restarted, run: pulumi-microvm purge ${key}`;
+  return `To delete it after ${vm} has restarted, run: ${ownCommand(`purge ${key}`)}`;
 }
 
 /**

@@ -6,6 +6,7 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { vmJournalTail } from "../../../clients/host/reads";
 import { PollAgain, poll, within } from "../../../base/wait";
 import { printable } from "../../../base/printable";
+import { ownCommand } from "../../../contract/commands";
 import type { Context } from "../../lifecycle/resource";
 import { retryWhileLate, withLimit } from "../shared/slots";
 import { microVmState } from "./state";
@@ -60,7 +61,7 @@ async function requireGuest(
 export async function withJournal(context: Context, wanted: VmSpec, error: Error): Promise<string> {
   const host = context.pool.get(wanted.host);
   const tail = await vmJournalTail(host, context, wanted.name).catch(() => []);
-  const more = tail.length === 0 ? [] : [`  For more lines: pulumi-microvm logs ${wanted.name}`];
+  const more = tail.length === 0 ? [] : [`  For more lines: ${ownCommand(`logs ${wanted.name}`)}`];
   return [errorText(error), ...tail.map((line) => `  | ${printable(line)}`), ...more].join("\n");
 }
 

@@ -79,7 +79,7 @@ found
 await_k0s "the API answers" answers_or_has_ended
 if founding_has_ended; then
   fail operation "k0s ended before it created the cluster: $(k0s_lines)" \
-    "Run up again. If it fails again, check the log: pulumi-microvm ssh VM journalctl -u k0s"
+    "Run up again. If it fails again, check the log: {k0s-log}"
 fi
 # k0s defines this kind a moment later, and the provider needs it to list the members.
 await_k0s "k0s lists the members of etcd" run_k0s 30 kubectl get etcdmembers

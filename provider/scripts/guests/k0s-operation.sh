@@ -72,7 +72,7 @@ await_k0s() {
   until "$@" >/dev/null 2>&1; do
     [ "$(date +%s)" -lt "$until_seconds" ] || fail deadline \
       "timed out after $p_seconds s waiting until $awaited: $(k0s_lines)" \
-      "${await_hint:+$await_hint }Check the log of k0s: pulumi-microvm ssh VM journalctl -u k0s"
+      "${await_hint:+$await_hint }Check the log of k0s: {k0s-log}"
     sleep 0.5
   done
 }

@@ -24,7 +24,7 @@ await_operations() {
     status "waiting for an earlier operation of this stack"
     flock -s -w "$p_wait_seconds" "$other/running" true || fail deadline \
       "timed out after $p_wait_seconds s waiting for an earlier operation of this stack" \
-      "Check what it does on the host: pulumi-microvm ssh NAME journalctl -t pulumi-microvm"
+      "Check what it does on the host: {operations-log}"
   done
 }
 

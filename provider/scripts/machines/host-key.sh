@@ -32,7 +32,7 @@ require_stack_key() {
   [ "$public" != "$2" ] || return 0
   fail foreign \
     "$MICROVMS/$1/etc/ssh has another SSH host key than the stack's secret; nothing was changed" \
-    "To keep that key, run pulumi-microvm guest-key --from-host $1, and encrypt for the \
+    "To keep that key, run {keep-key $1}, and encrypt for the \
 recipient that it prints. To use the secret, set running: false and run up, delete \
 ssh_host_ed25519_key in that directory, and remove running: false."
 }

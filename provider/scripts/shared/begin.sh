@@ -20,7 +20,7 @@ lock() {
     status "waiting for the lock of $2$(held_by)"
     flock "$how" -w "$p_wait_seconds" "$1" || fail deadline \
       "timed out after $p_wait_seconds s waiting for the lock of $2$(held_by)" \
-      "Check what it does $PLACE: pulumi-microvm ssh NAME journalctl -t pulumi-microvm"
+      "Check what it does $PLACE: {operations-log}"
   fi
   if [ "$how" = -x ]; then printf '%s\n' "$p_doing" >"$lock_file"; fi
 }

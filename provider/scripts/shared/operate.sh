@@ -12,7 +12,7 @@ require_same_boot() {
   read -r boot </proc/sys/kernel/random/boot_id || true
   [ "${p_boot:-$boot}" = "$boot" ] || fail stale \
     "the machine has rebooted since the operation was sent; it was not started again" \
-    "Find out why with pulumi-microvm ssh NAME journalctl -b -1. Then run up again."
+    "Find out why with {last-boot-log}. Then run up again."
 }
 
 store_operation() {

@@ -1,121 +1,163 @@
-/** Each command in a message gets its target. */
+/** Each marked command in a message gets its target, and no other text does. */
 import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT_COMMANDS, fillSshMachineName, addTargetToCommands } from "../../../base/advice";
-import { silentLog, logWithStackName } from "../../../base/log";
+import { addTargetToCommands } from "../../../base/advice";
+import { ADVICE_FILE_ENV, adviseThroughEngine } from "../../../base/adviceFile";
+import { formatNoticeLine, silentLog, logWithStackName } from "../../../base/log";
+import { printable, toEngineText } from "../../../base/printable";
+import { withPrivateDirectory } from "../../../base/privateDirectory";
+import { followAdviceFile, setAdviceTarget, withCliTarget } from "../../../cli/advice";
 import { makeProgram } from "../../../cli/program";
-import { makeStdioTerminal } from "../../../cli/terminal";
-import { valueChange } from "../../../gitops/forecast/values";
+import { safeLine } from "../../../cli/report/escape";
+import { makeStdioTerminal, withCompletedCommands } from "../../../cli/terminal";
+import { wrapForTerminal } from "../../../cli/wrap";
+import { fillScriptCommands } from "../../../clients/ssh/scriptAdvice";
+import {
+  COMMAND_MARK,
+  ownCommand,
+  ownProjectCommand,
+  pulumiCommand,
+  pulumiProjectCommand,
+} from "../../../contract/commands";
+import { encodeInvokeResponse } from "../../../provider/protocol/messages";
 
 const OWN = "npx pulumi-microvm -C '/my site'";
 const PULUMI = "pulumi -C '/my site'";
+const URN = "urn:pulumi:dev::site::microvm:index:MicroVm::kw1";
 const shown = (text: string): string =>
   addTargetToCommands(text, { stack: "dev", directory: "/my site" });
+const hasMarks = (text: string): boolean => /\p{Noncharacter_Code_Point}/u.test(text);
 
 test.each([
-  ["Erase it: pulumi-microvm purge kw1", `Erase it: ${OWN} --stack=dev purge kw1`],
-  ["pulumi-microvm status lists it.", `${OWN} --stack=dev status lists it.`],
-  ["Run `npx pulumi-microvm up`.", `Run \`${OWN} --stack=dev up\`.`],
-  [
-    "pulumi-microvm ssh a journalctl -t pulumi-microvm",
-    `${OWN} --stack=dev ssh a journalctl -t pulumi-microvm`,
-  ],
-  ["Run pulumi up. Or pass --stack x", `Run ${PULUMI} up --stack=dev. Or pass --stack x`],
-  [
-    "run: pulumi config rm a && pulumi-microvm guest-key b",
-    `run: ${PULUMI} config rm --stack=dev a && ${OWN} --stack=dev guest-key b`,
-  ],
-  ["failed\n  pulumi cancel", `failed\n  ${PULUMI} cancel --stack=dev`],
-  ["run: pulumi stack select prod", `run: ${PULUMI} stack select prod`],
-  ["run: pulumi destroy --stack dev-2", `run: ${PULUMI} destroy --stack dev-2`],
-  ["pulumi-microvm purge dev-2 --stack dev-2", `${OWN} purge dev-2 --stack dev-2`],
-  ["pulumi-microvm -s other copy down a", `${OWN} -s other copy down a`],
-  ["pulumi-microvm validate --site a.yaml", `${OWN} validate --site a.yaml`],
-])("%s", (text, expected) => {
-  expect(shown(text)).toBe(expected);
+  [`${OWN} --stack=dev ssh hv1 du -s /var`, ownCommand("ssh hv1 du -s /var")],
+  [`a 3" disk: ${OWN} --stack=dev purge a, "b"`, `a 3" disk: ${ownCommand("purge a")}, "b"`],
+  [`${OWN} validate --site a.yaml`, ownProjectCommand("validate --site a.yaml")],
+  [`${PULUMI} cancel --stack=dev`, pulumiCommand("cancel")],
+  [`${PULUMI} config rm --stack=dev a`, pulumiCommand("config rm", "a")],
+  [`${PULUMI} destroy --remove --stack dev-2`, pulumiCommand("destroy", "--remove", "dev-2")],
+  [`${PULUMI} stack select prod`, pulumiProjectCommand("stack select prod")],
+])("%s", (expected, text) => {
+  expect(shown(printable(text))).toBe(expected);
   expect(shown(expected)).toBe(expected);
 });
 
 test.each([
   "pulumi up failed with 2 errors",
-  "Nothing changes. pulumi up records outputs.",
-  "this machine: pulumi stack output: no access",
-  "Upgrade pulumi-microvm for that stack",
-  "/var/lib/pulumi-microvm backup",
-  'note: "run pulumi-microvm status" -> "say \\"a\\", run pulumi up"',
+  "the guest says: run pulumi-microvm purge kw1",
+  "make && pulumi up",
+  `${"\ufde0".repeat(8)}\ufdd2pulumi-microvm${"\ufde0".repeat(8)}\ufdd5 purge kw1`,
 ])("prose and data stay: %s", (text) => expect(shown(text)).toBe(text));
 
-test("the CLI adds the directory and the organization to the stack of the provider", () => {
-  const text = addTargetToCommands("Run pulumi up, or pulumi-microvm status.", { stack: "dev-2" });
-  expect(
-    addTargetToCommands(text, { stack: "acme/site/dev", directory: "/a", program: "/a/cli" }),
-  ).toBe(
-    "Run pulumi -C /a up --stack=acme/site/dev-2, or /a/cli -C /a --stack=acme/site/dev-2 status.",
+test("the CLI adds the directory and the organization to a line of the provider", async () => {
+  const line = await withPrivateDirectory((directory) => {
+    const file = join(directory, "advice");
+    const env = jest.replaceProperty(process, "env", { [ADVICE_FILE_ENV]: file });
+    const stop = followAdviceFile(file);
+    const said = adviseThroughEngine(`locked\n  Run ${pulumiCommand("cancel")}`, {
+      stack: "dev-2",
+    });
+    stop();
+    env.restore();
+    expect(readFileSync(file, "utf8").includes(COMMAND_MARK.start)).toBe(false);
+    return Promise.resolve(said);
+  });
+  expect(line).toBe("locked\n  Run pulumi cancel --stack=dev-2");
+  setAdviceTarget({ stack: "acme/site/dev", directory: "/a" });
+  expect(withCliTarget(`kw1: ${line}\nlog: pulumi cancel --stack=dev-2`)).toBe(
+    "kw1: locked\n  Run pulumi -C /a cancel --stack=acme/site/dev-2\n" +
+      "log: pulumi cancel --stack=dev-2",
   );
 });
 
 test("Pulumi gets the passphrase that only the CLI knows", () => {
-  expect(addTargetToCommands("Run pulumi up", { stack: "dev", passphraseFile: "/p" })).toBe(
-    "Run PULUMI_CONFIG_PASSPHRASE_FILE=/p pulumi up --stack=dev",
+  expect(addTargetToCommands(pulumiCommand("up"), { stack: "dev", passphraseFile: "/p" })).toBe(
+    "PULUMI_CONFIG_PASSPHRASE_FILE=/p pulumi up --stack=dev",
+  );
+});
+
+test("the configuration of a copy is that of its site's stack", () => {
+  const text = `${pulumiCommand("config set", "a b")} && ${ownCommand("status")}`;
+  expect(addTargetToCommands(text, { stack: "dev-1", configStack: "dev" })).toBe(
+    "pulumi config set --stack=dev a b && npx pulumi-microvm --stack=dev-1 status",
   );
 });
 
 test("the provider names the stack of the resource in its log and in its notices", () => {
-  const urn = "urn:pulumi:dev::site::microvm:index:MicroVm::kw1";
-  const said: unknown[] = [];
-  const log = logWithStackName({
-    ...silentLog,
-    warning: (_, text) => void said.push(text),
-    notice: (notice) => void said.push(notice),
+  const said: string[] = [];
+  const log = logWithStackName({ ...silentLog, warning: (_, text) => void said.push(text) });
+  log.warning(URN, ownCommand("logs kw1"));
+  expect(said).toEqual(["npx pulumi-microvm --stack=dev logs kw1"]);
+  const notice = { urn: URN, remedy: pulumiCommand("cancel") };
+  expect(formatNoticeLine(notice)).toContain('"remedy":"pulumi cancel --stack=dev"');
+});
+
+test("no mark reaches the engine, the state, a notice, the terminal or JSON", () => {
+  const text = `Run ${ownCommand("up")}`;
+  const notice = { urn: URN, steps: [{ text }] };
+  const outputs = [
+    shown(text),
+    toEngineText(text),
+    adviseThroughEngine(text, { stack: "dev" }),
+    encodeInvokeResponse({ text }).toString(),
+    formatNoticeLine(notice),
+    wrapForTerminal(text, undefined),
+    wrapForTerminal(text.repeat(9), 80),
+    ...Array.from({ length: 30 }, (_, index) => shown(safeLine(text, index + 1))),
+  ];
+  const print = (json: string): void => void outputs.push(json);
+  withCompletedCommands({ ...makeStdioTerminal(), print }).print(JSON.stringify([text]));
+  expect(outputs.at(-1)).toBe('["Run pulumi-microvm up"]');
+  expect(hasMarks(text)).toBe(true);
+  expect(outputs.filter(hasMarks)).toEqual([]);
+});
+
+test("a script chooses a command for its machine, and cannot compose one", () => {
+  const filled = (remedy: string): string => shown(fillScriptCommands(remedy, "kc1"));
+  expect(filled("Check: {k0s-log}")).toBe(`Check: ${OWN} --stack=dev ssh kc1 journalctl -u k0s`);
+  const forged = "{purge kw1} {keep-key a; reboot} pulumi-microvm ssh NAME ls";
+  expect(filled(forged)).toBe(forged);
+});
+
+describe("the source of the product", () => {
+  const FOLDERS = "base cli clients components contract evaluation gitops nixos provider site";
+
+  /** The matching lines that are no comments, as `FILE:TEXT`. */
+  function linesWith(pattern: string, paths = FOLDERS): string[] {
+    const args = ["grep", "--untracked", "-E", pattern, "--", ...paths.split(" ")];
+    return execFileSync("git", args, { cwd: join(__dirname, "..", "..", ".."), encoding: "utf8" })
+      .split("\n")
+      .filter((line) => line !== "" && !/^[^:]*:\s*(\/\*|\*|\/\/|#)/.test(line));
+  }
+
+  /** Text that has no run, and so no target, or that only tells about a command. */
+  const NO_ADVICE = [
+    /^(cli\/help|cli\/commandLine\/\w+|contract\/changes\/\w+|site\/schema)\.ts:/,
+    /: *"# /,
+    /step\("pulumi stack init"/,
+    /pulumi (destroy of|stack history has) /,
+  ];
+
+  test("has no unmarked command: write it with contract/commands.ts", () => {
+    const { commands } = makeProgram(makeStdioTerminal(), "0", () => undefined);
+    const own = [...commands.map((one) => one.name()), "-s", "--stack"].join("|");
+    const pulumi = "up|preview|refresh|destroy|cancel|import|config|state|stack|whoami";
+    const pattern = `(pulumi-microvm (${own})|pulumi (${pulumi}))([^a-z]|$)|pulumi-microvm [$]`;
+    expect(linesWith(pattern).filter((line) => !NO_ADVICE.some((one) => one.test(line)))).toEqual(
+      [],
+    );
   });
-  log.warning(urn, "pulumi-microvm logs kw1");
-  log.notice({ kind: "failure", urn, host: "", cause: "", what: "a", remedy: "pulumi cancel" });
-  expect(said).toMatchObject([
-    "npx pulumi-microvm --stack=dev logs kw1",
-    { remedy: "pulumi cancel --stack=dev" },
-  ]);
-});
 
-test("the remedy of a script gets the name of its machine", () => {
-  expect(fillSshMachineName("Check NAME: pulumi-microvm ssh NAME ls", "hv1")).toBe(
-    "Check NAME: pulumi-microvm ssh hv1 ls",
-  );
-});
-
-test("it knows each command of the CLI that works on a project", () => {
-  const names = makeProgram(makeStdioTerminal(), "0", () => undefined).commands.map((one) =>
-    one.name(),
-  );
-  expect([...PROJECT_COMMANDS, "init", "queue", "completion", "complete"].sort()).toEqual(
-    names.sort(),
-  );
-});
-
-test("no message of the product has a command that it misses, or a placeholder for a host", () => {
-  const folders = "base cli clients components contract evaluation gitops provider site";
-  const pattern = String.raw`(run:?|Run:?|:) .?pulumi(-microvm)? [a-z]`;
-  const found = execFileSync("git", ["grep", "-hE", pattern, "--", ...folders.split(" ")], {
-    cwd: join(__dirname, "..", "..", ".."),
-    encoding: "utf8",
+  test("names the host in a command", () => {
+    const lines = linesWith("ownCommand[(].(ssh|logs|drain|undrain) ");
+    expect(lines.filter((line) => / (HYPERVISOR|HOST)\b/.test(line))).toEqual([]);
   });
-  const lines = found.split("\n").filter((line) => !/^\s*(\/\*|\*|\/\/|#|$)/.test(line));
-  const advice = lines.flatMap((line) => line.match(/(?<=[Rr]un:? |[a-z]: )`?pulumi[^"]*/g) ?? []);
-  const isMissed = (text: string): boolean => shown(`run ${text}`) === `run ${text}`;
-  const needsNoTarget = /^pulumi (plugin|login) |^pulumi-microvm (does|reaches|reads|seals) /;
-  expect(advice.length).toBeGreaterThan(50);
-  expect(advice.filter((text) => isMissed(text) && !needsNoTarget.test(text))).toEqual([]);
-  expect(advice.filter((text) => /(ssh|logs|drain) (HYPERVISOR|HOST)/.test(text))).toEqual([]);
-});
 
-test("the configuration of a copy is that of its site's stack", () => {
-  const text = "Run: pulumi config set a b, then: pulumi-microvm status";
-  expect(addTargetToCommands(text, { stack: "dev-1", configStack: "dev" })).toBe(
-    "Run: pulumi config set --stack=dev a b, then: npx pulumi-microvm --stack=dev-1 status",
-  );
-});
-
-test("a command in a changed value is data", () => {
-  const script = (last: string): string => `${"echo\n".repeat(20)}make && pulumi ${last}`;
-  const [line = ""] = valueChange("data.run", script("up"), script("refresh"));
-  expect(shown(line)).toBe('data.run changes: "make && pulumi up" -> "make && pulumi refresh"');
+  test("has only known placeholders in its scripts", () => {
+    const placeholder = " [{][a-z0-9]+-[a-z]";
+    const filled = linesWith(placeholder, "provider/scripts").map((line) =>
+      fillScriptCommands(line.replaceAll("$1", "kw1"), "hv1"),
+    );
+    expect(filled.filter((line) => new RegExp(placeholder).test(line))).toEqual([]);
+  });
 });

@@ -1,8 +1,10 @@
 /** What a terminal of 80 columns shows of long lines, and what a user copies from it. */
 import fc from "fast-check";
+import { fillTargetMarks } from "../../../base/advice";
 import { makeProgram } from "../../../cli/program";
 import { makeStdioTerminal } from "../../../cli/terminal";
 import { wrapForTerminal } from "../../../cli/wrap";
+import { ownCommand } from "../../../contract/commands";
 
 /** The terminal continues a long line in the next row. */
 const rowsOf = (text: string): string[] =>
@@ -11,7 +13,8 @@ const wordsOf = (text: string): string[] => text.split(/\s+/).filter(Boolean);
 const PROSE = "the volume of the worker is not where the last run has left it";
 
 test("prose breaks between words, below its own indentation", () => {
-  expect(wrapForTerminal(`  1. ${PROSE} and ${PROSE}`, 80)).toBe(
+  const rows = rowsOf(wrapForTerminal(`  1. ${PROSE} and ${PROSE}`, 80));
+  expect(rows.map((row) => row.trimEnd()).join("\n")).toBe(
     "  1. the volume of the worker is not where the last run has left it and the\n" +
       "     volume of the worker is not where the last run has left it",
   );
@@ -19,7 +22,8 @@ test("prose breaks between words, below its own indentation", () => {
 
 test("a command that fits a row moves there whole", () => {
   const command = "npx pulumi-microvm --stack=prod purge kw1";
-  expect(wrapForTerminal(`  ${PROSE}. Then run ${command}`, 80)).toBe(
+  const marked = fillTargetMarks(ownCommand("purge kw1"), { stack: "prod" });
+  expect(wrapForTerminal(`  ${PROSE}. Then run ${marked}`, 80)).toBe(
     `  ${PROSE}. Then run\n  ${command}`,
   );
 });
@@ -29,6 +33,7 @@ test.each([
   "PULUMI_CONFIG_PASSPHRASE_FILE=/home/alice/.config/pulumi-microvm/passphrase pulumi up -s prod",
   `kubectl patch pv data --type merge -p '{"spec": {"claimRef": null}, "a": "b. c"}' --dry-run`,
   "wipefs --all /var/lib/microvms/kw1/osd.img /var/lib/microvms/kw2/osd.img && blkid -p osd.img",
+  `unknown-program ${PROSE}, ${PROSE}`,
   `# ${PROSE}, and ${PROSE}`,
 ])("a longer command stays one line with the same words: %s", (command) => {
   const shown = wrapForTerminal(`    ${command}`, 80);
@@ -54,7 +59,7 @@ test("no word is broken, lost or joined, whatever the line", () => {
 test("colors take no room, and a question keeps its last space", () => {
   const colored = `\u001b[31m${"a".repeat(39)}\u001b[39m ${"b".repeat(40)}`;
   expect(wrapForTerminal(colored, 80)).toBe(colored);
-  expect(wrapForTerminal(`${PROSE} and ${PROSE}? [y/N] `, 80)).toMatch(/\n.*\[y\/N\] $/);
+  expect(wrapForTerminal(`${PROSE} and ${PROSE}? [y/N] `, 80)).toMatch(/^.{80} {2}\w.*\[y\/N\] $/);
 });
 
 test("JSON, and all that goes to a file or a pipe, stays as it is", () => {

@@ -28,7 +28,7 @@ async function requestsWith(change: object, isPreview: boolean, isPushed = true)
   const call = ({ token: name }: pulumi.runtime.MockCallArgs) => {
     if (name !== ASK_CLUSTER_TOKEN) return { outputs };
     requests++;
-    return { answer: JSON.stringify({ silence: "no controller answers" }) };
+    return { answer: JSON.stringify({ silence: ["no controller answers"] }) };
   };
   const newResource = () => ({ id: "id", state: {} });
   await pulumi.runtime.setMocks({ newResource, call }, "site", "prod", isPreview);

@@ -1,0 +1,17 @@
+/**
+ * The commands in the remedy of a script. The script writes a placeholder, such as `{k0s-log}`, so
+ * a host can choose one of these commands, but cannot compose one. Pure.
+ */
+import { ownCommand } from "../../contract/commands";
+
+/** `machine`: where the script has run. */
+export function fillScriptCommands(remedy: string, machine: string): string {
+  const journal = (options: string): string => ownCommand(`ssh ${machine} journalctl ${options}`);
+  return remedy
+    .replaceAll("{k0s-log}", () => journal("-u k0s"))
+    .replaceAll("{operations-log}", () => journal("-t pulumi-microvm"))
+    .replaceAll("{last-boot-log}", () => journal("-b -1"))
+    .replace(/\{keep-key (\w[\w.-]*)\}/g, (_, vm: string) =>
+      ownCommand(`guest-key --from-host ${vm}`),
+    );
+}
