@@ -14,13 +14,16 @@ import { printable } from "./printable";
 
 export const ADVICE_FILE_ENV = "PULUMI_MICROVM_ADVICE";
 
+/** A report leaves out the host at the start of a warning. */
+const SUBJECT = /^[a-z\d][\w.-]*: /;
+
 /** Returns the message as plain text with the stack in its commands, and records their marks. */
 export function adviseThroughEngine(message: string, target: AdviceTarget): string {
   const marked = fillStackMarks(message, target);
   const file = process.env[ADVICE_FILE_ENV];
   for (const line of marked.split("\n")) {
     if (!file || line === withoutCommandMarks(line)) continue;
-    const entry = JSON.stringify(exportMarkedText(printable(line).trim()));
+    const entry = JSON.stringify(exportMarkedText(printable(line).trim().replace(SUBJECT, "")));
     // A full disk must not hide the message. Its commands still have their stack.
     unlessThrown(() => appendFileSync(file, `${entry}\n`, { mode: 0o600 }));
   }

@@ -37,14 +37,17 @@ export function followAdviceFile(file: string): () => void {
   };
 }
 
-/** Adds the stack and the directory of this process to each command, for `wrapForTerminal`. */
-export function withCliTarget(text: string): string {
+/** Gives the lines that have come through an engine their marks back. */
+export function restoreEngineMarks(text: string): string {
   adviceFiles.forEach(readEngineLines);
   // The longest first, because one line can be a part of another.
   const lines = [...engineLines].sort(([a], [b]) => b.length - a.length);
-  const marked = lines.reduce((all, [plain, line]) => all.replaceAll(plain, () => line), text);
-  return fillTargetMarks(marked, current);
+  return lines.reduce((all, [plain, line]) => all.replaceAll(plain, () => line), text);
 }
+
+/** Adds the stack and the directory of this process to each command, for `wrapForTerminal`. */
+export const withCliTarget = (text: string): string =>
+  fillTargetMarks(restoreEngineMarks(text), current);
 
 /** Adds only the stack, for a text that is also read on other machines. */
 export const addStackToCommands = (text: string): string =>

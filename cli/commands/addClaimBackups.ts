@@ -85,7 +85,7 @@ export async function addClaimBackupsCommand(
   }
   lines.push(
     `Next:\n  ${ownCommand("up")}` +
-      `${namespaces.length > 0 ? `\n  ${ownCommand("claims backup")}` : ""}`,
+      (namespaces.length > 0 ? `\n  ${ownCommand("claims backup")}` : ""),
   );
   terminal.print(lines.join("\n\n"));
   return EXIT.done;

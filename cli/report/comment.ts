@@ -1,10 +1,11 @@
 /**
  * The comment on a pull request. The most important parts come first, so that a review takes only a
- * minute. Pure.
+ * minute.
  */
 import { addTargetToCommands } from "../../base/advice";
 import { withoutCommandMarks } from "../../contract/commands";
 import { MAX_FLUX_CHANGES_SHOWN } from "../../contract/fluxPlanText";
+import { restoreEngineMarks } from "../advice";
 import type { PreviewModel } from "../preview/model";
 import { clusterStepsSection } from "./cluster";
 import { MAX_COMMENT_BYTES, fit } from "./cut";
@@ -102,7 +103,9 @@ function blocks(model: PreviewModel, run: RunInfo, kind: Kind, mostOfFlux: numbe
   ];
   const stack = run.stackOption;
   const named = (text: string): string =>
-    stack === undefined ? withoutCommandMarks(text) : addTargetToCommands(text, { stack });
+    stack === undefined
+      ? withoutCommandMarks(text)
+      : addTargetToCommands(restoreEngineMarks(text), { stack });
   return all.map((one) => ({
     ...one,
     head: named(one.head),

@@ -1,5 +1,7 @@
-/** The sections of a comment below its overview. Pure. */
+/** The sections of a comment below its overview. */
+import { COMMAND_MARK, withoutCommandMarks } from "../../contract/commands";
 import { capList } from "../../contract/plural";
+import { restoreEngineMarks } from "../advice";
 import type { PlannedHostLoss } from "../loss/losses";
 import { describeLostServices, hostLossColumns } from "../loss/table";
 import type { PackageChange } from "../../contract/notices";
@@ -50,9 +52,10 @@ export function warningsSection(warnings: readonly PlanProblem[]): CommentSectio
 
 function item(where: string, text: string, remedy: string): string {
   const how = remedy === "" ? "" : `  To do: ${code(remedy, MAX_REMEDY)}\n`;
-  const isShort = !text.includes("\n") && text.length <= MAX_LINE;
+  const isShort = !text.includes("\n") && withoutCommandMarks(text).length <= MAX_LINE;
   if (isShort) return `- ${where}: ${code(text, MAX_LINE)}\n${how}`;
-  return `- ${where}:\n\n${indented(markdownCodeBlock(folded(text)))}\n\n${how}`;
+  const block = markdownCodeBlock(folded(restoreEngineMarks(text)));
+  return `- ${where}:\n\n${indented(block)}\n\n${how}`;
 }
 
 const MAX_LINE = 300;
@@ -61,9 +64,11 @@ const MAX_REMEDY = 2_000;
 /** Blocks do not fold long lines, and the end of a line is often the remedy. */
 function folded(text: string): string {
   const fold = (line: string): string => {
-    const at = line.lastIndexOf(" ", COLUMNS);
+    // A command stays in one line.
+    const [prose = ""] = line.split(COMMAND_MARK.start, 1);
+    const at = prose.lastIndexOf(" ", COLUMNS);
     const indent = /^[\s-]*/.exec(line)?.[0].length ?? 0;
-    if (line.length <= COLUMNS || at <= indent) return line;
+    if (withoutCommandMarks(line).length <= COLUMNS || at <= indent) return line;
     return `${line.slice(0, at)}\n${fold(" ".repeat(indent) + line.slice(at + 1))}`;
   };
   return text.split("\n").map(fold).join("\n");

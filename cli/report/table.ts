@@ -1,4 +1,5 @@
 /** Columns of text for a terminal. Pure. */
+import { withoutCommandMarks } from "../../contract/commands";
 
 // eslint-disable-next-line no-control-regex -- the marks of colors take no room
 const COLOR = /\u001b\[[0-9;]*m/g;
@@ -10,7 +11,7 @@ const COLOR = /\u001b\[[0-9;]*m/g;
 export function formatTable(head: string[], rows: string[][], room?: number): string {
   if (rows.length === 0) return "";
   const all = [head, ...rows];
-  const width = (cell: string): number => cell.replace(COLOR, "").length;
+  const width = (cell: string): number => withoutCommandMarks(cell).replace(COLOR, "").length;
   const widths = head.map((_, column) => Math.max(...all.map((row) => width(row[column] ?? ""))));
   const aligned = (row: string[]): string =>
     row

@@ -1,4 +1,5 @@
 /** The plan of Flux, and warnings about what runs, in the terminal and in the comment. */
+import { addTargetToCommands } from "../../../base/advice";
 import type { PreviewResult } from "../../../cli/preview/build";
 import { planComment, renderFullPlanReport } from "../../../cli/report/comment";
 import { MAX_COMMENT_BYTES } from "../../../cli/report/cut";
@@ -127,7 +128,11 @@ test("a released claim is listed with the way back, and is no lost data", () => 
   const plan = { losses: [], released: [loss("db")], unread: [] };
   const preview = previewOf(
     plan,
-    said("warning", fluxPlanLines({ ...PLAN, ...plan }).join("\n"), urn),
+    said(
+      "warning",
+      addTargetToCommands(fluxPlanLines({ ...PLAN, ...plan }).join("\n"), { stack: "prod" }),
+      urn,
+    ),
   );
   const lines = linesOf(preview);
   expect(lines.slice(0, 5)).toEqual([

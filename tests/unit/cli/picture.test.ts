@@ -5,6 +5,7 @@ import { upCommand } from "../../../cli/commands/up";
 import { runPulumiPreview } from "../../../cli/preview/run";
 import { askYesNo } from "../../../cli/question";
 import type { Terminal } from "../../../cli/terminal";
+import { withoutCommandMarks } from "../../../contract/commands";
 import { checkout } from "../../../lab/paths";
 import { readRecording } from "../../previewRecordings";
 
@@ -47,7 +48,7 @@ function svgOf(lines: readonly string[]): string {
 test("the picture shows what up prints until its question", async () => {
   const lines = ["$ npx pulumi-microvm up"];
   const terminal: Terminal = {
-    print: (text) => void lines.push(...text.split("\n")),
+    print: (text) => void lines.push(...withoutCommandMarks(text).split("\n")),
     note: () => undefined,
     paint: (style, text) => `«${COLORS[style]} ${text}»`,
     during: (_, work) => work(),

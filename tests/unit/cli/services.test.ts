@@ -9,6 +9,7 @@ import { formatPlanSummary } from "../../../cli/report/text";
 import { makeStdioTerminal } from "../../../cli/terminal";
 import type { Terminal } from "../../../cli/terminal";
 import { ClusterClient } from "../../../clients/k0s/access";
+import { withoutCommandMarks } from "../../../contract/commands";
 import { poolOf } from "../../../contract/loadBalancer";
 import { StackHosts, parseProviderConfig } from "../../../provider/operations";
 import type { ResourceStatus } from "../../../provider/operations";
@@ -95,7 +96,11 @@ describe("status", () => {
     const { text, warnings, isFine } = await statusWith(lists);
     expect(warnings).toEqual([expect.stringMatching(/^Service default\/blog is .+\n.+/)]);
     expect(text.split(cause)).toHaveLength(2);
-    expect(text.split("\n").filter((line) => line.length > 120)).toEqual([]);
+    expect(
+      withoutCommandMarks(text)
+        .split("\n")
+        .filter((line) => line.length > 120),
+    ).toEqual([]);
     expect(isFine).toBe(false);
   });
 

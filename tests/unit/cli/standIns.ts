@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { makeProgram } from "../../../cli/program";
 import type { Terminal } from "../../../cli/terminal";
+import { withoutCommandMarks } from "../../../contract/commands";
 import { FakeForge } from "./fakeForge";
 import { END, logOf, step } from "./eventLog";
 
@@ -105,8 +106,8 @@ export interface Result {
 export async function run(...words: string[]): Promise<Result> {
   const lines: string[] = [];
   const terminal: Terminal = {
-    print: (text) => void lines.push(text),
-    note: (text) => void lines.push(text),
+    print: (text) => void lines.push(withoutCommandMarks(text)),
+    note: (text) => void lines.push(withoutCommandMarks(text)),
     paint: (_, text) => text,
     during: (_, work) => work(),
   };

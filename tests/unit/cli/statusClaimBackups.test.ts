@@ -5,6 +5,7 @@ import { makeStdioTerminal } from "../../../cli/terminal";
 import type { ClaimStatus } from "../../../clients/apps/claims";
 import { observeClaimBackups } from "../../../clients/k8up/health";
 import { CLAIM_DATA_SINCE, RESTORING_CLAIM } from "../../../contract/claimBackups";
+import { withoutCommandMarks } from "../../../contract/commands";
 import { VOLUMES, clusterWith } from "../clients/apps/objects";
 import { hoursAgo, run, schedule, snapshot } from "../clients/k8up/objects";
 import { parseCommandLine } from "./commandLine";
@@ -51,7 +52,9 @@ async function expectStatus(given: Case, says: RegExp, isFine: boolean): Promise
   const backups = await observeClaimBackups(objects);
   const apps = { unready: [], claims: [{ ...CLAIM, ...given.claim }], ...(backups && { backups }) };
   const status = addAppsStatus(buildStackStatus({ hosts: [], resources: [] }), apps);
-  const text = statusText(status, { ...makeStdioTerminal(), paint: (_, words) => words });
+  const text = withoutCommandMarks(
+    statusText(status, { ...makeStdioTerminal(), paint: (_, words) => words }),
+  );
   expect(text).toMatch(says);
   expect(status.isFine).toBe(isFine);
   expect(api.requests).toHaveLength(backups ? 6 : 1);

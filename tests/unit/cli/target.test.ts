@@ -1,11 +1,13 @@
 /** A command resolves its stack once, and gives it to each `pulumi` that it starts. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
+import { ADVICE_FILE_ENV, adviseThroughEngine } from "../../../base/adviceFile";
 import { readConfigValue, cliCommandForStack } from "../../../cli/state/pulumi";
 import { extractStackOptions } from "../../../cli/state/target";
+import { ownCommand } from "../../../contract/commands";
 import { StackHosts } from "../../../provider/operations";
 import type { Orphan } from "../../../provider/resources/hypervisor/orphans";
-import { END, said } from "./eventLog";
+import { END, said, urnOf } from "./eventLog";
 import { calls, place, pulumiPreviews, run, ups, useStandIns, vm } from "./standIns";
 
 useStandIns();
@@ -134,9 +136,17 @@ describe("advice", () => {
   });
 
   test("in a comment has the stack, and not the directory", async () => {
-    const warning = said("warning", "Look: pulumi-microvm logs kw1");
+    const env = jest.replaceProperty(process, "env", { [ADVICE_FILE_ENV]: place("advice") });
+    const text = adviseThroughEngine(`kw1: Look: ${ownCommand("logs kw1")}`, { stack: "dev" });
+    env.restore();
+    writeFileSync(
+      place("before"),
+      `[ "$1" != preview ] || cp ${place("advice")} "$${ADVICE_FILE_ENV}"`,
+    );
+    const warning = said("warning", text, urnOf("MicroVm", "kw1"));
     pulumiPreviews([vm(1), warning, END]);
     const { out } = await run("preview", "--out", place("out"));
+    rmSync(place("before"));
     expect(out).toContain(`Look: npx pulumi-microvm -C ${place("")} --stack=dev logs kw1`);
     const comment = readFileSync(place("out/comment.md"), "utf8");
     expect(comment).toContain("Look: npx pulumi-microvm --stack=dev logs kw1");
