@@ -45,7 +45,7 @@ export class GuestHostKey {
 
   /** `ssh-ed25519 AAAA...` */
   get publicKey(): string {
-    return `${TYPE} ${strings(TYPE, this.#point).toString("base64")}`;
+    return `${TYPE} ${encodeSshStrings(TYPE, this.#point).toString("base64")}`;
   }
 
   /** As ssh-to-age and sops-nix derive it: Ed25519 and X25519 share the hash of the seed. */
@@ -59,16 +59,21 @@ export class GuestHostKey {
     // Two equal numbers show that a passphrase was right. Without one, any number does.
     const check = Buffer.alloc(8);
     const pair = Buffer.concat([this.#seed, this.#point]);
-    const part = Buffer.concat([check, strings(TYPE, this.#point, pair, `root@${vm}`)]);
+    const part = Buffer.concat([check, encodeSshStrings(TYPE, this.#point, pair, `root@${vm}`)]);
     const padding = Buffer.from([1, 2, 3, 4, 5, 6, 7].slice(0, -part.length & 7));
-    const bytes = Buffer.concat([this.head(), strings(Buffer.concat([part, padding]))]);
+    const bytes = Buffer.concat([this.head(), encodeSshStrings(Buffer.concat([part, padding]))]);
     return [BEGIN, ...(bytes.toString("base64").match(/.{1,70}/g) ?? []), END, ""].join("\n");
   }
 
   /** No cipher, no key derivation, one key, and its public part. */
   private head(): Buffer {
-    const publicPart = strings(strings(TYPE, this.#point));
-    return Buffer.concat([Buffer.from(MAGIC), strings("none", "none", ""), uint32(1), publicPart]);
+    const publicPart = encodeSshStrings(encodeSshStrings(TYPE, this.#point));
+    return Buffer.concat([
+      Buffer.from(MAGIC),
+      encodeSshStrings("none", "none", ""),
+      uint32(1),
+      publicPart,
+    ]);
   }
 }
 
@@ -80,7 +85,7 @@ export function derivePublicKey(curve: keyof typeof PKCS8, secret: Buffer): Buff
 }
 
 /** Encodes strings in SSH's wire format: each value after its length. */
-export function strings(...values: (string | Buffer)[]): Buffer {
+export function encodeSshStrings(...values: (string | Buffer)[]): Buffer {
   return Buffer.concat(
     values.flatMap((value) => [uint32(Buffer.byteLength(value)), Buffer.from(value)]),
   );

@@ -10,7 +10,14 @@ import type { Locate } from "./releases/fault";
 import type { FluxTreeContext } from "./releases/context";
 import { isJsonMap, isTrueAt, listAt, digPath, textAt } from "./tree/json";
 import type { JsonMap } from "./tree/json";
-import { FLUX_GROUPS, apiGroup, isKustomization, isSame, kubeKey, shown } from "./tree/objects";
+import {
+  FLUX_GROUPS,
+  apiGroup,
+  isKustomization,
+  isSame,
+  kubeKey,
+  objectLabel,
+} from "./tree/objects";
 import type { ObjectKey, TreeObject } from "./tree/objects";
 import { isResourceSet } from "./tree/resourceSet";
 import { namespacedKey, plainObjects } from "./tree/settle";
@@ -79,12 +86,12 @@ export async function unresolvedFluxRefs(tree: FluxTree): Promise<Reference[]> {
 
 /** Tells whether the tree, the start of Flux or a generator in the tree may make an object. */
 async function madeBy({ objects, root = {} }: FluxTree): Promise<(key: ObjectKey) => boolean> {
-  const known = new Set([...objects, kubeKey(root), sourceRefKey(root)].map(shown));
+  const known = new Set([...objects, kubeKey(root), sourceRefKey(root)].map(objectLabel));
   const sets = await plainObjects(objects.filter(isResourceSet));
   const templates = sets.map(({ object }) => JSON.stringify(object)).join();
   const hasGenerator = objects.some(({ kind }) => kind === "ArtifactGenerator");
   return (key) =>
-    known.has(shown(key)) ||
+    known.has(objectLabel(key)) ||
     templates.includes(key.kind) ||
     (hasGenerator && key.kind === "ExternalArtifact");
 }
@@ -144,7 +151,7 @@ export function formatBrokenRefs(
     return formatFault(locate, {
       object: one.from,
       path: [...one.path, "name"],
-      what: `it ${verb} ${shown(one.to)}, which ${one.absence}, so Flux cannot reconcile it`,
+      what: `it ${verb} ${objectLabel(one.to)}, which ${one.absence}, so Flux cannot reconcile it`,
       remedy: "add that object to the tree, or change the reference",
     });
   });

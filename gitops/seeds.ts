@@ -9,7 +9,7 @@ import type { SiteTopology, Placed } from "./fit/facts";
 import { siteFitWarnings } from "./fit/warnings";
 import { dig, isJsonMap, helmMerge, sortedJson } from "./tree/json";
 import type { Json, JsonMap } from "./tree/json";
-import { shown } from "./tree/objects";
+import { objectLabel } from "./tree/objects";
 import type { TreeObject } from "./tree/objects";
 import { namespacedKey, plainObjects } from "./tree/settle";
 import { unreadTreeCaveat } from "./tree/unread";
@@ -118,7 +118,7 @@ interface Result {
 function placed({ release: read, said, helmRelease }: Result): Placed[] {
   if (read === undefined || said === undefined) return [];
   const { chart, namespace, releaseName } = read.release;
-  const name = helmRelease ? shown(helmRelease) : `Helm release ${namespace}/${releaseName}`;
+  const name = helmRelease ? objectLabel(helmRelease) : `Helm release ${namespace}/${releaseName}`;
   return [
     {
       type: chartName(chart),

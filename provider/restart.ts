@@ -8,7 +8,7 @@ import { parseUrn } from "../base/urn";
 import { vmMoveRecord } from "../clients/host/vmPlace";
 import { nameList } from "../clients/k0s/members";
 import type { ObservedMember, WantedMember } from "../clients/k0s/members";
-import { translating } from "../clients/kube/failure";
+import { withKubeErrors } from "../clients/kube/failure";
 import { ownCommand } from "../contract/commands";
 import { isController } from "../contract/names";
 import { list } from "../contract/plural";
@@ -119,7 +119,7 @@ async function restartVm(
   if (member !== undefined) {
     const { urn, inputs } = member;
     const context = { ...contextOf(urn), isRestart: true };
-    return translating(inputs.name, inputs.cluster, () => changeMember(context, inputs, inputs));
+    return withKubeErrors(inputs.name, inputs.cluster, () => changeMember(context, inputs, inputs));
   }
   const workSeconds = resource.updateSeconds ?? microVmResource.timeoutSeconds;
   const context = { ...contextOf(resource.urn), workSeconds };
@@ -173,7 +173,7 @@ async function checkVm(
   const isKnown = state.runner === recorded.vm.runner;
   const running = isKnown ? undefined : await runningK0sVersion(own, recorded, recorded);
   const inputs = { ...recorded, k0sVersion: running?.replace(/^v/, "") ?? recorded.k0sVersion };
-  await translating(name, inputs.cluster, () => refuseMemberChange(own, inputs, inputs));
+  await withKubeErrors(name, inputs.cluster, () => refuseMemberChange(own, inputs, inputs));
   return { ...checked, member: { urn, inputs } };
 }
 

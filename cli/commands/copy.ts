@@ -9,7 +9,7 @@ import { unlessThrown } from "../../contract/errors";
 import type { SiteModel } from "../../site/model";
 import { findStackSiteFile } from "../../site/stack";
 import { CopyStackBackend, Locked } from "../copy/backend";
-import { erase } from "../copy/erase";
+import { eraseHeldCopy } from "../copy/erase";
 import type { CopyRun } from "../copy/erase";
 import { CopyLeases, isLeased, isLeaseOver } from "../copy/leases";
 import type { Held, CopyStack } from "../copy/leases";
@@ -169,7 +169,7 @@ async function sweep(run: CopyRun, copies: readonly Held[]) {
 }
 
 async function remove(run: CopyRun, copy: Held): Promise<void> {
-  await erase(run, copy);
+  await eraseHeldCopy(run, copy);
   const file = kubeconfigOf(run, copy);
   if (isFileWrittenByUs(file, isOwnKubeconfig)) rmSync(file, { force: true });
   run.terminal.note(`${copy.stack} of ${printableShellWord(copy.lease.holder)} was removed`);

@@ -52,7 +52,11 @@ const exported = z.looseObject({
  * Runs the steps above, and throws if a host keeps anything. Requires the holder's lock. With
  * `keepsNumber`, an empty stack remains, in which the holder can build the copy again.
  */
-export async function erase(run: CopyRun, copy: Held, { keepsNumber = false } = {}): Promise<void> {
+export async function eraseHeldCopy(
+  run: CopyRun,
+  copy: Held,
+  { keepsNumber = false } = {},
+): Promise<void> {
   const { terminal, leases, signal } = run;
   const { backend } = leases;
   const { stack } = copy;

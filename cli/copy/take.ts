@@ -16,7 +16,7 @@ import { fromJson } from "../../contract/json";
 import type { StackObjects } from "../../provider/operations";
 import { CliError, EXIT } from "../errors";
 import { Locked } from "./backend";
-import { erase, withCopyHosts } from "./erase";
+import { eraseHeldCopy, withCopyHosts } from "./erase";
 import type { CopyRun } from "./erase";
 import { STALE_LOCK_REMEDY } from "./leases";
 import type { Held, CopyLease, CopyStack } from "./leases";
@@ -32,7 +32,7 @@ export async function renewCopyLease(
   if (removing === true || (await isHistoryRewritten(checkout, commit, lease.commit))) {
     const why = removing ? "its removal has begun" : "its commit is no longer in the history";
     run.terminal.note(`${own.stack} is built anew: ${why}`);
-    await erase(run, own, { keepsNumber: true });
+    await eraseHeldCopy(run, own, { keepsNumber: true });
   }
   const copy = { ...own, lease };
   await run.leases.write(copy);

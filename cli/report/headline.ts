@@ -10,7 +10,13 @@ import { isCreateStep, isDeletion } from "../preview/plan";
 import { isComponentUrn } from "../preview/urn";
 import { clusterHeadlineParts } from "./cluster";
 import { allFluxChanges } from "./flux";
-import { driftedResources, kept, lostData, machinesWithEffect, urgentWarnings } from "./overview";
+import {
+  driftedResources,
+  keptDeletions,
+  lostData,
+  machinesWithEffect,
+  urgentWarnings,
+} from "./overview";
 import { groupWarningsByText } from "./sections";
 
 export function planHeadline(model: PreviewModel): string {
@@ -78,11 +84,11 @@ function volumePhrases(model: PreviewModel): string[] {
   );
   const added = staying.filter(({ isNew }) => isNew);
   const changed = staying.filter(({ isNew }) => !isNew);
-  const trashed = harmless.filter(({ isDeleted }) => isDeleted).slice(kept(model).length);
+  const trashed = harmless.filter(({ isDeleted }) => isDeleted).slice(keptDeletions(model).length);
   return [
     ...lostData(model).map((what) => `data lost in ${what}`),
     ...phrase(trashed, "# volume goes to the trash", "# volumes go to the trash"),
-    ...phrase(kept(model), "# volume is kept", "# volumes are kept"),
+    ...phrase(keptDeletions(model), "# volume is kept", "# volumes are kept"),
     ...phrase(added, "# new volume", "# new volumes"),
     ...phrase(changed, "# volume changes", "# volumes change"),
   ];

@@ -81,7 +81,7 @@ export function renderPlanOverview(model: PreviewModel): string {
     line("Members on which k0s restarts", names(machinesWithEffect(model, "k0sRestart"))),
     line("VMs that stop", names(machinesWithEffect(model, "stop"))),
     ...unreadHosts(model),
-    lines("Kept, but no longer managed", kept(model).map(formatDeletion)),
+    lines("Kept, but no longer managed", keptDeletions(model).map(formatDeletion)),
     line("New add-ons", names(model.newAddOns ?? []), Number.POSITIVE_INFINITY),
     line("Drift", driftedResources(model)),
   ].filter((text) => text !== "");
@@ -99,7 +99,7 @@ export const deletedResources = ({ deletions, keptVolumes = [] }: PreviewModel):
   deletions.filter(({ resource }) => !keptVolumes.includes(resource));
 
 /** The volumes that only leave the state. Pulumi calls these deletions too. */
-export const kept = ({ deletions, keptVolumes = [] }: PreviewModel): Deletion[] =>
+export const keptDeletions = ({ deletions, keptVolumes = [] }: PreviewModel): Deletion[] =>
   deletions.filter(({ resource }) => keptVolumes.includes(resource));
 
 export const formatDeletion = ({ resource, fate }: Deletion): string =>

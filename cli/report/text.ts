@@ -15,7 +15,7 @@ import {
   formatResourceCounts,
   deletedResources,
   formatDeletion,
-  kept,
+  keptDeletions,
   lostData,
   nonUrgentWarnings,
   urgentWarnings,
@@ -50,7 +50,7 @@ export function formatPlanSummary(
     ...deletedResources(model).map(
       (one) => `${paint(one.losesData ? "red" : "yellow", "delete")} ${formatDeletion(one)}`,
     ),
-    ...kept(model).map((one) => `keep ${formatDeletion(one)}`),
+    ...keptDeletions(model).map((one) => `keep ${formatDeletion(one)}`),
     ...nonDeletedVolumes(model).map(
       ({ volume, text, losesData }) =>
         `${losesData ? paint("red", "data lost") : "volume"} ${volume}: ${safeLine(text)}`,

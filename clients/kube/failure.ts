@@ -55,7 +55,7 @@ export function isFailureStatus(body: string): boolean {
  * Runs the work, and turns errors of the API into errors of the provider. `what`: the object of the
  * request.
  */
-export async function translating<T>(
+export async function withKubeErrors<T>(
   what: string,
   cluster: string,
   work: () => Promise<T>,

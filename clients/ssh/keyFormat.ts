@@ -1,8 +1,8 @@
 /** The binary form of keys and certificates (RFC 4251, OpenSSH's PROTOCOL.certkeys). Pure. */
 import type { JsonWebKey } from "node:crypto";
-import { MAGIC, strings, uint32 } from "../../contract/guestKey";
+import { MAGIC, encodeSshStrings, uint32 } from "../../contract/guestKey";
 
-export { strings, uint32 };
+export { encodeSshStrings as strings, uint32 };
 
 /** Reads the fields of SSH's binary format. Throws a RangeError at the end of the bytes. */
 export class SshWireReader {
@@ -64,7 +64,7 @@ export function parseSshKeyBlob(blob: Buffer): SshPubKey | undefined {
     reader.string(); // The name.
     reader.string(); // The principals.
     const until = Number(reader.take(16).readBigUInt64BE(8)) * 1000;
-    const key = { type: plain, blob: strings(plain, ...fields) };
+    const key = { type: plain, blob: encodeSshStrings(plain, ...fields) };
     return { type, blob, certifies: { key, until } };
   });
 }
@@ -97,11 +97,11 @@ export function jwkToSshKeyBlob({ kty, crv = "", e, n, x, y }: JsonWebKey): Buff
   const bytes = (text = ""): Buffer => Buffer.from(text, "base64url");
   const positive = (digits: Buffer): Buffer =>
     Buffer.concat([Buffer.alloc((digits[0] ?? 0) >> 7), digits]);
-  if (kty === "RSA") return strings("ssh-rsa", positive(bytes(e)), positive(bytes(n)));
-  if (kty === "OKP") return strings("ssh-ed25519", bytes(x));
+  if (kty === "RSA") return encodeSshStrings("ssh-rsa", positive(bytes(e)), positive(bytes(n)));
+  if (kty === "OKP") return encodeSshStrings("ssh-ed25519", bytes(x));
   const curve = crv.replace("P-", "nistp");
   const point = Buffer.concat([Buffer.from([4]), bytes(x), bytes(y)]);
-  return strings(`ecdsa-sha2-${curve}`, curve, point);
+  return encodeSshStrings(`ecdsa-sha2-${curve}`, curve, point);
 }
 
 export const pubKeyLine = ({ type, blob }: SshPubKey): string =>

@@ -18,7 +18,7 @@ import type { KubeObjectArgs } from "./kubernetes";
 import type { AppliedKubeObject, KubeObjectRegistrar, ObjectOptions } from "./objects";
 import { helmMerge, sortedJson } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
-import { dataTexts, isSame, shown } from "../../gitops/tree/objects";
+import { dataTexts, isSame, objectLabel } from "../../gitops/tree/objects";
 import {
   FLUX_NAMESPACE,
   FLUX_SYNC,
@@ -176,7 +176,7 @@ const whenApplied = (objects: AppliedKubeObject[]): Promise<pulumi.Resource>[] =
   objects.map((one) => one.applied);
 
 function textsOf(stated: readonly BootstrapObject[]): Record<string, string> {
-  return Object.fromEntries(stated.map((one) => [shown(one), sortedJson(applied(one))]));
+  return Object.fromEntries(stated.map((one) => [objectLabel(one), sortedJson(applied(one))]));
 }
 
 function applied({ kind, object }: BootstrapObject): JsonMap {

@@ -19,7 +19,7 @@ import { errorText } from "../../contract/errors";
 import { OWN_FIELD_MANAGER } from "../../contract/names";
 import { isJsonMap, helmMerge, sortedJson } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
-import { kubeKey, shown } from "../../gitops/tree/objects";
+import { kubeKey, objectLabel } from "../../gitops/tree/objects";
 import { errorWithoutStack } from "../sdk/registration";
 import type { KubeApiViaProvider } from "./clusterAccess";
 
@@ -45,7 +45,7 @@ export class KubeApplyCheck {
     private readonly wanted: JsonMap,
     private readonly recorded: () => Promise<JsonMap | undefined>,
   ) {
-    this.title = shown(kubeKey(wanted));
+    this.title = objectLabel(kubeKey(wanted));
     this.object = applyObjectSchema.parse(wanted);
     const { apiVersion, kind, metadata } = this.object;
     // Our few kinds have regular plurals, which saves a request.

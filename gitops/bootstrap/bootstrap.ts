@@ -14,7 +14,7 @@ import { specPath } from "../tree/build";
 import type { TreePrograms } from "../tree/commands";
 import { substituteVars } from "../tree/substitute";
 import { isTrueAt, helmMerge, textAt } from "../tree/json";
-import { dataTexts, isKustomization, isSame, kubeKey, shown } from "../tree/objects";
+import { dataTexts, isKustomization, isSame, kubeKey, objectLabel } from "../tree/objects";
 import { AGE_SECRET_NAME, FLUX_SYNC, CLUSTER_SECRETS, SETTINGS_MAP } from "../tree/pulumiObjects";
 import { SECRET_STUB } from "../tree/sops";
 import { sourceRefKey } from "../tree/sources";
@@ -207,7 +207,7 @@ function lackFaults(
     .map((key) => ({
       object: root,
       path: ["spec", key === decrypting ? "decryption" : "postBuild"],
-      what: `it cannot start without the ${shown(key)}`,
+      what: `it cannot start without the ${objectLabel(key)}`,
       remedy: "add that file to gitops.flux.bootstrap",
     }));
 }

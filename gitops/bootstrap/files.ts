@@ -10,7 +10,7 @@ import { parseGoYamlDocuments } from "../tree/goYaml";
 import { isJsonMap } from "../tree/json";
 import type { JsonMap } from "../tree/json";
 import { OfflineError, isOfflineOrNoTool } from "../tree/inputs";
-import { kubeKey, shown } from "../tree/objects";
+import { kubeKey, objectLabel } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
 import { decrypt, isSopsEncrypted, mayWorkElsewhere, withSecretPlaceholders } from "../tree/sops";
 
@@ -82,7 +82,7 @@ async function decrypted({ programs, ageKey, guessed }: Reader, object: JsonMap)
     return await decrypt({ run: programs.command, ageKey }, object);
   } catch (error) {
     if (guessed !== undefined && mayWorkElsewhere(error, ageKey)) {
-      const name = shown(kubeKey(object));
+      const name = objectLabel(kubeKey(object));
       if (name.includes("ENC["))
         throw new OfflineError("sops cannot decrypt gitops.flux.bootstrap");
       guessed.add(name);

@@ -14,7 +14,7 @@ import type { FluxTreeContext } from "../releases/context";
 import { helmValues } from "../releases/values";
 import { specPath } from "../tree/build";
 import { dig, textAt } from "../tree/json";
-import { isKustomization, isSame, kubeKey, shown } from "../tree/objects";
+import { isKustomization, isSame, kubeKey, objectLabel } from "../tree/objects";
 import type { ObjectKey } from "../tree/objects";
 import { FLUX_NAMESPACE, FLUX_SYNC, SETTINGS_MAP } from "../tree/pulumiObjects";
 import { isFluxApplied, namespacedKey, plainObjects } from "../tree/settle";
@@ -76,7 +76,7 @@ async function otherSyncs(tree: FluxTree, gitOps: GitOpsModel, start: Start): Pr
       const mayBeOwn = isOwn(key) || (key.kind === "GitRepository" && start.path !== "");
       if (!mayBeOwn || dig(object, "spec", "kubeConfig")) return [];
       const what =
-        `it is a second root: it applies gitops.path from ${shown(key)}, so it and the ` +
+        `it is a second root: it applies gitops.path from ${objectLabel(key)}, so it and the ` +
         `Kustomization ${root} overwrite each other`;
       const remedy =
         "list it and its source in gitops.flux.bootstrap as the only root, or remove it with " +
@@ -177,7 +177,8 @@ async function otherSettings({ objects }: FluxTree, gitOps: GitOpsModel): Promis
     const named = JSON.stringify(made.printed).match(/(?<=[^$]\$\{)\w+(?=:?[=-])/g) ?? [];
     const names = [...new Set(named)].filter((one) => isOwn(one) && !made.variables.has(one));
     const what =
-      `the seed gets the default of ${names.join(", ")}, but Flux asks the ${shown(settings)}, ` +
+      `the seed gets the default of ${names.join(", ")}, ` +
+      `but Flux asks the ${objectLabel(settings)}, ` +
       "which you make yourself";
     const remedy = "state the same value there and in gitops.settings, or add it to the tree";
     return names.length === 0 ? [] : [{ object, path: [], what, remedy }];

@@ -8,7 +8,7 @@ import { isHelmRelease, helmReleaseNames } from "../releases/release";
 import { helmFaultFormatter } from "../releases/valueSource";
 import { helmValues } from "../releases/values";
 import { dig, listAt, mapAt } from "../tree/json";
-import { isSecretAt, shown } from "../tree/objects";
+import { isSecretAt, objectLabel } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
 import { plainObjects } from "../tree/settle";
 import type { FluxTree } from "../tree/walk";
@@ -78,7 +78,7 @@ async function subjectsOf(objects: readonly TreeObject[], locate: Locate): Promi
           said,
           sources: [one, ...found.layers.map((layer) => layer.object)],
           release: {
-            name: shown(one),
+            name: objectLabel(one),
             namespace: helmReleaseNames(one, object).namespace,
             isSeed: false,
             isIncomplete: found.layers.length < listAt(object, "spec", "valuesFrom").length,

@@ -10,7 +10,7 @@ import { isDeepStrictEqual } from "node:util";
 import { specPath } from "../tree/build";
 import { dig, isJsonMap, listAt, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
-import { kubeKey, shown } from "../tree/objects";
+import { kubeKey, objectLabel } from "../tree/objects";
 import type { ObjectContent } from "../tree/objects";
 import type { Unread } from "../tree/walk";
 import { mountsPvc, valuesMountPvc } from "./claims";
@@ -41,10 +41,10 @@ const contentsOf = ({ wanted }: FluxDraft): ObjectContent[] =>
  */
 export async function needOf(draft: FluxDraft, ref: Ref): Promise<string | undefined> {
   // A Kustomization that stays may have lost its objects on purpose.
-  if (draft.wanted.has(idOf(ref)) && !isKind(ref, KUSTOMIZATION)) return shown(ref);
+  if (draft.wanted.has(idOf(ref)) && !isKind(ref, KUSTOMIZATION)) return objectLabel(ref);
   const first = (test: (object: JsonMap) => boolean): string | undefined => {
     const found = contentsOf(draft).find(({ object }) => test(object));
-    return found && shown(kubeKey(found.object));
+    return found && objectLabel(kubeKey(found.object));
   };
   if (isKind(ref, NAMESPACE_KIND)) {
     return first((one) =>
@@ -55,7 +55,7 @@ export async function needOf(draft: FluxDraft, ref: Ref): Promise<string | undef
   if (!isKind(ref, PVC_KIND)) return undefined;
   for (const content of contentsOf(draft)) {
     const isUser = await usesClaim(draft, content, ref);
-    if (isUser) return `${shown(kubeKey(content.object))}, which mounts it`;
+    if (isUser) return `${objectLabel(kubeKey(content.object))}, which mounts it`;
   }
   return undefined;
 }
@@ -100,10 +100,10 @@ export async function successorOf(draft: FluxDraft, release: JsonMap): Promise<s
     if (!isKind(ref, HELM_RELEASE) || draft.listed.has(idOf(ref))) continue;
     const { releaseName, targetNamespace } = releaseTarget(content.object);
     if (targetNamespace !== old.targetNamespace) continue;
-    if (releaseName === old.releaseName) return shown(ref);
+    if (releaseName === old.releaseName) return objectLabel(ref);
     const next = { content, version: wanted };
     if (releaseChartName(next) !== chart) continue;
-    if (isSameApplication(values, await nonSecretValues(next))) return shown(ref);
+    if (isSameApplication(values, await nonSecretValues(next))) return objectLabel(ref);
   }
   return undefined;
 }

@@ -15,7 +15,7 @@ import { plural, shortList } from "../../contract/plural";
 import type { Build } from "../tree/build";
 import { isTrueAt, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
-import { apiGroup, isIgnoredByFlux, hasMarker, isSecretAt, shown } from "../tree/objects";
+import { apiGroup, isIgnoredByFlux, hasMarker, isSecretAt, objectLabel } from "../tree/objects";
 import type { ObjectContent } from "../tree/objects";
 import { isSopsEncrypted } from "../tree/sops";
 import { STATEFUL_SET } from "./claims";
@@ -251,8 +251,8 @@ async function recordChange(
       return cascade(draft, ref, { by: label, within: [], how: "replaces" });
     }
     details.unshift("the API server refuses this");
-    draft.refused.set(label, shown(ref));
-    const why = `the API server refuses ${shown(ref)}: ${said}`;
+    draft.refused.set(label, objectLabel(ref));
+    const why = `the API server refuses ${objectLabel(ref)}: ${said}`;
     if (isCertainRefusal(draft, one, result))
       draft.invalid.push(`Kustomization ${label} will fail, because ${why}`);
     else draft.warnings.push(`Kustomization ${label} may fail, because ${why}. ${OBJECT_REMEDY}`);
@@ -260,7 +260,9 @@ async function recordChange(
     await forecastScaleDown(draft, label, found, result);
   }
   if (isKind(ref, RESOURCE_SET) && details.length > 0) {
-    draft.unread.push(`the objects of ${shown(ref)}: only the cluster evaluates its templates`);
+    draft.unread.push(
+      `the objects of ${objectLabel(ref)}: only the cluster evaluates its templates`,
+    );
   }
   const owner = from === label ? label : found === undefined ? from : ownerOf(found);
   if (!exists) draft.add(label, "create", ref, details);
@@ -314,16 +316,16 @@ async function recordHelmEffects(draft: FluxDraft, one: ChangeCandidate): Promis
   const lines = isIdle && one.ofRelease.length > 0 ? ["Helm acts only when it is resumed"] : [];
   if (field === undefined) {
     const data = one.ofRelease.length > 0 ? await dataAtRiskInUpgrade(draft, object) : [];
-    const names = data.map(shown).join(", ");
+    const names = data.map(objectLabel).join(", ");
     const why = "Helm deletes what the changed chart or values no longer make";
-    if (names !== "") draft.unread.push(`whether ${shown(ref)} keeps ${names}: ${why}`);
+    if (names !== "") draft.unread.push(`whether ${objectLabel(ref)} keeps ${names}: ${why}`);
     return lines;
   }
   await forecastUninstall(draft, object, {
     by: label,
     within: [ref],
     how: "reinstalls",
-    neededBy: shown(ref),
+    neededBy: objectLabel(ref),
   });
   return [`the release is uninstalled and installed again, because its ${field} changes`, ...lines];
 }

@@ -16,7 +16,7 @@ import type { Reference } from "../references";
 import { settingLocator } from "../releases/fault";
 import type { Locate } from "../releases/fault";
 import { valueLineLocator } from "../releases/valuePlace";
-import { FLUX_GROUPS, isKustomization, isSame, shown } from "../tree/objects";
+import { FLUX_GROUPS, isKustomization, isSame, objectLabel } from "../tree/objects";
 import type { ObjectKey } from "../tree/objects";
 import { namespacedKey } from "../tree/settle";
 import { sourceRefKey } from "../tree/sources";
@@ -102,5 +102,5 @@ function markAsBlocked({ running, lacking }: FluxDraft, { from, to }: Reference)
   if (!isKustomization(from)) return;
   const now = running.get(namespacedKey(from));
   const isBlocked = now === undefined || fluxReferences(now).some((one) => isSame(one.to, to));
-  if (isBlocked) lacking.set(namespacedKey(from), shown(to));
+  if (isBlocked) lacking.set(namespacedKey(from), objectLabel(to));
 }

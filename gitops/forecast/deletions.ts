@@ -16,7 +16,7 @@ import { isDeepStrictEqual } from "node:util";
 import { plural } from "../../contract/plural";
 import type { Build } from "../tree/build";
 import type { JsonMap } from "../tree/json";
-import { kubeKey, shown } from "../tree/objects";
+import { kubeKey, objectLabel } from "../tree/objects";
 import { needOf, successorOf } from "./accidents";
 import { deletesPvcsWhenScaled, isPvcOfReplica } from "./claims";
 import {
@@ -267,7 +267,7 @@ export async function cascade(draft: FluxDraft, ref: Ref, outer: DeletionCause):
   } else if (ref.kind === CRD) {
     const objects = await listCustomResources(draft, ref);
     const stated = objects.map(kubeKey).find((one) => draft.wanted.has(idOf(one)));
-    cause.neededBy ??= stated && shown(stated);
+    cause.neededBy ??= stated && objectLabel(stated);
     if (objects.length > 0) recordLoss(`it has ${plural(objects.length, "object")}`);
     await cascadeAll(objects);
   } else if (isKind(ref, KUSTOMIZATION)) {
@@ -292,7 +292,7 @@ async function finalize(draft: FluxDraft, label: string, cause: DeletionCause): 
   if (found === undefined) return;
   // It is created again, and its objects are unknown: they are probably the same.
   const isBack = draft.wanted.has(idOf(kubeKey(found))) && !draft.versions.wanted.builds.has(label);
-  const inner = isBack ? { ...cause, neededBy: shown(kubeKey(found)) } : cause;
+  const inner = isBack ? { ...cause, neededBy: objectLabel(kubeKey(found)) } : cause;
   const condition = cause.isRace === true ? "if its Kustomization is deleted" : "";
   for (const ref of fluxInventory(found)) {
     await drop(draft, { label, ref, cause: inner, orphaned: whyFluxOrphans(found), condition });

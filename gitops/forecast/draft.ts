@@ -10,7 +10,7 @@ import { getOrCreate } from "../../contract/collections";
 import type { FluxAction, FluxChange } from "../../contract/fluxPlan";
 import type { Build } from "../tree/build";
 import type { JsonMap } from "../tree/json";
-import { kubeKey, shown } from "../tree/objects";
+import { kubeKey, objectLabel } from "../tree/objects";
 import type { ObjectContent } from "../tree/objects";
 import { awaitedBy, idOf, fluxInventory, ownerOf, staysSuspended } from "./inventory";
 import type { KubeKind, Ref } from "./inventory";
@@ -137,7 +137,7 @@ export class FluxDraft {
   add(label: string, action: FluxAction, ref: Ref, details: readonly string[] = []): void {
     const all = getOrCreate(this.changes, label, () => new Map<string, FluxChange>());
     if (all.get(idOf(ref))?.action === "delete") return;
-    all.set(idOf(ref), { action, object: shown(ref), details: details.filter(Boolean) });
+    all.set(idOf(ref), { action, object: objectLabel(ref), details: details.filter(Boolean) });
   }
 
   /**

@@ -8,7 +8,7 @@ import { reattachAdvice } from "../../contract/fluxPlanText";
 import { list } from "../../contract/plural";
 import { textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
-import { kubeKey, shown } from "../tree/objects";
+import { kubeKey, objectLabel } from "../tree/objects";
 import type { ChangeCandidate } from "./applications";
 import { STATEFUL_SET, isPvcOfReplica } from "./claims";
 import type { FluxDraft } from "./draft";
@@ -71,11 +71,11 @@ function makesClaim({ ref, content: { object }, from }: ChangeCandidate, claim: 
 }
 
 function warningText({ ref }: ChangeCandidate, claim: Ref, volumes: readonly string[]): string {
-  const starts = isKind(ref, HELM_RELEASE) ? `of ${shown(ref)} may start` : "starts";
+  const starts = isKind(ref, HELM_RELEASE) ? `of ${objectLabel(ref)} may start` : "starts";
   const isOnly = volumes.length === 1;
   const name = isOnly ? `${claim.namespace}/${claim.name}` : "VOLUME";
   return (
-    `${shown(claim)} ${starts} empty. The data of an earlier claim of this name is in the ` +
+    `${objectLabel(claim)} ${starts} empty. The data of an earlier claim of this name is in the ` +
     `released ${isOnly ? "volume" : "volumes"} ${list(volumes)}\n` +
     `  To use it, first run: ${reattachAdvice(name)}`
   );

@@ -21,7 +21,7 @@ import type { FluxPlan } from "../../contract/fluxPlan";
 import { NO_CLUSTER_YET_NOTE, isFluxDeletion } from "../../contract/fluxPlanText";
 import type { Build } from "../tree/build";
 import { textAt } from "../tree/json";
-import { isKustomization, kubeKey, labelOf, shown } from "../tree/objects";
+import { isKustomization, kubeKey, labelOf, objectLabel } from "../tree/objects";
 import { forecastChanges, forecastRaceChanges, findChangeCandidates } from "./applications";
 import type { ChangeCandidate } from "./applications";
 import { warnOfBrokenRefs, refWarningsBeforeFlux } from "./deadEnds";
@@ -100,7 +100,7 @@ export async function forecast(
   const deletions = changes.map(({ object }) => ({ object, identity: "" }));
   for (const { ref, data } of losses) {
     const uid = textAt(await live.get(ref), "metadata", "uid");
-    deletions.push({ object: mask(shown(ref)), identity: `${uid} ${data}` });
+    deletions.push({ object: mask(objectLabel(ref)), identity: `${uid} ${data}` });
   }
   return {
     plan,

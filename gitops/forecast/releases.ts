@@ -15,7 +15,7 @@ import { helmValues } from "../releases/values";
 import { clampPath } from "../tree/artifact";
 import { dig, isTrueAt, listAt, mapAt, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
-import { FLUX_GROUPS, asTreeObject, kubeKey, shown } from "../tree/objects";
+import { FLUX_GROUPS, asTreeObject, kubeKey, objectLabel } from "../tree/objects";
 import type { ObjectContent } from "../tree/objects";
 import { parseSourceRef } from "../tree/sources";
 import { fieldDifferences } from "./details";
@@ -41,10 +41,10 @@ function referred(
   if (index === undefined) {
     const built = [...version.builds.values()].flatMap(({ objects }) => objects);
     const all = [...built, ...version.given];
-    index = new Map(all.map((one) => [shown(kubeKey(one.object)), one]));
+    index = new Map(all.map((one) => [objectLabel(kubeKey(one.object)), one]));
     indexes.set(version, index);
   }
-  return index.get(shown(parseSourceRef(reference, kubeKey(content.object).namespace)));
+  return index.get(objectLabel(parseSourceRef(reference, kubeKey(content.object).namespace)));
 }
 
 /** The object that supplies the chart, if the release names one in `chartRef`. */

@@ -7,7 +7,7 @@ import { FLUX_ACTIONS } from "../../contract/fluxPlan";
 import type { FluxChange, FluxLoss, FluxPlan } from "../../contract/fluxPlan";
 import { isFluxDeletion } from "../../contract/fluxPlanText";
 import { DOCS } from "../../contract/manual";
-import { kubeKey, shown } from "../tree/objects";
+import { kubeKey, objectLabel } from "../tree/objects";
 import { FLUX_NAMESPACE } from "../tree/pulumiObjects";
 import type { Unread } from "../tree/walk";
 import { findUnreadNewOwner } from "./accidents";
@@ -72,9 +72,9 @@ export function buildFluxPlan(
   const deletes = ({ changes }: { changes: FluxChange[] }) => Number(changes.some(isFluxDeletion));
   const described = (loss: JudgedLoss): FluxLoss => {
     const later = draft.whyHeld(loss.by) && " when it is no longer on hold";
-    const below = loss.storage && `its data goes with ${shown(loss.storage)}`;
+    const below = loss.storage && `its data goes with ${objectLabel(loss.storage)}`;
     const why = [loss.remark, `${causeOf(loss)}${later}`, below].filter(Boolean).join("; ");
-    return { object: mask(shown(loss.ref)), why: mask(why) };
+    return { object: mask(objectLabel(loss.ref)), why: mask(why) };
   };
   const released = judged.filter(({ data }) => data === "released").map(described);
   const advice = adviceOf(judged, delivery);
@@ -94,7 +94,7 @@ export function buildFluxPlan(
  */
 function causeOf({ by, within, how }: DeletionCause): string {
   if (within.length === 0) return `Kustomization ${by} ${how} it`;
-  return `with ${within.map(shown).reverse().join(" of ")}, which Kustomization ${by} ${how}`;
+  return `with ${within.map(objectLabel).reverse().join(" of ")}, which Kustomization ${by} ${how}`;
 }
 
 /**
@@ -140,7 +140,9 @@ export function dataLossRefusal(draft: FluxDraft, delivery: GitDelivery): string
     return { loss, why, remedy: taker.isFault ? repairOf(taker) : remedyOf(loss) };
   });
   if (accidents.length === 0) return undefined;
-  const lines = accidents.map(({ loss, why }) => `  ${shown(loss.ref)}: ${causeOf(loss)}. ${why}.`);
+  const lines = accidents.map(
+    ({ loss, why }) => `  ${objectLabel(loss.ref)}: ${causeOf(loss)}. ${why}.`,
+  );
   return [
     `Flux would delete data that the new tree still needs. ${consequenceOf(delivery)}.`,
     ...lines,
@@ -186,7 +188,7 @@ const repairOf = ({ kustomization }: Unread): string =>
  */
 function remedyOf({ how, within, ref }: ForecastLoss): string {
   const [first = ref] = within;
-  const name = shown(first);
+  const name = objectLabel(first);
   if (how === "replaces") return `Undo the change of ${name}, or turn off force for it.`;
   if (how === "scales down") return `Set whenScaled: Retain in ${name}, or keep its replicas.`;
   if (how === "reinstalls")

@@ -26,7 +26,7 @@ import {
   isSecretAt,
   kubeKey,
   labelOf,
-  shown,
+  objectLabel,
 } from "../tree/objects";
 import type { ObjectContent, ObjectKey } from "../tree/objects";
 import { isFluxApplied, plainObjects } from "../tree/settle";
@@ -242,11 +242,11 @@ async function withOthersVariables(
 ): Promise<FluxTreeReading> {
   const { objects, unread } = reading.tree;
   const own = objects.filter((one) => managesFlux || isFluxApplied(one));
-  const known = new Set([...own, ...added].map(shown));
+  const known = new Set([...own, ...added].map(objectLabel));
   const stated = (await plainObjects(objects.filter(isKustomization))).map(({ object }) => object);
   // The earlier versions need the sources of the Kustomizations in the cluster.
   const named = [rootOf(reading), ...stated, ...running.values()].flatMap(substituteSources);
-  const missing = new Map(named.map((key) => [shown(key), key]));
+  const missing = new Map(named.map((key) => [objectLabel(key), key]));
   for (const name of known) missing.delete(name);
   const found = await Promise.all(
     [...missing.values()].map((key) => live.get({ ...key, apiVersion: "v1" })),

@@ -10,7 +10,7 @@ import { FLUX_NAMESPACE, FLUX_SYNC } from "../tree/pulumiObjects";
 import { readYamlFile } from "../tree/artifact";
 import { dig, isJsonMap, isTrueAt, listAt, mapAt, helmMerge, textAt, textsAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
-import { FLUX_GROUPS, dataTexts, apiGroup, isSame, isSecretAt, shown } from "../tree/objects";
+import { FLUX_GROUPS, dataTexts, apiGroup, isSame, isSecretAt, objectLabel } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
 import { NOT_IN_TREE_TEXT } from "./fault";
 import type { TreeFault } from "./fault";
@@ -139,7 +139,7 @@ async function fromOciRepository(
     return { ...login, chart, extendsVersion: true };
   }
   const stated = other || tag || "no tag";
-  const what = `${shown(found.source)} has ${stated}, which is not a chart version`;
+  const what = `${objectLabel(found.source)} has ${stated}, which is not a chart version`;
   return refuse(["chartRef"], what, "pin spec.ref.tag there, as in 1.2.3");
 }
 
@@ -154,7 +154,7 @@ function fromPath(
   const source = `${textAt(reference, "namespace") || namespace}/${textAt(reference, "name")}`;
   const directory = join(root, normalize(`/${textAt(spec, "chart")}`));
   const file = join(directory, "Chart.yaml");
-  const isDefined = objects.some((one) => shown(one) === `GitRepository ${source}`);
+  const isDefined = objects.some((one) => objectLabel(one) === `GitRepository ${source}`);
   const isAssumed = isSourceUnknown && !isDefined && existsSync(file);
   if (source !== `${FLUX_NAMESPACE}/${own}` && !others.includes(source) && !isAssumed) {
     const what = `its chart is in another Git repository: ${source}`;
@@ -203,7 +203,7 @@ async function sourceOf(
   };
   const source = objects.find((one) => apiGroup(one) === FLUX_GROUPS.source && isSame(one, key));
   if (source === undefined) {
-    return refuse(path, `${shown(key)} ${NOT_IN_TREE_TEXT}`, "add it, or correct the name");
+    return refuse(path, `${objectLabel(key)} ${NOT_IN_TREE_TEXT}`, "add it, or correct the name");
   }
   const content = await source.read();
   return isSecretAt(content) ? { faults: [hasSecret(source)] } : { source, object: content.object };
@@ -313,8 +313,8 @@ async function secretOf(
   if (dig(object, "spec", field) === undefined) return undefined;
   const key = { kind: "Secret", namespace, name: textAt(object, "spec", field, "name") };
   const secret = objects.find((one) => isSame(one, key));
-  if (secret === undefined) throw new Error(`${shown(key)} ${NOT_IN_TREE_TEXT}`);
-  return { name: shown(key), data: dataTexts((await secret.read()).object) };
+  if (secret === undefined) throw new Error(`${objectLabel(key)} ${NOT_IN_TREE_TEXT}`);
+  return { name: objectLabel(key), data: dataTexts((await secret.read()).object) };
 }
 
 function loginIn(data: Json): ChartLogin | undefined {

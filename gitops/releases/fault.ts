@@ -2,7 +2,7 @@
 import { tryReadFile } from "../../base/files";
 import type { FaultAndRemedy } from "../../contract/faults";
 import type { TreeObject } from "../tree/objects";
-import { shown } from "../tree/objects";
+import { objectLabel } from "../tree/objects";
 import { join } from "node:path";
 import { LineCounter, isMap, isScalar, isSeq, parseAllDocuments } from "yaml";
 import { locateSiteIssues } from "../../site/load";
@@ -36,7 +36,7 @@ export interface Misfit extends ValueFault {
 
 /** Writes a fault as `gitops/apps/x.yaml:12 HelmRelease a/b: what; remedy`. */
 export function formatFault(locate: Locate, { object, path, what, remedy }: TreeFault): string {
-  return `${locate(object, ...path)} ${shown(object)}: ${what}; ${remedy}`;
+  return `${locate(object, ...path)} ${objectLabel(object)}: ${what}; ${remedy}`;
 }
 
 export type FaultFormatter = (fault: ValueFault) => string;

@@ -9,7 +9,7 @@ import { errorText } from "../../contract/errors";
 import { parseGoYaml } from "../tree/goYaml";
 import { dig, isJsonMap, isTrueAt, listAt, helmMerge, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
-import { dataTexts, isSame, isSecretAt, shown } from "../tree/objects";
+import { dataTexts, isSame, isSecretAt, objectLabel } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
 import { NOT_IN_TREE_TEXT } from "./fault";
 
@@ -78,14 +78,14 @@ async function textOf(
   const found = objects.find((one) => isSame(one, key));
   if (found === undefined) {
     if (isOptional) return undefined;
-    throw new Error(`valuesFrom names ${shown(key)}, which ${NOT_IN_TREE_TEXT}`);
+    throw new Error(`valuesFrom names ${objectLabel(key)}, which ${NOT_IN_TREE_TEXT}`);
   }
   const content = await found.read();
   const data = dataTexts(content.object);
   const text = Object.hasOwn(data, entry) ? data[entry] : undefined;
   if (text !== undefined) return { object: found, entry, text, isSecret: isSecretAt(content) };
   if (isOptional) return undefined;
-  throw new Error(`valuesFrom names ${shown(key)}, which has no entry ${entry}`);
+  throw new Error(`valuesFrom names ${objectLabel(key)}, which has no entry ${entry}`);
 }
 
 function added(values: JsonMap, last: JsonMap, reference: Json, text: string): JsonMap {

@@ -16,7 +16,7 @@ import {
   hasMarker,
   isSecretAt,
   kubeKey,
-  shown,
+  objectLabel,
   withCommonMetadata,
   withoutAnnotation,
 } from "./objects";
@@ -168,7 +168,7 @@ async function opened(context: Context, { object }: KustomizeDocument): Promise<
   }
   const plain = await decrypt(sops, object).catch((error: unknown) => {
     if (guessed === undefined || !mayWorkElsewhere(error, sops.ageKey)) throw error;
-    guessed.add(shown(kubeKey(object)));
+    guessed.add(objectLabel(kubeKey(object)));
     return withSecretPlaceholders(object);
   });
   const text = printGoYaml(plain);
@@ -207,7 +207,8 @@ function substituted(
   try {
     return mayGuess ? withGuesses() : both();
   } catch (error) {
-    const what = `a substitution in ${shown(kubeKey(object))} is malformed: ${errorText(error)}`;
+    const label = objectLabel(kubeKey(object));
+    const what = `a substitution in ${label} is malformed: ${errorText(error)}`;
     // A source of variables that only the cluster has, or a secret, can make it work.
     const isCertain = missing.length === 0 && (guessed?.size ?? 0) === 0;
     throw isCertain ? new FluxBuildError(what) : new CommandError(what);

@@ -27,7 +27,7 @@ import { KustomizeInputs, readYamlDocuments } from "./inputs";
 import { isJsonMap, mapAt, textAt } from "./json";
 import type { JsonMap } from "./json";
 import { TreeLimitError, TREE_LIMITS, withLimitPlace } from "./limits";
-import { isSecretAt, kubeKey, shown } from "./objects";
+import { isSecretAt, kubeKey, objectLabel } from "./objects";
 import type { ObjectContent } from "./objects";
 import { hasPlainSecret } from "./sops";
 
@@ -206,7 +206,7 @@ function jobOf(artifact: SourceFiles, kustomization: JsonMap): { job: Job; keeps
     mapAt(kustomization, "spec"),
     (component) => artifact.has(clampPath(join(directory, component))),
   );
-  const title = file?.shown ?? shown(kubeKey(kustomization));
+  const title = file?.shown ?? objectLabel(kubeKey(kustomization));
   const own = file?.read().toString() ?? "";
   const inputs = new KustomizeInputs(artifact, { content, directory, shown: title, text: own });
   return { job: { inputs, directory, path, text: JSON.stringify(content), title }, keepsOrigin };

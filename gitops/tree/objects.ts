@@ -61,7 +61,7 @@ export function labelOf(object: JsonMap): string {
 export const isSame = (a: ObjectKey, b: ObjectKey): boolean =>
   a.kind === b.kind && a.namespace === b.namespace && a.name === b.name;
 
-export const shown = ({ kind, namespace, name }: ObjectKey): string =>
+export const objectLabel = ({ kind, namespace, name }: ObjectKey): string =>
   `${kind} ${namespace === "" ? name : `${namespace}/${name}`}`;
 
 export const apiGroup = ({ apiVersion }: { apiVersion: string }): string =>

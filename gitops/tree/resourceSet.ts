@@ -5,7 +5,7 @@
 import { dig, isJsonMap, listAt, mapJsonStrings, textAt } from "./json";
 import type { Json, JsonMap } from "./json";
 import { enforceTreeLimit } from "./limits";
-import { apiGroup, isSecretAt, kubeKey, shown } from "./objects";
+import { apiGroup, isSecretAt, kubeKey, objectLabel } from "./objects";
 import type { TreeObject } from "./objects";
 
 export const FLUX_OPERATOR_GROUP = "fluxcd.controlplane.io";
@@ -27,7 +27,7 @@ export async function expandResourceSet(
   const resources = listAt(spec, "resources");
   const isDynamic = listAt(spec, "inputsFrom").length > 0;
   const inputs = stated.length > 0 || isDynamic ? stated : [{}];
-  enforceTreeLimit("buildFiles", inputs.length * resources.length, shown(set));
+  enforceTreeLimit("buildFiles", inputs.length * resources.length, objectLabel(set));
   const all = inputs
     .flatMap((one) => mapJsonStrings(resources, (text) => filled(text, one)))
     .filter(isJsonMap);
@@ -36,10 +36,12 @@ export async function expandResourceSet(
     ...(isDynamic ? resources : all.filter((one) => !isKnown(one))).map((one) => dig(one, "kind")),
     textAt(spec, "resourcesTemplate"),
   ];
-  const known = new Map(all.filter(isKnown).map((object) => [shown(kubeKey(object)), object]));
+  const known = new Map(
+    all.filter(isKnown).map((object) => [objectLabel(kubeKey(object)), object]),
+  );
   const objects = [...known.values()].map((object) => ({
     ...kubeKey(object),
-    origin: { file: set.origin.file, kustomization: shown(set) },
+    origin: { file: set.origin.file, kustomization: objectLabel(set) },
     read: () => {
       const isSecret = isSecretAt(content) || textAt(object, "kind") === "Secret";
       return Promise.resolve({ object, redacted: isSecret ? {} : object });

@@ -4,7 +4,7 @@
  */
 import { specPath } from "./build";
 import type { JsonMap } from "./json";
-import { isKustomization, isSame, kubeKey, shown } from "./objects";
+import { isKustomization, isSame, kubeKey, objectLabel } from "./objects";
 import type { ObjectKey, TreeObject } from "./objects";
 import { sourceRefKey } from "./sources";
 import { substituteSources } from "./variables";
@@ -62,16 +62,16 @@ async function lateSources(
 ): Promise<TreeObject[]> {
   const applied = objects.filter((one) => isFluxApplied(one) && !carried.includes(one));
   const byName = (all: readonly TreeObject[]) =>
-    new Map([...all].reverse().map((one) => [shown(one), one]));
+    new Map([...all].reverse().map((one) => [objectLabel(one), one]));
   const ofTree = byName(applied);
   const seen = byName(objects);
   const late = new Set(
-    substituteSources(newRoot ?? {}).flatMap((one) => ofTree.get(shown(one)) ?? []),
+    substituteSources(newRoot ?? {}).flatMap((one) => ofTree.get(objectLabel(one)) ?? []),
   );
   for (const { one, object } of await plainObjects(objects.filter(isKustomization))) {
     const label = namespacedKey(one);
     const hasFailed = unread.some((it) => it.isFault && it.kustomization === label);
-    for (const name of substituteSources(object).map(shown)) {
+    for (const name of substituteSources(object).map(objectLabel)) {
       const own = ofTree.get(name);
       const used = seen.get(name);
       if (own === undefined || used === undefined) continue;

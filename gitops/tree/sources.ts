@@ -7,7 +7,7 @@ import type { GitCheckout } from "./checkout";
 import { isTrueAt, listAt, mapAt, textAt, textsAt } from "./json";
 import type { Json, JsonMap } from "./json";
 import { enforceTreeLimit } from "./limits";
-import { apiGroup, isSame, kubeKey, shown } from "./objects";
+import { apiGroup, isSame, kubeKey, objectLabel } from "./objects";
 import type { ObjectKey, TreeObject } from "./objects";
 
 /** By what a GitRepository is known as this repository, beside the remotes of the checkout. */
@@ -50,7 +50,7 @@ export class FluxSourceResolver {
     private readonly names: GiteaRepoAndBranch = {},
   ) {
     this.rootSource = sourceRefKey(root);
-    this.assumed.set(shown(this.rootSource), checkout.artifact({}));
+    this.assumed.set(objectLabel(this.rootSource), checkout.artifact({}));
   }
 
   /** Rejects if Flux could not make the artifact. */
@@ -72,7 +72,7 @@ export class FluxSourceResolver {
     );
     if (root === undefined) return false;
     const whyAbsent = (path: string): string => all.whyAbsent(join(root, path));
-    this.assumed.set(shown(key), new SourceFiles(new Map(all.below(root)), whyAbsent));
+    this.assumed.set(objectLabel(key), new SourceFiles(new Map(all.below(root)), whyAbsent));
     return true;
   }
 
@@ -95,7 +95,7 @@ export class FluxSourceResolver {
     objects: readonly TreeObject[],
     level: number,
   ): Promise<FluxSourceLookup> {
-    const name = shown(key);
+    const name = objectLabel(key);
     enforceTreeLimit("levels", level, name);
     const found = this.known.get(name) ?? (await this.defined(key, objects, level + 1));
     if (found !== undefined) {
@@ -116,10 +116,11 @@ export class FluxSourceResolver {
     if (object === undefined) {
       return key.kind === "ExternalArtifact" ? this.ofGenerator(key, objects, level) : undefined;
     }
-    if (key.kind !== "GitRepository") return { why: `${shown(key)} is outside of this repository` };
+    if (key.kind !== "GitRepository")
+      return { why: `${objectLabel(key)} is outside of this repository` };
     const spec = mapAt((await object.read()).object, "spec");
     const other = isSame(key, this.rootSource) ? undefined : await this.difference(spec, objects);
-    if (other !== undefined) return { why: `${shown(key)} is ${other}` };
+    if (other !== undefined) return { why: `${objectLabel(key)} is ${other}` };
     const own = this.checkout.artifact({
       ignore: textAt(spec, "ignore"),
       recurseSubmodules: isTrueAt(spec, "recurseSubmodules"),
@@ -196,12 +197,13 @@ export class FluxSourceResolver {
       if (copies === undefined) continue;
       const withSources = [];
       for (const copy of copies) {
-        if (copy.strategy === "Extract") return { why: `${shown(generator)} extracts an archive` };
+        if (copy.strategy === "Extract")
+          return { why: `${objectLabel(generator)} extracts an archive` };
         const source = await sourceOf(copy.alias, copy.from);
         if (!("artifact" in source)) return source;
         withSources.push({ ...copy, source: source.artifact });
       }
-      return { artifact: generateArtifact(shown(generator), withSources) };
+      return { artifact: generateArtifact(objectLabel(generator), withSources) };
     }
     return unknown;
   }

@@ -1,6 +1,6 @@
 /** Tells the user what was not read of a tree. Each reason is named once. Pure. */
 import { shortList } from "../../contract/plural";
-import { isSame, shown } from "./objects";
+import { isSame, objectLabel } from "./objects";
 import type { ObjectKey } from "./objects";
 import type { FluxTree, Unread } from "./walk";
 
@@ -19,7 +19,7 @@ function unreadPart(unread: readonly Unread[]): string {
 /** Says in which unread part a source may be. Those that wait for the source cannot define it. */
 function absence(source: ObjectKey, unread: readonly Unread[]): string | undefined {
   const others = unread.filter(({ missing }) => missing === undefined || !isSame(missing, source));
-  return others.length === 0 ? undefined : `${shown(source)} may be in ${unreadPart(others)}`;
+  return others.length === 0 ? undefined : `${objectLabel(source)} may be in ${unreadPart(others)}`;
 }
 
 const explained = ({ unread }: FluxTree): Unread[] =>
@@ -87,7 +87,7 @@ export function assumptions(tree: FluxTree, startsFlux: boolean, placeOf: PlaceO
     const doubt = absence(key, unread);
     const text =
       doubt === undefined
-        ? `the tree does not define ${shown(key)}, so it was read as this repository${remedy}`
+        ? `the tree does not define ${objectLabel(key)}, so it was read as this repository${remedy}`
         : `${doubt}, and was read as this repository${remedy}`;
     const place = placeOf(key);
     return place === undefined ? text : `${place}: ${text}`;

@@ -2,7 +2,7 @@
 import { FluxBuildError } from "./commands";
 import { isTrueAt, listAt, textAt, textMapAt } from "./json";
 import type { JsonMap } from "./json";
-import { dataTexts, isSame, kubeKey, shown } from "./objects";
+import { dataTexts, isSame, kubeKey, objectLabel } from "./objects";
 import type { ObjectContent, ObjectKey, TreeObject } from "./objects";
 
 export interface FluxVar {
@@ -36,7 +36,7 @@ export async function lookUpPostBuildVars(
   for (const key of substituteSources(kustomization)) {
     const found = objects.find((one) => isSame(one, key));
     if (found === undefined) {
-      missing.push({ what: shown(key), isOptional: key.isOptional });
+      missing.push({ what: objectLabel(key), isOptional: key.isOptional });
       continue;
     }
     const content = await found.read();

@@ -14,7 +14,7 @@ import type { JsonMap } from "./json";
 import { isOfflineOrNoTool } from "./inputs";
 import type { KustomizeBuilder, Output } from "./kustomize";
 import { TreeLimitError, enforceTreeLimit } from "./limits";
-import { isKustomization, kubeKey, labelOf, shown } from "./objects";
+import { isKustomization, kubeKey, labelOf, objectLabel } from "./objects";
 import type { ObjectContent, ObjectKey, TreeObject } from "./objects";
 import { CLUSTER_SECRETS } from "./pulumiObjects";
 import { isResourceSet, expandResourceSet } from "./resourceSet";
@@ -132,7 +132,7 @@ async function attempt(all: Walk, one: Waiting, step: () => Promise<void>): Prom
     await step();
   } catch (error) {
     if (error instanceof TreeLimitError) {
-      const place = shown(kubeKey(one.kustomization.object));
+      const place = objectLabel(kubeKey(one.kustomization.object));
       throw error.place === undefined ? new TreeLimitError(error.limit, place) : error;
     }
     const kind = all.workspace.isOffline && isOfflineOrNoTool(error) && UNAVAILABLE;
@@ -188,7 +188,7 @@ async function nextOf(all: Walk): Promise<Waiting | undefined> {
 
 const lacks = ({ lookup }: Waiting): number | undefined => lookup?.missing.length;
 
-const OF_STACK = shown(kubeKey(CLUSTER_SECRETS));
+const OF_STACK = objectLabel(kubeKey(CLUSTER_SECRETS));
 
 /** Adds the objects of a Kustomization to the tree, and follows the Kustomizations among them. */
 async function take(all: Walk, one: Waiting): Promise<void> {
@@ -205,7 +205,8 @@ async function take(all: Walk, one: Waiting): Promise<void> {
     const made = await expandResourceSet(set);
     objects.push(...made.objects);
     const why = "the templates of a ResourceSet are evaluated only in the cluster";
-    if (!made.isComplete) tree.unread.push({ kustomization: shown(set), why, isFault: false });
+    if (!made.isComplete)
+      tree.unread.push({ kustomization: objectLabel(set), why, isFault: false });
   }
   if (labelOf(kustomization.object) === labelOf(all.root)) tree.excluded = excluded;
   tree.objects = tree.objects.concat(objects);
@@ -281,8 +282,8 @@ function follow(all: Walk, kustomization: ObjectContent, level: number): void {
   const label = labelOf(object);
   if (all.known.has(label)) return;
   all.known.add(label);
-  enforceTreeLimit("kustomizations", all.known.size, shown(kubeKey(object)));
-  enforceTreeLimit("levels", level, shown(kubeKey(object)));
+  enforceTreeLimit("kustomizations", all.known.size, objectLabel(kubeKey(object)));
+  enforceTreeLimit("levels", level, objectLabel(kubeKey(object)));
   const why = whyIdle(object);
   if (why === undefined) all.waiting.push({ kustomization, level });
   else all.tree.unread.push({ kustomization: label, why, isFault: false, isIdle: true });

@@ -8,7 +8,7 @@ import { ProviderError, ignoreUnreachable } from "../../base/errors";
 import { fluxWriterIn } from "../../clients/flux/writers";
 import { isOurs, stackOwnerLabels, ownerStackInLabels } from "../../clients/helm/ownership";
 import { Applier } from "../../clients/kube/apply";
-import { ifNotFound, translating } from "../../clients/kube/failure";
+import { ifNotFound, withKubeErrors } from "../../clients/kube/failure";
 import type { KubeObject } from "../../clients/kube/objectClient";
 import { L2_POLICIES_PATH, POOLS, parseCiliumIpPool } from "../../clients/kube/servicePools";
 import type { LoadBalancerIpPool } from "../../clients/kube/servicePools";
@@ -38,7 +38,7 @@ interface Found {
 
 /** Sends two requests. */
 function look(context: Context, { cluster }: Inputs): Promise<Found> {
-  return translating(NAME, cluster, async () => {
+  return withKubeErrors(NAME, cluster, async () => {
     const objects = context.pool.cluster().objects(context);
     const policyPath = `${L2_POLICIES_PATH}/${CILIUM_POOL_NAME}`;
     const [pools, policy] = await Promise.all([objects.list(POOLS), objects.get(policyPath)]);
@@ -133,7 +133,7 @@ export const loadBalancerResource: ResourceDefinition<Inputs, State> = {
   async converge(context, wanted) {
     const cluster = context.pool.cluster();
     const applier = new Applier(cluster, context, OWN_FIELD_MANAGER);
-    await translating(NAME, wanted.cluster, async () => {
+    await withKubeErrors(NAME, wanted.cluster, async () => {
       await awaitGates(context, cluster, {
         name: NAME,
         gates: DEFINITIONS.map(crdEstablishedGate),
@@ -154,7 +154,7 @@ export const loadBalancerResource: ResourceDefinition<Inputs, State> = {
       const labels = object?.metadata.labels ?? {};
       if (!isOurs(labels, context.urn) || fluxWriterIn(labels) !== undefined) continue;
       const request = { method: "DELETE", path, headers: { accept: "application/json" } };
-      await translating(NAME, wanted.cluster, () =>
+      await withKubeErrors(NAME, wanted.cluster, () =>
         context.pool.cluster().request(context, request).catch(ifNotFound(undefined)),
       );
     }

@@ -2,7 +2,7 @@
 import { overlap } from "../../contract/ip";
 import { IP_POOL_SETTING, rangeText } from "../../contract/loadBalancer";
 import { isWorker } from "../../contract/names";
-import { wrong } from "../network/rules";
+import { networkIssue } from "../network/rules";
 import type { Issue, Path } from "../parse/issues";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
@@ -55,7 +55,7 @@ function checkWorkers(site: SiteDraft, workers: readonly VmDraft[], path: Path):
   const apart = network && workers.find((vm) => !overlap(network, vmIPv4Network(vm) ?? network));
   if (!apart) return [];
   const what = `the workers ${first.name} and ${apart.name} are in different networks`;
-  return [wrong(path, what, `put all workers into one network, or ${REMOVE}`)];
+  return [networkIssue(path, what, `put all workers into one network, or ${REMOVE}`)];
 }
 
 function checkKind({ copies }: SiteDraft, { name, origin }: VmDraft, path: Path): Issue[] {
@@ -128,7 +128,7 @@ function checkNetwork(workers: readonly VmDraft[], { range }: LoadBalancerDraft)
       : "use free addresses of a network that all workers are in";
   return workers
     .flatMap((vm) => ends.flatMap((address) => whyOffSubnet(vm, address) ?? []))
-    .map((what) => wrong(path, what, remedy));
+    .map((what) => networkIssue(path, what, remedy));
 }
 
 /** Checks that each name has its own address of the range. */
@@ -144,7 +144,7 @@ export function checkFixedAddresses({
   }));
   return fixed.flatMap(({ path, name, value }): Issue[] => {
     if (!range.includes(value)) {
-      return [wrong(path, `${value} is not in the range`, `use one of ${rangeText(range)}`)];
+      return [networkIssue(path, `${value} is not in the range`, `use one of ${rangeText(range)}`)];
     }
     const first = fixed.find((other) => other.value === value)?.name ?? name;
     if (first === name) return [];
@@ -185,7 +185,7 @@ function onlyEnds({ origin: { file } }: SiteDraft, { range }: LoadBalancerDraft)
   const remedy =
     `for all addresses between them, write ${first}-${last}. ` +
     `For only these two, write [${first}/32, ${last}/32]`;
-  return [wrong(range.path, `has only the two addresses ${first} and ${last}`, remedy)];
+  return [networkIssue(range.path, `has only the two addresses ${first} and ${last}`, remedy)];
 }
 
 /** The values of a Cilium in the tree are checked with the tree. */

@@ -2,7 +2,7 @@
 import { cidrHas, ipFamily, isCidr } from "../../contract/ip";
 import { API_PORT } from "../../contract/names";
 import { isLocalEndpoint } from "../hypervisor/thisMachine";
-import { wrong } from "../network/rules";
+import { networkIssue } from "../network/rules";
 import type { Issue } from "../parse/issues";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
@@ -55,7 +55,7 @@ function checkPair(a: VmDraft, b: VmDraft): Issue[] {
   );
   if (isUnknown || (ofA.isInLan && ofB.isInLan)) return [];
   const apart = (why: string, remedy: string): Issue[] => [
-    wrong(
+    networkIssue(
       ofB.name.path.slice(0, -1),
       `the members ${a.name} and ${b.name} cannot reach each other: ${why}`,
       remedy,
@@ -98,7 +98,9 @@ function checkBesideRouted({ hypervisors }: SiteDraft, members: readonly VmDraft
       const { path, isFaulty, value = [] } = one.hostIp;
       if (!routed || !vm || isFaulty || value.some((ip) => ipFamily(ip) === 4)) return [];
       const what = `the members ${routed.name} and ${vm.name} cannot reach each other`;
-      return [wrong(path, what, `set an IPv4 address of ${name} in the network ${one.named.name}`)];
+      return [
+        networkIssue(path, what, `set an IPv4 address of ${name} in the network ${one.named.name}`),
+      ];
     });
   });
 }
@@ -119,7 +121,7 @@ function checkFront(cluster: ClusterDraft): Issue[] {
   const routed = controllers.find((vm) => vm.origin.card.named?.kind.value === "routed");
   if (routed !== undefined && virtualIp.isStated) {
     const what = `VRRP requires a bridge, but ${routed.name} is in a routed network`;
-    return [wrong(virtualIp.path, what, "remove it, and set endpoint to a load balancer")];
+    return [networkIssue(virtualIp.path, what, "remove it, and set endpoint to a load balancer")];
   }
   if (front === undefined) return [];
   if (front.address === undefined && !endpoint.isStated) {
@@ -132,7 +134,9 @@ function checkFront(cluster: ClusterDraft): Issue[] {
   const isUsed = nodeLocalLoadBalancing.value === false && endpoint.value === front.address;
   if (!isUsed || closed.length === 0) return [];
   const what = `the members would use the port ${closed.join(" and ")} of ${front.host.name}`;
-  return [wrong(nodeLocalLoadBalancing.path, what, "remove this key, or forward these ports too")];
+  return [
+    networkIssue(nodeLocalLoadBalancing.path, what, "remove this key, or forward these ports too"),
+  ];
 }
 
 /** Whether only the hypervisor reaches this address of a nat network. */

@@ -7,7 +7,7 @@ import type { Issue } from "../parse/issues";
 import type { DraftValue } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
-import { wrong } from "../network/rules";
+import { networkIssue } from "../network/rules";
 import { checkLoadBalancer } from "./loadBalancer";
 import { checkMemberReachability } from "./reachability";
 import type { ClusterDraft } from "./resolve";
@@ -191,7 +191,7 @@ function overlaps({ path, value = "" }: DraftValue<string>, others: readonly Net
   if (!isIPv4Network(value)) return [];
   return others
     .filter(({ cidr }) => overlap(value, cidr))
-    .map(({ name }) => wrong(path, `${value} overlaps ${name}`, UNUSED_NETWORK));
+    .map(({ name }) => networkIssue(path, `${value} overlaps ${name}`, UNUSED_NETWORK));
 }
 
 function inside(
@@ -308,7 +308,7 @@ function checkDualStack(site: SiteDraft, { origin: { pods, services } }: Cluster
     ...checkNetwork(pods, PODS, outside),
     ...checkNetwork(services, SERVICES, outside.concat(ofPods ?? [])),
     ...lacking.map(({ ip }) =>
-      wrong(
+      networkIssue(
         ip.path,
         "a member of a dual-stack cluster requires an IPv6 address too",
         "write a list with both families",
@@ -327,7 +327,7 @@ function checkNetwork(
   const cidr = familyIp(value, 6);
   if (cidr === undefined) {
     const what = "a dual-stack cluster requires IPv6 for pods and for services";
-    return [wrong(path, what, `write a list: [${value.join("")}, "${example}"]`)];
+    return [networkIssue(path, what, `write a list: [${value.join("")}, "${example}"]`)];
   }
   if (value.length === 1) {
     const what = "a cluster with only IPv6 is not supported";
@@ -335,15 +335,23 @@ function checkNetwork(
   }
   if (ipNetwork(cidr) !== cidr) {
     return [
-      wrong(path, `${cidr} is not the first address of its network`, `write ${ipNetwork(cidr)}`),
+      networkIssue(
+        path,
+        `${cidr} is not the first address of its network`,
+        `write ${ipNetwork(cidr)}`,
+      ),
     ];
   }
   if (cidrBits(cidr) < shortest || cidrBits(cidr) > longest) {
     return [
-      wrong(path, `${cidr} has a size that k0s cannot use`, `use /${shortest} to /${longest}`),
+      networkIssue(
+        path,
+        `${cidr} has a size that k0s cannot use`,
+        `use /${shortest} to /${longest}`,
+      ),
     ];
   }
   const other = others.find((one) => overlap(one, cidr));
   if (other === undefined) return [];
-  return [wrong(path, `${cidr} overlaps ${ipNetwork(other)}`, UNUSED_NETWORK)];
+  return [networkIssue(path, `${cidr} overlaps ${ipNetwork(other)}`, UNUSED_NETWORK)];
 }

@@ -8,7 +8,7 @@ import { checkNameExists, missingIssue } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import { forwardsOf } from "./host";
 import { reachesGateway } from "./named";
-import { onlyForNetworkKinds, networkRemedy, wrong } from "./rules";
+import { onlyForNetworkKinds, networkRemedy, networkIssue } from "./rules";
 import type { PortForward } from "../../contract/resources/network";
 import type { HypervisorOutline } from "../outline";
 
@@ -47,7 +47,7 @@ function checkUplink(site: SiteDraft, { name, lacksLan, origin }: HypervisorDraf
     if (!isUsableIp(cidr, ipOfCidr(cidr))) {
       const example = ipFamily(cidr) === 4 ? "192.0.2.11/24" : "2001:db8::11/64";
       const remedy = `write the host's own address: ${example}`;
-      return [wrong(hostIp.path, "is the network or broadcast address", remedy)];
+      return [networkIssue(hostIp.path, "is the network or broadcast address", remedy)];
     }
     if (lacksLan === true || ipFamily(cidr) === 6 || cidrBits(cidr) <= 30) return [];
     const remedy =
@@ -55,7 +55,9 @@ function checkUplink(site: SiteDraft, { name, lacksLan, origin }: HypervisorDraf
         ? `write the prefix length of the LAN, such as ${ipOfCidr(cidr)}/24, or set a nat or ` +
           `routed network for ${inLan.join(", ")}`
         : `remove ${bridge.path.join(".")}`;
-    return [wrong(hostIp.path, `${cidr} leaves no address for VMs in the LAN of ${name}`, remedy)];
+    return [
+      networkIssue(hostIp.path, `${cidr} leaves no address for VMs in the LAN of ${name}`, remedy),
+    ];
   };
   const unreached = (hostIp.isFaulty ? [] : (gateway.value ?? [])).filter(
     (one) =>
@@ -66,7 +68,7 @@ function checkUplink(site: SiteDraft, { name, lacksLan, origin }: HypervisorDraf
     ...addresses.flatMap(faultsOf),
     ...unreached.map((one) => {
       const what = `${one} requires another static IPv${ipFamily(one)} address in hostIp`;
-      return wrong(gateway.path, what, "correct hostIp, or remove this gateway");
+      return networkIssue(gateway.path, what, "correct hostIp, or remove this gateway");
     }),
   ];
 }
@@ -81,7 +83,7 @@ function checkLanFamily({ name, origin }: HypervisorDraft): Issue[] {
   );
   if (vm === undefined) return [];
   const what = `has no IPv6 address, from which ${name} reaches ${vm.name}`;
-  return [wrong(stated.hostIp.path, what, "write a list with both families")];
+  return [networkIssue(stated.hostIp.path, what, "write a list with both families")];
 }
 
 function checkKeys(
@@ -119,13 +121,17 @@ function checkAddresses({ name }: HypervisorDraft, own: OnHost): Issue[] {
       .filter((one) => !fits(one))
       .map((one) => {
         const what = `${one} is not a host address of ${cidrs.join(" or ")}`;
-        return wrong(hostIp.path, what, "use an address of that network");
+        return networkIssue(hostIp.path, what, "use an address of that network");
       }),
     ...(gateway.value ?? [])
       .filter((one) => !isReached(one))
       .map((one) => {
         const what = `${name} does not reach ${one} in the network ${named.name}`;
-        return wrong(gateway.path, what, "use a gateway of that network, and set hostIp there");
+        return networkIssue(
+          gateway.path,
+          what,
+          "use a gateway of that network, and set hostIp there",
+        );
       }),
     ...(withoutIPv4 !== undefined && familyIp(addresses, 6) === undefined
       ? [
@@ -143,7 +149,7 @@ function checkBonds({ bonds = [] }: HypervisorDraft): Issue[] {
   return bonds.flatMap(({ nics: { path, isFaulty, value = [] } }) => {
     if (!isFaulty && value.length === 0) return [missingIssue(path, remedy)];
     const bond = bonds.find(({ name }) => value.includes(name));
-    return bond === undefined ? [] : [wrong(path, `${bond.name} is a bond`, remedy)];
+    return bond === undefined ? [] : [networkIssue(path, `${bond.name} is a bond`, remedy)];
   });
 }
 
@@ -196,12 +202,12 @@ export function checkHostInterfaces({
     ...duplicateIssues(created, "give each bridge and bond its own name"),
     ...duplicateIssues(ports, "give each bridge and bond its own card, and each VLAN its own id"),
     ...bonded.map(({ keys, network }) =>
-      wrong(keys.nic.path, `${network.nic} is a card of a bond`, "set the bond as nic"),
+      networkIssue(keys.nic.path, `${network.nic} is a card of a bond`, "set the bond as nic"),
     ),
     ...created
       .filter(isTaken)
       .map(({ path, value }) =>
-        wrong(path, `${value} is the name of a card or a tap`, "use another name"),
+        networkIssue(path, `${value} is the name of a card or a tap`, "use another name"),
       ),
   ];
 }
@@ -221,8 +227,14 @@ function checkOverlaps({ name, networks = [], origin }: HypervisorDraft): Issue[
     if (other === undefined) return [];
     const what = `on ${name}, the network ${named.name} overlaps ${other.cidr} of ${other.owner}`;
     return hostIp.isStated
-      ? [wrong(hostIp.path, what, "remove it: the host reaches its VMs without an address there")]
-      : [wrong(named.cidr.path, what, "use addresses that no other network has")];
+      ? [
+          networkIssue(
+            hostIp.path,
+            what,
+            "remove it: the host reaches its VMs without an address there",
+          ),
+        ]
+      : [networkIssue(named.cidr.path, what, "use addresses that no other network has")];
   });
 }
 
@@ -251,7 +263,7 @@ export function checkForwardedPorts(
       .filter(({ protocol, port }) => protocol === "tcp" && port === endpoint.port.value)
       .map(({ path, port }) => {
         const what = `the provider logs in to ${name} at the port ${port}`;
-        return wrong(path, what, `forward another port, and set toPort: ${port}`);
+        return networkIssue(path, what, `forward another port, and set toPort: ${port}`);
       }),
   ];
 }

@@ -12,7 +12,7 @@ import type { NetDraft } from "./named";
 import { reachesGateway } from "./named";
 import { createCidrOverlapSearch } from "./overlaps";
 
-export const wrong = (path: Path, what: string, remedy: string): Issue => ({
+export const networkIssue = (path: Path, what: string, remedy: string): Issue => ({
   path,
   code: "network",
   what,
@@ -77,7 +77,13 @@ function checkKeys(named: NetDraft): Issue[] {
     ...onlyForNetworkKinds(["bridge", "vlan", "nat"], named, gateway),
     ...[forward, allowFrom, advertise].flatMap((key) => onlyForNetworkKinds(["nat"], named, key)),
     ...(kind.value === "nat" && advertise.value === true && cannotAdvertise
-      ? [wrong(advertise.path, "requires an IPv6 network of the size /64", "add one to cidr")]
+      ? [
+          networkIssue(
+            advertise.path,
+            "requires an IPv6 network of the size /64",
+            "add one to cidr",
+          ),
+        ]
       : []),
   ];
 }
@@ -87,19 +93,21 @@ function checkCidr(named: NetDraft, find: Search): Issue[] {
   return value.flatMap((cidr): Issue[] => {
     if (ipNetwork(cidr) !== cidr) {
       const what = `${cidr} is not the first address of its network`;
-      return [wrong(path, what, `write ${ipNetwork(cidr)}`)];
+      return [networkIssue(path, what, `write ${ipNetwork(cidr)}`)];
     }
     // Hosts take addresses from there: linkLocalOf in host.ts.
     if (isLinkLocal(cidr)) {
-      return [wrong(path, `${cidr} is link-local`, "use a private network: 10.0.0.0/24")];
+      return [networkIssue(path, `${cidr} is link-local`, "use a private network: 10.0.0.0/24")];
     }
     if (named.kind.value !== "routed" && cidrBits(cidr) > ipBits(cidr) - 2) {
-      return [wrong(path, `${cidr} has no room for VMs`, "use a shorter prefix, or kind: routed")];
+      return [
+        networkIssue(path, `${cidr} has no room for VMs`, "use a shorter prefix, or kind: routed"),
+      ];
     }
     const other = find(cidr);
     if (other === undefined) return [];
     const remedy = "give each nat network addresses that no other network has";
-    return [wrong(path, `${cidr} overlaps the network ${other.name}`, remedy)];
+    return [networkIssue(path, `${cidr} overlaps the network ${other.name}`, remedy)];
   });
 }
 
@@ -109,7 +117,7 @@ function checkGateways({ kind, cidr: { value: cidrs }, gateway }: NetDraft): Iss
     .filter((one) => !reachesGateway(cidrs, one) || (kind.value === "nat" && isLinkLocal(one)))
     .map((one) => {
       const what = `${one} is not a host address of ${cidrs.join(" or ")}`;
-      return wrong(gateway.path, what, "correct gateway or cidr");
+      return networkIssue(gateway.path, what, "correct gateway or cidr");
     });
 }
 
@@ -119,7 +127,9 @@ function checkForwards({ vms, origin }: SiteDraft, named: NetDraft): Issue[] {
     const path = [...forward.path, index, "to"];
     if (isIp(to)) {
       if (cidr.value === undefined || cidr.value.some((one) => isUsableIp(one, to))) return [];
-      return [wrong(path, `${to} is not in the network ${name}`, "write an address of cidr")];
+      return [
+        networkIssue(path, `${to} is not in the network ${name}`, "write an address of cidr"),
+      ];
     }
     const vm = vms.find((one) => one.name === to);
     if (vm === undefined) {
@@ -132,7 +142,9 @@ function checkForwards({ vms, origin }: SiteDraft, named: NetDraft): Issue[] {
     }
     const { named: its, isInLan } = vm.origin.card;
     if (its === named || (its === undefined && !isInLan)) return [];
-    return [wrong(path, `${to} is not in the network ${name}`, `set network: ${name} for ${to}`)];
+    return [
+      networkIssue(path, `${to} is not in the network ${name}`, `set network: ${name} for ${to}`),
+    ];
   });
 }
 
@@ -164,7 +176,7 @@ export function loopbackDnsWarnings({ network, vms, origin }: SiteDraft): Issue[
     if (own === undefined) return [];
     const what = `${own} is a loopback address, so a VM asks itself and not the host`;
     const remedy = "write the servers that `resolvectl dns` shows on the host";
-    return [wrong(statedAt, what, remedy)];
+    return [networkIssue(statedAt, what, remedy)];
   });
 }
 
@@ -212,19 +224,19 @@ function checkAddresses(site: SiteDraft, vm: VmDraft): Issue[] {
       const what = `${ip} is not a host address of the network ${cidr}`;
       const remedy =
         networkRemedy(site, vm) ?? "use an address of that network, neither its first nor its last";
-      issues.push(wrong(path, what, remedy));
+      issues.push(networkIssue(path, what, remedy));
     }
     const gateway = familyIp(gateways.value ?? [], ipFamily(ip));
     const isOwn = named === undefined || gateways.isStated;
     if (gateway !== undefined && isOwn && !isRouted && !reachesGateway(cidrs, gateway)) {
       const what = `the gateway ${gateway} is not in the VM's network ${cidr}`;
-      issues.push(wrong(path, what, "correct gateway or cidr"));
+      issues.push(networkIssue(path, what, "correct gateway or cidr"));
     }
     // `ip` may repeat the prefix length of the VM's network. It cannot set it.
     if (written !== ip && !isRouted && cidrBits(written) !== cidrBits(cidr)) {
       const what = `has the prefix length ${cidrBits(written)}, but the VM's network is ${cidr}`;
       const other = named === undefined ? ", or set network.cidr" : "";
-      issues.push(wrong(path, what, `write ${ip}${other}`));
+      issues.push(networkIssue(path, what, `write ${ip}${other}`));
     }
     return issues;
   });
@@ -237,7 +249,7 @@ function checkRouted(findNat: Search, { name, origin }: VmDraft): Issue[] {
   const [nat] = ips.flatMap((ip) => findNat(ip) ?? []);
   if (nat === undefined) return [];
   const remedy = `use another address, or set network: ${nat.name} for ${name}`;
-  return [wrong(stated.path, `is in the nat network ${nat.name}`, remedy)];
+  return [networkIssue(stated.path, `is in the nat network ${nat.name}`, remedy)];
 }
 
 /** The VM's network has no addresses of this family. Other faults may be the cause. */
@@ -254,5 +266,5 @@ function checkUnknown(site: SiteDraft, vm: VmDraft, ip: string): Issue[] {
   const what = `the VM's network has no IPv${ipFamily(ip)} addresses, such as ${ip}`;
   const key = named === undefined ? "network.cidr" : `networks.${named.name}.cidr`;
   const other = ip === vm.ip.value ? networkRemedy(site, vm) : undefined;
-  return [wrong(stated.path, what, other ?? `add their network to ${key}`)];
+  return [networkIssue(stated.path, what, other ?? `add their network to ${key}`)];
 }

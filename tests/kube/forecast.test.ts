@@ -16,7 +16,7 @@ import {
 import { LiveCluster } from "../../gitops/forecast/live";
 import { dig, mapAt, helmMerge, textAt } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
-import { apiGroup, kubeKey, shown } from "../../gitops/tree/objects";
+import { apiGroup, kubeKey, objectLabel } from "../../gitops/tree/objects";
 import { withTree } from "../../gitops/tree/tree";
 import { RealFlux } from "../../lab/realFlux/controllers";
 import { FluxTree } from "../../lab/realFlux/tree";
@@ -279,7 +279,7 @@ test("a definition takes its objects along, and an object its claims", async () 
   const removed = await tree.edit({ root: [definition] }).forecast();
   expect([lossesOf(removed), removed.refusal]).toEqual([lost, undefined]);
   const accident = await tree.edit({ root: [ceph] }).forecast();
-  expect(lossesOf(accident)).toEqual([shown(kubeKey(definition)), ...lost]);
+  expect(lossesOf(accident)).toEqual([objectLabel(kubeKey(definition)), ...lost]);
   expect(accident.refusal).toContain("The new tree has CephCluster g/ceph");
 });
 
@@ -374,7 +374,7 @@ describe("data that moves to another Kustomization", () => {
   test("has a remedy for each way in which it would go", async () => {
     const { refusal } = await edited({ one: [], two: [...app, set] }).forecast();
     for (const one of [...app, set])
-      expect(refusal).toContain(`disabled to ${shown(kubeKey(one))}`);
+      expect(refusal).toContain(`disabled to ${objectLabel(kubeKey(one))}`);
   });
 
   test("is guarded if that one is suspended", async () => {
@@ -420,7 +420,7 @@ async function compareRandomEdits(run: number): Promise<void> {
   const tree = new FluxTree(flux, `random${run}`);
   const model = new RandomTree(tree, run);
   const look = async () =>
-    new Map((await tree.list(MAP, KUSTOMIZATION)).map((one) => [shown(kubeKey(one)), one]));
+    new Map((await tree.list(MAP, KUSTOMIZATION)).map((one) => [objectLabel(kubeKey(one)), one]));
   await tree.edit(model.files()).push();
   let compared = 0;
   for (const round of stepsUpTo(SOAK ? 8 : 2)) {
@@ -441,7 +441,8 @@ async function compareRandomEdits(run: number): Promise<void> {
       }
       // Two Kustomizations with the same object take it from each other in any order.
       const isShared = (all: Map<string, JsonMap>): boolean =>
-        [...all.values()].flatMap(fluxInventory).filter((ref) => shown(ref) === name).length > 1;
+        [...all.values()].flatMap(fluxInventory).filter((ref) => objectLabel(ref) === name).length >
+        1;
       if (outcome !== "delete" && [before, after].some(isShared)) return [];
       // The forecast names a race, which the object has survived.
       const isRace = changes.some(

@@ -6,7 +6,7 @@ import { canonicalIp, isIp } from "../../../contract/ip";
 import { helmMerge } from "../../../contract/json";
 import { dig, isJsonMap, isTrueAt, listAt, digPath, textAt, textMapAt } from "../../tree/json";
 import type { Json, JsonMap } from "../../tree/json";
-import { kubeKey, shown } from "../../tree/objects";
+import { kubeKey, objectLabel } from "../../tree/objects";
 import { SECRET_STUB } from "../../tree/sops";
 import { splitIntoWords } from "../facts";
 import type { Placed } from "../facts";
@@ -89,7 +89,7 @@ function requestOf(
   ];
   return {
     subject,
-    name: release?.name ?? shown(key),
+    name: release?.name ?? objectLabel(key),
     path,
     labels: {
       ...textMapAt(digPath(content, metadata), "labels"),

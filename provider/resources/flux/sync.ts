@@ -11,7 +11,7 @@ import type { FluxObject } from "../../../clients/flux/fluxObjects";
 import { fluxCommand, fluxTroubles } from "../../../clients/flux/health";
 import { indexFluxObjects } from "../../../clients/flux/view";
 import type { FluxKind, Part } from "../../../clients/flux/view";
-import { translating } from "../../../clients/kube/failure";
+import { withKubeErrors } from "../../../clients/kube/failure";
 import { ownCommand } from "../../../contract/commands";
 import type { Context } from "../../lifecycle/resource";
 import { describeFluxTrouble } from "./report";
@@ -89,5 +89,5 @@ export function suspendedError(wanted: SyncNames, objects: SyncObjects): Provide
 
 /** Runs the work, and turns failures of the API into errors that name Flux and the cluster. */
 export function withFluxApiErrors<T>({ pool }: Context, work: () => Promise<T>): Promise<T> {
-  return translating("Flux", pool.cluster().config.name, work);
+  return withKubeErrors("Flux", pool.cluster().config.name, work);
 }

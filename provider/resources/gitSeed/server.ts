@@ -1,5 +1,5 @@
 /** The Git server in the cluster: the connection to it, and its node. */
-import { translating } from "../../../clients/kube/failure";
+import { withKubeErrors } from "../../../clients/kube/failure";
 import { MAX_PULL_SECONDS, PodWaitLimit } from "../../../clients/kube/podWaitLimit";
 import { retryUntilReachable } from "../../../clients/k0s/waiting";
 import { hasReason, isUnanswered } from "../../../base/errors";
@@ -32,7 +32,7 @@ export async function withGitServer<T>(
   const account = { user, password };
   const server = new GitServer(title, streams, account, within(context, seconds));
   try {
-    return await translating(title, cluster.config.name, () =>
+    return await withKubeErrors(title, cluster.config.name, () =>
       work({ server, repository: parseRepositoryName(wanted.repository), branch }),
     );
   } finally {

@@ -25,7 +25,7 @@ import { endTrialBoot, rebootToTrial } from "../nixosSystem/boot";
 import type { TrialBootTask } from "../nixosSystem/boot";
 import { needsReboot } from "../nixosSystem/explain";
 import { refuseUnsafeReboot } from "../nixosSystem/refusals";
-import { inHostSlot, look, makeBootDefault } from "../nixosSystem/switch";
+import { inHostSlot, rereadHostFacts, makeBootDefault } from "../nixosSystem/switch";
 import type { Inputs, State } from "../../../contract/resources/hypervisorReboot";
 import { hasBootedOnTrial } from "../nixosSystem/state";
 
@@ -104,7 +104,7 @@ function asSystem(context: Context): Context {
 }
 
 async function rebootIfRequired(task: TrialBootTask): Promise<HostFacts> {
-  const facts = await look(task, task.context.deadline);
+  const facts = await rereadHostFacts(task, task.context.deadline);
   if (hasBootedOnTrial(facts, task.wanted.toplevel)) return finishEarlierReboot(task, facts);
   return facts.system.rebootRequired ? rebootDrained(task, facts) : facts;
 }

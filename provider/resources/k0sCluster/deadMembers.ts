@@ -5,7 +5,7 @@
  */
 import { isController } from "../../../contract/names";
 import { isHostForgotten, withForgetRemedy, refuseIfClosed } from "../../lifecycle/closedHosts";
-import { translating } from "../../../clients/kube/failure";
+import { withKubeErrors } from "../../../clients/kube/failure";
 import { hostNameByAddress, isMemberHealthy } from "../../../clients/k0s/observed";
 import type { Context } from "../../lifecycle/resource";
 import { retryWhileLate } from "../shared/slots";
@@ -28,7 +28,7 @@ export async function removeDeadMembers(
     if (members[vm] !== undefined || kept.has(address)) continue;
     const member = { cluster, name: vm, hostName: vm, host, address, role };
     const remove = (): Promise<void> => removeIfDead(context, member);
-    await translating(vm, cluster, () => retryWhileLate(context, remove));
+    await withKubeErrors(vm, cluster, () => retryWhileLate(context, remove));
   }
 }
 

@@ -1,6 +1,6 @@
 /** Derives the outputs of `K0sCluster` from what the controllers report. */
 import { OTHER_CLUSTER, hasApiIdentity, matchesClusterCa } from "../../../clients/k0s/identity";
-import { translating } from "../../../clients/kube/failure";
+import { withKubeErrors } from "../../../clients/kube/failure";
 import { kubeconfigStatus, kubeApiUrl } from "../../../clients/k0s/kubeconfig";
 import { isUnanswered } from "../../../base/errors";
 import { stackOwnership } from "../../../base/ownership";
@@ -111,7 +111,7 @@ async function wholeView(
     const member = wanted.members[name];
     if (member === undefined) return undefined;
     const [observed, seen] = await Promise.all([
-      translating(wanted.name, cluster.config.name, () => cluster.observe(call)),
+      withKubeErrors(wanted.name, cluster.config.name, () => cluster.observe(call)),
       readK0sMember(context, name, member),
     ]);
     const isWhole = areWhole(wanted, observed) && hasRecordedData(context, wanted, recorded, seen);

@@ -1,6 +1,6 @@
 /** Creates or updates a member: a list of steps, and the loop that runs it. */
 import { isController } from "../../../contract/names";
-import { translating } from "../../../clients/kube/failure";
+import { withKubeErrors } from "../../../clients/kube/failure";
 import type { K0sState } from "../../../clients/k0s/observed";
 import { PartialFailure, ProviderError, asError } from "../../../base/errors";
 import type { Context } from "../../lifecycle/resource";
@@ -57,7 +57,7 @@ export async function convergeK0sNode(run: Run): Promise<State> {
   const { context, wanted, recorded } = run;
   const hasApi = recorded === undefined || !isApiStopped(context);
   try {
-    return await translating(wanted.name, wanted.cluster, async () => {
+    return await withKubeErrors(wanted.name, wanted.cluster, async () => {
       for (const step of k0sNodeSteps(wanted, recorded, hasApi)) await ACTIONS[step](run);
       const found = await findVm(context, wanted);
       if (!hasApi) return nodeStateWithoutApi(wanted, found, recorded);

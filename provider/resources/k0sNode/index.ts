@@ -8,7 +8,7 @@ import { declaration } from "../../../contract/resources/k0sNode";
 import { VM_INPUTS_WITHOUT_DIFF } from "../../../contract/resources/vm";
 import { ZONE_LABEL, isController } from "../../../contract/names";
 import { remedyForChange } from "../../../contract/changes/kinds";
-import { translating } from "../../../clients/kube/failure";
+import { withKubeErrors } from "../../../clients/kube/failure";
 import type { K0sState } from "../../../clients/k0s/observed";
 import { isConnectionLost } from "../../../base/errors";
 import type { Context, ResourceDefinition } from "../../lifecycle/resource";
@@ -49,7 +49,7 @@ function removeUnderLock(context: Context, wanted: Inputs): Promise<void> {
 
 /** Turns errors of the API into errors of the provider. */
 function translated<T>({ name: vm, cluster }: Inputs, work: () => Promise<T>): Promise<T> {
-  return translating(vm, cluster, work);
+  return withKubeErrors(vm, cluster, work);
 }
 
 function lookAt(context: Context, wanted: Inputs): Promise<K0sState> {

@@ -4,7 +4,7 @@ import { isK0sMember } from "../../../clients/k0s/observed";
 import type { K0sState } from "../../../clients/k0s/observed";
 import type { Context } from "../../lifecycle/resource";
 import { areAllStopped, isApiStopped } from "../../lifecycle/stoppedApi";
-import { explainVmChange, plan } from "../vm/decision";
+import { explainVmChange, planVmChange } from "../vm/decision";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
 import { memberVmInputs } from "../vm/memberVm";
 import { refuseEtcdAlarm } from "../member/alarms";
@@ -142,7 +142,7 @@ export async function explainMemberChange(
     // `MicroVm` moves a member that is down.
     return state.running ? explainVmMove(context, wanted, found.movesFrom, text) : undefined;
   }
-  const ofVm = plan(wanted, state, earlier);
+  const ofVm = planVmChange(wanted, state, earlier);
   const effect = restartsOnlyK0s ? "k0sRestart" : ofVm.effect;
   const reason = [ofVm.reason, text].filter((part) => part !== "").join("; ");
   context.log.notice({ kind: "plan", urn: context.urn, ...ofVm, effect, reason });

@@ -4,7 +4,7 @@ import { within } from "../../../base/wait";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import type { Call } from "../../../clients/host/operation";
 import { otherSchedulableNodes } from "../../../clients/k0s/members";
-import { translating } from "../../../clients/kube/failure";
+import { withKubeErrors } from "../../../clients/kube/failure";
 import type { FaultAndRemedy } from "../../../contract/faults";
 import { withRemedyBelow } from "../../../contract/faults";
 import { list } from "../../../contract/plural";
@@ -22,7 +22,7 @@ export async function ifClusterAnswers(
 ): Promise<void> {
   const { name } = context.pool.cluster().config;
   try {
-    await translating(who, name, () => work({ ...context, ...within(context, ANSWER_SECONDS) }));
+    await withKubeErrors(who, name, () => work({ ...context, ...within(context, ANSWER_SECONDS) }));
   } catch (error) {
     if (context.signal.aborted || !isUnanswered(error)) throw error;
   }

@@ -18,7 +18,7 @@ import { warnOfKeptVolumes } from "../vm/keptVolumes";
 import { runVmStopScript } from "../vm/start";
 import { MOVING_STATUS, RENAMING_STATUS, vmNameOnHost, microVmState } from "../vm/state";
 import type { VmSpec, State } from "../vm/state";
-import { mustReconnectTap, decideVmEffect, explainVmChange, plan } from "../vm/decision";
+import { mustReconnectTap, decideVmEffect, explainVmChange, planVmChange } from "../vm/decision";
 import { requireRecords } from "../shared/lostRecords";
 import { withVmMove } from "./onVmHost";
 import { mayChangeHost } from "../move/place";
@@ -220,7 +220,7 @@ const onOneHost: ResourceDefinition<VmSpec, State> = {
     return `${line}; it leaves ${observed?.member ?? "the cluster"} first`;
   },
 
-  plan: (wanted, observed, before) => plan(ownPart(wanted, observed), observed, before),
+  plan: (wanted, observed, before) => planVmChange(ownPart(wanted, observed), observed, before),
 
   settled: inputsLeftToK0sNode,
 

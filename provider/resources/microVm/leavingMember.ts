@@ -5,7 +5,7 @@
  */
 import type { ClusterClient } from "../../../clients/k0s/access";
 import { vmNameLookup } from "../../../base/clusterConfig";
-import { translating } from "../../../clients/kube/failure";
+import { withKubeErrors } from "../../../clients/kube/failure";
 import { hostNameByAddress } from "../../../clients/k0s/observed";
 import type { K0sState } from "../../../clients/k0s/observed";
 import { ProviderError, isUnanswered } from "../../../base/errors";
@@ -80,7 +80,7 @@ export async function refuseAbandonedEtcdVote(
 async function ask(call: Limits, cluster: Cluster, seconds: number): Promise<K0sState | undefined> {
   const { name } = cluster.config;
   try {
-    return await translating(name, name, () => cluster.observe(within(call, seconds)));
+    return await withKubeErrors(name, name, () => cluster.observe(within(call, seconds)));
   } catch (error) {
     if (call.signal.aborted || !isUnanswered(error)) throw error;
     return undefined;

@@ -4,7 +4,13 @@ import { ProviderError, errorText } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { PollAgain, poll } from "../../../base/wait";
 import { ownCommand } from "../../../contract/commands";
-import { HOST_POLL_MS, isHostRebootedError, look, mayStillRun, runSystemScript } from "./switch";
+import {
+  HOST_POLL_MS,
+  isHostRebootedError,
+  rereadHostFacts,
+  mayStillRun,
+  runSystemScript,
+} from "./switch";
 import type { HostSystemTask } from "./switch";
 import type { Inputs } from "./state";
 import { hasBootedOnTrial } from "./state";
@@ -64,7 +70,7 @@ async function awaitBoot(task: TrialBootTask, before: HostFacts): Promise<HostFa
   const deadline = Math.min(context.deadline, Date.now() + 3 * wanted.bootTimeoutSeconds * 1000);
   const pace = { name: wanted.host, signal: context.signal, deadline, pauseMs: HOST_POLL_MS };
   return poll(pace, async () => {
-    const facts = await look(task, deadline).catch((error: unknown) => {
+    const facts = await rereadHostFacts(task, deadline).catch((error: unknown) => {
       if (context.signal.aborted) throw error;
       return errorText(error);
     });

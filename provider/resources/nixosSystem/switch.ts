@@ -103,7 +103,7 @@ async function outcome(task: SystemSwitchTask, cause: string): Promise<HostFacts
   const what = `${wanted.host}: ${wanted.toplevel} was not confirmed: ${cause}`;
   context.status("not confirmed; waiting for the rollback");
   return poll({ signal: context.signal, deadline, pauseMs: HOST_POLL_MS }, async () => {
-    const facts = await look(task, deadline).catch((error: unknown) => errorText(error));
+    const facts = await rereadHostFacts(task, deadline).catch((error: unknown) => errorText(error));
     if (typeof facts !== "string" && !isOpen(facts)) {
       // The host was confirmed, and only the response was lost.
       if (facts.system.current === wanted.toplevel) return facts;
@@ -126,7 +126,7 @@ async function outcome(task: SystemSwitchTask, cause: string): Promise<HostFacts
 }
 
 /** Reads the facts of the host over a new connection. */
-export async function look(task: HostSystemTask, deadline: number): Promise<HostFacts> {
+export async function rereadHostFacts(task: HostSystemTask, deadline: number): Promise<HostFacts> {
   const { context, wanted, target, machineId } = task;
   target.renew();
   const attempt = Math.min(deadline, Date.now() + ATTEMPT_MS);

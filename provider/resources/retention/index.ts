@@ -3,7 +3,7 @@
  * this resource, so `up` retains its volume even if nothing else changes.
  */
 import { ProviderError, errorText } from "../../../base/errors";
-import { ApiFailure, translating } from "../../../clients/kube/failure";
+import { ApiFailure, withKubeErrors } from "../../../clients/kube/failure";
 import { listVolumeClaims, listPersistentVolumes } from "../../../clients/kube/volumes";
 import { shortList } from "../../../contract/plural";
 import { declaration } from "../../../contract/resources/volumeRetention";
@@ -59,7 +59,7 @@ export const volumeRetentionResource: ResourceDefinition<Inputs, State> = {
 
   async observe(context, { cluster }, recorded) {
     if (recorded === undefined) return undefined;
-    const { uncovered, ephemeral } = await translating(KEY, cluster, () =>
+    const { uncovered, ephemeral } = await withKubeErrors(KEY, cluster, () =>
       readCoverage(context.pool.cluster().objects(context), recorded.ephemeral),
     );
     return { uncovered: pvClaimNames(uncovered), ephemeral };

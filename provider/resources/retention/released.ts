@@ -2,7 +2,7 @@
 import { ProviderError, errorText } from "../../../base/errors";
 import { within } from "../../../base/wait";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
-import { translating } from "../../../clients/kube/failure";
+import { withKubeErrors } from "../../../clients/kube/failure";
 import type { KubeRequestSender, ObjectApi } from "../../../clients/kube/objectClient";
 import {
   FORMER_RECLAIM_LABEL,
@@ -147,5 +147,5 @@ export async function withClusterApi<T>(
 ): Promise<T> {
   if (isApiStopped(context)) throw apiStoppedError(context, name);
   const cluster = context.pool.cluster();
-  return translating(name, cluster.config.name, () => work(cluster));
+  return withKubeErrors(name, cluster.config.name, () => work(cluster));
 }

@@ -1,5 +1,5 @@
 /** Installs, upgrades, unlocks and restores the release of a seed, and waits for its gate. */
-import { ApiFailure, isConflict, translating } from "../../../clients/kube/failure";
+import { ApiFailure, isConflict, withKubeErrors } from "../../../clients/kube/failure";
 import { ProviderError, errorText, hasReason } from "../../../base/errors";
 import { list } from "../../../contract/plural";
 import { Applier } from "../../../clients/kube/apply";
@@ -100,13 +100,15 @@ export async function applySeedRelease(
   if (release === undefined) throw notListed(wanted);
   await giveFields(context, wanted, release, { from: HELM, to: FLUX });
   if (giteaVolumeNode(wanted) !== undefined) {
-    await translating(wanted.releaseName, wanted.cluster, () => endPodsOnForgottenNodes(context));
+    await withKubeErrors(wanted.releaseName, wanted.cluster, () =>
+      endPodsOnForgottenNodes(context),
+    );
   }
   if (fault !== undefined) await giveUpUnusableGiteaVolume(context, wanted, release, HELM);
   if (before.release !== undefined) await restore(context, wanted, release);
   const made = await workloadsOfRelease(release, wanted);
   // Flux may adopt the release while this waits for the gate.
-  const versions = await translating(wanted.releaseName, wanted.cluster, () =>
+  const versions = await withKubeErrors(wanted.releaseName, wanted.cluster, () =>
     readWorkloadVersions(context, made),
   );
   const gates = seedReadinessGates(wanted.gate, made, nodesExpectedDown(context), needsWrites);
@@ -146,7 +148,7 @@ async function tookWrites(
   if (gate.cephCluster === undefined) return true;
   const { namespace, name } = gate.cephCluster;
   const objects = context.pool.releases().cluster.objects(context);
-  const unmet = await translating(releaseName, cluster, () =>
+  const unmet = await withKubeErrors(releaseName, cluster, () =>
     whyCephBlocksWrites(objects, namespace, name),
   );
   if (unmet === undefined) return true;
@@ -252,7 +254,7 @@ async function giveFields(
   if (owner === "pulumi") return;
   const applier = new Applier(context.pool.releases().cluster, context, to);
   const objects = await parseManifests(manifest, namespace);
-  await translating(releaseName, cluster, async () => {
+  await withKubeErrors(releaseName, cluster, async () => {
     for (const { apiVersion, kind, namespace, name } of objects) {
       await applier.takeOver({ apiVersion, kind, metadata: { namespace, name } }, from);
     }
@@ -339,7 +341,7 @@ async function unlock(context: Context, wanted: Inputs, release: HelmState): Pro
   context.status(`revision ${revision} is ${release.status}: it was interrupted`);
   const objects = context.pool.releases().cluster.objects(context);
   const path = helmRecordPath(namespace, name, revision);
-  await translating(wanted.releaseName, wanted.cluster, () =>
+  await withKubeErrors(wanted.releaseName, wanted.cluster, () =>
     objects.patch(path, helmUnlockPatch(release)).catch((error: unknown) => {
       if (!isConflict(error)) throw error;
       throw new ProviderError(
@@ -364,7 +366,7 @@ async function passGates(
       ? ""
       : ` If pods need the objects that were left out (${leftOut.join(", ")}), disable that ` +
         `feature in ${wanted.adopter === undefined ? "values" : "firstValues"} of the seed.`;
-  await translating(wanted.releaseName, wanted.cluster, () =>
+  await withKubeErrors(wanted.releaseName, wanted.cluster, () =>
     awaitGates(context, context.pool.releases().cluster, {
       name: wanted.releaseName,
       gates,
@@ -385,7 +387,7 @@ async function warnOfAbsentDrivers(context: Context, wanted: Inputs): Promise<vo
   } = wanted;
   if (cephCluster === undefined) return;
   const objects = context.pool.releases().cluster.objects(context);
-  const drivers = await translating(releaseName, cluster, () =>
+  const drivers = await withKubeErrors(releaseName, cluster, () =>
     findCephDrivers(objects, cephCluster.namespace),
   );
   for (const { name, classes } of drivers.filter(({ plugins }) => plugins.length === 0)) {

@@ -5,7 +5,7 @@
 import { ProviderError } from "../../../base/errors";
 import type { ObjectDrift } from "../../../clients/helm/inventory";
 import type { HelmState } from "../../../clients/helm/release";
-import { translating } from "../../../clients/kube/failure";
+import { withKubeErrors } from "../../../clients/kube/failure";
 import { DOCS } from "../../../contract/manual";
 import type { Context } from "../../lifecycle/resource";
 import { mayGitNodeBeDown } from "../gitSeed/server";
@@ -35,7 +35,7 @@ export async function findSeedVolumeFault(
 ): Promise<GiteaVolumeFault | undefined> {
   const node = giteaVolumeNode(wanted);
   if (node === undefined || release === undefined) return undefined;
-  return translating(wanted.releaseName, wanted.cluster, () =>
+  return withKubeErrors(wanted.releaseName, wanted.cluster, () =>
     findGiteaVolumeFault(context, release, node),
   );
 }
@@ -125,7 +125,7 @@ export async function giveUpUnusableGiteaVolume(
   context.log.info(context.urn, `${wanted.releaseName}: replacing its claim: ${fault.why}`);
   const workloads = await workloadsOfRelease(release, wanted);
   try {
-    await translating(wanted.releaseName, wanted.cluster, () =>
+    await withKubeErrors(wanted.releaseName, wanted.cluster, () =>
       releaseGiteaClaim(context, fault.claim, workloads, manager),
     );
   } finally {

@@ -1,7 +1,7 @@
 /** Says in each refresh what a release lacks and what fails in it, also if Flux manages it. */
 import { emptyDrift, replicaCount } from "../../../clients/helm/inventory";
 import type { ReleaseDamage, ObjectDrift } from "../../../clients/helm/inventory";
-import { translating } from "../../../clients/kube/failure";
+import { withKubeErrors } from "../../../clients/kube/failure";
 import type { Unmet } from "../../../clients/readiness/gate";
 import { cephGate, countDown } from "../../../clients/readiness/platform";
 import type { Context } from "../../lifecycle/resource";
@@ -35,7 +35,7 @@ export async function warnOfReleaseHealth(
   }
   const remedy = isOfFlux ? remedyWithFlux(seen, findings) : ["up restores this."];
   warnOfAddOnDamage(context, releaseName, findings, remedy);
-  const unready = await translating(releaseName, cluster, () =>
+  const unready = await withKubeErrors(releaseName, cluster, () =>
     unreadyIn(context, wanted, findings),
   );
   await warnOfUnready(

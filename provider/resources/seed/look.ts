@@ -1,6 +1,6 @@
 /** Reads the state of a seed: its release, its HelmRelease, and whether Flux has adopted it. */
 import { isUnanswered } from "../../../base/errors";
-import { translating } from "../../../clients/kube/failure";
+import { withKubeErrors } from "../../../clients/kube/failure";
 import {
   parseManifests,
   restartedWorkloads,
@@ -30,7 +30,7 @@ export async function observeSeed(
 ): Promise<SeenSeed> {
   const releases = context.pool.releases();
   const { releaseName, storageNamespace } = wanted;
-  return translating(wanted.releaseName, wanted.cluster, async () => {
+  return withKubeErrors(wanted.releaseName, wanted.cluster, async () => {
     const seen = await (again ? releases.observeAgain(context) : releases.observe(context));
     const made = seen.made.get(releaseKey(wanted));
     const release = made ?? (await releases.find(context, storageNamespace, releaseName));
@@ -109,7 +109,7 @@ async function adoptionOf(
   if (latest <= revision) return { adopted: false, restarted: [] };
   // A failed run has recorded no workloads.
   const isRecorded = latest === revision + 1 && Object.keys(generations).length > 0;
-  const restarted = await translating(wanted.releaseName, wanted.cluster, () =>
+  const restarted = await withKubeErrors(wanted.releaseName, wanted.cluster, () =>
     isRecorded
       ? changedSince(context, { generations, uids })
       : restartedByRevision(context, wanted, revision + 1),

@@ -14,7 +14,7 @@ import {
 import type { Manifest } from "../../../clients/helm/manifests";
 import { isVersionRange, bareVersion } from "../../../clients/helm/release";
 import type { HelmState } from "../../../clients/helm/release";
-import { translating } from "../../../clients/kube/failure";
+import { withKubeErrors } from "../../../clients/kube/failure";
 import type { Context } from "../../lifecycle/resource";
 import { reportRefusals, describeRestoredObjects, warnLines } from "../shared/addOns";
 import { managerOf, secretsOf } from "./apply";
@@ -90,7 +90,9 @@ async function askCluster(
     .filter((one) => !foreseen.has(versionedKind(one)))
     .map((one) => withHelmMetadata(one, { name, namespace }));
   const run = { objects, manager: managerOf(wanted, release), secrets: secretsOf(context, wanted) };
-  const found = await translating(name, wanted.cluster, () => dryRunObjects(cluster, context, run));
+  const found = await withKubeErrors(name, wanted.cluster, () =>
+    dryRunObjects(cluster, context, run),
+  );
   // A hook may delete such an object first, as that of OpenEBS does.
   const isImmutable = ({ cause }: ApiRefusal): boolean => cause === "immutable";
   const mayDelete = found.some(isImmutable) && (await hasUpgradeHook(context, wanted));
@@ -145,7 +147,7 @@ async function changeLines(
   after: readonly Manifest[],
 ): Promise<string[]> {
   const kinds = [...before, ...after].map(versionedKind);
-  const served = await translating(releaseName, cluster, () => readKindScopes(context, kinds));
+  const served = await withKubeErrors(releaseName, cluster, () => readKindScopes(context, kinds));
   const scopes = new Map([...context.pool.releases().foreseen, ...served]);
   const scoped = (one: Manifest): Manifest =>
     scopes.get(versionedKind(one)) === false ? { ...one, namespace: "" } : one;

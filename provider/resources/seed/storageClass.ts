@@ -5,7 +5,7 @@
 import { z } from "zod";
 import { helmMerge, parseValues } from "../../../contract/json";
 import { ProviderError } from "../../../base/errors";
-import { translating } from "../../../clients/kube/failure";
+import { withKubeErrors } from "../../../clients/kube/failure";
 import { findDefaultStorageClass } from "../../../clients/readiness/platform";
 import type { Context } from "../../lifecycle/resource";
 import { GITEA_CLAIM } from "../member/giteaVolume";
@@ -39,7 +39,7 @@ export async function withStorageClass(
   if (persistence === undefined) return wanted;
   const objects = seen && context.pool.releases().cluster.objects(context);
   const path = `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${persistence.claimName}`;
-  const storageClass = await translating(releaseName, cluster, async () => {
+  const storageClass = await withKubeErrors(releaseName, cluster, async () => {
     const existing = await objects?.get(path);
     if (existing !== undefined) return claim.parse(existing).spec.storageClassName;
     if (persistence.storageClass !== "") return persistence.storageClass;

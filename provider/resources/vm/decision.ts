@@ -181,7 +181,11 @@ export function explainVmChange(
 }
 
 /** The effect of the change and its reason, for the JSON of a preview. */
-export function plan(wanted: VmSpec, state: State | undefined, before?: VmSpec): ResourcePlan {
+export function planVmChange(
+  wanted: VmSpec,
+  state: State | undefined,
+  before?: VmSpec,
+): ResourcePlan {
   const { effect } = decideVmEffect(wanted, state);
   const waits = effect === "nothing" && explainVhost(wanted, state, before).length > 0;
   const reason = reasonOf(wanted, state, before);

@@ -8,7 +8,7 @@ import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { MockMonitor } from "@pulumi/pulumi/runtime/mocks";
 import { CHECKOUT_SPECIFIC_INPUTS } from "../../../../contract/checkouts";
 import { pulumiOwnedKeys } from "../../../../gitops/conflicts";
-import { kubeKey, shown } from "../../../../gitops/tree/objects";
+import { kubeKey, objectLabel } from "../../../../gitops/tree/objects";
 import { parseWorkloadTitle } from "../../../../clients/helm/manifests";
 import { inputs as seedInputs } from "../../../../contract/resources/seed";
 import { seedReadinessGates } from "../../../../provider/resources/seed/apply";
@@ -273,7 +273,9 @@ test("the reader of the tree knows each object that the program creates", async 
   const { secrets, seeds } = gitOps();
   const objects = requests.filter((one) => one.getType().startsWith("kubernetes:")).map(inputsOf);
   const keys = objects.filter(isJsonMap).map(kubeKey);
-  expect(pulumiOwnedKeys(true, secrets, seeds).map(shown).sort()).toEqual(keys.map(shown).sort());
+  expect(pulumiOwnedKeys(true, secrets, seeds).map(objectLabel).sort()).toEqual(
+    keys.map(objectLabel).sort(),
+  );
 });
 
 test("the hash of a plan omits each input with the path or the commit of a checkout", async () => {

@@ -10,7 +10,7 @@ import { silentLog, logWithNoticeFile } from "../../../../base/log";
 import type { ResourceDefinition } from "../../../../provider/lifecycle/resource";
 import { nixClosureResource } from "../../../../provider/resources/nixClosure";
 import { inputs, outputs } from "../../../../contract/resources/microVm";
-import { plan } from "../../../../provider/resources/vm/decision";
+import { planVmChange } from "../../../../provider/resources/vm/decision";
 import { planSystemChange } from "../../../../provider/resources/nixosSystem/explain";
 import {
   inputs as systemInputs,
@@ -117,14 +117,14 @@ test("the plan of a VM", () => {
     ...{ autostart: true, guestHostKey: "ssh-ed25519 AAAA", ownership: "owned" },
   });
   const before = { ...wanted, hardwareParts: { memory: "1 GiB" } };
-  expect(plan(wanted, running, before)).toEqual({
+  expect(planVmChange(wanted, running, before)).toEqual({
     effect: "restart",
     reason: "the hardware changes (memory 1 GiB -> 2 GiB)",
     packages: [],
   });
-  expect(plan({ ...wanted, hardware: "h1" }, running)).toMatchObject({ effect: "live" });
+  expect(planVmChange({ ...wanted, hardware: "h1" }, running)).toMatchObject({ effect: "live" });
   const retargeted = { ...running, system: wanted.toplevel, bootedHardware: "h2" };
-  expect(plan({ ...wanted, memoryTargetMiB: 128 }, retargeted)).toEqual({
+  expect(planVmChange({ ...wanted, memoryTargetMiB: 128 }, retargeted)).toEqual({
     effect: "nothing",
     reason: "memory target, without a restart",
     packages: [],

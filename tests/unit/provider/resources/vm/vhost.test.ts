@@ -4,7 +4,7 @@ import { vmChange } from "../../../../../provider/resources/k0sNode/vm";
 import {
   decideVmEffect,
   explainVmChange,
-  plan,
+  planVmChange,
 } from "../../../../../provider/resources/vm/decision";
 import { path, runningVm, siteVm } from "./changedVm";
 
@@ -19,7 +19,7 @@ test.each([
 ])("%s keeps running, and has no drift afterwards", (_, inputs, state) => {
   expect(decideVmEffect(inputs, state).effect).toBe("nothing");
   expect(explainVmChange(inputs, state, before)).toContain(`kw1: ${LATER}`);
-  expect(plan(inputs, state, before).effect).toBe("nextStart");
+  expect(planVmChange(inputs, state, before).effect).toBe("nextStart");
   const installed = { ...state, runner: inputs.runner };
   expect([microVmDrift(inputs, installed), explainVmChange(inputs, installed, inputs)]).toEqual([
     [],
