@@ -1,6 +1,7 @@
 /** `pulumi-microvm destroy`: shows what goes and what stays, asks, and runs `pulumi destroy`. */
 import { UnconfirmedLoss } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
+import { pulumiCommand } from "../../contract/commands";
 import type { ConfirmedLosses } from "../../contract/confirmation";
 import type { DestroyRequest, HostData, StackHosts } from "../../provider/operations";
 import type { SiteModel } from "../../site/model";
@@ -9,13 +10,18 @@ import { withJobLock } from "../copy/jobLock";
 import type { JobLockFlags, OnEngineStart } from "../copy/jobLock";
 import { confirmationOfDestroy } from "../destroy/confirmation";
 import { buildDestroyPlan, formatDestroyPlan, destroyLosesData } from "../destroy/plan";
-import { refuseProtected, refuseErasingSparedVms } from "../destroy/protected";
+import {
+  refuseErasingSparedVms,
+  refuseLossAgainstSite,
+  refuseProtected,
+} from "../destroy/protected";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { runPulumiWithProgress } from "../progress/engine";
 import { chooseProgressOutput } from "../progress/follow";
 import type { Shown } from "../progress/tracker";
 import { confirmByTypingName } from "../question";
+import { isUnknownStack } from "../state/access";
 import { recheckAfterAnswer, findStackProtection, readSiteIfPresent } from "../state/protection";
 import { cliCommandForStack, stackOption, watchState, startPulumi } from "../state/pulumi";
 import { readSiteQuietly } from "../state/site";
@@ -29,8 +35,19 @@ export interface DestroyFlags extends JobLockFlags {
   confirm?: string;
 }
 
-export function destroyCommand(terminal: Terminal, flags: DestroyFlags): Promise<ExitCode> {
-  return withJobLock(terminal, flags, (onStart) => destroyStack(terminal, flags, onStart));
+export async function destroyCommand(terminal: Terminal, flags: DestroyFlags): Promise<ExitCode> {
+  try {
+    return await withJobLock(terminal, flags, (onStart) => destroyStack(terminal, flags, onStart));
+  } catch (error) {
+    if (!flags.erase || !(error instanceof CliError) || !isUnknownStack(error.message)) throw error;
+    throw new CliError(
+      error.message,
+      error.exitCode,
+      "If you have removed the stack, the hosts still have its data. Create it again, empty, and " +
+        `repeat this command: ${pulumiCommand("stack init")}\n` +
+        "  If its state is in another backend, use that one: pulumi login URL",
+    );
+  }
 }
 
 async function destroyStack(
@@ -44,6 +61,7 @@ async function destroyStack(
     const site = await readProtectingSite(terminal, flags, state);
     const protection = findStackProtection(site, state);
     refuseProtected(state, protection);
+    if (!flags.erase && site !== undefined) refuseLossAgainstSite(state, site);
     const request = requestOf(flags, state, site, protection);
     const hosts = await terminal.during("looking at the hosts", () =>
       stackHosts.findStackData(request),

@@ -53,11 +53,13 @@ export function destroyedVolumes({ config, resources, declared = [] }: StackStat
   });
 }
 
+export const hasHypervisorInput = ({ resources }: StackState, input: string): boolean =>
+  resources.some(({ type, inputs }) => type === HYPERVISOR && inputs[input] !== undefined);
+
 /** Whether a destroy without `--erase` loses data that a site can protect. A copy has none. */
 export function destroyLosesData(state: StackState): boolean {
-  const has = (input: string): boolean =>
-    state.resources.some(({ type, inputs }) => type === HYPERVISOR && inputs[input] !== undefined);
-  return !has("copyOf") && (has("erase") || destroyedVolumes(state).length > 0);
+  if (hasHypervisorInput(state, "copyOf")) return false;
+  return hasHypervisorInput(state, "erase") || destroyedVolumes(state).length > 0;
 }
 
 /** Sorts the resources and the data of a stack into removed, erased and kept. */

@@ -1,13 +1,15 @@
 /** Refuses a destroy that would delete what is protected. Pure. */
+import { ownCommand } from "../../contract/commands";
 import { shortList } from "../../contract/plural";
 import type { HostData } from "../../provider/operations";
+import type { SiteModel } from "../../site/model";
 import { protectsVolume } from "../../site/protection";
 import type { ProtectedItems } from "../../site/protection";
 import { CliError, EXIT } from "../errors";
 import { urnLabel } from "../preview/urn";
 import type { StackState } from "../state/state";
 import { parseUrn } from "../../base/urn";
-import { destroyedVolumes } from "./plan";
+import { destroyedVolumes, hasHypervisorInput } from "./plan";
 
 const NAMES_SHOWN = 8;
 
@@ -32,6 +34,24 @@ export function refuseProtected(state: StackState, protection: ProtectedItems): 
     `the site of ${stack} protects ${shortList(NAMES_SHOWN, volumes)}; nothing was changed`,
     EXIT.blocked,
     "If the data may go, remove protect from the volume and its VM. Then repeat this command.",
+  );
+}
+
+/** Throws if only the state, which may be older, asks a destroy to delete data. */
+export function refuseLossAgainstSite(state: StackState, site: SiteModel): void {
+  const kept = site.vms.flatMap(({ name: vm, volumes }) =>
+    volumes.filter(({ onDelete }) => onDelete !== "delete").map(({ name }) => `${vm}.${name}`),
+  );
+  const losses = destroyedVolumes(state)
+    .filter(({ key, onDelete }) => onDelete === "delete" && kept.includes(key))
+    .map(({ key }) => `onDelete: delete for ${key}`);
+  if (hasHypervisorInput(state, "erase")) losses.unshift("onDestroy: erase");
+  if (site.onDestroy === "erase" || losses.length === 0) return;
+  throw new CliError(
+    `the state of ${parseUrn(state.prefix).stack} has ${shortList(NAMES_SHOWN, losses)}, but its ` +
+      "site keeps that data; nothing was changed",
+    EXIT.blocked,
+    `If the data may go, set the same in the site. To keep it, first run: ${ownCommand("up")}`,
   );
 }
 

@@ -7,6 +7,8 @@ import { defaultPassphraseFile } from "./passphrase";
 /** Without a login, Pulumi assumes Pulumi Cloud. */
 export const PULUMI_NOT_LOGGED_IN = /PULUMI_ACCESS_TOKEN must be set/;
 
+export const isUnknownStack = (stderr: string): boolean => stderr.includes("no stack named");
+
 const LOG_IN =
   "Log in to the backend that has the state of this stack: pulumi login URL\n" +
   `  If it is on a colleague's machine, share it first: ${COLLEAGUE_DOCS_LINK}`;
@@ -14,7 +16,7 @@ const LOG_IN =
 /** What to do about this error of Pulumi. Undefined if it is not about the access to the state. */
 export function stateAccessRemedy(stderr: string): string | undefined {
   if (PULUMI_NOT_LOGGED_IN.test(stderr)) return `Pulumi has no backend. ${LOG_IN}`;
-  if (stderr.includes("no stack named")) {
+  if (isUnknownStack(stderr)) {
     return (
       `${LOG_IN}\n` +
       `  To list the stacks of the present backend: ${pulumiProjectCommand("stack ls")}\n` +

@@ -173,15 +173,19 @@ function refuseTakeover({ confirmation, urn }: Context, host: string, facts: Hos
   );
 }
 
-async function explainStrayVms(context: Context, wanted: Inputs): Promise<string | undefined> {
-  const facts = await context.pool.get(wanted.host).read(context);
+/** The VMs of the stack on the host that these inputs lack. */
+function strayVms({ urn }: Context, wanted: Inputs, facts: HostFacts): string[] {
   const names = wanted.wants.map(({ name }) => name);
   const stated = new Set([
     ...names,
     ...Object.values(wanted.renamedVms),
     ...Object.keys(wanted.movedVms ?? {}),
   ]);
-  const left = ownVms(facts, context.urn).filter((vm) => !stated.has(vm));
+  return ownVms(facts, urn).filter((vm) => !stated.has(vm));
+}
+
+async function explainStrayVms(context: Context, wanted: Inputs): Promise<string | undefined> {
+  const left = strayVms(context, wanted, await context.pool.get(wanted.host).read(context));
   if (left.length === 0) return undefined;
   return (
     `${wanted.host}: this host has VMs of this stack that the site does not assign to it: ` +
@@ -192,11 +196,18 @@ async function explainStrayVms(context: Context, wanted: Inputs): Promise<string
 
 /**
  * What `status` reports as not in the state, and what a destroy erases. Only for a refresh: in an
- * update, it may be about to be deleted.
+ * update, it may be about to be deleted. A refresh has the inputs of the state, which may be older
+ * than the site.
  */
 async function tellOfData(context: Context, wanted: Inputs, facts: HostFacts): Promise<void> {
-  const vms = await explainStrayVms(context, wanted);
-  if (vms !== undefined) context.log.warning(context.urn, vms);
+  const vms = strayVms(context, wanted, facts);
+  if (vms.length > 0) {
+    context.log.warning(
+      context.urn,
+      `${wanted.host}: this host has VMs of this stack that the state lacks: ${vms.join(", ")}. ` +
+        "An up takes over those that the site has there, and does not change the others",
+    );
+  }
   const volumes = explainStrayVolumes(facts, wanted, context);
   if (volumes !== undefined) context.log.info(context.urn, volumes);
   const fate =

@@ -122,7 +122,7 @@ export function explainStrayVolumes(
     .map(({ key }) => key);
   if (keys.length === 0) return undefined;
   return (
-    `${wanted.host} keeps volumes that have left the site: ${keys.sort().join(", ")}. ` +
-    `To see whether one can be deleted, run: ${ownCommand("status")}`
+    `${wanted.host} keeps volumes that the state lacks: ${keys.sort().join(", ")}. ` +
+    `To see whether one is still needed, run: ${ownCommand("status")}`
   );
 }

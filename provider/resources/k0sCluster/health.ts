@@ -27,9 +27,9 @@ export function clusterWarnings(wanted: Inputs, view: ClusterView, before = want
     ...unknown.map(
       (address) =>
         `etcd of ${wanted.name} has the voting member ${address}, which is not a controller in ` +
-        "the site. If an earlier run began its removal, up finishes that. Otherwise, add it as a " +
-        "controller, or remove it while all other controllers are healthy: on one of them, run " +
-        `k0s etcd leave --peer-address ${address}`,
+        "the state. If the site has it, or an earlier run began its removal, run up. Otherwise, " +
+        "add it as a controller, or remove it while all other controllers are healthy: on one of " +
+        `them, run k0s etcd leave --peer-address ${address}`,
     ),
   ];
 }

@@ -72,8 +72,24 @@ export async function removeVolume(
   const retained = { ...there, onDelete: "retain" } as const;
   const { record: kept = "" } = volumeScriptParameters(retained, context.urn, recorded, { wipe });
   const all = { ...parameters, ...confirmedImageRemoval(context, there), kept_record: kept };
+  // `purge` has no state: it deletes on the user's word.
+  if (recorded !== undefined && isKeptByRecord(before, there)) {
+    await removeVolume(context, { ...wanted, onDelete: "retain" }, recorded);
+    context.log.warning(
+      context.urn,
+      `${wanted.host}: ${volumeKey(there)} keeps its data: only the state has onDelete: ` +
+        `${wanted.onDelete}, and it may be older than the record on the host`,
+    );
+    return;
+  }
   const after = await runVolumeScript(context, there, "volume-remove", all);
   sayWhatIsLeft(context, there, before, after);
+}
+
+/** Whether the last `up` that reached the host has asked for a milder removal than these inputs. */
+function isKeptByRecord({ records }: HostFacts, volume: Inputs): boolean {
+  const { onDelete = "delete" } = parseRecord(records.get(`volumes/${volumeKey(volume)}`)) ?? {};
+  return volume.onDelete !== "retain" && onDelete !== "delete" && onDelete !== volume.onDelete;
 }
 
 const FATE = { retain: "kept", trash: "moved to the trash", delete: "deleted" };

@@ -16,7 +16,10 @@ import { box, endpointOf, expectData, host, key, newStack, operator } from "./si
 import { IMAGE, STOPPED, programOf, stack, useStack, withVar } from "./site";
 import type { Site } from "./site";
 
-const mockSite: { vms: object[]; cluster: object } = { vms: [], cluster: { name: "home" } };
+const mockSite: { vms: object[]; cluster: object; onDestroy?: string } = {
+  vms: [],
+  cluster: { name: "home" },
+};
 const mockRequireSameState = jest.fn();
 jest.mock("../../../cli/progress/engine", () => ({ runPulumiWithProgress: jest.fn() }));
 jest.mock("../../../cli/question", () => ({ confirmByTypingName: jest.fn() }));
@@ -87,6 +90,7 @@ beforeEach(() => {
   printed = "";
   protect = false;
   mockSite.vms = [];
+  mockSite.onDestroy = "erase";
   stack.confirmation = undefined;
   engineDoes(destroyStack);
   jest.mocked(confirmByTypingName).mockImplementation(realQuestion.confirmByTypingName);
@@ -144,6 +148,28 @@ describe("destroy", () => {
     await runDestroy(false);
     expect(printed).toMatch(/for good:\n.*var.img\n.*kc1\/etc\n/);
     expect(traces()).toEqual([]);
+  });
+
+  guardTest("deletes nothing that only an older state wants deleted", async () => {
+    await operator.up(withVar({ onDelete: "delete" }));
+    const older = new Map(stack.state);
+    await operator.up(withVar({ onDelete: "retain" }));
+    for (const [title, resource] of older) stack.state.set(title, resource);
+    mockSite.onDestroy = "keep";
+    mockSite.vms = [{ ...VM, volumes: [{ name: "var", image: IMAGE, onDelete: "retain" }] }];
+    await expect(runDestroy(false)).rejects.toThrow("delete for kc1.var, but its site keeps");
+    // As a plain `pulumi destroy`, which reads no site.
+    await stack.destroy();
+    expectData();
+  });
+
+  guardTest("does not erase a stack whose site no longer asks for that", async () => {
+    await operator.up({ hypervisor: { erase: { spared: [] } } });
+    mockSite.onDestroy = "keep";
+    await expect(runDestroy(false)).rejects.toThrow("onDestroy: erase, but its site keeps");
+    await operator.up({});
+    await runDestroy(false);
+    expectData();
   });
 
   guardTest("--erase leaves another stack on the host as it is", async () => {

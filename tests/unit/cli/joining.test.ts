@@ -105,6 +105,12 @@ describe("without the state", () => {
     }
   });
 
+  test("the data of a removed stack is erased through an empty one", async () => {
+    backendHas([], NO_STACK);
+    const { failure } = await run("destroy", "--erase");
+    expect(messageWithRemedy(failure)).toMatch(/repeat this command: .*pulumi .*stack init/);
+  });
+
   test.each<[string, () => void]>([
     ...CASES,
     ["a backend that fails", () => writeFileSync(place("before"), failing("503"))],

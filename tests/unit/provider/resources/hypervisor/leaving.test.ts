@@ -68,7 +68,7 @@ test("the preview accepts deletions that work, and a rename", async () => {
   await expect(preview([vm(), volume("delete")], renamed)).resolves.toBeUndefined();
 });
 
-test("a refresh names what the stack has on the host besides the site", async () => {
+test("a refresh names what the stack has on the host besides the state", async () => {
   const said: string[] = [];
   const context = contextWith([vm(), volume("retain")], said);
   const recorded = { machineId: MACHINE_ID, hostname: "h", verdicts: {}, ownership: "owned" };
@@ -77,7 +77,7 @@ test("a refresh names what the stack has on the host besides the site", async ()
   expect(said).toEqual([]);
   await hypervisorResource.observe(context, empty, recorded);
   expect(said).toEqual([
-    expect.stringContaining("does not assign to it: kc1"),
-    expect.stringContaining("have left the site: kc1.var"),
+    expect.stringContaining("the state lacks: kc1. An up takes over those that the site has"),
+    expect.stringContaining("the state lacks: kc1.var"),
   ]);
 });
