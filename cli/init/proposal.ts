@@ -94,10 +94,11 @@ function shareOf({ facts, copies = 1 }: NewHost): VmSize {
   };
 }
 
-/** The memory that the first stack on a host leaves for a second one. */
+/** The memory that a first stack leaves for a second one, and a later one for all to grow. */
 function spareMiB(host: NewHost): number {
   const { memoryMiB } = roomOf(host.facts);
-  if (isUsedByOtherStacks(host) || memoryMiB < 2 * SECOND_STACK_MIB) return 0;
+  if (isUsedByOtherStacks(host)) return memoryMiB / 2 / (host.copies ?? 1);
+  if (memoryMiB < 2 * SECOND_STACK_MIB) return 0;
   return Math.max(SECOND_STACK_MIB, memoryMiB / 3) / (host.copies ?? 1);
 }
 
@@ -141,7 +142,7 @@ export function cluster(all: readonly NewHost[], storage?: StorageKind): Vm[] | 
   const hosts = inLan.length > 0 ? inLan : all.slice(0, 1);
   const others = all.filter((host) => !hosts.includes(host));
   const large = members(hosts, true);
-  const copies = large?.filter(isLargeWorker).length ?? 0;
+  const copies = large?.filter((vm) => isLargeWorker(vm) && leavesRoom(vm.host)).length ?? 0;
   const hasCeph = storage === undefined ? copies > 1 : storage === "ceph";
   return (hasCeph ? large : members(hosts, false))?.concat(
     others.flatMap((host) => oneOn(host, "vm")),
@@ -150,6 +151,10 @@ export function cluster(all: readonly NewHost[], storage?: StorageKind): Vm[] | 
 
 const isLargeWorker = ({ kind, memoryMiB }: Vm): boolean =>
   kind === "worker" && memoryMiB >= CEPH_WORKER_MIB;
+
+/** Whether Ceph on this host would leave other stacks their room to grow. */
+const leavesRoom = (host: NewHost): boolean =>
+  !isUsedByOtherStacks(host) || shareOf(host).memoryMiB - spareMiB(host) >= CEPH_WORKER_MIB;
 
 /** Beside a worker that can be large, no controller is too small for the add-ons, or for Ceph. */
 function members(hosts: readonly NewHost[], allowsCeph: boolean): Vm[] | undefined {

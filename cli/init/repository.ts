@@ -43,13 +43,18 @@ export const templateDir = (root: string): string => join(root, "templates", "si
 /** Never a Git URL: npm 12 refuses one by default, and each installation would compile it. */
 const PACKAGE_SPEC = `file:${VENDORED_TARBALL}`;
 
-/** The template, without its example site, its example host and the files for npm. */
+const NPM_SETTINGS = `# Before npm ci, npx must not run a package of our name from the registry.
+yes=false
+`;
+
+/** The template, without its example site and host, and with other settings for npm. */
 function templateFiles(root: string): RepoFiles {
   const files: RepoFiles = new Map(
     [...readFilesBelow(templateDir(root))].filter(
       ([path]) => !/^(stacks|hypervisors)\/|^\.npm(ignore|rc)/.test(path),
     ),
   );
+  files.set(".npmrc", { content: NPM_SETTINGS });
   if (!files.has(".gitignore")) {
     // npm leaves a file with this name out of a package.
     files.set(".gitignore", { content: readFileSync(join(root, "bin/cli/template.gitignore")) });
@@ -157,7 +162,7 @@ export function packagesToInstall(directory: string, hasProject: boolean): strin
 
 /**
  * Refuses files that exist with another content. Returns those of the user that may stay in place
- * of ours: a forge and Renovate create the first three, and `npm install` package.json.
+ * of ours: a forge and Renovate create the first three, and npm the others.
  */
 export function checkFileConflicts(
   directory: string,
@@ -168,7 +173,7 @@ export function checkFileConflicts(
     .filter(([path, { content }]) => differs(join(directory, path), content))
     .map(([path]) => path);
   const installs = ownDependencySpec(directory) === undefined ? [] : ["package.json"];
-  const mayStay = ["README.md", ".gitignore", "renovate.json", ...installs];
+  const mayStay = ["README.md", ".gitignore", "renovate.json", ".npmrc", ...installs];
   const isFile = (path: string): boolean =>
     statSync(join(directory, path), { throwIfNoEntry: false })?.isDirectory() === false;
   const conflicts = [

@@ -60,7 +60,7 @@ test("the flake and a host get the commit, and npm the compiled package", () => 
   ]);
   const text = (path: string): string => String(files.get(path)?.content);
   expect(text("package.json")).toContain('"pulumi-microvm": "file:vendor/pulumi-microvm.tgz"');
-  expect(files.has(".npmrc")).toBe(false);
+  expect(text(".npmrc")).toMatch(/^#.*\nyes=false\n$/);
   expect(text("flake.nix")).toContain(`pulumi-microvm.url = "git+${PIN.url}?rev=${REV}";`);
   expect(text("flake.nix")).toContain("# roles.worker");
   expect(text(".github/workflows/apply.yml")).toContain('STACK: "1.10"');

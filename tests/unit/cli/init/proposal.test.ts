@@ -25,6 +25,22 @@ const DOCKER = [
   link("veth1", [], { kind: "veth", master: "docker0" }),
 ];
 
+test.each([24, 32, 48, 64])("a second stack leaves the first room to grow in %i GiB", (gib) => {
+  const hosts = [1, 2].map((number) => hostOf(number, memory(gib)));
+  const claim = (stack: string): number[] => {
+    for (const { host, kind, memoryMiB } of cluster(hosts) ?? []) {
+      const { claims } = host.facts;
+      const claimed = new Map(claims.memoryMiB).set(`${stack}-${kind}`, memoryMiB);
+      host.facts = { ...host.facts, claims: { ...claims, stacks: [stack], memoryMiB: claimed } };
+    }
+    return hosts.map(({ facts }) => roomOf(facts).memoryMiB);
+  };
+  const [afterProd, afterStaging] = [claim("prod"), claim("staging")];
+  for (const [index, left] of afterStaging.entries()) {
+    expect(left).toBeGreaterThanOrEqual((afterProd[index] ?? 0) / 4);
+  }
+});
+
 describe("the uplink", () => {
   test.each<[string, Changes, string, string]>([
     ["a card", network([...DOCKER, link("eno1", LAN)]), "eno1", "br0"],
