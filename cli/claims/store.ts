@@ -81,8 +81,8 @@ export function k8upBackend(store: BackupStore): object {
     repoPasswordSecretRef: entry("RESTIC_PASSWORD"),
     envFrom: [{ secretRef: { name: BACKUP_SECRET_NAME } }],
   };
-  // K8up's backend `rest` puts the password into the address, and copies that into each Snapshot
-  // object. With `local`, restic gets the address as it is, and the login from `envFrom`.
+  // To keep the server's password secret, we use K8up's backend `local`, which passes any address
+  // to restic. Its backend `rest` would write the password into each Snapshot object.
   if (store.kind === "rest") {
     return { ...common, local: { mountPath: repositoryInStore(store, ofStack) } };
   }

@@ -17,7 +17,9 @@ export function runDrain(terminal: Terminal, host: string, flags: StackFlags): P
   return onHost(terminal, host, flags, async (wanted, stackHosts) => {
     const [what] = wanted.refusals();
     if (what !== undefined) {
-      const remedy = "Move a controller to another hypervisor first.";
+      const remedy =
+        "Stop the cluster for this work: set cluster.running: false, and run up. To keep it " +
+        "running without any one host, spread the controllers over three hypervisors.";
       throw new CliError(`${host} is not drained: ${what}`, EXIT.failed, remedy);
     }
     const timer = setTimeout(() => void warnIfOff(terminal, stackHosts, host), SLOW_DRAIN_MS);

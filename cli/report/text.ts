@@ -71,7 +71,8 @@ export function formatPlanSummary(
       .filter(({ isConsequence }) => !isConsequence)
       .map((one) => {
         const { key, recorded, observed } = driftAsSiteKeys(one);
-        const values = `${safeLine(recorded)} -> ${safeLine(observed)}`;
+        const now = safeLine(observed) || "none";
+        const values = recorded === "" ? `now ${now}` : `${safeLine(recorded)} -> ${now}`;
         return `${paint("yellow", "drift")} ${one.resource} ${key}: ${values}`;
       }),
     ...warningLines(nonUrgentWarnings(model), paint),

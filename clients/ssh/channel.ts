@@ -1,6 +1,6 @@
 /** One session or tunnel of a control master, as a stream (RFC 4254, section 5). */
 import { Duplex, Readable } from "node:stream";
-import { strings, uint32 } from "./keyFormat";
+import { encodeSshStrings, uint32 } from "./keyFormat";
 import type { SshWireReader } from "./keyFormat";
 
 export const SSH_MESSAGE = {
@@ -45,7 +45,12 @@ export class SshChannel extends Duplex {
 
   /** Starts the command of a session. False if the host does not start it. */
   start(command: string): Promise<boolean> {
-    this.send(SSH_MESSAGE.request, strings("exec"), Buffer.from([1]), strings(command));
+    this.send(
+      SSH_MESSAGE.request,
+      encodeSshStrings("exec"),
+      Buffer.from([1]),
+      encodeSshStrings(command),
+    );
     return new Promise((resolve) => (this.isOpen ? (this.onAnswer = resolve) : resolve(false)));
   }
 

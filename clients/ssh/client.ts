@@ -6,7 +6,7 @@
 import type { Duplex } from "node:stream";
 import { SshChannel, SSH_MESSAGE, MAX_CHANNEL_BYTES, SSH_WINDOW_BYTES } from "./channel";
 import type { SendSshMessage } from "./channel";
-import { SshWireReader, strings, uint32 } from "./keyFormat";
+import { SshWireReader, encodeSshStrings, uint32 } from "./keyFormat";
 
 /** MUX_MSG_HELLO with its version, and MUX_C_PROXY with an id. The master answers each. */
 const GREETINGS = [
@@ -49,7 +49,9 @@ export class Client {
         else channel.reject(new ChannelOpenError());
       }
     });
-    socket.write(strings(...GREETINGS.map((numbers) => Buffer.concat(numbers.map(uint32)))));
+    socket.write(
+      encodeSshStrings(...GREETINGS.map((numbers) => Buffer.concat(numbers.map(uint32)))),
+    );
   }
 
   /** Resolves when the command runs. */
@@ -62,8 +64,8 @@ export class Client {
 
   /** A TCP connection that the host makes. */
   tunnel(address: string, port: number): Promise<SshChannel> {
-    const from = [strings("127.0.0.1"), uint32(0)];
-    return this.open("direct-tcpip", strings(address), uint32(port), ...from);
+    const from = [encodeSshStrings("127.0.0.1"), uint32(0)];
+    return this.open("direct-tcpip", encodeSshStrings(address), uint32(port), ...from);
   }
 
   end(): void {
@@ -74,7 +76,7 @@ export class Client {
     if (this.socket.destroyed) return Promise.reject(new ChannelOpenError());
     const id = this.nextId++;
     const numbers = [id, SSH_WINDOW_BYTES, MAX_CHANNEL_BYTES].map(uint32);
-    this.send(SSH_MESSAGE.open, strings(kind), ...numbers, ...fields);
+    this.send(SSH_MESSAGE.open, encodeSshStrings(kind), ...numbers, ...fields);
     return new Promise((resolve, reject) => this.channels.set(id, { resolve, reject }));
   }
 

@@ -2,7 +2,7 @@
 import type { JsonWebKey } from "node:crypto";
 import { MAGIC, encodeSshStrings, uint32 } from "../../contract/guestKey";
 
-export { encodeSshStrings as strings, uint32 };
+export { encodeSshStrings, uint32 };
 
 /** Reads the fields of SSH's binary format. Throws a RangeError at the end of the bytes. */
 export class SshWireReader {

@@ -21,7 +21,7 @@ import { isSopsEncrypted } from "../tree/sops";
 import { STATEFUL_SET } from "./claims";
 import { FLUX_RACE_NOTE, cascade, forecastScaleDown, forecastUninstall } from "./deletions";
 import { dataAtRiskInUpgrade } from "./dependents";
-import { fieldDifferences, isVersionBump, dryRunChanges } from "./details";
+import { explainPoolOrder, fieldDifferences, isVersionBump, dryRunChanges } from "./details";
 import type { FluxDraft } from "./draft";
 import { fluxIgnoredPaths, copyAtJsonPointers } from "./ignored";
 import {
@@ -296,7 +296,8 @@ function detailsOf(one: ChangeCandidate, answer?: Answer): string[] {
   if (isSopsEncrypted(content.object)) return ["its encrypted content changes"];
   const isSaid = (line: string) =>
     isKind(ref, HELM_RELEASE) && ofRelease.length > 0 && isReleaseDiff(line);
-  return [...ofRelease, ...stated.filter((line) => !isSaid(line))];
+  const lines = stated.filter((line) => !isSaid(line)).map((line) => explainPoolOrder(ref, line));
+  return [...ofRelease, ...lines];
 }
 
 /**

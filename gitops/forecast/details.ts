@@ -8,9 +8,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { isListReordered } from "../../base/lists";
 import { pairedFields } from "../../base/pairedFields";
+import { CILIUM_POOL_NAME } from "../../contract/loadBalancer";
 import { dig, isJsonMap, mapAt, scalarText, sortedJson } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
-import type { ObjectContent } from "../tree/objects";
+import type { ObjectContent, ObjectKey } from "../tree/objects";
 import { alignLists, describeRedactedChange, maskVersions, valueChange } from "./values";
 
 /** A value, and the same place of the redacted object. */
@@ -55,6 +56,14 @@ export function fieldDifferences(before: Side, after: Side, path = ""): string[]
   });
   if (hasNewOrder) lines.push(`${path} changes its order`);
   return lines.length === 0 ? [`${path} changes`] : [...new Set(lines)];
+}
+
+/** Our pool lists the fixed addresses last (contract/loadBalancer.ts), so a new one reorders it. */
+export function explainPoolOrder({ kind, name }: ObjectKey, line: string): string {
+  const isOurPool = kind === "CiliumLoadBalancerIPPool" && name === CILIUM_POOL_NAME;
+  return isOurPool && line === "spec.blocks changes its order"
+    ? "its fixed addresses change"
+    : line;
 }
 
 interface Parts {

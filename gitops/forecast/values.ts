@@ -88,12 +88,9 @@ function excerpts(
     if (a === b) return [];
     if (a === undefined || b === undefined) return [undefined];
     if (Math.max(a.length, b.length) > MAX_VALUE_LENGTH) return excerpts(a, b, finer);
-    return `${asData(a)} -> ${asData(b)}`;
+    return `${a} -> ${b}`;
   });
 }
-
-/** Without quotes, a command in a value would be taken for our advice: base/advice.ts. */
-const asData = (part: string): string => (/pulumi\S* /.test(part) ? JSON.stringify(part) : part);
 
 /**
  * Pairs the items of an old and a new list, so that an insertion does not make all later items look

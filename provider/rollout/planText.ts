@@ -224,7 +224,7 @@ export function blockerAndRemedy(reason: Blocker): FaultAndRemedy {
           `its ${voters} controllers, and ${quorumSize(voters)} must run`,
         remedy:
           "set rebootPolicy: never for this hypervisor, " +
-          "or replace a controller by one on another hypervisor, or set `cluster.running: false`",
+          "or spread the controllers over three hypervisors, or set `cluster.running: false`",
       };
     }
     case "controllers-older":

@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import { Wait } from "../../base/wait";
 import { openSshTunnel } from "../../clients/ssh/connection";
 import { attemptSshLogin } from "../../clients/ssh/handshake";
-import { strings, uint32 } from "../../clients/ssh/keyFormat";
+import { encodeSshStrings, uint32 } from "../../clients/ssh/keyFormat";
 import { NO_KEYS } from "../../clients/ssh/userConfig";
 import { HostPool } from "../../provider/lifecycle/pool";
 import { call, file, newKey, open, site, sshd, useOperator } from "./operator";
@@ -53,9 +53,11 @@ test("another kind of server is quoted", async () => {
 
 test("only the pinned key proves a server, not the text that it sends", async () => {
   const lines = "bye\ndebug1: SSH2_MSG_NEWKEYS received\ndebug1: Will attempt key: /tmp";
-  const farewell = Buffer.concat([Buffer.from([1]), uint32(2), strings(lines, "")]);
+  const farewell = Buffer.concat([Buffer.from([1]), uint32(2), encodeSshStrings(lines, "")]);
   const padding = 16 - ((farewell.length + 5) % 8);
-  const packet = strings(Buffer.concat([Buffer.from([padding]), farewell, Buffer.alloc(padding)]));
+  const packet = encodeSshStrings(
+    Buffer.concat([Buffer.from([padding]), farewell, Buffer.alloc(padding)]),
+  );
   const other = await listen((socket) => {
     socket.write(Buffer.concat([Buffer.from("SSH-2.0-other\r\n"), packet]));
   });

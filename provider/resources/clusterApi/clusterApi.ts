@@ -94,6 +94,10 @@ function refuseChanges(context: Context, wanted: Inputs, before: Inputs | undefi
   if (changed.length > 0) throw apiStoppedError(context, changed.join(" and "));
 }
 
+/** Such an address may not exist before the run, like a new virtual IP. */
+const isNewEndpoint = (endpoint: string, before: Inputs | undefined): boolean =>
+  before !== undefined && before.endpoint !== endpoint;
+
 const statusOf = ({ stopped }: Inputs): string => (stopped === true ? "stopped" : "ready");
 
 export const clusterApiResource: ResourceDefinition<Inputs, State> = {
@@ -115,12 +119,16 @@ export const clusterApiResource: ResourceDefinition<Inputs, State> = {
     status: statusOf(wanted),
   }),
 
-  explain: (_context, { isNew, inputs: { endpoint, stopped }, observed }) =>
-    isNew || stopped === true || observed?.status === "ready"
-      ? undefined
-      : `the API at ${endpoint}:${API_PORT} does not answer: this preview shows the recorded ` +
-        "state of the objects in the cluster. An up waits for the API, and then applies the " +
-        "settings and secrets of the site to them",
+  explain(_context, { isNew, inputs: { endpoint, stopped }, observed, before }) {
+    if (isNew || stopped === true || observed?.status === "ready") return undefined;
+    const api = `${endpoint}:${API_PORT}`;
+    if (isNewEndpoint(endpoint, before)) return `an up waits until the API answers at ${api}`;
+    return (
+      `the API at ${api} does not answer: this preview shows the recorded state of the objects ` +
+      "in the cluster. An up waits for the API, and then applies the settings and secrets of the " +
+      "site to them"
+    );
+  },
 
   async observe(context, wanted, recorded, before) {
     // This run starts the API, so its silence is no news.
@@ -138,7 +146,7 @@ export const clusterApiResource: ResourceDefinition<Inputs, State> = {
       if (context.signal.aborted || !isUnanswered(error)) throw error;
       // The cluster does not exist yet, so this is a preview.
       if (recorded === undefined) return undefined;
-      context.log.warning(context.urn, error.message);
+      if (!isNewEndpoint(wanted.endpoint, before)) context.log.warning(context.urn, error.message);
       return { ...recorded, status: "unreachable" };
     }
   },

@@ -106,7 +106,7 @@ describe("a new kernel of the hypervisors", () => {
     await site.set({ ...SYSTEMS, "hypervisors.hv1.system.rebootPolicy": "ifRequired" });
     const text = await failingPreview();
     expect(text).toMatch(/hv1: cannot reboot: .* quorum: c1 and c3 are 2 of its 3 controllers/);
-    expect(text).toMatch(/rebootPolicy: never for this hypervisor, or replace a controller/);
+    expect(text).toMatch(/rebootPolicy: never for this hypervisor, or spread the controllers/);
   });
 });
 

@@ -1,5 +1,6 @@
 /** What a reviewer sees of a changed object. */
-import { fieldDifferences } from "../../../../gitops/forecast/details";
+import { poolOf } from "../../../../contract/loadBalancer";
+import { explainPoolOrder, fieldDifferences } from "../../../../gitops/forecast/details";
 import { fluxIgnoredPaths } from "../../../../gitops/forecast/ignored";
 import { parseGoYaml } from "../../../../gitops/tree/goYaml";
 import { helmMerge } from "../../../../gitops/tree/json";
@@ -176,4 +177,15 @@ describe("spec.ignore", () => {
     const rules = kustomization("app", { ignore: [{ paths: ["/a"], target }] });
     expect(fluxIgnoredPaths(rules, web)).toEqual(isSelected ? ["/a"] : []);
   });
+});
+
+test("a new fixed address is not shown as a new order of the pool", () => {
+  const poolWith = (addresses: Record<string, string>) => {
+    const object = poolOf({ range: ["192.0.2.1", "192.0.2.2"], addresses });
+    return { object, redacted: object };
+  };
+  const lines = fieldDifferences(poolWith({}), poolWith({ FILES_IP: "192.0.2.1" }));
+  const { kind, metadata } = poolWith({}).object;
+  const key = { kind, namespace: "", name: metadata.name };
+  expect(lines.map((line) => explainPoolOrder(key, line))).toEqual(["its fixed addresses change"]);
 });

@@ -129,7 +129,7 @@ describe("a layout that costs the quorum is refused", () => {
     expect(reason && describeBlocker(reason)).toBe(
       "the cluster would lose its quorum: c1 and c2 are 2 of its 3 controllers, and 2 must run; " +
         "set rebootPolicy: never for this hypervisor, " +
-        "or replace a controller by one on another hypervisor, or set `cluster.running: false`",
+        "or spread the controllers over three hypervisors, or set `cluster.running: false`",
     );
   });
 });

@@ -93,6 +93,14 @@ test("a preview without a route succeeds, and says what it shows", async () => {
   );
 });
 
+test("a preview does not warn of the endpoint that its up creates", async () => {
+  withoutRoute();
+  const inputs = { ...wanted, endpoint: "198.18.0.20" };
+  const before = { inputs, state: { ...inputs, ...READY } };
+  await withPulumiLifecycle(clusterApiResource).update(context(), before, wanted, true);
+  expect(said).toEqual([expect.stringContaining("waits until the API answers at 198.18.0.21")]);
+});
+
 test("controllers that drop packets are like an API without a route", async () => {
   const identity = () => Promise.reject(new ProviderError("deadline", "production: timed out"));
   const silent = contextWith({ identity }, said);
