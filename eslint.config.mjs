@@ -184,4 +184,10 @@ export default tseslint.config(
       globals: { module: "writable", process: "readonly" },
     },
   },
+  // Jest loads its runtime with `require`.
+  {
+    files: ["tests/*.cjs"],
+    languageOptions: { sourceType: "commonjs" },
+    rules: { "@typescript-eslint/no-require-imports": "off" },
+  },
 );

@@ -64,6 +64,8 @@ const newestSdk = {
     "^(google-protobuf.*)$": `${newest}/node_modules/$1`,
   },
 };
+/** For projects with many short files. */
+const sharesCode = { runtime: "<rootDir>/tests/runtime.cjs", sandboxInjectedGlobals: [] };
 module.exports = {
   testSequencer: "<rootDir>/tests/sequencer.mjs",
   // A soak run records what passes: lab/suites/soakRecord.ts.
@@ -71,8 +73,8 @@ module.exports = {
   // The default of 5 s is too short on a busy machine.
   testTimeout: 180_000,
   projects: [
-    project("unit"),
-    project("scripts"),
+    project("unit", sharesCode),
+    project("scripts", sharesCode),
     project("grpc"),
     project("sdk", newestSdk),
     project("kube"),

@@ -7,13 +7,30 @@ NODE_MAJOR=22
 # The version to install where the machine's Node is older than that.
 NODE_VERSION=22.23.3
 
+# with_progress TITLE COMMAND...: runs a silent command, and prints a line every 10 s meanwhile.
+with_progress() {
+  (
+    seconds=0
+    while sleep 1 2>/dev/null && kill -0 $$ 2>/dev/null; do
+      seconds=$((seconds + 1))
+      [ $((seconds % 10)) -ne 0 ] || echo "  $1 ... $seconds s" >&2
+    done
+  ) >/dev/null 9>&- &
+  progress=$!
+  shift
+  code=0
+  "$@" || code=$?
+  { kill "$progress" && wait "$progress"; } 2>/dev/null || true
+  return "$code"
+}
+
 # Runs may overlap, but no two of them may run the same step at once.
 lock() {
   mkdir -p "$cache"
   exec 9>"$cache/$1.lock"
   if command -v flock >/dev/null && ! flock -n 9; then
     echo "lab: another run holds the lock $cache/$1.lock; waiting up to 30 minutes" >&2
-    flock -w 1800 9
+    with_progress waiting flock -w 1800 9
   fi
 }
 
@@ -52,8 +69,8 @@ install_node() {
   if command -v flock >/dev/null; then rm -rf "$node_directory".*; fi
   partial=$(mktemp -d "$node_directory.XXXXXX")
   trap 'rm -rf "$partial"' EXIT
-  npm install --prefix "$partial" --ignore-scripts --no-save --no-package-lock --no-audit \
-    --no-fund --loglevel=error "node-$platform@$NODE_VERSION" >&2
+  with_progress "installing Node" npm install --prefix "$partial" --ignore-scripts --no-save \
+    --no-package-lock --no-audit --no-fund --loglevel=error "node-$platform@$NODE_VERSION" >&2
   made=$partial/node_modules/node-$platform
   # Headers to compile modules with, and manuals.
   rm -rf "$made/include" "$made/share"
@@ -69,7 +86,7 @@ ensure_dependencies() {
   if [ ! -e "$installed" ] || [ -n "$(find package-lock.json -newer "$installed")" ]; then
     echo "lab: npm ci" >&2
     # No dependency needs its script, and our own only compiles, which is the next step.
-    npm ci --ignore-scripts --no-audit --no-fund --loglevel=error >&2
+    with_progress "npm ci" npm ci --ignore-scripts --no-audit --no-fund --loglevel=error >&2
     touch "$installed"
   fi
 }
@@ -84,6 +101,6 @@ prepare_checkout() {
   ensure_node
   lock "build-$(printf %s "$PWD" | cksum | cut -d ' ' -f 1)"
   ensure_dependencies
-  tools/compile "$1"
+  with_progress compiling tools/compile "$1"
   unlock
 }

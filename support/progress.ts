@@ -1,7 +1,7 @@
 /** Progress of long steps: a line at the start and at the end, and the elapsed seconds. */
 import { setTimeout as pause } from "node:timers/promises";
 
-const STILL_SECONDS = 15;
+const STILL_SECONDS = 10;
 const FIRST_PAUSE_MS = 200;
 const LONGEST_PAUSE_MS = 1_000;
 const isLive = process.stderr.isTTY;

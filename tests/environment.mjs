@@ -11,6 +11,9 @@ import { TestEnvironment } from "jest-environment-node";
 // V8's default is 3000.
 setFlagsFromString("--invocation-count-for-turbofan=30000");
 
+// This setting of lab/suites/tuning.ts is for the worker, and not for the programs that it starts.
+delete process.env.GLIBC_TUNABLES;
+
 const enabled = new Set();
 const { run } = AsyncLocalStorage.prototype;
 

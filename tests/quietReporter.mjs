@@ -1,29 +1,37 @@
-/** The output of `npm test`: its progress in tenths, and the files that fail, in full. */
+/** The output of `npm test`: its progress every 10 s, and the files that fail, in full. */
 import { relative } from "node:path";
+import { clearInterval, setInterval } from "node:timers";
 
-const PARTS = 10;
+const INTERVAL_MS = 10_000;
 
 const say = (text) => process.stdout.write(`${text}\n`);
 
 export default class {
   #files = 0;
-  #parts = 0;
+  #tests = 0;
+  #timer;
 
-  onRunStart({ numTotalTestSuites }) {
-    say(`tests: running ${numTotalTestSuites} files`);
+  onRunStart({ numTotalTestSuites: total, startTime }) {
+    say(`tests: running ${total} files, the longest first`);
+    this.#timer = setInterval(() => {
+      const seconds = Math.round((Date.now() - startTime) / 1000);
+      say(`tests: ${this.#files} of ${total} files, ${this.#tests} tests, ${seconds} s`);
+    }, INTERVAL_MS).unref();
   }
 
-  onTestFileResult({ path }, { failureMessage, console: logs = [] }, sums) {
-    if (failureMessage) {
-      say(`FAIL ${relative(process.cwd(), path)}`);
-      for (const { message } of logs) say(message);
-      say(failureMessage);
-    }
+  onTestCaseResult() {
+    this.#tests += 1;
+  }
+
+  onTestFileResult({ path }, { failureMessage, console: logs = [] }) {
     this.#files += 1;
-    const parts = Math.floor((PARTS * this.#files) / sums.numTotalTestSuites);
-    if (parts === this.#parts) return;
-    this.#parts = parts;
-    const seconds = Math.round((Date.now() - sums.startTime) / 1000);
-    say(`tests: ${this.#files} of ${sums.numTotalTestSuites} files, ${seconds} s`);
+    if (!failureMessage) return;
+    say(`FAIL ${relative(process.cwd(), path)}`);
+    for (const { message } of logs) say(message);
+    say(failureMessage);
+  }
+
+  onRunComplete() {
+    clearInterval(this.#timer);
   }
 }

@@ -11,3 +11,8 @@ jest.mock("fast-check", () => {
   fc.configureGlobal({ seed: Number(process.env["MODEL_SEED"] ?? 20261125) });
   return fc;
 });
+
+// The index of Pulumi's SDK loads these, and with them TypeScript and npm. Nothing here uses them.
+jest.mock("@pulumi/pulumi/runtime/closure/serializeClosure", () => ({}));
+jest.mock("@pulumi/pulumi/runtime/closure/codePaths", () => ({}));
+jest.mock("@pulumi/pulumi/automation", () => ({}));

@@ -13,7 +13,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 20
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v6
@@ -22,5 +22,4 @@ jobs:
           cache: npm
       - run: npm run verify
       # As root, because Ubuntu restricts user namespaces: the tests that mount would be skipped.
-      - run: sudo env "PATH=$PATH" npm test
-      - run: sudo env "PATH=$PATH" npm run jest -- --selectProjects grpc sdk
+      - run: sudo env "PATH=$PATH" npm run jest -- --selectProjects unit scripts grpc sdk

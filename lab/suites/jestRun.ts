@@ -3,16 +3,17 @@
  * because these tests observe real programs in parallel on few processors. The closing lines name
  * such files.
  */
-import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { copyFileSync, existsSync, readFileSync, rmSync } from "node:fs";
 import { join, relative } from "node:path";
 import { z } from "zod";
+import { unlessThrown } from "../../contract/errors";
 import { handOver } from "../../support/command";
 import type { CommandOptions } from "../../support/command";
 import { cacheDirectory, checkout } from "../paths";
 import { say } from "../../support/progress";
 import { total } from "../../support/results";
 import type { Result } from "../../support/results";
+import { TUNED_JEST, makeScratchDirectory, tunedVariables } from "./tuning";
 
 export interface Run extends Result {
   /** The files with failures. */
@@ -38,6 +39,8 @@ export interface Tests {
   launcher?: readonly string[];
   /** Prints only its progress, unless it fails. Default: false. */
   isQuiet?: boolean;
+  /** Its temporary files are in memory, and Node has the settings of tuning.ts. Default: false. */
+  isTuned?: boolean;
   /** Called first. If it fails, no test runs. Default: nothing. */
   prepare?: () => Promise<Result>;
 }
@@ -134,18 +137,19 @@ export function unstable(first: Run, second: Run): string[] {
 
 /** The report stays in the cache as tests-NAME.json. It has the duration of each test. */
 async function jest(
-  { name, projects, launcher = [], isQuiet = false }: Omit<Tests, "workers">,
+  { name, projects, launcher = [], isQuiet = false, isTuned = false }: Omit<Tests, "workers">,
   env: Record<string, string>,
   options: readonly string[],
 ): Promise<Run> {
-  const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-test-"));
+  const scratch = makeScratchDirectory();
   const output = join(scratch, "report.json");
-  const command = ["jest", "--json", `--outputFile=${output}`, "--selectProjects", ...projects];
+  const program = isTuned ? TUNED_JEST : ["jest"];
+  const command = [...program, "--json", `--outputFile=${output}`, "--selectProjects", ...projects];
   try {
     const start = isQuiet ? runQuietly : handOver;
     const code = await start([...launcher, ...command, ...options], {
       cwd: checkout,
-      env: { ...process.env, ...env },
+      env: { ...process.env, ...(isTuned && tunedVariables(scratch)), ...env },
     });
     const run = resultsIn(output);
     if (existsSync(output)) copyFileSync(output, join(cacheDirectory, `tests-${name}.json`));
@@ -155,12 +159,14 @@ async function jest(
     if (failed > 0 && causes.length === 0) causes.push(`jest ${name}: exit code ${code}`);
     return { ...run, failed, causes, code };
   } finally {
-    rmSync(scratch, { recursive: true, force: true });
+    // A failed test may have left a mount there.
+    unlessThrown(() => rmSync(scratch, { recursive: true, force: true }));
   }
 }
 
 /** Runs Jest, and shows its standard error only after a failure: tests cause errors on purpose. */
 async function runQuietly(command: readonly string[], options: CommandOptions): Promise<number> {
+  say("tests: looking for files");
   let stderr = "";
   const onStderr = (text: string): void => void (stderr += text);
   const quiet = [...command, "--reporters=./tests/quietReporter.mjs"];

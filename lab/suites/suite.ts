@@ -15,6 +15,7 @@ import { HOSTS } from "../machines/network";
 import { checkout, labDirectories, stackOfLab, stateDirectory } from "../paths";
 import { ensureSystemPackages, requireMachine } from "../install/prerequisites";
 import { say } from "../../support/progress";
+import { SLOW_FILES } from "./slowFiles";
 import { passedIn, soakRecord } from "./soakRecord";
 import { labCommand, startLabs } from "./testLabs";
 import type { Lab } from "./testLabs";
@@ -27,17 +28,32 @@ const SELECTED = ["--findRelatedTests", "tests/selection.ts"];
 /** What `lab/run contract --json` writes. */
 const contractReport = z.object({ passed: z.number(), failed: z.number() });
 
-/** These tests require neither the lab nor Nix. They mostly wait, so several run in parallel. */
+/** A worker keeps memory from each file, which slows down its garbage collection and its forks. */
+const memoryLimit = (megabytes: number): string => `--workerIdleMemoryLimit=${megabytes}MB`;
+
+/** These tests require neither the lab nor Nix. Each worker compiles the code for itself. */
 const QUICK: Tests = {
   name: "quick",
   projects: ["unit", "scripts"],
-  workers: 6,
-  // A worker keeps memory from each file, which slows down its garbage collection and its forks.
-  options: ["--workerIdleMemoryLimit=250MB"],
+  workers: 4,
+  isTuned: true,
+  options: [memoryLimit(600), "--testPathIgnorePatterns", ...SLOW_FILES],
+};
+
+/** The files that QUICK leaves out, without the tests that GUARDS runs at every step. */
+const SLOW: Tests = {
+  ...QUICK,
+  name: "slow",
+  options: ["--testNamePattern=^(?![^]*guards data)", "--runTestsByPath", ...SLOW_FILES],
 };
 
 /** The provider and the program as processes. They require no lab either, but take minutes. */
-const PROCESSES: Tests = { ...QUICK, name: "processes", projects: ["grpc", "sdk"] };
+const PROCESSES: Tests = {
+  name: "processes",
+  projects: ["grpc", "sdk"],
+  workers: 6,
+  options: [memoryLimit(250)],
+};
 
 /** One lab each. Three occupy two processors. */
 const LABS: Tests = { name: "lab", projects: ["lab"], workers: 3 };
@@ -57,6 +73,7 @@ const GUARDS: Tests = {
   name: "guards",
   projects: ["scripts"],
   workers: 1,
+  isTuned: true,
   options: ["--testNamePattern=guards data", ...SELECTED],
 };
 
@@ -74,21 +91,24 @@ async function namespace(): Promise<string[]> {
   return (await attempt([...unshare, "true"])).code === 0 ? unshare : [];
 }
 
-/** `npm run test:lab`: gRPC, the contracts, Nix, Go, the lab, and every step that guards data. */
+/** `npm run test:lab`: slow files, gRPC, the contracts, Nix, Go, the lab, and the guards. */
 export async function testLab(): Promise<number> {
   await requireMachine();
   await ensureSystemPackages();
   await ensureTools();
+  const slow = runByTitle(SLOW);
+  if (CANCELLED.includes((await slow).code)) return summed(slow);
   const processes = runTests([PROCESSES], { env: {} });
-  if (CANCELLED.includes((await processes).code)) return summed(processes);
+  if (CANCELLED.includes((await processes).code)) return summed(slow, processes);
   const checks = verifyNixAndGo().then(withPrograms);
   const beside = after(checks).then((ended) => (ended.code === 0 ? lightContracts() : ended));
-  // Jest reports the tests with other titles as skipped.
-  const guards = runTests([GUARDS], { env: { TEST_GUARDS: "1" } }).then((result) => ({
-    ...result,
-    skipped: 0,
-  }));
-  return summed(processes, checks, beside, guards, inLabs({ env: {} }, checks, beside));
+  const guards = runByTitle(GUARDS, { TEST_GUARDS: "1" });
+  return summed(slow, processes, checks, beside, guards, inLabs({ env: {} }, checks, beside));
+}
+
+/** Runs tests that a pattern selects. Jest reports the tests with other titles as skipped. */
+async function runByTitle(tests: Tests, env: Choice["env"] = {}): Promise<Result> {
+  return { ...(await runTests([tests], { env })), skipped: 0 };
 }
 
 /**

@@ -31,7 +31,7 @@ const probeFile = join(projects, "probe.mts");
 let program: ts.Program;
 
 beforeAll(async () => {
-  const pack = ["npm", "pack", "--silent", "--ignore-scripts", "--pack-destination", root];
+  const pack = ["npm", "pack", "--silent", "--pack-destination", root];
   const archive = join(root, (await run(pack, { cwd: checkout })).trim());
   mkdirSync(installed, { recursive: true });
   await run(["tar", "-xf", archive, "--strip-components=1", "-C", installed]);

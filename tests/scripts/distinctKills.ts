@@ -13,7 +13,7 @@ const NOTE_STATE = `echo "$count $(tar --create --directory="$BOX" --sort=name -
 
 /**
  * Runs a script to its end, and returns the steps at which to kill it. `run` returns the number of
- * its steps. `npm test` gets a few of them, `test:lab` one for each state, and the soak all.
+ * its steps. A plain run gets a few, `test:lab` one for each state, and the soak all.
  */
 export function distinctKills(box: Sandbox, run: () => number): number[] {
   if (SOAK || !THOROUGH) return killPoints(run());

@@ -47,7 +47,8 @@ const found = (): string[] =>
   );
 
 beforeEach(() => {
-  box = new Sandbox();
+  // TMPDIR can be in /dev/shm, and the probe takes no file below /dev for an image.
+  box = new Sandbox({ parent: "/tmp" });
   expect(box.run("microvm-apply", vm()).code).toBe(0);
   fs.mkdirSync(box.path("state/volumes"));
   for (const name of ["var", "osd"]) {

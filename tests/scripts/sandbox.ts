@@ -44,11 +44,12 @@ export interface Ran {
 }
 
 export class Sandbox {
-  readonly root = fs.mkdtempSync(join(tmpdir(), "pulumi-microvm-box-"));
+  readonly root: string;
   private readonly copies = new Set<string>();
 
   /** `realFileSystems`: uses e2fsprogs and blkid of this machine. */
-  constructor({ realFileSystems = false } = {}) {
+  constructor({ realFileSystems = false, parent = tmpdir() } = {}) {
+    this.root = fs.mkdtempSync(join(parent, "pulumi-microvm-box-"));
     for (const name of [
       "bin",
       "units",
@@ -168,6 +169,8 @@ export class Sandbox {
       PATH: `${this.path("bin")}:${path}`,
       REAL_PATH: path,
       TMPDIR: this.path("run"),
+      // Each start of openssl would parse all certificates that this machine trusts.
+      SSL_CERT_FILE: "/dev/null",
       BOX: this.root,
       KILL_AT: String(killAt),
     };

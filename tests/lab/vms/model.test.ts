@@ -1,7 +1,7 @@
 /**
  * Random sequences of commands on one VM of the real lab: up, refresh, destroy, a killed provider,
  * a lost connection, drift. No data is lost, the VM and its volume have one owner, the state is
- * correct, and the second `up` is empty. Only in a soak run: `npm test` runs many more sequences in
+ * correct, and the second `up` is empty. Only in a soak run: `test:lab` runs many more sequences in
  * a sandbox (tests/scripts/model.test.ts).
  */
 import * as fc from "fast-check";

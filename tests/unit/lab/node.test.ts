@@ -1,5 +1,5 @@
 /** support/prepare.sh provides a Node that is new enough. npm and the machine's Node are stubs. */
-import { execFile } from "node:child_process";
+import { execFile, spawnSync } from "node:child_process";
 import {
   existsSync,
   mkdirSync,
@@ -65,6 +65,16 @@ const installs = (): number =>
   existsSync(at("installs")) ? readFileSync(at("installs"), "utf8").trim().split("\n").length : 0;
 const cached = (): string[] =>
   existsSync(at("cache", "node")) ? readdirSync(at("cache", "node")) : [];
+
+test("a silent step shows its seconds until it ends, and keeps its exit code", () => {
+  stub("sleep", "exec /bin/sleep 0.01");
+  stub("step", "until grep -q '20 s' log; do sleep; done; exit 3");
+  const script = `set -eu; cache=.; . ${prepare}; with_progress working step 2>log`;
+  const env = { PATH: `${at("bin")}:/usr/bin:/bin` };
+  expect(spawnSync("sh", ["-c", script], { cwd: root, env, timeout: 170_000 }).status).toBe(3);
+  const lines = readFileSync(at("log"), "utf8").split("\n");
+  expect(lines.slice(0, 2)).toEqual(["  working ... 10 s", "  working ... 20 s"]);
+});
 
 test("a Node that is new enough is used", async () => {
   stub("node", nodeOf(`${MAJOR}.1.0`));

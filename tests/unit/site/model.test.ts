@@ -209,32 +209,19 @@ describe("site.json", () => {
     );
   };
 
-  test("an edit for one VM changes no slice of another", () => {
+  test.each([
+    "vcpu: 3",
+    "memory: 300MiB",
+    "vsockCid: 9",
+    "hostName: other",
+    "volumes: { var: { size: 80MiB } }",
+  ])("an edit for one VM changes no slice of another: %s", (line) => {
     const before = slices(renderSiteJson(lab()));
-    fc.assert(
-      fc.property(
-        fc.constantFrom("kc1", "kw1", "kw2"),
-        fc.constantFrom(
-          "    vcpu: 3",
-          "    memory: 300MiB",
-          "    vsockCid: 9",
-          "    hostName: other",
-          "    volumes: { var: { size: 80MiB } }",
-        ),
-        (name, line) => {
-          const after = slices(
-            renderSiteJson(
-              parseSite(
-                LAB.replace(`  ${name}:\n`, `  ${name}:\n${line}\n`),
-                "/site/stacks/lab.yaml",
-              ),
-            ),
-          );
-          for (const other of Object.keys(before))
-            expect(after[other] === before[other]).toBe(other !== name);
-        },
-      ),
-    );
+    for (const name of ["kc1", "kw1", "kw2"]) {
+      const edited = LAB.replace(`  ${name}:\n`, `  ${name}:\n    ${line}\n`);
+      const after = slices(renderSiteJson(parseSite(edited, "/site/stacks/lab.yaml")));
+      expect(Object.keys(before).filter((one) => after[one] !== before[one])).toEqual([name]);
+    }
   });
 
   test("omits everything that is not part of a closure", () => {

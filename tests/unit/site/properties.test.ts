@@ -5,6 +5,7 @@ import { decode } from "../../../site/parse/encoding";
 import { parseSite } from "../../siteFiles";
 import { SOAK } from "../../selection";
 import { SITE, issuesOf } from "./cases";
+import { anyText } from "../../anyText";
 
 const RUNS = { numRuns: Number(process.env["MODEL_RUNS"] ?? (SOAK ? 300 : 50)) };
 
@@ -30,7 +31,7 @@ const pieces = fc.array(piece, { maxLength: 12 }).map((all) => all.join(""));
 
 test("any text or bytes give a model or errors with positions", () => {
   const bytes = fc.uint8Array().map((all) => decode(Buffer.from(all)).text);
-  const text = fc.oneof(pieces, bytes, fc.string({ unit: "binary" }));
+  const text = fc.oneof(pieces, bytes, anyText());
   fc.assert(fc.property(text, expectModelOrPositions), RUNS);
 });
 

@@ -1,6 +1,6 @@
 /** A user's repository, a Git server, and a cluster that forwards to it, for tests. */
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { Duplex } from "node:stream";
 import { tmpdir } from "node:os";
@@ -25,6 +25,9 @@ const ROOT_SOURCE = gitRepositoryPath("flux-system", "flux-system");
 export const USER = "gitops";
 export const PASSWORD = "hunter2-canary";
 
+/** Without the last setting, each commit would start a second process. */
+const CONFIG = "[user]\nname = A\nemail = a@example.org\n[maintenance]\nauto = false\n";
+
 /** A repository of a user, with a configuration that must not matter. */
 export class UserRepository {
   readonly path: string;
@@ -33,8 +36,7 @@ export class UserRepository {
     this.path = join(directory, "user");
     mkdirSync(this.path, { recursive: true });
     this.git("init", "--quiet", "--initial-branch=main", ".");
-    this.git("config", "user.name", "A");
-    this.git("config", "user.email", "a@example.org");
+    appendFileSync(join(this.path, ".git/config"), CONFIG);
     mkdirSync(join(this.path, "gitops"));
   }
 
@@ -59,10 +61,11 @@ export class UserRepository {
 
   /** The inputs of a GitSeed at the present commit. */
   inputs(more: object = {}) {
+    const [commit = "", content = ""] = this.git("rev-parse", "HEAD", "HEAD^{tree}").split("\n");
     return {
       directory: join(this.path, "gitops"),
-      commit: this.head(),
-      content: this.head("HEAD^{tree}"),
+      commit,
+      content,
       branch: "main",
       repository: "platform/cluster",
       namespace: "gitea",

@@ -3,6 +3,7 @@ import { Struct } from "google-protobuf/google/protobuf/struct_pb";
 import { decodeProtobufStruct, encodeProtobufStruct } from "../../../../provider/protocol/struct";
 import { SecretValue, UNKNOWN_VALUE } from "../../../../base/wire";
 import { valueMap } from "../values";
+import { anyText } from "../../../anyText";
 
 describe("the bytes of a Struct", () => {
   test("preserve values, with secrets and unknowns at any depth", () => {
@@ -51,7 +52,7 @@ describe("the bytes of a Struct", () => {
   });
 
   test("may contain any text of any length", () => {
-    const text = fc.string({ unit: "binary", maxLength: 300 });
+    const text = anyText({ maxLength: 300 });
     fc.assert(
       fc.property(text, (one) =>
         expect(decodeProtobufStruct(encodeProtobufStruct({ one }))).toEqual({ one }),

@@ -12,6 +12,7 @@ import { runSiteModule } from "../../../../site/module/run";
 import { findDeleteProtection } from "../../../../site/protection";
 import { findStackSiteFile, loadStackSite } from "../../../../site/stack";
 import { SOAK } from "../../../selection";
+import { anyText } from "../../../anyText";
 
 const hostKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIK1BP2FxcZgl/MDbgbNVrmHOgZKU28m9OepzjxrxIP6q";
 const hv1 = { address: "192.0.2.11", ssh: { hostKey }, nic: "eno1", hostIp: "192.0.2.11/24" };
@@ -53,7 +54,7 @@ const load = (stack = "prod", configured?: string): LoadedSite =>
 test("both forms of a site give the same model, warnings and digest", () => {
   const text = fc.oneof(
     fc.constantFrom("no", "0400", "1.40", "null", "a: b #c", "*a", "\n"),
-    fc.string({ unit: "binary" }),
+    anyText(),
   );
   const scalar = fc.oneof(text, fc.integer(), fc.boolean(), fc.constantFrom(null, 0.5, 1e21));
   const worker = fc.record(
