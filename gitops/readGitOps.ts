@@ -29,6 +29,9 @@ import { TreeLimitError } from "./tree/limits";
 import { namespacedKey } from "./tree/settle";
 import { sourceRefKey } from "./tree/sources";
 import { withTree } from "./tree/tree";
+import type { FluxTreeOptions } from "./tree/tree";
+import { plainSecretWarnings } from "./plainSecrets";
+import { unlistedManifestHints } from "./unlisted";
 import { assumptions, brokenBuildsText, unreadTreeSuffix, unreadTreeWarnings } from "./tree/unread";
 import type { FluxTree, Unread } from "./tree/walk";
 import { specPath } from "./tree/build";
@@ -104,6 +107,7 @@ export async function loadGitOps(
   const sync = bootstrap?.sync;
   const ageKey = bootstrap?.ageKey ?? secrets.ageKey;
   const wanted = bootstrap ? withGiteaValues(gitOps, sync?.source) : gitOps;
+  const kept: FluxTreeOptions["kept"] = { builds: new Map() };
   const beside = {
     settings,
     isOffline,
@@ -112,13 +116,17 @@ export async function loadGitOps(
     repository: gitOps.repository && `${gitOps.repository.owner}/${gitOps.repository.name}`,
     branch: gitOps.branch,
     isRootUnknown: gitOps.flux === undefined,
-    kept: { builds: new Map() },
+    kept,
     ...(secrets.clusterSecrets !== undefined && { secrets: secrets.clusterSecrets }),
     ...(ageKey !== undefined && { ageKey }),
     ...(bootstrap && { stated: bootstrap.objects }),
     ...(sync && { root: sync.root.object }),
   };
   const use = async (read: FluxTree) => {
+    const { checkout } = kept;
+    if (checkout) for (const text of plainSecretWarnings(checkout)) warn(text);
+    // A preview names only the new ones: forecast/forecast.ts.
+    if (checkout && isOffline) for (const text of unlistedManifestHints(read, checkout)) warn(text);
     const broken = awaitsBootstrap(gitOps, repository) ? undefined : brokenBuildsText(read);
     if (broken !== undefined) throw new InputError(broken);
     const { objects } = read;

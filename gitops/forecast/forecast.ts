@@ -22,6 +22,7 @@ import { NO_CLUSTER_YET_NOTE, isFluxDeletion } from "../../contract/fluxPlanText
 import type { Build } from "../tree/build";
 import { textAt } from "../tree/json";
 import { isKustomization, kubeKey, labelOf, objectLabel } from "../tree/objects";
+import { unlistedManifestHints } from "../unlisted";
 import { forecastChanges, forecastRaceChanges, findChangeCandidates } from "./applications";
 import type { ChangeCandidate } from "./applications";
 import { warnOfBrokenRefs, refWarningsBeforeFlux } from "./deadEnds";
@@ -33,7 +34,7 @@ import { LiveCluster } from "./live";
 import { judgeLosses } from "./retention";
 import { secretMask, buildFluxPlan, dataLossRefusal, invalidObjectRefusal } from "./verdict";
 import { buildTreeVersions } from "./versions";
-import type { GitDelivery, FluxTreeReading } from "./versions";
+import type { GitDelivery, FluxTreeReading, TreeVersions } from "./versions";
 
 export interface FluxForecast {
   plan: FluxPlan;
@@ -92,6 +93,7 @@ export async function forecast(
   forecastRaceChanges(draft, early);
   await warnOfBrokenRefs(draft, reading);
   await warnOfEmptyPvcs(draft, candidates);
+  draft.warnings.push(...hintAtNewManifests(versions));
   const losses = await judgeLosses(draft, delivery);
   const mask = secretMask(draft);
   const refusal = dataLossRefusal(draft, delivery) ?? invalidObjectRefusal(draft, delivery);
@@ -108,6 +110,18 @@ export async function forecast(
     warnings: draft.warnings.map(mask),
     refusal: refusal && mask(refusal),
   };
+}
+
+/** Hints at unlisted manifests, unless the commit that Flux runs has them too. */
+function hintAtNewManifests({ tree, wanted, applied, root }: TreeVersions): string[] {
+  if (wanted.files === undefined) return [];
+  const old = new Set(
+    applied
+      .get(root)
+      ?.files?.list()
+      .map(({ origin }) => origin),
+  );
+  return unlistedManifestHints(tree, wanted.files, (path) => !old.has(path));
 }
 
 /**

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { shownPath, ancestorDirectories } from "../../base/project";
+import { decodeUtfText } from "../../base/utfText";
 import { parseGoYaml } from "./goYaml";
 import type { Json } from "./json";
 import { withLimitPlace, enforceTreeLimit } from "./limits";
@@ -99,13 +100,6 @@ export function readLimited(file: string): Buffer {
 /** The only document of a file on the disk. A TreeLimitError names the file. */
 export function readYamlFile(file: string): Json {
   return withLimitPlace(shownPath(file), () => parseGoYaml(decodeUtfText(readLimited(file))));
-}
-
-/** Decodes UTF-8, or UTF-16 with a byte order mark, as Go's parser of YAML does. */
-export function decodeUtfText(content: Buffer): string {
-  const mark = content.subarray(0, 2).toString("hex");
-  const encoding = { fffe: "utf-16le", feff: "utf-16be" }[mark];
-  return new TextDecoder(encoding).decode(content);
 }
 
 export function findGitRoot(directory: string): string | undefined {

@@ -60,6 +60,10 @@ export class GitCheckout {
     return earlier;
   }
 
+  list(): ArtifactFile[] {
+    return [...this.files.values()];
+  }
+
   /** Empty if there is no such file. */
   textOf(path: string): string {
     return this.files.get(path)?.read().toString() ?? "";

@@ -3,9 +3,10 @@
  * content is a complete key for its result: a file that is missed here fails the build.
  */
 import { isAbsolute, join } from "node:path";
+import { decodeUtfText } from "../../base/utfText";
 import { getOrCreate } from "../../contract/collections";
 import { errorText } from "../../contract/errors";
-import { KUSTOMIZATION_FILES, findKustomization, mayExistForFlux, decodeUtfText } from "./artifact";
+import { KUSTOMIZATION_FILES, findKustomization, mayExistForFlux } from "./artifact";
 import type { ArtifactFile, BuildFileSystem } from "./artifact";
 import { FluxBuildError, CommandError, MissingProgram } from "./commands";
 import { YamlError, checkYamlLimits, parseGoYamlDocuments } from "./goYaml";

@@ -35,6 +35,8 @@ export interface FluxTree {
   builds?: Map<string, Build>;
   /** As in `Output`. */
   copied?: string[];
+  /** The inputs of all builds, relative to the root of the repository. */
+  files?: string[];
   /** A source that the tree names but does not define, and that is taken for this repository. */
   assumed?: ObjectKey;
   /** NAMESPACE/NAME of the GitRepositories that are this repository. */
@@ -197,6 +199,7 @@ async function take(all: Walk, one: Waiting): Promise<void> {
   remove(all, one);
   if (build === undefined || lookup === undefined) return;
   const output = await build.output;
+  (tree.files ??= []).push(...output.files);
   const lacking = lookup.missing.find(({ what }) => what === OF_STACK)?.what;
   const context = { ...lookup, ...workspace.secrets, lacking, artifact: build.artifact };
   const { objects, excluded, build: built } = applyFluxPostBuild(kustomization, output, context);

@@ -120,6 +120,18 @@ async function lookAtFlux(context: Context, wanted: Inputs) {
 const isHandedOver = ({ managesFlux, commit }: Inputs, state: State | undefined): boolean =>
   managesFlux === true && commit !== state?.seeded;
 
+/** Refuses new Secrets in plain text. The check loads late, because it needs the YAML parser. */
+async function checkSecrets(
+  context: Context,
+  wanted: Inputs,
+  state: State | undefined,
+  head = "",
+): Promise<void> {
+  const { refusePlainSecrets } = await import("./secrets.js");
+  // A server with a new volume gets again what the cluster has had.
+  await refusePlainSecrets(context, wanted, [head, state?.seeded ?? ""]);
+}
+
 function diverged({ repository, branch, commit }: Inputs, head: string): ProviderError {
   return new ProviderError(
     "foreign",
@@ -155,6 +167,9 @@ async function explain(
       }));
     }),
   );
+  if (found === undefined || found.relation === "behind") {
+    await checkSecrets(context, wanted, observed, found?.head);
+  }
   for (const line of left) context.log.warning(context.urn, `${repository}: ${line}`);
   if (wanted.isPublic === true && before?.isPublic !== true) {
     const why = "its GitRepository has no secretRef";
@@ -190,6 +205,7 @@ async function explainRefill(
   const loss = await ScratchRepo.with(context, wanted, { user, password }, (commits) =>
     findLossByFluxPrune(context, wanted, commits, { head: commit, isNew: true }, sync),
   );
+  await checkSecrets(context, wanted, observed);
   // Only a warning: its remedy may need the server that this `up` restores.
   if (loss !== undefined) {
     context.log.warning(context.urn, `if Gitea starts empty, the up will fail: ${loss.message}`);
@@ -257,6 +273,7 @@ async function converge(
       if (suspension !== undefined && isHandedOver(wanted, recorded)) throw suspension;
       if (loss !== undefined) throw loss;
       if (relation === "ahead") context.log.warning(context.urn, aheadOf(wanted, head));
+      if (relation === "behind") await checkSecrets(limits, wanted, recorded, head);
       // Flux fetches the submodules with the commit.
       await pushSubmodules(limits, wanted, to.server);
       if (relation === "behind") await commits.push(limits, to);

@@ -43,7 +43,7 @@ age-keygen -o ~/.config/sops/age/PROJECT.agekey
 pulumi config set --secret ageKey <~/.config/sops/age/PROJECT.agekey
 helm package gitops/charts/gitea --destination ~/charts && helm repo index ~/charts
 cd gitops
-sed -i '/cilium\\|rook/d' infrastructure/kustomization.yaml
+sed -i '/cilium\\|rook/s/^/# /' infrastructure/kustomization.yaml
 sed -i 's|: \\./|: ./gitops/|' clusters/lab/*.yaml infrastructure/*.yaml
 echo '  decryption: { provider: sops, secretRef: { name: sops-age } }' >>clusters/lab/apps.yaml
 sed -i "s/age1.*/$(age-keygen -y ~/.config/sops/age/PROJECT.agekey)/" .sops.yaml

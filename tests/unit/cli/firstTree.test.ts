@@ -107,3 +107,16 @@ test.each(["values", "releases[0].values"])("a new Ceph without a worker: %s", a
     fault,
   );
 });
+
+test("a Secret that is neither encrypted nor listed is named, without its value", async () => {
+  cpSync(join(checkout, "templates/site/gitops/.sops.yaml"), place("case/tree/.sops.yaml"));
+  writeFileSync(place("case/tree/prod/kustomization.yaml"), "resources: []\n");
+  const secret = "apiVersion: v1\nkind: Secret\nmetadata: { name: db }\nstringData: { a: canary }";
+  writeFileSync(place("case/tree/prod/db.sops.yaml"), secret);
+  const { out } = await validate();
+  expect(out).toContain("kustomization.yaml does not list db.sops.yaml");
+  for (const text of [out, await preview()]) {
+    expect(text).toContain("sops --encrypt --in-place prod/db.sops.yaml");
+    expect(text).not.toContain("canary");
+  }
+});

@@ -60,3 +60,24 @@ describe("a new claim with the name of a released volume", () => {
     expect(await warningsOf(claim("data", { spec: { volumeName: "a" } }), released)).toEqual([]);
   });
 });
+
+test("only new manifests that no kustomization mentions get a hint", async () => {
+  const manifest = JSON.stringify(map("a"));
+  const before = {
+    root,
+    "app/kustomization.yaml": "resources:\n- a.yaml\n# - later.yaml\n",
+    "app/a.yaml": manifest,
+    "app/old.yaml": manifest,
+  };
+  const { warnings } = await forecastOf(before, {
+    "app/new.yaml": manifest,
+    "app/later.yaml": manifest,
+    "app/values.yaml": "replicas: 1",
+    "app/wiki/kustomization.yaml": "resources: [a.yaml]",
+    "app/wiki/a.yaml": manifest,
+    "staging/a.yaml": manifest,
+  });
+  expect(warnings).toEqual([
+    expect.stringContaining("app/kustomization.yaml does not list new.yaml, wiki\n"),
+  ]);
+});

@@ -1,0 +1,131 @@
+/**
+ * Refuses a push that would send a Secret in plain text, in a file that `.sops.yaml` covers.
+ *
+ * An example: the server has commit A. B adds the plain text, and C encrypts it. A push of C also
+ * sends B, so it is refused until one commit replaces both. The rules are those of C. A value that
+ * A already has is no reason to refuse: the reader of the tree warns of it.
+ */
+import { join } from "node:path";
+import { ProviderError } from "../../../base/errors";
+import { shownPath } from "../../../base/project";
+import { printableShellWord } from "../../../base/shell";
+import { checkoutRoot } from "../../../clients/git/commits";
+import { GitHistory } from "../../../clients/git/history";
+import type { CommittedFile } from "../../../clients/git/history";
+import {
+  SopsCoverage,
+  decidesSopsCoverage,
+  isSopsConfig,
+} from "../../../clients/sops/plainSecrets";
+import type { FileWithText, PlainSecretFile } from "../../../clients/sops/plainSecrets";
+import { withRemedyBelow } from "../../../contract/faults";
+import { capList } from "../../../contract/plural";
+import type { Inputs } from "../../../contract/resources/gitSeed";
+import type { Context } from "../../lifecycle/resource";
+
+/** The push of the repository, or of one of its submodules. */
+interface Push {
+  history: GitHistory;
+  commit: string;
+  /** Commits that the cluster has got before. */
+  deployed: string[];
+}
+
+type Finding = PlainSecretFile & { commit: string };
+
+/** How many files one message names. */
+const NAMED = 10;
+
+/** `deployed`: the commits that the cluster has got before. Empty and unknown ones are ignored. */
+export async function refusePlainSecrets(
+  context: Context,
+  wanted: Inputs,
+  deployed: readonly string[],
+): Promise<void> {
+  // The rules of a repository also cover its submodules.
+  const settings: FileWithText[] = [];
+  for (const push of await listPushes(context, wanted, deployed)) {
+    const files = await push.history.files(push.commit);
+    if (![...settings, ...files].some(({ path }) => isSopsConfig(path))) continue;
+    const own = files.filter(({ path }) => decidesSopsCoverage(path));
+    settings.push(...(await push.history.read(own, (file) => [file])));
+    await checkPush(context, push, files, new SopsCoverage(settings));
+  }
+}
+
+/** The repository, and then each submodule after its parent. */
+async function listPushes(
+  { signal }: Context,
+  wanted: Inputs,
+  deployed: readonly string[],
+): Promise<Push[]> {
+  const site = new GitHistory(await checkoutRoot(wanted.directory), signal);
+  const top = { history: site, commit: wanted.commit, deployed: await site.known(deployed) };
+  const pushes: Push[] = [top];
+  const submodules = (wanted.submodules ?? []).toSorted((a, b) => a.path.length - b.path.length);
+  for (const { path, commit } of submodules) {
+    const root = join(site.root, path);
+    const parent = pushes.findLast((one) => root.startsWith(`${one.history.root}/`)) ?? top;
+    const pinned = parent.deployed.map((one) => parent.history.pinnedCommit(one, root));
+    const history = new GitHistory(root, signal);
+    pushes.push({ history, commit, deployed: await history.known(await Promise.all(pinned)) });
+  }
+  return pushes;
+}
+
+async function checkPush(
+  context: Context,
+  push: Push,
+  files: readonly CommittedFile[],
+  coverage: SopsCoverage,
+): Promise<void> {
+  const { history, commit, deployed } = push;
+  const search = (all: readonly CommittedFile[]): Promise<Finding[]> =>
+    history.read(
+      all.filter(({ path }) => coverage.covers(path)),
+      (file) => coverage.check(file).map((found) => ({ ...found, commit: file.commit })),
+    );
+  const commits = await history.commits("--topo-order", "--reverse", commit, "--not", ...deployed);
+  const sent = await search(await history.changedFiles(commits));
+  if (sent.length === 0) return;
+
+  const oldFiles = await Promise.all(deployed.map((one) => history.files(one)));
+  const exposed = new Set((await search(oldFiles.flat())).flatMap(({ digests }) => digests));
+  const isNew = ({ digests }: Finding): boolean => digests.some((one) => !exposed.has(one));
+  const current = (await search(files)).filter(isNew);
+  // An old mistake in a history that others share must not prevent every new cluster.
+  const isFirst = deployed.length === 0;
+  const guarded = new Set(isFirst ? await history.commits(commit, "--not", "--remotes") : commits);
+  const refused = sent.filter((one) => isNew(one) && guarded.has(one.commit));
+  if (current.length + refused.length > 0) throw await refusal(push, current, refused);
+  for (const found of sent.filter(isNew).slice(0, NAMED)) {
+    const remedy = "The push includes that commit. Change the values if they are still in use.";
+    context.log.warning(context.urn, withRemedyBelow(withCommit(found), remedy));
+  }
+}
+
+const short = (commit: string): string => commit.slice(0, 12);
+const withCommit = ({ commit, what }: Finding): string => `in commit ${short(commit)}, ${what}`;
+
+/** `current`: in the commit to push. `sent`: in all new commits, the oldest first. */
+async function refusal(push: Push, current: Finding[], sent: Finding[]): Promise<ProviderError> {
+  const faults = current.length > 0 ? current.map(({ what }) => what) : sent.map(withCommit);
+  const steps = current.slice(0, NAMED).map(({ remedy }) => remedy);
+  if (current.length > 0) steps.push("Commit that.");
+  const [oldest] = sent;
+  if (oldest !== undefined) {
+    const command = await squashCommand(push, oldest.commit);
+    steps.push(`A push also sends earlier commits, so squash those with plain text: ${command}`);
+  }
+  const what = `nothing is pushed: ${capList(NAMED, faults).join("; ")}`;
+  return new ProviderError("input", what, steps.join("\n  "));
+}
+
+/** Replaces the commits from `oldest` on by one. The push must remain a fast-forward. */
+async function squashCommand({ history, deployed }: Push, oldest: string): Promise<string> {
+  const git = `git -C ${printableShellWord(shownPath(history.root) || ".")}`;
+  const [mergedLater] = await history.commits("--topo-order", "-1", ...deployed, `^${oldest}`);
+  const how = mergedLater === undefined ? "--amend --no-edit" : `-C ${short(oldest)}`;
+  const start = short(mergedLater ?? oldest);
+  return `${git} reset --soft ${start} && ${git} commit --allow-empty ${how}`;
+}

@@ -1,0 +1,63 @@
+/** Which files `.sops.yaml` covers, and what counts as a Secret in plain text. */
+import { SopsCoverage } from "../../../../clients/sops/plainSecrets";
+
+const ENC = '"ENC[AES256_GCM,data:a,type:str]"';
+const secret = (values: string): string => `kind: Secret\nstringData: { ${values} }\n`;
+const PLAIN = secret("password: canary");
+const metadata = (regex: string): string => `sops: { mac: ${ENC}, encrypted_regex: "${regex}" }`;
+
+function check(text: string, rule = "", path = "/tree/apps/db.yaml"): string {
+  const coverage = new SopsCoverage([
+    { path: "/tree/.sops.yaml", text: `creation_rules: [{ ${rule} }]` },
+    { path: "/tree/inner/.sops.yaml", text: "creation_rules: [path_regex: ^own]" },
+    { path: "/tree/kustomization.yaml", text: "secretGenerator: [envs: [db.env]]" },
+  ]);
+  const found = coverage.check({ path, text });
+  expect(JSON.stringify(found)).not.toContain("canary");
+  return found.map(({ what, remedy }) => `${what}. ${remedy}`).join();
+}
+
+test.each([
+  ["a Secret", PLAIN, "(cd /tree && sops --encrypt --in-place apps/db.yaml)"],
+  ["a later document", `kind: ConfigMap\n---\n${PLAIN}`, "db.yaml:3 "],
+  ["a List in JSON", '{"kind":"List","items":[{"kind":"Secret","data":{"a":"canary"}}]}', ":1 "],
+  ["a SecretList", "kind: SecretList\nitems: [data: { a: 1234 }]", ":1 "],
+  ["broken YAML", `${PLAIN}type: [`, ":1 "],
+  ["an added value", secret(`a: ${ENC}, b: canary`) + metadata("Data$"), "sops --ignore-mac"],
+  ["an added document", `${secret(`a: ${ENC}`)}${metadata("Data$")}\n---\n${PLAIN}`, ":5 "],
+])("%s is found", (_, text, says) => {
+  expect(check(text)).toContain(says);
+});
+
+test.each([
+  ["encrypted and empty values", secret(`a: ${ENC}, b: ""`) + metadata("Data$")],
+  ["a value that the rule leaves readable", secret(`a: ${ENC}, user: me`) + metadata("^a$")],
+  ["a variable of Flux", secret('a: "${PASSWORD}"')],
+  ["a reference", "valuesFrom: [{ kind: Secret, name: db }]"],
+  ["a circle of aliases", "&a [*a, kind: Secret]"],
+])("%s: no finding", (_, text) => {
+  expect(check(text)).toBe("");
+});
+
+test("a rule that selects no value of the Secret is named", () => {
+  expect(check(PLAIN + metadata("^data$"), "encrypted_regex: ^data$")).toContain("Give its rule");
+});
+
+test("an input of a secretGenerator counts", () => {
+  expect(check("A=canary", "", "/tree/db.env")).toContain("--in-place db.env");
+  expect(check(`A=${ENC}`, "", "/tree/db.env")).toBe("");
+  expect(check("A=canary", "", "/tree/other.env")).toBe("");
+});
+
+test.each([
+  ["^apps/", "/tree/apps/db.yaml", "/tree"],
+  ["^db", "/tree/apps/db.yaml", undefined],
+  ["", "/tree2/db.yaml", undefined],
+  [String.raw`(?i)\A[[:alpha:]]+\.YAML\z`, "/tree/db.yaml", "/tree"],
+  [String.raw`(?i)\A[[:alpha:]]+\.YAML\z`, "/tree/db1.yaml", undefined],
+  ["(", "/tree/db.yaml", "/tree"],
+  ["yaml", "/tree/inner/own.yaml", "/tree/inner"],
+  ["yaml", "/tree/inner/db.yaml", "/tree"],
+])("with path_regex %j, %s is covered from %s", (regex, path, directory) => {
+  expect(/cd (\S+)/.exec(check(PLAIN, `path_regex: '${regex}'`, path))?.[1]).toBe(directory);
+});

@@ -1,0 +1,111 @@
+/** GitSeed pushes no new Secret in plain text, with real Git. */
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { errorText } from "../../../../../contract/errors";
+import type { State } from "../../../../../contract/resources/gitSeed";
+import { gitSeedResource } from "../../../../../provider/resources/gitSeed";
+import { UserRepository, contextWith, startBench } from "../../../clients/git/gitServers";
+import type { Bench } from "../../../clients/git/gitServers";
+
+let bench: Bench;
+let said: string[];
+beforeEach(async () => {
+  bench = await startBench();
+  said = [];
+});
+afterEach(() => bench.close());
+
+const ENCRYPTED = "ENC[AES256_GCM,data:a]";
+const cover = (): string =>
+  bench.user.commit("creation_rules: [path_regex: sops]", "gitops/.sops.yaml");
+const commitSecret = (value: string, user = bench.user): string =>
+  user.commit(`kind: Secret\nstringData:\n  a: ${value}`, "gitops/dä b.sops.yaml");
+const push = (recorded?: State, more?: object): Promise<State> =>
+  gitSeedResource.converge(
+    contextWith(bench.cluster, said),
+    bench.user.inputs(more),
+    recorded,
+    recorded,
+  );
+const onServer = (): string =>
+  bench.user.git(
+    "--git-dir",
+    bench.gitea.pathOf("platform/cluster"),
+    "log",
+    "--all",
+    "-p",
+    "--format=",
+  );
+
+/** The refusal, which must be the same in the preview and in an `up` without one. */
+async function refusal(observed?: State): Promise<string> {
+  const text = await push(observed).then(() => "pushed", errorText);
+  const change = { isNew: !observed, inputs: bench.user.inputs(), observed, before: undefined };
+  await expect(gitSeedResource.explain?.(contextWith(bench.cluster), change)).rejects.toThrow(text);
+  expect(text).not.toContain("canary");
+  return text;
+}
+
+async function squashAndPush(text: string, state?: State): Promise<void> {
+  execFileSync("sh", ["-c", /git -C .*/.exec(text)?.[0] ?? "false"]);
+  await push(state);
+  expect(onServer()).toContain(ENCRYPTED);
+  expect(onServer()).not.toContain("canary");
+}
+
+test("a new cluster gets no plain text from the first commit", async () => {
+  commitSecret("canary");
+  cover();
+  const text = await refusal();
+  expect(text).toMatch(/sops.yaml:1 has a Secret in plain text.*\n.*sops --encrypt --in-place/);
+  commitSecret(ENCRYPTED);
+  await squashAndPush(text);
+});
+
+test("plain text in the history of a branch is refused until it is squashed", async () => {
+  const start = cover();
+  bench.user.commit("one");
+  const state = await push();
+  bench.user.git("checkout", "-b", "side", start);
+  const plain = commitSecret("canary");
+  commitSecret(ENCRYPTED);
+  bench.user.git("merge", "main");
+  const text = await refusal(state);
+  expect(text).toContain(`in commit ${plain.slice(0, 12)}`);
+  await squashAndPush(text, state);
+});
+
+test("a deployed value is pushed again, also to an empty server, but no new one", async () => {
+  commitSecret("old");
+  const first = await push();
+  cover();
+  const seeded = commitSecret("old\ntype: Opaque");
+  const state = await push(first);
+  expect(await push(state, { repository: "platform/empty" })).toMatchObject({ seeded });
+  commitSecret("canary");
+  expect(await refusal(state)).toContain("nothing is pushed");
+});
+
+test("a new cluster only warns of a corrected mistake in the history of a remote", async () => {
+  cover();
+  bench.user.git("update-ref", "refs/remotes/origin/main", commitSecret("canary"));
+  expect(await refusal()).toContain("nothing is pushed");
+  commitSecret(ENCRYPTED);
+  await push();
+  expect(said.join("\n")).toMatch(/warning: in commit .* has a Secret in plain text/);
+});
+
+test("the rules cover the new commits of a submodule", async () => {
+  const inner = new UserRepository(join(bench.user.path, "gitops"));
+  const pinned = (): object => ({
+    submodules: [{ path: "gitops/user", repository: "platform/inner", commit: inner.head() }],
+  });
+  commitSecret("old", inner);
+  bench.user.commit("one");
+  const first = await push(undefined, pinned());
+  cover();
+  const state = await push(first, pinned());
+  commitSecret("canary", inner);
+  bench.user.commit("two");
+  await expect(push(state, pinned())).rejects.toThrow(/git -C \S+gitops\/user reset/);
+});
