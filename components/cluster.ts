@@ -3,7 +3,7 @@
  * follow: controllers, then workers. The provider decides when each one changes. A destroy ends the
  * whole cluster, so members do not leave it one by one.
  */
-import { K0S_DATA_DIRECTORY, isController, formatTaint } from "../contract/names";
+import { K0S_DATA_DIRECTORY, isController, isWorker, formatTaint } from "../contract/names";
 import * as pulumi from "./sdk/pulumi";
 import type { ClusterModel, VmModel } from "../site/model";
 import { nodeLabels } from "../site/vm/nodeLabels";
@@ -188,6 +188,7 @@ function registerNode(args: NodesArgs, vm: VmModel, after: Dependencies): K0sNod
       closure,
       k0sUnit,
       k0sVersion,
+      nameservers: isWorker(role) ? vm.nameservers : undefined,
       renamedFrom: vm.renamedFrom,
       movedFrom: vm.movedFrom,
       machineId: host.machineId,

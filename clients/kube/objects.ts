@@ -200,6 +200,8 @@ export interface Pod {
   isPending?: true;
   /** The only node that its `nodeSelector` allows. */
   pinnedTo?: string;
+  dnsPolicy?: string;
+  hasHostNetwork?: true;
   /** Absent: it has none. */
   finalizers?: string[];
 }
@@ -222,6 +224,8 @@ const pod = some({
   metadata: objectMeta,
   spec: some({
     nodeSelector: texts,
+    dnsPolicy: z.string(),
+    hostNetwork: z.boolean(),
     priority: z.number(),
     volumes: z.array(z.object({ name: z.string(), emptyDir: z.unknown().optional() })),
     tolerations: z.array(
@@ -259,6 +263,8 @@ export function parsePod(object: unknown): Pod {
     })),
     ...(status?.phase === "Pending" && { isPending: true }),
     ...(pinnedTo !== undefined && { pinnedTo }),
+    ...(spec?.dnsPolicy !== undefined && { dnsPolicy: spec.dnsPolicy }),
+    ...(spec?.hostNetwork === true && { hasHostNetwork: true }),
     ...(finalizers !== undefined && { finalizers }),
   };
 }

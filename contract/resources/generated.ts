@@ -356,6 +356,8 @@ export interface InputDescriptions extends Record<string, unknown> {
     k0sUnit?: unknown;
     /** Version of k0s: `1.36.3+k0s.2`. */
     k0sVersion?: unknown;
+    /** The nameservers in that system, so that a preview can name the pods that use them. */
+    nameservers?: unknown;
     /** The rest of its VM, which this resource changes. Default: MicroVm changes it. */
     vm?: unknown;
     /**
@@ -692,8 +694,9 @@ export interface OutputDescriptions extends Record<string, unknown> {
     memberId?: unknown;
     /**
      * The pending change of its VM: install, live, restart, start, stop or move; finish: complete
-     * an interrupted change; record: record on the host that it has joined; maintenance: what the
-     * site changed while its host was in maintenance. Empty: none.
+     * an interrupted change; record: record on the host that it has joined; pods: replace pods with
+     * old DNS settings of the node; maintenance: what the site changed while its host was in
+     * maintenance. Empty: none.
      */
     pending?: unknown;
     /** Its VM runs. */
@@ -825,8 +828,8 @@ export const PROPERTY_NAMES: Readonly<Record<string, readonly string[]>> = {
   ],
   K0sNode: [
     "host", "renamedFrom", "machineId", "movedFrom", "name", "hostName", "address", "role",
-    "cluster", "labels", "taints", "closure", "k0sUnit", "k0sVersion", "vm", "imported", "status",
-    "memberId", "pending", "running", "runner", "stale",
+    "cluster", "labels", "taints", "closure", "k0sUnit", "k0sVersion", "nameservers", "vm",
+    "imported", "status", "memberId", "pending", "running", "runner", "stale",
   ],
   ClusterApi: [
     "cluster", "endpoint", "caFingerprint", "stopped", "digests", "retainsVolumes", "status",

@@ -25,6 +25,10 @@ export const inputs = z.object({
   closure: storePathField.describe("The guest's system."),
   k0sUnit: z.string().describe("Hash of the k0s unit: if it changes, k0s restarts."),
   k0sVersion: z.string().describe("Version of k0s: `1.36.3+k0s.2`."),
+  nameservers: z
+    .array(z.string())
+    .optional()
+    .describe("The nameservers in that system, so that a preview can name the pods that use them."),
   vm: memberVmSchema
     .optional()
     .describe("The rest of its VM, which this resource changes. Default: MicroVm changes it."),
@@ -54,6 +58,7 @@ export const outputs = z.object({
     .describe(
       "The pending change of its VM: install, live, restart, start, stop or move; finish: " +
         "complete an interrupted change; record: record on the host that it has joined; " +
+        "pods: replace pods with old DNS settings of the node; " +
         "maintenance: what the site changed while its host was in maintenance. Empty: none.",
     ),
   running: z.boolean().default(true).describe("Its VM runs."),

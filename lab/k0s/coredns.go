@@ -76,6 +76,7 @@ func dnsDeployment(replicas int) object {
 	}
 	pod := object{
 		"priorityClassName": "system-cluster-critical",
+		"dnsPolicy":         "Default",
 		"tolerations":       tolerations,
 		"nodeSelector":      object{"kubernetes.io/os": "linux"},
 		"topologySpreadConstraints": []object{{

@@ -21,6 +21,7 @@ export interface System {
   hardware: string;
   address: string;
   hostName: string;
+  nameservers?: string[];
   k0s?: { role: K0sRole; version: string; names: string[]; podCIDR: string; serviceCIDR: string };
 }
 
@@ -48,7 +49,7 @@ export interface Vm {
   booted?: string | undefined;
   record?: string | undefined;
   autostart: boolean;
-  phase?: "switching" | "ready";
+  phase?: "switching" | "activating" | "ready";
   /** Of a guest with a real SSH server. Only its start waits for a confirmation. */
   hostKey?: string;
   /** It runs the system that somebody else has installed. */
@@ -131,7 +132,9 @@ export class Machines {
     return [...this.vms].flatMap(([name, { isBroken, isIdle }]) => {
       const [system, { hasData, stopped }] = [this.system(name), this.disk(name)];
       const runs = hasData && stopped === undefined && isBroken !== true && isIdle !== true;
-      return runs && system?.k0s !== undefined ? { ...system, k0s: system.k0s } : [];
+      return runs && system?.k0s !== undefined
+        ? { nameservers: [], ...system, k0s: system.k0s }
+        : [];
     });
   }
 
@@ -220,6 +223,7 @@ export class Machines {
     const starts = vm.autostart && (vm.booted === undefined || update === "restart");
     if (!vm.autostart) vm.booted = undefined;
     if (starts && vm.hostKey !== undefined) vm.phase = "switching";
+    if (!starts && update === "switch") vm.phase = "activating";
     if (starts) Object.assign(vm, { booted: runner, isForeign: false, isIdle: false });
     this.vms.set(name, vm);
     if (starts) this.api.register(name);
@@ -239,6 +243,7 @@ export class Machines {
       Object.assign(disk, { hasData: true, stopped: undefined }, !isKept && { record });
       this.api.register(name);
     }
+    if (script === "guest-switch") this.vm(name).booted = this.vm(name).runner;
     if (script === "k0s-end-clients") this.vm(name).isIdle = true;
     if (script === "k0s-stop") {
       disk.stoppedVersion = `v${this.system(name)?.k0s?.version ?? ""}`;
@@ -303,7 +308,11 @@ export class Machines {
     const known = Object.entries(facts).flatMap(([key, value]) =>
       value === undefined ? [] : [[key, value] as const],
     );
-    return guestFacts({ name, system, k0s: Object.fromEntries(known) });
+    const nameservers = this.system(name)?.nameservers ?? [];
+    return [
+      `pod-setting\tnameserver\t${nameservers.join(" ")}`,
+      ...guestFacts({ name, system, k0s: Object.fromEntries(known) }),
+    ];
   }
 
   private linesOf(name: string, vm: Vm): string[] {

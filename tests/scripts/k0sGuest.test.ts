@@ -69,6 +69,15 @@ test("a founding whose k0s ends without data is not awaited, and can be repeated
 });
 
 describe("the facts", () => {
+  test("pods get the nameservers behind the stub of systemd-resolved", () => {
+    installK0s(box);
+    fs.rmSync(box.path("systems", "current-system"), { force: true });
+    box.write("resolv.conf", "nameserver 127.0.0.53\noptions edns0");
+    box.write("resolved.conf", "# a comment\nnameserver 192.0.2.1\nnameserver ::2\nsearch a b");
+    const { podSettings } = parseGuestFacts("kc1", box.ask(["guest-probe", "read"]).split("\n"), 0);
+    expect(podSettings).toMatchObject({ nameserver: "192.0.2.1 ::2", search: "a b", options: "" });
+  });
+
   test("a guest without the unit has none", () => {
     expect(facts()).toBeUndefined();
   });

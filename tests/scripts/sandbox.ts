@@ -24,6 +24,8 @@ const PLACES: [string, string][] = [
   ["/nix/var/nix/daemon-socket/socket", "nix-daemon"],
   ["/nix/store", "store"],
   ["/etc/fstab", "fstab"],
+  ["/etc/resolv.conf", "resolv.conf"],
+  ["/run/systemd/resolve/resolv.conf", "resolved.conf"],
   ["/etc/machine-id", "machine-id"],
   ["/proc/self/mounts", "mounts"],
   ["/proc/cpuinfo", "cpuinfo"],

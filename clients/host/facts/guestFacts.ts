@@ -16,6 +16,8 @@ export interface GuestFacts extends ProbeTimestamp {
   system: string;
   /** Undefined if the guest has no unit k0s. */
   k0s: K0sFacts | undefined;
+  /** What pods copy from it: the entries of resolv.conf, and a checksum as `hosts`. */
+  podSettings?: Record<string, string>;
 }
 
 const FIELDS: Readonly<Record<string, RegExp>> = {
@@ -32,9 +34,11 @@ const FIELDS: Readonly<Record<string, RegExp>> = {
 export function parseGuestFacts(name: string, lines: string[], readAtSeconds: number): GuestFacts {
   const fields = new Map<string, string>();
   const k0s: string[][] = [];
+  const podSettings = new Map<string, string>();
   for (const line of lines) {
     const [key = "", value = "", ...rest] = line.split("\t").map(printable);
     if (key === "k0s") k0s.push([value, ...rest]);
+    if (key === "pod-setting") podSettings.set(value, rest.join(" "));
     if (FIELDS[key]?.test(value) !== true) continue;
     if (fields.has(key)) throw malformed(name, `has ${key} twice`);
     fields.set(key, value);
@@ -53,6 +57,7 @@ export function parseGuestFacts(name: string, lines: string[], readAtSeconds: nu
     readAtSeconds,
     system: field("system"),
     k0s: k0sFacts,
+    ...(podSettings.size > 0 && { podSettings: Object.fromEntries(podSettings) }),
   };
 }
 

@@ -19,6 +19,7 @@ const deployment = z.object({
     template: z.object({
       spec: z.object({
         affinity: z.object({ podAntiAffinity }).optional(),
+        dnsPolicy: z.string(),
         tolerations: z.array(z.object({ key: z.string() })),
       }),
     }),
@@ -38,6 +39,7 @@ export async function expectSingleDns(machine: Machine): Promise<void> {
   const { spec } = deployment.parse(await json(machine, "get", "deployment/coredns", SYSTEM));
   same(spec.replicas, 1, "replicas");
   same(spec.template.spec.affinity, undefined, "affinity");
+  same(spec.template.spec.dnsPolicy, "Default", "dnsPolicy");
   holds(!(await namesIn(machine, "pdb", SYSTEM)).includes("coredns"), "no budget");
 }
 

@@ -4,11 +4,12 @@
  */
 import { k0sLogRemedy } from "../../../base/remedies";
 import { ownCommand } from "../../../contract/commands";
-import { API_PORT, isController } from "../../../contract/names";
+import { API_PORT, isController, isWorker } from "../../../contract/names";
 import type { ClusterClient } from "../../../clients/k0s/access";
 import type { K0sState } from "../../../clients/k0s/observed";
 import { ETCD_PEER_PORT } from "../../../base/clusterConfig";
 import { DUTIES_KEY, lacksPodNetwork } from "../../../clients/kube/duties";
+import { hasPodSettingsRecord } from "../../../clients/kube/podSettings";
 import { awaitDuties, disruptMembers } from "../../rollout/disruption";
 import { awaitClusterState } from "../../../clients/k0s/waiting";
 import {
@@ -29,6 +30,7 @@ import { joinCluster } from "./join";
 import type { ClusterJoinTask } from "./join";
 import { runningK0sVersion } from "./preview";
 import { isMinorUpgrade } from "./refusals";
+import { replaceStalePods, withPodSettingsRecord } from "./stalePods";
 import { isReady, listedOf } from "./state";
 import type { Inputs } from "./state";
 import { changeVm, vmChangeEffect, findVm, hasChange, losesNode, vmChange, secondsOf } from "./vm";
@@ -157,10 +159,15 @@ async function changeNow(
   await disruptMembers(
     { call, cluster, rollout, members: [node], action: "change", effect, isLeaving },
     async (allowed) => {
-      await change(allowed);
+      await withPodSettingsRecord(context, node, found, () => change(allowed));
       if (effect !== "stop") await joinIfK0sStaysOff(context, node);
     },
   );
+  // This happens in the slot, so that settings which break CoreDNS reach no further node.
+  if (["live", "finish"].includes(vmChange(found)) && isWorker(node.role) && effect !== "stop") {
+    const listed = listedOf(node, await cluster.observe(context));
+    if (hasPodSettingsRecord(listed.node)) await replaceStalePods(context, node);
+  }
   return true;
 }
 

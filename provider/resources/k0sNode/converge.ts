@@ -2,6 +2,7 @@
 import { isController } from "../../../contract/names";
 import { withKubeErrors } from "../../../clients/kube/failure";
 import type { K0sState } from "../../../clients/k0s/observed";
+import { hasPodSettingsRecord } from "../../../clients/kube/podSettings";
 import { PartialFailure, ProviderError, asError } from "../../../base/errors";
 import type { Context } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
@@ -11,6 +12,7 @@ import type { JoinedMember } from "./join";
 import { RANKS, inMemberSlot, changeMember, waitNodeBack, joinTask, recordMember } from "./change";
 import { recordLabelsInGuest, removeFormerNode, updateKubeNode } from "./nodeObject";
 import { refuseTakenAddress, refuseTakenHostName } from "./refusals";
+import { replaceStalePods } from "./stalePods";
 import { JOINING_STATE, isReady, isWhole, k0sNodeState, nodeStateWithoutApi } from "./state";
 import type { Inputs, State } from "./state";
 import { changeUnreachableVm, findVm } from "./vm";
@@ -33,8 +35,9 @@ export function k0sNodeSteps(wanted: Inputs, recorded: State | undefined, hasApi
     ["record", !isNew && runs && hasApi],
     ["undrain", wanted.movedFrom !== undefined && hasApi],
     ["updateNode", hasApi],
-    // Last, because an OSD may need the new taints or labels.
+    // After the node, because an OSD may need the new taints or labels.
     ["finishReturn", !isNew && runs && hasApi],
+    ["replacePods", runs && hasApi],
   ];
   return steps.filter(([, isNeeded]) => isNeeded).map(([step]) => step);
 }
@@ -112,6 +115,14 @@ const ACTIONS = {
 
   async finishReturn(run) {
     run.observed = await waitNodeBack(run.context, run.wanted, await observe(run));
+  },
+
+  /** Finishes the replacement of stale pods after an interrupted run. */
+  async replacePods(run) {
+    const { context, wanted } = run;
+    if (!hasPodSettingsRecord((await observe(run)).nodes.get(wanted.hostName))) return;
+    await inMemberSlot(context, wanted, RANKS.down, () => replaceStalePods(context, wanted));
+    run.observed = await context.pool.cluster().observe(context);
   },
 } satisfies Record<string, (run: Run) => Promise<unknown>>;
 

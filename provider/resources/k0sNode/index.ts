@@ -19,7 +19,13 @@ import { areAllStopped, apiStoppedError, isApiStopped } from "../../lifecycle/st
 import { nodeSlotWait } from "./change";
 import { probeAndLeaveCluster } from "./leave";
 import { warnOfReplacedLabels } from "./nodeObject";
-import { explainMemberChange, explainStoppedK0s, refuseMemberChange, refuseJoin } from "./preview";
+import {
+  explainMemberChange,
+  explainPendingPods,
+  explainStoppedK0s,
+  refuseMemberChange,
+  refuseJoin,
+} from "./preview";
 import { refuseImportedJoin, refuseTakenAddress, refuseTakenHostName } from "./refusals";
 import { refreshedNodeState, nodeStateWithoutApi, predictNodeStatus, nodeVmOutputs } from "./state";
 import type { Inputs, State } from "./state";
@@ -83,6 +89,7 @@ export const k0sNodeResource: ResourceDefinition<Inputs, State> = {
   incidental: [
     "renamedFrom",
     "movedFrom",
+    "nameservers",
     "vm.startTimeoutSeconds",
     ...VM_INPUTS_WITHOUT_DIFF.map((key) => `vm.${key}` as const),
   ],
@@ -132,6 +139,7 @@ export const k0sNodeResource: ResourceDefinition<Inputs, State> = {
 
   explain: async (context, { inputs, observed, before }) =>
     (await explainMemberChange(context, inputs, before)) ??
+    explainPendingPods(inputs, observed) ??
     explainStoppedK0s(context, inputs, observed),
 
   isInCluster: true,

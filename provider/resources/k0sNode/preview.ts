@@ -20,6 +20,7 @@ import {
   refuseRoleOnNextBoot,
   refuseEarlyWorkerUpgrade,
 } from "./refusals";
+import { explainStalePods } from "./stalePods";
 import type { Inputs, State } from "./state";
 import { effectOnMember, findVm, hasChange, isDrainedFirst, losesNode, vmChange } from "./vm";
 import { refuseHostDeclaredVm, refuseLossOfImage, refuseMissingShares } from "../vm/refusals";
@@ -144,11 +145,22 @@ export async function explainMemberChange(
   }
   const ofVm = planVmChange(wanted, state, earlier);
   const effect = restartsOnlyK0s ? "k0sRestart" : ofVm.effect;
-  const reason = [ofVm.reason, text].filter((part) => part !== "").join("; ");
+  const ofPods = await explainStalePods(context, node, found, before);
+  const more = [text, ofPods].filter((part) => part !== "");
+  const reason = [ofVm.reason, ...more].filter((part) => part !== "").join("; ");
   context.log.notice({ kind: "plan", urn: context.urn, ...ofVm, effect, reason });
   const line = explainVmChange(wanted, state, earlier);
-  return text === "" ? line : `${line ?? node.name}; ${text}`;
+  return more.length === 0 ? line : [line ?? node.name, ...more].join("; ");
 }
+
+/** The line for a run that ended between a live switch and the replacement of its stale pods. */
+export const explainPendingPods = (
+  { name }: Inputs,
+  state: State | undefined,
+): string | undefined =>
+  state?.pending === "pods"
+    ? `${name}: up replaces pods of CoreDNS and Cilium that still have its old DNS settings`
+    : undefined;
 
 /** The line for a stopped k0s. Reads the guest only if it is not ready. */
 export async function explainStoppedK0s(

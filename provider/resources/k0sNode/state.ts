@@ -2,6 +2,7 @@
 import { lacksPodNetwork } from "../../../clients/kube/duties";
 import type { Inputs, State } from "../../../contract/resources/k0sNode";
 import type { EtcdMember, KubeNode } from "../../../clients/kube/objects";
+import { hasPodSettingsRecord } from "../../../clients/kube/podSettings";
 import { hasStoppingLabel } from "../../rollout/announcements";
 import { CORDON_ANNOTATION } from "../../rollout/drain";
 import { managedLabelsAndTaints } from "./labelsAndTaints";
@@ -90,11 +91,14 @@ export function k0sNodeState(
   if (isAbsent && !isOff) return undefined;
   // A member that has not joined yet gets its labels and taints when it starts.
   const { labels, taints } = isOff ? wanted : { labels: {}, taints: [] };
+  const ofVm = nodeVmOutputs(found);
+  const mayHaveStalePods = !isOff && ofVm.pending === "" && hasPodSettingsRecord(node);
   return {
     status: isOff ? "stopped" : statusOf(wanted, observed),
     memberId: etcd?.isJoined === true ? etcd.memberId : "",
     ...(node === undefined ? { labels, taints } : managedLabelsAndTaints(node, wanted, recorded)),
-    ...nodeVmOutputs(found),
+    ...ofVm,
+    ...(mayHaveStalePods && { pending: "pods" }),
   };
 }
 

@@ -85,6 +85,29 @@ probe_k0s_disks() {
     done
 }
 
+# read_resolver FILE: sets dns_servers, dns_search and dns_options.
+read_resolver() {
+  dns_servers='' dns_search='' dns_options=''
+  [ -r "$1" ] || return 0
+  while read -r dns_key dns_value || [ -n "$dns_key" ]; do
+    case $dns_key in
+      nameserver) dns_servers="${dns_servers:+$dns_servers }$dns_value" ;;
+      search) dns_search=$dns_value ;;
+      options) dns_options="${dns_options:+$dns_options }$dns_value" ;;
+    esac
+  done <"$1"
+}
+
+# What the kubelet copies into new pods. k0s gives it the servers behind systemd-resolved's stub.
+probe_pod_settings() {
+  read_resolver /etc/resolv.conf
+  if [ "$dns_servers" = 127.0.0.53 ]; then read_resolver /run/systemd/resolve/resolv.conf; fi
+  fact pod-setting nameserver "$dns_servers"
+  fact pod-setting search "$dns_search"
+  fact pod-setting options "$dns_options"
+  fact pod-setting hosts "$(cksum 2>/dev/null </etc/hosts)"
+}
+
 probe_k0s() {
   find_k0s || return 0
   fact k0s role "$k0s_role"
@@ -93,5 +116,6 @@ probe_k0s() {
   fact k0s unit "$answer"
   probe_k0s_files
   probe_k0s_disks
+  probe_pod_settings
   if [ "$answer" = active ]; then probe_k0s_process; fi
 }

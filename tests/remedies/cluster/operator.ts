@@ -97,6 +97,7 @@ class ClusterStack extends Stack {
 
   /** What `K0sCluster` has said in previews. */
   readonly explained: string[] = [];
+  readonly saidOfMembers: string[] = [];
 
   /** Returns what changes. */
   async run({ program, imports }: Registered, isPreview: boolean): Promise<string[]> {
@@ -204,7 +205,8 @@ class ClusterStack extends Stack {
 
   protected override context(pool: HostPool, key: string): Context {
     const context = super.context(pool, key);
-    if (key === CLUSTER) context.log.info = (_, text) => void this.explained.push(text);
+    const said = key === CLUSTER ? this.explained : this.saidOfMembers;
+    context.log.info = (_, text) => void said.push(text);
     return { ...context, deadline: Date.now() + 86_400_000 };
   }
 

@@ -70,9 +70,9 @@ function textOf(site: Site): string {
 const hashOf = (value: unknown): string =>
   createHash("md5").update(JSON.stringify(value)).digest("hex").replaceAll("e", "z");
 
-/** What a flake would build. Each change of a system requires a restart. */
+/** What a flake would build. Only a VM with nameservers can switch its system live. */
 function build({ cluster }: SiteModel, vm: VmModel, { flakeK0s, flakeLock }: Site): Machine {
-  const { name, role, ip: address, hostName } = vm;
+  const { name, role, ip: address, hostName, nameservers } = vm;
   const k0s = cluster &&
     role && {
       role,
@@ -82,7 +82,7 @@ function build({ cluster }: SiteModel, vm: VmModel, { flakeK0s, flakeLock }: Sit
       serviceCIDR: cluster.serviceNetwork,
     };
   const hardware = hashOf(vm.memoryMiB);
-  const system = { hardware, address, hostName, ...(k0s && { k0s }) };
+  const system = { hardware, address, hostName, nameservers, ...(k0s && { k0s }) };
   const derivation = (what: string) => {
     const outPath = `/nix/store/${hashOf([system, flakeLock])}-${name}-${what}`;
     return { outPath, drvPath: `${outPath}.drv` };
@@ -91,7 +91,7 @@ function build({ cluster }: SiteModel, vm: VmModel, { flakeK0s, flakeLock }: Sit
   STORE.set(runner.outPath, { ...system, toplevel: toplevel.outPath });
   return {
     ...{ runner, toplevel, hardware, closureInfo: derivation("info") },
-    ...{ liveSwitch: false, packages: {}, warnings: [] },
+    ...{ liveSwitch: nameservers.length > 0, packages: {}, warnings: [] },
     ...(k0s && { k0s: { version: k0s.version, unit: hashOf(k0s), configuration: "c" } }),
   };
 }
