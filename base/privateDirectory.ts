@@ -65,7 +65,7 @@ function endBySignal(signal: NodeJS.Signals): void {
 }
 
 /** Whether code outside this file handles the signal. */
-export function hasSignalHandler(signal: NodeJS.Signals): boolean {
+function hasSignalHandler(signal: NodeJS.Signals): boolean {
   return process.listeners(signal).some((listener) => listener !== endBySignal);
 }
 

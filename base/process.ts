@@ -1,7 +1,8 @@
-/** The one way in which the product starts a program on this machine. No shell is involved. */
+/** How the product starts a program on this machine. No shell parses its words. */
 import { spawn, spawnSync } from "node:child_process";
 import type { ChildProcess, StdioOptions } from "node:child_process";
 import { nodeErrorCode } from "../contract/errors";
+import { findProgram } from "./programs";
 
 export interface ProgramOptions {
   cwd?: string | undefined;
@@ -23,6 +24,8 @@ export interface ProgramOptions {
   timeoutMs?: number;
   /** It leads a process group without a terminal, so Ctrl-C does not reach it. */
   isDetached?: boolean;
+  /** It starts with SIGHUP ignored, so that the caller can end it in order. */
+  ignoresHangUp?: boolean;
 }
 
 export interface Finished {
@@ -38,6 +41,9 @@ export interface StartedProgram {
   /** Rejects if the program cannot start, or is aborted. Any exit code is a result. */
   finished: Promise<Finished>;
 }
+
+/** Node resets all signals of a child. The program replaces this shell, and keeps its PID. */
+const IGNORE_HANG_UP = 'trap "" HUP; exec "$0" "$@"';
 
 /** Starts a program, and returns its process without waiting for its end. */
 export function startProgram(
@@ -55,7 +61,12 @@ export function startProgram(
     inherit: "inherit",
     duplex: "pipe",
   };
-  const child = spawn(program, args, { cwd, env, stdio: stdio[output], signal, detached });
+  const settings = { cwd, env, stdio: stdio[output], signal, detached };
+  // A missing program must fail with ENOENT, and not with an exit code of the shell.
+  const child =
+    options.ignoresHangUp === true && findProgram(program, env["PATH"]) !== undefined
+      ? spawn("/bin/sh", ["-c", IGNORE_HANG_UP, program, ...args], settings)
+      : spawn(program, args, settings);
   // The timer of `spawn` would keep this process alive if the program cannot start.
   if (timeoutMs !== undefined) setTimeout(() => child.kill(), timeoutMs).unref();
   let stdout = "";

@@ -9,6 +9,7 @@ import { say, step } from "../support/progress";
 import { measureBootstrap } from "./bootstrap/measure";
 import { clusterFiguresOf, clusterTable } from "./cluster/figures";
 import { measureCluster } from "./cluster/measure";
+import { commandsTable, measureCommands } from "./commands";
 import { copiesTable, measureCopies } from "./copies";
 import { evaluationFiguresOf, evaluationTable } from "./evaluation/figures";
 import { measureEvaluation } from "./evaluation/measure";
@@ -39,6 +40,8 @@ async function figures(options: Options): Promise<string> {
   switch (options.only) {
     case "noop":
       return print(figuresOf(await measured(measureNoop)), table);
+    case "commands":
+      return print(await measureCommands(options), commandsTable);
     case "starts":
       return print(startFiguresOf(await measured(measureStarts)), startTable);
     case "evaluation":

@@ -5,6 +5,7 @@ import type { Inputs } from "../lab/contract/nixos/real";
 /** `USAGE` describes them. */
 const NAMES = [
   "noop",
+  "commands",
   "starts",
   "evaluation",
   "cluster",
@@ -29,6 +30,7 @@ export interface Options {
 export const USAGE =
   "usage: npm run bench -- [--only SUBJECT] [--sizes 3,30] [--rounds 3] [--json]\n" +
   "       --only   noop (default): passes without changes; starts: starts of VMs (--sizes 20);\n" +
+  "                commands: pulumi-microvm up, compared with Pulumi, after npm run lab;\n" +
   "                cluster: an up of 3+2 from nothing, and passes over nodes (--sizes 100);\n" +
   "                bootstrap: an up of 1+2 from nothing until Flux runs it, and passes over it;\n" +
   "                copies: copy up of 1+1, compared with a plain up;\n" +
@@ -54,6 +56,7 @@ interface SubjectOptions {
 }
 const SUBJECTS: Readonly<Record<Subject, SubjectOptions>> = {
   noop: { defaultSizes: "3,30,100", mostVms: 2 * MOST_VMS_PER_HOST },
+  commands: { defaultSizes: "3", mostVms: 3 },
   starts: { defaultSizes: "20", mostVms: MOST_VMS_PER_HOST },
   evaluation: { defaultSizes: "30", mostVms: 200 },
   cluster: { defaultSizes: "100", mostVms: MOST_NODES },
@@ -102,7 +105,8 @@ export function parseOptions(words: string[]): Options {
 function subject(text: string): Subject {
   const known = NAMES.find((one) => one === text);
   if (known !== undefined) return known;
-  const names = "noop, starts, evaluation, cluster, bootstrap, copies, move, help or forecast";
+  const names =
+    "noop, starts, evaluation, cluster, bootstrap, copies, move, commands, help or forecast";
   throw new Error(`--only: ${JSON.stringify(text)} is not ${names}\n${USAGE}`);
 }
 

@@ -3,17 +3,23 @@ import { createInterface } from "node:readline/promises";
 import { withCliTarget } from "./advice";
 import { printableLines } from "../base/printable";
 import { CliError, EXIT, failUsage } from "./errors";
-import { runInterruptibly } from "./interrupt";
+import { handleClosedTerminal, runInterruptibly } from "./interrupt";
 import type { Terminal } from "./terminal";
 import { wrapForTerminal } from "./wrap";
 
 /** Returns the user's answer. `remedy`: how to answer without a terminal. `signal` cancels it. */
 export async function ask(question: string, remedy: string, signal: AbortSignal): Promise<string> {
   if (!process.stdin.isTTY) failUsage("there is no terminal to ask", remedy);
+  // The listener stays, because `close` sets the mode of the terminal, which can fail too.
+  process.stdin.off("error", handleClosedTerminal).on("error", handleClosedTerminal);
   const lines = createInterface({ input: process.stdin, output: process.stderr });
+  // At the end of the input, the question would stay open, and Node would exit without a cleanup.
+  const closed = new AbortController();
+  for (const event of ["close", "error"]) lines.on(event, () => closed.abort());
   try {
     const prompt = wrapForTerminal(printableLines(withCliTarget(question)), process.stderr.columns);
-    return (await lines.question(prompt, { signal })).trim();
+    const options = { signal: AbortSignal.any([signal, closed.signal]) };
+    return (await lines.question(prompt, options)).trim();
   } catch (error) {
     // After Ctrl-C, the cursor is still behind the question.
     process.stderr.write("\n");

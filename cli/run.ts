@@ -3,8 +3,9 @@ import { CommanderError } from "commander";
 import { withCliTarget } from "./advice";
 import { INSTALL_PULUMI, addPulumiToPath } from "./doctor/programs";
 import { EXIT, exitCodeForError, messageWithRemedy } from "./errors";
-import { exitOnClosedOutput } from "./interrupt";
+import { wasInterrupted, watchForClosedTerminal } from "./interrupt";
 import { printableLines } from "../base/printable";
+import { isAbortError } from "../base/process";
 import { packageVersion } from "../base/version";
 import { makeProgram } from "./program";
 import { useSavedPassphrase } from "./state/passphrase";
@@ -12,8 +13,11 @@ import { makeStdioTerminal } from "./terminal";
 import type { Terminal } from "./terminal";
 import { wrapForTerminal } from "./wrap";
 
+/** They check this machine themselves, or pass on the exit code of another program. */
+const WITHOUT_DIAGNOSIS = ["doctor", "init", "complete", "ssh", "logs"];
+
 async function main(): Promise<number> {
-  exitOnClosedOutput(process.stdout, process.stderr);
+  watchForClosedTerminal();
   addPulumiToPath();
   const result: { code: number } = { code: EXIT.done };
   const terminal = withWrapping(makeStdioTerminal());
@@ -22,14 +26,22 @@ async function main(): Promise<number> {
   program.hook("preAction", (_, command) => {
     if (command.name() !== "init") useSavedPassphrase();
   });
+  const diagnose = async (code: number): Promise<void> => {
+    const hasFailed = (code === EXIT.failed || code === EXIT.blocked) && !wasInterrupted();
+    if (!hasFailed || WITHOUT_DIAGNOSIS.includes(program.args[0] ?? "")) return;
+    const { noteMissingTools } = await import("./doctor/afterFailure.js");
+    await noteMissingTools(terminal, program.opts<{ cwd?: string }>().cwd ?? ".");
+  };
   try {
     await program.parseAsync(process.argv);
+    await diagnose(result.code);
     return result.code;
   } catch (error) {
     // Commander has already printed its message or the requested help.
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
     const text = `pulumi-microvm: ${printableLines(withCliTarget(describe(error)))}`;
     process.stderr.write(`${wrapForTerminal(text, process.stderr.columns)}\n`);
+    if (!hasKnownCause(error)) await diagnose(exitCodeForError(error));
     return exitCodeForError(error);
   }
 }
@@ -41,11 +53,18 @@ const withWrapping = (terminal: Terminal): Terminal => ({
   note: (text) => terminal.note(wrapForTerminal(text, process.stderr.columns)),
 });
 
+/** Node's error for a program that is not on the PATH. */
+const isPulumiMissing = (error: unknown): boolean =>
+  error instanceof Error && "path" in error && error.path === "pulumi";
+
+function hasKnownCause(error: unknown): boolean {
+  const hasRemedy = error instanceof Error && "remedy" in error && error.remedy !== undefined;
+  return hasRemedy || isAbortError(error) || isPulumiMissing(error);
+}
+
 function describe(error: unknown): string {
-  // Node's error for a program that is not on the PATH.
-  if (error instanceof Error && "path" in error && error.path === "pulumi") {
-    return `pulumi is not on PATH\n  Install it: ${INSTALL_PULUMI}`;
-  }
+  if (isPulumiMissing(error)) return `pulumi is not on PATH\n  Install it: ${INSTALL_PULUMI}`;
+  if (isAbortError(error)) return "cancelled";
   return messageWithRemedy(error);
 }
 

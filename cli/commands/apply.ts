@@ -12,12 +12,18 @@ import { diffReviewedPlan } from "../preview/hash";
 import type { PlanHash } from "../preview/hash";
 import { askToTakeOverVms, allowVmTakeover } from "../preview/takeover";
 import { urnLabel } from "../preview/urn";
-import { formatPlanSummary } from "../report/text";
 import { watchState } from "../state/pulumi";
+import { refuseLockedStack } from "../state/stackLock";
 import type { Terminal } from "../terminal";
 import { makePreviewReport } from "./preview";
 import type { Reported } from "./preview";
-import { applyPlan, endAfterFailedPreview, askToApplyPlan, isPlanEmpty } from "./up";
+import {
+  applyPlan,
+  endAfterFailedPreview,
+  askToApplyPlan,
+  isPlanEmpty,
+  showPlanOrRefuse,
+} from "./up";
 
 export interface ApplyFlags extends JobLockFlags {
   /** The reviewed hash, instead of the one of a comment. */
@@ -71,8 +77,9 @@ async function applyReviewed(
 ): Promise<ExitCode> {
   const requireSameState = await watchState(flags, "apply");
   if (flags.hash === undefined) await refuseOutdatedRun(terminal, flags.account);
+  await refuseLockedStack(flags);
   const now = await makePreviewReport(terminal, flags, args, ownCommand("apply"));
-  terminal.print(formatPlanSummary(now.model, now.run, terminal));
+  showPlanOrRefuse(terminal, now, now.run.hash);
   if (now.hash === undefined) return endAfterFailedPreview(terminal, now);
   const takesOver = now.model.takenOverVms !== undefined;
   if (isPlanEmpty(now)) {

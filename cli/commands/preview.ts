@@ -44,6 +44,8 @@ export interface Reported extends PreviewResult {
   key: string | undefined;
   /** The plan that the engine saved. It contains secrets. */
   savedPlan: string;
+  /** The event log of the preview. */
+  events: string;
   /** The hypervisors that the plan has not contacted. Its `up` must leave them out too. */
   leftOut: string[];
 }
@@ -87,6 +89,7 @@ async function previewWithout(
     () => progress.line(),
     () => runPulumiPreview({ directory, stack, args, leftOut, onSilence }, progress.follow),
   );
+  if (recording.isCancelled) throw new CliError("cancelled; nothing was changed", EXIT.failed);
   const preview = buildPreview({ ...recording, leftOut }, key);
   for (const problem of preview.model.problems.filter(({ resource }) => resource === "")) {
     problem.remedy ||= stateAccessRemedy(problem.text) ?? "";
@@ -109,6 +112,7 @@ async function previewWithout(
     key,
     stack: full,
     savedPlan: recording.plan,
+    events: recording.events,
     leftOut,
   };
 }

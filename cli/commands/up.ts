@@ -7,15 +7,19 @@ import { ownCommand } from "../../contract/commands";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { list } from "../../contract/plural";
 import { hasUnconfirmedLoss } from "../confirmation";
+import { withLockCleanup } from "../copy/jobLock";
 import type { OnEngineStart } from "../copy/jobLock";
-import { EXIT } from "../errors";
+import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { problemsOfUp } from "../preview/build";
+import { parseEngineEvents } from "../preview/events";
 import type { EngineDiagnostic } from "../preview/events";
 import type { PreviewModel } from "../preview/model";
 import { offlineHostsAdvice } from "../preview/offHosts";
+import { MICRO_VM_TYPE } from "../preview/plan";
 import { runPulumiUp } from "../preview/run";
 import { askToTakeOverVms, allowVmTakeover } from "../preview/takeover";
+import { listUnrecorded } from "../preview/unrecorded";
 import { urnLabel } from "../preview/urn";
 import { followProgress, chooseProgressOutput } from "../progress/follow";
 import { askYesNo } from "../question";
@@ -24,9 +28,14 @@ import { blockedSteps } from "../report/cluster";
 import { leavesFluxFailing } from "../report/fluxAfterRun";
 import { lostData, machinesWithEffect } from "../report/overview";
 import { formatPlanSummary } from "../report/text";
+import { stateAccessRemedy } from "../state/access";
+import { K0S_CLUSTER_TYPE } from "../state/cluster";
+import { exportAfterSuccessfulUp } from "../state/lastRun";
 import { cliCommandForStack, watchState } from "../state/pulumi";
 import { doubtAboutRepository, findRepositoryLack } from "../state/repository";
-import type { StackFlags } from "../state/state";
+import { refuseLockedStack } from "../state/stackLock";
+import { parseStackExport, readRecordedState } from "../state/state";
+import type { StackFlags, StackState } from "../state/state";
 import { describeApps } from "../state/web";
 import type { Terminal } from "../terminal";
 import { makePreviewReport } from "./preview";
@@ -37,9 +46,13 @@ export async function upCommand(
   flags: StackFlags & { yes: boolean; takeOver?: boolean },
   args: readonly string[],
 ): Promise<ExitCode> {
-  const requireSameState = await watchState(flags, "up");
-  const plan = await makePreviewReport(terminal, flags, args, ownCommand("up"));
-  terminal.print(formatPlanSummary(plan.model, { hash: "" }, terminal));
+  const [requireSameState] = await Promise.all([watchState(flags, "up"), refuseLockedStack(flags)]);
+  const [plan, exported] = await Promise.all([
+    makePreviewReport(terminal, flags, args, ownCommand("up")),
+    // An option for Pulumi can ask for anything of its run, so that run is never left out.
+    args.length === 0 ? exportAfterSuccessfulUp(flags) : undefined,
+  ]);
+  showPlanOrRefuse(terminal, plan, "");
   if (plan.hash === undefined) return endAfterFailedPreview(terminal, plan);
   const takesOver = plan.model.takenOverVms !== undefined && flags.takeOver !== true;
   if (takesOver && !(await askToTakeOverVms(terminal, plan.model, !flags.yes))) {
@@ -49,7 +62,33 @@ export async function upCommand(
   const mustAsk = !flags.yes && !isPlanEmpty(plan);
   if (mustAsk && !(await askToApplyPlan(terminal, plan, "Pass --yes."))) return EXIT.notReviewed;
   await requireSameState();
-  return applyPlan(terminal, flags, args, plan);
+  if (exported !== undefined && isAlreadyRecorded(plan, exported)) {
+    await printResult(terminal, flags, plan, plan.events, parseStackExport(exported));
+    return EXIT.done;
+  }
+  return withLockCleanup(flags, (onStart) => applyPlan(terminal, flags, args, plan, onStart));
+}
+
+/** Whether `pulumi up` would change nothing, not even the state. */
+function isAlreadyRecorded(plan: Reported, exportedState: string): boolean {
+  const { changes, unread } = plan.model;
+  if (!isPlanEmpty(plan) || changes.length > 0 || unread.length > 0) return false;
+  return listUnrecorded(plan.savedPlan, exportedState).length === 0;
+}
+
+/** Prints the plan. Throws if its run would be refused, which is only a warning in a preview. */
+export function showPlanOrRefuse(
+  terminal: Terminal,
+  { model, refusals }: Reported,
+  hash: string,
+): void {
+  const warnings = model.warnings.filter(
+    ({ text }) => !refusals.some((one) => text.startsWith(one)),
+  );
+  terminal.print(formatPlanSummary({ ...model, warnings }, { hash }, terminal));
+  if (refusals.length === 0) return;
+  const remedy = "Nothing was changed. Correct that, and repeat this command.";
+  throw new CliError(refusals.join("\n"), EXIT.blocked, remedy);
 }
 
 export function endAfterFailedPreview(terminal: Terminal, { model, offHosts }: Reported): ExitCode {
@@ -95,7 +134,9 @@ export async function applyPlan(
   const options = { directory, stack, args, confirmation, leftOut, onStart };
   const recording = await runPulumiUp(options, progress);
   if (recording.exitCode === 0) {
-    await printResult(terminal, flags, plan, recording.events);
+    // A step that needs the state tries again, and reports the error.
+    const state = await readRecordedState(terminal, directory, stack).catch(() => undefined);
+    await printResult(terminal, flags, plan, recording.events, state);
     return EXIT.done;
   }
   const problems = problemsOfUp({ ...recording, plan: savedPlan });
@@ -103,6 +144,10 @@ export async function applyPlan(
   if (problems.length > 0) {
     terminal.print(formatFailedRun(problems, (text) => terminal.paint("red", text)));
   }
+  const advice = recording.isCancelled
+    ? `Cancelled. The state has the completed steps. Continue with: ${ownCommand("up")}`
+    : stateAccessRemedy(recording.stderr);
+  if (advice !== undefined) terminal.note(advice);
   return hasUnconfirmedLoss(recording.notices) ? EXIT.notReviewed : EXIT.failed;
 }
 
@@ -112,22 +157,23 @@ async function printResult(
   flags: StackFlags,
   { model, leftOut, stack }: Reported,
   eventLog: string,
+  state: StackState | undefined,
 ): Promise<void> {
   const doubt = doubtAboutRepository(eventLog);
-  const ofGitea = doubt && (await findRepositoryLack(terminal, flags));
+  const ofGitea = doubt && (await findRepositoryLack(terminal, flags, state));
   const hasFluxFailed = leavesFluxFailing(eventLog);
   // Flux has failed while Gitea was down. So its warnings are stale, and all apps are read again.
   const isRecovering = hasFluxFailed && doubt === "push" && ofGitea === undefined;
   const fault = ofGitea ?? (hasFluxFailed && !isRecovering ? "Flux needs attention" : undefined);
   const changed = isRecovering ? "unknown" : objectsChangedByFlux(model);
   const isApplying = isRecovering || (model.flux?.isPushed === true && fault === undefined);
-  const apps = await describeApps(terminal, flags, changed, isApplying);
+  const apps = await describeApps(terminal, flags, changed, isApplying, state);
   const lack = fault ?? apps.lack;
   const skipped = leftOut.length === 0 ? [] : [`Not contacted, and not changed: ${list(leftOut)}`];
-  const details = [...skipped, ...apps.lines];
+  const details = [...skipped, ...staleKubeconfigLines(model), ...apps.lines];
   if (lack === undefined) {
     const result = terminal.paint("green", `${stack} is deployed.`);
-    const next = cliCommandForStack(flags, nextCommand(model));
+    const next = cliCommandForStack(flags, nextCommand(model, eventLog));
     terminal.print([`${result} Next: ${next}`, ...details].join("\n"));
     return;
   }
@@ -164,9 +210,26 @@ export function isMessageInPlan(
   return `${logged}\n`.startsWith(`${text}\n`);
 }
 
-function nextCommand(model: PreviewModel): string {
+function staleKubeconfigLines({ changes }: PreviewModel): string[] {
+  const cluster = changes.find(({ urn }) => parseUrn(urn).type === K0S_CLUSTER_TYPE);
+  if (cluster?.paths.some(({ path }) => path === "endpoint") !== true) return [];
+  return [
+    "The endpoint of the cluster has changed, so your kubeconfig file is stale.",
+    `  Write it again: ${ownCommand("kubeconfig")}`,
+  ];
+}
+
+function nextCommand(model: PreviewModel, eventLog: string): string {
   const created = model.changes.filter(({ op }) => op === "create").map(({ urn }) => parseUrn(urn));
-  if (created.some(({ type }) => type === "microvm:index:K0sCluster")) return "kubeconfig";
-  const vm = machinesWithEffect(model, "create").find(({ kind }) => kind === "VM");
+  if (created.some(({ type }) => type === K0S_CLUSTER_TYPE)) return "kubeconfig";
+  const stopped = parseEngineEvents(eventLog)
+    .flatMap((event) => event.resourcePreEvent?.metadata.new ?? [])
+    .filter(
+      ({ urn, inputs }) => inputs["running"] === false && parseUrn(urn).type === MICRO_VM_TYPE,
+    )
+    .map(({ inputs }) => inputs["name"]);
+  const vm = machinesWithEffect(model, "create").find(
+    ({ kind, name }) => kind === "VM" && !stopped.includes(name),
+  );
   return vm === undefined || model.cluster !== undefined ? "status" : `ssh ${vm.name}`;
 }

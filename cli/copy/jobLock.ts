@@ -7,6 +7,7 @@
  * then removes Pulumi's lock, if it is that of the recorded process.
  */
 import type { ChildProcess } from "node:child_process";
+import { hostname } from "node:os";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import { pulumiCommand } from "../../contract/commands";
 import type { StackFlags } from "../state/state";
@@ -32,7 +33,7 @@ export async function withJobLock<T>(
   flags: JobLockFlags,
   work: (onStart?: OnEngineStart) => Promise<T>,
 ): Promise<T> {
-  if (flags.recoverLock !== true) return work();
+  if (flags.recoverLock !== true) return withLockCleanup(flags, work);
   return withPrivateDirectory(async (scratch) => {
     const backend = await CopyStackBackend.open(flags, scratch);
     if (backend.isCloud) {
@@ -53,6 +54,32 @@ export async function withJobLock<T>(
       await lock.release();
     }
   });
+}
+
+/**
+ * Removes the lock of an engine that a signal has killed. Pulumi takes its lock a moment before it
+ * handles Ctrl-C.
+ */
+export async function withLockCleanup<T>(
+  flags: StackFlags,
+  work: (onStart: OnEngineStart) => Promise<T>,
+): Promise<T> {
+  let cleanUp = (): Promise<void> => Promise.resolve();
+  try {
+    return await work((child) => {
+      const engine = { hostName: hostname(), pid: child.pid ?? 0, timeMs: Date.now() };
+      cleanUp = async () => {
+        if (child.signalCode === null) return;
+        await withPrivateDirectory(async (scratch) => {
+          const backend = await CopyStackBackend.open(flags, scratch);
+          if (!backend.isCloud) await backend.cancelLockOf(backend.base, engine);
+        });
+      };
+    });
+  } finally {
+    // The result of the work matters more. The next run reports a lock that stays.
+    await cleanUp().catch(() => undefined);
+  }
 }
 
 async function recover(terminal: Terminal, backend: CopyStackBackend, lock: string): Promise<void> {

@@ -1,11 +1,12 @@
 /** Finds missing requirements on this machine. */
 import { join } from "node:path";
 import { outputOf } from "../../base/process";
+import { findProgram } from "../../base/programs";
 import { findLargeLinkedTrees } from "../../components/project/links";
 import { MIN_NODE_MAJOR } from "../../base/version";
 import { pulumiProjectCommand } from "../../contract/commands";
-import { isInIPv4Cidr } from "../../contract/ip";
 import { stateAccessRemedy } from "../state/access";
+import { ENGINE_ADDRESS, findEngineProxy } from "../state/proxy";
 import { runPulumiCommand, stackOption } from "../state/pulumi";
 import { localFinding } from "./finding";
 import type { DoctorFinding } from "./finding";
@@ -24,6 +25,17 @@ export async function checkLocalMachine(
   directory: string,
   stack: string | undefined,
 ): Promise<DoctorFinding[]> {
+  const canReadStack = stack !== undefined && findProgram("pulumi") !== undefined;
+  return [
+    ...(await checkRequiredTools(directory)),
+    ...checkProxySettings(process.env),
+    ...(canReadStack ? await stackFindings(directory, stack) : []),
+    ...bigLinks(directory),
+  ];
+}
+
+/** The programs that every site needs. */
+export async function checkRequiredTools(directory: string): Promise<DoctorFinding[]> {
   const [pulumi, nix] = await Promise.all([
     toolVersion("pulumi", "version"),
     toolVersion("nix", "--version"),
@@ -35,9 +47,6 @@ export async function checkLocalMachine(
     ...checkOnPath("git", "git", "Nix reads the flake with it"),
     ...checkOnPath("ssh", "openssh", "Pulumi and Nix reach the hosts with it"),
     ...(pulumi === undefined ? [] : await checkLanguageHost(directory)),
-    ...checkProxySettings(process.env),
-    ...(pulumi === undefined || stack === undefined ? [] : await stackFindings(directory, stack)),
-    ...bigLinks(directory),
   ];
 }
 
@@ -70,22 +79,12 @@ export function checkMinVersion(
   return [localFinding(`${name} ${version} is too old`, advice)];
 }
 
-/**
- * Reports a proxy that would break Pulumi. Pulumi's SDK connects to the engine at 127.0.0.1. Its
- * library grpc-js uses a proxy for that too, unless an exception matches exactly (http_proxy.ts).
- */
+/** Reports a proxy that would break Pulumi's own commands. Ours add the exception themselves. */
 export function checkProxySettings(environment: NodeJS.ProcessEnv): DoctorFinding[] {
-  const names = ["grpc_proxy", "https_proxy", "http_proxy"];
-  const name = names.find((one) => (environment[one] ?? "") !== "");
-  if (name === undefined || environment[name]?.startsWith("http:") !== true) return [];
-  const exceptions = environment["no_grpc_proxy"] || environment["no_proxy"] || "";
-  const engine = "127.0.0.1";
-  const isExcepted =
-    exceptions !== "" &&
-    exceptions.split(",").some((one) => engine.endsWith(one) || isInIPv4Cidr(engine, one));
-  if (isExcepted) return [];
+  const name = findEngineProxy(environment);
+  if (name === undefined) return [];
   const what = `Pulumi connects to itself through the proxy in ${name}, which fails`;
-  return [localFinding(what, `Set no_grpc_proxy=${engine}.`)];
+  return [localFinding(what, `Set no_grpc_proxy=${ENGINE_ADDRESS}.`)];
 }
 
 /** The backend, the stack and its secrets. */

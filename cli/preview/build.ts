@@ -9,7 +9,7 @@ import { parseJson } from "../../contract/json";
 import { confirmationOfPlan } from "./confirmation";
 import { hostLossesOfPlan } from "./losses";
 import { findDrift } from "./drift";
-import { parseEngineEventLog } from "./events";
+import { eventsBeforeCancellation, parseEngineEventLog } from "./events";
 import type { PulumiLog, EngineStep } from "./events";
 import { planHash } from "./hash";
 import type { PlanHash } from "./hash";
@@ -44,6 +44,8 @@ export interface PulumiRunOutput {
   /** The end of what the engine wrote to stderr. */
   stderr: string;
   exitCode: number;
+  /** The user has interrupted the run. */
+  isCancelled?: boolean;
   /** The hypervisors that the run has not contacted. */
   leftOut?: readonly string[];
 }
@@ -56,6 +58,8 @@ export interface PreviewResult {
   confirmation: ConfirmedLosses;
   /** The hypervisors that block the plan, because they do not answer. */
   offHosts: string[];
+  /** Why an `up` from this checkout fails before any change, although the plan is whole. */
+  refusals: string[];
 }
 
 /**
@@ -108,6 +112,7 @@ export function buildPreview(recording: PulumiRunOutput, key: string | undefined
       ...(isFirst && { refusesTakeover: true }),
     },
     offHosts: blockingHosts(problems, notices.failures),
+    refusals: notices.refusals,
   };
 }
 
@@ -121,7 +126,8 @@ function withoutHosts(log: PulumiLog, hosts: readonly string[] = []): PulumiLog 
 export function problemsOfUp(recording: PulumiRunOutput): PlanProblem[] {
   const reader = new SecretHidingReader(undefined);
   parseSavedPlan(recording.plan, reader);
-  const log = { ...parseEngineEventLog(recording.events, reader), hasGaps: false };
+  const events = eventsBeforeCancellation(recording.events);
+  const log = { ...parseEngineEventLog(events, reader), hasGaps: false };
   return redacted(problemsOf(log, parseProviderNotices(recording.notices, reader), ""), reader);
 }
 

@@ -149,6 +149,17 @@ export function parseEngineEvents(text: string): EngineEvent[] {
   return text.split("\n").flatMap((line) => fromJson(eventSchema, line) ?? []);
 }
 
+/** Whether this is the engine's answer to Ctrl-C or SIGTERM. */
+export const isCancellationEvent = ({ stdoutEvent }: EngineEvent): boolean =>
+  stdoutEvent?.message.includes(" received; cancelling") === true;
+
+/** The log without what follows a cancellation: each step that it interrupts reports an error. */
+export function eventsBeforeCancellation(text: string): string {
+  const lines = text.split("\n");
+  const index = lines.findIndex((line) => parseEngineEvents(line).some(isCancellationEvent));
+  return index < 0 ? text : lines.slice(0, index).join("\n");
+}
+
 export function diagnosticsInEvent(event: EngineEvent): EngineDiagnostic[] {
   const { diagnosticEvent: diagnostic, policyEvent: policy, errorEvent: error } = event;
   const found: EngineDiagnostic[] = [];

@@ -10,6 +10,7 @@ import type {
   HostLeftoverKind,
   HostLeftoverNotice,
   PlanNotice,
+  RefusalNotice,
   ServiceOutage,
   ServiceOutageNotice,
   TakeoverNotice,
@@ -89,6 +90,11 @@ const takeoverNotice = z.object({
   urn: z.string(),
   vms: z.array(z.string()),
 }) satisfies z.ZodType<TakeoverNotice>;
+const refusalNotice = z.object({
+  kind: z.literal("refusal"),
+  urn: z.string(),
+  what: z.string(),
+}) satisfies z.ZodType<RefusalNotice>;
 const notice = z.discriminatedUnion("kind", [
   planNotice,
   clusterNotice,
@@ -97,6 +103,7 @@ const notice = z.discriminatedUnion("kind", [
   foundNotice,
   failureNotice,
   takeoverNotice,
+  refusalNotice,
 ]);
 
 /** The plan of each resource, and each failure once. */
@@ -113,6 +120,7 @@ export interface RunNotices {
   findings: ReadonlyMap<string, HostLeftoverKind>;
   /** The VMs of this stack on hypervisors that are new to the state. */
   takenOverVms: string[];
+  refusals: string[];
 }
 
 export function parseProviderNotices(text: string, reader: SecretHidingReader): RunNotices {
@@ -122,6 +130,7 @@ export function parseProviderNotices(text: string, reader: SecretHidingReader): 
   const services = new Map<string, ServiceOutageNotice>();
   const findings = new Map<string, HostLeftoverKind>();
   const takenOver = new Set<string>();
+  const refusals: string[] = [];
   let cluster: ClusterPlan | undefined;
   for (const line of text.split("\n")) {
     const found = fromJson(notice, reader.redact(line));
@@ -132,6 +141,7 @@ export function parseProviderNotices(text: string, reader: SecretHidingReader): 
     else if (found.kind === "flux") flux.set(found.urn, found);
     else if (found.kind === "found") findings.set(found.urn, found.found);
     else if (found.kind === "takeover") found.vms.forEach((vm) => takenOver.add(vm));
+    else if (found.kind === "refusal") refusals.push(found.what);
     else failures.set(JSON.stringify([found.urn, found.cause, found.what]), found);
   }
   return {
@@ -145,6 +155,7 @@ export function parseProviderNotices(text: string, reader: SecretHidingReader): 
     flux: [...flux.values()].sort(compareUrn),
     findings,
     takenOverVms: [...takenOver].sort(),
+    refusals,
   };
 }
 

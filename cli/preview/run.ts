@@ -1,6 +1,6 @@
 /** Runs `pulumi preview` or `up`. Only the user can read the files of its output. */
 import type { ChildProcess } from "node:child_process";
-import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { makePrivateDirectory, removePrivateDirectory } from "../../base/privateDirectory";
@@ -9,6 +9,7 @@ import type { ConfirmedLosses } from "../../contract/confirmation";
 import { LEFT_OUT_HOSTS_ENV } from "../../contract/leftOutHosts";
 import { NOTICES_FILE_ENV } from "../../contract/notices";
 import { writeLossConfirmation } from "../confirmation";
+import { forwardSignals } from "../interrupt";
 import { startPulumi } from "../state/pulumi";
 import type { PulumiRunOutput } from "./build";
 import { optionsForCommand } from "./options";
@@ -61,7 +62,9 @@ export function runPulumiUp(options: UpOptions, follow: Follower): Promise<Pulum
   const command = ["up", "--yes", "--skip-preview", "--non-interactive", "--suppress-outputs"];
   const args = optionsForCommand("up", options.args);
   if (args.some((word) => OF_OUTPUT.test(word))) {
-    return record({ ...options, args }, "inherit", () => command);
+    // A closed pipe would kill Pulumi, so it writes directly only to a terminal.
+    const output = process.stdout.isTTY && process.stderr.isTTY ? "inherit" : "text";
+    return record({ ...options, args }, output, () => command);
   }
   return record({ ...options, args }, "text", () => [...command, "--color=never"], follow);
 }
@@ -97,7 +100,11 @@ async function record(
     const words = [...command(plan), ...log, ...args];
     const pulumi = startPulumi(words, { cwd: directory, env, output });
     onStart?.(pulumi.child);
-    forwardSignals(pulumi.child);
+    const isCancelled = forwardSignals(pulumi.child);
+    if (follow === undefined) {
+      pulumi.child.stdout?.on("data", (text: string) => process.stdout.write(text));
+      pulumi.child.stderr?.on("data", (text: string) => process.stderr.write(text));
+    }
     await Promise.all([
       follow?.(events, pulumi.finished),
       onSilence && watchUnreachableHosts(notices, pulumi.finished, onSilence),
@@ -106,34 +113,13 @@ async function record(
     const read = (file: string): string => readFileSync(file, "utf8");
     const files = { events: read(events), notices: read(notices), plan: read(plan) };
     const lastLines = stderr.split("\n").slice(-MAX_LINES).join("\n");
-    return { ...files, stderr: lastLines, exitCode: code < 0 ? 1 : code };
+    return {
+      ...files,
+      stderr: lastLines,
+      exitCode: code < 0 ? 1 : code,
+      isCancelled: isCancelled(),
+    };
   } finally {
     removePrivateDirectory(place);
-  }
-}
-
-/**
- * Passes signals to the engine, which then ends and releases the lock of the stack. A second SIGINT
- * stops it at once. A terminal sends SIGINT to both processes, so this does not pass it on there.
- * SIGHUP, from a closed terminal, becomes SIGTERM.
- */
-export function forwardSignals(child: ChildProcess): void {
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
-    const pass = (): void => {
-      if (signal !== "SIGINT") child.kill("SIGTERM");
-      else if (!hasTerminal()) child.kill("SIGINT");
-    };
-    process.on(signal, pass);
-    child.once("close", () => process.off(signal, pass));
-  }
-}
-
-/** Whether the process has a controlling terminal. Its stdin may be redirected all the same. */
-function hasTerminal(): boolean {
-  try {
-    closeSync(openSync("/dev/tty", "r"));
-    return true;
-  } catch {
-    return false;
   }
 }

@@ -56,16 +56,12 @@ export function followProgress(output: ProgressOutput, savedPlan: string, shown?
     const update = (): void =>
       display(news(), [tracker.headline(seconds()), ...tracker.activities()]);
     const timer = setInterval(update, EVERY_MS);
-    const stop = (): void => clearInterval(timer);
-    // Each write to a closed terminal would send another SIGTERM, and cut the engine's cleanup.
-    process.once("SIGHUP", stop).once("SIGTERM", stop);
     try {
       const result = await finished;
       const last = [...news(), ...unlogged(result, tracker).map(redact)];
       display([...last, tracker.lastLine(seconds(), result.code === 0)], []);
     } finally {
-      stop();
-      process.off("SIGHUP", stop).off("SIGTERM", stop);
+      clearInterval(timer);
       log.close();
     }
   };

@@ -1,6 +1,12 @@
 /** The progress of a `pulumi up`, from its event log. Pure. */
+import { parseUrn } from "../../base/urn";
 import { capList } from "../../contract/plural";
-import { diagnosticsInEvent, parseEngineEvents, plain } from "../preview/events";
+import {
+  diagnosticsInEvent,
+  isCancellationEvent,
+  parseEngineEvents,
+  plain,
+} from "../preview/events";
 import type { EngineDiagnostic, EngineEvent } from "../preview/events";
 import { NO_CHANGE_OPS } from "../preview/plan";
 import { stripErrorCount } from "../preview/problems";
@@ -35,6 +41,9 @@ export class ProgressTracker {
   private readonly steps: Set<string>;
   private readonly done = new Set<string>();
   private readonly failed = new Set<string>();
+  /** The URNs whose change has begun. */
+  private readonly begun = new Set<string>();
+  private isCancelled = false;
   private programStatus = "";
   private partialLine = "";
   private events = 0;
@@ -64,6 +73,7 @@ export class ProgressTracker {
   headline(seconds: number): string {
     const ended = this.done.size + this.failed.size;
     const step = `step ${ended + 1}${this.total()}`;
+    if (this.isCancelled) return this.summary("cancelling", seconds);
     const isLeft = this.shown.planned === undefined || ended < this.steps.size;
     return this.summary(isLeft ? step : "recording the result", seconds);
   }
@@ -103,6 +113,7 @@ export class ProgressTracker {
   private track(event: EngineEvent): string[] {
     if (event.summaryEvent !== undefined) this.isComplete = event.sequence === this.events;
     this.events += 1;
+    if (isCancellationEvent(event)) this.isCancelled = true;
     const { diagnosticEvent: status, resourcePreEvent: begun, resOpFailedEvent: failed } = event;
     if (status?.ephemeral === true) this.noteStatus(status.urn, this.redact(plain(status.message)));
     const step = (begun ?? failed ?? event.resOutputsEvent)?.metadata;
@@ -119,7 +130,9 @@ export class ProgressTracker {
     if (begun !== undefined) this.running.set(urn, { doing });
     else this.running.delete(urn);
     if (op === "refresh" && failed === undefined) return [];
+    if (failed !== undefined && this.isCancelled) return [];
     this.steps.add(urn);
+    this.begun.add(urn);
     if (begun !== undefined) return [];
     (failed === undefined ? this.done : this.failed).add(urn);
     const number = this.done.size + this.failed.size;
@@ -140,17 +153,32 @@ export class ProgressTracker {
     return diagnosticsInEvent(event)
       .map((one) => ({ ...one, text: this.redact(one.text) }))
       .filter((one) => one.severity === "error" || this.shown.isKnown?.(one) !== true)
+      .filter((one) => !this.isNoise(one))
       .map((one) => this.lineOf(one));
+  }
+
+  /** The errors of the whole run after Ctrl-C, and the health of what is about to be destroyed. */
+  private isNoise({ urn, severity }: EngineDiagnostic): boolean {
+    if (urn === "" || isStackUrn(urn)) return this.isCancelled && severity === "error";
+    return this.shown.command === "destroy" && severity === "warning" && !this.begun.has(urn);
   }
 
   private lineOf({ urn, severity, text }: EngineDiagnostic): string {
     if (urn === "" || isStackUrn(urn)) return severity === "info" ? text : `${severity}: ${text}`;
     const name = urnLabel(urn);
-    if (severity === "info") return `${name}: ${text}`;
-    if (severity === "warning") return `warning ${name}: ${text}`;
+    if (severity === "info") return `${name}: ${withoutName(urn, text)}`;
+    if (severity === "warning") return `warning ${name}: ${withoutName(urn, text)}`;
     // `apply` ends with the whole error. The last status can say what a cleanup has left behind.
     const status = this.running.get(urn)?.status;
     const last = status === undefined ? "" : `\n  last status: ${status}`;
-    return `error ${name}: ${summarizeError(stripErrorCount(text))}${last}`;
+    const error = withoutName(urn, stripErrorCount(text));
+    if (this.isCancelled) return `interrupted ${name}: ${error}${last}`;
+    return `error ${name}: ${summarizeError(error)}${last}`;
   }
+}
+
+/** The provider's messages start with the name of their machine, which the line already has. */
+function withoutName(urn: string, text: string): string {
+  const prefix = `${parseUrn(urn).name}: `;
+  return text.startsWith(prefix) ? text.slice(prefix.length) : text;
 }

@@ -111,13 +111,16 @@ export function nonDeletedVolumes({ volumes }: PreviewModel): PreviewModel["volu
 
 const names = (all: readonly { name: string }[]): string[] => all.map(({ name }) => name);
 
-/** `6 to update, 14 unchanged`. */
-export function formatResourceCounts({
-  counts: { create, update, delete: removed, same, other },
-  keptVolumes = [],
-  isWhole,
-  flux,
-}: PreviewModel): string {
+/** `6 to update, 14 unchanged`. With the number of `components`, the sum is Pulumi's own. */
+export function formatResourceCounts(
+  {
+    counts: { create, update, delete: removed, same, other },
+    keptVolumes = [],
+    isWhole,
+    flux,
+  }: PreviewModel,
+  components = 0,
+): string {
   const all: [number, string][] = [
     [create, "to create"],
     [update, "to update"],
@@ -127,6 +130,7 @@ export function formatResourceCounts({
     [same, "unchanged"],
   ];
   const parts = all.filter(([count]) => count > 0).map(([count, what]) => `${count} ${what}`);
+  if (components > 0) parts.push(`plus ${plural(components, "component")}`);
   const end = isWhole ? "" : " (until the preview failed)";
   const ofFlux = formatFluxCounts(allFluxChanges(flux));
   const objects = ofFlux && `. Objects of Flux: ${ofFlux}`;

@@ -3,7 +3,7 @@ import { fluxDataLossLines, fluxPlanLines, isFluxDeletion } from "../../contract
 import { serviceOutageLines } from "../../contract/outages";
 import type { PlannedMachine, MachineEffect, PreviewModel, PlanProblem } from "../preview/model";
 import { isDeletion } from "../preview/plan";
-import { isUserResourceUrn } from "../preview/urn";
+import { isComponentUrn, isUserResourceUrn } from "../preview/urn";
 import type { Terminal } from "../terminal";
 import { clusterPlanLines } from "./cluster";
 import type { RunInfo } from "./comment";
@@ -35,9 +35,10 @@ export function formatPlanSummary(
   const ofFlux = model.flux === undefined ? [] : fluxPlanLines(model.flux);
   const ofData = model.flux === undefined ? [] : fluxDataLossLines(model.flux);
   const losses = model.flux?.losses.length ?? 0;
+  const urns = [...model.changes.map(({ urn }) => urn), ...model.unchanged];
   const lines = [
     paint(colorOf(model), [model.stack, planHeadline(model)].filter(Boolean).join(": ")),
-    formatResourceCounts(model),
+    formatResourceCounts(model, urns.filter(isComponentUrn).length),
     ...model.problems.map((problem) => problemText(paint("red", "blocked"), problem)),
     ...ofData.map((line, index) => paint(index < losses ? "red" : "yellow", line)),
     ...model.unread.map((one) => {

@@ -1,7 +1,7 @@
 /** Remedies for a state that Pulumi cannot find or decrypt, as in a colleague's new clone. */
 import { homedir } from "node:os";
 import { COLLEAGUE_DOCS_LINK, LOST_STATE_DOCS_LINK } from "../../base/remedies";
-import { pulumiProjectCommand } from "../../contract/commands";
+import { pulumiCommand, pulumiProjectCommand } from "../../contract/commands";
 import { defaultPassphraseFile } from "./passphrase";
 
 /** Without a login, Pulumi assumes Pulumi Cloud. */
@@ -13,8 +13,12 @@ const LOG_IN =
   "Log in to the backend that has the state of this stack: pulumi login URL\n" +
   `  If it is on a colleague's machine, share it first: ${COLLEAGUE_DOCS_LINK}`;
 
+export const STACK_LOCK_REMEDY =
+  "Wait for that run. If it was killed, remove its lock: " + pulumiCommand("cancel", "--yes");
+
 /** What to do about this error of Pulumi. Undefined if it is not about the access to the state. */
 export function stateAccessRemedy(stderr: string): string | undefined {
+  if (stderr.includes("the stack is currently locked")) return STACK_LOCK_REMEDY;
   if (PULUMI_NOT_LOGGED_IN.test(stderr)) return `Pulumi has no backend. ${LOG_IN}`;
   if (isUnknownStack(stderr)) {
     return (

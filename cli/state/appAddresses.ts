@@ -15,11 +15,13 @@ import { runInterruptibly } from "../interrupt";
 import type { Terminal } from "../terminal";
 import { openStackCluster } from "./cluster";
 import { readStackState } from "./state";
-import type { StackFlags } from "./state";
+import type { StackFlags, StackState } from "./state";
 
 /** Flux looks at a dependency every 30 seconds. */
 const APPLY_SECONDS = 90;
 const PAUSE_MS = 2_000;
+/** Each `up` with a commit ends with this wait, which is often over within a second. */
+const READY_PAUSE_MS = 500;
 /** Of a read that fails, also when there is nothing to wait for. */
 const MIN_ATTEMPTS = 3;
 
@@ -38,8 +40,9 @@ export async function inspectApps(
   web: Readonly<Record<string, string>>,
   changed: ChangedObjects,
   isApplying: boolean,
+  known?: StackState,
 ): Promise<AppFindings> {
-  const state = await readStackState(terminal, directory, stack);
+  const state = known ?? (await readStackState(terminal, directory, stack));
   const deadline = Date.now() + (isApplying ? APPLY_SECONDS * 1000 : 0);
   const look = async (signal: AbortSignal): Promise<AppFindings> => {
     const hosts = new StackHosts(state, signal);
@@ -87,7 +90,7 @@ export async function awaitReadyApps(
   for (;;) {
     const waiting = await findWaitingApps(api(), changed);
     if (waiting.length === 0 || Date.now() >= deadline) return waiting;
-    await pause(PAUSE_MS, signal);
+    await pause(READY_PAUSE_MS, signal);
     if (signal.aborted) return waiting;
   }
 }

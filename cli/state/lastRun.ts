@@ -1,7 +1,7 @@
 /** How the last run of Pulumi on a stack has ended. */
 import { z } from "zod";
 import { parseJson } from "../../contract/json";
-import { pulumiStdout, stackOption } from "./pulumi";
+import { pulumiStdout, stackOption, tryPulumi } from "./pulumi";
 import type { StackFlags } from "./state";
 
 export interface LastRun {
@@ -17,6 +17,14 @@ const MAX_ENTRIES = 10;
 const history = z.array(
   z.object({ kind: z.string(), result: z.string().default(""), startTime: z.string() }),
 );
+
+/** The state with its secrets, if the last run was an `up` that has succeeded. Never rejects. */
+export async function exportAfterSuccessfulUp(flags: StackFlags): Promise<string | undefined> {
+  const last = await readLastRun(flags).catch(() => undefined);
+  if (last?.command !== "up" || last.result !== "succeeded") return undefined;
+  const args = ["stack", "export", "--show-secrets", ...stackOption(flags.stack)];
+  return tryPulumi(flags.directory, args);
+}
 
 /** Reads the last `up` or `destroy` from the history, if any. Rejects if it cannot be read. */
 export async function readLastRun({ directory, stack }: StackFlags): Promise<LastRun | undefined> {

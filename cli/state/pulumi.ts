@@ -18,6 +18,7 @@ import { ownCommand } from "../../contract/commands";
 import { adviceTargetFor, followAdviceFile } from "../advice";
 import { CliError, EXIT, errorText } from "../errors";
 import { PULUMI_NOT_LOGGED_IN, stateAccessRemedy } from "./access";
+import { withoutEngineProxy } from "./proxy";
 import type { StackFlags } from "./target";
 
 /** Stdout of `pulumi ARGS`. Its own message is the error if it fails. */
@@ -52,19 +53,29 @@ export const runPulumiCommand = (
 ): Promise<Finished> =>
   runProgram("pulumi", [...args, "--non-interactive", "--color=never"], {
     cwd,
+    ignoresHangUp: true,
     ...(input !== undefined && { input }),
   });
 
 /**
  * Starts Pulumi with a TMPDIR of its own, which goes when Pulumi ends. Plugins leave credentials
- * there. The directory of a killed command goes with the next one.
+ * there. The directory of a killed command goes with the next one. SIGHUP would kill Pulumi and
+ * leave its lock, so the caller cancels it instead: see `forwardSignals`.
  */
 export function startPulumi(args: readonly string[], options: ProgramOptions): StartedProgram {
   sweepPrivateDirectories();
   const TMPDIR = makePrivateDirectory(tmpdir());
   const adviceFile = join(TMPDIR, "advice");
-  const env = { ...(options.env ?? process.env), TMPDIR, [ADVICE_FILE_ENV]: adviceFile };
-  const { child, finished } = startProgram("pulumi", args, { ...options, env });
+  const env = {
+    ...withoutEngineProxy(options.env ?? process.env),
+    TMPDIR,
+    [ADVICE_FILE_ENV]: adviceFile,
+  };
+  const { child, finished } = startProgram("pulumi", args, {
+    ...options,
+    env,
+    ignoresHangUp: true,
+  });
   const followed = finished.finally(followAdviceFile(adviceFile));
   return { child, finished: followed.finally(() => removePrivateDirectory(TMPDIR)) };
 }

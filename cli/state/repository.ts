@@ -36,6 +36,7 @@ export function doubtAboutRepository(eventLog: string): "push" | "member" | unde
 export async function findRepositoryLack(
   terminal: Terminal,
   { directory, stack }: StackFlags,
+  known?: StackState,
 ): Promise<string | undefined> {
   const look = async (state: StackState, signal: AbortSignal): Promise<string | undefined> => {
     const push = state.resources.find(({ type }) => type === PUSH);
@@ -53,7 +54,7 @@ export async function findRepositoryLack(
     }
   };
   try {
-    const state = await readStackState(terminal, directory, stack);
+    const state = known ?? (await readStackState(terminal, directory, stack));
     return await terminal.during("looking at Gitea", () =>
       runInterruptibly((signal) => look(state, signal)),
     );

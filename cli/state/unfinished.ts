@@ -6,8 +6,10 @@ import { errorText } from "../errors";
 import type { Status } from "../report/status";
 import { describeUnappliedEdits } from "../report/unapplied";
 import type { Terminal } from "../terminal";
+import { STACK_LOCK_REMEDY } from "./access";
 import { readLastRun } from "./lastRun";
 import { readSiteModel, siteFile } from "./site";
+import { findStackLockHolder } from "./stackLock";
 import type { StackFlags, StackState } from "./state";
 
 /** Findings for `status`. A second line has the remedy. What cannot be read is a finding too. */
@@ -26,19 +28,21 @@ export async function findUnfinishedWork(
 }
 
 async function ofLastRun(flags: StackFlags, state: StackState): Promise<string[]> {
+  const holder = await findStackLockHolder(flags);
+  if (holder !== undefined) return [`${NOT_ENDED}\nThe lock is that of ${holder}.`];
   // A run that was killed has no entry in the history.
   if (state.isBeingUpdated === true) return [NOT_ENDED];
   const last = await readLastRun(flags);
   if (last === undefined || last.result === "succeeded") return [];
   if (last.result !== "failed") return [NOT_ENDED];
   const time = last.startTime.replace(/T(\d\d:\d\d).*/, " $1 UTC");
-  const remedy = `Correct its cause, and continue with: ${ownCommand(last.command)}`;
+  const remedy = `Unless it was cancelled, correct its cause. Then continue with: ${ownCommand(last.command)}`;
   return [`The last ${last.command} failed. It began at ${time}.\n${remedy}`];
 }
 
 const NOT_ENDED =
   "The last run has not ended: it still runs, or it was killed.\n" +
-  `If it was killed, continue with: ${ownCommand("up")}`;
+  `${STACK_LOCK_REMEDY}\nThen continue with: ${ownCommand("up")}`;
 
 async function ofSiteFile(
   terminal: Terminal,

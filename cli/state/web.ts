@@ -4,6 +4,7 @@
  */
 import { z } from "zod";
 import { MASKED_SECRET } from "../../base/secretMask";
+import { WIRE_SIG_KEY } from "../../base/wire";
 import type { ChangedObjects } from "../../clients/apps/changed";
 import { describeUnreadyWorkload } from "../../clients/apps/unready";
 import { parseJson } from "../../contract/json";
@@ -13,7 +14,7 @@ import type { Terminal } from "../terminal";
 import { inspectApps } from "./appAddresses";
 import type { AppFindings } from "./appAddresses";
 import { stackOption, tryPulumi } from "./pulumi";
-import type { StackFlags } from "./state";
+import type { StackFlags, StackState } from "./state";
 
 const outputs = z.object({ web: z.record(z.string(), z.string()) });
 
@@ -24,25 +25,40 @@ export interface AppAccessReport {
   lack?: string;
 }
 
-/** Says how to reach each app. `isApplying`: Flux has a new commit, so an app may need time. */
+/**
+ * Says how to reach each app. `isApplying`: Flux has a new commit, so an app may need time.
+ * `state`: the state after the run, if it is known.
+ */
 export async function describeApps(
   terminal: Terminal,
   flags: StackFlags,
   changed: ChangedObjects,
   isApplying: boolean,
+  state?: StackState,
 ): Promise<AppAccessReport> {
-  const args = ["stack", "output", "--json", ...stackOption(flags.stack)];
-  const text = await tryPulumi(flags.directory, args);
-  const web = outputs.safeParse(parseJson(text ?? "")).data?.web ?? {};
+  const web = await readWebOutput(flags, state);
   const hasChanges = changed === "unknown" || changed.length > 0;
   if (Object.keys(web).length === 0 && !hasChanges) return { lines: [] };
   const warn = (words: string): string => terminal.paint("yellow", warningText(words));
   try {
-    return reportOn(web, await inspectApps(terminal, flags, web, changed, isApplying), warn);
+    return reportOn(web, await inspectApps(terminal, flags, web, changed, isApplying, state), warn);
   } catch (error) {
     const lines = [warn(`The cluster was not read: ${errorText(error)}`)];
     return { lines, lack: "the apps may not be ready" };
   }
+}
+
+async function readWebOutput(
+  { directory, stack }: StackFlags,
+  state: StackState | undefined,
+): Promise<Record<string, string>> {
+  const args = ["stack", "output", "--json", ...stackOption(stack)];
+  const all =
+    state?.declared?.find(({ type }) => type === "pulumi:pulumi:Stack")?.outputs ??
+    parseJson((await tryPulumi(directory, args)) ?? "");
+  const web = outputs.safeParse(all).data?.web ?? {};
+  const isSecret = WIRE_SIG_KEY in web;
+  return isSecret ? {} : web;
 }
 
 function reportOn(

@@ -5,6 +5,7 @@ import { DETACHED_HEAD_TEXT, inspectGitCheckout } from "../../gitops/repository"
 import type { GitCheckoutState } from "../../gitops/repository";
 import { PROGRAMS } from "../../gitops/tree/commands";
 import type { TreePrograms } from "../../gitops/tree/commands";
+import { writeCliNotice } from "../confirmed";
 import * as pulumi from "../sdk/pulumi";
 import { isInstalled } from "./installed";
 
@@ -43,6 +44,7 @@ export function refusePush(directory: string, faults: readonly string[]): void {
   const text = `${directory} cannot be pushed to the cluster: ${faults.join("; ")}`;
   if (!pulumi.isDryRun()) throw new pulumi.RunError(text);
   void pulumi.log.warn(`${text}. An up is refused`);
+  writeCliNotice({ kind: "refusal", urn: "", what: text });
 }
 
 /**

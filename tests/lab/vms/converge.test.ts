@@ -7,6 +7,7 @@ import { commands } from "../cli/commands";
 import { hostGuards } from "../hosts/guards";
 import { journalEnd, mutations } from "../journal";
 import {
+  MAIN,
   STACK,
   bootId,
   expectNoChanges,
@@ -101,6 +102,13 @@ test("a second up has no changes", async () => {
   expect(await up()).toMatch(/Resources:\s+\d+ unchanged/);
   expect(await mutations("hv1", end)).toEqual([]);
   expect(await bootIds()).toEqual(boots);
+});
+
+test("our up runs no update without changes, also with a proxy in the shell", async () => {
+  const proxy = ["https_proxy=http://127.0.0.1:9", "no_proxy=localhost"];
+  const text = await ok(lab(["exec", "env", ...proxy, process.execPath, MAIN, STACK, "up"]));
+  expect(text).toContain("is deployed");
+  expect(text).not.toMatch(/^up: /m);
 });
 
 test("restart: only the named VM restarts, and only after a yes", async () => {

@@ -4,7 +4,7 @@ import { place, run, ups, useStandIns } from "./standIns";
 
 const mockQuestion = jest.fn();
 jest.mock("node:readline/promises", () => ({
-  createInterface: () => ({ question: mockQuestion, close: jest.fn() }),
+  createInterface: () => ({ question: mockQuestion, on: jest.fn(), close: jest.fn() }),
 }));
 
 useStandIns();

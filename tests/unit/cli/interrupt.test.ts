@@ -1,6 +1,5 @@
 /** Ctrl-C during a command that has to clean up. */
-import { EventEmitter } from "node:events";
-import { exitOnClosedOutput, runInterruptibly } from "../../../cli/interrupt";
+import { handleClosedTerminal, runInterruptibly } from "../../../cli/interrupt";
 
 afterEach(() => jest.useRealTimers());
 
@@ -18,11 +17,11 @@ test("the SIGINT that npm repeats does not end the cleanup, and a later one does
   });
 });
 
-test.each(["SIGTERM", "SIGHUP"] as const)("%s cancels the work too", async (name) => {
+test("SIGTERM cancels the work too", async () => {
   await runInterruptibly((signal) => {
-    process.emit(name);
+    process.emit("SIGTERM");
     // Without a listener, Node would end before the cleanup.
-    process.emit(name);
+    process.emit("SIGTERM");
     expect(signal.aborted).toBe(true);
     return Promise.resolve();
   });
@@ -38,19 +37,11 @@ test("after the work, nothing listens", async () => {
   expect(listeners()).toEqual(before);
 });
 
-test("a closed pipe cancels the work, and ends the program if there is none", async () => {
-  const exit = jest.spyOn(process, "exit").mockImplementation(() => {
-    throw new Error("exit");
-  });
-  const output = new EventEmitter();
-  exitOnClosedOutput(output);
-  const write = (): boolean => output.emit("error", new Error("write EPIPE"));
+test("a closed terminal cancels the running work, and all later work", async () => {
   await runInterruptibly((signal) => {
-    write();
+    handleClosedTerminal();
     expect(signal.aborted).toBe(true);
     return Promise.resolve();
   });
-  expect(write).toThrow("exit");
-  expect(exit).toHaveBeenCalledWith(1);
-  exit.mockRestore();
+  expect(await runInterruptibly(({ aborted }) => Promise.resolve(aborted))).toBe(true);
 });

@@ -2,6 +2,7 @@
 import { appendFileSync, writeFileSync } from "node:fs";
 import { stripVTControlCharacters } from "node:util";
 import { runPulumiUp } from "../../../cli/preview/run";
+import { problemsOfUp } from "../../../cli/preview/build";
 import { draw } from "../../../cli/progress/display";
 import { followProgress } from "../../../cli/progress/follow";
 import { PreviewProgress } from "../../../cli/progress/planning";
@@ -55,6 +56,32 @@ test("the steps are those of the plan, without what stays the same after all", (
   expect(after(step("MicroVm", "kw2", { op: "same" }))).toBe("up: step 2 of 2, 5 s");
   expect(after(ended("MicroVm", "kw1"))).toBe("up: recording the result, 5 s");
   expect(tracker.lastLine(6)).toBe("up: 2 of 2 steps done, 6 s");
+});
+
+test("a step that Ctrl-C interrupts has not failed", () => {
+  const tracker = new ProgressTracker(String, { planned: [KW1] }, true);
+  const message = "^C received; cancelling.";
+  const events = logOf(
+    begun("kw1"),
+    { stdoutEvent: { message } },
+    said("error", "kw1: cancelled", KW1),
+    { resOpFailedEvent: { metadata: { op: "create", urn: KW1 } } },
+    said("error", "update failed"),
+  );
+  expect(tracker.read(events)).toEqual([message, "interrupted MicroVm kw1: cancelled"]);
+  expect(tracker.lastLine(1)).toBe("up: 0 of 1 step done, 1 s");
+  expect(problemsOfUp({ events, notices: "", plan: "", stderr: "", exitCode: 1 })).toEqual([]);
+});
+
+test("destroy shows the warnings of a removal, and not those of its refresh", () => {
+  const events = logOf(
+    step("MicroVm", "kw1", { op: "refresh" }),
+    said("warning", "kw1: its disk is full", KW1),
+    step("MicroVm", "kw1", { op: "delete" }),
+    said("warning", "kw1: it was killed", KW1),
+  );
+  const tracker = new ProgressTracker(String, { command: "destroy" });
+  expect(tracker.read(events)).toEqual(["warning MicroVm kw1: it was killed"]);
 });
 
 test("an add-on has the name of its release", () => {

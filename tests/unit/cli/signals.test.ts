@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type * as Fs from "node:fs";
-import { forwardSignals } from "../../../cli/preview/run";
+import { forwardSignals } from "../../../cli/interrupt";
 
 const mockProcess = { hasTerminal: false };
 jest.mock("node:fs", () => {
@@ -16,8 +16,8 @@ jest.mock("node:fs", () => {
 });
 
 test.each([
-  ["a terminal has sent SIGINT to Pulumi too", true, ["SIGTERM", "SIGTERM"]],
-  ["without a terminal, Pulumi gets all", false, ["SIGINT", "SIGTERM", "SIGTERM"]],
+  ["a terminal has sent SIGINT to Pulumi too", true, ["SIGTERM"]],
+  ["without a terminal, Pulumi gets all", false, ["SIGINT", "SIGTERM"]],
 ])("%s", async (_, hasTerminal, expected) => {
   mockProcess.hasTerminal = hasTerminal;
   const child = spawn("sleep", ["60"]);
@@ -25,7 +25,6 @@ test.each([
   forwardSignals(child);
   process.emit("SIGINT");
   process.emit("SIGTERM");
-  process.emit("SIGHUP");
   expect(kill.mock.calls.flat()).toEqual(expected);
   await once(child, "close");
 });

@@ -87,6 +87,14 @@ test("all is well after a run, also with a new comment, or without a site file",
   expect(await run("status")).toMatchObject(fine);
 });
 
+test("a left lock is a finding, whose remedy removes it before the up", async () => {
+  const locks = place(".pulumi/locks/organization/site/prod");
+  process.env["PULUMI_BACKEND_URL"] = `file://${place(".")}`;
+  mkdirSync(locks, { recursive: true });
+  writeFileSync(`${locks}/a.json`, '{"pid":7,"username":"me","hostname":"desk"}');
+  await expectFinding(/pulumi .*cancel.*\n.* up\n.*me@desk \(pid 7\)/);
+});
+
 test("after a failed first up, it names the run and what is missing", async () => {
   record([HOST]);
   history("refresh succeeded", "update failed");

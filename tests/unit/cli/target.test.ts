@@ -32,9 +32,11 @@ beforeEach(() => {
   writeFileSync(place("selected"), "organization/site/dev\n");
 });
 
-/** The stack of each call, or its first words if it has none. */
+/** The stack of each call, or its first words if it has none. `whoami` uses no stack. */
 const stacks = (): string[] =>
-  calls().map((call) => call.match(/(?<=--stack=)\S+/g)?.join() ?? call.split(" ", 2).join(" "));
+  calls()
+    .filter((call) => !call.startsWith("whoami"))
+    .map((call) => call.match(/(?<=--stack=)\S+/g)?.join() ?? call.split(" ", 2).join(" "));
 
 test("destroy removes the confirmed stack, whatever is selected meanwhile", async () => {
   jest.spyOn(StackHosts.prototype, "findStackData").mockResolvedValueOnce([]);

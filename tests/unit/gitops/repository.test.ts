@@ -1,12 +1,15 @@
 /** What the program reads of the repository that has the GitOps tree. */
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { RunError } from "@pulumi/pulumi/errors";
 import * as log from "@pulumi/pulumi/log";
 import * as settings from "@pulumi/pulumi/runtime/settings";
+import { parseProviderNotices } from "../../../cli/preview/notices";
+import { SecretHidingReader } from "../../../cli/preview/values";
 import { readCheckoutToPush } from "../../../components/gitops/reader";
+import { NOTICES_FILE_ENV } from "../../../contract/notices";
 import { inspectGitCheckout } from "../../../gitops/repository";
 
 const before = process.env;
@@ -135,12 +138,16 @@ test("a directory in no repository, and one without a commit, are one clear erro
 });
 
 test("faults are a warning in a preview, and an error in an up", async () => {
-  process.env = { ...before, GITHUB_REF: "refs/heads/main" };
+  const file = join(directory, ".git", "notices");
+  process.env = { ...before, GITHUB_REF: "refs/heads/main", [NOTICES_FILE_ENV]: file };
   git("checkout", "--quiet", "--detach");
   const warn = jest.spyOn(log, "warn").mockResolvedValue();
   const isDryRun = jest.spyOn(settings, "isDryRun").mockReturnValue(true);
   expect((await readCheckoutToPush(tree)).faults).toHaveLength(1);
   expect(warn.mock.calls[0]?.[0]).toMatch(/cannot be pushed.*detached.*An up is refused/);
+  const reader = new SecretHidingReader(undefined);
+  const { refusals } = parseProviderNotices(readFileSync(file, "utf8"), reader);
+  expect(refusals).toEqual([expect.stringContaining("detached")]);
   isDryRun.mockReturnValue(false);
   await expect(readCheckoutToPush(tree)).rejects.toThrow(RunError);
 });

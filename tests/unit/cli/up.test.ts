@@ -1,0 +1,122 @@
+/** When `up` runs the engine, and what it says before and after that. */
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { listUnrecorded } from "../../../cli/preview/unrecorded";
+import { NOTICES_FILE_ENV } from "../../../contract/notices";
+import { END, componentStep, plain, said, step, urnOf } from "./eventLog";
+import { calls, place, pulumiPreviews, run, ups, useStandIns, vm } from "./standIns";
+
+useStandIns();
+beforeEach(() => writeFileSync(place("outputs"), "{}"));
+
+const VM = urnOf("MicroVm", "kw1");
+
+function savedPlan(goal = {}, more = {}, urn = VM): string {
+  const planned = { goal: { inputDiff: {}, ...goal }, steps: ["same"], state: {}, ...more };
+  return JSON.stringify({ resourcePlans: { [urn]: planned } });
+}
+
+const exported = (resource = {}, more = {}): string =>
+  JSON.stringify({ deployment: { resources: [{ urn: VM, type: "", ...resource }], ...more } });
+
+describe("an empty plan", () => {
+  test.each([
+    ["inputs", savedPlan({ inputDiff: { updates: { directory: "/b" } } }), exported()],
+    ["outputs", savedPlan({}, { state: { commit: "b" } }), exported({ outputs: { commit: "a" } })],
+    ["outputs", savedPlan({}, { state: { a: plain(1) } }), exported({ outputs: { a: plain(2) } })],
+    ["entry", savedPlan(), exported({ urn: urnOf("MicroVm", "former") })],
+    ["steps", savedPlan({}, { steps: ["update"] }), exported()],
+    ["protect", savedPlan({ protect: true }), exported()],
+    ["dependencies", savedPlan({ dependencies: ["a"] }), exported()],
+    ["customTimeouts", savedPlan({ customTimeouts: { update: 9 } }), exported()],
+    ["errors", savedPlan(), exported({ initErrors: ["not read"] })],
+    ["pending", savedPlan(), exported({}, { pending_operations: [{ type: "updating" }] })],
+    ["format", "", exported()],
+  ])("has something to record: %s", (what, plan, state) => {
+    expect(listUnrecorded(plan, state)[0]).toContain(what);
+  });
+
+  test("records the spec of an object, but not its status or the order of dependencies", () => {
+    const urn = VM.replace("microvm:index:MicroVm", "kubernetes:core/v1:Service");
+    const object = (spec: number, at: number) => ({
+      spec,
+      status: at,
+      metadata: { resourceVersion: at, annotations: { "reconcile.fluxcd.io/requestedAt": at } },
+    });
+    const state = exported({ urn, outputs: object(1, 1), dependencies: ["a", "b"] });
+    const plan = (spec: number): string =>
+      savedPlan({ dependencies: ["b", "a"] }, { state: object(spec, 2) }, urn);
+    expect(listUnrecorded(plan(1), state)).toEqual([]);
+    expect(listUnrecorded(plan(2), state)).toEqual([`outputs of ${urn}`]);
+  });
+
+  test.each([
+    ["is not applied", "succeeded", {}, [], 0],
+    ["is applied after a failed run", "failed", {}, [], 1],
+    ["is applied if the state differs", "succeeded", { protect: true }, [], 1],
+    ["is applied with an option for Pulumi", "succeeded", {}, ["--", "--message=a"], 1],
+  ])("%s", async (_, result, recorded, options, count) => {
+    const same = { op: "same" };
+    pulumiPreviews([step("MicroVm", "kw1", same), componentStep("kw1", same), END]);
+    writeFileSync(place("before"), `[ $1 != preview ] || echo '${savedPlan()}' >"$plan"`);
+    writeFileSync(place("outputs"), exported(recorded));
+    writeFileSync(place("history"), JSON.stringify([{ kind: "update", result, startTime: "" }]));
+    const { out } = await run("up", ...options);
+    expect(out).toMatch(/1 unchanged, plus 1 component\n[^]*is deployed/);
+    expect(ups()).toHaveLength(count);
+  });
+});
+
+test("no question and no run follow a plan that is refused, but it can be reviewed", async () => {
+  const what = "gitops cannot be pushed";
+  const notice = JSON.stringify({ kind: "refusal", urn: "", what });
+  writeFileSync(place("before"), `[ $1 != preview ] || echo '${notice}' >"$${NOTICES_FILE_ENV}"`);
+  pulumiPreviews([vm(1), said("warning", `${what}. An up is refused`), END]);
+  for (const words of [["up"], ["up", "--yes"], ["apply"]]) {
+    const { out, failure } = await run(...words);
+    expect(failure).toMatchObject({ exitCode: 3, message: what });
+    expect(out).not.toContain(what);
+  }
+  expect(ups()).toEqual([]);
+  expect(await run("preview")).toMatchObject({ code: 0, out: expect.stringContaining(what) });
+});
+
+test.each(["up", "apply"])("%s names a lock before it plans", async (command) => {
+  const locks = place(".pulumi/locks/organization/site/prod");
+  process.env["PULUMI_BACKEND_URL"] = "file://.";
+  writeFileSync(place("Pulumi.yaml"), "name: site\n");
+  mkdirSync(locks, { recursive: true });
+  writeFileSync(`${locks}/a.json`, '{"pid":7,"username":"me","hostname":"desk"}');
+  expect((await run(command)).failure).toMatchObject({
+    message: "the stack is currently locked by me@desk (pid 7)",
+    remedy: expect.stringContaining("cancel"),
+  });
+  expect(calls().join()).not.toContain("preview");
+  rmSync(`${locks}/a.json`);
+  expect((await run("up", "--yes")).code).toBe(0);
+});
+
+test("Pulumi does not reach itself through the shell's proxy", async () => {
+  Object.assign(process.env, { https_proxy: "http://proxy.invalid", no_proxy: "localhost" });
+  writeFileSync(place("before"), 'echo "$https_proxy $no_grpc_proxy" >"proxy-$1"');
+  await run("up", "--yes");
+  for (const command of ["preview", "up"]) {
+    const settings = readFileSync(place(`proxy-${command}`), "utf8");
+    expect(settings).toBe("http://proxy.invalid localhost,127.0.0.1\n");
+  }
+});
+
+test.each([
+  [true, "ssh web"],
+  [false, "status"],
+])("after a new VM with running: %s, the next step is %s", async (running, next) => {
+  const inputs = { name: "web", host: "hv1", running };
+  pulumiPreviews([step("MicroVm", "web", { op: "create", old: null, new: inputs }), END]);
+  writeFileSync(place("before"), '[ $1 != up ] || cat events >"$log"');
+  expect((await run("up", "--yes")).out).toMatch(new RegExp(`Next: .* ${next}$`));
+});
+
+test("a new endpoint makes the kubeconfig file stale", async () => {
+  const change = { old: { endpoint: "192.0.2.1" }, new: { endpoint: "192.0.2.9" } };
+  pulumiPreviews([step("K0sCluster", "a", { ...change, diff: { endpoint: "input" } }), END]);
+  expect((await run("up", "--yes")).out).toMatch(/file is stale\.\n.* kubeconfig$/);
+});
