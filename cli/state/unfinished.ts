@@ -36,7 +36,9 @@ async function ofLastRun(flags: StackFlags, state: StackState): Promise<string[]
   if (last === undefined || last.result === "succeeded") return [];
   if (last.result !== "failed") return [NOT_ENDED];
   const time = last.startTime.replace(/T(\d\d:\d\d).*/, " $1 UTC");
-  const remedy = `Unless it was cancelled, correct its cause. Then continue with: ${ownCommand(last.command)}`;
+  const remedy =
+    "Unless it was cancelled, correct its cause. " +
+    `Then continue with: ${ownCommand(last.command)}`;
   return [`The last ${last.command} failed. It began at ${time}.\n${remedy}`];
 }
 

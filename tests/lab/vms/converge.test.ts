@@ -105,7 +105,7 @@ test("a second up has no changes", async () => {
 });
 
 test("our up runs no update without changes, also with a proxy in the shell", async () => {
-  const proxy = ["https_proxy=http://127.0.0.1:9", "no_proxy=localhost"];
+  const proxy = ["https_proxy=http://proxy.invalid", "no_proxy=localhost"];
   const text = await ok(lab(["exec", "env", ...proxy, process.execPath, MAIN, STACK, "up"]));
   expect(text).toContain("is deployed");
   expect(text).not.toMatch(/^up: /m);
