@@ -25,7 +25,6 @@ jobs:
       - name: The tag is the version of the package
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
       - run: npm ci
-      - run: npm run verify
       - run: npm run build
       - name: Types, lint, unit tests
         run: |
