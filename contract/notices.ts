@@ -162,7 +162,7 @@ export interface PlanBasisNotice extends Partial<PlanBasis> {
   urn: string;
 }
 
-/** The preview goes on, so that a draft can be reviewed, but the program of an `up` would fail. */
+/** The preview goes on, so that a draft can be reviewed, but an `up` would fail. */
 export interface RefusalNotice {
   kind: "refusal";
   urn: string;

@@ -71,7 +71,7 @@ export function findDeleteProtection(
   };
 }
 
-const namesOfVm = ({ name, renamedFrom }: VmModel): string[] =>
+export const namesOfVm = ({ name, renamedFrom }: VmModel): string[] =>
   renamedFrom === undefined ? [name] : [name, renamedFrom];
 
 /** Whether the volume VM.VOLUME, or its image, is protected. */

@@ -8,4 +8,7 @@ export const CAN_MOUNT =
 
 export const HAS_E2FSPROGS = ["mkfs.ext4", "blkid"].every(isOnPath);
 
-export const testIf = (isMet: boolean): jest.It => (isMet ? test : test.skip);
+/** A run that selects tests by their titles cannot count the skipped ones, so it skips none. */
+const SKIPS_NONE = process.env["TEST_SKIP_NONE"] === "1";
+
+export const testIf = (isMet: boolean): jest.It => (isMet || SKIPS_NONE ? test : test.skip);

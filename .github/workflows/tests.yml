@@ -21,5 +21,6 @@ jobs:
           node-version: 22
           cache: npm
       - run: npm run verify
+      - run: npm run build
       # As root, because Ubuntu restricts user namespaces: the tests that mount would be skipped.
       - run: sudo env "PATH=$PATH" npm run jest -- --selectProjects unit scripts grpc sdk

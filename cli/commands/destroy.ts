@@ -17,6 +17,7 @@ import {
 } from "../destroy/protected";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
+import { wasInterrupted } from "../interrupt";
 import { runPulumiWithProgress } from "../progress/engine";
 import { chooseProgressOutput } from "../progress/follow";
 import type { Shown } from "../progress/tracker";
@@ -25,6 +26,7 @@ import { isUnknownStack } from "../state/access";
 import { recheckAfterAnswer, findStackProtection, readSiteIfPresent } from "../state/protection";
 import { cliCommandForStack, stackOption, watchState, startPulumi } from "../state/pulumi";
 import { readSiteQuietly } from "../state/site";
+import { refuseLockedStack } from "../state/stackLock";
 import { withStackHosts } from "../state/state";
 import type { StackFlags, StackState } from "../state/state";
 import type { Terminal } from "../terminal";
@@ -55,6 +57,7 @@ async function destroyStack(
   flags: DestroyFlags,
   onStart: OnEngineStart | undefined,
 ): Promise<ExitCode> {
+  await refuseLockedStack(flags);
   const requireSameState = await watchState(flags, "destroy");
   return withStackHosts(terminal, flags, async (stackHosts, state) => {
     const { stack } = parseUrn(state.prefix);
@@ -80,8 +83,10 @@ async function destroyStack(
       await confirmByTypingName(terminal, question, stack, flags.confirm, stackHosts.signal);
       await requireSameState();
       await recheckAfterAnswer(async () => {
-        const now = findStackProtection(await readProtectingSite(terminal, flags, state), state);
+        const siteNow = await readProtectingSite(terminal, flags, state);
+        const now = findStackProtection(siteNow, state);
         refuseProtected(state, now);
+        if (!flags.erase && siteNow !== undefined) refuseLossAgainstSite(state, siteNow);
         refuseErasingSparedVms(state, hosts, now);
       });
       stackHosts.signal.throwIfAborted();
@@ -154,7 +159,9 @@ async function runDestroy(
   if (hasRefused === true) {
     throw new UnconfirmedLoss(`${stack} has changed since the question, and is not destroyed`);
   }
-  const remedy = "Correct the cause, and repeat this command.";
+  const remedy = wasInterrupted()
+    ? "It was cancelled. To continue, repeat this command."
+    : "Correct the cause, and repeat this command.";
   throw new CliError(`pulumi destroy of ${stack} did not finish`, EXIT.failed, remedy);
 }
 

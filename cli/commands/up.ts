@@ -87,8 +87,8 @@ export function showPlanOrRefuse(
   );
   terminal.print(formatPlanSummary({ ...model, warnings }, { hash }, terminal));
   if (refusals.length === 0) return;
-  const remedy = "Nothing was changed. Correct that, and repeat this command.";
-  throw new CliError(refusals.join("\n"), EXIT.blocked, remedy);
+  const remedy = "Nothing was changed. Repeat this command when that is resolved.";
+  throw new CliError(refusals.join("\n"), EXIT.failed, remedy);
 }
 
 export function endAfterFailedPreview(terminal: Terminal, { model, offHosts }: Reported): ExitCode {

@@ -3,7 +3,7 @@ import { ownCommand } from "../../contract/commands";
 import { shortList } from "../../contract/plural";
 import type { HostData } from "../../provider/operations";
 import type { SiteModel } from "../../site/model";
-import { protectsVolume } from "../../site/protection";
+import { namesOfVm, protectsVolume } from "../../site/protection";
 import type { ProtectedItems } from "../../site/protection";
 import { CliError, EXIT } from "../errors";
 import { urnLabel } from "../preview/urn";
@@ -39,8 +39,10 @@ export function refuseProtected(state: StackState, protection: ProtectedItems): 
 
 /** Throws if only the state, which may be older, asks a destroy to delete data. */
 export function refuseLossAgainstSite(state: StackState, site: SiteModel): void {
-  const kept = site.vms.flatMap(({ name: vm, volumes }) =>
-    volumes.filter(({ onDelete }) => onDelete !== "delete").map(({ name }) => `${vm}.${name}`),
+  const kept = site.vms.flatMap((vm) =>
+    vm.volumes
+      .filter(({ onDelete }) => onDelete !== "delete")
+      .flatMap(({ name }) => namesOfVm(vm).map((owner) => `${owner}.${name}`)),
   );
   const losses = destroyedVolumes(state)
     .filter(({ key, onDelete }) => onDelete === "delete" && kept.includes(key))

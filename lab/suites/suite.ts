@@ -108,7 +108,7 @@ export async function testLab(): Promise<number> {
 
 /** Runs tests that a pattern selects. Jest reports the tests with other titles as skipped. */
 async function runByTitle(tests: Tests, env: Choice["env"] = {}): Promise<Result> {
-  return { ...(await runTests([tests], { env })), skipped: 0 };
+  return { ...(await runTests([tests], { env: { ...env, TEST_SKIP_NONE: "1" } })), skipped: 0 };
 }
 
 /**

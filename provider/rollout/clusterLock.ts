@@ -16,6 +16,8 @@ import { PollAgain, Wait, pause, poll } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import type { HostClient } from "../../clients/host/host";
 import type { Call } from "../../clients/host/operation";
+import { forecastClusterLock } from "./lockForecast";
+import type { LockForecast } from "./lockForecast";
 import { describeLockHolder, isLockHolderAlive, newLockHolder } from "./lockHolder";
 
 const LEASE_SECONDS = 60;
@@ -51,6 +53,7 @@ export class ClusterLock {
   private lease: Lease | undefined;
   private users = 0;
   private isEnding = false;
+  private hasForecast = false;
 
   constructor(private readonly hosts: LockHosts) {}
 
@@ -76,6 +79,13 @@ export class ClusterLock {
       this.users -= 1;
       if (this.isEnding) await this.release();
     }
+  }
+
+  /** For a preview: who holds the lock. Only the first call of a process asks its host. */
+  async forecast(call: Call, host: string): Promise<LockForecast | undefined> {
+    if (this.hasForecast || this.lease !== undefined) return undefined;
+    this.hasForecast = true;
+    return forecastClusterLock(call, this.hosts.get(host));
   }
 
   /** Throws unless this process still has the lock. Call it right before a member goes down. */

@@ -30,7 +30,7 @@ function caller(stack = "prod", status: (text: string) => void = () => undefined
   const lock = pool.clusterLock;
   const hold = (work: (locked: typeof call) => unknown = () => "ran") =>
     lock.hold(call, (locked) => Promise.resolve(work(locked)), "restart kw2");
-  return { lock, hold };
+  return { lock, hold, forecast: () => lock.forecast(call, "hv1") };
 }
 
 function heldBy(more: object, expiry = 999_999_999): void {
@@ -49,6 +49,18 @@ test("a second caller learns who holds it, also with a host off", async () => {
   expect(await caller("staging").hold()).toBe("ran");
   await first.lock.release();
   expect(await caller().hold()).toBe("ran");
+});
+
+test("a preview learns who holds it, and does not take it", async () => {
+  expect(await caller().forecast()).toBeUndefined();
+  expect(fs.existsSync(hosts.boxes.hv1.path(FILE))).toBe(false);
+  const what = expect.stringContaining("prod is locked by drain hv1");
+  heldBy({});
+  expect(await caller().forecast()).toEqual({ what, isCertain: true });
+  heldBy({ processTable: "another" });
+  expect(await caller().forecast()).toEqual({ what, isCertain: false });
+  heldBy({ startTicks: "0" });
+  expect(await caller().forecast()).toBeUndefined();
 });
 
 test("a refused caller keeps no part of it", async () => {

@@ -187,6 +187,16 @@ export const k0sNodeResource: ResourceDefinition<Inputs, State> = {
     }
   },
 
+  /** A lock soon ends, so it must not fail the preview of a pull request. */
+  async foresee(context, { inputs }) {
+    const { pool, log, urn } = context;
+    const lock = await pool.clusterLock.forecast(context, inputs.host);
+    if (lock === undefined) return;
+    const what = `${lock.what}. Wait until that has ended`;
+    log.warning(urn, what);
+    if (lock.isCertain) log.notice({ kind: "refusal", urn, what });
+  },
+
   converge: (context, wanted, _observed, recorded, before) =>
     context.pool.clusterLock.hold(context, (locked) =>
       convergeK0sNode({ context: locked, wanted, recorded, before: recorded && before }),

@@ -1,10 +1,10 @@
 # needs: lib
 # Takes, renews or releases this host's part of the lock of a cluster: rollout/clusterLock.ts. The
 # file has the time at which the lock expires, in seconds since the boot, and its holder.
-# Prints `taken BOOT`, `held EXPIRY HOLDER`, `lost` or `released`, separated by tabs.
+# Prints `taken BOOT`, `held EXPIRY HOLDER`, `free`, `lost` or `released`, separated by tabs.
 # p_stack: a digest of the stack's name
 # p_holder: one line that only this caller has
-# p_seconds: how long the lock lasts. 0 releases it
+# p_seconds: how long the lock lasts. 0 releases it, and empty only reads it
 # p_boot: the boot of this host in which the caller has last got the lock, or empty
 # p_dead: a holder whose process has ended, or empty
 read_parameters
@@ -23,6 +23,8 @@ if [ "$p_seconds" = 0 ]; then
   echo released
 elif [ "$holder" != "$p_holder" ] && [ "$holder" != "$p_dead" ] && [ "$expiry" -gt "$now" ]; then
   printf 'held\t%s\t%s\n' "$expiry" "$holder"
+elif [ -z "$p_seconds" ]; then
+  echo free
 elif [ "$holder" != "$p_holder" ] && [ "$boot" = "$p_boot" ]; then
   echo lost
 else

@@ -28,6 +28,7 @@ jest.mock("../../../cli/state/state", () => ({
   readRecordedState: jest.fn(),
 }));
 jest.mock("../../../cli/state/behind", () => ({ refuseOutdatedCheckout: jest.fn() }));
+jest.mock("../../../cli/state/stackLock", () => ({ refuseLockedStack: jest.fn() }));
 jest.mock("../../../cli/state/site", () => ({ readSiteQuietly: () => mockSite }));
 jest.mock("../../../cli/state/pulumi", () => ({
   ...jest.requireActual<object>("../../../cli/state/pulumi"),
@@ -156,8 +157,11 @@ describe("destroy", () => {
     await operator.up(withVar({ onDelete: "retain" }));
     for (const [title, resource] of older) stack.state.set(title, resource);
     mockSite.onDestroy = "keep";
-    mockSite.vms = [{ ...VM, volumes: [{ name: "var", image: IMAGE, onDelete: "retain" }] }];
-    await expect(runDestroy(false)).rejects.toThrow("delete for kc1.var, but its site keeps");
+    const volumes = [{ name: "var", image: IMAGE, onDelete: "retain" }];
+    for (const names of [{}, { name: "kc2", renamedFrom: "kc1" }]) {
+      mockSite.vms = [{ ...VM, ...names, volumes }];
+      await expect(runDestroy(false)).rejects.toThrow("delete for kc1.var, but its site keeps");
+    }
     // As a plain `pulumi destroy`, which reads no site.
     await stack.destroy();
     expectData();
@@ -165,7 +169,7 @@ describe("destroy", () => {
 
   guardTest("does not erase a stack whose site no longer asks for that", async () => {
     await operator.up({ hypervisor: { erase: { spared: [] } } });
-    mockSite.onDestroy = "keep";
+    beforeAnswer(() => (mockSite.onDestroy = "keep"));
     await expect(runDestroy(false)).rejects.toThrow("onDestroy: erase, but its site keeps");
     await operator.up({});
     await runDestroy(false);

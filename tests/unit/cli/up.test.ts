@@ -73,14 +73,14 @@ test("no question and no run follow a plan that is refused, but it can be review
   pulumiPreviews([vm(1), said("warning", `${what}. An up is refused`), END]);
   for (const words of [["up"], ["up", "--yes"], ["apply"]]) {
     const { out, failure } = await run(...words);
-    expect(failure).toMatchObject({ exitCode: 3, message: what });
+    expect(failure).toMatchObject({ exitCode: 1, message: what });
     expect(out).not.toContain(what);
   }
   expect(ups()).toEqual([]);
   expect(await run("preview")).toMatchObject({ code: 0, out: expect.stringContaining(what) });
 });
 
-test.each(["up", "apply"])("%s names a lock before it plans", async (command) => {
+test.each(["up", "apply", "destroy"])("%s names a lock before it plans", async (command) => {
   const locks = place(".pulumi/locks/organization/site/prod");
   process.env["PULUMI_BACKEND_URL"] = "file://.";
   writeFileSync(place("Pulumi.yaml"), "name: site\n");
