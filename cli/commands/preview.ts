@@ -79,7 +79,7 @@ async function previewWithout(
   command: string,
   leftOut: string[],
 ): Promise<Reported> {
-  const key = derivePlanSigningKey(process.env);
+  const derivation = derivePlanSigningKey(process.env);
   const onSilence = (host: string, what: string): void => {
     terminal.note(`${what}; trying again`);
     if (!hasContinueOnError(args)) terminal.note(offlineHostsAdvice([host]));
@@ -90,6 +90,7 @@ async function previewWithout(
     () => runPulumiPreview({ directory, stack, args, leftOut, onSilence }, progress.follow),
   );
   if (recording.isCancelled) throw new CliError("cancelled; nothing was changed", EXIT.failed);
+  const key = await derivation;
   const preview = buildPreview({ ...recording, leftOut }, key);
   for (const problem of preview.model.problems.filter(({ resource }) => resource === "")) {
     problem.remedy ||= stateAccessRemedy(problem.text) ?? "";

@@ -61,11 +61,11 @@ export async function upCommand(
   if (takesOver || flags.takeOver === true) plan.confirmation = allowVmTakeover(plan.confirmation);
   const mustAsk = !flags.yes && !isPlanEmpty(plan);
   if (mustAsk && !(await askToApplyPlan(terminal, plan, "Pass --yes."))) return EXIT.notReviewed;
-  await requireSameState();
   if (exported !== undefined && isAlreadyRecorded(plan, exported)) {
     await printResult(terminal, flags, plan, plan.events, parseStackExport(exported));
     return EXIT.done;
   }
+  await requireSameState();
   return withLockCleanup(flags, (onStart) => applyPlan(terminal, flags, args, plan, onStart));
 }
 

@@ -1,5 +1,5 @@
 /** The key for hashes of secrets, and for the signature of a comment. */
-import { scryptSync } from "node:crypto";
+import { scrypt } from "node:crypto";
 import { tryReadFile } from "../../base/files";
 import { sha256 } from "../../base/hash";
 import { failUsage } from "../errors";
@@ -14,13 +14,19 @@ const MIN_KEY_LENGTH = 32;
 
 /**
  * PULUMI_MICROVM_PLAN_KEY, or else the passphrase of the stack. Undefined if there is neither, for
- * example with another secrets provider. Secret values are not compared then.
+ * example with another secrets provider. Secret values are not compared then. A wrong setting throws
+ * at once; the slow derivation runs beside the preview.
  */
-export function derivePlanSigningKey(env: NodeJS.ProcessEnv): string | undefined {
+export function derivePlanSigningKey(env: NodeJS.ProcessEnv): Promise<string | undefined> {
   const { PULUMI_MICROVM_PLAN_KEY: key = "", PULUMI_CONFIG_PASSPHRASE: phrase = "" } = env;
-  if (key !== "") return ofKey(key);
+  if (key !== "") return Promise.resolve(ofKey(key));
   const source = phrase === "" ? passphraseOfFile(env) : phrase;
-  return source === "" ? undefined : scryptSync(source, SALT, 32, COST).toString("hex");
+  if (source === "") return Promise.resolve(undefined);
+  return new Promise((resolve, reject) => {
+    scrypt(source, SALT, 32, COST, (error, bytes) =>
+      error ? reject(error) : resolve(bytes.toString("hex")),
+    );
+  });
 }
 
 /** Random, so it needs no slow derivation. */

@@ -281,17 +281,20 @@ test("status --watch leaves no listener behind after a round", async () => {
 });
 
 describe("the key", () => {
-  test("comes from its variable, else from the passphrase or its file", () => {
+  test("comes from its variable, else from the passphrase or its file", async () => {
     writeFileSync(place("passphrase"), "a phrase\n");
     const [key, ofPhrase, ofFile] = [
-      derivePlanSigningKey({ PULUMI_MICROVM_PLAN_KEY: KEY, PULUMI_CONFIG_PASSPHRASE: "a phrase" }),
-      derivePlanSigningKey({ PULUMI_CONFIG_PASSPHRASE: "a phrase" }),
-      derivePlanSigningKey({ PULUMI_CONFIG_PASSPHRASE_FILE: place("passphrase") }),
+      await derivePlanSigningKey({
+        PULUMI_MICROVM_PLAN_KEY: KEY,
+        PULUMI_CONFIG_PASSPHRASE: "a phrase",
+      }),
+      await derivePlanSigningKey({ PULUMI_CONFIG_PASSPHRASE: "a phrase" }),
+      await derivePlanSigningKey({ PULUMI_CONFIG_PASSPHRASE_FILE: place("passphrase") }),
     ];
     expect(ofPhrase).toMatch(/^[0-9a-f]{64}$/);
     expect(ofFile).toBe(ofPhrase);
     expect(key).not.toBe(ofPhrase);
-    expect(derivePlanSigningKey({ PULUMI_CONFIG_PASSPHRASE: "" })).toBeUndefined();
+    expect(await derivePlanSigningKey({ PULUMI_CONFIG_PASSPHRASE: "" })).toBeUndefined();
   });
 
   test("must be long", () => {

@@ -103,7 +103,7 @@ describe.each(releasesWith("state.json"))("%s", (_, recording) => {
       const options = { apiUrl: server.apiUrl, repository: "me/site", token: "t" };
       const wait = (): Promise<void> => Promise.resolve();
       const forge = new Forge({ ...options, account: "robot", fallbackAccount: "", wait });
-      const key = derivePlanSigningKey({ PULUMI_CONFIG_PASSPHRASE: "lab" });
+      const key = await derivePlanSigningKey({ PULUMI_CONFIG_PASSPHRASE: "lab" });
       const found = await findStackComment(forge, 7, stack, key);
       expect(found).toMatchObject({ id, marker: { hash, isSigned: true } });
     } finally {
