@@ -49,7 +49,7 @@ export async function refusePlainSecrets(
     if (![...settings, ...files].some(({ path }) => isSopsConfig(path))) continue;
     const own = files.filter(({ path }) => decidesSopsCoverage(path));
     settings.push(...(await push.history.read(own, (file) => [file])));
-    await checkPush(context, push, files, new SopsCoverage(settings));
+    await checkPush(context, push, files, settings);
   }
 }
 
@@ -77,25 +77,32 @@ async function checkPush(
   context: Context,
   push: Push,
   files: readonly CommittedFile[],
-  coverage: SopsCoverage,
+  settings: readonly FileWithText[],
 ): Promise<void> {
   const { history, commit, deployed } = push;
+  const commits = await history.commits("--topo-order", "--reverse", commit, "--not", ...deployed);
+  // An old mistake in a history that others share must not prevent every new cluster.
+  const isFirst = deployed.length === 0;
+  const guarded = new Set(isFirst ? await history.commits(commit, "--not", "--remotes") : commits);
+  const changed = await history.changedFiles(commits);
+  // An earlier commit can generate a Secret from a file that the last one no longer names.
+  const kustomizations = changed
+    .filter((file) => guarded.has(file.commit))
+    .filter(({ path }) => decidesSopsCoverage(path) && !isSopsConfig(path));
+  const earlier = await history.read(kustomizations, (file) => [file]);
+  const coverage = new SopsCoverage([...settings, ...earlier]);
   const search = (all: readonly CommittedFile[]): Promise<Finding[]> =>
     history.read(
       all.filter(({ path }) => coverage.covers(path)),
       (file) => coverage.check(file).map((found) => ({ ...found, commit: file.commit })),
     );
-  const commits = await history.commits("--topo-order", "--reverse", commit, "--not", ...deployed);
-  const sent = await search(await history.changedFiles(commits));
+  const sent = await search(changed);
   if (sent.length === 0) return;
 
   const oldFiles = await Promise.all(deployed.map((one) => history.files(one)));
   const exposed = new Set((await search(oldFiles.flat())).flatMap(({ digests }) => digests));
   const isNew = ({ digests }: Finding): boolean => digests.some((one) => !exposed.has(one));
   const current = (await search(files)).filter(isNew);
-  // An old mistake in a history that others share must not prevent every new cluster.
-  const isFirst = deployed.length === 0;
-  const guarded = new Set(isFirst ? await history.commits(commit, "--not", "--remotes") : commits);
   const refused = sent.filter((one) => isNew(one) && guarded.has(one.commit));
   if (current.length + refused.length > 0) throw await refusal(push, current, refused);
   for (const found of sent.filter(isNew).slice(0, NAMED)) {
@@ -116,6 +123,13 @@ async function refusal(push: Push, current: Finding[], sent: Finding[]): Promise
   if (oldest !== undefined) {
     const command = await squashCommand(push, oldest.commit);
     steps.push(`A push also sends earlier commits, so squash those with plain text: ${command}`);
+    const local = new Set(await push.history.commits(push.commit, "--not", "--remotes"));
+    if (sent.some(({ commit }) => !local.has(commit))) {
+      steps.push(
+        "A remote has the plain text, so change the values. The squash then needs a force " +
+          "push to that remote. To keep the history, push to Gitea by hand (docs/gitops.md).",
+      );
+    }
   }
   const what = `nothing is pushed: ${capList(NAMED, faults).join("; ")}`;
   return new ProviderError("input", what, steps.join("\n  "));

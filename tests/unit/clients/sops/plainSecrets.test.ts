@@ -10,7 +10,10 @@ function check(text: string, rule = "", path = "/tree/apps/db.yaml"): string {
   const coverage = new SopsCoverage([
     { path: "/tree/.sops.yaml", text: `creation_rules: [{ ${rule} }]` },
     { path: "/tree/inner/.sops.yaml", text: "creation_rules: [path_regex: ^own]" },
-    { path: "/tree/kustomization.yaml", text: "secretGenerator: [envs: [db.env]]" },
+    {
+      path: "/tree/kustomization.yaml",
+      text: "secretGenerator: [envs: [db.env], files: [values.yaml, db.ini]]",
+    },
   ]);
   const found = coverage.check({ path, text });
   expect(JSON.stringify(found)).not.toContain("canary");
@@ -25,6 +28,11 @@ test.each([
   ["broken YAML", `${PLAIN}type: [`, ":1 "],
   ["an added value", secret(`a: ${ENC}, b: canary`) + metadata("Data$"), "sops --ignore-mac"],
   ["an added document", `${secret(`a: ${ENC}`)}${metadata("Data$")}\n---\n${PLAIN}`, ":5 "],
+  ["a literal", "secretGenerator: [literals: [a=canary]]", "Move the values"],
+  ["a patch", `patches:\n- patch: |\n${PLAIN.replace(/^/gm, "    ")}`, "Move the values"],
+  ["an alias without an anchor", `a: b\n---\n${secret("a: *canary")}`, ":3 "],
+  ["a password beside a variable", secret('a: "pg://me:canary@${HOST}"'), "narrow path_regex"],
+  ["a file with a template", secret('a: "title: {{ .Name }}\\nkey: canary"'), ":1 "],
 ])("%s is found", (_, text, says) => {
   expect(check(text)).toContain(says);
 });
@@ -33,6 +41,10 @@ test.each([
   ["encrypted and empty values", secret(`a: ${ENC}, b: ""`) + metadata("Data$")],
   ["a value that the rule leaves readable", secret(`a: ${ENC}, user: me`) + metadata("^a$")],
   ["a variable of Flux", secret('a: "${PASSWORD}"')],
+  ["a template of a chart", secret('a: "{{ .Values.password }}"')],
+  ["several variables", secret('a: "postgres://${USER}:${PASS}@db", b: "${A}${B}"')],
+  ["an input of a ResourceSet", secret("a: << inputs.x >>")],
+  ["a literal with a variable", 'secretGenerator: [literals: ["a=${A}"]]'],
   ["a reference", "valuesFrom: [{ kind: Secret, name: db }]"],
   ["a circle of aliases", "&a [*a, kind: Secret]"],
 ])("%s: no finding", (_, text) => {
@@ -60,4 +72,30 @@ test.each([
   ["yaml", "/tree/inner/db.yaml", "/tree"],
 ])("with path_regex %j, %s is covered from %s", (regex, path, directory) => {
   expect(/cd (\S+)/.exec(check(PLAIN, `path_regex: '${regex}'`, path))?.[1]).toBe(directory);
+});
+
+describe("each value of a generator's input counts", () => {
+  const regex = "^(data|stringData)$";
+  const env = `#${ENC}\nA=${ENC}\nsops_version=3.9.0\nsops_mac=${ENC}\n`;
+
+  test.each(["", metadata(regex), `data: ${ENC}\n${metadata(regex)}`])("beside %j", (rest) => {
+    const text = check(
+      `password: canary\n${rest}`,
+      `encrypted_regex: ${regex}`,
+      "/tree/values.yaml",
+    );
+    expect(text).toContain("without encrypted_regex");
+  });
+
+  test("in a line that is added", () => {
+    expect(check(`${env}B=canary`, "", "/tree/db.env")).toMatch(/db.env:5 .*--ignore-mac/);
+  });
+
+  test.each([
+    ["db.env", env],
+    ["db.ini", `[db]\na = ${ENC}\n\n[sops]\nversion = 3.9.0\n`],
+    ["values.yaml", `user: me\npassword: ${ENC}\n${metadata("^password$")}`],
+  ])("an encrypted %s passes", (name, text) => {
+    expect(check(text, "", `/tree/${name}`)).toBe("");
+  });
 });

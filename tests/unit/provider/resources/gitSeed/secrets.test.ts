@@ -72,6 +72,7 @@ test("plain text in the history of a branch is refused until it is squashed", as
   bench.user.git("merge", "main");
   const text = await refusal(state);
   expect(text).toContain(`in commit ${plain.slice(0, 12)}`);
+  expect(text).not.toContain("force push");
   await squashAndPush(text, state);
 });
 
@@ -108,4 +109,26 @@ test("the rules cover the new commits of a submodule", async () => {
   commitSecret("canary", inner);
   bench.user.commit("two");
   await expect(push(state, pinned())).rejects.toThrow(/git -C \S+gitops\/user reset/);
+});
+
+test("plain text that a remote has can be pushed by hand", async () => {
+  cover();
+  const state = await push();
+  bench.user.git("update-ref", "refs/remotes/origin/main", commitSecret("canary"));
+  const seeded = commitSecret(ENCRYPTED);
+  expect(await refusal(state)).toMatch(/change the values.*force push.*by hand/);
+  bench.user.git("push", bench.gitea.pathOf("platform/cluster"), "main");
+  expect(await push(state)).toMatchObject({ seeded });
+});
+
+test("an input counts that only an earlier commit gives to a generator", async () => {
+  cover();
+  bench.user.commit("secretGenerator: [envs: [sops.env]]", "gitops/kustomization.yaml");
+  bench.user.commit("A=canary", "gitops/sops.env");
+  bench.user.git("rm", "gitops/sops.env");
+  bench.user.commit("resources: []", "gitops/kustomization.yaml");
+  commitSecret(ENCRYPTED);
+  const text = await refusal();
+  expect(text).toContain("sops.env:1 has a Secret in plain text");
+  await squashAndPush(text);
 });
