@@ -9,14 +9,31 @@ import type { KubeNode, Pod } from "./objects";
  */
 export const POD_SETTINGS_KEY = "pulumi-microvm/pod-settings";
 
+/** A ready pod that is evicted, and how to recognize its successor. */
+const evictionSchema = z.object({
+  uid: z.string(),
+  namespace: z.string(),
+  name: z.string(),
+  labelSelector: z.string(),
+  isOfDaemonSet: z.boolean(),
+  /** The uids of the ready pods of its service before the eviction. */
+  readyBefore: z.array(z.string()),
+});
+export type PodEviction = z.infer<typeof evictionSchema>;
+
 const recordSchema = z.object({
   bootId: z.string(),
   /** As in the facts of the guest. All pods have these, except the stale ones. */
   settings: z.record(z.string(), z.string()),
   /** The uids of pods. */
   stale: z.array(z.string()),
+  /** The last one. Its successor must be ready before the next. */
+  eviction: evictionSchema.optional(),
 });
 export type PodSettingsRecord = z.infer<typeof recordSchema>;
+
+export const readPodSettingsRecord = ({ annotations }: KubeNode): PodSettingsRecord | undefined =>
+  fromJson(recordSchema, annotations[POD_SETTINGS_KEY]);
 
 export const hasPodSettingsRecord = (node: KubeNode | undefined): boolean =>
   node?.isReady === true && node.annotations[POD_SETTINGS_KEY] !== undefined;
@@ -34,11 +51,11 @@ const READERS: Readonly<Record<string, (pod: Pod) => boolean>> = {
 
 /** Updates the record of a node: the pods that have copied a changed setting are stale. */
 export function nextPodSettingsRecord(
-  { annotations }: KubeNode,
-  now: Omit<PodSettingsRecord, "stale">,
+  node: KubeNode,
+  now: Pick<PodSettingsRecord, "bootId" | "settings">,
   pods: readonly Pod[],
 ): PodSettingsRecord {
-  const before = fromJson(recordSchema, annotations[POD_SETTINGS_KEY]);
+  const before = readPodSettingsRecord(node);
   // A boot starts all pods anew.
   if (before?.bootId !== now.bootId) return { ...now, stale: [] };
   const changed = Object.entries(READERS).filter(
@@ -46,7 +63,11 @@ export function nextPodSettingsRecord(
   );
   const isStale = (pod: Pod): boolean =>
     before.stale.includes(pod.uid) || changed.some(([, reads]) => reads(pod));
-  return { ...now, stale: pods.filter(isStale).map(({ uid }) => uid) };
+  const record = { ...now, stale: pods.filter(isStale).map(({ uid }) => uid) };
+  const { eviction } = before;
+  const isEvicted = eviction !== undefined && !pods.some(({ uid }) => uid === eviction.uid);
+  // Other settings end the wait, because the successor may need them, also on another node.
+  return isEvicted && changed.length === 0 ? { ...record, eviction } : record;
 }
 
 /** CoreDNS is first, because all other pods ask it. */

@@ -20,9 +20,14 @@ import {
   POD_SETTINGS_KEY,
   nextPodSettingsRecord,
   ownServicePods,
+  readPodSettingsRecord,
   usesNodeNameservers,
 } from "../../../clients/kube/podSettings";
-import type { OwnServicePod, PodSettingsRecord } from "../../../clients/kube/podSettings";
+import type {
+  OwnServicePod,
+  PodEviction,
+  PodSettingsRecord,
+} from "../../../clients/kube/podSettings";
 import { withRemedyBelow } from "../../../contract/faults";
 import { isWorker } from "../../../contract/names";
 import { list, shortList } from "../../../contract/plural";
@@ -78,6 +83,7 @@ export async function withPodSettingsRecord(
   // The switch itself reports a guest that does not answer.
   const facts = await readGuest(context, member).catch(() => undefined);
   if (facts?.podSettings === undefined) return change();
+  await awaitEarlierNodes(context, member, facts);
   await recordStalePods(context, member, facts).catch((error: unknown) => {
     if (!(error instanceof ApiFailure)) throw error;
     // The switch may be what repairs an API that takes no writes.
@@ -93,19 +99,45 @@ export async function withPodSettingsRecord(
   }
 }
 
+/**
+ * Keeps new nameservers from this node while another one waits for a successor with them. After a
+ * failed run, any node can get the slot first.
+ */
+async function awaitEarlierNodes(
+  context: Context,
+  member: Inputs,
+  facts: GuestFacts,
+): Promise<void> {
+  const wanted = member.nameservers?.join(" ");
+  if (wanted === undefined || wanted === facts.podSettings?.["nameserver"]) return;
+  for (const [hostName, node] of (await context.pool.cluster().observe(context)).nodes) {
+    const record = readPodSettingsRecord(node);
+    if (record?.eviction === undefined || record.settings["nameserver"] !== wanted) continue;
+    const onThatNode = { ...member, hostName };
+    const ready = await listReady(context, onThatNode, record.eviction);
+    // A budget may have held the pod.
+    if (ready.includes(record.eviction.uid)) continue;
+    await awaitSuccessor(context, onThatNode, record.eviction);
+  }
+}
+
 async function removeRecordAfterRollback(context: Context, member: Inputs): Promise<void> {
   if (context.signal.aborted || (await findVm(context, member))?.state.status !== "ready") return;
   const found = await recordStalePods(context, member, await readGuest(context, member));
-  if (found?.stale.length === 0) await writeRecord(context, member, undefined);
+  if (found?.stale.length === 0 && found.record.eviction === undefined) {
+    await writeRecord(context, member, undefined);
+  }
 }
 
 /** For a node with a record: replaces our stale pods one at a time, and warns of the others. */
 export async function replaceStalePods(context: Context, member: Inputs): Promise<void> {
   const found = await recordStalePods(context, member, await readGuest(context, member));
   if (found === undefined) return;
+  const { record } = found;
+  if (record.eviction !== undefined) await awaitSuccessor(context, member, record.eviction);
   const replaced: OwnServicePod[] = [];
   for (const one of ownServicePods(found.stale).filter(({ pod }) => canReturn(pod, found.node))) {
-    if (await replacePod(context, member, one)) replaced.push(one);
+    if (await replacePod(context, member, one, record)) replaced.push(one);
   }
   const { log, urn } = context;
   if (replaced.length > 0) {
@@ -133,33 +165,55 @@ async function replacePod(
   context: Context,
   member: Inputs,
   { pod, labelSelector }: OwnServicePod,
+  record: PodSettingsRecord,
 ): Promise<boolean> {
-  const cluster = context.pool.cluster();
-  const onNode = { fieldSelector: `spec.nodeName=${member.hostName}` };
-  const query = { labelSelector, ...(pod.controller === "DaemonSet" && onNode) };
-  const listReady = async (): Promise<string[]> => {
-    const objects = cluster.objects(within(context, ANSWER_SECONDS));
-    const all = await objects.list(`/api/v1/namespaces/${pod.namespace}/pods`, query);
-    return all.map(parsePod).flatMap(({ uid, isReady }) => (isReady ? uid : []));
-  };
-  const before = await listReady();
+  const { uid, namespace, name } = pod;
+  const service = { namespace, labelSelector, isOfDaemonSet: pod.controller === "DaemonSet" };
+  const readyBefore = await listReady(context, member, service);
+  const eviction = { uid, name, ...service, readyBefore };
+  // A pod that was broken may stay so for another reason.
+  const wasReady = readyBefore.includes(uid);
+  if (wasReady) await writeRecord(context, member, { ...record, eviction });
   context.status(`replacing the pod ${podName(pod)}`);
   if (!(await evictWithinBudget(context, pod))) return false;
-  // A pod that was broken may stay so for another reason.
-  let isBack = !before.includes(pod.uid);
-  await awaitClusterState(context, cluster, {
+  if (wasReady) await awaitSuccessor(context, member, eviction);
+  return true;
+}
+
+/** The uids of the ready pods of a service. For a DaemonSet, only those on this node. */
+async function listReady(
+  context: Context,
+  { hostName }: Inputs,
+  service: Pick<PodEviction, "namespace" | "labelSelector" | "isOfDaemonSet">,
+): Promise<string[]> {
+  const onNode = { fieldSelector: `spec.nodeName=${hostName}` };
+  const query = { labelSelector: service.labelSelector, ...(service.isOfDaemonSet && onNode) };
+  const objects = context.pool.cluster().objects(within(context, ANSWER_SECONDS));
+  const all = await objects.list(`/api/v1/namespaces/${service.namespace}/pods`, query);
+  return all.map(parsePod).flatMap(({ uid, isReady }) => (isReady ? uid : []));
+}
+
+async function awaitSuccessor(
+  context: Context,
+  member: Inputs,
+  eviction: PodEviction,
+): Promise<void> {
+  const { namespace, labelSelector, readyBefore } = eviction;
+  let isBack = false;
+  await awaitClusterState(context, context.pool.cluster(), {
     name: member.name,
-    what: `the successor of the pod ${podName(pod)} is ready`,
+    what: `the successor of the pod ${podName(eviction)} is ready`,
     seconds: secondsOf(context, member),
     until: () => isBack,
     act: async () => {
-      isBack = (await listReady()).some((uid) => !before.includes(uid));
+      const ready = await listReady(context, member, eviction);
+      isBack = ready.some((uid) => !readyBefore.includes(uid));
     },
     remedy:
-      `Check the nameservers, and kubectl -n ${pod.namespace} describe pods -l ${labelSelector}. ` +
-      "Then run up again.",
+      `Check the nameservers, and kubectl -n ${namespace} describe pods -l ${labelSelector}. ` +
+      "Then run up again. To leave the pods of the node as they are instead: " +
+      `kubectl annotate node ${member.hostName} ${POD_SETTINGS_KEY}-`,
   });
-  return true;
 }
 
 function evictWithinBudget(context: Context, pod: Pod): Promise<boolean> {
@@ -182,7 +236,7 @@ async function recordStalePods(
   context: Context,
   member: Inputs,
   { bootId, podSettings: settings = {} }: GuestFacts,
-): Promise<{ node: KubeNode; stale: Pod[] } | undefined> {
+): Promise<{ node: KubeNode; record: PodSettingsRecord; stale: Pod[] } | undefined> {
   const node = (await context.pool.cluster().observe(context)).nodes.get(member.hostName);
   if (node === undefined) return undefined;
   const pods = await listRunningPods(context, member);
@@ -190,7 +244,7 @@ async function recordStalePods(
   if (JSON.stringify(record) !== node.annotations[POD_SETTINGS_KEY]) {
     await writeRecord(context, member, record);
   }
-  return { node, stale: pods.filter(({ uid }) => record.stale.includes(uid)) };
+  return { node, record, stale: pods.filter(({ uid }) => record.stale.includes(uid)) };
 }
 
 async function writeRecord(

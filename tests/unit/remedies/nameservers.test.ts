@@ -31,7 +31,7 @@ describe("a live switch", () => {
     const pods = (): Pod[] =>
       PODS.map((one) =>
         evicted.includes(one.name)
-          ? { ...one, uid: `${one.uid}-2`, isReady: successorsStart }
+          ? { ...one, uid: `${one.uid}-2`, isReady: successorsStart || one.name !== "kube-dns" }
           : one,
       );
     jest.spyOn(KubeClient.prototype, "listPods").mockImplementation(() => Promise.resolve(pods()));
@@ -76,11 +76,33 @@ describe("a live switch", () => {
   test("stops at a successor that does not start, and the next run does the rest", async () => {
     successorsStart = false;
     expect(await operator.refusal(NEW)).toContain("successor of the pod kube-system/kube-dns");
+    expect(await operator.refusal(NEW)).toContain("successor of the pod kube-system/kube-dns");
     expect(evicted).toEqual(["kube-dns"]);
     successorsStart = true;
     await operator.up(NEW);
     expect(evicted).toEqual(["kube-dns", "cilium"]);
     await operator.expectEmptyPreview(NEW);
+  });
+
+  test("of another node waits for the broken successor too", async () => {
+    successorsStart = false;
+    await operator.refusal(NEW);
+    const { nodes } = operator.machines.api;
+    const patched = nodes.get("kw1")?.patched;
+    await operator.up(OLD);
+    // The record is now on a node that does not get the slot before kw1.
+    nodes.set("kw2", { address: "198.18.0.99", version: nodes.get("kw1")?.version ?? "", patched });
+    evicted = ["kube-dns"];
+    expect(await operator.refusal(NEW)).toMatch(/kw1: timed out .*annotate node kw2/s);
+    expect(evicted).toEqual(["kube-dns"]);
+  });
+
+  test("can be undone while the successor is broken", async () => {
+    successorsStart = false;
+    await operator.refusal(NEW);
+    await operator.up(OLD);
+    expect(evicted).toEqual(["kube-dns", "kube-dns", "cilium"]);
+    await operator.expectEmptyPreview(OLD);
   });
 
   test("names the pods that a budget holds", async () => {
