@@ -14,8 +14,8 @@ const MIN_KEY_LENGTH = 32;
 
 /**
  * PULUMI_MICROVM_PLAN_KEY, or else the passphrase of the stack. Undefined if there is neither, for
- * example with another secrets provider. Secret values are not compared then. A wrong setting throws
- * at once; the slow derivation runs beside the preview.
+ * example with another secrets provider. Secret values are not compared then. A wrong setting
+ * throws at once; the slow derivation runs beside the preview.
  */
 export function derivePlanSigningKey(env: NodeJS.ProcessEnv): Promise<string | undefined> {
   const { PULUMI_MICROVM_PLAN_KEY: key = "", PULUMI_CONFIG_PASSPHRASE: phrase = "" } = env;

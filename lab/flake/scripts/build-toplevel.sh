@@ -41,7 +41,7 @@ for server in $nameservers; do
 done >"$out/etc/resolv.conf"
 
 # The name must sort before systemd's 80-container-host0.network.
-# As in NixOS, the card gets a link-local address. Its announcement shows the switch where the VM is.
+# As in NixOS, the card gets a link-local address. Announcing it shows the switch where the VM is.
 {
   printf '[Match]\nName=host0\n\n[Link]\nMACAddress=%s\n\n' "$mac"
   printf '[Network]\nAddress=%s\n' "$address"

@@ -1,5 +1,4 @@
 /** No private directory outlives its process, and none goes while it is in use. */
-import { EventEmitter } from "node:events";
 import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
@@ -9,7 +8,7 @@ import {
   sweepPrivateDirectories,
 } from "../../../base/privateDirectory";
 import { runProgram } from "../../../base/process";
-import { exitOnClosedOutput, runInterruptibly } from "../../../cli/interrupt";
+import { handleClosedTerminal, runInterruptibly } from "../../../cli/interrupt";
 import { startPulumi } from "../../../cli/state/pulumi";
 import { checkout } from "../../../lab/paths";
 
@@ -62,11 +61,9 @@ test("what Pulumi leaves in TMPDIR goes with it, also if it is killed", async ()
 });
 
 test("a closed output cancels the work, which keeps its directory for the cleanup", async () => {
-  const output = new EventEmitter();
-  exitOnClosedOutput(output);
   const path = makePrivateDirectory(tmpdir());
   const isCancelled = await runInterruptibly((signal) => {
-    output.emit("error");
+    handleClosedTerminal();
     return Promise.resolve(signal.aborted);
   });
   expect([isCancelled, existsSync(path)]).toEqual([true, true]);
