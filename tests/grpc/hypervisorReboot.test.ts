@@ -103,6 +103,6 @@ test.each([true, false])("a layout that costs the quorum is refused: %s", async 
   expect(message).toContain(
     "hv1: cannot reboot: the cluster would lose its quorum: kc1 and kc2 are",
   );
-  expect(message).toContain("Set rebootPolicy: never for this hypervisor, or replace a");
+  expect(message).toContain("Set rebootPolicy: never for this hypervisor, or spread the");
   expect(host.operations).toEqual([]);
 });
