@@ -19,6 +19,7 @@ import {
 } from "../../../clients/sops/plainSecrets";
 import type { FileWithText, PlainSecretFile } from "../../../clients/sops/plainSecrets";
 import { withRemedyBelow } from "../../../contract/faults";
+import { DOCS } from "../../../contract/manual";
 import { capList } from "../../../contract/plural";
 import type { Inputs } from "../../../contract/resources/gitSeed";
 import type { Context } from "../../lifecycle/resource";
@@ -127,7 +128,7 @@ async function refusal(push: Push, current: Finding[], sent: Finding[]): Promise
     if (sent.some(({ commit }) => !local.has(commit))) {
       steps.push(
         "A remote has the plain text, so change the values. The squash then needs a force " +
-          "push to that remote. To keep the history, push to Gitea by hand (docs/gitops.md).",
+          `push to that remote. To keep the history, push to Gitea by hand (${DOCS}/gitops.md).`,
       );
     }
   }
