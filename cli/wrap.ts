@@ -2,7 +2,7 @@
  * Breaks the lines of a text between words, so that the terminal does not break them inside one.
  *
  * Spaces fill each row: the terminal then wraps between two words, and still copies one line. So
- * any command can be pasted, whoever has written it. A marked command (contract/commands.ts) moves
+ * unmarked commands can be pasted too. A marked command (contract/commands.ts) moves
  * to a line of its own if it fits there.
  */
 import { stripVTControlCharacters } from "node:util";

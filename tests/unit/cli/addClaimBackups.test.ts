@@ -142,7 +142,7 @@ test.each([
   [["rest:https://me:hunter2@host"], "must not contain credentials"],
 ])("the address %j is refused", expectRefusal);
 
-test("the key of Pulumi's state is not taken for that of the backups", async () => {
+test("AWS_SECRET_ACCESS_KEY does not replace a missing BACKUP_SECRET_KEY", async () => {
   Object.assign(process.env, { BACKUP_SECRET_KEY: "", AWS_SECRET_ACCESS_KEY: "hunter2" });
   await expectRefusal([S3], "Export BACKUP_SECRET_KEY");
 });
