@@ -37,6 +37,9 @@ export function siteDataToJson(site: unknown, limits: SiteDataLimits): string {
   let bytes = 0;
 
   const copy = (value: unknown, path: Path): Json => {
+    if (OUTPUT_AS_TEXT.test(String(path.at(-1)))) {
+      throw new SiteModuleError(OUTPUT, path.slice(0, -1));
+    }
     const fault = findFault(value);
     if (fault !== undefined) throw new SiteModuleError(fault, path);
     bytes += 2 + textLength(value) + textLength(path.at(-1));
@@ -100,12 +103,21 @@ function findFault(value: unknown): FaultAndRemedy | undefined {
 function findObjectFault(value: object): FaultAndRemedy | undefined {
   const prototype = Reflect.getPrototypeOf(value);
   if (prototype === null || Reflect.getPrototypeOf(prototype) === null) return undefined;
+  return (
+    findSpreadFault(value) ?? {
+      what: `is an instance of ${value.constructor.name || "a class"}`,
+      remedy: "convert it to a string, an array or a plain object",
+    }
+  );
+}
+
+/** Why `{ ...value }` would not have the data of the value. */
+export function findSpreadFault(value: unknown): FaultAndRemedy | undefined {
+  if (typeof value === "function") return findFault(value);
+  if (typeof value !== "object" || value === null) return undefined;
   if ("apply" in value && typeof value.apply === "function") return OUTPUT;
   if (types.isPromise(value)) return { what: "is a promise", remedy: "put await before it" };
   if (types.isMap(value)) return { what: "is a Map", remedy: "write Object.fromEntries(map)" };
   if (types.isSet(value)) return { what: "is a Set", remedy: "write [...set]" };
-  return {
-    what: `is an instance of ${value.constructor.name || "a class"}`,
-    remedy: "convert it to a string, an array or a plain object",
-  };
+  return undefined;
 }

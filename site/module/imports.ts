@@ -25,7 +25,9 @@ export function refuseUnguardedSdk(): void {
   if (hasLoadedPackage || !Object.keys(require.cache).some(isSdk)) return;
   throw new SiteModuleError({
     what: "imports JavaScript that loads Pulumi, but commands also read the site without Pulumi",
-    remedy: "move the shared values to a module that imports no package of Pulumi",
+    remedy:
+      "let shared JavaScript import neither a package of Pulumi nor pulumi-microvm, and call " +
+      "defineSite in the .ts file",
   });
 }
 

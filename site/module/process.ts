@@ -11,14 +11,17 @@ import { isJsonMap } from "../../contract/json";
 import { SiteModuleError, siteDataToJson } from "./data";
 import { packagesForSite, refuseUnguardedSdk } from "./imports";
 import type { SiteModuleAnswer } from "./run";
+import { RUN_CHECKS_GLOBAL, runDeferredSiteChecks, siteRunChecks } from "./runChecks";
 import { strictSitePlugin } from "./strictness";
 import { explainThrown } from "./thrown";
 
 const ANSWER_DESCRIPTOR = 3;
+/** TypeScript comes first, because `tsc` may have left an outdated `.js` file beside it. */
+const ENDINGS = [".ts", ".tsx", ".mts", ".cts", ".js", ".mjs", ".cjs"];
 
 /** The directory for compiled modules. jiti uses an entry only for the same source text. */
 function prepareCache(): string {
-  const directory = cacheDirectory("modules-1");
+  const directory = cacheDirectory("modules-2");
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   pruneCache(directory);
   return directory;
@@ -28,6 +31,7 @@ function createLoader(file: string): ReturnType<typeof createJiti> {
   try {
     return createJiti(file, {
       virtualModules: packagesForSite(file),
+      extensions: ENDINGS,
       tsconfigPaths: true,
       interopDefault: true,
       fsCache: unlessThrown(prepareCache) ?? false,
@@ -40,7 +44,9 @@ function createLoader(file: string): ReturnType<typeof createJiti> {
 }
 
 async function importSite(file: string): Promise<unknown> {
+  Reflect.set(globalThis, RUN_CHECKS_GLOBAL, siteRunChecks);
   const exported = await createLoader(file).import(file);
+  runDeferredSiteChecks();
   const remedy = "write: export default defineSite({ ... })";
   if (!isJsonMap(exported) || !Object.hasOwn(exported, "default")) {
     throw new SiteModuleError({ what: "the module has no default export", remedy });

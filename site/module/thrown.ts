@@ -26,7 +26,7 @@ export function explainThrown(error: unknown): FaultAndRemedy {
 }
 
 /** FILE:LINE of the innermost frame in the user's code. */
-function findOwnFrame(stack: string): string | undefined {
+export function findOwnFrame(stack: string): string | undefined {
   for (const [, place = "", line = ""] of stack.matchAll(FRAME)) {
     const file = place.startsWith("file:") ? fileURLToPath(place) : place;
     if (file.includes("/node_modules/") || file.startsWith(__dirname)) continue;

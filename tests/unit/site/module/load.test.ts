@@ -122,6 +122,8 @@ test.each([
   put("lib/index.ts", 'export * from "./guard.js"; export enum Policy { Restart = "restart" }');
   put("lib/guard.ts", "export const protect: boolean = false;");
   put("name.txt", "shop");
+  // What `tsc` has written before an edit.
+  for (const name of ["index", "guard"]) put(`lib/${name}.js`, "throw new Error('outdated');");
   const head = `import { readFile } from "node:fs/promises";
     import { VmDefinition } from "pulumi-microvm";
     import { protect, Policy } from "../lib";
@@ -158,6 +160,7 @@ test.each([
   ],
   [/ flake: must be text, not a map; write a string/, siteWith("flake: {}")],
   [/ flake: contains a Pulumi Output/, siteWith('flake: pulumi.output("..")', SDK)],
+  [/ vms: contains a Pulumi Output/, siteWith('vms: { [`${pulumi.output("a")}`]: web }', SDK)],
   [/: uses pulumi.Config/, siteWith('flake: new pulumi.Config().get("flake") ?? ".."', SDK)],
   [/: the module throws at lib.ts:2: no address;/, 'import "../lib";'],
   [/: syntax error at stacks\/prod.ts:2: /, "\nexport default { a b };"],
@@ -185,13 +188,28 @@ test.each([
   ['import "../barrel";', /barrel.ts:1: .\/a exports no value with the name gone;/],
   ['const vms = { a: 1,\n"a": 2 };', /prod.ts:2: the key a is written twice;/],
   ['import "../stack.cjs";', /imports JavaScript that loads Pulumi/],
+  ['import "../spread";', /spread.ts:2: the value after ... is a function;/],
+  ["({ ...Promise.resolve({}) });", /prod.ts:\d: the value after ... is a promise;/],
+  ['import "../first";', /second.ts:1: keep is used before .\/first has run/],
 ])("a mistake that would silently change the site is refused: %s", (head, error) => {
   symlinkSync(join(checkout, "node_modules"), join(project, "node_modules"));
   put("a.ts", "export const vlan = undefined;");
   put("barrel.ts", 'export { vlan, type Size, gone } from "./a";');
+  put("spread.ts", "const more = () => ({});\nexport const vms = { ...more };");
+  put("first.ts", 'import "./second"; export const keep = true;');
+  put("second.ts", 'import { keep } from "./first"; export const db = { protect: keep };');
   put("stack.cjs", 'exports.stack = require("@pulumi/pulumi").getStack();');
   put("stacks/prod.ts", siteWith("", `import { vlan } from "../a"; vlan; ${head}`));
   expect(load).toThrow(error);
+});
+
+test("modules that import each other have their values when they are used", () => {
+  put("lib/index.ts", 'export * from "./vms"; export { protect } from "./policy";');
+  put("lib/policy.ts", "export const protect = true;");
+  put("lib/vms.ts", 'import { protect } from "."; export const keys = () => ({ protect });');
+  const head = 'import { keys } from "../lib";';
+  put("stacks/prod.ts", siteWith("vms: { web: { ...web, ...keys() } }", head));
+  expect(load().model.vms).toMatchObject([{ protect: true }]);
 });
 
 test("a module without a default export may have the name of a site in YAML", () => {
