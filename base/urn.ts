@@ -1,4 +1,5 @@
 /** Pulumi's URNs: `urn:pulumi:STACK::PROJECT::PARENT_TYPE$TYPE::NAME`. Pure. */
+import { API_PROBE_NAME, COMPONENT_PREFIX } from "../contract/components";
 
 export interface StackName {
   stack: string;
@@ -37,3 +38,15 @@ export function urnWithoutParents(urn: string): string {
 /** The URN of the same resource under another name. */
 export const renameUrn = (urn: string, name: string): string =>
   `${urn.slice(0, urn.length - parseUrn(urn).name.length)}${name}`;
+
+/**
+ * Whether the user's own program has added the resource, also with a Site or a VM as its parent.
+ * Providers do not count. Our own objects of Kubernetes are all below the component GitOps.
+ */
+export function isUserResourceUrn(urn: string): boolean {
+  const { type, name } = parseUrn(urn);
+  if (type.startsWith("kubernetes:")) {
+    return !urn.includes(`${COMPONENT_PREFIX}GitOps$`) && name !== API_PROBE_NAME;
+  }
+  return !["pulumi:", "microvm:", COMPONENT_PREFIX].some((ours) => type.startsWith(ours));
+}

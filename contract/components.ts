@@ -4,6 +4,9 @@ export const COMPONENT_PREFIX = "pulumi-microvm:components:";
 
 const SITE = `${COMPONENT_PREFIX}Site$`;
 
+/** The object that a run reads to learn whether the plugin `kubernetes` reaches the API. */
+export const API_PROBE_NAME = "api-probe";
+
 /** How the URNs of the resource's Site begin. Undefined outside a Site. */
 export function siteUrnPrefix(urn: string): string | undefined {
   const at = urn.indexOf(SITE);

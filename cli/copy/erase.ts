@@ -14,10 +14,9 @@
 import { existsSync } from "node:fs";
 import { z } from "zod";
 import type { ProviderConfig } from "../../base/configSchema";
-import { urnPrefixForStack } from "../../base/urn";
+import { isUserResourceUrn, urnPrefixForStack } from "../../base/urn";
 import type { StackName } from "../../base/urn";
 import { pulumiCommand } from "../../contract/commands";
-import { COMPONENT_PREFIX, siteUrnPrefix } from "../../contract/components";
 import { shortList } from "../../contract/plural";
 import { StackHosts } from "../../provider/operations";
 import type { StackObjects } from "../../provider/operations";
@@ -69,7 +68,8 @@ export async function eraseHeldCopy(
   await withCopyHosts({ ...run, config }, stack, async (hosts, name) => {
     const visited = await findHosts(run, hosts, name, visits);
     await leases.write({ ...copy, lease: { ...copy.lease, removing: true } });
-    const targets = (state.deployment.resources ?? []).filter(isUserAddedResource);
+    // They may outlive the VMs, as a DNS record does, so Pulumi must destroy them.
+    const targets = (state.deployment.resources ?? []).filter(({ urn }) => isUserResourceUrn(urn));
     const destroy = ["destroy", "--refresh=false", "--target-dependents"];
     destroy.push(...targets.map(({ urn }) => `--target=${urn}`));
     if (targets.length > 0 && !(await backend.deploy(stack, destroy, signal))) {
@@ -144,15 +144,6 @@ async function findHosts(
     // These objects belong to a stack of the same name in another backend.
     return false;
   });
-}
-
-/**
- * Whether the user's own program has added the resource to the site. It may outlive the VMs, as a
- * DNS record does, so Pulumi must destroy it.
- */
-export function isUserAddedResource({ urn, type }: { urn: string; type: string }): boolean {
-  if (type.startsWith("kubernetes:")) return siteUrnPrefix(urn) === undefined;
-  return !["pulumi:", "microvm:", COMPONENT_PREFIX].some((ours) => type.startsWith(ours));
 }
 
 /** Runs the work with connections to the hosts, outside a run of Pulumi, and then closes them. */

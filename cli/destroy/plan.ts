@@ -1,9 +1,8 @@
 /** What a destroy removes and what it keeps, from the state and the hosts. Pure. */
 import { hostNameNow } from "../../base/configSchema";
-import { parseUrn } from "../../base/urn";
+import { isUserResourceUrn, parseUrn } from "../../base/urn";
 import { HOST_STATE_DIRECTORY } from "../../contract/names";
 import type { HostData, StackResource } from "../../provider/operations";
-import { isUserAddedResource } from "../copy/erase";
 import { MICRO_VM_TYPE, VOLUME_TYPE } from "../preview/plan";
 import { urnLabel } from "../preview/urn";
 import { K0S_CLUSTER_TYPE } from "../state/cluster";
@@ -82,9 +81,10 @@ export function buildDestroyPlan(state: StackState, hosts: readonly HostData[]):
     addData(plan, data, on(data.host, VOLUME_TYPE));
   }
   for (const entry of declared) {
-    const isShown = isUserAddedResource(entry) || [MICRO_VM_TYPE, VOLUME_TYPE].includes(entry.type);
+    const isOfUser = isUserResourceUrn(entry.urn);
+    const isShown = isOfUser || [MICRO_VM_TYPE, VOLUME_TYPE].includes(entry.type);
     if (isShown && entry.retainOnDelete) plan.kept.push(`${urnLabel(entry.urn)} (retainOnDelete)`);
-    else if (isUserAddedResource(entry)) plan.removed.push(urnLabel(entry.urn));
+    else if (isOfUser) plan.removed.push(urnLabel(entry.urn));
   }
   for (const [host, { forget }] of Object.entries(config.hosts)) {
     if (forget) plan.kept.push(`${host}: everything (forget: true)`);

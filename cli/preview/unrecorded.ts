@@ -7,9 +7,9 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import { parseUrn } from "../../base/urn";
+import { isUserResourceUrn, parseUrn } from "../../base/urn";
 import { fromJson, isJsonMap } from "../../contract/json";
-import { isHelperProviderUrn, isUserResourceUrn } from "./urn";
+import { isHelperProviderUrn } from "./urn";
 
 const values = z
   .record(z.string(), z.unknown())

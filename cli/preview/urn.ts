@@ -13,10 +13,6 @@ export const compareUrn = (a: { urn: string }, b: { urn: string }): number =>
 /** A resource of our provider. */
 export const isOwnUrn = (urn: string): boolean => parseUrn(urn).type.startsWith(OWN);
 
-/** A resource that the user's program adds outside of our components. Not a provider. */
-export const isUserResourceUrn = (urn: string): boolean =>
-  !urn.includes(COMPONENT_PREFIX) && !isOwnUrn(urn) && !parseUrn(urn).type.startsWith("pulumi:");
-
 /** A group of resources. It is nothing real. */
 export const isComponentUrn = (urn: string): boolean =>
   parseUrn(urn).type.startsWith(COMPONENT_PREFIX);

@@ -1,9 +1,10 @@
 /** The result of a preview on a terminal. */
+import { isUserResourceUrn } from "../../base/urn";
 import { fluxDataLossLines, fluxPlanLines, isFluxDeletion } from "../../contract/fluxPlanText";
 import { serviceOutageLines } from "../../contract/outages";
 import type { PlannedMachine, MachineEffect, PreviewModel, PlanProblem } from "../preview/model";
 import { isDeletion } from "../preview/plan";
-import { isComponentUrn, isUserResourceUrn } from "../preview/urn";
+import { isComponentUrn } from "../preview/urn";
 import type { Terminal } from "../terminal";
 import { clusterPlanLines } from "./cluster";
 import type { RunInfo } from "./comment";

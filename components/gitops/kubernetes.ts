@@ -3,6 +3,7 @@ import type * as custom from "@pulumi/kubernetes/apiextensions";
 import type * as core from "@pulumi/kubernetes/core/v1";
 import type * as provider from "@pulumi/kubernetes/provider";
 import * as pulumi from "../sdk/pulumi";
+import { API_PROBE_NAME } from "../../contract/components";
 import { OWN_FIELD_MANAGER } from "../../contract/names";
 import { lastOutputsOfType } from "../sdk/lastState";
 import { muteRejections } from "../sdk/managed";
@@ -115,7 +116,7 @@ function coreClass<Kind extends keyof typeof CORE_FILES>(kind: Kind): (typeof co
 export async function reachesApi(options: pulumi.CustomResourceOptions): Promise<boolean> {
   const Namespace = coreClass("Namespace");
   const probe = muteRejections(
-    withoutCallSite(() => Namespace.get("api-probe", "kube-system", options)),
+    withoutCallSite(() => Namespace.get(API_PROBE_NAME, "kube-system", options)),
   );
   return (await knownOutput(probe.metadata))?.uid !== undefined;
 }

@@ -4,6 +4,7 @@ import type { InvokeResponse } from "@pulumi/pulumi/proto/provider_pb";
 import type * as messages from "@pulumi/pulumi/proto/resource_pb";
 import type * as structs from "google-protobuf/google/protobuf/struct_pb";
 import { z } from "zod";
+import { isUserResourceUrn, parseUrn } from "../../base/urn";
 import { SECRET_SIGNATURE, WIRE_SIG_KEY } from "../../base/wire";
 import { errorText } from "../../contract/errors";
 import { isJsonMap } from "../../contract/json";
@@ -52,9 +53,15 @@ export async function readLastStackState(): Promise<{
 /** The engine loads the whole state for each question, so a run keeps the first answer. */
 let kept: { monitor: unknown; resources: Record<string, unknown> } | undefined;
 
-/** The type and the outputs of each resource. Rejects if the engine does not list them. */
+/**
+ * The type and the outputs of each resource, but not the user's own objects of Kubernetes, which
+ * could pass for ours. Rejects if the engine does not list them.
+ */
 export async function lastStateResources(): Promise<unknown[]> {
-  return Object.values(await resourcesByUrn());
+  const all = Object.entries(await resourcesByUrn());
+  const isObjectOfUser = (urn: string): boolean =>
+    parseUrn(urn).type.startsWith("kubernetes:") && isUserResourceUrn(urn);
+  return all.filter(([urn]) => !isObjectOfUser(urn)).map(([, resource]) => resource);
 }
 
 /** The URN of each resource. Undefined if the engine does not list them. */

@@ -161,8 +161,8 @@ describe("the program", () => {
   const resource = (type: string, name: string): Record<string, object> => ({
     [urn(`microvm:index:${type}`, name)]: { type: `microvm:index:${type}`, outputs: {} },
   });
-  const object = (outputs: { kind: string }, more: object = {}): Record<string, object> => ({
-    [urn("kubernetes:x:X", outputs.kind)]: {
+  const object = (outputs: { kind: string }, more = {}, parent = "GitOps") => ({
+    [urn(`pulumi-microvm:components:${parent}$kubernetes:x:X`, outputs.kind)]: {
       type: "kubernetes:x:X",
       outputs: { ...outputs, ...more },
     },
@@ -170,7 +170,10 @@ describe("the program", () => {
 
   /** The site has the VM `kept`, which was called `former`. */
   async function refusal(state: Record<string, object>, gitOps?: SiteGitOps): Promise<string> {
-    const outputs = { ...state, [urn("Site", "prod")]: await deployed("theirs") };
+    const outputs = {
+      ...state,
+      [urn("pulumi-microvm:components:Site", "prod")]: await deployed("theirs"),
+    };
     const mocks = { newResource: jest.fn(), call: () => ({ outputs }) };
     await pulumi.runtime.setMocks(mocks, "site", "prod");
     const guard = new StaleCheckoutGuard(
@@ -206,6 +209,7 @@ describe("the program", () => {
       ...object(SETTINGS_MAP, { data: { REGION: "a", FILES_IP: "192.0.2.9" } }),
       ...object(CLUSTER_SECRETS, { data: { TOKEN: "eA==" } }),
       ...object(rootKustomization("new", false)),
+      ...object(rootKustomization("of-the-user", false), {}, "Site"),
     };
     expect(await refusal(state, gitOps)).toContain(
       "remove: setting FILES_IP, Flux's objects in ./new, entries of clusterSecrets\n",
