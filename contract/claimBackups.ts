@@ -14,7 +14,7 @@ export const RESTORING_CLAIM = "pulumi-microvm/restoring";
 /** Annotates a volume with the ID of the snapshot that has filled it. */
 export const RESTORED_SNAPSHOT = "pulumi-microvm/restored-snapshot";
 /**
- * Annotates a volume that was restored, or that the user has accepted: since when it has the data
- * of its claim, in RFC 3339.
+ * Annotates a volume that was restored, reattached or accepted: since when it has the data of its
+ * claim, in RFC 3339.
  */
 export const CLAIM_DATA_SINCE = "pulumi-microvm/data-since";

@@ -161,7 +161,13 @@ export function claimBackupWarnings(apps: AppsStatus): string[] {
     ...replaced.map(
       (claim) => `${claim}: last backed up ${formatSnapshotTime(claims[claim]?.unrestored ?? "")}`,
     ),
-    "Bring that data back before the schedule prunes it:",
+    ...replaced
+      .filter((claim) => claims[claim]?.hasReleased)
+      .map(
+        (claim) =>
+          `Its released volume may be newer. Try it first:\n${ownCommand(`reattach ${claim}`)}`,
+      ),
+    "Restore the backups before the schedule prunes them:",
     command("restore", replaced),
     "Or keep the present data:",
     command("accept", replaced),

@@ -6,6 +6,7 @@ import { ONE_PAGE } from "../kube/objectClient";
 import type { ObjectApi } from "../kube/objectClient";
 import {
   isEphemeralClaim,
+  isVolumeReleased,
   listPersistentVolumes,
   listVolumeClaims,
   pvcTitle,
@@ -34,6 +35,8 @@ export interface ClaimBackup {
   newest?: string;
   /** The time of the last backup of an earlier volume, which nobody has restored or declined. */
   unrestored?: string;
+  /** Present with `unrestored` if the claim has a released volume. */
+  hasReleased?: true;
   /** Present if a restore has filled its volume. */
   isRestored?: true;
 }
@@ -66,6 +69,7 @@ export async function observeClaimBackups(
   ]);
   const byPath = groupByPath(snapshots.filter((one) => !isOfFormerRepository(one, schedules)));
   const byName = new Map(volumes.map((volume) => [volume.metadata.name, volume]));
+  const released = volumes.filter(isVolumeReleased).map(({ spec }) => pvcTitle(spec.claimRef));
   const found: ClaimBackups["claims"] = {};
   for (const claim of claims) {
     const volume = byName.get(claim.spec.volumeName);
@@ -82,6 +86,7 @@ export async function observeClaimBackups(
       state: isExcluded ? "excluded" : judgeSchedules(own, since, now),
       ...(newest && { newest }),
       ...(unrestored && !isExcluded && { unrestored }),
+      ...(unrestored && released.includes(pvcTitle(claim.metadata)) && { hasReleased: true }),
       ...(RESTORED_SNAPSHOT in volume.metadata.annotations && { isRestored: true }),
     };
   }

@@ -61,10 +61,13 @@ export function chooseClaimSnapshot(
   if (snapshot === undefined) {
     return { doubt: isDataGone ? "its lost volume has no backup" : "no loss of its data is known" };
   }
-  if (mayBeOfEmptyVolume(snapshot, all)) {
+  const earlier = all.slice(0, all.indexOf(snapshot));
+  // The cluster does not know how many volumes the backups before its own are of.
+  const isOfKnownVolume = own.includes(snapshot);
+  if (snapshot.content?.files === 0 || (!isOfKnownVolume && mayHaveBegunAgain(unrestored))) {
     return { doubt: "the last backup before the loss may be that of an empty volume" };
   }
-  if (hasShrunkSharply(snapshot, all)) {
+  if (hasShrunkSharply(snapshot, isOfKnownVolume ? earlier.slice(-RECENT_SNAPSHOTS) : earlier)) {
     return { doubt: "the last backup before the loss is much smaller than those before it" };
   }
   return { snapshot };
@@ -74,29 +77,19 @@ const RECENT_SNAPSHOTS = 7;
 const SHARP_FALL = 3;
 
 /** restic leaves out what a dying disk cannot read, and K8up counts that as a success. */
-function hasShrunkSharply(snapshot: ClaimSnapshot, all: readonly ClaimSnapshot[]): boolean {
+function hasShrunkSharply(snapshot: ClaimSnapshot, earlier: readonly ClaimSnapshot[]): boolean {
   const { files = Infinity, bytes = Infinity } = snapshot.content ?? {};
-  return all
-    .slice(0, all.indexOf(snapshot))
-    .slice(-RECENT_SNAPSHOTS)
+  return earlier
     .flatMap(({ content }) => content ?? [])
     .some((one) => one.files > SHARP_FALL * files || one.bytes > SHARP_FALL * bytes);
 }
 
 /**
  * Finds an earlier loss that the cluster has no record of, as when it was created twice. At such a
- * loss, all files are new at once, and there are fewer files or bytes from then on.
+ * loss, all files are new at once. Sizes prove nothing: an empty database can be as large.
  */
-function mayBeOfEmptyVolume(snapshot: ClaimSnapshot, all: readonly ClaimSnapshot[]): boolean {
-  const isSmaller = ({ content: a }: ClaimSnapshot, { content: b }: ClaimSnapshot): boolean =>
-    a !== undefined && b !== undefined && (a.files < b.files || a.bytes < b.bytes);
-  if (snapshot.content?.files === 0) return true;
-  return all.slice(0, all.indexOf(snapshot) + 1).some((one, index) => {
-    const previous = all[index - 1];
-    if (previous === undefined || one.content?.unchanged !== 0) return false;
-    return isSmaller(one, previous) && isSmaller(snapshot, previous);
-  });
-}
+const mayHaveBegunAgain = (snapshots: readonly ClaimSnapshot[]): boolean =>
+  snapshots.slice(1).some(({ content }) => content?.unchanged === 0);
 
 /** `2027-01-31 02:15 UTC` */
 export const formatSnapshotTime = (time: string): string =>

@@ -36,6 +36,7 @@ import {
   pvApiPath,
 } from "../../../clients/kube/volumes";
 import type { KubePvc, PvcName, PersistentVolume } from "../../../clients/kube/volumes";
+import { CLAIM_DATA_SINCE } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
 import { fromJson } from "../../../contract/json";
 import { OWN_FIELD_MANAGER } from "../../../contract/names";
@@ -233,7 +234,7 @@ class Reattachment {
 
   private async step(found: Found): Promise<Waiting> {
     const { volume, claim } = found;
-    if (claim?.metadata.uid === volume.spec.claimRef.uid) return this.finish(volume, claim);
+    if (claim?.metadata.uid === volume.spec.claimRef.uid) return this.finish(found, claim);
     this.requireAsListed(found);
     refuseUnfit(found, this.claimName);
     const isReplaced = claim !== undefined && ![this.name, ""].includes(claim.spec.volumeName);
@@ -394,7 +395,7 @@ class Reattachment {
     });
   }
 
-  private async finish(volume: PersistentVolume, claim: KubePvc): Promise<Waiting> {
+  private async finish({ volume, others }: Found, claim: KubePvc): Promise<Waiting> {
     if (claim.status.phase !== "Bound") return "waiting for Kubernetes to bind the claim";
     if (!isVolumeReattaching(volume)) return undefined;
     // Gives the fields back to their former managers. Otherwise, the next server-side apply of a
@@ -406,7 +407,13 @@ class Reattachment {
     if (managedFields !== undefined && hasOurFields) {
       await patchObject(this.objects, pvcApiPath(claim.metadata), { metadata: { managedFields } });
     }
-    const annotations = { [PV_REATTACHING]: null, [REATTACHED]: "true" };
+    // The backups of the claim until now may be those of its other volume.
+    const hadOther = pvsNamed(others, pvcTitle(this.claimName)).length > 0;
+    const annotations = {
+      [PV_REATTACHING]: null,
+      [REATTACHED]: "true",
+      ...(hadOther && { [CLAIM_DATA_SINCE]: claim.metadata.creationTimestamp }),
+    };
     await patchObject(this.objects, pvApiPath(volume), { metadata: { annotations } });
     return undefined;
   }

@@ -6,7 +6,7 @@ import type { ClaimStatus } from "../../../clients/apps/claims";
 import { observeClaimBackups } from "../../../clients/k8up/health";
 import { CLAIM_DATA_SINCE, RESTORING_CLAIM } from "../../../contract/claimBackups";
 import { withoutCommandMarks } from "../../../contract/commands";
-import { VOLUMES, clusterWith } from "../clients/apps/objects";
+import { VOLUMES, clusterWith, volume } from "../clients/apps/objects";
 import { hoursAgo, run, schedule, snapshot } from "../clients/k8up/objects";
 import { parseCommandLine } from "./commandLine";
 
@@ -20,6 +20,7 @@ const CLAIM: ClaimStatus = {
   data: "present",
 };
 const GONE = { data: "gone", loss: { node: "kw1", cause: "node left" } } as const;
+const OLD_CLAIM = { namespace: "shop", name: "data", uid: "deleted" };
 
 interface Case {
   schedules?: object[];
@@ -27,6 +28,7 @@ interface Case {
   backups?: object[];
   prunes?: object[];
   volumeHours?: number;
+  released?: object[];
   /** Of the claim and of its volume. */
   annotations?: object;
   claim?: Partial<ClaimStatus>;
@@ -47,7 +49,7 @@ async function expectStatus(given: Case, says: RegExp, isFine: boolean): Promise
     "/api/v1/persistentvolumeclaims": [
       { metadata: { ...metadata, namespace: "shop" }, spec: { volumeName: metadata.name } },
     ],
-    [VOLUMES]: [{ metadata, spec: {} }],
+    [VOLUMES]: [{ metadata, spec: {} }, ...(given.released ?? [])],
   });
   const backups = await observeClaimBackups(objects);
   const apps = { unready: [], claims: [{ ...CLAIM, ...given.claim }], ...(backups && { backups }) };
@@ -103,6 +105,11 @@ test.each<[string, Case, RegExp]>([
   ["a failure", { backups: [run(1), run(2, "Failed"), run(3, "Succeeded")] }, /shop has failed/],
   ["a name with a dot", { claim: { claim: "shop/a.b" } }, /a name without a dot/],
   ["a failed pruning", { prunes: [run(2, "Failed")] }, /pruning .* has failed/],
-  ["a backup of an empty volume", { volumeHours: 5 }, /before the schedule prunes it:\n.*restore/],
+  ["a backup of an empty volume", { volumeHours: 5 }, /UTC\n.*prunes them:\n.*restore/],
+  [
+    "a deleted claim whose volume is retained",
+    { volumeHours: 5, released: [volume("data", { claimRef: OLD_CLAIM }, "Released")] },
+    /Try it first:\n.* reattach shop\/data\n.*prunes them/,
+  ],
   ["an interrupted restore", { annotations: { [RESTORING_CLAIM]: "shop/data" } }, /has not ended/],
 ])("a finding: %s", (_, given, says) => expectStatus(given, says, false));

@@ -6,7 +6,7 @@ import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT } from "../../../../contract/claimB
 import { VOLUMES, clusterWith } from "../apps/objects";
 
 const day = (number: number): string => `2027-01-0${number}T00:00:00Z`;
-const on = (number: number, files = 9, unchanged = 0): ClaimSnapshot => ({
+const on = (number: number, files = 9, unchanged = 1): ClaimSnapshot => ({
   id: `day ${number}`,
   time: day(number),
   content: { files, bytes: files * 100, unchanged },
@@ -34,7 +34,16 @@ test.each<[string, ClaimSnapshot[], object | undefined, boolean, string]>([
   ["a dying disk", [on(2), on(3, 2, 2), on(4, 2, 2)], made(1), true, "much smaller"],
   ["a healthy volume", [on(2)], made(1), false, "no loss"],
   ["two lost volumes", [on(1), on(3)], made(2), true, "both have backups"],
-  ["an empty cluster in between", [on(1), on(2, 8), on(3, 8, 8)], made(4), false, "empty volume"],
+  ["an empty cluster in between", [on(1), on(2, 8, 0), on(3, 8)], made(4), false, "empty volume"],
+  ["an empty database as large", [on(1, 1, 0), on(2, 1, 0)], made(3), false, "empty volume"],
+  ["a lost volume whose only file changes", [on(2, 1, 0), on(3, 1, 0)], made(1), true, "day 3"],
+  [
+    "an empty volume whose first backup is pruned",
+    [on(1, 1000), ...Array.from({ length: 9 }, () => on(2, 3))],
+    made(3),
+    false,
+    "much smaller",
+  ],
   ["only a backup without files", [on(1, 0)], made(2), false, "empty volume"],
 ])("%s", async (_, snapshots, metadata, isGone, expected) => {
   const { objects } = clusterWith({ [VOLUMES]: metadata ? [{ metadata, spec: {} }] : [] });
