@@ -165,9 +165,12 @@ async function printResult(
   // Flux has failed while Gitea was down. So its warnings are stale, and all apps are read again.
   const isRecovering = hasFluxFailed && doubt === "push" && ofGitea === undefined;
   const fault = ofGitea ?? (hasFluxFailed && !isRecovering ? "Flux needs attention" : undefined);
-  const changed = isRecovering ? "unknown" : objectsChangedByFlux(model);
+  const byFlux = isRecovering ? "unknown" : objectsChangedByFlux(model);
+  const stopped = appsToComeBack(model);
+  const changed = byFlux === "unknown" ? byFlux : [...byFlux, ...stopped];
   const isApplying = isRecovering || (model.flux?.isPushed === true && fault === undefined);
-  const apps = await describeApps(terminal, flags, changed, isApplying, state);
+  const needsTime = isApplying || stopped.length > 0;
+  const apps = await describeApps(terminal, flags, changed, needsTime, state);
   const lack = fault ?? apps.lack;
   const skipped = leftOut.length === 0 ? [] : [`Not contacted, and not changed: ${list(leftOut)}`];
   const details = [...skipped, ...staleKubeconfigLines(model), ...apps.lines];
@@ -181,6 +184,12 @@ async function printResult(
   terminal.print(
     [...details, `${result} For the cause: ${cliCommandForStack(flags, "status")}`].join("\n"),
   );
+}
+
+/** The apps that this run has stopped. None if it has stopped a VM, as its plan has said. */
+export function appsToComeBack(model: PreviewModel): string[] {
+  if (machinesWithEffect(model, "stop").length > 0) return [];
+  return (model.stoppedApps ?? []).map(({ name }) => `App ${name}`);
 }
 
 /** What this run has made Flux change. */

@@ -196,7 +196,7 @@ function vmStatus(
   const running = observed?.["running"];
   return {
     name: text(resource.inputs["name"]),
-    hypervisor: text(resource.inputs["host"]),
+    hypervisor: text(observed?.["movedFrom"] ?? resource.inputs["host"]),
     address: text(resource.inputs["address"]),
     vcpu: vcpu === undefined ? undefined : Number(vcpu),
     memoryMiB: parseSize(memory),

@@ -26,7 +26,7 @@ export interface AppAccessReport {
 }
 
 /**
- * Says how to reach each app. `isApplying`: Flux has a new commit, so an app may need time.
+ * Says how to reach each app. `isApplying`: an app may need time, after a commit or a restart.
  * `state`: the state after the run, if it is known.
  */
 export async function describeApps(

@@ -57,6 +57,9 @@ const pinned = z.object({
   }),
 });
 
+export const nodeOfOsd = ({ spec }: KubeObject): string =>
+  pinned.safeParse(spec).data?.template.spec.nodeSelector["kubernetes.io/hostname"] ?? "";
+
 const health = z.object({
   ceph: z.object({ details: z.record(z.string(), z.unknown()).default({}) }),
 });
@@ -81,10 +84,9 @@ export function assessCephPool(
   const { failureDomain, replicated } = pool;
   const label = failureDomain === "osd" ? "ceph-osd-id" : `topology-location-${failureDomain}`;
   const domains = new Map<string, Set<string>>();
-  for (const { metadata, spec } of osds) {
-    const node = pinned.safeParse(spec).data?.template.spec.nodeSelector["kubernetes.io/hostname"];
-    const hypervisor = hypervisorOf(node ?? "");
-    const domain = metadata.labels[label];
+  for (const osd of osds) {
+    const hypervisor = hypervisorOf(nodeOfOsd(osd));
+    const domain = osd.metadata.labels[label];
     if (hypervisor === undefined || domain === undefined) return UNKNOWN;
     domains.set(hypervisor, new Set(domains.get(hypervisor)).add(domain));
   }

@@ -42,7 +42,7 @@ export async function findWaitingApps(
     (trouble) => trouble.state !== "parked" && isAwaited(trouble),
   );
   const unapplied = await describeUnapplied(objects, troubles);
-  return [...unapplied, ...(await findUnreadyWorkloads(objects, workloads.filter(isOfChangedApp)))];
+  return [...unapplied, ...(await findUnreadyWorkloads(objects, workloads, isOfChangedApp))];
 }
 
 async function describeUnapplied(

@@ -2,7 +2,7 @@
 import type { ObjectApi, KubeObject } from "../kube/objectClient";
 import { allowsNode, listPersistentVolumes, pvcTitle } from "../kube/volumes";
 import type { PersistentVolume } from "../kube/volumes";
-import { assessCephPool, readCephObjects } from "./cephCopies";
+import { assessCephPool, nodeOfOsd, readCephObjects } from "./cephCopies";
 import type { DataCopies } from "./cephCopies";
 import { UNKNOWN_VOLUME_DATA, observeLocalData } from "./localData";
 import type { VolumeData, WorkerDisks } from "./localData";
@@ -23,7 +23,7 @@ export interface ClaimSurroundings extends WorkerDisks {
   workloads: readonly KubeObject[];
 }
 
-const isOnRbd = ({ spec }: PersistentVolume): boolean =>
+export const isOnRbd = ({ spec }: PersistentVolume): boolean =>
   spec.csi?.driver.endsWith("rbd.csi.ceph.com") === true;
 
 /**
@@ -61,11 +61,22 @@ export async function locateClaims(
     return { storage: "other", place, copy: "unknown", lostWith: [] };
   };
 
+  const cephData = ({ lostWith }: DataCopies): VolumeData => {
+    const forgotten = lostWith.filter((host) => surroundings.closed(host) === "forgotten");
+    const node = ceph?.osds
+      .map(nodeOfOsd)
+      .find((one) => forgotten.includes(vms.get(one)?.host ?? ""));
+    return node ? { data: "gone", loss: { node, cause: "host forgotten" } } : UNKNOWN_VOLUME_DATA;
+  };
+
   return bound
     .map((volume) => {
       const { claimRef, capacity } = volume.spec;
-      const data = localData.get(volume) ?? UNKNOWN_VOLUME_DATA;
-      return { claim: pvcTitle(claimRef), size: capacity.storage, ...locate(volume), ...data };
+      const place = locate(volume);
+      const data = isOnRbd(volume)
+        ? cephData(place)
+        : (localData.get(volume) ?? UNKNOWN_VOLUME_DATA);
+      return { claim: pvcTitle(claimRef), size: capacity.storage, ...place, ...data };
     })
     .sort((a, b) => (a.claim < b.claim ? -1 : 1));
 }

@@ -1,5 +1,6 @@
 /** Finds the workloads of a whole cluster that are not ready, each with its cause. */
 import { z } from "zod";
+import { getOrCreate } from "../../contract/collections";
 import { kubeTitle } from "../helm/manifests";
 import { ONE_PAGE, isConditionTrue, parseKubeObject } from "../kube/objectClient";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
@@ -30,32 +31,71 @@ export async function listAllWorkloads(objects: ObjectApi): Promise<KubeObject[]
   return (await Promise.all(lists)).flat();
 }
 
-/** Explains those of the workloads that are not ready. That takes at most four requests. */
+/**
+ * Explains those of the workloads that are not ready, and the waiting pods that have another owner,
+ * such as a Job or an operator. That takes at most four requests.
+ */
 export async function findUnreadyWorkloads(
   objects: ObjectApi,
-  workloads: readonly KubeObject[],
+  all: readonly KubeObject[],
+  isWatched: (object: KubeObject) => boolean = () => true,
 ): Promise<UnreadyWorkload[]> {
-  const suspects = workloads.flatMap((object) => {
-    const state = whyWorkloadNotReady(object)?.why;
-    return state === undefined ? [] : { object, state };
-  });
+  const pods = (await objects.list("/api/v1/pods", ONE_PAGE)).filter(isWaiting);
+  const suspects = [
+    ...all.filter(isWatched).flatMap((object) => suspectWorkload(object, pods) ?? []),
+    ...suspectOtherOwners(pods.filter(isWatched), all),
+  ];
   if (suspects.length === 0) return [];
-  const titles = suspects.map(({ object }) => kubeTitle({ ...object.metadata, kind: object.kind }));
-  const [pods, events, mask] = await Promise.all([
-    objects.list("/api/v1/pods", ONE_PAGE),
+  const titles = suspects.map(({ title }) => title);
+  const [events, mask] = await Promise.all([
     objects.list("/api/v1/events", { ...ONE_PAGE, fieldSelector: "type=Warning" }),
     readSubstitutionMask(objects, titles),
   ]);
-  const waiting = pods.filter(isWaiting).map((pod) => maskMessages(pod, mask));
   const warnings = events.map((event) => maskMessages(event, mask));
-  return suspects.flatMap(({ object, state }) => {
-    const pod = findOwnPod(object, waiting);
-    // Its pods work. They may stay old on purpose, as with the strategy `OnDelete`.
-    if (pod === undefined && !lacksReadyPods(object)) return [];
-    const cause = pod ? mainCauseOfPod(pod, warnings) : mainCauseOfObject(object, warnings);
-    const { namespace, name } = object.metadata;
-    const workload = mask(kubeTitle({ kind: object.kind, namespace, name }));
-    return { workload, namespace: mask(namespace), state, cause: mask(cause) };
+  return suspects.map(({ title, state, subject, isPod }) => {
+    const explain = isPod ? mainCauseOfPod : mainCauseOfObject;
+    const cause = mask(explain(maskMessages(subject, mask), warnings));
+    return { workload: mask(title), namespace: mask(subject.metadata.namespace), state, cause };
+  });
+}
+
+interface Suspect {
+  title: string;
+  state: string;
+  /** What has the cause: a waiting pod, or else the workload. */
+  subject: KubeObject;
+  isPod: boolean;
+}
+
+function suspectWorkload(object: KubeObject, waiting: readonly KubeObject[]): Suspect | undefined {
+  const state = whyWorkloadNotReady(object)?.why;
+  if (state === undefined) return undefined;
+  const pod = findOwnPod(object, waiting);
+  // Its pods work. They may stay old on purpose, as with the strategy `OnDelete`.
+  if (pod === undefined && !lacksReadyPods(object)) return undefined;
+  const title = kubeTitle({ ...object.metadata, kind: object.kind });
+  return { title, state, subject: pod ?? object, isPod: pod !== undefined };
+}
+
+const withOwners = z.object({
+  ownerReferences: z.array(z.object({ kind: z.string(), name: z.string() })).default([]),
+});
+
+/** Groups the pods that no workload selects by their owners. A pod without one stands alone. */
+function suspectOtherOwners(
+  waiting: readonly KubeObject[],
+  workloads: readonly KubeObject[],
+): Suspect[] {
+  const byOwner = new Map<string, KubeObject[]>();
+  for (const pod of waiting) {
+    if (parsePod(pod).isTerminating || workloads.some((one) => isPodOf(one, pod))) continue;
+    const { namespace, name } = pod.metadata;
+    const [owner = { kind: "Pod", name }] = withOwners.parse(pod.metadata).ownerReferences;
+    getOrCreate(byOwner, kubeTitle({ ...owner, namespace }), () => []).push(pod);
+  }
+  return [...byOwner].flatMap(([title, pods]) => {
+    const state = pods.length === 1 ? "1 pod is not ready" : `${pods.length} pods are not ready`;
+    return pods.slice(0, 1).map((subject) => ({ title, state, subject, isPod: true }));
   });
 }
 
@@ -78,13 +118,13 @@ const withSelector = z.object({
   }),
 });
 
+const isPodOf = (workload: KubeObject, { metadata }: KubeObject): boolean =>
+  metadata.namespace === workload.metadata.namespace &&
+  selects(withSelector.parse(workload.spec).selector, metadata.labels);
+
 /** Prefers a pod that stays: the replacement of an ending pod has the current cause. */
 function findOwnPod(workload: KubeObject, pods: readonly KubeObject[]): KubeObject | undefined {
-  const { selector } = withSelector.parse(workload.spec);
-  const own = pods.filter(
-    ({ metadata }) =>
-      metadata.namespace === workload.metadata.namespace && selects(selector, metadata.labels),
-  );
+  const own = pods.filter((pod) => isPodOf(workload, pod));
   return own.find((pod) => !parsePod(pod).isTerminating) ?? own[0];
 }
 

@@ -38,7 +38,9 @@ soakDescribe("a cluster of a controller and a worker", () => {
   test("the worker returns to its host if the edit is undone", async () => {
     await site.set({ ...FIRST, ...moved("w1") });
     await killAt(target, "installing the copy");
-    expect(await failing(program("status"))).not.toContain("purge");
+    const status = await failing(program("status"));
+    expect(status).not.toContain("purge");
+    expect(status).toMatch(/^w1 +hv1 /m);
     await site.set(FIRST);
     await ok(program("up", "--yes"));
     expect(await units("w1")).toEqual(["active", "inactive"]);

@@ -1,7 +1,7 @@
 /** `up` says "deployed", and prints the command for an app, only if that is true. */
 import { writeFileSync } from "node:fs";
 import { ProviderError } from "../../../base/errors";
-import { objectsChangedByFlux } from "../../../cli/commands/up";
+import { appsToComeBack, objectsChangedByFlux } from "../../../cli/commands/up";
 import { leavesFluxFailing } from "../../../cli/report/fluxAfterRun";
 import { awaitServiceAddresses, inspectApps } from "../../../cli/state/appAddresses";
 import { repeatAfterErrors } from "../../../cli/state/appAddresses";
@@ -75,6 +75,14 @@ test("the changed apps follow from the plan of the push, or are unknown if it ha
   expect(changedWith({ kustomizations: hidden })).toBe("unknown");
   expect(changedWith({ isPushed: false })).toEqual([]);
   expect(changedWith({ unread: ["all Kustomizations"] })).toBe("unknown");
+});
+
+test.each([
+  ["restart", ["App shop/web"]],
+  ["stop", []],
+])("after a %s of its worker, up waits for %j", (effect, expected) => {
+  const stoppedApps = [{ name: "shop/web", occasions: ["(a local volume)"] }];
+  expect(appsToComeBack({ machines: [{ effect }], stoppedApps })).toEqual(expected);
 });
 
 describe("the address of a Service", () => {

@@ -102,10 +102,23 @@ describe("a claim on Ceph", () => {
     ["erasure coding", { pool: { replicated: { size: 0 } } }, "unknown", []],
     ["an OSD outside the site", { osds: [osd("kw1", "hv1"), osd("kw9", "hv9")] }, "unknown", []],
   ])("with %s", async (_, change, copy, lostWith) => {
+    const expected = { storage: "ceph", place: "blocks", copy, lostWith, data: "unknown" };
+    expect(await claimsWith(change)).toMatchObject([expected]);
+  });
+
+  test("is gone with a forgotten host that had all its copies", async () => {
+    const closed = (host: string) => (host === "hv1" ? ("forgotten" as const) : undefined);
+    expect(await claimsWith({}, { closed })).toMatchObject([{ data: "unknown" }]);
+    expect(await claimsWith({ pool: { deviceClass: "ssd" } }, { closed })).toMatchObject([
+      { data: "gone", loss: { node: "kw1", cause: "host forgotten" } },
+    ]);
+  });
+
+  function claimsWith(change: object, disks: Partial<WorkerDisks> = {}) {
     const { pool, generation, details, osds } = { ...HEALTHY, ...change };
     const volumeAttributes = { clusterID: namespace, pool: "blocks" };
     const csi = { driver: "rook-ceph.rbd.csi.ceph.com", volumeAttributes };
-    const found = await claimsIn({
+    const lists = {
       [VOLUMES]: [volume("data", { csi })],
       [DEPLOYMENTS]: osds,
       "/apis/ceph.rook.io/v1/cephclusters": [
@@ -118,7 +131,7 @@ describe("a claim on Ceph", () => {
           status: { phase: "Ready", observedGeneration: 1 },
         },
       ],
-    });
-    expect(found).toMatchObject([{ storage: "ceph", place: "blocks", copy, lostWith }]);
-  });
+    };
+    return claimsIn(lists, disks);
+  }
 });

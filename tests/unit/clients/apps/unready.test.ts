@@ -2,7 +2,11 @@
 import { awaitReadyApps } from "../../../../cli/state/appAddresses";
 import { findWaitingApps } from "../../../../clients/apps/changed";
 import { findIdleServices } from "../../../../clients/apps/idle";
-import { findUnreadyWorkloads, listAllWorkloads } from "../../../../clients/apps/unready";
+import {
+  describeUnreadyWorkload,
+  findUnreadyWorkloads,
+  listAllWorkloads,
+} from "../../../../clients/apps/unready";
 import { FLUX_KIND_TABLE } from "../../../../clients/flux/view";
 import { HELM_RELEASES_PATH } from "../../../../clients/helm/helmReleases";
 import { DEPLOYMENTS, PODS, READY, clusterWith, pod, workload } from "./objects";
@@ -49,7 +53,7 @@ test.each([
       warning("another pod", "newest", "2026-12-03T00:00:00Z"),
     ],
   });
-  expect(found).toEqual([
+  expect(found.filter(({ namespace }) => namespace === "shop")).toEqual([
     {
       workload: "Deployment shop/web",
       namespace: "shop",
@@ -86,6 +90,26 @@ test("a new version that does not start is named, while the old pod serves", asy
     [PODS]: [pod("web", READY), pod("web", waits("ErrImagePull"))],
   });
   expect(found).toMatchObject([{ cause: "pod web-5d8f-x: container c: ErrImagePull" }]);
+});
+
+test("waiting pods of other owners are named, unless they have ended", async () => {
+  const of = (kind: string, name: string) => ({ ownerReferences: [{ kind, name }] });
+  const lists = {
+    [PODS]: [
+      pod("db", waits("ErrImagePull"), {}, of("Cluster", "db")),
+      pod("db", unscheduled, {}, of("Cluster", "db")),
+      pod("alone", unscheduled, {}, { name: "alone", namespace: "blog", ownerReferences: [] }),
+      pod("done", { phase: "Succeeded" }, {}, of("Job", "done")),
+      pod("runs", READY, {}, of("Job", "runs")),
+      pod("ending", {}, {}, { deletionTimestamp: "2026-12-01T00:00:00Z" }),
+    ],
+  };
+  expect((await unreadyIn(lists)).map(describeUnreadyWorkload)).toEqual([
+    "Cluster shop/db: 2 pods are not ready\npod db-5d8f-x: container c: ErrImagePull",
+    "Pod blog/alone: 1 pod is not ready\npod alone: Unschedulable: 0/2",
+  ]);
+  const ofCommit = await findWaitingApps(clusterWith(lists).objects, ["Pod blog/alone"]);
+  expect(ofCommit).toMatchObject([{ workload: "Pod blog/alone" }]);
 });
 
 test("ready pods may stay old", async () => {
