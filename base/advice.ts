@@ -19,6 +19,8 @@ export interface AdviceTarget {
   directory?: string | undefined;
   /** What starts the CLI. Default: `npx pulumi-microvm`. */
   program?: string | undefined;
+  /** The path of Pulumi, if the user's PATH lacks it. */
+  pulumi?: string | undefined;
   /** The file that Pulumi needs for the secrets, if the user's shell does not name it. */
   passphraseFile?: string | undefined;
 }
@@ -41,6 +43,7 @@ export function fillTargetMarks(text: string, target: AdviceTarget): string {
   return fillStackMarks(text, target)
     .replaceAll(COMMAND_MARK.organization, () => organization && shellWord(organization))
     .replaceAll(`${COMMAND_MARK.program}pulumi-microvm`, () => program)
+    .replaceAll(`${COMMAND_MARK.pulumi}pulumi`, () => shellWord(target.pulumi ?? "pulumi"))
     .replaceAll(COMMAND_MARK.directory, () => (directory ? ` -C ${shellWord(directory)}` : ""))
     .replaceAll(COMMAND_MARK.passphrase, () =>
       passphraseFile ? `PULUMI_CONFIG_PASSPHRASE_FILE=${shellWord(passphraseFile)} ` : "",

@@ -7,6 +7,7 @@ import { readAdviceFile } from "../base/adviceFile";
 import { findProgram } from "../base/programs";
 import { nearestProject, ancestorDirectories } from "../base/project";
 import { shellWord } from "../base/shell";
+import { pulumiOutsidePath } from "./doctor/programs";
 import { injectedPassphraseFile } from "./state/passphrase";
 import type { StackPlace } from "./state/target";
 
@@ -59,6 +60,7 @@ export function adviceTargetFor({ directory, stack, hasCwd = false }: StackPlace
     stack: stack || undefined,
     directory: hasCwd || directory !== process.cwd() ? directory : undefined,
     program: programFor(directory),
+    pulumi: pulumiOutsidePath(),
     passphraseFile: injectedPassphraseFile(),
   };
 }

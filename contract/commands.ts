@@ -35,9 +35,10 @@ export const COMMAND_MARK = {
   stack: KEY + noncharacter(5),
   configStack: KEY + noncharacter(6),
   organization: KEY + noncharacter(7),
+  pulumi: KEY + noncharacter(8),
 } as const;
 
-const { start, end, program, passphrase, directory, stack, configStack } = COMMAND_MARK;
+const { start, end, program, pulumi, passphrase, directory, stack, configStack } = COMMAND_MARK;
 
 /** A command of our CLI for the stack of the run: `ownCommand("purge kw1")`. */
 export const ownCommand = (words: string): string =>
@@ -54,12 +55,12 @@ export function pulumiCommand(verb: string, words = "", otherStack?: string): st
   const rest = words === "" ? "" : ` ${words}`;
   const ofRun = verb.startsWith("config ") ? configStack : stack;
   const options = otherStack === undefined ? ofRun + rest : `${rest} --stack ${otherStack}`;
-  return `${start}${passphrase}pulumi${directory} ${verb}${options}${end}`;
+  return `${start}${passphrase}${pulumi}pulumi${directory} ${verb}${options}${end}`;
 }
 
 /** A command of Pulumi that needs only the project: `pulumiProjectCommand("stack ls")`. */
 export const pulumiProjectCommand = (words: string): string =>
-  `${start}pulumi${directory} ${words}${end}`;
+  `${start}${pulumi}pulumi${directory} ${words}${end}`;
 
 const ANY_MARK = new RegExp(`${KEY}.`, "g");
 const CHARACTER = new RegExp(`(?:${KEY}.)*.(?:${end})?`, "gsu");

@@ -14,12 +14,18 @@ export const INSTALL_PULUMI =
   "curl -fsSL https://get.pulumi.com | sh -s -- --no-edit-path && " +
   'export PATH="$HOME/.pulumi/bin:$PATH"';
 
+let addedPulumi: string | undefined;
+
+/** The path of Pulumi, if only `addPulumiToPath` has made it available. */
+export const pulumiOutsidePath = (): string | undefined => addedPulumi;
+
 /** Adds the directory of Pulumi's installer to PATH, if Pulumi is there and not on PATH. */
 export function addPulumiToPath(environment = process.env, home = homedir()): void {
   const path = environment["PATH"] ?? "";
   const installed = join(home, ".pulumi", "bin");
   if (findProgram("pulumi", path) !== undefined) return;
   if (findProgram("pulumi", installed) === undefined) return;
+  addedPulumi = join(installed, "pulumi");
   environment["PATH"] = [path, installed].filter(Boolean).join(delimiter);
 }
 

@@ -4,7 +4,10 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { findProgram } from "../../base/programs";
+import { addTargetToCommands } from "../../base/advice";
+import { adviceTargetFor } from "../../cli/advice";
 import { addPulumiToPath } from "../../cli/doctor/programs";
+import { pulumiCommand } from "../../contract/commands";
 import { blocks, section } from "../documents";
 
 const TOOLS = ["nodejs", "git", "kubernetes-helm", "kubectl", "fluxcd", "age", "sops"];
@@ -48,6 +51,8 @@ test("the CLI finds the installer's Pulumi in a new shell, but prefers the one o
   expect(pathAfter()).toBe(own);
   writeProgram(".pulumi/bin/pulumi");
   expect(findProgram("pulumi", pathAfter())).toBeDefined();
+  const advice = addTargetToCommands(pulumiCommand("cancel"), adviceTargetFor({ directory: "." }));
+  expect(advice).toContain(join(home, ".pulumi/bin/pulumi"));
   writeProgram("bin/pulumi");
   expect(pathAfter()).toBe(own);
 });
