@@ -350,8 +350,11 @@ export class StackHosts {
 
   /** Throws while a member is on another host than the state says. */
   async refusePendingMoves(): Promise<void> {
-    const [name] = (await pendingMemberMoves(this.context(this.state.prefix))).keys();
+    const context = this.context(this.state.prefix);
+    const [name] = (await pendingMemberMoves(context)).keys();
     if (name === undefined) return;
+    // The `up` that moves it may still run.
+    await this.pool.clusterLock.requireFree(context, "drain or undrain");
     const remedy = `Finish the move, or undo its edit. For both, run: ${ownCommand("up")}`;
     throw new ProviderError("checks", `the move of ${name} has not ended`, remedy);
   }

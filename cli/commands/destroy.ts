@@ -69,6 +69,9 @@ async function destroyStack(
     const hosts = await terminal.during("looking at the hosts", () =>
       stackHosts.findStackData(request),
     );
+    if (state.config.cluster !== undefined) {
+      await stackHosts.pool.clusterLock.requireFree(stackHosts.context(state.prefix), "destroy");
+    }
     const plan = buildDestroyPlan(state, hosts);
     const confirmation = await confirmationOfDestroy(stackHosts, state, hosts);
     terminal.print(formatDestroyPlan(state.prefix, plan, terminal));

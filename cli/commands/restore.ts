@@ -34,6 +34,7 @@ export async function restoreCommand(
   const verified = await terminal.during("reading the backup", () => verifyBackup(sealed));
   return withStackCluster(terminal, flags, async ({ context, caFingerprint }) => {
     const { stack } = parseUrn(context.urn);
+    await context.pool.clusterLock.requireFree(context, "restore");
     const plan = await planClusterRestore(context, verified, caFingerprint);
     refuseRestoreWithQuorum(plan, flags);
     terminal.note(losses(stack, sealed, verified, plan));

@@ -81,6 +81,11 @@ export class ClusterLock {
     }
   }
 
+  /** Throws if another process holds the lock. Call it before a question, which blocks nobody. */
+  requireFree(call: Call, command: string): Promise<void> {
+    return this.hold(call, () => this.release(), command);
+  }
+
   /** For a preview: who holds the lock. Only the first call of a process asks its host. */
   async forecast(call: Call, host: string): Promise<LockForecast | undefined> {
     if (this.hasForecast || this.lease !== undefined) return undefined;

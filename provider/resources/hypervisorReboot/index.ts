@@ -17,6 +17,7 @@ import type { CreateOrUpdate, Context, ResourceDefinition } from "../../lifecycl
 import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { UNKNOWN_VALUE } from "../../../base/wire";
 import { checkDrainBeforeRestart } from "../member/drainCheck";
+import { warnOfClusterLock } from "../member/lockWarning";
 import { reportOutages } from "../member/outages";
 import { requireMachineId } from "../shared/fields";
 import { refuseHostObstacles } from "../shared/obstacles";
@@ -198,6 +199,7 @@ export const hypervisorRebootResource: ResourceDefinition<Inputs, State> = {
   async foresee(context, { inputs: wanted, before }) {
     if ((await reboots(context, wanted, before)) !== true) return;
     await refuseHostObstacles(context, wanted.host, "its reboot", [`boot:${wanted.toplevel}`]);
+    await warnOfClusterLock(context, wanted.host);
   },
 
   async converge(context, wanted, _observed, recorded) {

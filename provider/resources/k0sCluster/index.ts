@@ -59,6 +59,7 @@ import {
   warnOfNoUpgradeBackup,
 } from "../member/upgradeBackup";
 import { describeRemovedApis, removedApisInUse } from "./health";
+import { warnOfClusterLock } from "../member/lockWarning";
 import { reportOutages } from "../member/outages";
 import { K0S_RESTART_NOTE, isResumableK0sStop } from "../member/data";
 
@@ -326,6 +327,13 @@ export const k0sClusterResource: ResourceDefinition<Inputs, State> = {
     refuseBackupByImportedVm(context, view);
     // For a recorded cluster, each update checks the owner.
     if (recorded === undefined) await refuseOtherClusterOwner(context, wanted, view);
+  },
+
+  /** A member that only leaves has no preview of its own. */
+  async foresee(context, { inputs, isNew }) {
+    const hosts = Object.values(inputs.members).map(({ host }) => host);
+    const open = hosts.find((host) => context.pool.closed(host) === undefined);
+    if (!isNew && open !== undefined) await warnOfClusterLock(context, open);
   },
 
   converge: (context, wanted, _observed, recorded, before) =>

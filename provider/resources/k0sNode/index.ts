@@ -30,6 +30,7 @@ import { refuseImportedJoin, refuseTakenAddress, refuseTakenHostName } from "./r
 import { refreshedNodeState, nodeStateWithoutApi, predictNodeStatus, nodeVmOutputs } from "./state";
 import type { Inputs, State } from "./state";
 import { findVm, hasChange } from "./vm";
+import { warnOfClusterLock } from "../member/lockWarning";
 import { mayChangeHost } from "../move/place";
 import { isFormerName } from "../shared/renamed";
 import { retryWhileLate } from "../shared/slots";
@@ -187,15 +188,7 @@ export const k0sNodeResource: ResourceDefinition<Inputs, State> = {
     }
   },
 
-  /** A lock soon ends, so it must not fail the preview of a pull request. */
-  async foresee(context, { inputs }) {
-    const { pool, log, urn } = context;
-    const lock = await pool.clusterLock.forecast(context, inputs.host);
-    if (lock === undefined) return;
-    const what = `${lock.what}. Wait until that has ended`;
-    log.warning(urn, what);
-    if (lock.isCertain) log.notice({ kind: "refusal", urn, what });
-  },
+  foresee: (context, { inputs }) => warnOfClusterLock(context, inputs.host),
 
   converge: (context, wanted, _observed, recorded, before) =>
     context.pool.clusterLock.hold(context, (locked) =>
