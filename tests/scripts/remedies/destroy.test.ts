@@ -16,7 +16,8 @@ import { box, endpointOf, expectData, host, key, newStack, operator } from "./si
 import { IMAGE, STOPPED, programOf, stack, useStack, withVar } from "./site";
 import type { Site } from "./site";
 
-const mockSite: { vms: object[]; cluster: object; onDestroy?: string } = {
+const mockSite: { hypervisors: object[]; vms: object[]; cluster: object; onDestroy?: string } = {
+  hypervisors: [{ name: "hv1" }],
   vms: [],
   cluster: { name: "home" },
 };

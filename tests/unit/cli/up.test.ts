@@ -36,7 +36,8 @@ describe("an empty plan", () => {
   });
 
   test("records the spec of an object, but not its status or the order of dependencies", () => {
-    const urn = VM.replace("microvm:index:MicroVm", "kubernetes:core/v1:Service");
+    const type = "pulumi-microvm:components:GitOps$kubernetes:core/v1:Service";
+    const urn = VM.replace("microvm:index:MicroVm", type);
     const object = (spec: number, at: number) => ({
       spec,
       status: at,
