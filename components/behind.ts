@@ -19,7 +19,7 @@ import { kubeApiViaProvider } from "./gitops/clusterAccess";
 import type { SiteGitOps } from "./gitops/gitOps";
 import { loadedSiteFile } from "./project/project";
 import { isResourceDeclared } from "./sdk/declared";
-import { lastOutputsOfType, lastStateResources, stateUrns } from "./sdk/lastState";
+import { lastOutputsOfOwnObjects, lastStateResources, stateUrns } from "./sdk/lastState";
 import type * as pulumi from "./sdk/pulumi";
 import { knownOutput, errorWithoutStack } from "./sdk/registration";
 
@@ -117,7 +117,7 @@ async function findRemovalsFromFlux(gitOps: SiteGitOps | undefined): Promise<str
   if (gitOps?.tree === undefined) return [];
   const { settings, secrets, tree } = gitOps;
   const secretValues = secrets.clusterSecrets && (await knownOutput(secrets.clusterSecrets));
-  return (await lastOutputsOfType("kubernetes:")).flatMap((object) => {
+  return (await lastOutputsOfOwnObjects()).flatMap((object) => {
     const key = kubeKey(object);
     const missingIn = (wanted: object = {}): string[] =>
       Object.keys(mapAt(object, "data")).filter((name) => !Object.hasOwn(wanted, name));

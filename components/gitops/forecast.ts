@@ -17,7 +17,7 @@ import type { JsonMap } from "../../gitops/tree/json";
 import { dataTexts, isKustomization, isSame, kubeKey } from "../../gitops/tree/objects";
 import { CLUSTER_SECRETS, SETTINGS_MAP } from "../../gitops/tree/pulumiObjects";
 import { enforceFluxPlan, writeCliNotice } from "../confirmed";
-import { lastOutputsOfType, lastStateResources } from "../sdk/lastState";
+import { lastOutputsOfOwnObjects, lastOutputsOfType } from "../sdk/lastState";
 import * as pulumi from "../sdk/pulumi";
 import { awaitRegistrations, knownOutput, errorWithoutStack } from "../sdk/registration";
 import { kubeApiForResource } from "./clusterAccess";
@@ -73,9 +73,8 @@ interface LastRun {
 }
 
 async function lastRun(): Promise<LastRun> {
-  const resources = lastStateResources();
-  const seeds = await lastOutputsOfType("microvm:index:GitSeed", resources);
-  const objects = await lastOutputsOfType("kubernetes:", resources);
+  const seeds = await lastOutputsOfType("microvm:index:GitSeed");
+  const objects = await lastOutputsOfOwnObjects();
   // In a program with several sites, the records cannot be told apart.
   return { seed: seeds.length === 1 ? seeds[0] : undefined, objects };
 }

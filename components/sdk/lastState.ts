@@ -4,7 +4,7 @@ import type { InvokeResponse } from "@pulumi/pulumi/proto/provider_pb";
 import type * as messages from "@pulumi/pulumi/proto/resource_pb";
 import type * as structs from "google-protobuf/google/protobuf/struct_pb";
 import { z } from "zod";
-import { isUserResourceUrn, parseUrn } from "../../base/urn";
+import { isUserResourceUrn } from "../../base/urn";
 import { SECRET_SIGNATURE, WIRE_SIG_KEY } from "../../base/wire";
 import { errorText } from "../../contract/errors";
 import { isJsonMap } from "../../contract/json";
@@ -53,15 +53,9 @@ export async function readLastStackState(): Promise<{
 /** The engine loads the whole state for each question, so a run keeps the first answer. */
 let kept: { monitor: unknown; resources: Record<string, unknown> } | undefined;
 
-/**
- * The type and the outputs of each resource, but not the user's own objects of Kubernetes, which
- * could pass for ours. Rejects if the engine does not list them.
- */
+/** The type and the outputs of each resource. Rejects if the engine does not list them. */
 export async function lastStateResources(): Promise<unknown[]> {
-  const all = Object.entries(await resourcesByUrn());
-  const isObjectOfUser = (urn: string): boolean =>
-    parseUrn(urn).type.startsWith("kubernetes:") && isUserResourceUrn(urn);
-  return all.filter(([urn]) => !isObjectOfUser(urn)).map(([, resource]) => resource);
+  return Object.values(await resourcesByUrn());
 }
 
 /** The URN of each resource. Undefined if the engine does not list them. */
@@ -97,6 +91,14 @@ export async function lastOutputsOfType(
   return all
     .filter(({ type }) => typeof type === "string" && type.startsWith(prefix))
     .map(({ outputs }) => unwrapPulumiSecrets(outputs));
+}
+
+/** The same for our objects of Kubernetes. A Kustomization of the user could pass for ours. */
+export function lastOutputsOfOwnObjects(): Promise<JsonMap[]> {
+  const own = resourcesByUrn().then((all) =>
+    Object.entries(all).flatMap(([urn, resource]) => (isUserResourceUrn(urn) ? [] : [resource])),
+  );
+  return lastOutputsOfType("kubernetes:", own);
 }
 
 /**

@@ -18,11 +18,17 @@ const SAME = { commit: "c", path: "prod", region: "east", token: "t", status: "s
 async function requestsWith(change: object, isPreview: boolean, isPushed = true): Promise<number> {
   const { commit, path, region, token, status } = { ...SAME, ...change };
   const type = "kubernetes:core/v1:Object";
+  const urn = (name: string, parent = "GitOps"): string =>
+    `urn:pulumi:prod::site::pulumi-microvm:components:${parent}$${type}::${name}`;
   const outputs = {
     seed: { type: "microvm:index:GitSeed", outputs: { commit: "c", status } },
-    settings: { type, outputs: { ...SETTINGS_MAP, data: { region: "east" } } },
-    secrets: { type, outputs: { ...CLUSTER_SECRETS, data: pulumi.secret({ token: btoa("t") }) } },
-    root: { type, outputs: rootKustomization("prod", false) },
+    [urn("settings")]: { type, outputs: { ...SETTINGS_MAP, data: { region: "east" } } },
+    [urn("secrets")]: {
+      type,
+      outputs: { ...CLUSTER_SECRETS, data: pulumi.secret({ token: btoa("t") }) },
+    },
+    [urn("root")]: { type, outputs: rootKustomization("prod", false) },
+    [urn("team", "Site")]: { type, outputs: rootKustomization("of-the-user", false) },
   };
   let requests = 0;
   const call = ({ token: name }: pulumi.runtime.MockCallArgs) => {
