@@ -41,7 +41,8 @@ export const renameUrn = (urn: string, name: string): string =>
 
 /**
  * Whether the user's own program has added the resource, also with a Site or a VM as its parent.
- * Providers do not count. Our own objects of Kubernetes are all below the component GitOps.
+ * Providers do not count. Our own objects of Kubernetes are below the component GitOps, apart from
+ * the probe of the API.
  */
 export function isUserResourceUrn(urn: string): boolean {
   const { type, name } = parseUrn(urn);

@@ -186,7 +186,10 @@ async function printResult(
   );
 }
 
-/** The apps that this run has stopped. None if it has stopped a VM, as its plan has said. */
+/**
+ * The apps to wait for after a restart or a move of their worker. None if the plan leaves a VM
+ * stopped, because its apps stay down on purpose.
+ */
 export function appsToComeBack(model: PreviewModel): string[] {
   if (machinesWithEffect(model, "stop").length > 0) return [];
   return (model.stoppedApps ?? []).map(({ name }) => `App ${name}`);

@@ -93,7 +93,7 @@ export async function lastOutputsOfType(
     .map(({ outputs }) => unwrapPulumiSecrets(outputs));
 }
 
-/** The same for our objects of Kubernetes. A Kustomization of the user could pass for ours. */
+/** The outputs of our objects of Kubernetes. A Kustomization of the user could pass for ours. */
 export function lastOutputsOfOwnObjects(): Promise<JsonMap[]> {
   const own = resourcesByUrn().then((all) =>
     Object.entries(all).flatMap(([urn, resource]) => (isUserResourceUrn(urn) ? [] : [resource])),
