@@ -26,7 +26,8 @@ import {
   withNewOrOldPassword,
   withGitServer,
 } from "./server";
-import { isGitSeedComplete, pushSubmodules } from "./submodules";
+import type { ServerCommits } from "./secrets";
+import { isGitSeedComplete, pushSubmodules, readSubmoduleHeads } from "./submodules";
 import type { Inputs, State } from "../../../contract/resources/gitSeed";
 
 const SYNC = { namespace: FLUX_NAMESPACE, gitRepository: FLUX_SYNC, kustomization: FLUX_SYNC };
@@ -87,6 +88,7 @@ interface Compared {
   /** Empty: the branch does not exist. */
   head: string;
   relation: BranchRelation;
+  onServer: ServerCommits;
   /** Why an `up` must not continue. */
   loss: ProviderError | undefined;
   /** Why Flux would not apply the push. */
@@ -106,7 +108,11 @@ async function compare(
   const followed = { head: relation === "ahead" ? head : wanted.commit, isNew: head === "" };
   const { sync, suspension } = await lookAtFlux(context, wanted);
   const loss = await findLossByFluxPrune(context, wanted, commits, followed, sync);
-  return { head, relation, loss, suspension };
+  const onServer = {
+    head: relation === "behind" ? head : wanted.commit,
+    submodules: await readSubmoduleHeads(to.server, wanted),
+  };
+  return { head, relation, onServer, loss, suspension };
 }
 
 async function lookAtFlux(context: Context, wanted: Inputs) {
@@ -125,11 +131,10 @@ async function checkSecrets(
   context: Context,
   wanted: Inputs,
   state: State | undefined,
-  head = "",
+  onServer?: ServerCommits,
 ): Promise<void> {
   const { refusePlainSecrets } = await import("./secrets.js");
-  // A server with a new volume gets again what the cluster has had.
-  await refusePlainSecrets(context, wanted, [head, state?.seeded ?? ""]);
+  await refusePlainSecrets(context, wanted, state?.seeded ?? "", onServer);
 }
 
 function diverged({ repository, branch, commit }: Inputs, head: string): ProviderError {
@@ -167,9 +172,7 @@ async function explain(
       }));
     }),
   );
-  if (found === undefined || found.relation === "behind") {
-    await checkSecrets(context, wanted, observed, found?.head);
-  }
+  await checkSecrets(context, wanted, observed, found?.onServer);
   for (const line of left) context.log.warning(context.urn, `${repository}: ${line}`);
   if (wanted.isPublic === true && before?.isPublic !== true) {
     const why = "its GitRepository has no secretRef";
@@ -269,11 +272,12 @@ async function converge(
     const limits = within(context, context.workSeconds);
     const head = await branchHead(to);
     await ScratchRepo.with(limits, wanted, to.server.account, async (commits) => {
-      const { relation, loss, suspension } = await compare(limits, wanted, commits, to, head);
+      const compared = await compare(limits, wanted, commits, to, head);
+      const { relation, onServer, loss, suspension } = compared;
       if (suspension !== undefined && isHandedOver(wanted, recorded)) throw suspension;
       if (loss !== undefined) throw loss;
       if (relation === "ahead") context.log.warning(context.urn, aheadOf(wanted, head));
-      if (relation === "behind") await checkSecrets(limits, wanted, recorded, head);
+      await checkSecrets(limits, wanted, recorded, onServer);
       // Flux fetches the submodules with the commit.
       await pushSubmodules(limits, wanted, to.server);
       if (relation === "behind") await commits.push(limits, to);

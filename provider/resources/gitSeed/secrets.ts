@@ -28,8 +28,18 @@ import type { Context } from "../../lifecycle/resource";
 interface Push {
   history: GitHistory;
   commit: string;
+  /** The commit of the last `up`, if the repository knows it. */
+  seeded: string | undefined;
   /** Commits that the cluster has got before. */
   deployed: string[];
+}
+
+/** What the Git server has. A push by hand can bring a commit there without its submodules. */
+export interface ServerCommits {
+  /** The newest commit of the checkout on the branch. Empty without a branch. */
+  head: string;
+  /** By the path of the submodule. */
+  submodules: ReadonlyMap<string, readonly string[]>;
 }
 
 type Finding = PlainSecretFile & { commit: string };
@@ -37,15 +47,19 @@ type Finding = PlainSecretFile & { commit: string };
 /** How many files one message names. */
 const NAMED = 10;
 
-/** `deployed`: the commits that the cluster has got before. Empty and unknown ones are ignored. */
+/**
+ * Checks what is new to the cluster. `seeded`: the commit of the last `up`, or empty. It counts
+ * also if the server lacks it, because a server with a new volume gets it again.
+ */
 export async function refusePlainSecrets(
   context: Context,
   wanted: Inputs,
-  deployed: readonly string[],
+  seeded: string,
+  onServer?: ServerCommits,
 ): Promise<void> {
   // The rules of a repository also cover its submodules.
   const settings: FileWithText[] = [];
-  for (const push of await listPushes(context, wanted, deployed)) {
+  for (const push of await listPushes(context, wanted, seeded, onServer)) {
     const files = await push.history.files(push.commit);
     if (![...settings, ...files].some(({ path }) => isSopsConfig(path))) continue;
     const own = files.filter(({ path }) => decidesSopsCoverage(path));
@@ -58,20 +72,32 @@ export async function refusePlainSecrets(
 async function listPushes(
   { signal }: Context,
   wanted: Inputs,
-  deployed: readonly string[],
+  seeded: string,
+  onServer: ServerCommits | undefined,
 ): Promise<Push[]> {
   const site = new GitHistory(await checkoutRoot(wanted.directory), signal);
-  const top = { history: site, commit: wanted.commit, deployed: await site.known(deployed) };
+  const top = await describePush(site, wanted.commit, seeded, [onServer?.head ?? ""]);
   const pushes: Push[] = [top];
   const submodules = (wanted.submodules ?? []).toSorted((a, b) => a.path.length - b.path.length);
   for (const { path, commit } of submodules) {
     const root = join(site.root, path);
     const parent = pushes.findLast((one) => root.startsWith(`${one.history.root}/`)) ?? top;
-    const pinned = parent.deployed.map((one) => parent.history.pinnedCommit(one, root));
-    const history = new GitHistory(root, signal);
-    pushes.push({ history, commit, deployed: await history.known(await Promise.all(pinned)) });
+    const pinned = parent.seeded ? await parent.history.pinnedCommit(parent.seeded, root) : "";
+    const heads = onServer?.submodules.get(path) ?? [];
+    pushes.push(await describePush(new GitHistory(root, signal), commit, pinned, heads));
   }
   return pushes;
+}
+
+/** Makes a `Push`, without the earlier commits that the repository lacks. */
+async function describePush(
+  history: GitHistory,
+  commit: string,
+  seeded: string,
+  heads: readonly string[],
+): Promise<Push> {
+  const deployed = await history.known([...heads, seeded]);
+  return { history, commit, seeded: deployed.find((one) => one === seeded), deployed };
 }
 
 async function checkPush(

@@ -25,6 +25,19 @@ export async function isGitSeedComplete(server: GitServer, wanted: Inputs): Prom
   return (await server.webhooks(parseRepositoryName(repository), webhook.url)).length > 0;
 }
 
+/** The path of each submodule -> the commits that its branches on the server point to. */
+export async function readSubmoduleHeads(
+  server: GitServer,
+  { submodules = [] }: Inputs,
+): Promise<Map<string, string[]>> {
+  const byPath = new Map<string, string[]>();
+  for (const { path, repository } of submodules) {
+    const heads = await server.heads(parseRepositoryName(repository));
+    byPath.set(path, [...(heads?.values() ?? [])]);
+  }
+  return byPath;
+}
+
 /** Creates the repository of each submodule, and pushes its commit unless its branch exists. */
 export async function pushSubmodules(
   context: Context,

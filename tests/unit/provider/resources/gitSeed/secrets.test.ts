@@ -38,9 +38,9 @@ const onServer = (): string =>
   );
 
 /** The refusal, which must be the same in the preview and in an `up` without one. */
-async function refusal(observed?: State): Promise<string> {
-  const text = await push(observed).then(() => "pushed", errorText);
-  const change = { isNew: !observed, inputs: bench.user.inputs(), observed, before: undefined };
+async function refusal(observed?: State, more?: object): Promise<string> {
+  const text = await push(observed, more).then(() => "pushed", errorText);
+  const change = { isNew: !observed, inputs: bench.user.inputs(more), observed, before: undefined };
   await expect(gitSeedResource.explain?.(contextWith(bench.cluster), change)).rejects.toThrow(text);
   expect(text).not.toContain("canary");
   return text;
@@ -110,6 +110,29 @@ test("the rules cover the new commits of a submodule", async () => {
   bench.user.commit("two");
   await expect(push(state, pinned())).rejects.toThrow(/git -C \S+gitops\/user reset/);
 });
+
+test.each(["equal", "ahead", "behind"])(
+  "a submodule is checked after a push of only its parent by hand: the server is %s",
+  async (relation) => {
+    const inner = new UserRepository(join(bench.user.path, "gitops"));
+    const pinned = (): object => ({
+      submodules: [{ path: "gitops/user", repository: "platform/inner", commit: inner.head() }],
+    });
+    commitSecret(ENCRYPTED, inner);
+    cover();
+    const state = await push(undefined, pinned());
+    commitSecret("canary", inner);
+    bench.user.commit("one");
+    bench.user.commit("two");
+    bench.user.git("push", bench.gitea.pathOf("platform/cluster"), "main");
+    if (relation === "ahead") bench.user.git("reset", "--hard", "HEAD^");
+    if (relation === "behind") bench.user.commit("three");
+    expect(await refusal(state, pinned())).toMatch(/git -C \S+gitops\/user reset/);
+
+    inner.git("push", bench.gitea.pathOf("platform/inner"), "main");
+    expect(await push(state, pinned())).toMatchObject({ seeded: bench.user.head() });
+  },
+);
 
 test("plain text that a remote has can be pushed by hand", async () => {
   cover();
