@@ -28,21 +28,19 @@ export async function restartCommand(
   names: readonly string[],
   flags: StackFlags & { yes: boolean },
 ): Promise<ExitCode> {
-  const requireSameState = await watchState(flags, `restart ${names.join(" ")}`);
+  const command = `restart ${names.join(" ")}`;
+  const requireSameState = await watchState(flags, command);
   return withStackHosts(terminal, flags, async (stackHosts, state) => {
     requireRecordedVms(names, flags.stack, state);
     const contextOf = contextMaker(terminal, stackHosts, state);
     const context = contextOf(state.prefix);
     const { clusterLock, config } = stackHosts.pool;
     const hasMembers = names.some((name) => config.cluster?.members[name] !== undefined);
-    if (!hasMembers) refuseDuringUp(flags.stack, state);
+    // Names another run before the plan fails on its half-done work.
+    if (hasMembers) await clusterLock.requireFree(context, command).catch(asBlocked);
+    else refuseDuringUp(flags.stack, state);
     const underLock = (work: (locked: Context) => Promise<void>): Promise<void> =>
-      hasMembers
-        ? clusterLock.hold(context, work, `restart ${names.join(" ")}`).catch(asBlocked)
-        : work(context);
-    // Names another holder before the plan fails on its half-done work. An open question blocks
-    // nobody.
-    await underLock(() => clusterLock.release());
+      hasMembers ? clusterLock.hold(context, work, command).catch(asBlocked) : work(context);
     const plan = await terminal
       .during("checking the VMs", () => planRestart(contextOf, state.resources, names))
       .catch(asBlocked);

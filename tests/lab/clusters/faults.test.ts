@@ -33,6 +33,7 @@ import {
   destroy,
   expectNoChanges,
   expectNoChangesInSoak,
+  failing,
   failingPreview,
   failingUp,
   ok,
@@ -113,7 +114,9 @@ test("restart: a worker and the controller restart in turn, with no edit and no 
     // Without a terminal, a question would be another error.
     expect((await program("up")).text).toMatch(/locked by restart w1 c1.*\n.*Nothing was changed/);
     expect(await failingUp()).toContain("is locked by restart w1 c1");
-    expect((await program("destroy")).text).toContain("is locked by restart w1 c1");
+    for (const command of ["destroy", "restart c1", "drain hv1", "undrain hv1"]) {
+      expect(await failing(program(...command.split(" ")))).toContain("is locked by restart w1 c1");
+    }
     expect(await kubectl("c1", "get node w1")).toContain("SchedulingDisabled");
   } finally {
     await gate.remove();
