@@ -23,6 +23,7 @@ import {
   hostClaimsDigest,
   claimCoversCluster,
   hostClaimText,
+  isErasureWithdrawn,
   otherClaims,
   ownSharedClaim,
   sharedClaimName,
@@ -51,6 +52,17 @@ export type HostClaim = MemoryReserveKeys &
   ClusterAddresses &
   Pick<Inputs, "host" | "wants" | "cluster" | "lease" | "leaseHolderSha256" | "leaseExpires">;
 
+/** A claim to write. `hadErase`: the last update had `onDestroy: erase`. */
+type NewHostClaim = HostClaim & Pick<Inputs, "erase"> & { hadErase: boolean };
+
+/**
+ * Whether the claim must protect the data from an older state that still has `onDestroy: erase`.
+ * That lasts until the site asks for the erasure again.
+ */
+function withdrawsErasure(facts: HostFacts, urn: string, wanted: NewHostClaim): boolean {
+  return wanted.erase === undefined && (wanted.hadErase || isErasureWithdrawn(facts, urn));
+}
+
 /** A copy records no reserve, which would bind lasting stacks. */
 function termsOf(facts: HostFacts, urn: string, wanted: HostClaim): HostClaimTerms {
   const { copyOf: of, cluster, lease: text } = wanted;
@@ -72,7 +84,8 @@ function termsOf(facts: HostFacts, urn: string, wanted: HostClaim): HostClaimTer
 }
 
 /** Other terms are no drift, because older claims have none. Each update writes them. */
-function hasTerms(facts: HostFacts, urn: string, wanted: HostClaim): boolean {
+function hasTerms(facts: HostFacts, urn: string, wanted: NewHostClaim): boolean {
+  if (isErasureWithdrawn(facts, urn) !== withdrawsErasure(facts, urn, wanted)) return false;
   if (!wanted.shared) return true;
   const { reserveMiB, copy } = ownSharedClaim(facts, urn) ?? {};
   return JSON.stringify({ reserveMiB, copy }) === JSON.stringify(termsOf(facts, urn, wanted));
@@ -254,7 +267,7 @@ export function refuseEmptiedHost(
  */
 export async function writeHostClaim(
   context: Context,
-  wanted: HostClaim,
+  wanted: NewHostClaim,
   decide: (facts: HostFacts) => void,
 ): Promise<HostFacts> {
   const host = context.pool.get(wanted.host);
@@ -271,12 +284,14 @@ export async function writeHostClaim(
   });
 }
 
-function claimOperation(context: Context, wanted: HostClaim, facts: HostFacts) {
+function claimOperation(context: Context, wanted: NewHostClaim, facts: HostFacts) {
   const { urn, workSeconds: seconds } = context;
   const { name, outdated } = names(wanted, urn);
+  const withdrawal = withdrawsErasure(facts, urn, wanted) && { onDestroy: "keep" as const };
+  const terms = { ...termsOf(facts, urn, wanted), ...withdrawal };
   const record = wanted.shared
-    ? makeSharedClaim(facts, urn, wanted.wants, wanted.cluster, termsOf(facts, urn, wanted), wanted)
-    : makeOwnershipRecord(urn, {});
+    ? makeSharedClaim(facts, urn, wanted.wants, wanted.cluster, terms, wanted)
+    : makeOwnershipRecord(urn, { ...withdrawal });
   const parameters = { record, name, outdated, seen: hostClaimsDigest(facts) };
   return { script: "host-claim", machineId: facts.machineId, parameters, seconds };
 }

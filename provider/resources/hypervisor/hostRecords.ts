@@ -53,7 +53,14 @@ const reservationsSchema = z.object({
     .optional(),
 });
 type Reservations = z.infer<typeof reservationsSchema>;
-export type HostClaimTerms = Pick<Reservations, "reserveMiB" | "copy">;
+export type HostClaimTerms = Pick<Reservations, "reserveMiB" | "copy"> & { onDestroy?: "keep" };
+
+/** Whether the stack's claim says that its site no longer has `onDestroy: erase`. */
+export function isErasureWithdrawn(facts: HostFacts, urn: string): boolean {
+  return [EXCLUSIVE_CLAIM_NAME, sharedClaimName(urn)]
+    .map((name) => hostClaimText(facts, name))
+    .some((text) => isOfStack(text, urn) && parseRecord(text)?.onDestroy === "keep");
+}
 
 function reservationsOf(text: string | undefined): Reservations | undefined {
   if (parseRecord(text) === undefined) return undefined;
@@ -73,12 +80,16 @@ export function makeSharedClaim(
   urn: string,
   vms: readonly VmWants[],
   cluster = "",
-  { reserveMiB, copy }: HostClaimTerms = {},
+  { reserveMiB, copy, onDestroy }: HostClaimTerms = {},
   addresses: ClusterAddresses = {},
 ): string {
   const wants = sortVmWants(vms);
   const leaving = leavingVms(facts, urn, vms);
-  const terms = { ...(reserveMiB !== undefined && { reserveMiB }), ...(copy && { copy }) };
+  const terms = {
+    ...(reserveMiB !== undefined && { reserveMiB }),
+    ...(copy && { copy }),
+    ...(onDestroy && { onDestroy }),
+  };
   const claimed = claimedAddresses(addresses);
   return makeOwnershipRecord(urn, { shared: true, wants, leaving, cluster, ...terms, ...claimed });
 }

@@ -16,7 +16,7 @@ import { hypervisorNameField } from "../../../contract/resources/placement";
 import { parseImportedInputs, notAnId, requireMachineId } from "../shared/fields";
 import { otherClaims, ownVms } from "./hostRecords";
 import { checkCopyOf, refuseCopyBlockingStack, refuseCopyOverOldData } from "./copies";
-import { describeErasure, describeKeptData, releaseOrEraseHost } from "./onDestroy";
+import { describeDestroy, describeErasure, releaseOrEraseHost } from "./onDestroy";
 import { shortageAtStart, collectHostDemand } from "./demand";
 import { isFormerName } from "../shared/renamed";
 import { refuseMovesToHost } from "../move/refusals";
@@ -210,10 +210,7 @@ async function tellOfData(context: Context, wanted: Inputs, facts: HostFacts): P
   }
   const volumes = explainStrayVolumes(facts, wanted, context);
   if (volumes !== undefined) context.log.info(context.urn, volumes);
-  const fate =
-    wanted.erase === undefined
-      ? describeKeptData(wanted)
-      : `${wanted.host}: onDestroy is erase: ${await describeErasure(context, wanted)}`;
+  const fate = await describeDestroy(context, wanted, facts);
   if (fate !== undefined) context.log.info(context.urn, fate);
 }
 
@@ -329,7 +326,8 @@ export const hypervisorResource: ResourceDefinition<Inputs, State> = {
   async converge(context, wanted, _observed, recorded, before) {
     // The claim that a killed `up` has left can name an earlier holder.
     const lease = wanted.lease ?? (before === undefined ? "" : undefined);
-    const claimed = await writeHostClaim(context, { ...wanted, lease }, (facts) => {
+    const hadErase = before?.erase !== undefined;
+    const claimed = await writeHostClaim(context, { ...wanted, lease, hadErase }, (facts) => {
       refuse(context, wanted, facts, recorded, before);
       requireDue(facts, wanted);
     });

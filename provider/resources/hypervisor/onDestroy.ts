@@ -10,6 +10,7 @@ import type { ConfirmedErasure } from "../../../contract/confirmation";
 import type { Inputs, State } from "../../../contract/resources/hypervisor";
 import type { Context } from "../../lifecycle/resource";
 import { hasHostClaim, releaseHostClaim } from "./claim";
+import { isErasureWithdrawn } from "./hostRecords";
 import { erasureScopeOfClaim, eraseCopy, eraseStackData, listStack } from "./stackObjects";
 import type { ErasePaths, Scope } from "./stackObjects";
 
@@ -35,13 +36,38 @@ export async function describeErasure(context: Context, wanted: Inputs): Promise
  * The note for a destroy that keeps the data: Pulumi's plan says `delete` of each volume. Only the
  * engine's command line tells its refresh from another one, so there is no note without /proc.
  */
-export function describeKeptData({ host, wants, copyOf }: Inputs): string | undefined {
+function describeKeptData({ host, wants, copyOf }: Inputs): string | undefined {
   const words = tryReadFile(`/proc/${process.ppid}/cmdline`)?.split("\0") ?? [];
   const showsPlan = words.includes("destroy") && !words.includes("--skip-preview");
   if (!showsPlan || copyOf !== undefined || wants.length === 0) return undefined;
   return (
     `${host} keeps the /etc of each VM, and each volume with onDelete: retain, the default. ` +
     `To erase them: ${ownCommand("destroy --erase")}`
+  );
+}
+
+/**
+ * Says why an older state with `onDestroy: erase` erases nothing. Undefined if it may erase. A run
+ * with a confirmation may: the CLI has compared the state with the site, and has listed the data.
+ */
+function explainWithdrawal(context: Context, host: string, facts: HostFacts): string | undefined {
+  if (context.confirmation !== undefined || !isErasureWithdrawn(facts, context.urn)) return;
+  return (
+    `${host} keeps its data in a plain destroy: the state has onDestroy: erase, but a later up ` +
+    `has removed that. To erase the data after the destroy: ${ownCommand("destroy --erase")}`
+  );
+}
+
+/** The note of a refresh about what a destroy does with the data on the host. */
+export async function describeDestroy(
+  context: Context,
+  wanted: Inputs,
+  facts: HostFacts,
+): Promise<string | undefined> {
+  if (wanted.erase === undefined) return describeKeptData(wanted);
+  return (
+    explainWithdrawal(context, wanted.host, facts) ??
+    `${wanted.host}: onDestroy is erase: ${await describeErasure(context, wanted)}`
   );
 }
 
@@ -86,6 +112,11 @@ export async function releaseOrEraseHost(
   }
   if (context.hasProgram === true || pool.configOf(host).retired) {
     log.warning(urn, `${host} has left the site and keeps its data: only a destroy erases`);
+    return releaseHostClaim(context, host);
+  }
+  const withdrawal = explainWithdrawal(context, host, facts);
+  if (withdrawal !== undefined) {
+    log.warning(urn, withdrawal);
     return releaseHostClaim(context, host);
   }
   const request = { host, scope: destroyScope(wanted), remedy: `Run: ${ownCommand("destroy")}` };

@@ -65,6 +65,25 @@ describe("onDestroy: erase", () => {
     expect(stack.warnings.at(-1)).toMatch("only a destroy erases");
   });
 
+  for (const shared of [false, true]) {
+    guardTest(`of an older state erases nothing, with shared: ${shared}`, async () => {
+      await operator.up({ hypervisor: { ...erasing().hypervisor, shared } });
+      const older = new Map([...stack.state].map(([name, entry]) => [name, { ...entry }]));
+      await operator.up({ hypervisor: { shared: !shared } });
+      await operator.up({ hypervisor: { shared } });
+      for (const [name, entry] of older) stack.state.set(name, entry);
+      await stack.destroy();
+      expectData();
+      expect(stack.warnings.at(-1)).toMatch("a later up has removed that");
+    });
+  }
+
+  guardTest("erases if the site asks for it a second time", async () => {
+    for (const site of [erasing(), {}, erasing()]) await operator.up(site);
+    await stack.destroy();
+    expect(files()).toEqual([]);
+  });
+
   guardTest("keeps backups that a destroyed stack may have left", async () => {
     put("state/backups/lab/one");
     put("state/shares/old.json");
