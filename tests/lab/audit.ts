@@ -12,13 +12,19 @@ const event = z.object({
     subresource: z.string().optional(),
     name: z.string().optional(),
   }),
+  requestObject: z.unknown().optional(),
   requestReceivedTimestamp: z.string(),
 });
+
+const cordon = z.object({ spec: z.object({ unschedulable: z.literal(true) }) });
 
 /** The user of the provider's requests. */
 export const PROVIDER_USER = "pulumi-microvm";
 
-/** Requests that drain or delete, in a span of time: `pulumi-microvm delete nodes w1`. */
+/**
+ * Requests that drain or delete, in a span of time: `pulumi-microvm delete nodes w1`. A patch that
+ * makes a node unschedulable has the verb `cordon`.
+ */
 export async function audited(
   controllers: readonly string[],
   from: Date,
@@ -52,6 +58,7 @@ function requestsIn(log: string, from: Date, to: Date): string[] {
       const at = new Date(requestReceivedTimestamp);
       return at >= from && at <= to;
     })
+    .map((one) => (cordon.safeParse(one.requestObject).success ? { ...one, verb: "cordon" } : one))
     .map(({ user, verb, objectRef: { resource, subresource, name = "" } }) =>
       [user.username, verb, subresource ? `${resource}/${subresource}` : resource, name].join(" "),
     );

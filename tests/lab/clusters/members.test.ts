@@ -71,7 +71,9 @@ soakTest(
     expect(mostDown(await downtimes(WORKERS))).toBe(2);
     expect(mostDown(await downtimes(MEMBERS))).toBe(2);
     const calls = await audited(CONTROLLERS, from, new Date());
-    for (const worker of WORKERS) expect(calls).toContain(`${PROVIDER_USER} patch nodes ${worker}`);
+    for (const worker of WORKERS) {
+      expect(calls).toContain(`${PROVIDER_USER} cordon nodes ${worker}`);
+    }
     await expectNoChanges();
   },
 );

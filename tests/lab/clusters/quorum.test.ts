@@ -178,7 +178,7 @@ test("an upgrade changes one member at a time, also after the provider is killed
   expect(first.sort()).toEqual(CONTROLLERS);
   expect(mostDown(spans)).toBe(1);
   const calls = await audited(CONTROLLERS, from, new Date());
-  for (const worker of WORKERS) expect(calls).toContain(`${PROVIDER_USER} patch nodes ${worker}`);
+  for (const worker of WORKERS) expect(calls).toContain(`${PROVIDER_USER} cordon nodes ${worker}`);
   expect(await keptBackups()).toHaveLength(1);
   await expectNoChanges();
 });

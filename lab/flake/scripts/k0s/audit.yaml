@@ -14,6 +14,12 @@ rules:
         resources: [nodes, pods, secrets]
       - group: etcd.k0sproject.io
       - group: autopilot.k0sproject.io
+  # Only the body of a patch tells a cordon from an annotation.
+  - level: Request
+    verbs: [patch]
+    resources:
+      - group: ""
+        resources: [nodes]
   - level: Metadata
     verbs: [create, update, patch]
     resources:

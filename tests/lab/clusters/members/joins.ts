@@ -125,7 +125,7 @@ export function joins(): void {
     await siteOf({ ...both, "vms.c3.restart": "1" });
     await up();
     const calls = await audited(CONTROLLERS, from, new Date());
-    expect(calls).toContain(`${PROVIDER_USER} patch nodes c3`);
+    expect(calls).toContain(`${PROVIDER_USER} cordon nodes c3`);
     await expectCluster("c1", CONTROLLERS, [...WORKERS, "c3"]);
     await siteOf({}, ["c3"]);
     await up();
@@ -184,8 +184,8 @@ export function joins(): void {
     await up();
     await expectCluster("c1", CONTROLLERS, WORKERS);
     const before = await audited(CONTROLLERS, cordoned, began);
-    const byHand = before.filter((line) => line === "kubernetes-admin patch nodes w1");
-    expect(byHand).toHaveLength(2);
+    const byHand = before.filter((line) => line === "kubernetes-admin cordon nodes w1");
+    expect(byHand).toHaveLength(1);
     const calls = await audited(CONTROLLERS, began, ended);
     expect(calls.filter((line) => line.startsWith(`${PROVIDER_USER} `))).toEqual([]);
     expect(calls.filter((line) => / delete | pods\/eviction /.test(line))).toEqual([]);
@@ -201,7 +201,7 @@ export function joins(): void {
     const from = new Date();
     await up();
     const calls = await audited(CONTROLLERS, from, new Date());
-    expect(calls).toContain(`${PROVIDER_USER} patch nodes w2`);
+    expect(calls).toContain(`${PROVIDER_USER} cordon nodes w2`);
     await expectCluster("c1", CONTROLLERS, WITHOUT_W2);
     await expectNoChanges();
     await siteOf();

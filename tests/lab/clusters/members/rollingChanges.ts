@@ -12,12 +12,12 @@ import {
 import { bootId, expectNoChanges, failingPreview, failingUp, on, preview, up } from "../../lab";
 import { CONTROLLERS, MEMBERS, WORKERS, begin, expectWhole, flake, siteOf } from "./members";
 
-/** Nodes that the provider made unschedulable, or schedulable again, during the work. */
+/** Nodes that the provider made unschedulable during the work. */
 async function cordonsDuring(work: () => Promise<unknown>): Promise<string[]> {
   const from = new Date();
   await work();
   const lines = await audited(CONTROLLERS, from, new Date());
-  return lines.filter((line) => line.startsWith(`${PROVIDER_USER} patch nodes `));
+  return lines.filter((line) => line.startsWith(`${PROVIDER_USER} cordon nodes `));
 }
 
 export function rollingChanges(): void {
@@ -53,7 +53,7 @@ export function rollingChanges(): void {
       expect.stringMatching(/^pulumi:providers:microvm /),
     ]);
     const cordons = await cordonsDuring(up);
-    expect(cordons[0]).toBe(`${PROVIDER_USER} patch nodes w2`);
+    expect(cordons[0]).toBe(`${PROVIDER_USER} cordon nodes w2`);
     expect(await on("hv2", "systemctl is-active microvm@w2 || true")).toBe("inactive");
     await expectNoChanges();
     await siteOf();
