@@ -39,6 +39,14 @@ export class GitHistory {
     return String(await this.git(["rev-list", ...selection, "--"])).match(/\w+/g) ?? [];
   }
 
+  /** The newest commits that both `commit` and one of `heads` contain. Ignores unknown heads. */
+  async sharedCommits(commit: string, heads: readonly string[]): Promise<string[]> {
+    const range = [commit, "--not", ...(await this.known(heads))];
+    const own = new Set(await this.commits(...range));
+    if (own.size === 0) return [commit];
+    return (await this.commits("--boundary", ...range)).filter((one) => !own.has(one));
+  }
+
   async files(commit: string): Promise<CommittedFile[]> {
     const listed = String(await this.git(["ls-tree", "-r", "-z", commit]));
     return listed.split("\0").flatMap((entry) => {

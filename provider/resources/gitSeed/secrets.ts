@@ -83,8 +83,10 @@ async function listPushes(
     const root = join(site.root, path);
     const parent = pushes.findLast((one) => root.startsWith(`${one.history.root}/`)) ?? top;
     const pinned = parent.seeded ? await parent.history.pinnedCommit(parent.seeded, root) : "";
-    const heads = onServer?.submodules.get(path) ?? [];
-    pushes.push(await describePush(new GitHistory(root, signal), commit, pinned, heads));
+    const history = new GitHistory(root, signal);
+    // The server keeps a branch for each earlier pin, whose plain text must not excuse a new one.
+    const shared = await history.sharedCommits(commit, onServer?.submodules.get(path) ?? []);
+    pushes.push(await describePush(history, commit, pinned, shared));
   }
   return pushes;
 }

@@ -109,6 +109,15 @@ test("the rules cover the new commits of a submodule", async () => {
   commitSecret("canary", inner);
   bench.user.commit("two");
   await expect(push(state, pinned())).rejects.toThrow(/git -C \S+gitops\/user reset/);
+
+  // A value that was encrypted meanwhile is new again.
+  inner.git("reset", "--hard", "HEAD^");
+  commitSecret(ENCRYPTED, inner);
+  bench.user.commit("three");
+  const encrypted = await push(state, pinned());
+  commitSecret("old", inner);
+  bench.user.commit("four");
+  await expect(push(encrypted, pinned())).rejects.toThrow("nothing is pushed");
 });
 
 test.each(["equal", "ahead", "behind"])(
