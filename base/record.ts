@@ -23,7 +23,7 @@ const recordSchema = z.object({
   bytes: z.number().optional(),
   restart: z.string().optional(),
   onDelete: z.string().optional(),
-  /** In the claim of a host: `keep` if the site has withdrawn `onDestroy: erase`. */
+  /** In the claim of a host: `erase`, or `keep` after the site has removed that. */
   onDestroy: z.string().optional(),
   /** The last text of `wipe` in the site. Only volumes have it. */
   wipe: z.string().optional(),

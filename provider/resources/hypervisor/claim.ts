@@ -23,7 +23,7 @@ import {
   hostClaimsDigest,
   claimCoversCluster,
   hostClaimText,
-  isErasureWithdrawn,
+  claimedOnDestroy,
   otherClaims,
   ownSharedClaim,
   sharedClaimName,
@@ -55,12 +55,11 @@ export type HostClaim = MemoryReserveKeys &
 /** A claim to write. `hadErase`: the last update had `onDestroy: erase`. */
 type NewHostClaim = HostClaim & Pick<Inputs, "erase"> & { hadErase: boolean };
 
-/**
- * Whether the claim must protect the data from an older state that still has `onDestroy: erase`.
- * That lasts until the site asks for the erasure again.
- */
-function withdrawsErasure(facts: HostFacts, urn: string, wanted: NewHostClaim): boolean {
-  return wanted.erase === undefined && (wanted.hadErase || isErasureWithdrawn(facts, urn));
+/** `onDestroy` for the claim. A stack that has never asked for an erasure records none. */
+function onDestroyToClaim(facts: HostFacts, urn: string, wanted: NewHostClaim): string | undefined {
+  if (wanted.erase !== undefined) return "erase";
+  // Older releases have recorded `erase` only in the state.
+  return wanted.hadErase || claimedOnDestroy(facts, urn) !== undefined ? "keep" : undefined;
 }
 
 /** A copy records no reserve, which would bind lasting stacks. */
@@ -85,7 +84,7 @@ function termsOf(facts: HostFacts, urn: string, wanted: HostClaim): HostClaimTer
 
 /** Other terms are no drift, because older claims have none. Each update writes them. */
 function hasTerms(facts: HostFacts, urn: string, wanted: NewHostClaim): boolean {
-  if (isErasureWithdrawn(facts, urn) !== withdrawsErasure(facts, urn, wanted)) return false;
+  if (claimedOnDestroy(facts, urn) !== onDestroyToClaim(facts, urn, wanted)) return false;
   if (!wanted.shared) return true;
   const { reserveMiB, copy } = ownSharedClaim(facts, urn) ?? {};
   return JSON.stringify({ reserveMiB, copy }) === JSON.stringify(termsOf(facts, urn, wanted));
@@ -287,11 +286,11 @@ export async function writeHostClaim(
 function claimOperation(context: Context, wanted: NewHostClaim, facts: HostFacts) {
   const { urn, workSeconds: seconds } = context;
   const { name, outdated } = names(wanted, urn);
-  const withdrawal = withdrawsErasure(facts, urn, wanted) && { onDestroy: "keep" as const };
-  const terms = { ...termsOf(facts, urn, wanted), ...withdrawal };
+  const onDestroy = onDestroyToClaim(facts, urn, wanted);
+  const terms = { ...termsOf(facts, urn, wanted), onDestroy };
   const record = wanted.shared
     ? makeSharedClaim(facts, urn, wanted.wants, wanted.cluster, terms, wanted)
-    : makeOwnershipRecord(urn, { ...withdrawal });
+    : makeOwnershipRecord(urn, onDestroy === undefined ? {} : { onDestroy });
   const parameters = { record, name, outdated, seen: hostClaimsDigest(facts) };
   return { script: "host-claim", machineId: facts.machineId, parameters, seconds };
 }

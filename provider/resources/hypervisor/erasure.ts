@@ -8,7 +8,7 @@ import { inputs } from "../../../contract/resources/hypervisor";
 import { refuseIfClosed } from "../../lifecycle/closedHosts";
 import type { Context } from "../../lifecycle/resource";
 import { requireMachineId } from "../shared/fields";
-import { ownVms } from "./hostRecords";
+import { claimedOnDestroy, ownVms } from "./hostRecords";
 import { destroyScope } from "./onDestroy";
 import { erasureScopeOfClaim, eraseStackData, listStack } from "./stackObjects";
 import type { ErasePaths, Scope } from "./stackObjects";
@@ -48,7 +48,8 @@ export async function findStackData(
   const vms = wanted?.wants.map(({ name }) => name) ?? [];
   const scope = { isCopy: false, vms, clusters, spared, isRemoved: recorded === undefined };
   if (context.pool.configOf(host).retired) return found("nobody", scope);
-  if (wanted?.erase !== undefined || wanted?.copyOf !== undefined) {
+  const stateErases = wanted?.erase !== undefined || wanted?.copyOf !== undefined;
+  if (stateErases && claimedOnDestroy(facts, context.urn) !== "keep") {
     return found("provider", { ...destroyScope(wanted), spared });
   }
   if (!erase) return found("nobody", scope);

@@ -9,6 +9,7 @@ import { urnStackPrefix } from "../../../base/urn";
 import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../../base/record";
+import type { OwnershipRecord } from "../../../base/record";
 import { makeOwnershipRecord } from "../../../base/ownership";
 import { sortVmWants } from "./reservations";
 import { nameField } from "../../../contract/resources/fields";
@@ -53,13 +54,17 @@ const reservationsSchema = z.object({
     .optional(),
 });
 type Reservations = z.infer<typeof reservationsSchema>;
-export type HostClaimTerms = Pick<Reservations, "reserveMiB" | "copy"> & { onDestroy?: "keep" };
+export type HostClaimTerms = Pick<Reservations, "reserveMiB" | "copy"> &
+  Pick<OwnershipRecord, "onDestroy">;
 
-/** Whether the stack's claim says that its site no longer has `onDestroy: erase`. */
-export function isErasureWithdrawn(facts: HostFacts, urn: string): boolean {
-  return [EXCLUSIVE_CLAIM_NAME, sharedClaimName(urn)]
+/** `onDestroy` of the stack's claim. A state can be older, so it must not erase against `keep`. */
+export function claimedOnDestroy(facts: HostFacts, urn: string): string | undefined {
+  const values = [EXCLUSIVE_CLAIM_NAME, sharedClaimName(urn)]
     .map((name) => hostClaimText(facts, name))
-    .some((text) => isOfStack(text, urn) && parseRecord(text)?.onDestroy === "keep");
+    .filter((text) => isOfStack(text, urn))
+    .flatMap((text) => parseRecord(text)?.onDestroy ?? []);
+  // Both claims exist if a run was killed while it replaced one of them.
+  return values.includes("keep") ? "keep" : values[0];
 }
 
 function reservationsOf(text: string | undefined): Reservations | undefined {

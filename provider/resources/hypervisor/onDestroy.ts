@@ -10,7 +10,7 @@ import type { ConfirmedErasure } from "../../../contract/confirmation";
 import type { Inputs, State } from "../../../contract/resources/hypervisor";
 import type { Context } from "../../lifecycle/resource";
 import { hasHostClaim, releaseHostClaim } from "./claim";
-import { isErasureWithdrawn } from "./hostRecords";
+import { claimedOnDestroy } from "./hostRecords";
 import { erasureScopeOfClaim, eraseCopy, eraseStackData, listStack } from "./stackObjects";
 import type { ErasePaths, Scope } from "./stackObjects";
 
@@ -46,15 +46,12 @@ function describeKeptData({ host, wants, copyOf }: Inputs): string | undefined {
   );
 }
 
-/**
- * Says why an older state with `onDestroy: erase` erases nothing. Undefined if it may erase. A run
- * with a confirmation may: the CLI has compared the state with the site, and has listed the data.
- */
-function explainWithdrawal(context: Context, host: string, facts: HostFacts): string | undefined {
-  if (context.confirmation !== undefined || !isErasureWithdrawn(facts, context.urn)) return;
+/** Says why an older state with `onDestroy: erase` erases nothing. Undefined if it may erase. */
+function explainWithdrawal({ urn }: Context, host: string, facts: HostFacts): string | undefined {
+  if (claimedOnDestroy(facts, urn) !== "keep") return undefined;
   return (
-    `${host} keeps its data in a plain destroy: the state has onDestroy: erase, but a later up ` +
-    `has removed that. To erase the data after the destroy: ${ownCommand("destroy --erase")}`
+    `${host} ignores onDestroy: erase of the state, because a later up has removed that. ` +
+    `Only this erases its data: ${ownCommand("destroy --erase")}`
   );
 }
 

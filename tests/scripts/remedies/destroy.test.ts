@@ -177,6 +177,25 @@ describe("destroy", () => {
     expectData();
   });
 
+  for (const isPlainFirst of [true, false]) {
+    const when = isPlainFirst ? "after a destroy" : "at once";
+    guardTest(`with an older state and an older site, only --erase erases: ${when}`, async () => {
+      await operator.up({ hypervisor: { erase: { spared: [] } } });
+      const older = new Map(stack.state);
+      // Only the host can tell this run that the site had `erase`.
+      stack.state.clear();
+      await operator.up({});
+      for (const [title, resource] of older) stack.state.set(title, resource);
+      if (isPlainFirst) {
+        await runDestroy(false);
+        expect(printed).toMatch(/To keep:\n.*var.img\n/);
+        expectData();
+      }
+      await runDestroy();
+      expect(traces()).toEqual([]);
+    });
+  }
+
   guardTest("--erase leaves another stack on the host as it is", async () => {
     await operator.up({ hypervisor: { shared: true } });
     const theirs = { name: "kx1", hypervisor: { shared: true } };
