@@ -33,8 +33,10 @@ const CLUSTERS = [
 /** With every row, other files are the longest. */
 const LONGEST_IN_SOAK = [
   "clusters/members",
+  "cli/copies",
   "vms/changes",
   "clusters/faults",
+  "guides/firstWeek",
   "clusters/controllerCrashes",
   "clusters/crashes",
   "gitops/crashes",
