@@ -3,7 +3,7 @@
  * its deletions, and the hosts must then lose nothing that the question has not listed. The test
  * knows only the screen and the files on the hosts. TEST_SEED selects other changes.
  */
-import { sampled } from "../../selection";
+import { SELECTION, sampled } from "../../selection";
 import { TwoStacks } from "./twoStacks";
 import type { Vms } from "./twoStacks";
 
@@ -124,7 +124,7 @@ describe.each(COMMANDS)("$words loses only what it has listed", (command) => {
   const changes = command.hasEngine ? Object.keys(CHANGES).filter(isChange) : OF_PURGE;
   const rows = changes.flatMap((change) => moments.map((moment) => ({ change, moment })));
   test.each(sampled(`confirmed ${command.words}`, rows, 1))(
-    "$change $moment",
+    `$change $moment (${SELECTION})`,
     async ({ change, moment }) => {
       const { lost } = await attempt(command, moment, change);
       const isNeeded = change === "an up takes old back" && !command.hasEngine;
