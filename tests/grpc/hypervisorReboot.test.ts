@@ -1,5 +1,6 @@
 /** The reboot of a hypervisor with members of a cluster, where the provider needs no cluster. */
 import type { WireMap } from "../../base/wire";
+import { newLockHolder } from "../../provider/rollout/lockHolder";
 import { configOf, storePath } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { MACHINE_ID, healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";
@@ -104,5 +105,15 @@ test.each([true, false])("a layout that costs the quorum is refused: %s", async 
     "hv1: cannot reboot: the cluster would lose its quorum: kc1 and kc2 are",
   );
   expect(message).toContain("Set rebootPolicy: never for this hypervisor, or spread the");
+  expect(host.operations).toEqual([]);
+});
+
+test("a host does not reboot while another process has the lock of the cluster", async () => {
+  const single = JSON.stringify({ ...cluster, members: { kc1: cluster.members["kc1"] } });
+  await provider.configure({ ...configOf(host, operator), cluster: single });
+  host.facts = boots("old-kernel");
+  host.lockHolder = newLockHolder("restart kc1");
+  const { message } = await failure(provider.create(TYPE, await wanted()));
+  expect(message).toContain("is locked by restart kc1");
   expect(host.operations).toEqual([]);
 });

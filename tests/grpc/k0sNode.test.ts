@@ -3,6 +3,7 @@
  * controller answers, and with one login to a guest. What cannot be read stays as it was recorded.
  */
 import type { WireMap } from "../../base/wire";
+import { newLockHolder } from "../../provider/rollout/lockHolder";
 import type { ApiServer } from "../unit/clients/kube/apiServer";
 import { configOf, storePath } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
@@ -294,6 +295,16 @@ test("an imported VM stays as it is, until the site does not import it any more"
   expect(Object.keys(changes)).toEqual(["imported"]);
   await provider.update("K0sNode", "production/kw1", properties, own, 60, options);
   expect(events.slice(0, 2)).toEqual(["cordon", "restart"]);
+});
+
+test.each<[string, () => Promise<unknown>]>([
+  ["a worker does not join", () => provider.create("K0sNode", inputsOf("kw1"))],
+  ["a worker does not leave", () => provider.remove("K0sNode", "production/kw1", inputsOf("kw1"))],
+  ["the cluster is not removed", () => provider.remove("K0sCluster", "production", cluster)],
+])("while another process has the lock, %s", async (_, change) => {
+  host.lockHolder = newLockHolder("restart kc1");
+  expect((await failure(change())).message).toContain("is locked by restart kc1");
+  expect([host.operations, operations(), events]).toEqual([[], [], []]);
 });
 
 describe("the VM of a member", () => {

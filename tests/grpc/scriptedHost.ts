@@ -55,6 +55,8 @@ export interface ScriptedHost {
   forbidsTunnels: boolean;
   /** The lines of the probe. Tests change them. */
   facts: string[];
+  /** Another process that holds the lock of the cluster. */
+  lockHolder?: string;
   /** Called for the nth TCP connection, before the greeting. */
   onConnect: (count: number) => Step;
   onAuthentication: Step;
@@ -199,7 +201,8 @@ function serveExec(host: ScriptedHost, connection: Connection, session: Session)
     channel.on("end", () => {
       const exec = execOf(connection, channel, Buffer.concat(chunks).toString());
       if (exec.stdin.includes(assembleScript("cluster-lock"))) {
-        exec.answer(["taken\tboot", `${exec.nonce} done`], 0);
+        const lock = host.lockHolder === undefined ? "taken\tboot" : `held\t60\t${host.lockHolder}`;
+        exec.answer([lock, `${exec.nonce} done`], 0);
         return;
       }
       if (exec.operation !== undefined) host.operations.push(exec.operation);

@@ -14,7 +14,8 @@ import { ask } from "../../../cli/question";
 import { withStackCluster } from "../../../cli/state/cluster";
 import type { Terminal } from "../../../cli/terminal";
 import { planClusterRestore, restoreCluster } from "../../../provider/operations";
-import { contextOf } from "../provider/context";
+import { newLockHolder } from "../../../provider/rollout/lockHolder";
+import { contextOf, lockAnswering } from "../provider/context";
 import { identity } from "../clients/kube/apiServer";
 import { parseCommandLine } from "./commandLine";
 
@@ -134,30 +135,56 @@ test("an archive with other content than the verified one has no end", async () 
   await expect(buffer(archive)).rejects.toMatchObject({ reason: "unconfirmed" });
 });
 
-test("restore changes nothing if the file is replaced while the question is open", async () => {
-  const made = backup();
-  const target = { name: "kc1", host: "hv1", address: "192.0.2.21" };
-  const unread = { k0s: undefined, absence: undefined, error: undefined };
-  const plan = { target: { ...target, ...unread }, others: [], kubelets: [], answering: [] };
-  const context = contextOf("urn:pulumi:prod::site::microvm:index:K0sCluster::cluster");
-  jest
-    .mocked(withStackCluster)
-    .mockImplementation((_terminal, _flags, work) => work({ context, caFingerprint: undefined }));
-  jest.mocked(planClusterRestore).mockResolvedValue(plan);
-  jest.mocked(ask).mockImplementation(() => {
-    backup();
-    return Promise.resolve("production");
-  });
+describe("restore changes nothing", () => {
   const terminal: Terminal = {
     print: () => undefined,
     note: () => undefined,
     paint: (_color, text) => text,
     during: (_what, work) => work(),
   };
-  const flags = { directory, stack: "prod", yes: false, force: false };
-  expect(await restoreCommand(terminal, made, flags).catch(exitCodeForError)).toBe(4);
-  expect(jest.mocked(ask).mock.calls[0]?.[0]).toContain("in the stack prod");
-  expect(restoreCluster).not.toHaveBeenCalled();
+  let lockAnswer: string;
+  const lockElsewhere = () => (lockAnswer = `held\t60\t${newLockHolder("drain hv1")}`);
+
+  beforeEach(() => {
+    jest.clearAllMocks();
+    lockAnswer = "taken\tboot";
+  });
+
+  function restore(duringQuestion?: () => unknown) {
+    const target = { name: "kc1", host: "hv1", address: "192.0.2.21" };
+    const unread = { k0s: undefined, absence: undefined, error: undefined };
+    const plan = { target: { ...target, ...unread }, others: [], kubelets: [], answering: [] };
+    const context = contextOf("urn:pulumi:prod::site::microvm:index:K0sCluster::cluster");
+    Object.assign(context.pool, { clusterLock: lockAnswering(() => lockAnswer) });
+    jest
+      .mocked(withStackCluster)
+      .mockImplementation((_terminal, _flags, work) => work({ context, caFingerprint: undefined }));
+    jest.mocked(planClusterRestore).mockResolvedValue(plan);
+    jest.mocked(ask).mockImplementation(() => {
+      duringQuestion?.();
+      return Promise.resolve("production");
+    });
+    const flags = { directory, stack: "prod", yes: false, force: false };
+    return restoreCommand(terminal, backup(), flags);
+  }
+
+  test("if the file is replaced while the question is open", async () => {
+    expect(await restore(backup).catch(exitCodeForError)).toBe(4);
+    expect(jest.mocked(ask).mock.calls[0]?.[0]).toContain("in the stack prod");
+    expect(restoreCluster).not.toHaveBeenCalled();
+  });
+
+  test("and asks nothing, if another process has the lock of the cluster", async () => {
+    lockElsewhere();
+    await expect(restore()).rejects.toThrow("prod is locked by drain hv1");
+    expect(ask).not.toHaveBeenCalled();
+    expect(restoreCluster).not.toHaveBeenCalled();
+  });
+
+  test("if another process takes the lock while the question is open", async () => {
+    await expect(restore(lockElsewhere)).rejects.toThrow("prod is locked by drain hv1");
+    expect(restoreCluster).not.toHaveBeenCalled();
+  });
 });
 
 test.each(["gnu", "pax"])(

@@ -13,6 +13,12 @@ export function poolOf({ port, hostKey }: ScriptedHost, privateKey: string): Hos
   return new HostPool({ ...localConfigSchema.parse({ hosts: { h }, agent: false }), privateKey });
 }
 
+/** The lock of a cluster with one host. `answer` returns the line that its script prints. */
+export function lockAnswering(answer: () => string): ClusterLock {
+  const get = () => ({ ask: () => Promise.resolve([answer()]) });
+  return new ClusterLock({ names: () => ["h"], get, forRenewal: get });
+}
+
 export function contextOf(urn: string, log: Partial<EngineLog> = {}, maintenance = false): Context {
   const h = {
     address: "192.0.2.1",
@@ -22,8 +28,7 @@ export function contextOf(urn: string, log: Partial<EngineLog> = {}, maintenance
     maintenance,
   };
   const pool = new HostPool(localConfigSchema.parse({ hosts: { h }, agent: false }));
-  const granting = () => ({ ask: () => Promise.resolve(["taken\tboot"]) });
-  const clusterLock = new ClusterLock({ names: () => ["h"], get: granting, forRenewal: granting });
+  const clusterLock = lockAnswering(() => "taken\tboot");
   return {
     urn,
     deadline: Date.now() + 60_000,
