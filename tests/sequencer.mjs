@@ -33,15 +33,17 @@ const CLUSTERS = [
 /** With every row, other files are the longest. */
 const LONGEST_IN_SOAK = [
   "clusters/members",
+  "clusters/model",
   "cli/copies",
   "vms/changes",
   "clusters/faults",
+  "cli/workflows",
   "guides/firstWeek",
   "clusters/controllerCrashes",
   "clusters/crashes",
+  "cli/confirmations",
   "gitops/crashes",
   "vms/crashes",
-  "clusters/model",
   "clusters/troubles",
   "clusters/stopped",
   "networks/natAndIpv6",
