@@ -21,7 +21,7 @@ import { withTree } from "../../gitops/tree/tree";
 import { RealFlux } from "../../lab/realFlux/controllers";
 import { FluxTree } from "../../lab/realFlux/tree";
 import { stepsUpTo } from "../sample";
-import { SOAK, soakTest } from "../selection";
+import { SELECTION, SOAK, soakTest } from "../selection";
 import { deleteRandomClaims } from "./gitops/randomClaims";
 import { RandomTree } from "./gitops/randomTree";
 import { Storage } from "./storage";
@@ -457,11 +457,14 @@ async function compareRandomEdits(run: number): Promise<void> {
   expect(compared).toBeGreaterThan(0);
 }
 
-test("Flux does with random edits what the forecast says", () => compareRandomEdits(0), 300_000);
+/** The time limit of a random run. In the soak, each has more rounds, also the first. */
+const RUN_MS = SOAK ? 900_000 : 300_000;
+
+test("Flux does with random edits what the forecast says", () => compareRandomEdits(0), RUN_MS);
 soakTest.each(stepsUpTo(12))(
-  "Flux does so with more random edits: %i",
+  `Flux does so with more random edits: %i (${SELECTION})`,
   compareRandomEdits,
-  600_000,
+  RUN_MS,
 );
 
 // Last, because the other tests expect that Kubernetes' controllers do not run.
@@ -479,6 +482,6 @@ describe("random edits, and deletions of claims that the forecast cannot see", (
 
   const keepsFiles = (run: number): Promise<void> =>
     deleteRandomClaims(flux, storage, { run, rounds: SOAK ? 6 : 1, hasKey: true });
-  test("lose none with it, and reattach brings each back", () => keepsFiles(0), 300_000);
-  soakTest.each(stepsUpTo(4))("lose none in more runs: %i", keepsFiles, 900_000);
+  test("lose none with it, and reattach brings each back", () => keepsFiles(0), RUN_MS);
+  soakTest.each(stepsUpTo(4))(`lose none in more runs: %i (${SELECTION})`, keepsFiles, RUN_MS);
 });
