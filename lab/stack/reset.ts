@@ -15,8 +15,11 @@ import { addOnsBegun } from "./up";
 
 const STORED = [...OF_HOSTS, "/run/pulumi-microvm"].map((directory) => `${directory}/*`);
 
-/** Stops all VMs, and removes what stacks have stored. The Nix store stays, to save copies. */
-export const CLEAR_HOST = `systemctl stop 'microvm@*' 'pulumi-microvm-*-*'
+/**
+ * Stops all VMs, and removes what stacks have stored. The Nix store stays, to save copies.
+ * systemctl waits only for the units that it names, and a VM's other units need its directory.
+ */
+export const CLEAR_HOST = `systemctl stop 'microvm@*' 'microvm-*@*' 'pulumi-microvm-*-*'
 systemctl reset-failed
 rm -rf ${STORED.join(" ")}
 mkdir /var/lib/pulumi-microvm/autostart
