@@ -200,6 +200,10 @@ test("the API server is asked within a bound, and force must not replace a claim
   const failing = await tree.edit({ apps: [changed, { ...tree.map("typo"), dta: {} }] }).forecast();
   expect(failing.refusal).toMatch(/ConfigMap d\/typo: .*dta: field not declared/);
   expect(failing.refusal).toMatch(/PersistentVolumeClaim d\/data: .*immutable/);
+  const invalid = helmMerge(tree.map("label"), { metadata: { labels: { a: "b!" } } });
+  const root = [tree.kustomization("apps"), tree.kustomization("added")];
+  const ofNewKustomization = await tree.edit({ root, added: [invalid] }).forecast();
+  expect(ofNewKustomization.refusal).toContain("refuses ConfigMap d/label");
   const many = stepsUpTo(MAX_DRY_RUNS + 20).map((index) => tree.map(`m${index}`));
   tree.edit({ root: [tree.kustomization("apps", { force: true })], apps: [...many, changed] });
   const { refusal, requests, plan } = await tree.forecast();

@@ -164,7 +164,6 @@ soakTest("a value that the API server refuses is not repeated", async () => {
   );
   writeKustomization("bad");
   await include("bad");
-  expect(await platform.operator.refusal(site)).toContain("refuses ConfigMap default/a");
   await sh(`git push ${remote()}`);
   await reconcile(SOURCE);
   await expectStatus(/bad fails: .*Invalid value: a valid label/);

@@ -1,4 +1,7 @@
-/** What the real program registers for the key `gitops` of a site, as a program of a `Stack`. */
+/**
+ * What the real program registers for the key `gitops` of a site, as a program of a `Stack`. It has
+ * no provider, so it makes no forecast of a commit. forecast.test.ts tests those refusals.
+ */
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
