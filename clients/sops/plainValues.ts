@@ -22,14 +22,21 @@ type Value = PlainValue & { value: string };
 export const CIPHERTEXT = "ENC[AES256_GCM,";
 /** A variable of Flux, an action of a chart's template, or an input of a ResourceSet. */
 const PLACEHOLDER = /\$\{\w+\}|\{\{[^{}]*\}\}|<<[^<>]*\binputs\b[^<>]*>>/g;
-const URL_WITH_PASSWORD = /:\/\/[^\s/:@]*:[^\s/@]+@/;
+const URL_PASSWORD = /:\/\/[^\s/:@]*:([^\s/@]*)@/g;
+/** As in `password=a`, `"apiKey": "a"` or `Bearer a`. */
+const NAMED_SECRET = /(?:(?:pass|password|pwd|secret|token|key)["']?\s*[=:]|bearer )[\s"']*(\S)/gi;
+const BLANK = "\0";
 
 /** Whether the value is empty, or gets its secret later, as `postgres://app:${PASS}@db` does. */
 function isTemplate(value: string): boolean {
-  const rest = value.replace(PLACEHOLDER, "").trim();
-  if (rest === "") return true;
+  const rest = value.replace(PLACEHOLDER, BLANK).trim();
+  if (!rest.includes(BLANK)) return rest === "";
+  if (!/[\p{L}\p{N}]/u.test(rest)) return true;
   // A whole configuration file can have a template in one line and a password in the next.
-  return rest !== value.trim() && !rest.includes("\n") && !URL_WITH_PASSWORD.test(rest);
+  if (rest.includes("\n")) return false;
+  // Without a known place of the secret, it may be any part, as in `https://${DOMAIN}/hook/a1b2`.
+  const places = [...rest.matchAll(URL_PASSWORD), ...rest.matchAll(NAMED_SECRET)];
+  return places.length > 0 && places.every(([, secret]) => secret === BLANK);
 }
 
 /** A value can also be a whole file of sops, which Flux decrypts. */

@@ -32,6 +32,10 @@ test.each([
   ["a patch", `patches:\n- patch: |\n${PLAIN.replace(/^/gm, "    ")}`, "Move the values"],
   ["an alias without an anchor", `a: b\n---\n${secret("a: *canary")}`, ":3 "],
   ["a password beside a variable", secret('a: "pg://me:canary@${HOST}"'), "narrow path_regex"],
+  ["a named password", secret('a: "host=${HOST} key=${KEY} password=canary"'), ":1 "],
+  ["a token in a URL", secret('a: "https://me:${PASS}@${DOMAIN}/?token=canary"'), ":1 "],
+  ["a token in JSON", secret(`a: '{"url": "\${URL}", "token": "canary"}'`), ":1 "],
+  ["a path beside a variable", secret('a: "https://${DOMAIN}/hook/canary"'), ":1 "],
   ["a file with a template", secret('a: "title: {{ .Name }}\\nkey: canary"'), ":1 "],
 ])("%s is found", (_, text, says) => {
   expect(check(text)).toContain(says);
@@ -43,6 +47,7 @@ test.each([
   ["a variable of Flux", secret('a: "${PASSWORD}"')],
   ["a template of a chart", secret('a: "{{ .Values.password }}"')],
   ["several variables", secret('a: "postgres://${USER}:${PASS}@db", b: "${A}${B}"')],
+  ["variables for secrets", secret('a: "host=db password=${A}", b: "Bearer ${B}", c: "${A}:${B}"')],
   ["an input of a ResourceSet", secret("a: << inputs.x >>")],
   ["a literal with a variable", 'secretGenerator: [literals: ["a=${A}"]]'],
   ["a reference", "valuesFrom: [{ kind: Secret, name: db }]"],
