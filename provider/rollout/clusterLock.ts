@@ -81,9 +81,19 @@ export class ClusterLock {
     }
   }
 
-  /** Throws if another process holds the lock. Call it before a question, which blocks nobody. */
-  requireFree(call: Call, command: string): Promise<void> {
-    return this.hold(call, () => this.release(), command);
+  /**
+   * Throws if another process holds the lock. Call it before a question, which blocks nobody. It
+   * only reads a free lock: a slow host could keep a lease, and refuse the caller after the answer.
+   */
+  async requireFree(call: Call, command: string): Promise<void> {
+    const ended = new AbortController();
+    const signal = AbortSignal.any([call.signal, ended.signal]);
+    setMaxListeners(0, signal);
+    const reading = { ...call, signal, deadline: Math.min(call.deadline, Date.now() + REQUEST_MS) };
+    const holders = await collectAnswers(
+      this.hosts.names().map(async (host) => forecastClusterLock(reading, this.hosts.get(host))),
+    ).finally(() => ended.abort());
+    if (holders.length > 0) await this.hold(call, () => this.release(), command);
   }
 
   /** For a preview: who holds the lock. Only the first call of a process asks its host. */
@@ -111,6 +121,23 @@ export class ClusterLock {
   close(): void {
     this.lease?.stop();
   }
+}
+
+/** What the hosts report, without a long wait for one that is off. Throws if none answers. */
+async function collectAnswers<T>(questions: readonly Promise<T | undefined>[]): Promise<T[]> {
+  if (questions.length === 0) return [];
+  const answers: T[] = [];
+  const requests = questions.map(async (question) => {
+    const answer = await question;
+    if (answer !== undefined) answers.push(answer);
+  });
+  await Promise.any(requests).catch((error: unknown) => {
+    throw asError(error instanceof AggregateError ? error.errors[0] : error);
+  });
+  const answered = new AbortController();
+  void Promise.allSettled(requests).then(() => answered.abort());
+  await pause(OTHERS_MS, answered.signal);
+  return answers;
 }
 
 class Lease {
@@ -173,20 +200,9 @@ class Lease {
   }
 
   /** Takes or renews the lease on all hosts. Throws if none answers. */
-  private async askAll(): Promise<Rival[]> {
-    const rivals: Rival[] = [];
-    const requests = this.hosts.names().map(async (host) => {
-      const rival = await this.ask(host, this.hosts.get(host));
-      if (rival !== undefined) rivals.push(rival);
-    });
-    if (requests.length === 0) return [];
-    await Promise.any(requests).catch((error: unknown) => {
-      throw asError(error instanceof AggregateError ? error.errors[0] : error);
-    });
-    const answered = new AbortController();
-    void Promise.allSettled(requests).then(() => answered.abort());
-    await pause(OTHERS_MS, answered.signal);
-    return rivals;
+  private askAll(): Promise<Rival[]> {
+    const { hosts } = this;
+    return collectAnswers(hosts.names().map(async (host) => this.ask(host, hosts.get(host))));
   }
 
   /** Once the lease counts as taken, any rival ends it, also one that a slow host reports late. */

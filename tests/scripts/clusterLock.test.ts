@@ -30,7 +30,8 @@ function caller(stack = "prod", status: (text: string) => void = () => undefined
   const lock = pool.clusterLock;
   const hold = (work: (locked: typeof call) => unknown = () => "ran") =>
     lock.hold(call, (locked) => Promise.resolve(work(locked)), "restart kw2");
-  return { lock, hold, forecast: () => lock.forecast(call, "hv1") };
+  const requireFree = () => lock.requireFree(call, "restart kw2");
+  return { pool, lock, hold, requireFree, forecast: () => lock.forecast(call, "hv1") };
 }
 
 function heldBy(more: object, expiry = 999_999_999): void {
@@ -61,6 +62,19 @@ test("a preview learns who holds it, and does not take it", async () => {
   expect(await caller().forecast()).toEqual({ what, isCertain: false });
   heldBy({ startTicks: "0" });
   expect(await caller().forecast()).toBeUndefined();
+});
+
+test("the check before a question leaves no lease on a host whose answer is lost", async () => {
+  const { pool, hold, requireFree } = caller();
+  const slow = pool.get("hv2");
+  const ask = slow.ask.bind(slow);
+  jest.spyOn(slow, "ask").mockImplementationOnce(async (...question) => {
+    await ask(...question);
+    throw new Error("no answer");
+  });
+  await requireFree();
+  expect(await hold()).toBe("ran");
+  await expect(caller().requireFree()).rejects.toThrow("is locked by restart kw2");
 });
 
 test("a refused caller keeps no part of it", async () => {
