@@ -1,7 +1,7 @@
 /** `pulumi-microvm destroy`: shows what goes and what stays, asks, and runs `pulumi destroy`. */
 import { UnconfirmedLoss } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
-import { pulumiCommand } from "../../contract/commands";
+import { pulumiCommand, pulumiProjectCommand } from "../../contract/commands";
 import type { ConfirmedLosses } from "../../contract/confirmation";
 import type { DestroyRequest, HostData, StackHosts } from "../../provider/operations";
 import type { SiteModel } from "../../site/model";
@@ -47,7 +47,7 @@ export async function destroyCommand(terminal: Terminal, flags: DestroyFlags): P
       error.exitCode,
       "If you have removed the stack, the hosts still have its data. Create it again, empty, and " +
         `repeat this command: ${pulumiCommand("stack init")}\n` +
-        "  If its state is in another backend, use that one: pulumi login URL",
+        `  If its state is in another backend, use that one: ${pulumiProjectCommand("login URL")}`,
     );
   }
 }

@@ -2,9 +2,11 @@
 import { withRemedyBelow } from "../../contract/faults";
 import type { Terminal } from "../terminal";
 import { checkRequiredTools } from "./local";
+import { checkPluginsOnPath } from "./plugins";
 
 export async function noteMissingTools(terminal: Terminal, directory: string): Promise<void> {
-  for (const { what, remedy } of await checkRequiredTools(directory)) {
+  const found = await Promise.all([checkRequiredTools(directory), checkPluginsOnPath(directory)]);
+  for (const { what, remedy } of found.flat()) {
     terminal.note(withRemedyBelow(`A possible cause: ${what}`, remedy));
   }
 }

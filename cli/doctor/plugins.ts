@@ -5,6 +5,7 @@ import { parse } from "yaml";
 import { z } from "zod";
 import { findProgram } from "../../base/programs";
 import { findProjectFile } from "../../base/project";
+import { pulumiProjectCommand } from "../../contract/commands";
 import { unlessThrown } from "../../contract/errors";
 import type { SiteModel } from "../../site/model";
 import { tryPulumi } from "../state/pulumi";
@@ -35,14 +36,13 @@ export async function checkPulumiPlugins(
   if (installed === undefined) {
     // A missing Pulumi has a finding of its own.
     if (findProgram("pulumi") === undefined) return [];
-    return [localFinding("Pulumi's plugins cannot be listed", "Find the cause: pulumi plugin ls")];
+    const remedy = `Find the cause: ${pulumiProjectCommand("plugin ls")}`;
+    return [localFinding("Pulumi's plugins cannot be listed", remedy)];
   }
-  const file = findProjectFile(directory);
-  const settings = dataOf(file === undefined ? undefined : readFileSync(file, "utf8"));
-  const own = project.safeParse(settings).data?.plugins.providers ?? [];
+  const own = pluginsOfProject(directory);
   const findingsOf = async (plugin: Plugin): Promise<DoctorFinding[]> => {
     const { name, version } = plugin;
-    if (own.some((one) => one.name === name)) return [];
+    if (own.includes(name)) return [];
     const onPath = ambientPlugin(name);
     if (onPath !== undefined) return ambientFindings(plugin, onPath);
     const isCached = installed.some(
@@ -53,6 +53,23 @@ export async function checkPulumiPlugins(
   return (await Promise.all(needed(model?.gitOps).map(findingsOf))).flat();
 }
 
+/** Reports only outdated plugins on PATH. Pulumi's own error names a plugin that is missing. */
+export async function checkPluginsOnPath(directory: string): Promise<DoctorFinding[]> {
+  const findings = ["command", "kubernetes"].map(async (name) => {
+    const file = ambientPlugin(name);
+    if (file === undefined || pluginsOfProject(directory).includes(name)) return [];
+    return ambientFindings(requiredPulumiPlugin(name), file);
+  });
+  return (await Promise.all(findings)).flat();
+}
+
+/** The names of the plugins whose path is in Pulumi.yaml. */
+function pluginsOfProject(directory: string): string[] {
+  const file = findProjectFile(directory);
+  const settings = dataOf(file === undefined ? undefined : readFileSync(file, "utf8"));
+  return project.safeParse(settings).data?.plugins.providers.map(({ name }) => name) ?? [];
+}
+
 /** The file on PATH that Pulumi prefers to its cache, whatever its version. */
 function ambientPlugin(name: string): string | undefined {
   const isIgnored = /^(1|true)$/i.test(process.env["PULUMI_IGNORE_AMBIENT_PLUGINS"] ?? "");
@@ -60,7 +77,7 @@ function ambientPlugin(name: string): string | undefined {
 }
 
 async function ambientFindings({ name, version }: Plugin, file: string): Promise<DoctorFinding[]> {
-  // It loads gRPC, which no other command needs.
+  // It loads gRPC, which a command seldom needs.
   const { readPluginVersion } = await import("./pluginVersion.js");
   const found = await readPluginVersion(file);
   if (found !== undefined && found.localeCompare(version, "en", { numeric: true }) >= 0) return [];
@@ -69,7 +86,7 @@ async function ambientFindings({ name, version }: Plugin, file: string): Promise
     localFinding(
       `the Pulumi plugin ${name} on PATH ${fault}, and hides the required ${version}`,
       `Uninstall ${file}, or take it off PATH. Then run: ` +
-        `pulumi plugin install resource ${name} ${version}`,
+        pulumiProjectCommand(`plugin install resource ${name} ${version}`),
     ),
   ];
 }
@@ -89,15 +106,15 @@ function needed(gitOps: SiteModel["gitOps"]): Plugin[] {
 function notInstalled({ name, version }: Plugin): DoctorFinding {
   const platform = `${process.platform}-${process.arch === "x64" ? "amd64" : process.arch}`;
   const file = `pulumi-resource-${name}-v${version}-${platform}.tar.gz`;
-  const command = `pulumi plugin install resource ${name} ${version}`;
+  const words = `plugin install resource ${name} ${version}`;
   return localFinding(
     `the Pulumi plugin ${name} ${version} is not installed: a preview must download it, and ` +
       "fails without access",
     [
-      `Run: ${command}`,
+      `Run: ${pulumiProjectCommand(words)}`,
       "Without access, download this file on another machine, and copy it here:",
       `  https://github.com/pulumi/pulumi-${name}/releases/download/v${version}/${file}`,
-      `Then run: ${command} --file ${file}`,
+      `Then run: ${pulumiProjectCommand(`${words} --file ${file}`)}`,
     ].join("\n  "),
   );
 }

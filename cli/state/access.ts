@@ -10,7 +10,7 @@ export const PULUMI_NOT_LOGGED_IN = /PULUMI_ACCESS_TOKEN must be set/;
 export const isUnknownStack = (stderr: string): boolean => stderr.includes("no stack named");
 
 const LOG_IN =
-  "Log in to the backend that has the state of this stack: pulumi login URL\n" +
+  `Log in to the backend that has the state of this stack: ${pulumiProjectCommand("login URL")}\n` +
   `  If it is on a colleague's machine, share it first: ${COLLEAGUE_DOCS_LINK}`;
 
 export const STACK_LOCK_REMEDY =

@@ -157,7 +157,7 @@ function warnOfTakeover({ log, urn }: Context, host: string, facts: HostFacts): 
     urn,
     `${host} is not in the state, but VMs of ${describeStack(urn)} are there: ${vms.join(", ")}. ` +
       "An up takes them over with their disks. This is correct if the state was lost. " +
-      "If the state is in another backend, use that one: pulumi login URL. " +
+      `If the state is in another backend, use that one: ${pulumiProjectCommand("login URL")}. ` +
       "If they belong to another stack with the same names, first change `name` in Pulumi.yaml",
   );
 }

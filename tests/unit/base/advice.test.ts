@@ -141,7 +141,8 @@ describe("the source of the product", () => {
   test("has no unmarked command: write it with contract/commands.ts", () => {
     const { commands } = makeProgram(makeStdioTerminal(), "0", () => undefined);
     const own = [...commands.map((one) => one.name()), "-s", "--stack"].join("|");
-    const pulumi = "up|preview|refresh|destroy|cancel|import|config|state|stack|whoami";
+    const pulumi =
+      "up|preview|refresh|destroy|cancel|import|config|state|stack|whoami|login|plugin";
     const pattern = `(pulumi-microvm (${own})|pulumi (${pulumi}))([^a-z]|$)|pulumi-microvm [$]`;
     expect(linesWith(pattern).filter((line) => !NO_ADVICE.some((one) => one.test(line)))).toEqual(
       [],

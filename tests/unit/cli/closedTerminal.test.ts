@@ -96,7 +96,9 @@ test("a terminal that closes at the question is no yes, and no success", async (
 
 test("a failed command names what doctor finds", async () => {
   writeFileSync(place("before"), "[ $1 != version ] || echo v3.100.0");
+  writeFileSync(place("pulumi-resource-command"), "#!/bin/sh\n", { mode: 0o755 });
   pulumiPreviews([], 1, "error: unknown flag");
   const { stderr } = await inShell(`${MAIN} up`).finished;
   expect(stderr).toContain("A possible cause: Pulumi 3.100.0 is too old");
+  expect(stderr).toContain("A possible cause: the Pulumi plugin command on PATH");
 });

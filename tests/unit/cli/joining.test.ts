@@ -101,7 +101,7 @@ describe("without the state", () => {
     for (const command of ["up", "preview", "status", "kubeconfig", "destroy"]) {
       const { out, failure } = await run(command);
       const text = failure === undefined ? out : messageWithRemedy(failure);
-      expect(text).toMatch(/Log in to the backend .*pulumi login URL\n.*#let-a-colleague-join/);
+      expect(text).toMatch(/Log in to the backend .*pulumi .*login URL\n.*#let-a-colleague-join/);
     }
   });
 
