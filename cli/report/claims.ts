@@ -53,7 +53,8 @@ type Orphan = Status["orphans"][number];
 const orphanVm = ({ name }: Orphan): string | undefined => name.split(".")[0];
 
 /** Says how to remove the orphans, unless one of them may have the only copy of a bound claim. */
-export function adviseOnOrphans({ orphans, apps, vms, unfinished = [] }: Status): string {
+export function adviseOnOrphans(status: Status): string {
+  const { orphans, apps, vms, unfinished = [], withoutSiteFile } = status;
   if (orphans.length === 0) return "";
   if (apps?.unread !== undefined) {
     return "Keep them for now: they may have the data of claims, which were not read.";
@@ -66,7 +67,13 @@ export function adviseOnOrphans({ orphans, apps, vms, unfinished = [] }: Status)
   }
   // The state may be older than the hosts.
   if (unfinished.length > 0) return "Keep them for now: the next up may take them over.";
-  const lines = [`Remove them for good: ${ownCommand("purge NAME...")}`];
+  const purge = ownCommand("purge NAME...");
+  const lines = withoutSiteFile
+    ? [
+        `First take over those that your program still has: ${ownCommand("up")}`,
+        `Remove only those that are still listed after that: ${purge}`,
+      ]
+    : [`Remove them for good: ${purge}`];
   if (orphans.some((orphan) => !vms.some(({ name }) => name === orphanVm(orphan)))) {
     lines.push(`Erase all data of a removed VM, with its /etc: ${ownCommand("purge --erase VM")}`);
   }

@@ -39,6 +39,8 @@ export interface Status {
   volumes?: RetentionStatus;
   /** A last run that has not succeeded, and differences from the site file. Absent: none. */
   unfinished?: string[];
+  /** Only the program knows what the stack should have. */
+  withoutSiteFile?: true;
   /** Nothing needs attention. */
   isFine: boolean;
 }
@@ -122,9 +124,12 @@ export function buildStackStatus(
   return { version: 1, ...found, isFine: isFine(found) };
 }
 
+export type UnfinishedWork = Pick<Status, "unfinished" | "withoutSiteFile">;
+
 /** The status with these findings, each of which needs attention. */
-export const addUnfinishedWork = (status: Status, unfinished: string[]): Status =>
-  unfinished.length === 0 ? status : { ...status, unfinished, isFine: false };
+export function addUnfinishedWork(status: Status, work: UnfinishedWork): Status {
+  return { ...status, ...work, isFine: status.isFine && work.unfinished === undefined };
+}
 
 /** A trouble with the backups of claims is a finding. A claim without a schedule is none. */
 export function addAppsStatus(status: Status, apps: AppsStatus | undefined): Status {

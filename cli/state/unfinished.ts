@@ -3,7 +3,7 @@ import { NoSiteFile } from "../../base/project";
 import { ownCommand } from "../../contract/commands";
 import { legacySiteFileDigest, siteFileDigest } from "../../site/load";
 import { errorText } from "../errors";
-import type { Status } from "../report/status";
+import type { Status, UnfinishedWork } from "../report/status";
 import { describeUnappliedEdits } from "../report/unapplied";
 import type { Terminal } from "../terminal";
 import { STACK_LOCK_REMEDY } from "./access";
@@ -18,13 +18,17 @@ export async function findUnfinishedWork(
   flags: StackFlags,
   state: StackState,
   vms: Status["vms"],
-): Promise<string[]> {
+): Promise<UnfinishedWork> {
   const unread = (what: string) => (error: unknown) => [`${what}: ${errorText(error)}`];
-  const found = await Promise.all([
+  const [ofRun, ofSite] = await Promise.all([
     ofLastRun(flags, state).catch(unread("The result of the last run was not read")),
     ofSiteFile(terminal, flags, state, vms).catch(unread("The site file was not compared")),
   ]);
-  return found.flat();
+  const unfinished = [...ofRun, ...(ofSite ?? [])];
+  return {
+    ...(unfinished.length > 0 && { unfinished }),
+    ...(ofSite === undefined && { withoutSiteFile: true }),
+  };
 }
 
 async function ofLastRun(flags: StackFlags, state: StackState): Promise<string[]> {
@@ -46,18 +50,19 @@ const NOT_ENDED =
   "The last run has not ended: it still runs, or it was killed.\n" +
   `${STACK_LOCK_REMEDY}\nThen continue with: ${ownCommand("up")}`;
 
+/** Undefined if the stack has no site file. */
 async function ofSiteFile(
   terminal: Terminal,
   { directory, stack }: StackFlags,
   state: StackState,
   vms: Status["vms"],
-): Promise<string[]> {
+): Promise<string[] | undefined> {
   const site = await siteFile(directory, stack).catch((error: unknown) => {
     // A program of the user can name its files itself.
     if (error instanceof Error && error.cause instanceof NoSiteFile) return undefined;
     throw error;
   });
-  if (site === undefined) return [];
+  if (site === undefined) return undefined;
   const model = readSiteModel({ ...terminal, note: () => undefined }, site);
   const digests = [siteFileDigest(site.file), legacySiteFileDigest(site.file)];
   const parts = describeUnappliedEdits(model, digests, state, vms);

@@ -85,6 +85,7 @@ test("nothing is called left over while the stack differs from its site file", (
   const text = textOf({}, { orphans, unfinished: ["The stack differs from its site file."] });
   expect(text).toContain("the next up may take them over");
   expect(text).not.toContain("purge");
+  expect(textOf({}, { orphans, withoutSiteFile: true })).toMatch(/First take over .* up\n.*purge/);
 });
 
 test.each<[string, Partial<AppsStatus>, boolean]>([

@@ -85,6 +85,7 @@ test("all is well after a run, also with a new comment, or without a site file",
   expect(await run("status")).toMatchObject(fine);
   rmSync(FILE);
   expect(await run("status")).toMatchObject(fine);
+  expect(JSON.parse((await run("status", "--json")).out)).toMatchObject({ withoutSiteFile: true });
 });
 
 test("a left lock is a finding, whose remedy removes it before the up", async () => {
