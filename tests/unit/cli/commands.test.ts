@@ -129,6 +129,12 @@ describe("drift", () => {
     expect(forge().issues[0]?.state).toBe("open");
   });
 
+  test("shows no empty side of a change", async () => {
+    const outputs = { oldOutputs: { status: "" }, newOutputs: { status: "absent" } };
+    pulumiPreviews([refresh("MicroVm", "kw1", outputs), same, END]);
+    expect((await run("drift")).out).toContain("drift MicroVm kw1 status: now absent");
+  });
+
   test("tells it without an issue too", async () => {
     pulumiPreviews([drifted, same, END]);
     const { code, out } = await run("drift");

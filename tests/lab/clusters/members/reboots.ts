@@ -152,6 +152,7 @@ export function reboots(): void {
       const refused = await program("drain", "hv1");
       expect(refused).toMatchObject({ code: 1 });
       expect(refused.text).toMatch(/hv1 is not drained: .* c1 and c3 are 2 of its 3 controllers/);
+      expect(refused.text).toContain("set cluster.running: false");
       expect(await heldNodes()).toBe("");
       for (let time = 1; time <= 2; time += 1) {
         const { code, text } = await program("drain", "hv2");
