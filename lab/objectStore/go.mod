@@ -1,4 +1,4 @@
-// versitygw, an S3-compatible store, for state in the soak run.
+// versitygw, an S3-compatible store, for backups, and for state in the soak run.
 module pulumi-microvm/lab/object-store
 
 go 1.25.11

@@ -1,4 +1,4 @@
-/** An S3-compatible store, versitygw, to try Pulumi's state in one. */
+/** An S3-compatible store, versitygw, for Pulumi's state and for backups. */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { handOver } from "../../support/command";
@@ -15,27 +15,41 @@ const PROGRAM = {
 /** Only reachable in the operator's network namespace. */
 const ADDRESS = "127.0.0.1:7070";
 const BUCKET = "pulumi-state";
-const KEY = { id: "lab", secret: "lab-object-store" };
+export const OBJECT_STORE_KEY = { id: "lab", secret: "lab-object-store" };
 
 const SETTINGS = [
-  `AWS_ACCESS_KEY_ID=${KEY.id}`,
-  `AWS_SECRET_ACCESS_KEY=${KEY.secret}`,
+  `AWS_ACCESS_KEY_ID=${OBJECT_STORE_KEY.id}`,
+  `AWS_SECRET_ACCESS_KEY=${OBJECT_STORE_KEY.secret}`,
   `PULUMI_BACKEND_URL=s3://${BUCKET}?endpoint=http://${ADDRESS}&region=us-east-1&` +
     "use_path_style=true&disable_https=true",
 ];
 
-/** Serves a directory until it is interrupted. Prints the settings for Pulumi first. */
-export async function serveObjects(directory: string): Promise<number> {
-  const program = await builtProgram(PROGRAM);
+/** The path of versitygw. */
+export const ensureObjectStore = (): Promise<string> => builtProgram(PROGRAM);
+
+/** Makes the bucket DIRECTORY/objects/BUCKET, and returns how to serve it at HOST:PORT. */
+export async function objectStoreCommand(
+  directory: string,
+  address: string,
+  bucket: string,
+): Promise<{ command: string[]; env: NodeJS.ProcessEnv }> {
+  const program = await ensureObjectStore();
   // versitygw keeps what it knows of an object beside the objects, not in extended attributes,
   // which some file systems do not have.
   const objects = join(directory, "objects");
   const metadata = join(directory, "metadata");
-  mkdirSync(join(objects, BUCKET), { recursive: true });
+  mkdirSync(join(objects, bucket), { recursive: true });
   mkdirSync(metadata, { recursive: true });
+  const { id, secret } = OBJECT_STORE_KEY;
+  return {
+    command: [program, "--port", address, "--quiet", "posix", "--sidecar", metadata, objects],
+    env: { ...process.env, ROOT_ACCESS_KEY_ID: id, ROOT_SECRET_ACCESS_KEY: secret },
+  };
+}
+
+/** Serves a directory until it is interrupted. Prints the settings for Pulumi first. */
+export async function serveObjects(directory: string): Promise<number> {
+  const { command, env } = await objectStoreCommand(directory, ADDRESS, BUCKET);
   process.stdout.write(`${SETTINGS.join("\n")}\n`);
-  const options = ["--port", ADDRESS, "--quiet", "posix", "--sidecar", metadata, objects];
-  return handOver(inOperator([program, ...options]), {
-    env: { ...process.env, ROOT_ACCESS_KEY_ID: KEY.id, ROOT_SECRET_ACCESS_KEY: KEY.secret },
-  });
+  return handOver(inOperator(command), { env });
 }
