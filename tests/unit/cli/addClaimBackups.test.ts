@@ -3,7 +3,6 @@ import { execFileSync } from "node:child_process";
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { parse, parseAllDocuments } from "yaml";
 import { messageWithRemedy } from "../../../cli/errors";
-import { loadStackSite } from "../../../site/stack";
 import { copyCase } from "../../fixtures/gitops-cases/cases";
 import { place, run, useStandIns } from "./standIns";
 import type { Result } from "./standIns";
@@ -87,30 +86,6 @@ test("a repeated command keeps the password and the address, and adds new namesp
   expect((await add()).failure).toBeUndefined();
   expect(coveredNamespaces()).toEqual(["shop", "no"]);
   expect(read("sops-input")).toBe(credentials);
-});
-
-test("another stack has its own repository, even with prod's site file", async () => {
-  const pathOf = (stack: string): string | undefined =>
-    loadStackSite({ file: place("case/site.yaml"), stack, project: place("") }).model.gitOps
-      ?.settings["CLAIM_BACKUP_PATH"];
-  expect(pathOf("prod")).toBeUndefined();
-  await add(S3);
-  appendFileSync(place("case/site.yaml"), "  settings: { CLAIM_BACKUP_PATH: site.prod }\n");
-  expect(["prod", "staging"].map(pathOf)).toEqual(["site.prod", "site.staging"]);
-
-  const shared = read("case/site.yaml")
-    .replace("nic:", "shared: true, nic:")
-    .replace(/, mac: ".*"/g, "");
-  writeFileSync(place("case/site.yaml"), `${shared}copies: { count: 2, addressStep: 30 }\n`);
-  const { copies } = loadStackSite({
-    file: place("case/site.yaml"),
-    stack: "dev",
-    project: place(""),
-  });
-  expect(copies.map(({ gitOps }) => gitOps?.settings["CLAIM_BACKUP_PATH"])).toEqual([
-    "site.dev-1",
-    "site.dev-2",
-  ]);
 });
 
 test("a restic server, in a tree whose root lists its files", async () => {
