@@ -305,7 +305,11 @@ function registerGitOps(
   if (cluster === undefined || gitOps === undefined) return undefined;
   const nodes = nodesOf(model.vms);
   const isStopped = stopsApi(model.vms);
-  return new GitOpsComponent({ ...gitOps, cluster, resource, after, nodes, isStopped }, options);
+  const isCopy = model.copy !== undefined;
+  return new GitOpsComponent(
+    { ...gitOps, cluster, resource, after, nodes, isStopped, isCopy },
+    options,
+  );
 }
 
 /** With a GitOps tree, Flux applies the pool and the policy instead. */

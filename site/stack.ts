@@ -76,7 +76,10 @@ export function loadStackSite(site: StackSite, isStrict = false): LoadedSite {
   return { ...loaded, warnings: [...loaded.warnings, ...locateSiteIssues(file, found)] };
 }
 
-/** PROJECT.STACK: the directory of its backups. A restic server allows only a few levels. */
+/**
+ * PROJECT.STACK: the directory of its backups. A restic server allows only a few levels. For a copy
+ * it is only the start of the name: components/gitops/copyBackups.ts adds the cluster.
+ */
 export function claimBackupPath({
   file,
   project = ".",

@@ -23,7 +23,7 @@ import { isEmptyYaml } from "../../gitops/tree/noObjects";
 import type { SiteModel } from "../../site/model";
 import { isImportedMember } from "../../contract/names";
 
-export type SiteMachines = Pick<SiteModel, "vms" | "hypervisors" | "cluster" | "copy">;
+export type SiteMachines = Pick<SiteModel, "vms" | "hypervisors" | "cluster" | "copy" | "copies">;
 
 /** Whether the site takes over a running cluster, which may have Flux already. */
 export const isTakeover = ({ vms, cluster }: SiteMachines): boolean =>

@@ -41,7 +41,7 @@ export interface FluxArgs {
   digest?: string | undefined;
   bootstrap?: (FluxSetup & { isRootInTree: boolean }) | undefined;
   /** Data of the ConfigMap cluster-settings. */
-  settings: Record<string, string>;
+  settings: Record<string, pulumi.Input<string>>;
   /** Data of the Secret cluster-secrets. */
   secrets?: pulumi.Output<Record<string, string>> | undefined;
   /** That data has no entries. Default: false. */

@@ -25,6 +25,7 @@ import {
   readFluxSubmodules,
 } from "./checks";
 import type { SiteMachines } from "./checks";
+import { copySettingsToRead } from "./copyBackups";
 import { exampleAgeKeyWarnings } from "./exampleKey";
 import { readGitOpsInProgram, readCheckoutToPush, refusePush } from "./reader";
 import { serviceCurlCommands } from "./web";
@@ -47,7 +48,8 @@ export async function readSiteGitOps(
   const secrets = configured();
   if (needsGiteaPassword(gitOps)) await requirePassword(secrets);
   const plain = await plainOf(secrets);
-  const read = await readGitOpsInProgram({ ...gitOps, siteFile, site }, disks, plain);
+  const settings = site.copy ? await copySettingsToRead(gitOps.settings) : gitOps.settings;
+  const read = await readGitOpsInProgram({ ...gitOps, settings, siteFile, site }, disks, plain);
   const { bootstrap } = read;
   for (const text of gitOps.tree ? exampleAgeKeyWarnings(gitOps.tree.directory) : []) {
     void pulumi.log.warn(text);

@@ -7,6 +7,7 @@ import { FLUX_NAMESPACE } from "../../contract/gitops";
 import { BACKUP_PATH_SETTING } from "../../contract/claimBackups";
 import { IP_POOL_SETTING } from "../../contract/loadBalancer";
 import type { GitOpsModel } from "../../site/gitops/model";
+import type { SiteModel } from "../../site/model";
 import { InputError } from "../../contract/errors";
 import { formatFault, manifestLocator } from "../releases/fault";
 import type { TreeFault } from "../releases/fault";
@@ -42,6 +43,9 @@ interface StatedSync {
   source: BootstrapObject;
 }
 
+/** `site` tells whether the tree is for copies. */
+type GitOpsWithSite = GitOpsModel & { site?: Pick<SiteModel, "copies"> };
+
 interface StackSecrets {
   ageKey?: string;
   clusterSecrets?: object;
@@ -72,7 +76,7 @@ export const ageSecretName = (sync: StatedSync | undefined): string =>
  * with all faults. `directory` is the repository's root, and `path` that of the root Kustomization.
  */
 export async function readFluxBootstrap(
-  gitOps: GitOpsModel,
+  gitOps: GitOpsWithSite,
   { directory, path }: { directory: string; path: string },
   secrets: StackSecrets,
   programs: TreePrograms,
@@ -215,7 +219,7 @@ function lackFaults(
 function objectFaults(
   object: BootstrapObject,
   all: readonly BootstrapObject[],
-  gitOps: GitOpsModel,
+  gitOps: GitOpsWithSite,
 ): TreeFault[] {
   const first = all.find((one) => isSame(one, object));
   if (first !== undefined && first !== object) {
@@ -224,6 +228,12 @@ function objectFaults(
   }
   if (!isSame(object, kubeKey(SETTINGS_MAP))) return [];
   const ofStack = gitOps.settings[BACKUP_PATH_SETTING];
+  if (ofStack !== undefined && gitOps.site?.copies !== undefined) {
+    const what = `up cannot set ${BACKUP_PATH_SETTING}, so a copy's holders would share backups`;
+    const remedy =
+      "move its data to gitops.settings, and remove it from the bootstrap and the tree";
+    return [{ object, path: [], what, remedy }];
+  }
   const stated = textAt(object.object, "data", BACKUP_PATH_SETTING);
   if (ofStack !== undefined && stated !== ofStack) {
     const what = "this stack would write into the backups of another one";
