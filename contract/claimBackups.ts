@@ -18,3 +18,12 @@ export const RESTORED_SNAPSHOT = "pulumi-microvm/restored-snapshot";
  * claim, in RFC 3339.
  */
 export const CLAIM_DATA_SINCE = "pulumi-microvm/data-since";
+/** Annotates a claim whose volume was restored or accepted. Its receipts record that. */
+export const CLAIM_ACCEPTED = "pulumi-microvm/accepted";
+/** Annotates a restored volume with the number of items that its backup had lost. */
+export const RESTORED_WITHOUT = "pulumi-microvm/restored-without";
+/** Annotates a Backup with the reason why the upkeep has ended it. */
+export const BACKUP_END_CAUSE = "pulumi-microvm/cause";
+
+/** The ConfigMap and the volume with the script that K8up calls in place of restic. */
+export const RESTIC_WRAPPER = "restic-wrapper";

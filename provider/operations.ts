@@ -50,6 +50,7 @@ export { backUpNamespace, selectBackupSchedules } from "./claims/backup";
 export { acceptClaimVolume, listBackupsOfClaim, planClaimRestore } from "./claims/plan";
 export type { ClaimRestorePlan } from "./claims/plan";
 export type { ClaimWork } from "./claims/pods";
+export type { RestoreLosses } from "./claims/restic";
 export { restoreClaims } from "./claims/restore";
 export { isApiStopped } from "./lifecycle/stoppedApi";
 export { parseProviderConfig } from "./protocol/configuration";

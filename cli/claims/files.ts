@@ -2,13 +2,13 @@
  * Plans the files of the backups in the GitOps tree. Nothing is written here.
  *
  *     clusters/prod/claim-backups.yaml   a Kustomization for K8up, and one for each namespace
- *     claim-backups/prod/operator/       K8up
- *     claim-backups/prod/namespace/      the schedule and the credentials
+ *     claim-backups/prod/operator/       K8up and its upkeep
+ *     claim-backups/prod/namespace/      the schedule, the credentials and the wrapper of restic
  */
 import { existsSync, readFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { parse, parseAllDocuments, parseDocument, stringify } from "yaml";
+import { parse, parseAllDocuments, parseDocument } from "yaml";
 import { z } from "zod";
 import { sha256 } from "../../base/hash";
 import { runProgram } from "../../base/process";
@@ -21,7 +21,15 @@ import { FLUX_NAMESPACE, SETTINGS_MAP } from "../../gitops/tree/pulumiObjects";
 import type { GitOpsTreeModel } from "../../site/gitops/model";
 import { failUsage } from "../errors";
 import { readIfExists } from "../init/gitops/prepare";
-import { packageRoot } from "../init/pin";
+import {
+  WITHOUT_SUBSTITUTION,
+  generateNamespaceObjects,
+  generateOperatorObjects,
+  kubeYamlDocument,
+  newBackupSchedule,
+  readBackupTemplate,
+  renewBackupSchedule,
+} from "./manifests";
 import {
   BACKUP_ADDRESS_REMEDY,
   BACKUP_SECRET_NAME,
@@ -37,22 +45,34 @@ const LIST_HEAD =
   "# new ones. When you remove a namespace, remove its Kustomization here too.\n";
 
 /** Absolute paths. */
-export type BackupFilePaths = Record<"list" | "operator" | "schedule" | "credentials", string>;
+export type BackupFilePaths = Record<
+  | "list"
+  | "operator"
+  | "upkeep"
+  | "operatorObjects"
+  | "schedule"
+  | "credentials"
+  | "namespaceObjects",
+  string
+>;
 
 export function backupFilePaths({ directory, path }: GitOpsTreeModel): BackupFilePaths {
   const own = join(directory, CLAIM_BACKUPS_DIRECTORY, path.replace(/^clusters\//, ""));
   return {
     list: join(directory, path, LIST_NAME),
     operator: join(own, "operator", "k8up.yaml"),
+    upkeep: join(own, "operator", "upkeep.yaml"),
+    operatorObjects: join(own, "operator", "generated.yaml"),
+    namespaceObjects: join(own, "namespace", "generated.yaml"),
     schedule: join(own, "namespace", "schedule.yaml"),
     credentials: join(own, "namespace", "credentials.sops.yaml"),
   };
 }
 
-/** The kustomization.yaml of `gitops.path`. Without one, Flux applies all files there. */
-export const findRootKustomizeFile = ({ directory, path }: GitOpsTreeModel): string | undefined =>
+/** The kustomization.yaml of a directory. Without one, Flux applies all files there. */
+export const findKustomizeFile = (directory: string): string | undefined =>
   ["kustomization.yaml", "kustomization.yml", "Kustomization"]
-    .map((name) => join(directory, path, name))
+    .map((name) => join(directory, name))
     .find((file) => existsSync(file));
 
 export interface BackupFilesRequest {
@@ -65,35 +85,39 @@ export interface BackupFilesRequest {
   env: NodeJS.ProcessEnv;
 }
 
-/** The new texts by path, each after the files that it refers to. Existing files only grow. */
+/** The new texts by path, each after the files that it refers to. The user's edits stay. */
 export async function planBackupFiles(request: BackupFilesRequest): Promise<Map<string, string>> {
   const { tree, store, env } = request;
   const paths = backupFilePaths(tree);
   const requireStore = (): BackupStore =>
     store ?? failUsage("the tree has no backups of claims yet", BACKUP_ADDRESS_REMEDY);
   const files = new Map<string, string>();
-  if (!existsSync(paths.schedule)) files.set(paths.schedule, scheduleText(requireStore()));
-  else if (store !== undefined) refuseOtherStore(paths.schedule, store);
+  const update = (file: string, text: string): void => {
+    if (text !== readIfExists(file)) files.set(file, text);
+  };
+  const schedule = readIfExists(paths.schedule);
+  if (schedule !== undefined && store !== undefined) refuseOtherStore(paths.schedule, store);
+  update(paths.namespaceObjects, generateNamespaceObjects());
+  update(
+    paths.schedule,
+    schedule ? renewBackupSchedule(schedule) : newBackupSchedule(requireStore()),
+  );
   if (!existsSync(paths.credentials)) {
     const credentials = readStoreCredentials(requireStore(), env);
     files.set(paths.credentials, await encryptSecret(tree, paths.credentials, credentials));
   }
-  if (!existsSync(paths.operator)) files.set(paths.operator, template("k8up.yaml"));
   const list = listText(request, paths);
-  if (list !== undefined) files.set(paths.list, list);
-  const rootFile = findRootKustomizeFile(tree);
-  const rootText = rootFile && withListAsResource(readFileSync(rootFile, "utf8"));
-  if (rootFile && rootText) files.set(rootFile, rootText);
+  update(paths.operatorObjects, generateOperatorObjects(listedNamespaces(list)));
+  for (const file of [paths.operator, paths.upkeep]) {
+    if (!existsSync(file)) files.set(file, readBackupTemplate(basename(file)));
+  }
+  update(paths.list, list);
+  for (const file of [paths.namespaceObjects, paths.operatorObjects, paths.upkeep, paths.list]) {
+    const index = findKustomizeFile(dirname(file));
+    if (index === undefined) continue;
+    update(index, withResource(files.get(index) ?? readFileSync(index, "utf8"), basename(file)));
+  }
   return files;
-}
-
-const template = (name: string): string =>
-  readFileSync(join(packageRoot(), "templates", CLAIM_BACKUPS_DIRECTORY, name), "utf8");
-
-function scheduleText(store: BackupStore): string {
-  const document = parseDocument(template("schedule.yaml"));
-  document.setIn(["spec", "backend"], document.createNode(k8upBackend(store)));
-  return document.toString({ lineWidth: 0 });
 }
 
 const place = z.object({ s3: z.unknown().optional(), local: z.unknown().optional() });
@@ -115,9 +139,7 @@ async function encryptSecret(
   file: string,
   stringData: Record<string, string>,
 ): Promise<string> {
-  // Flux would otherwise expand `${` in a password.
-  const annotations = { "kustomize.toolkit.fluxcd.io/substitute": "disabled" };
-  const metadata = { name: BACKUP_SECRET_NAME, annotations };
+  const metadata = { name: BACKUP_SECRET_NAME, annotations: WITHOUT_SUBSTITUTION };
   const input = JSON.stringify({ apiVersion: "v1", kind: "Secret", metadata, stringData });
   const options = [
     "--encrypt",
@@ -134,11 +156,13 @@ async function encryptSecret(
   );
 }
 
-/** Undefined if the file has all Kustomizations. */
-function listText(
-  { tree, root, namespaces }: BackupFilesRequest,
-  paths: BackupFilePaths,
-): string | undefined {
+const listedNamespaces = (list: string): string[] =>
+  parseAllDocuments(list)
+    .map((one) => one.getIn(["spec", "targetNamespace"]))
+    .filter((name) => typeof name === "string");
+
+/** The file with a Kustomization for each namespace. */
+function listText({ tree, root, namespaces }: BackupFilesRequest, paths: BackupFilePaths): string {
   const repository = locateTreeRepository(tree).directory;
   const account = textAt(root, "spec", "serviceAccountName");
   const kustomization = (name: string, file: string, more: object): string => {
@@ -158,13 +182,10 @@ function listText(
       metadata,
       spec,
     };
-    // Kubernetes reads YAML 1.1, in which a namespace such as `no` needs quotes.
-    return `---\n${stringify(object, { version: "1.1" })}`;
+    return kubeYamlDocument(object);
   };
   const present = readIfExists(paths.list);
-  const listed = parseAllDocuments(present ?? "").map((one) =>
-    one.getIn(["spec", "targetNamespace"]),
-  );
+  const listed = listedNamespaces(present ?? "");
   const added = namespaces
     .filter((namespace) => !listed.includes(namespace))
     .map((namespace) =>
@@ -175,7 +196,7 @@ function listText(
         dependsOn: [{ name: OPERATOR }],
       }),
     );
-  if (present !== undefined && added.length === 0) return undefined;
+  if (present !== undefined && added.length === 0) return present;
   const start = present ?? LIST_HEAD + kustomization(OPERATOR, paths.operator, { wait: true });
   return `${start.trimEnd()}\n${added.join("")}`;
 }
@@ -186,12 +207,12 @@ function kustomizationName(namespace: string): string {
   return name.length <= 63 ? name : name.slice(0, 55) + sha256(namespace).slice(0, 8);
 }
 
-/** Undefined if the kustomization.yaml has it. */
-function withListAsResource(text: string): string | undefined {
+/** Adds a file to a kustomization.yaml that lacks it. */
+function withResource(text: string, name: string): string {
   const { resources } = z.object({ resources: z.array(z.string()).nullish() }).parse(parse(text));
-  if (resources?.some((one) => join(one) === LIST_NAME)) return undefined;
+  if (resources?.some((one) => join(one) === name)) return text;
   const document = parseDocument(text);
-  if (resources) document.addIn(["resources"], LIST_NAME);
-  else document.set("resources", document.createNode([LIST_NAME]));
+  if (resources) document.addIn(["resources"], name);
+  else document.set("resources", document.createNode([name]));
   return document.toString({ lineWidth: 0 });
 }

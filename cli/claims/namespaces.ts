@@ -1,4 +1,6 @@
 /** Finds the namespaces of the GitOps tree that need backups. */
+import { K8UP_BACKUP, isExcludedFromBackups } from "../../clients/k8up/objects";
+import { describeBackupObstacle, findBackupObstacle } from "../../clients/k8up/obstacles";
 import type { ResolvedSeed } from "../../gitops/seeds";
 import { listAt, textAt } from "../../gitops/tree/json";
 import type { TreeObject } from "../../gitops/tree/objects";
@@ -23,6 +25,27 @@ export async function findNamespacesWithData(
     else if (listAt(object, "spec", "volumeClaimTemplates").length > 0) found.add(namespace);
   }
   return [...found].filter((name) => ![...OF_PLATFORM, ...ofSeeds].includes(name)).sort();
+}
+
+/** A warning for each claim of these namespaces that K8up cannot mount. */
+export async function findUnmountableClaims(
+  objects: readonly TreeObject[],
+  namespaces: readonly string[],
+): Promise<string[]> {
+  const warnings: string[] = [];
+  for (const { kind, namespace, name, read } of objects) {
+    const isSet = kind === "StatefulSet";
+    if (!namespaces.includes(namespace) || !(isSet || kind === "PersistentVolumeClaim")) continue;
+    const { object } = await read();
+    for (const claim of isSet ? listAt(object, "spec", "volumeClaimTemplates") : [object]) {
+      const annotation = textAt(claim, "metadata", "annotations", K8UP_BACKUP);
+      if (annotation !== "" && isExcludedFromBackups(annotation)) continue;
+      const own = isSet ? `${textAt(claim, "metadata", "name")}-${name}-0` : name;
+      const cause = findBackupObstacle(own, textAt(claim, "spec", "volumeMode"));
+      if (cause !== undefined) warnings.push(describeBackupObstacle(`${namespace}/${own}`, cause));
+    }
+  }
+  return warnings;
 }
 
 /** The enforced level of Pod Security, or empty. Undefined if the tree lacks the Namespace. */

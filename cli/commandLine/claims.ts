@@ -57,11 +57,14 @@ export function addClaimCommands(program: Command, { terminal, shared, end }: Cl
     .description("give claims new volumes with the data of their backups")
     .argument("<claims...>", "NAMESPACE/NAME", collectClaim)
     .option("--snapshot <id>", "default: the last backup before the loss", parseSnapshotId)
+    .option("--partial", "if the backup is damaged, restore its intact files")
     .option("-y, --yes", "do not ask")
-    .action(async (names: PvcName[], flags: { snapshot?: string; yes?: boolean }) => {
-      const { claimsRestoreCommand } = await import("../commands/claims.js");
-      end(await claimsRestoreCommand(terminal, names, { ...flags, ...(await shared()) }));
-    });
+    .action(
+      async (names: PvcName[], flags: { snapshot?: string; partial?: boolean; yes?: boolean }) => {
+        const { claimsRestoreCommand } = await import("../commands/claims.js");
+        end(await claimsRestoreCommand(terminal, names, { ...flags, ...(await shared()) }));
+      },
+    );
   claims
     .command("accept")
     .description("keep the present data of claims whose earlier volume has backups")

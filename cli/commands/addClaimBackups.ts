@@ -30,10 +30,11 @@ import { readSiteModel, readSiteQuietly, siteFile } from "../state/site";
 import type { StackFlags } from "../state/state";
 import { readTreeSecrets } from "../state/tree";
 import type { Terminal } from "../terminal";
-import { backupFilePaths, findRootKustomizeFile, planBackupFiles } from "../claims/files";
+import { backupFilePaths, findKustomizeFile, planBackupFiles } from "../claims/files";
 import {
   POD_SECURITY_LABEL,
   findNamespacesWithData,
+  findUnmountableClaims,
   podSecurityInTree,
 } from "../claims/namespaces";
 import { parseBackupStore, repositoryInStore } from "../claims/store";
@@ -64,6 +65,9 @@ export async function addClaimBackupsCommand(
   const root = read.root ?? {};
   const files = await planBackupFiles({ tree, root, store, namespaces, env: process.env });
   const committed = await writeAndCommit(tree, files);
+  for (const warning of await findUnmountableClaims(read.objects, namespaces)) {
+    terminal.note(`warning: ${warning}`);
+  }
 
   const lines = [
     committed.length === 0
@@ -72,6 +76,8 @@ export async function addClaimBackupsCommand(
     namespaces.length === 0
       ? `No app of the tree has a claim yet. When one has, run: ${ownCommand("claims add-backups")}`
       : `The claims in ${list(namespaces)} get backups from the next up on.`,
+    "A backup copies files while the apps run, so a database in it can be corrupt.\n" +
+      `Let each database write dumps:\n  ${DOCS}/databases.md`,
   ];
   if (store !== undefined) {
     lines.push(
@@ -154,7 +160,7 @@ async function refuseUnfitTree(
       `Set the secret ageKey, or spec.decryption in your own root: ${DOCS}/gitops.md#secrets`,
     );
   }
-  if (tree.path === "" && findRootKustomizeFile(tree) === undefined) {
+  if (tree.path === "" && findKustomizeFile(tree.directory) === undefined) {
     failUsage(
       "Flux applies every file of the tree, so it would apply the schedule without a namespace",
       `List your manifests in a kustomization.yaml in ${shownPath(tree.directory) || "."}.`,
@@ -211,19 +217,13 @@ async function writeAndCommit(
 ): Promise<string[]> {
   const git = (...args: string[]): Promise<string> =>
     gitOutput(tree.directory, ["--literal-pathspecs", ...args]);
-  const rootFile = findRootKustomizeFile(tree);
-  if (
-    rootFile &&
-    files.has(rootFile) &&
-    (await git("status", "--porcelain", "--", rootFile)).trim()
-  ) {
-    failUsage(
-      `${shownPath(rootFile)} has uncommitted changes`,
-      "Commit them, and repeat the command.",
-    );
+  const own = Object.values(backupFilePaths(tree));
+  for (const file of files.keys()) {
+    if (own.includes(file) || !(await git("status", "--porcelain", "--", file)).trim()) continue;
+    failUsage(`${shownPath(file)} has uncommitted changes`, "Commit them, and repeat the command.");
   }
   for (const [file, text] of files) writeAtomically(file, text, 0o666);
-  const paths = [...new Set([...Object.values(backupFilePaths(tree)), ...files.keys()])];
+  const paths = [...new Set([...own, ...files.keys()])];
   try {
     await git("add", "--force", "--", ...paths);
     const staged = await git("diff", "--cached", "--name-only", "-z", "--", ...paths);

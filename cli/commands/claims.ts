@@ -1,9 +1,14 @@
 /** `pulumi-microvm claims`: the commands that make and restore backups in the cluster. */
-import { hasReason } from "../../base/errors";
+import { ProviderError, hasReason } from "../../base/errors";
+import { printable } from "../../base/printable";
 import { parseUrn } from "../../base/urn";
 import { within } from "../../base/wait";
 import { observeClaimBackups } from "../../clients/k8up/health";
-import { describeClaimSnapshot } from "../../clients/k8up/history";
+import type { ClaimBackup } from "../../clients/k8up/health";
+import { describeClaimHistory } from "../../clients/k8up/history";
+import type { BackupSchedule } from "../../clients/k8up/objects";
+import { EXCLUDE_CLAIM_REMEDY, describeBackupObstacle } from "../../clients/k8up/obstacles";
+import { isSnapshotIncomplete } from "../../clients/k8up/receipts";
 import { KubeRestClient } from "../../clients/kube/objectClient";
 import type { KubeRequestSender } from "../../clients/kube/objectClient";
 import { pvcTitle } from "../../clients/kube/volumes";
@@ -20,7 +25,12 @@ import {
   selectBackupSchedules,
   withClusterApi,
 } from "../../provider/operations";
-import type { ClaimRestorePlan, ClaimWork, Context } from "../../provider/operations";
+import type {
+  ClaimRestorePlan,
+  ClaimWork,
+  Context,
+  RestoreLosses,
+} from "../../provider/operations";
 import { CliError, EXIT, errorText, failUsage } from "../errors";
 import type { ExitCode } from "../errors";
 import { ask } from "../question";
@@ -28,11 +38,13 @@ import { withStackCluster } from "../state/cluster";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
 
-/** A large claim takes many hours over a slow line. */
-const WORK_SECONDS = 48 * 3600;
+/** A large claim takes days over a slow line. */
+const WORK_SECONDS = 20 * 24 * 3600;
+const POD_START_MS = 300_000;
 
 export interface ClaimRestoreFlags extends StackFlags {
   snapshot?: string;
+  partial?: boolean;
   yes?: boolean;
 }
 
@@ -44,7 +56,7 @@ function withClaims(
   return withStackCluster(terminal, flags, ({ context }) => {
     const call = within(context, WORK_SECONDS);
     return withClusterApi(call, "claims", (api) =>
-      use({ objects: new KubeRestClient(api, call), call }, call, api),
+      use({ objects: new KubeRestClient(api, call), call, podStartMs: POD_START_MS }, call, api),
     );
   });
 }
@@ -56,11 +68,10 @@ export function claimsBackupCommand(
 ): Promise<ExitCode> {
   return withClaims(terminal, flags, async (work) => {
     let code: ExitCode = EXIT.done;
-    // One at a time: two first backups would both create the repository.
+    // One at a time: without the wrapper, two first backups would both create the repository.
     for (const schedule of await selectBackupSchedules(work, namespaces)) {
       try {
-        const began = await backUpNamespace(work, schedule);
-        if (!(await reportBackup(terminal, work, schedule.namespace, began))) code = EXIT.failed;
+        if (!(await backUpAndReport(terminal, work, schedule))) code = EXIT.failed;
       } catch (error) {
         if (!hasReason(error, "operation")) throw error;
         terminal.note(`error: ${errorText(error)}`);
@@ -71,28 +82,39 @@ export function claimsBackupCommand(
   });
 }
 
-/** Returns whether each claim has a new snapshot. K8up also succeeds if it has skipped one. */
-async function reportBackup(
+/** Returns whether each claim has a new, complete snapshot. K8up also succeeds without one. */
+async function backUpAndReport(
   terminal: Terminal,
-  { objects }: ClaimWork,
-  namespace: string,
-  began: string,
+  work: ClaimWork,
+  schedule: BackupSchedule,
 ): Promise<boolean> {
-  const claims = Object.entries((await observeClaimBackups(objects))?.claims ?? {}).filter(
-    ([claim, { state }]) => claim.startsWith(`${namespace}/`) && state !== "excluded",
-  );
-  if (claims.length === 0) terminal.print(`${namespace} has no claim to back up.`);
+  const prefix = `${schedule.namespace}/`;
+  const observe = async (): Promise<[string, ClaimBackup][]> =>
+    Object.entries((await observeClaimBackups(work.objects))?.claims ?? {}).filter(([claim]) =>
+      claim.startsWith(prefix),
+    );
+  // The claims on other nodes may still get their backups.
+  for (const [claim, { obstacle }] of await observe()) {
+    if (obstacle) terminal.note(`warning: ${describeBackupObstacle(claim, obstacle)}`);
+  }
+  const { began, explainClaim } = await backUpNamespace(work, schedule);
+  const claims = (await observe()).filter(([, { state }]) => state !== "excluded");
+  if (claims.length === 0) terminal.print(`${schedule.namespace} has no claim to back up.`);
   let isComplete = true;
-  for (const [claim, { newest = "" }] of claims) {
-    if (Date.parse(newest) >= Date.parse(began)) terminal.print(`${claim} is backed up.`);
-    else {
-      isComplete = false;
-      terminal.note(
-        `error: K8up lists no new backup of ${claim}. It skips a claim that is neither ` +
-          "ReadWriteOnce nor ReadWriteMany. " +
-          'To exclude it, annotate it with k8up.io/backup: "false".',
-      );
+  for (const [claim, { newest = "", lastFailure }] of claims) {
+    const cause = await explainClaim(claim.slice(prefix.length));
+    if (cause === undefined && Date.parse(newest) >= Date.parse(began)) {
+      terminal.print(`${claim} is backed up.`);
+      continue;
     }
+    isComplete = false;
+    terminal.note(
+      cause !== undefined || lastFailure !== undefined
+        ? `error: ${claim} has no complete new backup: ${cause ?? "restic has failed"}\n` +
+            "Correct that, and repeat the command."
+        : `error: K8up lists no new backup of ${claim}. It skips a claim that is neither ` +
+            `ReadWriteOnce nor ReadWriteMany. ${EXCLUDE_CLAIM_REMEDY}`,
+    );
   }
   return isComplete;
 }
@@ -138,16 +160,20 @@ export function claimsRestoreCommand(
       isVolumeDataGone(context, volume);
     const plans: ClaimRestorePlan[] = [];
     let code: ExitCode = EXIT.done;
+    // A claim without a usable backup must not hold up the others.
+    const onFailure = (error: ProviderError): void => {
+      if (names.length === 1) throw error;
+      terminal.note(`error: ${errorText(error)}`);
+      code = EXIT.failed;
+    };
     for (const name of names) {
       try {
         const plan = await planClaimRestore(work, { name, snapshot, isDataGone });
         if (plan !== undefined) plans.push(plan);
         else terminal.print(alreadyRestoredText(pvcTitle(name)));
       } catch (error) {
-        // A claim without a usable backup must not hold up the others.
-        if (names.length === 1 || !hasReason(error, "input")) throw error;
-        terminal.note(`error: ${errorText(error)}`);
-        code = EXIT.failed;
+        if (!hasReason(error, "input", "operation")) throw error;
+        onFailure(error);
       }
     }
     if (plans.length === 0) return code;
@@ -157,14 +183,52 @@ export function claimsRestoreCommand(
     const answer = yes ? "y" : await ask(question, "Pass --yes.", context.signal);
     if (!/^y(es)?$/i.test(answer)) throw new CliError("nothing was restored", EXIT.usage);
 
-    for (const { claim, replaced } of await restoreClaims(api, work, plans)) {
-      terminal.print(`${claim} has the data of its backup, and restic has verified it.`);
+    const restored = await restoreClaims(api, work, plans, {
+      onFailure,
+      async confirmLosses(name, id, losses) {
+        terminal.note(lossesText(name, losses));
+        if (!(await acceptsTheRest(flags, context.signal))) throw damagedBackupError(name, id);
+      },
+    });
+    for (const { claim, replaced, lost } of restored) {
+      terminal.print(
+        lost === 0
+          ? `${claim} has the data of its backup, and restic has verified it.`
+          : `${claim} lacks ${plural(lost, "path")} of its backup. restic has verified the rest.`,
+      );
       if (replaced.length > 0) terminal.print(`  Released: ${list(replaced)}`);
     }
     terminal.print(`To see whether the apps are ready: ${ownCommand("status")}`);
     return code;
   });
 }
+
+function lossesText(name: PvcName, { lost, items, cause }: RestoreLosses): string {
+  return [
+    `The store cannot supply ${plural(lost, "path")} of ${pvcTitle(name)}:`,
+    ...items.map((item) => `  ${printable(item)}`),
+    ...(lost > items.length ? [`  and ${lost - items.length} more`] : []),
+    `restic says: ${cause}`,
+  ].join("\n");
+}
+
+/** `--yes` agrees to the plan, but not to a loss that the plan did not list. */
+async function acceptsTheRest(
+  { partial, yes }: ClaimRestoreFlags,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (partial || yes) return partial === true;
+  return /^y(es)?$/i.test(await ask("Restore all other files? [y/N] ", "Pass --partial.", signal));
+}
+
+const damagedBackupError = (name: PvcName, snapshot: string): ProviderError =>
+  new ProviderError(
+    "data-loss",
+    `${pvcTitle(name)} is unchanged, because a part of its backup cannot be read`,
+    "To restore all other files:\n  " +
+      ownCommand(`claims restore ${pvcTitle(name)} --snapshot ${snapshot.slice(0, 8)} --partial`) +
+      `\nTo choose another backup:\n  ${ownCommand(`claims snapshots ${pvcTitle(name)}`)}`,
+  );
 
 const alreadyRestoredText = (claim: string): string =>
   `${claim} is restored already. To restore it again, add --snapshot with an ID of: ` +
@@ -175,9 +239,13 @@ function planText({ name, claim, pods, source }: ClaimRestorePlan): string {
   if ("filled" in source) {
     lines.push(`${pvcTitle(name)} gets the volume that an interrupted restore has filled.`);
   } else {
-    lines.push(`${pvcTitle(name)} gets a new volume with this backup:`);
-    lines.push(describeClaimSnapshot(source.snapshot));
-    if (source.newer > 0) lines.push(`This passes over ${plural(source.newer, "newer backup")}.`);
+    const { snapshot, history } = source;
+    const newer = history.all.length - 1 - history.all.indexOf(snapshot);
+    const head = `${pvcTitle(name)} gets a new volume with the marked backup:`;
+    lines.push([head, ...describeClaimHistory(history, snapshot)].join("\n"));
+    if (newer > 0) lines.push(`This passes over ${plural(newer, "newer backup")}.`);
+    if (isSnapshotIncomplete(snapshot)) lines.push("It lacks files that were unreadable.");
+    if (!snapshot.receipt) lines.push("Whether it has all files was not recorded.");
   }
   if (claim?.spec.volumeName) lines.push("Its present volume is released, and not erased.");
   for (const { name, hasController } of pods) {

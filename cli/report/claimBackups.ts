@@ -2,6 +2,7 @@
 import type { ClaimStatus } from "../../clients/apps/claims";
 import type { ClaimBackup } from "../../clients/k8up/health";
 import { formatSnapshotTime } from "../../clients/k8up/history";
+import { describeBackupObstacle } from "../../clients/k8up/obstacles";
 import { CLAIM_BACKUPS_PAGE } from "../../contract/claimBackups";
 import { ownCommand } from "../../contract/commands";
 import { DOCS } from "../../contract/manual";
@@ -29,6 +30,9 @@ function select(
     .filter((one) => !(isGiteaClaim(one) && one.state === "unscheduled") && matches(one))
     .map(({ claim }) => claim);
 }
+
+const isScheduled = (state: ClaimBackup["state"]): boolean =>
+  state === "scheduled" || state === "overdue";
 
 const isGiteaClaim = ({ claim }: ClaimStatus): boolean => claim.endsWith(`/${GITEA_CLAIM}`);
 
@@ -61,14 +65,26 @@ export function adviseOnMissingBackups(apps: AppsStatus): string[] {
       `  ${command("add-backups", options)}`,
     );
   }
+  if (apps.backups.outdated.length > 0) {
+    lines.push(
+      "These backups do not notice unreadable files, and a deleted claim can stop them.",
+      "To renew their schedule, run this and up:",
+      `  ${command(
+        "add-backups",
+        apps.backups.outdated.map((name) => `-n ${name}`),
+      )}`,
+    );
+  }
   const fresh = select(
     apps,
-    ({ state, data, newest, unrestored, isRestored }) =>
-      ["scheduled", "overdue"].includes(state) &&
+    ({ state, data, newest, unrestored, isRestored, lastFailure, obstacle }) =>
+      isScheduled(state) &&
       data !== "gone" &&
       !newest &&
       !unrestored &&
-      !isRestored,
+      !isRestored &&
+      !lastFailure &&
+      !obstacle,
   );
   if (fresh.length > 0) {
     lines.push(
@@ -87,8 +103,7 @@ export function adviseOnGoneClaims(apps: AppsStatus): string[] {
   // The repository can have backups that the cluster does not list.
   const saved = select(
     apps,
-    ({ data, state, newest }) =>
-      data === "gone" && (["scheduled", "overdue"].includes(state) || newest !== undefined),
+    ({ data, state, newest }) => data === "gone" && (isScheduled(state) || newest !== undefined),
   );
   const unsaved = gone.filter((claim) => !saved.includes(claim));
   const lines: string[] = [];
@@ -109,37 +124,77 @@ export function adviseOnGoneClaims(apps: AppsStatus): string[] {
   return lines;
 }
 
+const retry = (namespace: string): string =>
+  `To repeat it and see the cause:\n${command("backup", [namespace])}`;
+
+/** The trouble of one claim, which can also stop the backups of its neighbours. */
+function describeTrouble(apps: AppsStatus, { claim, data, storage, place }: ClaimStatus): string[] {
+  const { state, obstacle, isDeleted, lastFailure } = apps.backups?.claims[claim] ?? UNSCHEDULED;
+  const [namespace = "", name = ""] = claim.split("/");
+  if (isDeleted && state === "excluded") {
+    return [
+      `${claim} is deleted, but still in use. It gets no backups.\n` +
+        `To see its pods:\nkubectl -n ${namespace} describe pvc ${name}`,
+    ];
+  }
+  if (isDeleted) {
+    return [
+      `${claim} is deleted, and blocks the backups of its namespace.\n` +
+        `To let it go now:\n${command("backup", [namespace])}`,
+    ];
+  }
+  if (obstacle) return [describeBackupObstacle(claim, obstacle)];
+  if (data === "gone" && storage === "local" && isScheduled(state)) {
+    const blocked = select(
+      apps,
+      (one) =>
+        one.claim.startsWith(`${namespace}/`) &&
+        one.place === place &&
+        one.data !== "gone" &&
+        isScheduled(one.state),
+    );
+    if (blocked.length === 0) return [];
+    return [
+      `${claim} has lost its volume. Restore it, or delete it.\n` +
+        `Until then, K8up cannot back up ${shortList(MAX_NAMES, blocked)}.`,
+    ];
+  }
+  if (lastFailure === undefined) return [];
+  const cause = lastFailure === "incomplete" ? ": some files were unreadable" : "";
+  return [`The last backup of ${claim} has failed${cause}.\n${retry(namespace)}`];
+}
+
+function describeUnrestored(claim: string, { unrestored = "", keptUntil }: ClaimBackup): string {
+  const last = `${claim}: last backed up ${formatSnapshotTime(unrestored)}`;
+  if (keptUntil === undefined) return last;
+  return Date.parse(keptUntil) > Date.now()
+    ? `${last}\nThat backup can be restored at least until ${formatSnapshotTime(keptUntil)}.`
+    : `${last}\nThe next pruning may remove that backup.`;
+}
+
 /** The findings, each with its remedy in further lines. */
 export function claimBackupWarnings(apps: AppsStatus): string[] {
   if (apps.backups === undefined) return [];
-  const { claims, failed, failedPrunes, restoring, withFormerSnapshots } = apps.backups;
-  const retry = (namespace: string): string =>
-    `To repeat it and see the cause:\n${command("backup", [namespace])}`;
+  const { claims, failed, causes, failedPrunes, restoring, withFormerSnapshots } = apps.backups;
   const overdue = select(apps, ({ state, data }) => state === "overdue" && data !== "gone");
   const replaced = select(
     apps,
     ({ claim, unrestored, data }) =>
       unrestored !== undefined && data !== "gone" && !restoring.includes(claim),
   );
-  // K8up gives the volume of its pod the name of the claim.
-  const misnamed = select(
-    apps,
-    ({ claim, state }) => ["scheduled", "overdue"].includes(state) && !/\/[^.]{1,63}$/.test(claim),
-  );
   const warnings = [
-    ...misnamed.map(
-      (claim) =>
-        `${claim} makes the backups of its namespace fail.\n` +
-        "K8up needs a name without a dot, of at most 63 characters. To exclude it,\n" +
-        'annotate it with k8up.io/backup: "false".',
-    ),
+    ...apps.claims.flatMap((claim) => describeTrouble(apps, claim)),
     ...withFormerSnapshots.map(
       (name) =>
         `K8up lists the backups of ${name} under a former address.\n` +
         "To list them anew, which deletes no backup:\n" +
         `kubectl -n ${name} delete snapshots.k8up.io --all\n${command("backup", [name])}`,
     ),
-    ...failed.map((name) => `The last backup in ${name} has failed. ${retry(name)}`),
+    ...failed.map((name) =>
+      [`The last backup in ${name} has failed.`, causes[name], retry(name)]
+        .filter(Boolean)
+        .join("\n"),
+    ),
     ...namespacesOf(overdue).map((name) => {
       const own = overdue.filter((claim) => claim.startsWith(`${name}/`));
       return `The backup of ${shortList(MAX_NAMES, own)} is overdue. ${retry(name)}`;
@@ -158,9 +213,7 @@ export function claimBackupWarnings(apps: AppsStatus): string[] {
   if (replaced.length === 0) return warnings;
   const lines = [
     "These claims have new volumes, without the data of their earlier backups:",
-    ...replaced.map(
-      (claim) => `${claim}: last backed up ${formatSnapshotTime(claims[claim]?.unrestored ?? "")}`,
-    ),
+    ...replaced.map((claim) => describeUnrestored(claim, claims[claim] ?? UNSCHEDULED)),
     ...replaced
       .filter((claim) => claims[claim]?.hasReleased)
       .map(

@@ -11,18 +11,23 @@ import {
   listVolumeClaims,
   pvcTitle,
 } from "../kube/volumes";
+import type { KubePvc, PersistentVolume } from "../kube/volumes";
+import { resticRepository } from "./backends";
 import { divideClaimHistory, volumeDataSince } from "./history";
-import type { ClaimSnapshot } from "./history";
 import {
+  EXCLUDED_AS_DELETED,
   K8UP_API,
-  claimPathInSnapshot,
+  K8UP_BACKUP,
   isExcludedFromBackups,
   listBackupSchedules,
   listK8upSnapshots,
   parseK8upRun,
-  resticRepository,
 } from "./objects";
 import type { BackupSchedule, K8upRun, K8upSnapshot } from "./objects";
+import { findBackupObstacle } from "./obstacles";
+import { isSnapshotIncomplete, readClaimRecords } from "./receipts";
+import type { ListedSnapshot } from "./receipts";
+import { snapshotKeptUntil } from "./retention";
 
 const HOUR_MS = DAY_MS / 24;
 /** How long a backup may take after its time. */
@@ -31,14 +36,22 @@ const GRACE_MS = 6 * HOUR_MS;
 export interface ClaimBackup {
   /** `unscheduled`: its namespace has no schedule. `excluded`: by an annotation, or ephemeral. */
   state: "scheduled" | "overdue" | "unscheduled" | "excluded";
-  /** The time of the newest backup of its present volume. Absent: the cluster knows of none. */
+  /** The time of the newest backup of its present volume, not counting incomplete ones. */
   newest?: string;
   /** The time of the last backup of an earlier volume, which nobody has restored or declined. */
   unrestored?: string;
+  /** Until when pruning spares that backup at least. Absent if nothing prunes it. */
+  keptUntil?: string;
   /** Present with `unrestored` if the claim has a released volume. */
   hasReleased?: true;
   /** Present if a restore has filled its volume. */
   isRestored?: true;
+  /** Present if its last backup could not read some files, or has made no snapshot. */
+  lastFailure?: "incomplete" | "failed";
+  /** Why K8up cannot mount it. */
+  obstacle?: string;
+  /** Present if it had backups, and is now being deleted. */
+  isDeleted?: true;
 }
 
 export interface ClaimBackups {
@@ -47,6 +60,10 @@ export interface ClaimBackups {
   /** The namespaces whose last backup has failed, and those whose last pruning has. */
   failed: string[];
   failedPrunes: string[];
+  /** By namespace: why its last backup has failed, if that is recorded. */
+  causes: Record<string, string>;
+  /** The namespaces whose schedule `claims add-backups` would renew. */
+  outdated: string[];
   /** The claims whose restore has not ended. */
   restoring: string[];
   /** The namespaces with snapshots of a former address, which can keep K8up from listing others. */
@@ -67,40 +84,78 @@ export async function observeClaimBackups(
     listVolumeClaims(objects),
     listPersistentVolumes(objects),
   ]);
-  const byPath = groupByPath(snapshots.filter((one) => !isOfFormerRepository(one, schedules)));
+  const listed = new Map<string, ListedSnapshot[]>();
+  for (const one of snapshots.filter((one) => !isOfFormerRepository(one, schedules))) {
+    getOrCreate(listed, one.namespace, () => []).push({ ...one, time: one.date });
+  }
   const byName = new Map(volumes.map((volume) => [volume.metadata.name, volume]));
   const released = volumes.filter(isVolumeReleased).map(({ spec }) => pvcTitle(spec.claimRef));
   const found: ClaimBackups["claims"] = {};
   for (const claim of claims) {
     const volume = byName.get(claim.spec.volumeName);
     if (volume === undefined) continue;
-    const { namespace, name } = claim.metadata;
-    const ofClaim = byPath.get(namespace + claimPathInSnapshot(name)) ?? [];
-    const history = divideClaimHistory(ofClaim, volume);
-    const newest = history.own.at(-1)?.time;
-    const unrestored = history.unrestored.at(-1)?.time;
-    const since = Math.max(volumeDataSince(volume), newest ? Date.parse(newest) : 0);
+    const { namespace } = claim.metadata;
+    const title = pvcTitle(claim.metadata);
     const own = schedules.filter((one) => one.namespace === namespace);
-    const isExcluded = isExcludedFromBackups(claim) || isEphemeralClaim(claim);
-    found[pvcTitle(claim.metadata)] = {
-      state: isExcluded ? "excluded" : judgeSchedules(own, since, now),
-      ...(newest && { newest }),
-      ...(unrestored && !isExcluded && { unrestored }),
-      ...(unrestored && released.includes(pvcTitle(claim.metadata)) && { hasReleased: true }),
-      ...(RESTORED_SNAPSHOT in volume.metadata.annotations && { isRestored: true }),
-    };
+    const backup = assessClaim(claim, volume, own, listed.get(namespace) ?? [], now);
+    const hasReleased = backup.unrestored !== undefined && released.includes(title);
+    found[title] = { ...backup, ...(hasReleased && { hasReleased }) };
   }
   const restoring = [...claims, ...volumes].flatMap(
     ({ metadata }) => metadata.annotations[RESTORING_CLAIM] ?? [],
   );
   const former = snapshots.filter((one) => isOfFormerRepository(one, schedules));
+  const failed = findFailing(backups.map(parseK8upRun), schedules);
   return {
     claims: found,
-    failed: findFailing(backups.map(parseK8upRun), schedules),
-    failedPrunes: findFailing(prunes.map(parseK8upRun), schedules),
+    failed: failed.map(({ namespace }) => namespace),
+    failedPrunes: findFailing(prunes.map(parseK8upRun), schedules).map((one) => one.namespace),
+    causes: Object.fromEntries(
+      failed.flatMap(({ namespace, cause }) => (cause ? [[namespace, cause]] : [])),
+    ),
+    outdated: schedules.filter((one) => one.isOutdated).map(({ namespace }) => namespace),
     restoring: [...new Set(restoring)],
     withFormerSnapshots: [...new Set(former.map(({ namespace }) => namespace))],
   };
+}
+
+/** `schedules` and `listed` are those of the claim's namespace. */
+function assessClaim(
+  claim: KubePvc,
+  volume: PersistentVolume,
+  schedules: readonly BackupSchedule[],
+  listed: readonly ListedSnapshot[],
+  now: number,
+): ClaimBackup {
+  const { name, annotations, deletionTimestamp } = claim.metadata;
+  const { snapshots, lastReceipt } = readClaimRecords(listed, name);
+  const history = divideClaimHistory(snapshots, volume);
+  const newest = history.own.findLast((one) => !isSnapshotIncomplete(one))?.time;
+  const isMounted = schedules.length > 0 && !isExcludedFromBackups(annotations[K8UP_BACKUP]);
+  const obstacle = isMounted && findBackupObstacle(name, claim.spec.volumeMode);
+  const wasMounted = isMounted || annotations[K8UP_BACKUP] === EXCLUDED_AS_DELETED;
+  const common: Omit<ClaimBackup, "state"> = {
+    ...(newest && { newest }),
+    ...(RESTORED_SNAPSHOT in volume.metadata.annotations && { isRestored: true }),
+    ...(obstacle && { obstacle }),
+    ...(wasMounted && deletionTimestamp && { isDeleted: true }),
+  };
+  if (isExcludedFromBackups(annotations[K8UP_BACKUP]) || isEphemeralClaim(claim)) {
+    return { state: "excluded", ...common };
+  }
+
+  const since = Math.max(volumeDataSince(volume), newest ? Date.parse(newest) : 0);
+  const backup: ClaimBackup = { state: judgeSchedules(schedules, since, now), ...common };
+  const { result = "complete", volume: read = volume.metadata.name } = lastReceipt ?? {};
+  if (isMounted && result !== "complete" && read === volume.metadata.name) {
+    backup.lastFailure = result;
+  }
+  const { all, unrestored } = history;
+  const last = unrestored.findLast((one) => !isSnapshotIncomplete(one)) ?? unrestored.at(-1);
+  if (last === undefined) return backup;
+  const until = Math.min(...schedules.map((one) => snapshotKeptUntil(last, all, one, now)));
+  if (until !== Infinity) backup.keptUntil = new Date(until).toISOString();
+  return { ...backup, unrestored: last.time };
 }
 
 /** K8up never removes the objects of a repository that it no longer uses. */
@@ -108,17 +163,11 @@ function isOfFormerRepository(
   { namespace, repository }: K8upSnapshot,
   schedules: readonly BackupSchedule[],
 ): boolean {
-  const used = schedules.filter((one) => one.namespace === namespace).map(resticRepository);
+  const used = schedules
+    .filter((one) => one.namespace === namespace)
+    // The address of the backend `rest` has a password, which only the pod knows.
+    .map(({ backend }) => (backend.rest ? undefined : resticRepository(backend)));
   return used.length > 0 && used.every((one) => one !== undefined && one !== repository);
-}
-
-/** By NAMESPACE/data/CLAIM. */
-function groupByPath(snapshots: readonly K8upSnapshot[]): Map<string, ClaimSnapshot[]> {
-  const groups = new Map<string, ClaimSnapshot[]>();
-  for (const { id, date: time, namespace, paths } of snapshots) {
-    for (const path of paths) getOrCreate(groups, namespace + path, () => []).push({ id, time });
-  }
-  return groups;
 }
 
 /** `since`: from when on the claim has had no backup. */
@@ -144,12 +193,14 @@ function longestPauseMs(when: string): number {
   return when.startsWith("@weekly") || weekday !== "*" ? 7 * DAY_MS : DAY_MS;
 }
 
-/** The namespaces with a schedule whose newest finished run has failed. */
-function findFailing(runs: readonly K8upRun[], schedules: readonly BackupSchedule[]): string[] {
+/** The newest finished run of each namespace with a schedule, if it has failed. */
+function findFailing(runs: readonly K8upRun[], schedules: readonly BackupSchedule[]): K8upRun[] {
   const finished = runs
     .filter(({ outcome }) => outcome !== "running")
     .sort((a, b) => Date.parse(a.created) - Date.parse(b.created));
-  const last = new Map(finished.map(({ namespace, outcome }) => [namespace, outcome]));
+  const last = new Map(finished.map((run) => [run.namespace, run]));
   const namespaces = new Set(schedules.map(({ namespace }) => namespace));
-  return [...namespaces].filter((namespace) => last.get(namespace) === "failed");
+  return [...namespaces]
+    .flatMap((namespace) => last.get(namespace) ?? [])
+    .filter(({ outcome }) => outcome === "failed");
 }

@@ -1,26 +1,20 @@
 /**
  * Tells which snapshots have the data of a claim. Pure.
  *
- * A snapshot names only its claim, and not the volume. Take a disk that dies on Tuesday. The app
- * gets an empty volume, and K8up backs that up too:
+ * Take a disk that dies on Tuesday. The app gets an empty volume, and K8up backs that up too:
  *
  *     snapshots   Sun  Mon | Wed  Thu
  *     volume      the lost | the empty one
  *
- * So the time at which the claim got its volume divides the history, and Monday is the one to
- * restore. The restored volume then owns Monday and all later than itself, but not Wed and Thu.
+ * The receipts name the volumes, so Monday is the one to restore. The restored volume then owns
+ * Monday and its own backups, but not Wed and Thu. Without a receipt, the time only tells whether a
+ * snapshot is of the present volume, and the user chooses.
  */
 import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT } from "../../contract/claimBackups";
 import { plural } from "../../contract/plural";
 import type { PersistentVolume } from "../kube/volumes";
-
-export interface ClaimSnapshot {
-  id: string;
-  /** RFC 3339. */
-  time: string;
-  /** Only the repository has it. `unchanged`: the files that the previous snapshot had too. */
-  content?: { files: number; bytes: number; unchanged: number } | undefined;
-}
+import { isSnapshotIncomplete } from "./receipts";
+import type { ClaimSnapshot } from "./receipts";
 
 /** Each list begins with the oldest. */
 export interface ClaimHistory {
@@ -42,9 +36,14 @@ export function divideClaimHistory(
 ): ClaimHistory {
   const all = snapshots.toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time));
   if (volume === undefined) return { all, own: [], unrestored: all };
-  const { annotations } = volume.metadata;
-  const isOwn = ({ id, time }: ClaimSnapshot): boolean =>
-    id === annotations[RESTORED_SNAPSHOT] || Date.parse(time) >= volumeDataSince(volume);
+  const { name, annotations } = volume.metadata;
+  const isOwn = ({ id, time, receipt }: ClaimSnapshot): boolean => {
+    if (id === annotations[RESTORED_SNAPSHOT]) return true;
+    if (receipt?.volume !== undefined && receipt.volume !== name) return false;
+    // A provisioned volume has a UID in its name. Another cluster can have had any other name too.
+    if (receipt?.volume?.startsWith("pvc-")) return true;
+    return Date.parse(time) >= volumeDataSince(volume);
+  };
   const unrestored = CLAIM_DATA_SINCE in annotations ? [] : all.filter((one) => !isOwn(one));
   return { all, own: all.filter(isOwn), unrestored };
 }
@@ -61,42 +60,59 @@ export function chooseClaimSnapshot(
   if (snapshot === undefined) {
     return { doubt: isDataGone ? "its lost volume has no backup" : "no loss of its data is known" };
   }
-  const earlier = all.slice(0, all.indexOf(snapshot));
-  // The cluster does not know how many volumes the backups before its own are of.
-  const isOfKnownVolume = own.includes(snapshot);
-  if (snapshot.content?.files === 0 || (!isOfKnownVolume && mayHaveBegunAgain(unrestored))) {
-    return { doubt: "the last backup before the loss may be that of an empty volume" };
+  if (isSnapshotIncomplete(snapshot)) {
+    return { doubt: "the last backup before the loss lacks files that were unreadable" };
   }
-  if (hasShrunkSharply(snapshot, isOfKnownVolume ? earlier.slice(-RECENT_SNAPSHOTS) : earlier)) {
-    return { doubt: "the last backup before the loss is much smaller than those before it" };
+  if (snapshot.content?.files === 0) {
+    return { doubt: "the last backup before the loss has no files" };
+  }
+  if (all.length === 1) return { snapshot };
+  if (snapshot.receipt?.volume === undefined) {
+    return { doubt: "the last backup before the loss has no record of its volume" };
+  }
+  if (!own.includes(snapshot) && followsUnrestoredVolume(snapshot.receipt.volume, all)) {
+    return { doubt: "its last volume had replaced another one without a restore" };
   }
   return { snapshot };
 }
 
-const RECENT_SNAPSHOTS = 7;
-const SHARP_FALL = 3;
-
-/** restic leaves out what a dying disk cannot read, and K8up counts that as a success. */
-function hasShrunkSharply(snapshot: ClaimSnapshot, earlier: readonly ClaimSnapshot[]): boolean {
-  const { files = Infinity, bytes = Infinity } = snapshot.content ?? {};
-  return earlier
-    .flatMap(({ content }) => content ?? [])
-    .some((one) => one.files > SHARP_FALL * files || one.bytes > SHARP_FALL * bytes);
+/** Finds an earlier loss that this cluster has no record of, as when it was created twice. */
+function followsUnrestoredVolume(volume: string, all: readonly ClaimSnapshot[]): boolean {
+  const ofVolume = all.filter(({ receipt }) => receipt?.volume === volume);
+  if (ofVolume.some(({ receipt }) => receipt?.accepted)) return false;
+  const [oldest] = all;
+  if (oldest?.receipt?.volume !== undefined) return oldest.receipt.volume !== volume;
+  return Date.parse(oldest?.time ?? "") < Date.parse(ofVolume[0]?.receipt?.since ?? "");
 }
-
-/**
- * Finds an earlier loss that the cluster has no record of, as when it was created twice. At such a
- * loss, all files are new at once. Sizes prove nothing: an empty database can be as large.
- */
-const mayHaveBegunAgain = (snapshots: readonly ClaimSnapshot[]): boolean =>
-  snapshots.slice(1).some(({ content }) => content?.unchanged === 0);
 
 /** `2027-01-31 02:15 UTC` */
 export const formatSnapshotTime = (time: string): string =>
   `${new Date(time).toISOString().slice(0, 16).replace("T", " ")} UTC`;
 
-/** `5f1c2b0a  2027-01-31 02:15 UTC  3 files, 8,388,608 bytes` */
-export function describeClaimSnapshot({ id, time, content }: ClaimSnapshot): string {
-  const size = content && `${plural(content.files, "file")}, ${content.bytes.toLocaleString("en")}`;
-  return `${id.slice(0, 8)}  ${formatSnapshotTime(time)}${size ? `  ${size} bytes` : ""}`;
+/** `5f1c2b0a  2027-01-31 02:15 UTC  3 files, 8,388,608 bytes  complete` */
+function describeClaimSnapshot(snapshot: ClaimSnapshot): string {
+  const { id, time, content, receipt } = snapshot;
+  const size =
+    content && `${plural(content.files, "file")}, ${content.bytes.toLocaleString("en")} bytes`;
+  const result = receipt && (isSnapshotIncomplete(snapshot) ? "INCOMPLETE" : "complete");
+  return [id.slice(0, 8), formatSnapshotTime(time), size, result].filter(Boolean).join("  ");
+}
+
+const NEIGHBOURS = 2;
+
+/** One line for each snapshot. With `chosen`, only that one, marked, and its neighbours. */
+export function describeClaimHistory({ all, own }: ClaimHistory, chosen?: ClaimSnapshot): string[] {
+  const others = all.filter((one) => !own.includes(one));
+  const volumes = [...new Set(others.flatMap(({ receipt }) => receipt?.volume ?? []))];
+  const volumeNote = ({ receipt }: ClaimSnapshot): string =>
+    volumes.length > 1 && receipt?.volume !== undefined
+      ? ` (other volume ${volumes.indexOf(receipt.volume) + 1})`
+      : " (other volume)";
+  return all
+    .filter((_, index) => !chosen || Math.abs(index - all.indexOf(chosen)) <= NEIGHBOURS)
+    .map(
+      (one) =>
+        `${one === chosen ? ">" : " "} ${describeClaimSnapshot(one)}` +
+        (own.includes(one) ? "" : volumeNote(one)),
+    );
 }

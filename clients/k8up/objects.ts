@@ -1,52 +1,49 @@
 /** The objects of K8up, which backs up the claims of a namespace with restic. */
 import { z } from "zod";
+import { BACKUP_END_CAUSE, RESTIC_WRAPPER } from "../../contract/claimBackups";
+import { helmMerge } from "../../contract/json";
+import type { JsonMap } from "../../contract/json";
 import { ONE_PAGE, statusConditions } from "../kube/objectClient";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
-import type { KubePvc } from "../kube/volumes";
+import { k8upBackendSchema } from "./backends";
+import type { K8upBackend } from "./backends";
 
 export const K8UP_API = "/apis/k8up.io/v1";
 /** The annotation that includes or excludes a claim. */
 export const K8UP_BACKUP = "k8up.io/backup";
+/** Its value on a claim that we have excluded because it is being deleted. */
+export const EXCLUDED_AS_DELETED = "deleted";
 /** The label of K8up's pods. */
 export const K8UP_JOB = "k8upjob";
 
-const opaque = z.looseObject({});
+const jsonMap = z.record(z.string(), z.json());
 const metadata = z.object({
   name: z.string(),
   namespace: z.string(),
   creationTimestamp: z.string(),
 });
 
-const backend = z.looseObject({
-  repoPasswordSecretRef: opaque.optional(),
-  envFrom: z.array(opaque).optional(),
-  local: z.object({ mountPath: z.string().optional() }).optional(),
-  s3: z
-    .looseObject({
-      endpoint: z.string().optional(),
-      bucket: z.string().optional(),
-      accessKeyIDSecretRef: opaque.optional(),
-      secretAccessKeySecretRef: opaque.optional(),
-    })
-    .optional(),
-  tlsOptions: z.looseObject({ caCert: z.string().optional() }).optional(),
-  volumeMounts: z.array(opaque).optional(),
+const count = z.number().default(0);
+const retention = z.object({
+  keepLast: count,
+  keepHourly: count,
+  keepDaily: count,
+  keepMonthly: count,
+  keepYearly: count,
 });
 
 const schedule = z.object({
   metadata,
   spec: z.object({
-    backend: backend.optional(),
-    podSecurityContext: opaque.optional(),
-    podConfigRef: opaque.optional(),
-    resourceRequirementsTemplate: opaque.optional(),
+    backend: jsonMap.optional(),
+    podSecurityContext: jsonMap.default({}),
+    podConfigRef: jsonMap.optional(),
+    resourceRequirementsTemplate: jsonMap.default({}),
     backup: z
-      .looseObject({
-        schedule: z.string().default(""),
-        backend: backend.optional(),
-        volumes: z.array(opaque).optional(),
-      })
+      .object({ schedule: z.string().default("") })
+      .catchall(z.json())
       .optional(),
+    prune: z.object({ retention: retention.prefault({}) }).optional(),
   }),
 });
 
@@ -55,11 +52,13 @@ export interface BackupSchedule {
   created: string;
   /** `@daily-random`, or the five fields of cron. */
   when: string;
-  backend: z.infer<typeof backend> | undefined;
-  /** Further volumes of its pods, for example with the certificate of a CA. */
-  volumes: object[];
-  /** The spec of the Backups that it makes. */
-  backupSpec: object;
+  backend: K8upBackend;
+  /** The spec of the Backups that it makes, without the defaults of the operator. */
+  backupSpec: JsonMap;
+  /** Undefined if it does not prune. */
+  retention: z.infer<typeof retention> | undefined;
+  /** Whether `claims add-backups` has written it, but without the wrapper of restic. */
+  isOutdated: boolean;
 }
 
 /** The schedules that make backups. Empty without K8up. */
@@ -68,31 +67,34 @@ export async function listBackupSchedules(objects: ObjectApi): Promise<BackupSch
     const { metadata, spec } = schedule.parse(object);
     if (spec.backup === undefined) return [];
     const { schedule: when, ...own } = spec.backup;
-    const { podSecurityContext, podConfigRef, resourceRequirementsTemplate: resources } = spec;
-    const backend = own.backend ? { ...spec.backend, ...own.backend } : spec.backend;
+    const common = {
+      podSecurityContext: spec.podSecurityContext,
+      resources: spec.resourceRequirementsTemplate,
+      ...(spec.backend && { backend: spec.backend }),
+      ...(spec.podConfigRef && { podConfigRef: spec.podConfigRef }),
+    };
+    // K8up merges maps and replaces lists, as Helm does.
+    const backupSpec = helmMerge(common, own);
+    const backend = k8upBackendSchema.parse(backupSpec["backend"] ?? {});
+    const hasWrapper = backend.volumeMounts.some(({ name }) => name === RESTIC_WRAPPER);
     return {
       namespace: metadata.namespace,
       created: metadata.creationTimestamp,
       when,
       backend,
-      volumes: own.volumes ?? [],
-      backupSpec: { podSecurityContext, podConfigRef, resources, ...own, backend },
+      backupSpec,
+      retention: spec.prune?.retention,
+      isOutdated: metadata.name === "claim-backups" && !hasWrapper,
     };
   });
-}
-
-/** The address for restic. Undefined for a backend that `claims add-backups` does not write. */
-export function resticRepository({ backend }: BackupSchedule): string | undefined {
-  const { endpoint, bucket } = backend?.s3 ?? {};
-  return endpoint && bucket ? `s3:${endpoint}/${bucket}` : backend?.local?.mountPath;
 }
 
 /** Where a snapshot has the files of a claim. Its host name is the namespace. */
 export const claimPathInSnapshot = (claim: string): string => `/data/${claim}`;
 
-export function isExcludedFromBackups({ metadata }: KubePvc): boolean {
-  return !/^(1|t|true)$/i.test(metadata.annotations[K8UP_BACKUP] ?? "true");
-}
+/** `annotation`: the value of K8UP_BACKUP on the claim. */
+export const isExcludedFromBackups = (annotation = "true"): boolean =>
+  !/^(1|t|true)$/i.test(annotation);
 
 const snapshot = z.object({
   id: z.string(),
@@ -113,6 +115,8 @@ export interface K8upRun {
   namespace: string;
   created: string;
   outcome: "running" | "succeeded" | "failed";
+  /** Why the upkeep has ended it. */
+  cause?: string | undefined;
 }
 
 export function parseK8upRun(object: KubeObject): K8upRun {
@@ -122,5 +126,6 @@ export function parseK8upRun(object: KubeObject): K8upRun {
   const ofDump = conditions.find(({ type }) => type === "PreBackupPodReady");
   if (ofDump?.reason.endsWith("Failed")) return { namespace, created, outcome: "failed" };
   if (end === undefined) return { namespace, created, outcome: "running" };
-  return { namespace, created, outcome: end.reason === "Succeeded" ? "succeeded" : "failed" };
+  const outcome = end.reason === "Succeeded" ? "succeeded" : "failed";
+  return { namespace, created, outcome, cause: object.metadata.annotations[BACKUP_END_CAUSE] };
 }

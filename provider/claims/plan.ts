@@ -2,26 +2,33 @@
 import { ProviderError } from "../../base/errors";
 import {
   chooseClaimSnapshot,
-  describeClaimSnapshot,
+  describeClaimHistory,
   divideClaimHistory,
 } from "../../clients/k8up/history";
-import type { ClaimHistory, ClaimSnapshot } from "../../clients/k8up/history";
-import { resticRepository } from "../../clients/k8up/objects";
+import type { ClaimHistory } from "../../clients/k8up/history";
+import type { ClaimSnapshot } from "../../clients/k8up/receipts";
 import {
   getPvc,
   listPersistentVolumes,
   patchObject,
   pvApiPath,
+  pvcApiPath,
   pvcTitle,
 } from "../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../clients/kube/volumes";
-import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT, RESTORING_CLAIM } from "../../contract/claimBackups";
+import {
+  CLAIM_ACCEPTED,
+  CLAIM_DATA_SINCE,
+  RESTORED_SNAPSHOT,
+  RESTORING_CLAIM,
+} from "../../contract/claimBackups";
 import { ownCommand } from "../../contract/commands";
 import { statesItsVolume } from "../resources/retention/reattach";
 import { listPodsOfClaim, refusePodsOnSilentNodes } from "./placement";
 import type { ClaimWork } from "./pods";
-import { findResticAccess, listResticSnapshots } from "./restic";
-import type { ResticAccess } from "./restic";
+import { listResticSnapshots } from "./restic";
+import { findResticAccess } from "./settings";
+import type { ResticAccess } from "./settings";
 
 export interface ClaimRestorePlan {
   name: PvcName;
@@ -30,7 +37,7 @@ export interface ClaimRestorePlan {
   pods: { name: string; uid: string; hasController: boolean }[];
   /** A snapshot, or the volume that an interrupted restore has filled. */
   source:
-    | { snapshot: ClaimSnapshot; newer: number; access: ResticAccess; like: KubePvc }
+    | { snapshot: ClaimSnapshot; history: ClaimHistory; access: ResticAccess; like: KubePvc }
     | { filled: string };
 }
 
@@ -96,19 +103,20 @@ export async function planClaimRestore(
   if ("doubt" in choice) {
     throw new ProviderError(
       "input",
-      `choose the backup for ${title}: ${choice.doubt}\n${describeClaimHistory(history)}`,
+      [`choose the backup for ${title}: ${choice.doubt}`, ...describeClaimHistory(history)].join(
+        "\n",
+      ),
       `Run: ${ownCommand(`claims restore ${title} --snapshot ID`)}`,
     );
   }
-  const newer = history.all.length - 1 - history.all.indexOf(choice.snapshot);
-  return { name, claim, pods, source: { snapshot: choice.snapshot, newer, access, like } };
+  return { name, claim, pods, source: { snapshot: choice.snapshot, history, access, like } };
 }
 
 /** One line for each backup of the claim in the repository. */
 export async function listBackupsOfClaim(work: ClaimWork, name: PvcName): Promise<string> {
   const { volume } = await readClaim(work, name);
   const access = await findResticAccess(work.objects, name.namespace);
-  return describeClaimHistory(await readHistory(work, access, name, volume));
+  return describeClaimHistory(await readHistory(work, access, name, volume)).join("\n");
 }
 
 /** Records that the present volume is the right one, though an earlier one has backups. */
@@ -118,9 +126,16 @@ export async function acceptClaimVolume(work: ClaimWork, name: PvcName): Promise
     const what = `the cluster has no bound claim ${pvcTitle(name)}`;
     throw new ProviderError("input", what, `To list the claims, run: ${ownCommand("status")}`);
   }
+  await markClaimAccepted(work, name);
   if (CLAIM_DATA_SINCE in volume.metadata.annotations) return;
   const annotations = { [CLAIM_DATA_SINCE]: volume.metadata.creationTimestamp };
   await patchObject(work.objects, pvApiPath(volume), { metadata: { annotations } });
+}
+
+/** Lets the next receipts say that the user has chosen the present volume. */
+export async function markClaimAccepted({ objects }: ClaimWork, name: PvcName): Promise<void> {
+  const annotations = { [CLAIM_ACCEPTED]: "true" };
+  await patchObject(objects, pvcApiPath(name), { metadata: { annotations } });
 }
 
 function requireProvisioned(claim: KubePvc | undefined, title: string): KubePvc {
@@ -148,7 +163,7 @@ async function readHistory(
   if (snapshots.length > 0) return divideClaimHistory(snapshots, volume);
   throw new ProviderError(
     "input",
-    `${resticRepository(access.schedule) ?? ""} has no backup of ${pvcTitle(name)}`,
+    `${access.repository} has no backup of ${pvcTitle(name)}`,
     "If it had one, the project, the stack, the namespace and the claim need their former names.",
   );
 }
@@ -158,8 +173,3 @@ function findById({ all }: ClaimHistory, id: string): ReturnType<typeof chooseCl
   if (snapshot === undefined) return { doubt: `it has no backup ${id}` };
   return second === undefined ? { snapshot } : { doubt: `several IDs begin with ${id}` };
 }
-
-const describeClaimHistory = ({ all, own }: ClaimHistory): string =>
-  all
-    .map((one) => `  ${describeClaimSnapshot(one)}${own.includes(one) ? "" : " (other volume)"}`)
-    .join("\n");

@@ -1,92 +1,49 @@
 /**
- * Runs restic in a pod, with the image of K8up and the credentials of a schedule. K8up's own
- * Restore is not used: in 2.15, it reports success after restic has failed, and it does not restore
- * the owner of the volume's top directory.
+ * Runs restic in a pod, to list or restore the backups of a claim. K8up's own Restore is not used:
+ * in 2.15, it reports success after restic has failed, and it does not restore the owner of the
+ * volume's top directory.
  */
+import { randomBytes } from "node:crypto";
 import { z } from "zod";
 import { ProviderError, hasReason } from "../../base/errors";
-import { sha256 } from "../../base/hash";
-import { PollAgain, poll } from "../../base/wait";
-import type { ClaimSnapshot } from "../../clients/k8up/history";
-import {
-  K8UP_JOB,
-  claimPathInSnapshot,
-  listBackupSchedules,
-  resticRepository,
-} from "../../clients/k8up/objects";
-import type { BackupSchedule } from "../../clients/k8up/objects";
-import type { KubeObject, ObjectApi } from "../../clients/kube/objectClient";
+import { DAY_MS, PollAgain, poll, within } from "../../base/wait";
+import { claimPathInSnapshot } from "../../clients/k8up/objects";
+import { readClaimRecords } from "../../clients/k8up/receipts";
+import type { ClaimSnapshot } from "../../clients/k8up/receipts";
+import { ApiFailure, isApiOutage, isConflict } from "../../clients/kube/failure";
+import type { KubeObject } from "../../clients/kube/objectClient";
 import { pvcTitle } from "../../clients/kube/volumes";
 import type { KubePvc, PvcName } from "../../clients/kube/volumes";
-import { CLAIM_BACKUPS_PAGE } from "../../contract/claimBackups";
-import { ownCommand } from "../../contract/commands";
 import { fromJson } from "../../contract/json";
-import { POD_START_MS, explainResticPod, podsApiPath, readPodProgress } from "./pods";
+import { placeOnAnyNode } from "./placement";
+import type { PodPlacement } from "./placement";
+import {
+  explainResticPod,
+  hasPodEnded,
+  listK8upPods,
+  podApiPath,
+  podsApiPath,
+  readPodProgress,
+} from "./pods";
 import type { ClaimWork } from "./pods";
+import { buildResticPod } from "./settings";
+import type { ResticAccess, ResticPod } from "./settings";
 
 /** Annotates a pod with what it does, so that a repeated command can wait for the same pod. */
 const TASK = "pulumi-microvm/task";
-const TARGET = "/restore";
+const LISTING_TASK = "list";
+const LISTING_SECONDS = 600;
 /** An exit code of restic. */
 const NO_REPOSITORY = 10;
 const REPEAT = "The claim is unchanged. Correct that, and repeat the command.";
 
-export interface ResticAccess {
-  schedule: BackupSchedule;
-  image: string;
-}
-
-export const noScheduleError = (namespace?: string): ProviderError =>
-  new ProviderError(
-    "input",
-    `the cluster has no schedule for backups${namespace ? ` in the namespace ${namespace}` : ""}`,
-    `If the tree has one, run ${ownCommand("up")}, and wait until Flux has applied it. ` +
-      "Otherwise: " +
-      ownCommand(`claims add-backups${namespace ? ` -n ${namespace}` : ""}`),
-  );
-
-const variable = z.object({ name: z.string(), value: z.string().optional() });
-const deployment = z.object({
-  template: z.object({
-    spec: z.object({ containers: z.array(z.object({ env: z.array(variable).default([]) })) }),
-  }),
-});
-
-export async function findResticAccess(
-  objects: ObjectApi,
-  namespace: string,
-): Promise<ResticAccess> {
-  const own = (await listBackupSchedules(objects)).filter((one) => one.namespace === namespace);
-  if (own.length === 0) throw noScheduleError(namespace);
-  const schedule = own.find((one) => resticRepository(one) !== undefined);
-  if (schedule === undefined) {
-    const what = `the schedule of ${namespace} has a backend that this command cannot open`;
-    throw new ProviderError("input", what, `Use restic itself: ${CLAIM_BACKUPS_PAGE}`);
-  }
-  const labelSelector = "app.kubernetes.io/name=k8up";
-  const image = (await objects.list("/apis/apps/v1/deployments", { labelSelector }))
-    .flatMap(({ spec }) => deployment.parse(spec).template.spec.containers)
-    .flatMap(({ env }) => env)
-    .find(({ name }) => name === "BACKUP_IMAGE")?.value;
-  if (image !== undefined) return { schedule, image };
-  throw new ProviderError(
-    "checks",
-    "K8up is not installed",
-    `For the cause: ${ownCommand("status")}`,
-  );
-}
-
+const summary = z.object({ total_files_processed: z.number(), total_bytes_processed: z.number() });
 const listing = z.array(
   z.object({
     id: z.string(),
     time: z.string(),
-    summary: z
-      .object({
-        total_files_processed: z.number(),
-        total_bytes_processed: z.number(),
-        files_unmodified: z.number(),
-      })
-      .optional(),
+    paths: z.array(z.string()),
+    summary: summary.optional(),
   }),
 );
 
@@ -96,34 +53,60 @@ export async function listResticSnapshots(
   access: ResticAccess,
   claim: PvcName,
 ): Promise<ClaimSnapshot[]> {
+  const { objects, call } = work;
   const { namespace } = claim;
-  const filter = [`--host=${namespace}`, `--path=${claimPathInSnapshot(claim.name)}`];
-  const name = `backups-${sha256(claim.name).slice(0, 10)}`;
   const doing = `reading the backups of ${pvcTitle(claim)}`;
-  const spec = resticPodSpec(access, ["snapshots", "--json", "--no-lock", ...filter]);
-  const task = { namespace, name, doing, spec, id: String(Date.now()), limitMs: POD_START_MS };
-  const pod = await runToEnd(work, task);
-  const path = `${podsApiPath(namespace)}/${name}`;
+  call.status(doing);
+  await deleteAbandonedListings(work, namespace);
+  const request = {
+    args: ["list", namespace, claim.name],
+    placement: await placeOnAnyNode(objects),
+  };
+  const name = `backups-${randomBytes(5).toString("hex")}`;
+  const task = { namespace, name, id: LISTING_TASK, doing };
+  const started = await createPod(work, task, buildResticPod(access, request));
   try {
+    const pod = await awaitEnd({ ...work, call: within(call, LISTING_SECONDS) }, started, doing);
     if (readPodProgress(pod).exitCode === NO_REPOSITORY) return [];
-    await requireSuccess(work, pod, doing);
-    const lines = (await work.objects.getText(`${path}/log`)).split("\n");
-    const found = lines.map((line) => fromJson(listing, line)).find(Boolean);
-    if (found === undefined)
+    const lines = await readOutput(work, pod, doing);
+    // restic skips a damaged snapshot, which may be the newest one of this claim.
+    for (const line of new Set(lines.filter((one) => one.startsWith("Ignoring ")))) {
+      call.status(`warning: the list lacks a snapshot that restic cannot read. ${line}`);
+    }
+    const lists = lines.map((line) => fromJson(listing, line)).filter((one) => one !== undefined);
+    if (lists.length !== 2)
       throw new ProviderError("operation", `${doing}: restic printed no list`);
-    return found.map(({ id, time, summary }) => ({
-      id,
-      time,
+    const listed = lists.flat().map(({ summary, ...snapshot }) => ({
+      ...snapshot,
       content: summary && {
         files: summary.total_files_processed,
         bytes: summary.total_bytes_processed,
-        unchanged: summary.files_unmodified,
       },
     }));
+    return readClaimRecords(listed, claim.name).snapshots;
   } finally {
-    await work.objects.delete(path, pod.metadata.uid);
+    await objects.delete(podApiPath(started), started.metadata.uid);
   }
 }
+
+/** Deletes the pods that interrupted listings have left. */
+async function deleteAbandonedListings({ objects }: ClaimWork, namespace: string): Promise<void> {
+  for (const pod of await listK8upPods(objects, namespace)) {
+    const { annotations, creationTimestamp, uid } = pod.metadata;
+    const isOld = Date.now() - Date.parse(String(creationTimestamp)) > DAY_MS;
+    if (annotations[TASK] === LISTING_TASK && isOld) await objects.delete(podApiPath(pod), uid);
+  }
+}
+
+const losses = z.object({
+  /** The number of files and directories that the store cannot supply. */
+  lost: z.number(),
+  /** The first 1,000 of them, as paths in the claim. */
+  items: z.array(z.string()).default([]),
+  /** The error of restic for the first one. */
+  cause: z.string().default(""),
+});
+export type RestoreLosses = z.infer<typeof losses>;
 
 export interface ResticRestore {
   /** Whose snapshot it is. */
@@ -131,117 +114,149 @@ export interface ResticRestore {
   snapshot: string;
   /** The claim to fill. The pod gets its name, and stays until the caller deletes it. */
   into: KubePvc;
-  /** The fields of the pod that choose its node. */
-  placement: object;
+  placement: PodPlacement;
+  /** Called if the backup is damaged. Throws to refuse the rest. */
+  confirmLosses: (losses: RestoreLosses) => Promise<void>;
 }
 
-/** Writes the files of a snapshot with their owners and modes, and verifies their contents. */
+/**
+ * Writes the files of a snapshot with their owners and modes, and verifies their contents. Returns
+ * the number of lost items.
+ */
 export async function restoreWithRestic(
   work: ClaimWork,
   access: ResticAccess,
-  { claim, snapshot, into, placement }: ResticRestore,
-): Promise<void> {
-  const { namespace, name, uid } = into.metadata;
-  const options = [`--target=${TARGET}`, "--verify", "--delete", "--sparse", "--retry-lock=1h"];
-  const data = { claimName: name, mountPath: TARGET + claimPathInSnapshot(claim.name) };
-  const spec = { ...placement, ...resticPodSpec(access, ["restore", snapshot, ...options], data) };
-  const doing = `restoring ${pvcTitle(claim)} into a new volume`;
-  const task = { namespace, name, doing, spec, id: `${uid} ${snapshot}`, limitMs: Infinity };
+  restore: ResticRestore,
+): Promise<number> {
+  const { namespace, name, uid } = restore.into.metadata;
+  const doing = `restoring ${pvcTitle(restore.claim)} into a new volume`;
+  const task = { namespace, name, id: `${uid} ${restore.snapshot}`, doing };
+  work.call.status(doing);
   try {
-    await requireSuccess(work, await runToEnd(work, task), doing);
+    const started =
+      (await findRunningRestore(work, task)) ?? (await startRestore(work, access, restore, task));
+    const lines = await readOutput(work, await awaitEnd(work, started, doing), doing);
+    const result = lines.map((line) => fromJson(losses, line)).findLast(Boolean);
+    if (!result) throw new ProviderError("operation", `${doing}: its log has no result`, REPEAT);
+    if (result.lost > 0) await restore.confirmLosses(result);
+    // Another command may have begun to fill the volume meanwhile.
+    await awaitEnd(work, started, doing);
+    return result.lost;
   } catch (error) {
-    if (!hasReason(error, "operation", "deadline")) throw error;
-    const discard = `To discard the partial copy: kubectl -n ${namespace} delete pod,pvc ${name}`;
-    throw new ProviderError(error.reason, error.what, `${REPEAT}\n${discard}`);
+    if (!hasReason(error, "operation", "deadline", "data-loss")) throw error;
+    const discard = `To discard the new volume:\n  kubectl -n ${namespace} delete pod,pvc ${name}`;
+    throw new ProviderError(error.reason, error.what, `${error.remedy ?? REPEAT}\n${discard}`);
   }
-}
-
-function resticPodSpec(
-  { schedule, image }: ResticAccess,
-  args: readonly string[],
-  data?: { claimName: string; mountPath: string },
-): object {
-  const {
-    repoPasswordSecretRef,
-    s3,
-    envFrom,
-    tlsOptions,
-    volumeMounts = [],
-  } = schedule.backend ?? {};
-  const secrets = Object.entries({
-    RESTIC_PASSWORD: repoPasswordSecretRef,
-    AWS_ACCESS_KEY_ID: s3?.accessKeyIDSecretRef,
-    AWS_SECRET_ACCESS_KEY: s3?.secretAccessKeySecretRef,
-  }).flatMap(([name, secretKeyRef]) => (secretKeyRef ? { name, valueFrom: { secretKeyRef } } : []));
-  const name = "restored-data";
-  const mounts = data ? [{ name, mountPath: data.mountPath }] : [];
-  const volumes = data ? [{ name, persistentVolumeClaim: { claimName: data.claimName } }] : [];
-  const ca = tlsOptions?.caCert === undefined ? [] : [`--cacert=${tlsOptions.caCert}`];
-  const container = {
-    name: "restic",
-    image,
-    command: ["/usr/local/bin/restic", "--cache-dir=/tmp/restic", ...ca, ...args],
-    env: [{ name: "RESTIC_REPOSITORY", value: resticRepository(schedule) }, ...secrets],
-    envFrom,
-    volumeMounts: [...volumeMounts, ...mounts],
-  };
-  return {
-    restartPolicy: "Never",
-    automountServiceAccountToken: false,
-    securityContext: { runAsUser: 0 },
-    containers: [container],
-    volumes: [...schedule.volumes, ...volumes],
-  };
 }
 
 interface PodTask {
   namespace: string;
   name: string;
-  /** An existing pod is replaced, unless it has this ID, and runs or has succeeded. */
   id: string;
-  spec: object;
   /** For progress and errors. */
   doing: string;
-  limitMs: number;
 }
 
+/**
+ * The pod of an interrupted command, if it still runs this task. Any other pod of ours with that
+ * name is deleted: the store or the settings may have changed, and restic keeps the intact files.
+ */
+async function findRunningRestore(
+  { objects, call, podStartMs }: ClaimWork,
+  task: PodTask,
+): Promise<KubeObject | undefined> {
+  const path = podApiPath({ metadata: task });
+  const pod = await objects.get(path);
+  if (pod === undefined || !(TASK in pod.metadata.annotations)) return undefined;
+  const { annotations, uid } = pod.metadata;
+  if (annotations[TASK] === task.id && readPodProgress(pod).phase === "Running") return pod;
+  await objects.delete(path, uid);
+  const timedOut = new ProviderError("deadline", `the pod ${task.name} does not end`, REPEAT);
+  return poll({ ...within(call, podStartMs / 1000), name: task.doing, pauseMs: 250 }, async () =>
+    (await objects.get(path))?.metadata.uid === uid ? new PollAgain(timedOut) : undefined,
+  );
+}
+
+/** Only root can restore owners. Where a policy forbids that, the pod runs as K8up's pods do. */
+async function startRestore(
+  work: ClaimWork,
+  access: ResticAccess,
+  { claim, snapshot, placement }: ResticRestore,
+  task: PodTask,
+): Promise<KubeObject> {
+  const data = { claimName: task.name, mountPath: `/restore${claimPathInSnapshot(claim.name)}` };
+  const request = { args: ["restore", snapshot, claim.name], placement, data };
+  try {
+    return await createPod(work, task, buildResticPod(access, { ...request, asRoot: true }));
+  } catch (error) {
+    if (!hasReason(error, "operation")) throw error;
+    const pod = await createPod(work, task, buildResticPod(access, request));
+    work.call.status(
+      `warning: ${claim.namespace} forbids root, so the files will belong to the user of K8up`,
+    );
+    return pod;
+  }
+}
+
+async function createPod(
+  { objects }: ClaimWork,
+  { namespace, name, id, doing }: PodTask,
+  { metadata: { labels, annotations }, spec }: ResticPod,
+): Promise<KubeObject> {
+  const metadata = { name, labels, annotations: { ...annotations, [TASK]: id } };
+  try {
+    return await objects.create(podsApiPath(namespace), { metadata, spec });
+  } catch (error) {
+    if (!(error instanceof ApiFailure)) throw error;
+    const what = `${doing} failed: ${error.message}`;
+    if (isApiOutage(error)) throw error;
+    throw isConflict(error)
+      ? otherCommandError(doing)
+      : new ProviderError("operation", what, REPEAT);
+  }
+}
+
+const otherCommandError = (doing: string): ProviderError =>
+  new ProviderError(
+    "foreign",
+    `${doing} failed: somebody else has deleted or replaced its pod`,
+    "Unless another command restores this claim, repeat the command.",
+  );
+
 /** Returns the pod when it has succeeded or failed. */
-function runToEnd({ objects, call }: ClaimWork, task: PodTask): Promise<KubeObject> {
-  const { namespace, name, id, spec, doing, limitMs } = task;
-  const path = `${podsApiPath(namespace)}/${name}`;
-  const metadata = { name, labels: { [K8UP_JOB]: "true" }, annotations: { [TASK]: id } };
+function awaitEnd(work: ClaimWork, started: KubeObject, doing: string): Promise<KubeObject> {
+  const { objects, call, podStartMs } = work;
   const timedOut = async (pod: KubeObject): Promise<Error> =>
     new ProviderError(
       "deadline",
-      `timed out ${doing}: ${await explainResticPod(objects, pod)}`,
+      `timed out ${doing}: ${(await explainResticPod(objects, pod)) || "its pod still runs"}`,
       REPEAT,
     );
-  let awaited: string | undefined;
-  call.status(doing);
   return poll(
     { ...call, name: doing, pauseMs: ({ count }) => Math.min(50 * count, 2000) },
-    async ({ waitedMs }) => {
-      const found = await objects.get(path);
-      const pod = found ?? (await objects.create(podsApiPath(namespace), { metadata, spec }));
-      const { uid, annotations } = pod.metadata;
-      const { phase } = readPodProgress(pod);
-      const isUsable = annotations[TASK] === id && ["Running", "Succeeded"].includes(phase);
-      if (found === undefined || isUsable) awaited = uid;
-      if (uid !== awaited && TASK in annotations) await objects.delete(path, uid);
-      if (uid === awaited && ["Succeeded", "Failed"].includes(phase)) return pod;
-      const isWorking = uid === awaited && phase === "Running";
-      if (waitedMs() > (isWorking ? limitMs : POD_START_MS)) throw await timedOut(pod);
+    async ({ count, waitedMs }) => {
+      const pod = await objects.get(podApiPath(started));
+      if (pod?.metadata.uid !== started.metadata.uid) throw otherCommandError(doing);
+      if (hasPodEnded(pod)) return pod;
+      const isPending = readPodProgress(pod).phase !== "Running";
+      if (isPending && waitedMs() > podStartMs) throw await timedOut(pod);
+      // restic tries an unreachable store for 15 minutes. Show the cause meanwhile.
+      const cause = count % 30 === 0 ? await explainResticPod(objects, pod) : "";
+      if (cause !== "") call.status(`${doing}: ${cause}`);
       return new PollAgain(() => timedOut(pod));
     },
   );
 }
 
-async function requireSuccess(
+/** The lines of a pod that has ended. Throws with the cause if it has failed. */
+async function readOutput(
   { objects }: ClaimWork,
   pod: KubeObject,
   doing: string,
-): Promise<void> {
-  if (readPodProgress(pod).phase === "Succeeded") return;
+): Promise<string[]> {
+  if (readPodProgress(pod).phase === "Succeeded") {
+    return (await objects.getText(`${podApiPath(pod)}/log`)).split("\n");
+  }
   const cause = await explainResticPod(objects, pod);
   throw new ProviderError("operation", `${doing} failed: ${cause}`, REPEAT);
 }

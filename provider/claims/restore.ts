@@ -11,10 +11,11 @@
  * A repeated command continues with step 3 if it finds the mark. The app never sees a partial
  * restore. Nothing that the tree states changes, so Flux has nothing to undo.
  */
-import { ProviderError, UnconfirmedLoss } from "../../base/errors";
+import { ProviderError, UnconfirmedLoss, hasReason } from "../../base/errors";
 import { sha256 } from "../../base/hash";
 import { PollAgain, poll, within } from "../../base/wait";
 import { K8UP_BACKUP } from "../../clients/k8up/objects";
+import { ApiFailure } from "../../clients/kube/failure";
 import type { KubeRequestSender } from "../../clients/kube/objectClient";
 import {
   PV_API,
@@ -28,31 +29,56 @@ import {
   pvcTitle,
 } from "../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../clients/kube/volumes";
-import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT, RESTORING_CLAIM } from "../../contract/claimBackups";
+import {
+  CLAIM_DATA_SINCE,
+  RESTORED_SNAPSHOT,
+  RESTORED_WITHOUT,
+  RESTORING_CLAIM,
+} from "../../contract/claimBackups";
 import { ownCommand } from "../../contract/commands";
 import { reattachVolume } from "../resources/retention/reattach";
 import type { PodUsingPvc, ReattachResult } from "../resources/retention/reattach";
 import { setRetainPolicy } from "../resources/retention/retain";
 import { placeRestoringPod } from "./placement";
+import { markClaimAccepted } from "./plan";
 import type { ClaimRestorePlan } from "./plan";
 import { podsApiPath } from "./pods";
 import type { ClaimWork } from "./pods";
 import { restoreWithRestic } from "./restic";
+import type { RestoreLosses } from "./restic";
 
 const RELEASE_SECONDS = 300;
 const REPEAT = "No volume is lost. Repeat the command to continue.";
+
+export interface ClaimRestoreDialog {
+  /** Called for a damaged backup. Throws to refuse the rest of it. */
+  confirmLosses: (claim: PvcName, snapshot: string, losses: RestoreLosses) => Promise<void>;
+  /** Called for a claim that stays as it is. The others go on, unless it throws. */
+  onFailure: (error: ProviderError) => void;
+}
+
+export interface RestoredClaim extends ReattachResult {
+  /** The number of files and directories that its backup had lost. */
+  lost: number;
+}
 
 /** Fills all volumes, and then attaches them together, because one app may have several. */
 export async function restoreClaims(
   api: KubeRequestSender,
   work: ClaimWork,
   plans: readonly ClaimRestorePlan[],
-): Promise<ReattachResult[]> {
+  dialog: ClaimRestoreDialog,
+): Promise<RestoredClaim[]> {
   const volumes = new Map<ClaimRestorePlan, string>();
   for (const plan of plans) {
-    const volume = await fillVolume(work, plan);
-    await releaseToClaim(work, plan.name, volume);
-    volumes.set(plan, volume);
+    try {
+      const volume = await fillVolume(work, plan, dialog);
+      await releaseToClaim(work, plan.name, volume);
+      volumes.set(plan, volume);
+    } catch (error) {
+      if (!hasReason(error, "operation", "deadline", "data-loss")) throw error;
+      dialog.onFailure(error);
+    }
   }
   const attaching = [...volumes].map(([plan, volume]) => attach(api, work, plan, volume));
   // The failure of one must not leave another claim deleted.
@@ -66,27 +92,54 @@ const interimName = ({ namespace, name }: PvcName): PvcName => ({
 });
 
 /** Steps 1 and 2. Returns the name of the volume. */
-async function fillVolume(work: ClaimWork, { name, source }: ClaimRestorePlan): Promise<string> {
+async function fillVolume(
+  work: ClaimWork,
+  { name, source }: ClaimRestorePlan,
+  dialog: ClaimRestoreDialog,
+): Promise<string> {
   if ("filled" in source) return source.filled;
   const { objects } = work;
-  const interim = interimName(name);
-  if ((await getPvc(objects, interim)) === undefined) {
-    const { accessModes, resources, storageClassName } = source.like.spec;
-    const annotations = { [RESTORING_CLAIM]: pvcTitle(name), [K8UP_BACKUP]: "false" };
-    await objects.create(claimsApiPath(name.namespace), {
-      metadata: { ...interim, annotations },
-      spec: { accessModes, resources, storageClassName },
-    });
-  }
+  await ensureInterim(work, source.like);
   const into = await requireInterim(work, name);
   const snapshot = source.snapshot.id;
   // The volume of an interrupted restore has its node already.
   const placement = await placeRestoringPod(objects, name, into.spec.volumeName);
-  await restoreWithRestic(work, source.access, { claim: name, snapshot, into, placement });
+  const lost = await restoreWithRestic(work, source.access, {
+    claim: name,
+    snapshot,
+    into,
+    placement,
+    confirmLosses: (losses) => dialog.confirmLosses(name, snapshot, losses),
+  });
   const { volumeName } = (await requireInterim(work, name)).spec;
-  const marks = { [RESTORING_CLAIM]: pvcTitle(name), [RESTORED_SNAPSHOT]: snapshot };
+  const marks = {
+    [RESTORING_CLAIM]: pvcTitle(name),
+    [RESTORED_SNAPSHOT]: snapshot,
+    ...(lost > 0 && { [RESTORED_WITHOUT]: String(lost) }),
+  };
   await setRetainPolicy(objects, await requireVolume(work, volumeName), marks);
   return volumeName;
+}
+
+async function ensureInterim({ objects }: ClaimWork, { metadata, spec }: KubePvc): Promise<void> {
+  const interim = interimName(metadata);
+  if ((await getPvc(objects, interim)) !== undefined) return;
+  const { accessModes, resources, storageClassName } = spec;
+  const annotations = { [RESTORING_CLAIM]: pvcTitle(metadata), [K8UP_BACKUP]: "false" };
+  try {
+    await objects.create(claimsApiPath(interim.namespace), {
+      metadata: { ...interim, annotations },
+      spec: { accessModes, resources, storageClassName },
+    });
+  } catch (error) {
+    if (!(error instanceof ApiFailure) || error.code !== 403) throw error;
+    throw new ProviderError(
+      "operation",
+      `${pvcTitle(metadata)} cannot get a new volume: ${error.message}`,
+      "A restore needs a second claim of the same size while it runs. Allow that, for example " +
+        "in the ResourceQuota, and repeat the command.",
+    );
+  }
 }
 
 async function requireInterim({ objects }: ClaimWork, name: PvcName): Promise<KubePvc> {
@@ -128,10 +181,11 @@ function releaseToClaim(work: ClaimWork, name: PvcName, volumeName: string): Pro
 /** Steps 4 and 5. */
 async function attach(
   api: KubeRequestSender,
-  { objects, call }: ClaimWork,
+  work: ClaimWork,
   plan: ClaimRestorePlan,
   volume: string,
-): Promise<ReattachResult> {
+): Promise<RestoredClaim> {
+  const { objects, call } = work;
   const current = await getPvc(objects, plan.name);
   const listed = plan.claim?.metadata;
   if (listed && !listed.deletionTimestamp && listed.uid !== current?.metadata.uid) {
@@ -153,10 +207,13 @@ async function attach(
     const remedy = `Commit that claim, and run ${ownCommand("up")}. Then repeat the command.`;
     throw new ProviderError("input", what, remedy);
   }
+  await markClaimAccepted(work, plan.name);
   const annotations = {
     [RESTORING_CLAIM]: null,
     [CLAIM_DATA_SINCE]: bound.metadata.creationTimestamp,
   };
-  await patchObject(objects, `${PV_API}/${volume}`, { metadata: { annotations } });
-  return result;
+  const { metadata } = await patchObject(objects, `${PV_API}/${volume}`, {
+    metadata: { annotations },
+  });
+  return { ...result, lost: Number(metadata.annotations[RESTORED_WITHOUT] ?? 0) };
 }

@@ -1,4 +1,5 @@
-# Flux applies this directory in each namespace that has backups.
+# Flux applies this directory in each namespace that has backups. After you add a job such as
+# `check`, run `pulumi-microvm claims add-backups`: each job needs the volume restic-wrapper.
 apiVersion: k8up.io/v1
 kind: Schedule
 metadata:
@@ -7,13 +8,13 @@ spec:
   # `up` sets CLAIM_BACKUP_PATH to PROJECT.STACK. Keep it in the address: it gives each stack and
   # each copy its own repository.
   backend: {}
-  # As another user, K8up skips the files that it cannot read, and still reports success.
+  # Only root can read every file.
   podSecurityContext:
     runAsUser: 0
   backup:
     schedule: "@daily-random"
-    # A backup that cannot start fails after 12 hours.
-    activeDeadlineSeconds: 43200
+    # 30 days, because a first backup can take many.
+    activeDeadlineSeconds: 2592000
   prune:
     schedule: "@weekly-random"
     activeDeadlineSeconds: 43200

@@ -24,7 +24,6 @@ import { Stack } from "../scripts/stack";
 import type { Program } from "../scripts/stack";
 import { identity } from "../unit/clients/kube/apiServer";
 import { accidentsIn } from "./accidents";
-import { testClaimRestores } from "./claimRestores";
 import { limits, startCluster } from "./cluster";
 import type { Cluster } from "./cluster";
 import { commandsOf } from "./gitops/platform";
@@ -437,5 +436,3 @@ test("without the key volumes stay, until the guide's command resets the bound o
   const policies = await Promise.all([ours, theirs, kept].map(policyOf));
   expect(policies).toEqual(["Delete", "Retain", "Retain"]);
 });
-
-describe("claims restore", () => testClaimRestores(() => ({ api: cluster.access, storage })));

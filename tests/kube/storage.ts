@@ -5,7 +5,15 @@
  */
 import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PollAgain, poll } from "../../base/wait";
@@ -169,11 +177,17 @@ export class Storage {
     });
   }
 
+  /** The directory of a volume. A new one is writable for all, as with OpenEBS. */
+  directoryOf(volume: string): string {
+    const directory = join(this.directory, volume);
+    if (mkdirSync(directory, { recursive: true })) chmodSync(directory, 0o777);
+    return directory;
+  }
+
   /** Writes the file of a claim, and returns the name of its volume. */
   async write(claim: PvcName, text: string): Promise<string> {
     const volume = await this.volumeOf(claim);
-    mkdirSync(join(this.directory, volume), { recursive: true });
-    writeFileSync(join(this.directory, volume, "file"), text);
+    writeFileSync(join(this.directoryOf(volume), "file"), text);
     return volume;
   }
 

@@ -29,7 +29,9 @@ const OPTIONAL = [
 export function scriptsOfHypervisor({ units }: System): string[] {
   const hasNetworks = "microvm-networks.service" in units;
   const isOfNetworks = (path: string): boolean => /\/(host-networks|network-rules)$/.test(path);
-  return ALL.filter((path) => !/^guests\//.test(path) && (hasNetworks || !isOfNetworks(path)));
+  return ALL.filter(
+    (path) => !/^(guests|pods)\//.test(path) && (hasNetworks || !isOfNetworks(path)),
+  );
 }
 
 export function scriptsOfGuest({ site }: Guest): string[] {

@@ -19,6 +19,7 @@ import { z } from "zod";
 import { ProviderError, UnconfirmedLoss } from "../../../base/errors";
 import { PollAgain, poll } from "../../../base/wait";
 import type { RetryAttempt, Limits } from "../../../base/wait";
+import { EXCLUDED_AS_DELETED, K8UP_BACKUP } from "../../../clients/k8up/objects";
 import { isConflict, isNamespaceEnding, isNotFound } from "../../../clients/kube/failure";
 import { KubeRestClient } from "../../../clients/kube/objectClient";
 import type { KubeRequestSender } from "../../../clients/kube/objectClient";
@@ -127,7 +128,10 @@ type SavedClaim = z.infer<typeof savedClaimSchema>;
 
 function toSaved({ metadata, spec }: KubePvc): SavedClaim {
   const { name, namespace, labels, ownerReferences } = metadata;
-  const kept = Object.entries(metadata.annotations).filter(([key]) => !OF_BINDING.test(key));
+  const kept = Object.entries(metadata.annotations).filter(
+    ([key, value]) =>
+      !OF_BINDING.test(key) && !(key === K8UP_BACKUP && value === EXCLUDED_AS_DELETED),
+  );
   const annotations = { ...Object.fromEntries(kept), [REATTACHED]: "true" };
   return {
     metadata: { name, namespace, labels, annotations, ownerReferences },

@@ -14,7 +14,9 @@ const SECRET = "a'b\"${c}: #d";
 const SOPS = `#!/bin/sh
 echo "$*" >'${place("sops-arguments")}'
 cat /dev/stdin >'${place("sops-input")}'
-echo '{ apiVersion: v1, kind: Secret, metadata: { name: claim-backups } }'
+echo 'apiVersion: v1
+kind: Secret
+metadata: { name: claim-backups }'
 `;
 const SCHEDULE = "case/tree/claim-backups/prod/namespace/schedule.yaml";
 
@@ -86,6 +88,74 @@ test("a repeated command keeps the password and the address, and adds new namesp
   expect((await add()).failure).toBeUndefined();
   expect(coveredNamespaces()).toEqual(["shop", "no"]);
   expect(read("sops-input")).toBe(credentials);
+});
+
+test("a tree of 0.10.0 is renewed, and keeps the user's edits", async () => {
+  await add(S3);
+  const own = "case/tree/claim-backups/prod";
+  for (const file of ["operator/upkeep", "operator/generated", "namespace/generated"]) {
+    rmSync(place(`${own}/${file}.yaml`));
+  }
+  const released = readFileSync(
+    `${__dirname}/../../fixtures/claim-backups/0.10.0/schedule.yaml`,
+    "utf8",
+  );
+  const edited = released.replace(
+    '"@daily-random"',
+    '"0 3 * * *" # at night\n    volumes: &tls [{ name: tls }]',
+  );
+  writeFileSync(place(SCHEDULE), `${edited}  check: { schedule: "@weekly", volumes: *tls }\n`);
+  writeFileSync(place(`${own}/operator/kustomization.yaml`), "resources: [k8up.yaml]\n");
+  git("add", ".");
+  git("commit", "--quiet", "--message=released");
+
+  expect((await add()).failure).toBeUndefined();
+  const wrapper = { name: "restic-wrapper" };
+  const volumes = [{ name: "tls" }, wrapper];
+  expect(parse(read(SCHEDULE))).toMatchObject({
+    spec: {
+      backend: { volumeMounts: [wrapper] },
+      backup: { volumes, activeDeadlineSeconds: 30 * 86400 },
+      check: { volumes },
+      prune: { volumes: [wrapper] },
+    },
+  });
+  expect(read(SCHEDULE)).toContain('"0 3 * * *" # at night');
+  expect(read(SCHEDULE)).not.toContain("12 hours");
+  expect(read(`${own}/operator/kustomization.yaml`)).toContain("generated.yaml, upkeep.yaml");
+  expect(git("status", "--porcelain")).toBe("");
+  expect((await add()).out).toContain("needs no change");
+});
+
+test("it warns of databases, and of a claim that K8up cannot mount", async () => {
+  const block = (name: string, annotations = {}) =>
+    `---\n${JSON.stringify({ apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name, namespace: "shop", annotations }, spec: { volumeMode: "Block" } })}\n`;
+  appendFileSync(
+    place("case/tree/prod/apps.yaml"),
+    block("disk") + block("swap", { "k8up.io/backup": "false" }),
+  );
+  const { out } = await add(S3);
+  expect(out).toMatch(/database in it can be corrupt[^]*databases\.md/);
+  expect(out).toMatch(/warning: shop\/disk makes the backups .*\n.*volumeMode: Block/);
+  expect(out).not.toContain("swap");
+});
+
+test("claims password prints the password that add-backups has encrypted", async () => {
+  const password = () => run("-s", "prod", "claims", "password");
+  expect((await password()).failure).toMatchObject({ exitCode: 2 });
+  await add(S3);
+  appendFileSync(
+    place("case/tree/claim-backups/prod/namespace/credentials.sops.yaml"),
+    "sops: { mac: m }\n",
+  );
+  writeFileSync(place("sops"), `#!/bin/sh\ncat '${place("sops-input")}'\n`);
+  writeFileSync(place("before"), '[ "$2" != get ] || exec echo key');
+  const write = jest.spyOn(process.stdout, "write").mockReturnValue(true);
+  const { failure } = await password();
+  const written = write.mock.calls.flat();
+  write.mockRestore();
+  expect(failure).toBeUndefined();
+  expect(written).toEqual([`${/[0-9a-f]{48}/.exec(read("sops-input"))?.[0]}\n`]);
 });
 
 test("a restic server, in a tree whose root lists its files", async () => {

@@ -1,4 +1,5 @@
 /** What `status` says of the backups of claims, from the objects of K8up. */
+import { claimBackupWarnings } from "../../../cli/report/claimBackups";
 import { addAppsStatus, buildStackStatus } from "../../../cli/report/status";
 import { statusText } from "../../../cli/report/statusText";
 import { makeStdioTerminal } from "../../../cli/terminal";
@@ -113,3 +114,26 @@ test.each<[string, Case, RegExp]>([
   ],
   ["an interrupted restore", { annotations: { [RESTORING_CLAIM]: "shop/data" } }, /has not ended/],
 ])("a finding: %s", (_, given, says) => expectStatus(given, says, false));
+
+test("a lost volume is a finding if it keeps K8up from mounting another one", () => {
+  const scheduled = { state: "scheduled" } as const;
+  const none = {
+    failed: [],
+    failedPrunes: [],
+    restoring: [],
+    withFormerSnapshots: [],
+    outdated: [],
+  };
+  const backups = { ...none, causes: {}, claims: { "shop/data": scheduled, "shop/db": scheduled } };
+  const findings = (place: string) =>
+    claimBackupWarnings({
+      unready: [],
+      backups,
+      claims: [
+        { ...CLAIM, ...GONE },
+        { ...CLAIM, claim: "shop/db", place },
+      ],
+    });
+  expect(findings("kw1").join()).toMatch(/shop\/data has lost .*\n.*cannot back up shop\/db/);
+  expect(findings("kw2")).toEqual([]);
+});

@@ -1,17 +1,21 @@
-/** Which backup a restore takes. */
+/** Which backup a restore takes, and how long it stays. */
+import { DAY_MS } from "../../../../base/wait";
 import { chooseClaimSnapshot, divideClaimHistory } from "../../../../clients/k8up/history";
-import type { ClaimSnapshot } from "../../../../clients/k8up/history";
+import type { ClaimSnapshot } from "../../../../clients/k8up/receipts";
+import { snapshotKeptUntil } from "../../../../clients/k8up/retention";
 import { listPersistentVolumes } from "../../../../clients/kube/volumes";
 import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT } from "../../../../contract/claimBackups";
 import { VOLUMES, clusterWith } from "../apps/objects";
 
 const day = (number: number): string => `2027-01-0${number}T00:00:00Z`;
-const on = (number: number, files = 9, unchanged = 1): ClaimSnapshot => ({
-  id: `day ${number}`,
-  time: day(number),
-  content: { files, bytes: files * 100, unchanged },
+/** A snapshot without a receipt. */
+const bare = (number: number): ClaimSnapshot => ({ id: `day ${number}`, time: day(number) });
+const on = (number: number, volume = "now", more = {}): ClaimSnapshot => ({
+  ...bare(number),
+  receipt: { claim: "data", result: "complete", volume: `pvc-${volume}`, since: day(2), ...more },
 });
 const made = (number: number, annotations = {}): object => ({
+  name: "pvc-now",
   creationTimestamp: day(number),
   annotations,
 });
@@ -19,35 +23,54 @@ const RESTORED = made(4, { [RESTORED_SNAPSHOT]: "day 2", [CLAIM_DATA_SINCE]: day
 
 test.each<[string, ClaimSnapshot[], object | undefined, boolean, string]>([
   ["a lost volume", [on(3), on(2)], made(1), true, "day 3"],
-  ["a new volume with backups", [on(1), on(2), on(4), on(5, 20)], made(3), false, "day 2"],
-  ["a claim without a volume", [on(1), on(2)], undefined, false, "day 2"],
-  ["a restored volume, lost before its first backup", [on(2), on(5)], RESTORED, true, "day 2"],
-  ["a restored volume, lost later", [on(2), on(5, 1), on(7)], RESTORED, true, "day 7"],
-  ["an app that has deleted some files", [on(2), on(3, 4, 4)], made(1), true, "day 3"],
+  ["a new volume with backups", [on(1, "a"), on(2, "a"), on(4), on(5)], made(3), false, "day 2"],
+  ["a claim without a volume", [on(1, "a"), on(2, "a")], undefined, false, "day 2"],
+  ["a restored volume, lost at once", [on(2, "a"), on(5, "b")], RESTORED, true, "day 2"],
+  ["a restored volume, lost later", [on(2, "a"), on(5, "b"), on(7)], RESTORED, true, "day 7"],
+  ["a worker whose clock is behind", [on(1, "a"), on(2)], made(3), false, "day 1"],
+  ["a worker whose clock was ahead", [on(1, "a"), on(4, "a")], made(3), false, "day 4"],
+  [
+    "a hand-made volume of the same name",
+    [on(1, "", { volume: "nas" })],
+    { ...made(3), name: "nas" },
+    false,
+    "day 1",
+  ],
   [
     "another time zone",
-    [on(1), { ...on(2), time: "2027-01-02T23:00:00.5-05:00" }],
+    [on(1, "a"), { ...bare(2), time: "2027-01-02T23:00:00.5-05:00" }],
     made(3),
     false,
     "day 1",
   ],
-  ["a dying disk", [on(2), on(3, 2, 2), on(4, 2, 2)], made(1), true, "much smaller"],
+  ["a dying disk", [on(2), on(3, "now", { result: "incomplete" })], made(1), true, "unreadable"],
   ["a healthy volume", [on(2)], made(1), false, "no loss"],
-  ["two lost volumes", [on(1), on(3)], made(2), true, "both have backups"],
-  ["an empty cluster in between", [on(1), on(2, 8, 0), on(3, 8)], made(4), false, "empty volume"],
-  ["an empty database as large", [on(1, 1, 0), on(2, 1, 0)], made(3), false, "empty volume"],
-  ["a lost volume whose only file changes", [on(2, 1, 0), on(3, 1, 0)], made(1), true, "day 3"],
-  [
-    "an empty volume whose first backup is pruned",
-    [on(1, 1000), ...Array.from({ length: 9 }, () => on(2, 3))],
-    made(3),
-    false,
-    "much smaller",
-  ],
-  ["only a backup without files", [on(1, 0)], made(2), false, "empty volume"],
+  ["two lost volumes", [on(1, "a"), on(3)], made(2), true, "both have backups"],
+  ["an empty cluster in between", [on(1, "a"), on(2, "b")], made(4), false, "without a restore"],
+  ["a restore in between", [on(1, "a"), on(2, "b", { accepted: true })], made(4), false, "day 2"],
+  ["no receipts", [bare(2), bare(3)], made(1), true, "no record"],
+  ["one snapshot without a receipt", [bare(2)], made(1), true, "day 2"],
+  ["receipts since an upgrade", [bare(3), on(4, "a")], made(5), false, "day 4"],
+  ["a loss before that upgrade", [bare(1), on(4, "a")], made(5), false, "without a restore"],
+  ["no files", [{ ...on(1, "a"), content: { files: 0, bytes: 0 } }], made(2), false, "no files"],
 ])("%s", async (_, snapshots, metadata, isGone, expected) => {
   const { objects } = clusterWith({ [VOLUMES]: metadata ? [{ metadata, spec: {} }] : [] });
   const [volume] = await listPersistentVolumes(objects);
   const choice = chooseClaimSnapshot(divideClaimHistory(snapshots, volume), isGone);
   expect("doubt" in choice ? choice.doubt : choice.snapshot.id).toContain(expected);
+});
+
+const NOTHING = { keepLast: 0, keepHourly: 0, keepDaily: 0, keepMonthly: 0, keepYearly: 0 };
+
+test.each([
+  ["@daily-random", { keepLast: 30, keepDaily: 30, keepMonthly: 12 }, 27],
+  ["0 3 * * *", {}, 11],
+  ["0 * * * *", { keepLast: 51, keepDaily: 1 }, 2],
+  ["*/5 * * * *", { keepLast: 100, keepDaily: 5 }, 1],
+  ["@daily", { keepDaily: 2 }, 0],
+  ["@daily", undefined, Infinity],
+])("with %s and %j, a snapshot with two later ones stays for %d days", (when, keep, days) => {
+  const now = Date.parse(day(4));
+  const schedule = { when, retention: keep && { ...NOTHING, ...keep } };
+  expect(snapshotKeptUntil(bare(1), [1, 2, 3].map(bare), schedule, now) - now).toBe(days * DAY_MS);
 });

@@ -4,7 +4,13 @@ export const hoursAgo = (hours: number): string =>
 
 export const schedule = (namespace: string, when = "@daily-random", hours = 1000): object => ({
   metadata: { name: "claim-backups", namespace, creationTimestamp: hoursAgo(hours) },
-  spec: { backend: { s3: { endpoint: "https://s3", bucket: "b" } }, backup: { schedule: when } },
+  spec: {
+    backend: {
+      s3: { endpoint: "https://s3", bucket: "b" },
+      volumeMounts: [{ name: "restic-wrapper" }],
+    },
+    backup: { schedule: when },
+  },
 });
 
 export const snapshot = (hours: number, more: object = {}, namespace = "shop"): object => ({
@@ -23,6 +29,3 @@ export const run = (hours: number, reason?: string): object => ({
   metadata: { namespace: "shop", creationTimestamp: hoursAgo(hours) },
   status: { conditions: reason ? [{ type: "Completed", status: "True", reason }] : [] },
 });
-
-const containers = [{ env: [{ name: "BACKUP_IMAGE", value: "lab.invalid/k8up:1" }] }];
-export const OPERATOR = { spec: { template: { spec: { containers } } } };

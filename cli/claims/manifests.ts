@@ -1,0 +1,113 @@
+/** The texts of the manifests that the backups of claims need in the GitOps tree. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { isMap, isNode, isSeq, parseAllDocuments, parseDocument, stringify } from "yaml";
+import type { Document } from "yaml";
+import { CLAIM_BACKUPS_DIRECTORY, RESTIC_WRAPPER } from "../../contract/claimBackups";
+import { packageRoot } from "../init/pin";
+import { k8upBackend } from "./store";
+import type { BackupStore } from "./store";
+
+/** Without it, Flux would expand `${` in a script or a password. */
+export const WITHOUT_SUBSTITUTION = { "kustomize.toolkit.fluxcd.io/substitute": "disabled" };
+
+const GENERATED_HEAD = "# Do not edit: `pulumi-microvm claims add-backups` replaces this file.\n";
+const WRAPPER_VARIABLES = `${RESTIC_WRAPPER}-env`;
+const K8UP_JOBS = ["backup", "prune", "check", "archive", "restore"];
+const DEADLINE = ["spec", "backup", "activeDeadlineSeconds"];
+/** The deadline that 0.10.0 wrote. It ends a first backup of 108 GB at 20 Mbit/s. */
+const SHORT_DEADLINE_SECONDS = 43200;
+
+export const readBackupTemplate = (name: string): string =>
+  readFileSync(join(packageRoot(), "templates", CLAIM_BACKUPS_DIRECTORY, name), "utf8");
+
+/** One document of a file. Kubernetes reads YAML 1.1, in which a name such as `no` needs quotes. */
+export const kubeYamlDocument = (object: object): string =>
+  `---\n${stringify(object, { version: "1.1", lineWidth: 0 })}`;
+
+const configMap = (metadata: object, data: Record<string, string>): string =>
+  kubeYamlDocument({
+    apiVersion: "v1",
+    kind: "ConfigMap",
+    metadata: { ...metadata, annotations: WITHOUT_SUBSTITUTION },
+    data,
+  });
+
+/** The script and the rights of the upkeep, and the lease that the pods of `namespaces` share. */
+export function generateOperatorObjects(namespaces: readonly string[]): string {
+  const name = "claim-backups-init";
+  const binding = kubeYamlDocument({
+    apiVersion: "rbac.authorization.k8s.io/v1",
+    kind: "RoleBinding",
+    metadata: { name, namespace: "k8up" },
+    roleRef: { apiGroup: "rbac.authorization.k8s.io", kind: "Role", name },
+    subjects: namespaces.map((namespace) => ({
+      kind: "ServiceAccount",
+      name: "pod-executor",
+      namespace,
+    })),
+  });
+  const script = configMap(
+    { name: "claim-backups-upkeep", namespace: "k8up" },
+    { "upkeep.sh": readBackupTemplate("upkeep.sh") },
+  );
+  return GENERATED_HEAD + readBackupTemplate("operator-rights.yaml") + binding + script;
+}
+
+/** The wrapper of restic, with its rights. */
+export const generateNamespaceObjects = (): string =>
+  GENERATED_HEAD +
+  readBackupTemplate("namespace-rights.yaml") +
+  configMap({ name: WRAPPER_VARIABLES }, { RESTIC_BINARY: `/${RESTIC_WRAPPER}/restic` }) +
+  configMap({ name: RESTIC_WRAPPER }, { restic: readBackupTemplate("restic-wrapper.sh") });
+
+export function newBackupSchedule(store: BackupStore): string {
+  const document = parseDocument(readBackupTemplate("schedule.yaml"));
+  document.setIn(["spec", "backend"], document.createNode(k8upBackend(store)));
+  return renewBackupSchedule(document.toString({ lineWidth: 0 }));
+}
+
+/** Adds what the schedules of a file lack. It keeps the user's settings and comments. */
+export function renewBackupSchedule(text: string): string {
+  const documents = parseAllDocuments(text);
+  const before = JSON.stringify(documents);
+  for (const schedule of documents.filter((one) => one.get("kind") === "Schedule")) {
+    if (!JSON.stringify(schedule).includes(WRAPPER_VARIABLES)) extendDeadline(schedule);
+    addWrapper(schedule);
+  }
+  if (JSON.stringify(documents) === before) return text;
+  return documents.map((one) => one.toString({ lineWidth: 0 })).join("");
+}
+
+/** Takes the deadline of the template, with its comment. */
+function extendDeadline(schedule: Document): void {
+  if (schedule.getIn(DEADLINE) !== SHORT_DEADLINE_SECONDS) return;
+  const backup = parseDocument(readBackupTemplate("schedule.yaml")).getIn(["spec", "backup"]);
+  const entry = isMap(backup) && backup.items.find(({ key }) => String(key) === DEADLINE.at(-1));
+  schedule.deleteIn(DEADLINE);
+  if (entry) schedule.addIn(["spec", "backup"], entry);
+}
+
+function addWrapper(schedule: Document): void {
+  const jobs = K8UP_JOBS.map((job) => ["spec", job]).filter((path) => schedule.hasIn(path));
+  const volume = { name: RESTIC_WRAPPER, configMap: { name: RESTIC_WRAPPER, defaultMode: 0o555 } };
+  for (const job of jobs) addOnce(schedule, [...job, "volumes"], volume);
+  const ofBackend = {
+    envFrom: { configMapRef: { name: WRAPPER_VARIABLES } },
+    volumeMounts: { name: RESTIC_WRAPPER, mountPath: `/${RESTIC_WRAPPER}` },
+  };
+  for (const [key, item] of Object.entries(ofBackend)) {
+    // The list in a job's own backend replaces the common one.
+    const own = jobs.map((job) => [...job, "backend", key]).filter((one) => schedule.hasIn(one));
+    for (const path of [["spec", "backend", key], ...own]) addOnce(schedule, path, item);
+  }
+}
+
+/** Adds an item of the wrapper to a list, which may be missing, or an alias of another list. */
+function addOnce(document: Document, path: string[], item: object): void {
+  const list = document.getIn(path);
+  const present: unknown = isNode(list) ? list.toJS(document) : [];
+  if (JSON.stringify(present).includes(`"${RESTIC_WRAPPER}`)) return;
+  if (isSeq(list)) list.add(document.createNode(item));
+  else document.setIn(path, document.createNode([present, item].flat()));
+}

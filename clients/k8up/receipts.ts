@@ -1,0 +1,77 @@
+/**
+ * Reads what a backup has recorded about itself. Pure.
+ *
+ * A snapshot of K8up names only its claim. So templates/claim-backups/restic-wrapper.sh writes a
+ * receipt after it, which is a snapshot of the same second:
+ *
+ *     03:04:05.5  /data/db
+ *     03:04:05    /receipt?claim=db&volume=pvc-1a2b&since=TIME&accepted=false&result=complete
+ *
+ * The fields are in the path, because K8up copies paths into the cluster, but no tags. A tag could
+ * not say `complete` either: to add one afterwards, restic must lock out all other backups.
+ */
+import { z } from "zod";
+import { claimPathInSnapshot } from "./objects";
+
+const PREFIX = "/receipt?";
+
+const receipt = z.object({
+  claim: z.string(),
+  /** `incomplete`: some files were unreadable. `failed`: there is no snapshot of the data. */
+  result: z.enum(["complete", "incomplete", "failed"]).catch("incomplete"),
+  /** The name of the PersistentVolume. Absent, like the next two, if the pod could not ask. */
+  volume: z.string().optional(),
+  /** When the claim was made. It cannot have had another volume since. */
+  since: z.string().optional(),
+  /** Whether the user had restored, reattached or accepted this volume. */
+  accepted: z.stringbool().optional(),
+});
+export type BackupReceipt = z.infer<typeof receipt>;
+
+/** A snapshot as restic or K8up lists it. */
+export interface ListedSnapshot {
+  id: string;
+  /** RFC 3339. */
+  time: string;
+  paths: string[];
+  /** Only the repository has it. */
+  content?: { files: number; bytes: number } | undefined;
+}
+
+export interface ClaimSnapshot extends Omit<ListedSnapshot, "paths"> {
+  /** Absent for a backup without the wrapper, and for one that was killed at its very end. */
+  receipt?: BackupReceipt | undefined;
+}
+
+export interface ClaimRecords {
+  snapshots: ClaimSnapshot[];
+  /** The receipt of the last attempt, if that has one. */
+  lastReceipt: BackupReceipt | undefined;
+}
+
+/** `listed`: snapshots of the claim's namespace. */
+export function readClaimRecords(listed: readonly ListedSnapshot[], claim: string): ClaimRecords {
+  const receipts = new Map<number, BackupReceipt>();
+  for (const one of listed) {
+    const found = parseReceipt(one, claim);
+    // Of two backups in one second, the worse one counts.
+    const isWorst = found?.result !== "complete" || !receipts.has(toSeconds(one));
+    if (found && isWorst) receipts.set(toSeconds(one), found);
+  }
+  const ofData = listed.filter(({ paths }) => paths.includes(claimPathInSnapshot(claim)));
+  return {
+    snapshots: ofData.map((one) => ({ ...one, receipt: receipts.get(toSeconds(one)) })),
+    lastReceipt: receipts.get(Math.max(...receipts.keys(), ...ofData.map(toSeconds))),
+  };
+}
+
+function parseReceipt({ paths }: ListedSnapshot, claim: string): BackupReceipt | undefined {
+  const fields = paths.find((path) => path.startsWith(`${PREFIX}claim=${claim}&`));
+  if (fields === undefined) return undefined;
+  return receipt.parse(Object.fromEntries(new URLSearchParams(fields.slice(PREFIX.length))));
+}
+
+const toSeconds = ({ time }: ListedSnapshot): number => Math.floor(Date.parse(time) / 1000);
+
+export const isSnapshotIncomplete = ({ receipt }: ClaimSnapshot): boolean =>
+  receipt !== undefined && receipt.result !== "complete";

@@ -1,0 +1,118 @@
+#!/bin/bash
+# K8up calls this script in place of restic. It adds what K8up lacks:
+# - Only one pod at a time may create the repository. Two at once would damage it.
+# - Each backup of a claim gets a receipt: a tiny snapshot of the same second, whose path says which
+#   volume was read, and whether all of its files were.
+# - A claim that is slow or cannot be read does not hold up the other claims of its pod.
+# Without access to the Kubernetes API, backups go on, but their receipts name no volume.
+set -uo pipefail
+
+RESTIC=/usr/local/bin/restic
+INIT_LEASE=(--namespace=k8up lease claim-backups-init)
+INIT_SECONDS=100
+# Annotates a pod with the claim that it reads now.
+READING=pulumi-microvm/backing-up
+
+kube() { timeout 20 kubectl "$@"; }
+
+# set_holder VERSION HOLDER: fails if the lease has changed. Prints its new version.
+set_holder() {
+  kube patch "${INIT_LEASE[@]}" --type=merge --field-manager=claim-backups \
+    --output='jsonpath={.metadata.resourceVersion}' \
+    --patch="{\"metadata\":{\"resourceVersion\":\"$1\"},\"spec\":{\"holderIdentity\":\"$2\"}}"
+}
+
+# Waits for the lease, and prints its version. A holder that exceeds its time is dead.
+take_init_lease() {
+  local lease version holder seen='' since=$SECONDS
+  local fields='jsonpath={.metadata.resourceVersion} {.spec.holderIdentity}'
+  while lease=$(kube get "${INIT_LEASE[@]}" --output="$fields"); do
+    read -r version holder <<<"$lease"
+    if [[ $version != "$seen" ]]; then seen=$version since=$SECONDS; fi
+    if [[ -z $holder ]] || ((SECONDS - since > INIT_SECONDS + 30)); then
+      set_holder "$version" "$(uname -n).$RANDOM" && return
+    fi
+    ((SECONDS - since < 2 * INIT_SECONDS)) || break
+    sleep 1
+  done
+  return 1
+}
+
+# K8up runs `init` at the start of each pod, and ignores the error of an existing repository.
+init_alone() {
+  local version code=0
+  if ! version=$(take_init_lease); then
+    echo "the lease for init is unavailable; waiting a random time instead" >&2
+    sleep $((RANDOM % 60))
+  fi
+  timeout "$INIT_SECONDS" "$RESTIC" "$@" || code=$?
+  ((code < 124)) || echo "Fatal: the store has not answered for $INIT_SECONDS s" >&2
+  [[ -z $version ]] || set_holder "$version" "" >/dev/null
+  return "$code"
+}
+
+# A first backup can take days. Another one beside it would upload the same data again.
+has_long_backup() {
+  local count
+  count=$(kube get pods --selector=k8upjob --output=json |
+    jq --arg key "$READING" --arg claim "$1" --arg own "$(uname -n)" '
+      [ .items[]
+        | select(.metadata | .annotations[$key] == $claim and .name != $own)
+        | select(.metadata.deletionTimestamp == null)
+        | .status.containerStatuses[0].state.running.startedAt // empty
+        | select(now - fromdate > 3600)
+      ] | length') && ((count > 0))
+}
+
+# Prints the fields of a receipt that describe the volume of a claim.
+describe_volume() {
+  kube get persistentvolumeclaim "$1" --output=json | jq --raw-output '
+    (.metadata.annotations // {}) as $marks
+    | ($marks | has("pulumi-microvm/accepted") or has("pulumi-microvm/reattached")) as $accepted
+    | "&volume=\(.spec.volumeName)&since=\(.metadata.creationTimestamp)&accepted=\($accepted)"'
+}
+
+back_up() {
+  local word previous='' folder='' shared=()
+  for word in "$@"; do
+    case $previous in
+      --host | --tag | --option | --cacert | --tls-client-cert) shared+=("$previous" "$word") ;;
+      *) [[ $word != "${BACKUP_DIR:-/data}"/* ]] || folder=$word ;;
+    esac
+    # The output of a backup command is no claim.
+    [[ $word != --stdin ]] || exec "$RESTIC" "$@"
+    previous=$word
+  done
+  [[ -n $folder ]] || exec "$RESTIC" "$@"
+
+  local claim=${folder##*/} volume time result errors=/tmp/backup-errors
+  if has_long_backup "$claim"; then
+    echo "cannot back up $claim: an earlier backup of it still runs" >&2
+    return 0
+  fi
+  kube annotate --overwrite pod "$(uname -n)" "$READING=$claim" >/dev/null
+  volume=$(describe_volume "$claim")
+  time=$(date '+%Y-%m-%d %H:%M:%S')
+  # Half a second makes the data, and not its receipt, the snapshot `latest`.
+  { "$RESTIC" "$@" --time="$time.5" --retry-lock=1h 2>&1 >&3 | tee "$errors" >&2; } 3>&1
+  case ${PIPESTATUS[0]} in
+    0) result=complete ;;
+    3) result=incomplete ;;
+    *) result=failed ;;
+  esac
+  if [[ $result != complete ]]; then
+    jq --null-input --raw-input --raw-output --arg claim "$claim" '
+      first(inputs | fromjson? | .error.message // .message) | "cannot back up \($claim): \(.)"
+    ' "$errors" >&2
+  fi
+  # If the store takes the receipt, the trouble is that of this claim, and K8up goes on.
+  printf '%s\n' "$result" "$(head -n 1000 "$errors")" |
+    "$RESTIC" backup "${shared[@]}" --quiet --retry-lock=1h --time="$time" --tag="receipt=$claim" \
+      --stdin --stdin-filename="receipt?claim=$claim$volume&result=$result" || return 1
+}
+
+case ${1:-} in
+  init) init_alone "$@" ;;
+  backup) back_up "$@" ;;
+  *) exec "$RESTIC" "$@" ;;
+esac

@@ -1,0 +1,35 @@
+/** The commands `claims` with the real K8up, restic and S3 server: claims/harness.ts. */
+import type { Terminal } from "../../cli/terminal";
+import type { PersistentVolume } from "../../clients/kube/volumes";
+import { testChoiceOfSnapshot } from "./claims/choice";
+import { backups as mockCluster } from "./claims/harness";
+import { testInterruptedRestores } from "./claims/interruptions";
+import { testNeighbours, testUpkeep } from "./claims/neighbours";
+import { testRepository } from "./claims/repository";
+import { testPodSettings } from "./claims/settings";
+
+// There is no stack, and no worker to log in to.
+jest.mock("../../cli/state/selection", () => ({ resolveStack: () => ({}) }));
+jest.mock("../../cli/state/cluster", () => ({
+  withStackCluster: (terminal: Terminal, _: unknown, work: (cluster: object) => unknown) =>
+    work({ context: mockCluster.context(terminal) }),
+}));
+jest.mock("../../provider/appStatus", () => ({
+  isVolumeDataGone: (_: unknown, { metadata }: PersistentVolume) =>
+    mockCluster.goneVolumes.has(metadata.name),
+}));
+
+jest.setTimeout(600_000);
+// The first run builds K8up and the S3 server.
+beforeAll(() => mockCluster.start(), 1_800_000);
+afterAll(() => mockCluster.stop());
+
+// These tests run side by side, because K8up looks at its jobs only every five seconds.
+describe("backups of claims", () => {
+  testChoiceOfSnapshot();
+  testNeighbours();
+  testRepository();
+  testPodSettings();
+  testInterruptedRestores();
+});
+describe("the upkeep", testUpkeep);
