@@ -44,8 +44,8 @@ export async function ensureSystemPackages(): Promise<void> {
   await ensureNix();
 }
 
-export async function ensureDebianPackages(): Promise<void> {
-  const missing = await missingPackages();
+export async function ensureDebianPackages(packages = PACKAGES): Promise<void> {
+  const missing = await missingPackages(packages);
   if (missing.length === 0) return;
   say(`  installing system packages with apt-get: ${missing.join(" ")}`);
   await step("apt-get install", async () => {
@@ -58,11 +58,11 @@ export async function ensureDebianPackages(): Promise<void> {
   });
 }
 
-async function missingPackages(): Promise<string[]> {
-  const query = ["dpkg-query", "-W", "-f", "${db:Status-Status} ${Package}\n", ...PACKAGES];
+async function missingPackages(packages: string[]): Promise<string[]> {
+  const query = ["dpkg-query", "-W", "-f", "${db:Status-Status} ${Package}\n", ...packages];
   const result = await attempt(query);
   // 1: dpkg does not know some of them.
   if (result.code > 1) throw new Error(failure(query, result));
   const installed = new Set(result.stdout.split("\n"));
-  return PACKAGES.filter((name) => !installed.has(`installed ${name}`));
+  return packages.filter((name) => !installed.has(`installed ${name}`));
 }

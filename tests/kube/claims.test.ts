@@ -2,6 +2,8 @@
 import type { Terminal } from "../../cli/terminal";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { testChoiceOfSnapshot } from "./claims/choice";
+import { testCopies } from "./claims/copies";
+import { testDatabases } from "./claims/databases";
 import { backups as mockCluster } from "./claims/harness";
 import { testInterruptedRestores } from "./claims/interruptions";
 import { testNeighbours, testUpkeep } from "./claims/neighbours";
@@ -29,6 +31,8 @@ describe("backups of claims", () => {
   testChoiceOfSnapshot();
   testNeighbours();
   testRepository();
+  testDatabases();
+  testCopies();
   testPodSettings();
   testInterruptedRestores();
 });
