@@ -29,7 +29,8 @@ import { removeStackFiles, resetLab } from "./stack/reset";
 import { bringUp, execute, gitOpsTree } from "./stack/up";
 import { testVms } from "./vms/suite";
 
-const USAGE = `usage: npm run lab                              starts it, and brings it up to Flux
+const USAGE = `usage: npm run lab                              starts it, and brings it up to an app
+       npm run lab -- --simulated-pods          a new lab without kubelets and containers
        npm run lab -- hosts-up                  starts it without \`pulumi up\`
        npm run lab -- --k0s PATH                starts it with a real k0s, up to a running pod
        npm run lab -- status                    lists hosts and VMs
@@ -45,10 +46,10 @@ const USAGE = `usage: npm run lab                              starts it, and br
        npm run lab -- reset                     removes all VMs, their data and all stacks
        npm run lab -- down                      removes everything but caches and system packages`;
 
-async function up(): Promise<void> {
+async function up(wantsRealPods: boolean): Promise<void> {
   refuseRealK0s();
   await requireMachine();
-  await bringUp(startHosts);
+  await bringUp(startHosts, wantsRealPods);
 }
 
 function upWithK0s([path, ...more]: string[]): Promise<void> {
@@ -165,6 +166,7 @@ type Command = (words: string[]) => Promise<unknown>;
 /** A result that is a number is the exit code. */
 const COMMANDS = new Map(
   Object.entries<Command>({
+    "--simulated-pods": () => up(false),
     "--k0s": upWithK0s,
     "hosts-up": hostsUp,
     exec: executeGiven,
@@ -188,7 +190,7 @@ const COMMANDS = new Map(
 );
 
 async function dispatch([name, ...words]: string[]): Promise<number> {
-  const command = name === undefined ? up : COMMANDS.get(name);
+  const command = name === undefined ? () => up(true) : COMMANDS.get(name);
   if (command === undefined) {
     say(USAGE);
     return 2;

@@ -14,6 +14,7 @@ network:
 cluster:
   name: lab
   k0sVersion: "1.36"
+  network: { pods: 198.19.0.0/17, services: 198.19.128.0/17 }
 
 # `npm run lab` makes the tree, a Git repository with a copy of lab/gitops, and serves Gitea's chart.
 # The charts are small stand-ins with the names and kinds of the real ones.

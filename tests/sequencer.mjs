@@ -24,6 +24,7 @@ const FOLDERS = ["scripts", "kube", "grpc", "unit/provider", "unit/components"];
  */
 const CLUSTERS = [
   "clusters/quorum",
+  "pods/drill",
   "clusters/faults",
   "gitops/bootstrap",
   "guides/firstCluster",

@@ -17,10 +17,11 @@ function checkedModel({ model, copies }: LoadedSite): SiteModel {
   return model;
 }
 
-/** The lab's site without its add-ons, and without the disk for Ceph. */
+/** The lab's site without its add-ons, the disk for Ceph, and the networks of real pods. */
 export function plainLabSite() {
   const site = siteWithoutAddOns();
   site.deleteIn(["vms", "kw1", "volumes"]);
+  site.deleteIn(["cluster", "network"]);
   return site;
 }
 

@@ -16,9 +16,11 @@ export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
 # Only /proc/sys/net, which belongs to the host's own network namespace.
 export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
 
+# The host, its guests and their pods share this machine's kernel, so they load no BPF programs.
 set -- systemd-nspawn --quiet --register=no --keep-unit --machine="$namespace" --hostname="$name" \
   --network-namespace-path="/run/netns/$namespace" \
-  --capability=all --system-call-filter='@keyring bpf' --kill-signal=SIGRTMIN+3 \
+  --capability=all --system-call-filter=@keyring --system-call-filter='~bpf' \
+  --kill-signal=SIGRTMIN+3 \
   --bind-ro="$guest_root:/usr/local/lib/pulumi-microvm-lab/guest-root" \
   --bind-ro="$kubernetes:/usr/local/lib/pulumi-microvm-lab/kubernetes" \
   --directory="$root"

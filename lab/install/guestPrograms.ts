@@ -6,31 +6,60 @@
  *   programs/k0s             a link to the directory with k0s, in kubernetes/
  *   programs/flux            the same for Flux's controllers
  *   programs/gitea           the same for Gitea
+ *   programs/pods            only with real pods: the same for lab/pods/programs.ts
+ *   programs/k8up, programs/restic   only in a scenario with backups of claims
  *   programs/k0s-condition, programs/k0s-backup-timer
  * The programs may be built after the hosts. Until then, their links are broken.
  */
-import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import * as fs from "node:fs";
 import { basename, join } from "node:path";
 import { assembleScript } from "../../clients/ssh/script";
 import { addOnDirectory, k0sDirectory } from "../kubernetes/ensure";
 import type { Edition } from "../kubernetes/programs";
+import { HOSTS, type LabHost } from "../machines/network";
+import { directoryOf, stateDirectory } from "../paths";
 
-/** Brings the programs below the root of a host up to date. Its running guests see them too. */
-export function ensureGuestPrograms(root: string, edition: Edition): void {
-  const programs = join(root, "usr", "local", "lib", "pulumi-microvm-lab", "programs");
-  mkdirSync(programs, { recursive: true });
-  const targets = {
-    k0s: k0sDirectory(edition),
-    flux: addOnDirectory("flux"),
-    gitea: addOnDirectory("gitea"),
-  };
-  for (const [name, target] of Object.entries(targets)) {
-    const link = join(programs, name);
-    rmSync(`${link}.new`, { force: true });
-    symlinkSync(join("..", "kubernetes", basename(target)), `${link}.new`);
-    renameSync(`${link}.new`, link);
+const OPTIONAL = ["pods", "k8up", "restic"] as const;
+type Optional = (typeof OPTIONAL)[number];
+
+/** Has the links of the optional programs too, for a host that is made anew. */
+const added = join(stateDirectory, "added-programs");
+
+const programsOn = (host: LabHost): string =>
+  join(directoryOf(host), "root/usr/local/lib/pulumi-microvm-lab/programs");
+
+/** Brings the programs of a host up to date. Its running guests see them too. */
+export function ensureGuestPrograms(host: LabHost, edition: Edition): void {
+  const programs = programsOn(host);
+  link(programs, "k0s", k0sDirectory(edition));
+  link(programs, "flux", addOnDirectory("flux"));
+  link(programs, "gitea", addOnDirectory("gitea"));
+  for (const name of OPTIONAL.filter(hasGuestProgram)) {
+    link(programs, name, fs.readlinkSync(join(added, name)));
   }
   for (const name of ["k0s-condition", "k0s-backup-timer"]) {
-    writeFileSync(join(programs, name), assembleScript(name));
+    fs.writeFileSync(join(programs, name), assembleScript(name));
   }
+}
+
+export const hasGuestProgram = (name: Optional): boolean =>
+  fs.lstatSync(join(added, name), { throwIfNoEntry: false }) !== undefined;
+
+/** Gives all guests a directory of `kubernetesDirectory`. */
+export function addGuestProgram(name: Optional, directory: string): void {
+  for (const place of [...HOSTS.map(programsOn), added]) link(place, name, directory);
+}
+
+export function removeAddedPrograms(): void {
+  for (const place of [...HOSTS.map(programsOn), added]) {
+    for (const name of OPTIONAL) fs.rmSync(join(place, name), { force: true });
+  }
+}
+
+function link(place: string, name: string, target: string): void {
+  const path = join(place, name);
+  fs.mkdirSync(place, { recursive: true });
+  fs.rmSync(`${path}.new`, { force: true });
+  fs.symlinkSync(join("..", "kubernetes", basename(target)), `${path}.new`);
+  fs.renameSync(`${path}.new`, path);
 }

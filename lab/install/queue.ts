@@ -2,14 +2,17 @@
  * The process that downloads and builds the lab's programs, one after another, in the order in
  * which they are needed. So Go compiles a package that several programs share only once.
  *
- *   node queue.js [required | older]
+ *   node queue.js required | older | tests
  *
+ * `tests` is the required edition, and the programs that only tests wait for.
  * It must lead a session of its own, in which it uses only processor time that is idle.
  */
 import { constants, setPriority } from "node:os";
 import { errorText } from "../../contract/errors";
 import { say } from "../../support/progress";
 import { ADD_ONS, ensureAddOn, ensureK0s } from "../kubernetes/ensure";
+import { ensureBackupPrograms } from "../pods/backups";
+import { ensurePodPrograms } from "../pods/programs";
 import { ensureEngine } from "./engine";
 import { setSessionPriority } from "./priority";
 
@@ -21,6 +24,9 @@ async function makeAll(): Promise<void> {
   await ensureEngine();
   await ensureK0s(process.argv[2] === "older" ? "older" : "required");
   for (const addOn of ADD_ONS) await ensureAddOn(addOn);
+  if (process.argv[2] !== "tests") return;
+  await ensureBackupPrograms();
+  await ensurePodPrograms();
 }
 
 makeAll().catch((error: unknown) => {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net/http"
 	"net/netip"
-	"os"
 	"slices"
 	"time"
 )
@@ -52,7 +51,7 @@ type ciliumObject struct {
 }
 
 func runCilium(ctx context.Context, _ []string) error {
-	client, err := kubeClientFromFile(os.Getenv("KUBECONFIG"))
+	client, err := podClient()
 	if err != nil {
 		return err
 	}

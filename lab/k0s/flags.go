@@ -103,12 +103,12 @@ var kubernetesVersion = "v1.36.3"
 
 // kubeletVersion returns what a Node reports. It begins with the version of k0s, which the provider
 // reads from it. If another Kubernetes runs, it names that too: v1.36.3+k0s.runs-v1.34.3.
-func kubeletVersion() string {
+func kubeletVersion(runs string) string {
 	stated, _, _ := strings.Cut(version(), "+")
-	if stated == kubernetesVersion {
+	if stated == runs {
 		return stated + "+k0s"
 	}
-	return stated + "+k0s.runs-" + kubernetesVersion
+	return stated + "+k0s.runs-" + runs
 }
 
 // minor returns the version of Kubernetes as MAJOR.MINOR.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	_ "embed"
 	"errors"
 	"fmt"
@@ -14,7 +15,10 @@ import (
 // The init containers of Gitea's chart write the configuration and make the administrator. Here
 // this process does that, by the same commands.
 
-const giteaPort = 3000
+const (
+	giteaCommand = "lab-gitea"
+	giteaPort    = 3000
+)
 
 //go:embed gitea.ini
 var giteaSettings string
@@ -24,18 +28,42 @@ func prepareGitea(r *podRun, path string, values map[string]string) (launch, err
 	if err != nil {
 		return launch{}, err
 	}
-	if err := os.MkdirAll(data, 0o700); err != nil {
+	environment := r.processEnvironment(map[string]string{"USER": "root"})
+	value := func(name string) string { return values[name] }
+	if err := configureGitea(path, r.pod.Metadata.Namespace, data, environment, value); err != nil {
 		return launch{}, err
+	}
+	args := []string{"web", "--config", filepath.Join(data, "app.ini")}
+	return launch{args: args, environment: environment,
+		ready: "http://127.0.0.1:" + strconv.Itoa(giteaPort) + "/api/healthz"}, nil
+}
+
+// runGiteaSetup is the init container of a real pod. Its argument is the path of Gitea.
+func runGiteaSetup(_ context.Context, args []string) error {
+	if len(args) != 1 {
+		return errors.New("usage: k0s " + giteaCommand + " PROGRAM")
+	}
+	namespace, err := os.ReadFile(accountDirectory + "namespace")
+	if err != nil {
+		return err
+	}
+	return configureGitea(args[0], string(namespace), "/data", os.Environ(), os.Getenv)
+}
+
+// configureGitea prepares the directory `data`. `value` returns a variable of the pod.
+func configureGitea(
+	path, namespace, data string, environment []string, value func(string) string,
+) error {
+	if err := os.MkdirAll(data, 0o700); err != nil {
+		return err
 	}
 	config := filepath.Join(data, "app.ini")
 	// Gitea adds secrets of its own to an existing file.
 	if !exists(config) {
-		text := giteaConfig(r.pod.Metadata.Namespace, data, path)
-		if err := writeFile(config, []byte(text), 0o600); err != nil {
-			return launch{}, err
+		if err := writeFile(config, []byte(giteaConfig(namespace, data, path)), 0o600); err != nil {
+			return err
 		}
 	}
-	environment := r.processEnvironment(map[string]string{"USER": "root"})
 	gitea := func(words ...string) error {
 		command := exec.Command(path, append(words, "--config", config)...)
 		command.Env, command.Dir = environment, data
@@ -46,21 +74,16 @@ func prepareGitea(r *podRun, path string, values map[string]string) (launch, err
 		return nil
 	}
 	if err := gitea("migrate"); err != nil {
-		return launch{}, fmt.Errorf("gitea migrate: %w", err)
+		return fmt.Errorf("gitea migrate: %w", err)
 	}
-	if user := values["GITEA_ADMIN_USERNAME"]; user != "" {
-		if err := ensureAdministrator(gitea, user, values); err != nil {
-			return launch{}, err
-		}
-	}
-	return launch{args: []string{"web", "--config", config}, environment: environment,
-		ready: "http://127.0.0.1:" + strconv.Itoa(giteaPort) + "/api/healthz"}, nil
+	return ensureAdministrator(gitea, value)
 }
 
-func ensureAdministrator(
-	gitea func(words ...string) error, user string, values map[string]string,
-) error {
-	password := values["GITEA_ADMIN_PASSWORD"]
+func ensureAdministrator(gitea func(words ...string) error, value func(string) string) error {
+	user, password := value("GITEA_ADMIN_USERNAME"), value("GITEA_ADMIN_PASSWORD")
+	if user == "" {
+		return nil
+	}
 	err := gitea("admin", "user", "create", "--admin", "--username", user, "--password", password,
 		"--email", "gitea@local.domain", "--must-change-password=false")
 	if err == nil {
@@ -69,7 +92,7 @@ func ensureAdministrator(
 	if !strings.Contains(err.Error(), "already exists") {
 		return fmt.Errorf("gitea admin user create: %w", err)
 	}
-	if values["GITEA_ADMIN_PASSWORD_MODE"] != "keepUpdated" {
+	if value("GITEA_ADMIN_PASSWORD_MODE") != "keepUpdated" {
 		return nil
 	}
 	err = gitea("admin", "user", "change-password", "--username", user, "--password", password,

@@ -9,8 +9,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"strings"
 	"time"
 )
@@ -67,6 +69,24 @@ func kubeClientFromFile(path string) (*kubeClient, error) {
 		return nil, err
 	}
 	return newKubeClient(file)
+}
+
+const accountDirectory = "/var/run/secrets/kubernetes.io/serviceaccount/"
+
+// podClient has the service account of this pod. A simulated pod gets it as a kubeconfig.
+func podClient() (*kubeClient, error) {
+	if path := os.Getenv("KUBECONFIG"); path != "" {
+		return kubeClientFromFile(path)
+	}
+	ca, caError := os.ReadFile(accountDirectory + "ca.crt")
+	token, err := os.ReadFile(accountDirectory + "token")
+	if err = errors.Join(caError, err); err != nil {
+		return nil, err
+	}
+	server := "https://" +
+		net.JoinHostPort(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT"))
+	user := kubeUser{Token: string(token)}
+	return newKubeClient(newKubeconfig("lab", "pod", "pod", server, ca, user))
 }
 
 func (k *kubeClient) get(ctx context.Context, path string, into any) error {

@@ -2,9 +2,12 @@ package main
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 )
 
@@ -76,13 +79,43 @@ func (a *podAgent) makeDirectory(volume *persistentVolume, recorded string) erro
 	if exists(recorded) && !exists(path) {
 		return os.Symlink(recorded, path)
 	}
-	mark := filepath.Join(volumeMarks(a.vars), volume.Metadata.Name)
-	since, err := os.ReadFile(filepath.Join(volumeMarks(a.vars), "since"))
+	return makeDirectoryOnce(a.vars, volume)
+}
+
+func makeDirectoryOnce(vars *k0sVars, volume *persistentVolume) error {
+	path := volume.Spec.Local.Path
+	mark := filepath.Join(volumeMarks(vars), volume.Metadata.Name)
+	since, err := os.ReadFile(filepath.Join(volumeMarks(vars), "since"))
 	if err != nil || exists(mark) || volume.Metadata.CreationTimestamp < string(since) {
 		return err
 	}
-	if err := os.MkdirAll(path, 0o777); err != nil {
+	if err := errors.Join(os.MkdirAll(path, 0o755), os.Chmod(path, 0o777)); err != nil {
 		return err
 	}
 	return os.WriteFile(mark, nil, 0o600)
+}
+
+// keepVolumeDirectories makes and erases the directories of this node for a real kubelet. The
+// provisioner is then in a container, and cannot reach them.
+func keepVolumeDirectories(ctx context.Context, client *kubeClient, vars *k0sVars) {
+	see := func(event string, item json.RawMessage) bool {
+		var volume persistentVolume
+		if json.Unmarshal(item, &volume) != nil || !slices.Contains(volume.nodes(), hostName()) ||
+			volume.Metadata.Annotations[provisionedBy] != provisionerName {
+			return false
+		}
+		var err error
+		if volume.isToErase() {
+			err = os.RemoveAll(volume.Spec.Local.Path)
+		} else if event != "DELETED" {
+			err = makeDirectoryOnce(vars, &volume)
+		}
+		if err != nil {
+			logError("volumes", "%s: %v", volume.Metadata.Name, err)
+		}
+		return false
+	}
+	for again := true; again; again = pause(ctx, time.Second) {
+		_ = client.watchEvents(ctx, volumesPath, nil, see)
+	}
 }

@@ -16,9 +16,12 @@
 // (podPrograms.go): then the program runs beside k0s, with the pod's service account. The pod is
 // ready when the program is ready. A port of the kubelet serves only port-forward.
 //
+// A worker runs a real kubelet and containerd instead if that directory has `pods` (containers.go),
+// or if it is a QEMU guest (kubelet.go).
+//
 // Of CoreDNS, there are the Deployment and its budget (coredns.go), with simulated pods.
 //
-// Left out: containers, CNI, konnectivity, DNS, kube-proxy, metrics-server, Helm, autopilot,
+// Left out: konnectivity, kube-proxy, metrics-server, Helm, autopilot,
 // the manifest deployer, dynamic configuration, single nodes, kine and external etcd, the proxy of
 // a virtual IP, k0s's own endpoints of the service `kubernetes` (with an externalAddress), system
 // users (everything runs as root), images in the configuration, the role label that k0s adds to
@@ -65,6 +68,7 @@ var commands = []command{
 	{provisionerCommand, "Not of k0s: provisions local volumes, in a pod", runProvisioner},
 	{rookCommand, "Not of k0s: makes the OSDs of a CephCluster, in a pod", runRook},
 	{ciliumCommand, "Not of k0s: gives Services their addresses, in a pod", runCilium},
+	{giteaCommand, "Not of k0s: configures Gitea, in a pod", runGiteaSetup},
 }
 
 func main() {

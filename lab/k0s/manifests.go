@@ -56,8 +56,8 @@ type manifest struct {
 }
 
 // systemRBAC lets workers bootstrap (pkg/component/controller/systemrbac.yaml). One role is not
-// k0s's: kwok lists nodes at its start, and leases. A kubelet may only get its own. The proxy for
-// pods' programs lists endpoints.
+// k0s's: kwok lists nodes at its start, and leases. A kubelet may only get its own. The stand-ins
+// on a node read endpoints and volumes.
 func systemRBAC() []manifest {
 	const requests = "system:certificates.k8s.io:certificatesigningrequests:"
 	items := []manifest{{
@@ -71,7 +71,9 @@ func systemRBAC() []manifest {
 				{"apiGroups": []string{"coordination.k8s.io"}, "resources": []string{"leases"},
 					"verbs": []string{"list", "watch"}},
 				{"apiGroups": []string{"discovery.k8s.io"}, "resources": []string{"endpointslices"},
-					"verbs": []string{"list"}},
+					"verbs": []string{"list", "watch"}},
+				{"apiGroups": []string{""}, "resources": []string{"persistentvolumes"},
+					"verbs": []string{"list", "watch"}},
 			},
 		},
 	}}

@@ -45,8 +45,13 @@ func (w *worker) start(ctx context.Context) (func(), string, error) {
 			return nil, "", err
 		}
 	}
-	if exists(imageArchive) {
-		stop, err := w.startKubelet(ctx, path)
+	if exists(imageArchive) || containerTools() != "" {
+		var stop func()
+		if exists(imageArchive) {
+			stop, err = w.startKubelet(ctx, path, kubeletOptions{})
+		} else {
+			stop, err = w.startContainers(ctx, background, path)
+		}
 		if err != nil {
 			cancel()
 			return nil, "", err
@@ -281,7 +286,7 @@ func nodeStatus(server string) (object, error) {
 		"nodeInfo": object{
 			"machineID": id, "systemUUID": id, "bootID": strings.TrimSpace(string(boot)),
 			"kernelVersion": "lab", "osImage": "lab", "containerRuntimeVersion": "kwok://lab",
-			"kubeletVersion":  kubeletVersion(),
+			"kubeletVersion":  kubeletVersion(kubernetesVersion),
 			"operatingSystem": "linux", "architecture": runtime.GOARCH, "kubeProxyVersion": "",
 		},
 	}, nil

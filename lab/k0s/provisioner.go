@@ -74,7 +74,7 @@ type storageClass struct {
 type volumeSource func(wanted *claim, class *storageClass, name string) object
 
 func runProvisioner(ctx context.Context, _ []string) error {
-	client, err := kubeClientFromFile(os.Getenv("KUBECONFIG"))
+	client, err := podClient()
 	if err != nil {
 		return err
 	}
@@ -97,13 +97,9 @@ func eraseLocalVolume(
 	if volume.Metadata.Annotations[provisionedBy] != provisionerName {
 		return false, nil
 	}
-	for _, term := range volume.Spec.NodeAffinity.Required.NodeSelectorTerms {
-		for _, expression := range term.MatchExpressions {
-			for _, node := range expression.Values {
-				if err := client.get(ctx, "/api/v1/nodes/"+node, &object{}); err != nil {
-					return true, fmt.Errorf("unable to get the node: %w", err)
-				}
-			}
+	for _, node := range volume.nodes() {
+		if err := client.get(ctx, "/api/v1/nodes/"+node, &object{}); err != nil {
+			return true, fmt.Errorf("unable to get the node: %w", err)
 		}
 	}
 	return true, os.RemoveAll(localPath(volume.Metadata.Name))
@@ -131,6 +127,17 @@ func eraseVolumes(ctx context.Context, client *kubeClient, erase volumeEraser) {
 			return
 		}
 	}
+}
+
+// nodes are the names in the volume's affinity.
+func (v *persistentVolume) nodes() []string {
+	var names []string
+	for _, term := range v.Spec.NodeAffinity.Required.NodeSelectorTerms {
+		for _, expression := range term.MatchExpressions {
+			names = append(names, expression.Values...)
+		}
+	}
+	return names
 }
 
 func (v *persistentVolume) isToErase() bool {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
 	"strings"
 	"time"
 )
@@ -64,7 +63,7 @@ type cephCluster struct {
 }
 
 func runRook(ctx context.Context, _ []string) error {
-	client, err := kubeClientFromFile(os.Getenv("KUBECONFIG"))
+	client, err := podClient()
 	if err != nil {
 		return err
 	}

@@ -64,33 +64,15 @@ func endpointOf(ctx context.Context, client *kubeClient, address string) (string
 	if err != nil {
 		return "", err
 	}
-	var slices struct {
-		Items []struct {
-			Ports []struct {
-				Name string `json:"name"`
-				Port int    `json:"port"`
-			} `json:"ports"`
-			Endpoints []struct {
-				Addresses  []string `json:"addresses"`
-				Conditions struct {
-					Ready *bool `json:"ready"`
-				} `json:"conditions"`
-			} `json:"endpoints"`
-		} `json:"items"`
-	}
+	var slices struct{ Items []endpointSlice }
 	query := url.Values{"labelSelector": {"kubernetes.io/service-name=" + name}}
 	path := "/apis/discovery.k8s.io/v1/namespaces/" + namespace + "/endpointslices?"
 	if err := client.get(ctx, path+query.Encode(), &slices); err != nil {
 		return "", err
 	}
 	for _, slice := range slices.Items {
-		for _, target := range slice.Ports {
-			for _, endpoint := range slice.Endpoints {
-				ready := endpoint.Conditions.Ready == nil || *endpoint.Conditions.Ready
-				if target.Name == portName && ready && len(endpoint.Addresses) > 0 {
-					return net.JoinHostPort(endpoint.Addresses[0], strconv.Itoa(target.Port)), nil
-				}
-			}
+		if targets := slice.targets(portName); len(targets) > 0 {
+			return targets[0], nil
 		}
 	}
 	return "", fmt.Errorf("service %s/%s has no ready endpoint", namespace, name)
@@ -99,14 +81,7 @@ func endpointOf(ctx context.Context, client *kubeClient, address string) (string
 func portNameOf(
 	ctx context.Context, client *kubeClient, namespace, name, port string,
 ) (string, error) {
-	var service struct {
-		Spec struct {
-			Ports []struct {
-				Name string `json:"name"`
-				Port int    `json:"port"`
-			} `json:"ports"`
-		} `json:"spec"`
-	}
+	var service service
 	path := "/api/v1/namespaces/" + namespace + "/services/" + name
 	if err := client.get(ctx, path, &service); err != nil {
 		return "", err

@@ -16,11 +16,13 @@ import { copyFromCondaForge } from "./condaForge";
 import { copyFromDebian } from "./debianPackage";
 import { UnavailableError, download, isPublished } from "./download";
 import { copyFromPath } from "./onPath";
-import { EDITIONS, SOURCES, moduleDirectory, programsModule } from "./programs";
+import { EDITIONS, KUBERNETES_SOURCE, moduleDirectory, programsModule } from "./programs";
 import type { Edition, Source } from "./programs";
 
 /** Guests mount this directory, so programs that are built later appear in them. */
 export const kubernetesDirectory = join(cacheDirectory, "kubernetes");
+/** Where hosts and guests have it. */
+export const KUBERNETES_IN_GUESTS = "/usr/local/lib/pulumi-microvm-lab/kubernetes";
 const k0sSource = join(labSource, "k0s");
 /** Guests and operators encrypt backups with these programs. */
 const AGE_PROGRAMS = ["age", "age-keygen"];
@@ -43,11 +45,10 @@ export function k0sDirectory(edition: Edition = "required"): string {
   return join(kubernetesDirectory, `k0s-${version}`);
 }
 
-/** The older edition if the required Kubernetes would have to be built, and micromamba exists. */
-export async function quickestEdition(): Promise<Edition> {
-  const missing = SOURCES.find((one) => one.name === "kubernetes" && !existsSync(directoryOf(one)));
-  if (missing === undefined || !isOnPath("micromamba")) return "required";
-  return isOnPath("kube-apiserver") || (await isPublished(missing)) ? "required" : "older";
+/** The older edition if this required source would have to be built, and micromamba exists. */
+export async function quickestEdition(source: Source = KUBERNETES_SOURCE): Promise<Edition> {
+  if (existsSync(directoryOf(source)) || !isOnPath("micromamba")) return "required";
+  return source.programs.every(isOnPath) || (await isPublished(source)) ? "required" : "older";
 }
 
 /** A directory with etcd, the programs of Kubernetes, kubectl, kwok and helm. */

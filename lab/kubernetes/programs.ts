@@ -56,6 +56,27 @@ const CONTROL_PLANE = ["kube-apiserver", "kube-controller-manager", "kube-schedu
 const kubernetesVersionCommand = (program: string): string[] =>
   program.endsWith("kubectl") ? [program, "version", "--client"] : [program, "--version"];
 
+export const KUBERNETES_SOURCE: Source = {
+  name: "kubernetes",
+  version: KUBERNETES,
+  programs: [...CONTROL_PLANE, "kubectl"],
+  versionOf: kubernetesVersionCommand,
+  accepted: /^(Kubernetes|Client Version:) v1\.36\.\d+$/m,
+  packages: [...CONTROL_PLANE, "kubectl"].map((program) => `k8s.io/kubernetes/cmd/${program}`),
+  // Clients cannot parse the version that is in the module.
+  linked: {
+    [`${kubernetesVersion}.gitVersion`]: `v${KUBERNETES}`,
+    [`${kubernetesVersion}.gitMajor`]: "1",
+    [`${kubernetesVersion}.gitMinor`]: "36",
+  },
+  minutes: 10,
+  release: {
+    kind: "files",
+    url: kubernetesUrl,
+    sumUrl: (program) => `${kubernetesUrl(program)}.sha256`,
+  },
+};
+
 export const SOURCES: readonly Source[] = [
   {
     name: "etcd",
@@ -72,26 +93,7 @@ export const SOURCES: readonly Source[] = [
       sumsUrl: `${etcdRelease}/SHA256SUMS`,
     },
   },
-  {
-    name: "kubernetes",
-    version: KUBERNETES,
-    programs: [...CONTROL_PLANE, "kubectl"],
-    versionOf: kubernetesVersionCommand,
-    accepted: /^(Kubernetes|Client Version:) v1\.36\.\d+$/m,
-    packages: [...CONTROL_PLANE, "kubectl"].map((program) => `k8s.io/kubernetes/cmd/${program}`),
-    // Clients cannot parse the version that is in the module.
-    linked: {
-      [`${kubernetesVersion}.gitVersion`]: `v${KUBERNETES}`,
-      [`${kubernetesVersion}.gitMajor`]: "1",
-      [`${kubernetesVersion}.gitMinor`]: "36",
-    },
-    minutes: 10,
-    release: {
-      kind: "files",
-      url: kubernetesUrl,
-      sumUrl: (program) => `${kubernetesUrl(program)}.sha256`,
-    },
-  },
+  KUBERNETES_SOURCE,
   {
     name: "kwok",
     version: KWOK,
@@ -154,12 +156,24 @@ const OLDER_SOURCES: readonly Source[] = [
   ...SOURCES.filter(({ name }) => name !== "etcd" && name !== "kubernetes"),
 ];
 
-/** Tests have the required versions. Only `npm run lab` may take the older ones. */
+/** Tests have the required control plane. Only `npm run lab` may take the older one. */
 export type Edition = "required" | "older";
 
 export const EDITIONS: Readonly<Record<Edition, readonly Source[]>> = {
   required: SOURCES,
   older: OLDER_SOURCES,
+};
+
+/** Only real pods need it. */
+export const KUBELETS: Readonly<Record<Edition, Source>> = {
+  required: {
+    ...KUBERNETES_SOURCE,
+    name: "kubelet",
+    programs: ["kubelet"],
+    packages: ["k8s.io/kubernetes/cmd/kubelet"],
+    minutes: 4,
+  },
+  older: fromConda("kubernetes-node", ["kubelet"]),
 };
 
 /**

@@ -48,7 +48,7 @@ export async function ensureHosts(edition: Edition): Promise<void> {
 
 /** Gives the guests these programs. A k0s that runs keeps its own until it restarts. */
 export function linkGuestPrograms(edition: Edition): void {
-  for (const host of HOSTS) ensureGuestPrograms(join(directoryOf(host), "root"), edition);
+  for (const host of HOSTS) ensureGuestPrograms(host, edition);
 }
 
 /**
@@ -80,7 +80,7 @@ export async function renewHost(host: LabHost): Promise<void> {
   await stop(host, 0);
   await run(["rm", "-rf", "--one-file-system", directoryOf(host)]);
   await ensureRoot(host, debian);
-  ensureGuestPrograms(join(directoryOf(host), "root"), "required");
+  ensureGuestPrograms(host, "required");
   await step(`booting ${host.name}`, () => boot(host, debian));
 }
 

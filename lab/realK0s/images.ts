@@ -1,9 +1,9 @@
-/** The images for real kubelets in the lab, which has no registry. They run the program in pod/. */
+/** The images for a real k0s and for QEMU workers, as an archive. They run lab/pods/program. */
 import { createHash } from "node:crypto";
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../support/command";
-import { builtProgram } from "../install/goModule";
+import { podProgram } from "../pods/programs";
 
 /** `tools` is for pods that name their command, and run as root. */
 const NAMES = ["pause", "app", "coredns", "envoy", "tools"] as const;
@@ -26,9 +26,6 @@ export const IMAGE_SETTINGS = {
 
 /** k0s's pods refuse to run as root. */
 const USER = "65532";
-
-export const podProgram = (): Promise<string> =>
-  builtProgram({ module: "realK0s/pod", package: ".", binary: "pod", duration: "some seconds" });
 
 /**
  * Writes all images into one file, in the format of `docker save`. They share their layer.

@@ -7,7 +7,7 @@ import { labSource } from "../paths";
 import { siteWithoutAddOns } from "../stack/site";
 import { IMAGE_SETTINGS } from "./images";
 
-/** In the lab's own range of addresses. */
+/** In the lab's own range of addresses, as in stacks/lab.yaml. */
 export const NETWORKS = { pods: "198.19.0.0/17", services: "198.19.128.0/17" };
 
 /** A release of k0s unpacks its programs there. A volume uses only the space that is written. */
@@ -37,7 +37,6 @@ function firstSite(): Document {
   // The comments are about the original.
   visit(site, { Node: (_, node) => void (node.commentBefore = null) });
   site.set("flake", "path:./flake");
-  site.setIn(["cluster", "network"], site.createNode(NETWORKS));
   for (const name of keysIn(site, "profiles")) {
     site.setIn(["profiles", name, "volumes", "var", "size"], VAR_SIZE);
   }

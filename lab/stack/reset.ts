@@ -5,6 +5,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { attempt, run } from "../../support/command";
+import { removeAddedPrograms } from "../install/guestPrograms";
 import { isUp, renewHost } from "../machines/hosts";
 import { HOSTS, inOperator, type LabHost } from "../machines/network";
 import { onHost } from "../machines/ssh";
@@ -36,6 +37,7 @@ systemctl is-active --quiet libvirtd.socket
 `;
 
 export async function resetLab(): Promise<void> {
+  removeAddedPrograms();
   await Promise.all(HOSTS.map(resetHost));
   // The next stack may have the same addresses with other MACs.
   await run(inOperator(["ip", "neighbour", "flush", "all"]));

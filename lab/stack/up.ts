@@ -2,14 +2,16 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { plural } from "../../contract/plural";
-import { attempt, handOver, run } from "../../support/command";
-import { hideSteps, say, step } from "../../support/progress";
+import { attempt, failure, handOver, run } from "../../support/command";
+import { hideSteps, say, step, waitFor } from "../../support/progress";
 import { awaitAddOn, awaitK0s, hasAddOn, hasK0s } from "../install/background";
 import { hasEngine } from "../install/engine";
 import { quickestEdition } from "../kubernetes/ensure";
 import { OLDER_KUBERNETES, type Edition } from "../kubernetes/programs";
 import { inOperator } from "../machines/network";
 import { checkout, labSource, labStack, stateDirectory } from "../paths";
+import { hasRealPods, useRealPods } from "../pods/choice";
+import { ensurePodPrograms } from "../pods/programs";
 import { ensureChartRepository, ensureGitOpsRepository } from "../standIns/gitops";
 import { labEnvironment } from "./environment";
 import { writeKubeconfig } from "./kubeconfig";
@@ -31,6 +33,10 @@ const BUILD_MINUTES = { engine: 9, older: 2, required: 8, flux: 4 };
 const STAGE_MINUTES = 1;
 const LIMIT_SECONDS = 3600;
 
+/** The node port of lab/pods/hello.yaml, on kw1. */
+const CURL = ["curl", "-sS", "--noproxy", "198.18.0.31", "http://198.18.0.31:30080"];
+const APP_SECONDS = 300;
+
 const NEXT = `
 Three things to try:
   1. Restart a worker. In stacks/lab.yaml, give kw2 "memory: 256MiB", then:
@@ -43,7 +49,10 @@ Three things to try:
 To remove the lab: npm run lab -- down`;
 
 /** Each stage can be used while the programs of the next one are still being built. */
-export async function bringUp(startHosts: (edition: Edition) => Promise<void>): Promise<void> {
+export async function bringUp(
+  startHosts: (edition: Edition) => Promise<void>,
+  wantsRealPods: boolean,
+): Promise<void> {
   hideSteps();
   const isNew = !existsSync(addOnsBegun);
   announce(1, "hypervisors and VMs", hasEngine() ? 0 : BUILD_MINUTES.engine);
@@ -58,10 +67,12 @@ export async function bringUp(startHosts: (edition: Edition) => Promise<void>): 
     say(`  runs ${OLDER_KUBERNETES} of conda-forge, with the etcd of Debian.`);
   }
   await awaitK0s(edition);
+  if (isNew && wantsRealPods) await tryRealPods(edition);
   if (isNew) await foundCluster();
 
   announce(3, "add-ons, Gitea and Flux", hasAddOn("flux") ? 0 : BUILD_MINUTES.flux);
   await handOverToFlux();
+  if (hasRealPods()) await showApp(isNew);
   process.stdout.write(`${NEXT}\n`);
 }
 
@@ -83,6 +94,29 @@ async function startVms(): Promise<void> {
   say(`The VMs run. In another terminal: ${LAB} ssh kw1`);
 }
 
+async function tryRealPods(edition: Edition): Promise<void> {
+  const obstacle = await useRealPods(await ensurePodPrograms(edition));
+  if (obstacle === undefined) return;
+  say(`  This machine cannot run containers, so pods are simulated: ${obstacle}`);
+}
+
+/** Only a new lab waits for the answer. Later, the user may have stopped the app. */
+async function showApp(isNew: boolean): Promise<void> {
+  const service = ["get", "service", "visits", "--namespace=hello", "--ignore-not-found"];
+  // The tree outlives a reset, and may lack the app.
+  if ((await quietly("kubectl", ...service)) === "") return;
+  process.stdout.write(
+    `\nThe pods are real. To call the example app, which counts its visits on kw2:\n`,
+  );
+  process.stdout.write(`$ ${LAB} exec ${CURL.join(" ")}\n`);
+  if (!isNew) return;
+  await waitFor("the example app", APP_SECONDS, async () => {
+    const answer = await attempt(inOperator([...CURL, "--fail", "--max-time", "10"]));
+    process.stdout.write(answer.stdout);
+    return answer.code === 0 ? undefined : failure(CURL, answer);
+  });
+}
+
 async function foundCluster(): Promise<void> {
   await step("founding the cluster", () => pulumiUp());
   await writeKubeconfig();
@@ -92,7 +126,7 @@ async function foundCluster(): Promise<void> {
 async function handOverToFlux(): Promise<void> {
   await awaitAddOn("flux");
   await awaitAddOn("gitea");
-  await ensureGitOpsRepository(gitOpsTree);
+  await ensureGitOpsRepository(gitOpsTree, hasRealPods());
   await ensureChartRepository();
   // The lab's stacks have no real secrets.
   await configure("giteaPassword", "lab-password", "--secret");

@@ -16,19 +16,27 @@ const CHART_SERVER = "chart repository";
 /** In the tree. */
 const GOTK = join("clusters", "lab", "flux-system", "gotk-components.yaml");
 
-/** Writes the tree into a directory. Waits until Flux is built: its modules have the CRDs. */
-export async function writeGitOpsTree(directory: string): Promise<void> {
+/**
+ * Writes the tree into a directory. Waits until Flux is built: its modules have the CRDs. With real
+ * pods, the example app has a claim and a Service.
+ */
+export async function writeGitOpsTree(directory: string, hasRealPods = false): Promise<void> {
   const flux = await awaitAddOn("flux");
   mkdirSync(directory, { recursive: true });
   cpSync(join(labSource, "gitops"), directory, { recursive: true });
+  if (hasRealPods)
+    cpSync(join(labSource, "pods", "hello.yaml"), join(directory, "apps/hello.yaml"));
   mkdirSync(join(directory, GOTK, ".."), { recursive: true });
   writeFileSync(join(directory, GOTK), gotkComponents(flux));
 }
 
 /** Makes a Git repository with the tree as its first commit, unless the directory exists. */
-export async function ensureGitOpsRepository(directory: string): Promise<void> {
+export async function ensureGitOpsRepository(
+  directory: string,
+  hasRealPods = false,
+): Promise<void> {
   await makeOnce(directory, async (partial) => {
-    await writeGitOpsTree(partial);
+    await writeGitOpsTree(partial, hasRealPods);
     const git = (...words: string[]): Promise<string> => run(["git", "-C", partial, ...words]);
     await git("init", "--quiet", "--initial-branch=main");
     await git("config", "user.name", "lab");

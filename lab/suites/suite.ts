@@ -14,6 +14,8 @@ import type { Result } from "../../support/results";
 import { HOSTS } from "../machines/network";
 import { checkout, labDirectories, stackOfLab, stateDirectory } from "../paths";
 import { ensureSystemPackages, requireMachine } from "../install/prerequisites";
+import { ensureBackupPrograms } from "../pods/backups";
+import { ensurePodPrograms } from "../pods/programs";
 import { say } from "../../support/progress";
 import { SLOW_FILES } from "./slowFiles";
 import { passedIn, soakRecord } from "./soakRecord";
@@ -156,6 +158,8 @@ async function withPrograms(checks: Result): Promise<Result> {
   try {
     await ensureK0s();
     for (const addOn of ADD_ONS) await ensureAddOn(addOn);
+    await ensureBackupPrograms();
+    await ensurePodPrograms();
     return checks;
   } catch (error) {
     return total([checks, { passed: 0, failed: 1, causes: [errorText(error)], code: 1 }]);

@@ -10,8 +10,9 @@ import { GUEST_PACKAGES, makeDebianRoot } from "../install/debian";
 import { CILIUM } from "../kubernetes/addOns";
 import { kubernetesDirectory, makeSource } from "../kubernetes/ensure";
 import { labSource } from "../paths";
-import { kubeletSource } from "../realK0s/ensure";
-import { podProgram, writeImages } from "../realK0s/images";
+import { KUBELETS } from "../kubernetes/programs";
+import { podProgram } from "../pods/programs";
+import { writeImages } from "../realK0s/images";
 
 const PACKAGES = [
   ...GUEST_PACKAGES,
@@ -40,7 +41,7 @@ export interface WorkerFiles {
 
 export async function ensureWorkerFiles(): Promise<WorkerFiles> {
   const debian = await makeDebianRoot("workers", PACKAGES);
-  const kubelet = await makeSource(kubeletSource());
+  const kubelet = await makeSource(KUBELETS.required);
   const cilium = await makeSource(CILIUM);
   const pod = await podProgram();
   const own = [hashOfFiles(FILES), readFileSync(ASSEMBLE, "utf8")];

@@ -1,7 +1,7 @@
 /** A controller in a container, and two QEMU workers with the real chart of Cilium. */
 import { basename, join } from "node:path";
 import { CILIUM } from "../../lab/kubernetes/addOns";
-import { KUBERNETES_IN_GUESTS } from "../../lab/realK0s/ensure";
+import { KUBERNETES_IN_GUESTS } from "../../lab/kubernetes/ensure";
 import { imageOf } from "../../lab/realK0s/images";
 import { NETWORKS } from "../../lab/realK0s/site";
 import { ensureWorkerFiles } from "../../lab/vms/root";

@@ -15,10 +15,9 @@ import {
 } from "node:fs";
 import { delimiter, join } from "node:path";
 import { attempt, type CommandResult } from "../../../support/command";
-import { kubernetesDirectory } from "../../kubernetes/ensure";
+import { KUBERNETES_IN_GUESTS, kubernetesDirectory } from "../../kubernetes/ensure";
 import { labSource } from "../../paths";
 import { waitFor } from "../../../support/progress";
-import { KUBERNETES_IN_GUESTS } from "../../realK0s/ensure";
 import { isRunning, type ProcessId } from "../../machines/state";
 import type { RunRecord } from "../record";
 

@@ -42,7 +42,7 @@ test("a path without a program is refused, with a remedy", async () => {
 });
 
 test("the script of the guests starts no k0s outside the lab", () => {
-  const script = join(labSource, "realK0s", "node", "k0s");
+  const script = join(labSource, "realK0s", "k0s");
   const { status, stderr } = spawnSync(script, ["controller"], { encoding: "utf8" });
   expect(stderr).toContain("Use it only in the lab");
   expect(status).toBe(1);

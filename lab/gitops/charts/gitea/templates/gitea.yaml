@@ -75,11 +75,16 @@ spec:
             {{- end }}
             - name: GITEA_ADMIN_PASSWORD_MODE
               value: {{ .Values.gitea.admin.passwordMode }}
+          volumeMounts:
+            - { name: data, mountPath: /data }
       containers:
         - name: gitea
           image: {{ include "gitea.image" . }}
           ports:
             - { name: http, containerPort: 3000 }
+          readinessProbe:
+            tcpSocket: { port: http }
+            periodSeconds: 2
           volumeMounts:
             - { name: data, mountPath: /data }
       volumes:

@@ -1,5 +1,5 @@
-// The program of the lab's images, for a real k0s without a registry. Its first argument names the
-// image: see ../images.ts.
+// The program of the lab's images. Its first argument names the image: see lab/k0s/images.go and
+// lab/realK0s/images.ts.
 package main
 
 import (
@@ -13,7 +13,7 @@ import (
 
 func main() {
 	if len(os.Args) < 2 {
-		log.Fatal("usage: pod pause|app|coredns|envoy")
+		log.Fatal("usage: pod pause|app|hello|coredns|envoy")
 	}
 	// The first process of a container gets only the signals that it handles.
 	ended := make(chan os.Signal, 1)
@@ -23,6 +23,8 @@ func main() {
 	case "app":
 		fmt.Println("hello from", os.Getenv("HOSTNAME"))
 		go answer(":8080")
+	case "hello":
+		go greet(":8080", "/data/visits")
 	case "coredns":
 		// Only the probes of k0s's Deployment. It resolves no names.
 		go answer(":8080")

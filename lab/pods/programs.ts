@@ -1,0 +1,66 @@
+/**
+ * A directory in the lab's cache with what a guest needs for real pods:
+ *   prepare, check, runc, containerd.toml, ...   from node/
+ *   bin/, cni/                                   the kubelet, containerd, runc and the CNI plugins
+ *   pod                                          the program of the small images, from program/
+ */
+import { copyFileSync, cpSync, linkSync, mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { hashOf, hashOfFiles, makeOnce } from "../../support/cache";
+import { run } from "../../support/command";
+import { step } from "../../support/progress";
+import { SUITE, extractPackage } from "../install/debian";
+import { builtProgram } from "../install/goModule";
+import { kubernetesDirectory, makeSource, quickestEdition } from "../kubernetes/ensure";
+import { KUBELETS, type Edition } from "../kubernetes/programs";
+import { labSource } from "../paths";
+
+const NODE_FILES = join(labSource, "pods", "node");
+
+const PACKAGES = ["containerd", "runc", "containernetworking-plugins"];
+/** Directory of the result -> files of these packages. */
+const FROM_DEBIAN = {
+  bin: ["usr/bin/containerd", "usr/bin/containerd-shim-runc-v2", "usr/bin/ctr", "usr/sbin/runc"],
+  cni: ["usr/lib/cni/bridge", "usr/lib/cni/host-local", "usr/lib/cni/loopback"],
+};
+
+export const podProgram = (): Promise<string> =>
+  builtProgram({ module: "pods/program", package: ".", binary: "pod", duration: "some seconds" });
+
+/** For a control plane of this edition. A kubelet may be older than that, which saves its build. */
+export async function ensurePodPrograms(edition: Edition = "required"): Promise<string> {
+  const quickest = edition === "older" ? edition : await quickestEdition(KUBELETS.required);
+  return ensureWithKubelet(quickest);
+}
+
+export async function ensureWithKubelet(edition: Edition): Promise<string> {
+  const [kubelet, runtime, pod] = await Promise.all([
+    makeSource(KUBELETS[edition]),
+    ensureRuntime(),
+    podProgram(),
+  ]);
+  const version = hashOf(kubelet, runtime, pod, hashOfFiles(NODE_FILES));
+  return makeOnce(join(kubernetesDirectory, `pods-${version}`), async (partial) => {
+    cpSync(NODE_FILES, partial, { recursive: true });
+    await run(["cp", "-al", `${runtime}/.`, partial]);
+    linkSync(join(kubelet, "kubelet"), join(partial, "bin", "kubelet"));
+    copyFileSync(pod, join(partial, "pod"));
+  });
+}
+
+/** From the same Debian as the guests, which have the libraries of these programs. */
+function ensureRuntime(): Promise<string> {
+  const version = hashOf(SUITE, JSON.stringify(FROM_DEBIAN));
+  return makeOnce(join(kubernetesDirectory, `runtime-${version}`), (partial) =>
+    step(`unpacking Debian's ${PACKAGES.join(", ")}`, async () => {
+      const root = join(partial, "root");
+      mkdirSync(partial);
+      await extractPackage(PACKAGES.join(","), root);
+      for (const [directory, files] of Object.entries(FROM_DEBIAN)) {
+        mkdirSync(join(partial, directory));
+        await run(["cp", "-L", "-t", join(partial, directory), ...files], { cwd: root });
+      }
+      await run(["rm", "-rf", "--one-file-system", root]);
+    }),
+  );
+}

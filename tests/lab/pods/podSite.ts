@@ -1,0 +1,125 @@
+/** The site of `npm run lab` with real pods, for scenarios. It has no Ceph, which saves time. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { checkout } from "../../../lab/paths";
+import { ensureBackupPrograms, provideK8up } from "../../../lab/pods/backups";
+import { useRealPods } from "../../../lab/pods/choice";
+import { ensurePodPrograms } from "../../../lab/pods/programs";
+import { readLabSite } from "../../../lab/stack/site";
+import { ensureGitOpsRepository } from "../../../lab/standIns/gitops";
+import { OBJECT_STORE_KEY, objectStoreCommand } from "../../../lab/standIns/objectStore";
+import { useCluster } from "../cluster";
+import { GITEA_CHART, LabGitOps, setSecret } from "../gitOpsSite";
+import { CHARTS, OPERATOR } from "../guides/templateCharts";
+import { terminate } from "../kill";
+import { MAIN, STACK, awaitBuilt, execute, start, until } from "../lab";
+import type { Started } from "../lab";
+import { SiteCopy } from "../site";
+
+const STORE = `${OPERATOR}:7071`;
+const BUCKET = "backups";
+const BUILD_TIMEOUT_MS = 3_600_000;
+
+const CURL = ["curl", "--silent", "--show-error", "--noproxy", "*", "--max-time", "20"];
+
+/** Waits for the answer of a node port on kw1. `place`: PORT/PATH. */
+export const callApp = (place: string): Promise<string> =>
+  until(`the app at ${place}`, 300, () =>
+    execute(...CURL, "--fail", `http://198.18.0.31:${place}`),
+  );
+
+export class PodSite {
+  readonly gitOps = new LabGitOps();
+  private readonly site = new SiteCopy(true);
+  private readonly servers: Started[] = [];
+
+  /** Registers the hooks of the file. Its first `up` makes the VMs, the cluster and the apps. */
+  use(): void {
+    awaitBuilt("flux");
+    awaitBuilt("gitea");
+    useCluster(this.site);
+    beforeAll(async () => {
+      await ensureBackupPrograms();
+      expect(await useRealPods(await ensurePodPrograms())).toBeUndefined();
+      await this.serveCharts();
+      await this.makeTree();
+      await setSecret("giteaPassword", "lab-password");
+      await this.set({});
+    }, BUILD_TIMEOUT_MS);
+    afterAll(async () => {
+      await Promise.all(this.servers.map(terminate));
+      await this.gitOps.close();
+    });
+  }
+
+  /** Writes the site with these changes, as `SiteCopy.set` does. */
+  set(changes: Record<string, unknown>): Promise<void> {
+    const lab = readLabSite();
+    return this.site.set({
+      ...Object.fromEntries(["cluster", "profiles", "gitops"].map((key) => [key, lab.get(key)])),
+      "gitops.tree": this.gitOps.tree,
+      "gitops.seeds.rookCeph": undefined,
+      "gitops.seeds.gitea.chart.repository": CHARTS,
+      ...changes,
+    });
+  }
+
+  /** Replaces text in a file of the tree, and commits all files. */
+  edit(file: string, old: string | RegExp, text: string): void {
+    const path = join(this.gitOps.tree, file);
+    const before = readFileSync(path, "utf8");
+    expect(before).toMatch(old);
+    writeFileSync(path, before.replace(old, text));
+    this.gitOps.commit(`Edit ${file}`);
+  }
+
+  addApp(name: string, manifests: string): void {
+    writeFileSync(join(this.gitOps.tree, "apps", `${name}.yaml`), manifests);
+    this.edit("apps/kustomization.yaml", /$/, `  - ${name}.yaml\n`);
+  }
+
+  /** Starts an S3 server, and runs `claims add-backups` for it. Flux gets the lab's chart. */
+  async addBackups(...options: string[]): Promise<string> {
+    const { id, secret } = OBJECT_STORE_KEY;
+    const { command } = await objectStoreCommand(this.gitOps.directory, STORE, BUCKET);
+    const root = [`ROOT_ACCESS_KEY_ID=${id}`, `ROOT_SECRET_ACCESS_KEY=${secret}`];
+    await this.serve(`http://${STORE}`, "env", ...root, ...command);
+    const keys = [`BACKUP_ACCESS_KEY=${id}`, `BACKUP_SECRET_KEY=${secret}`];
+    const words = ["claims", "add-backups", `s3:http://${STORE}/${BUCKET}`, ...options];
+    const text = await execute("env", ...keys, process.execPath, MAIN, STACK, ...words);
+    this.edit("claim-backups/lab/operator/k8up.yaml", /url: https:\S+/, `url: ${CHARTS}`);
+    return text;
+  }
+
+  private async makeTree(): Promise<void> {
+    await ensureGitOpsRepository(this.gitOps.tree, true);
+    const keys = await execute("age-keygen");
+    const [age = "", ageKey = ""] = keys.match(/\bage1\w+|AGE-SECRET-KEY-\w+/g) ?? [];
+    await setSecret("ageKey", ageKey);
+    writeFileSync(join(this.gitOps.tree, ".sops.yaml"), `creation_rules: [{ age: ${age} }]\n`);
+    this.edit("infrastructure/kustomization.yaml", "  - rook-ceph.yaml\n", "");
+  }
+
+  /** At an address that both the operator and the pods reach. */
+  private async serveCharts(): Promise<void> {
+    const charts = join(this.gitOps.directory, "charts");
+    const k8up = join(this.gitOps.directory, "k8up");
+    await provideK8up(k8up);
+    await execute("helm", "package", GITEA_CHART, k8up, "--destination", charts);
+    await execute("helm", "repo", "index", charts);
+    const server = join(checkout, "lab", "standIns", "chartRepository.mjs");
+    await this.serve(
+      `${CHARTS}/index.yaml`,
+      "node",
+      server,
+      charts,
+      new URL(CHARTS).port,
+      OPERATOR,
+    );
+  }
+
+  private async serve(url: string, ...command: string[]): Promise<void> {
+    this.servers.push(start(["exec", ...command], "", 0));
+    await until(url, 60, () => execute(...CURL, url));
+  }
+}
