@@ -54,7 +54,8 @@ export async function addClaimBackupsCommand(
   const { read, withData } = await terminal.during("reading the GitOps tree", () =>
     readTree({ ...gitOps, settings }, site, flags),
   );
-  await refuseUnfitTree(read, tree, ofStack);
+  const hasCopies = site.copies !== undefined;
+  await refuseUnfitTree(read, tree, hasCopies ? undefined : ofStack);
   const namespaces = named.length > 0 ? named : withData;
   for (const name of namespaces) {
     const level = await podSecurityInTree(read.objects, name);
@@ -81,7 +82,10 @@ export async function addClaimBackupsCommand(
   ];
   if (store !== undefined) {
     lines.push(
-      `The restic repository of this stack:\n  ${repositoryInStore(store, ofStack)}`,
+      hasCopies
+        ? "Each copy gets its own restic repository:\n" +
+            `  ${DOCS}/temporary-clusters.md#backups-of-claims`
+        : `The restic repository of this stack:\n  ${repositoryInStore(store, ofStack)}`,
       "Keep its password in a safe place, away from the hosts.\n" +
         `Nothing opens the backups without it. To print it:\n  ${ownCommand("claims password")}`,
     );
@@ -149,10 +153,11 @@ async function readTree(
   };
 }
 
+/** `ofStack`: undefined for a site with copies, each of which gets another path. */
 async function refuseUnfitTree(
   { root, objects }: FluxTree,
   tree: GitOpsTreeModel,
-  ofStack: string,
+  ofStack: string | undefined,
 ): Promise<void> {
   if (dig(root, "spec", "decryption") === undefined) {
     failUsage(
@@ -179,7 +184,9 @@ async function refuseUnfitTree(
     if (textAt((await one.read()).object, "data", BACKUP_PATH_SETTING) === ofStack) continue;
     failUsage(
       "the tree has its own cluster-settings, so up cannot give each stack its own backups",
-      `Add "${BACKUP_PATH_SETTING}: ${ofStack}" to its data.`,
+      ofStack === undefined
+        ? "Remove it, and move its data to gitops.settings."
+        : `Add "${BACKUP_PATH_SETTING}: ${ofStack}" to its data.`,
     );
   }
 }

@@ -15,14 +15,14 @@ READING=pulumi-microvm/backing-up
 
 kube() { timeout 20 kubectl "$@"; }
 
-# set_holder VERSION HOLDER: fails if the lease has changed. Prints its new version.
+# set_holder FIELD EXPECTED HOLDER: fails if that field of the lease has another value.
 set_holder() {
-  kube patch "${INIT_LEASE[@]}" --type=merge --field-manager=claim-backups \
-    --output='jsonpath={.metadata.resourceVersion}' \
-    --patch="{\"metadata\":{\"resourceVersion\":\"$1\"},\"spec\":{\"holderIdentity\":\"$2\"}}"
+  kube patch "${INIT_LEASE[@]}" --type=json --field-manager=claim-backups --patch="[
+    {\"op\": \"test\", \"path\": \"$1\", \"value\": \"$2\"},
+    {\"op\": \"add\", \"path\": \"/spec/holderIdentity\", \"value\": \"$3\"}]" >/dev/null
 }
 
-# Waits for the lease, and prints its version. A holder that exceeds its time is dead.
+# Waits for the lease. A holder that exceeds its time is dead.
 take_init_lease() {
   local lease version holder seen='' since=$SECONDS
   local fields='jsonpath={.metadata.resourceVersion} {.spec.holderIdentity}'
@@ -30,7 +30,7 @@ take_init_lease() {
     read -r version holder <<<"$lease"
     if [[ $version != "$seen" ]]; then seen=$version since=$SECONDS; fi
     if [[ -z $holder ]] || ((SECONDS - since > INIT_SECONDS + 30)); then
-      set_holder "$version" "$(uname -n).$RANDOM" && return
+      set_holder /metadata/resourceVersion "$version" "$1" && return
     fi
     ((SECONDS - since < 2 * INIT_SECONDS)) || break
     sleep 1
@@ -40,14 +40,15 @@ take_init_lease() {
 
 # K8up runs `init` at the start of each pod, and ignores the error of an existing repository.
 init_alone() {
-  local version code=0
-  if ! version=$(take_init_lease); then
+  local holder=$HOSTNAME.$RANDOM$RANDOM code=0
+  timeout 30 "$RESTIC" cat config --no-lock "${@:2}" &>/dev/null && return
+  if ! take_init_lease "$holder"; then
     echo "the lease for init is unavailable; waiting a random time instead" >&2
     sleep $((RANDOM % 60))
   fi
   timeout "$INIT_SECONDS" "$RESTIC" "$@" || code=$?
   ((code < 124)) || echo "Fatal: the store has not answered for $INIT_SECONDS s" >&2
-  [[ -z $version ]] || set_holder "$version" "" >/dev/null
+  set_holder /spec/holderIdentity "$holder" ""
   return "$code"
 }
 

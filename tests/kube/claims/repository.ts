@@ -101,6 +101,6 @@ export function testRepository() {
     await Promise.all([one.backUp(), two.backUp()]);
     expect(readdirSync(join(one.repository, "keys"))).toHaveLength(1);
     expect(await one.sh("restic check --read-data")).toContain("no errors were found");
-    expect((await backups.objects.get(LEASE))?.spec).toHaveProperty("holderIdentity");
+    expect((await backups.objects.get(LEASE))?.spec).toEqual({ holderIdentity: "" });
   });
 }
