@@ -39,7 +39,7 @@ function withUpgradeStep(all: Declarations): Declarations {
 }
 
 /** Each release was compared with the one before it. */
-const TYPED = byName(releasesWith(TYPES), ([commit]) => commit, ["03d7f450"]);
+const TYPED = byName(releasesWith(TYPES), ([commit]) => commit, ["ce3aa924"]);
 
 test.each(TYPED)("the types of %s", (commit, recording) => {
   const released = withUpgradeStep(recording.readJson(TYPES, offers));

@@ -42,7 +42,7 @@ function asInReplay(key: string, value: unknown): unknown {
 }
 
 /** `test:lab` replays only the last release. tests/unit/releases opens the state of each one. */
-const RELEASES = byName(releasesWith("state.json"), ([release]) => release, ["03d7f450"]);
+const RELEASES = byName(releasesWith("state.json"), ([release]) => release, ["ce3aa924"]);
 
 describe.each(RELEASES)("the site of %s", (release, recording) => {
   let project: Project;
