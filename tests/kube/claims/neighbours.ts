@@ -26,6 +26,7 @@ export function testUpkeep() {
     await space.addClaim("used", { file: "used" });
     await space.addApp("app", "used");
     await deleteAfterBackup(space);
+    await space.lose("used");
     await backups.storage.delete(pvcApiPath(space.claim("used")));
     await space.startJob("Backup", "night");
     await space.awaitK8upPod(/is being deleted/);
@@ -39,7 +40,6 @@ export function testUpkeep() {
     expect(findings).toMatch(/^self-healing\/used is deleted, but still in use.*\n.*\n.*pvc used$/);
 
     // The claim that a restore makes in its place gets backups again.
-    await space.lose("used");
     await space.restore("used");
     const claim = await getPvc(backups.objects, space.claim("used"));
     expect(claim?.metadata.annotations).not.toHaveProperty(["k8up.io/backup"]);

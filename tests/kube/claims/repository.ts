@@ -21,7 +21,8 @@ async function flipBit(space: BackupNamespace, name: string) {
     `restic cat tree "$(restic snapshots --json --path /data/data | jq -r '.[-1].id'):/data/data"`,
   );
   const { nodes } = z.object({ nodes: z.array(node) }).parse(JSON.parse(tree));
-  const found = nodes.find((one) => one.name === name);
+  // restic stores a name with escapes.
+  const found = nodes.find((one) => `"${one.name}"` === JSON.stringify(name));
   const place = await space.sh(`
     for index in $(restic list index); do restic cat index "$index"; done |
       jq -r --arg id ${found?.subtree ?? found?.content?.at(-1)} \\
