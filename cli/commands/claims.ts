@@ -111,7 +111,7 @@ async function backUpAndReport(
     terminal.note(
       cause !== undefined || lastFailure !== undefined
         ? `error: ${claim} has no complete new backup: ${cause ?? "restic has failed"}\n` +
-            "Correct that, and repeat the command."
+            "Repeat the command when that is resolved."
         : `error: K8up lists no new backup of ${claim}. It skips a claim that is neither ` +
             `ReadWriteOnce nor ReadWriteMany. ${EXCLUDE_CLAIM_REMEDY}`,
     );
@@ -172,7 +172,7 @@ export function claimsRestoreCommand(
         if (plan !== undefined) plans.push(plan);
         else terminal.print(alreadyRestoredText(pvcTitle(name)));
       } catch (error) {
-        if (!hasReason(error, "input", "operation")) throw error;
+        if (!hasReason(error, "input", "operation", "deadline")) throw error;
         onFailure(error);
       }
     }
@@ -185,9 +185,13 @@ export function claimsRestoreCommand(
 
     const restored = await restoreClaims(api, work, plans, {
       onFailure,
-      async confirmLosses(name, id, losses) {
+      async confirmLosses(name, losses) {
         terminal.note(lossesText(name, losses));
-        if (!(await acceptsTheRest(flags, context.signal))) throw damagedBackupError(name, id);
+        if (!(await acceptsTheRest(flags, context.signal))) {
+          const words =
+            snapshot === undefined ? names.map(pvcTitle) : [pvcTitle(name), "--snapshot", snapshot];
+          throw damagedBackupError(name, words);
+        }
       },
     });
     for (const { claim, replaced, lost } of restored) {
@@ -221,12 +225,13 @@ async function acceptsTheRest(
   return /^y(es)?$/i.test(await ask("Restore all other files? [y/N] ", "Pass --partial.", signal));
 }
 
-const damagedBackupError = (name: PvcName, snapshot: string): ProviderError =>
+/** `words`: the arguments of this command. */
+const damagedBackupError = (name: PvcName, words: readonly string[]): ProviderError =>
   new ProviderError(
     "data-loss",
     `${pvcTitle(name)} is unchanged, because a part of its backup cannot be read`,
     "To restore all other files:\n  " +
-      ownCommand(`claims restore ${pvcTitle(name)} --snapshot ${snapshot.slice(0, 8)} --partial`) +
+      ownCommand(`claims restore ${words.join(" ")} --partial`) +
       `\nTo choose another backup:\n  ${ownCommand(`claims snapshots ${pvcTitle(name)}`)}`,
   );
 

@@ -2,6 +2,7 @@
 import type { ClaimStatus } from "../../clients/apps/claims";
 import type { ClaimBackup } from "../../clients/k8up/health";
 import { formatSnapshotTime } from "../../clients/k8up/history";
+import type { K8upRun } from "../../clients/k8up/objects";
 import { describeBackupObstacle } from "../../clients/k8up/obstacles";
 import { CLAIM_BACKUPS_PAGE } from "../../contract/claimBackups";
 import { ownCommand } from "../../contract/commands";
@@ -129,7 +130,8 @@ const retry = (namespace: string): string =>
 
 /** The trouble of one claim, which can also stop the backups of its neighbours. */
 function describeTrouble(apps: AppsStatus, { claim, data, storage, place }: ClaimStatus): string[] {
-  const { state, obstacle, isDeleted, lastFailure } = apps.backups?.claims[claim] ?? UNSCHEDULED;
+  const { state, obstacle, isDeleted, lastFailure, unrestored, keptUntil } =
+    apps.backups?.claims[claim] ?? UNSCHEDULED;
   const [namespace = "", name = ""] = claim.split("/");
   if (isDeleted && state === "excluded") {
     return [
@@ -161,21 +163,32 @@ function describeTrouble(apps: AppsStatus, { claim, data, storage, place }: Clai
   }
   if (lastFailure === undefined) return [];
   const cause = lastFailure === "incomplete" ? ": some files were unreadable" : "";
-  return [`The last backup of ${claim} has failed${cause}.\n${retry(namespace)}`];
+  const limit = unrestored ? "" : describePruning("Its last good backup", keptUntil);
+  return [`The last backup of ${claim} has failed${cause}.${limit}\n${retry(namespace)}`];
 }
 
-function describeUnrestored(claim: string, { unrestored = "", keptUntil }: ClaimBackup): string {
-  const last = `${claim}: last backed up ${formatSnapshotTime(unrestored)}`;
-  if (keptUntil === undefined) return last;
+const describeUnrestored = (claim: string, { unrestored = "", keptUntil }: ClaimBackup): string =>
+  `${claim}: last backed up ${formatSnapshotTime(unrestored)}` +
+  describePruning("That backup", keptUntil);
+
+/** A further line, or nothing if no schedule prunes the backup. */
+function describePruning(backup: string, keptUntil: string | undefined): string {
+  if (keptUntil === undefined) return "";
   return Date.parse(keptUntil) > Date.now()
-    ? `${last}\nThat backup can be restored at least until ${formatSnapshotTime(keptUntil)}.`
-    : `${last}\nThe next pruning may remove that backup.`;
+    ? `\n${backup} can be restored at least until ${formatSnapshotTime(keptUntil)}.`
+    : `\nThe next pruning may remove ${backup.toLowerCase()}.`;
 }
+
+const describeUnfinished = ({ namespace, name, created }: K8upRun): string =>
+  `The backup of ${formatSnapshotTime(created)} has not ended, and pruning waits for it.\n` +
+  `To see its progress:\nkubectl -n ${namespace} logs -l k8upjob --prefix\n` +
+  `If it hangs, end it:\nkubectl -n ${namespace} delete backups.k8up.io ${name}`;
 
 /** The findings, each with its remedy in further lines. */
 export function claimBackupWarnings(apps: AppsStatus): string[] {
   if (apps.backups === undefined) return [];
-  const { claims, failed, causes, failedPrunes, restoring, withFormerSnapshots } = apps.backups;
+  const { claims, failed, causes, unfinished, failedPrunes, restoring, withFormerSnapshots } =
+    apps.backups;
   const overdue = select(apps, ({ state, data }) => state === "overdue" && data !== "gone");
   const replaced = select(
     apps,
@@ -197,7 +210,9 @@ export function claimBackupWarnings(apps: AppsStatus): string[] {
     ),
     ...namespacesOf(overdue).map((name) => {
       const own = overdue.filter((claim) => claim.startsWith(`${name}/`));
-      return `The backup of ${shortList(MAX_NAMES, own)} is overdue. ${retry(name)}`;
+      const run = unfinished.find(({ namespace }) => namespace === name);
+      const remedy = run ? `\n${describeUnfinished(run)}` : ` ${retry(name)}`;
+      return `The backup of ${shortList(MAX_NAMES, own)} is overdue.${remedy}`;
     }),
     ...failedPrunes.map(
       (name) =>

@@ -13,7 +13,7 @@ import {
 } from "../kube/volumes";
 import type { KubePvc, PersistentVolume } from "../kube/volumes";
 import { resticRepository } from "./backends";
-import { divideClaimHistory, volumeDataSince } from "./history";
+import { divideClaimHistory, findUnrestoredSnapshot, volumeDataSince } from "./history";
 import {
   EXCLUDED_AS_DELETED,
   K8UP_API,
@@ -40,7 +40,7 @@ export interface ClaimBackup {
   newest?: string;
   /** The time of the last backup of an earlier volume, which nobody has restored or declined. */
   unrestored?: string;
-  /** Until when pruning spares that backup at least. Absent if nothing prunes it. */
+  /** Until when pruning spares that backup, or else `newest` if incomplete ones follow it. */
   keptUntil?: string;
   /** Present with `unrestored` if the claim has a released volume. */
   hasReleased?: true;
@@ -62,6 +62,8 @@ export interface ClaimBackups {
   failedPrunes: string[];
   /** By namespace: why its last backup has failed, if that is recorded. */
   causes: Record<string, string>;
+  /** The Backups that have not ended for many hours. */
+  unfinished: K8upRun[];
   /** The namespaces whose schedule `claims add-backups` would renew. */
   outdated: string[];
   /** The claims whose restore has not ended. */
@@ -105,13 +107,17 @@ export async function observeClaimBackups(
     ({ metadata }) => metadata.annotations[RESTORING_CLAIM] ?? [],
   );
   const former = snapshots.filter((one) => isOfFormerRepository(one, schedules));
-  const failed = findFailing(backups.map(parseK8upRun), schedules);
+  const runs = backups.map(parseK8upRun);
+  const failed = findFailing(runs, schedules);
   return {
     claims: found,
     failed: failed.map(({ namespace }) => namespace),
     failedPrunes: findFailing(prunes.map(parseK8upRun), schedules).map((one) => one.namespace),
     causes: Object.fromEntries(
       failed.flatMap(({ namespace, cause }) => (cause ? [[namespace, cause]] : [])),
+    ),
+    unfinished: runs.filter(
+      ({ outcome, created }) => outcome === "running" && now - Date.parse(created) > GRACE_MS,
     ),
     outdated: schedules.filter((one) => one.isOutdated).map(({ namespace }) => namespace),
     restoring: [...new Set(restoring)],
@@ -130,9 +136,16 @@ function assessClaim(
   const { name, annotations, deletionTimestamp } = claim.metadata;
   const { snapshots, lastReceipt } = readClaimRecords(listed, name);
   const history = divideClaimHistory(snapshots, volume);
-  const newest = history.own.findLast((one) => !isSnapshotIncomplete(one))?.time;
+  const lastGood = history.own.findLast((one) => !isSnapshotIncomplete(one));
+  const newest = lastGood?.time;
   const isMounted = schedules.length > 0 && !isExcludedFromBackups(annotations[K8UP_BACKUP]);
-  const obstacle = isMounted && findBackupObstacle(name, claim.spec.volumeMode);
+  const obstacle =
+    isMounted &&
+    findBackupObstacle(
+      name,
+      claim.spec.volumeMode,
+      schedules.flatMap((one) => one.volumeNames),
+    );
   const wasMounted = isMounted || annotations[K8UP_BACKUP] === EXCLUDED_AS_DELETED;
   const common: Omit<ClaimBackup, "state"> = {
     ...(newest && { newest }),
@@ -150,12 +163,14 @@ function assessClaim(
   if (isMounted && result !== "complete" && read === volume.metadata.name) {
     backup.lastFailure = result;
   }
-  const { all, unrestored } = history;
-  const last = unrestored.findLast((one) => !isSnapshotIncomplete(one)) ?? unrestored.at(-1);
-  if (last === undefined) return backup;
-  const until = Math.min(...schedules.map((one) => snapshotKeptUntil(last, all, one, now)));
-  if (until !== Infinity) backup.keptUntil = new Date(until).toISOString();
-  return { ...backup, unrestored: last.time };
+  const unrestored = findUnrestoredSnapshot(history.unrestored);
+  if (unrestored !== undefined) backup.unrestored = unrestored.time;
+  const atRisk = unrestored ?? (backup.lastFailure === "incomplete" ? lastGood : undefined);
+  if (atRisk === undefined) return backup;
+  const until = Math.min(
+    ...schedules.map((one) => snapshotKeptUntil(atRisk, history.all, one, now)),
+  );
+  return until === Infinity ? backup : { ...backup, keptUntil: new Date(until).toISOString() };
 }
 
 /** K8up never removes the objects of a repository that it no longer uses. */

@@ -76,6 +76,17 @@ export function chooseClaimSnapshot(
   return { snapshot };
 }
 
+/** The last good backup before the first loss that nobody has restored. Pruning takes it first. */
+export function findUnrestoredSnapshot(
+  unrestored: readonly ClaimSnapshot[],
+): ClaimSnapshot | undefined {
+  const last = unrestored.findLast((one) => !isSnapshotIncomplete(one)) ?? unrestored.at(-1);
+  const volume = last?.receipt?.volume;
+  if (volume === undefined || !followsUnrestoredVolume(volume, unrestored)) return last;
+  const first = unrestored.findIndex(({ receipt }) => receipt?.volume === volume);
+  return findUnrestoredSnapshot(unrestored.slice(0, first));
+}
+
 /** Finds an earlier loss that this cluster has no record of, as when it was created twice. */
 function followsUnrestoredVolume(volume: string, all: readonly ClaimSnapshot[]): boolean {
   const ofVolume = all.filter(({ receipt }) => receipt?.volume === volume);

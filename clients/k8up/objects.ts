@@ -23,6 +23,7 @@ const metadata = z.object({
   creationTimestamp: z.string(),
 });
 
+const namedItems = z.array(z.object({ name: z.string() })).default([]);
 const count = z.number().default(0);
 const retention = z.object({
   keepLast: count,
@@ -55,6 +56,8 @@ export interface BackupSchedule {
   backend: K8upBackend;
   /** The spec of the Backups that it makes, without the defaults of the operator. */
   backupSpec: JsonMap;
+  /** The names of further volumes of its pods, for example with certificates. */
+  volumeNames: string[];
   /** Undefined if it does not prune. */
   retention: z.infer<typeof retention> | undefined;
   /** Whether `claims add-backups` has written it, but without the wrapper of restic. */
@@ -83,6 +86,7 @@ export async function listBackupSchedules(objects: ObjectApi): Promise<BackupSch
       when,
       backend,
       backupSpec,
+      volumeNames: namedItems.parse(own["volumes"]).map(({ name }) => name),
       retention: spec.prune?.retention,
       isOutdated: metadata.name === "claim-backups" && !hasWrapper,
     };
@@ -112,6 +116,7 @@ export async function listK8upSnapshots(objects: ObjectApi): Promise<K8upSnapsho
 
 /** A Backup or a Prune. */
 export interface K8upRun {
+  name: string;
   namespace: string;
   created: string;
   outcome: "running" | "succeeded" | "failed";
@@ -120,12 +125,18 @@ export interface K8upRun {
 }
 
 export function parseK8upRun(object: KubeObject): K8upRun {
-  const { namespace, creationTimestamp: created } = metadata.parse(object.metadata);
+  const { name, namespace, creationTimestamp: created } = metadata.parse(object.metadata);
   const conditions = statusConditions(object);
   const end = conditions.find(({ type, status }) => type === "Completed" && status === "True");
   const ofDump = conditions.find(({ type }) => type === "PreBackupPodReady");
-  if (ofDump?.reason.endsWith("Failed")) return { namespace, created, outcome: "failed" };
-  if (end === undefined) return { namespace, created, outcome: "running" };
+  if (ofDump?.reason.endsWith("Failed")) return { name, namespace, created, outcome: "failed" };
+  if (end === undefined) return { name, namespace, created, outcome: "running" };
   const outcome = end.reason === "Succeeded" ? "succeeded" : "failed";
-  return { namespace, created, outcome, cause: object.metadata.annotations[BACKUP_END_CAUSE] };
+  return {
+    name,
+    namespace,
+    created,
+    outcome,
+    cause: object.metadata.annotations[BACKUP_END_CAUSE],
+  };
 }

@@ -8,9 +8,14 @@ const TAKEN_NAMES = ["k8up-dir", "restic-tmp-dir", "restic-cache-dir", RESTIC_WR
 export const EXCLUDE_CLAIM_REMEDY = `To exclude it, annotate it with ${K8UP_BACKUP}: "false".`;
 
 /** The cause as a sentence, or undefined if K8up can mount the claim. */
-export function findBackupObstacle(name: string, volumeMode: string): string | undefined {
+export function findBackupObstacle(
+  name: string,
+  volumeMode: string,
+  volumesOfSchedule: readonly string[] = [],
+): string | undefined {
   if (volumeMode === "Block") return "K8up cannot read a claim with volumeMode: Block.";
-  if (TAKEN_NAMES.includes(name)) return "The pod of K8up has another volume of that name.";
+  if ([...TAKEN_NAMES, ...volumesOfSchedule].includes(name))
+    return "The pod of K8up has another volume of that name.";
   if (/^[^.]{1,63}$/.test(name)) return undefined;
   return "K8up needs a name without a dot, of at most 63 characters.";
 }

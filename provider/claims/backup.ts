@@ -67,7 +67,6 @@ export async function backUpNamespace(
       `${doing} failed: ${cause}`,
       "Correct that, and repeat the command.",
     );
-  await awaitJobs(work, `namespaces/${namespace}/jobs`, "k8up.io/type=backup");
   await letDeletedClaimsGo(work, namespace);
   call.status(doing);
   const { metadata } = await objects.create(path, {
@@ -87,9 +86,7 @@ export async function backUpNamespace(
     if (outcome === "succeeded") {
       return { began: created, explainClaim: (name) => findCauseInLogs(work, pods, name) };
     }
-    // K8up starts no backup during a prune or a check.
-    const hasWaited =
-      pods.length === 0 && (await awaitJobs(work, "jobs", "k8upjob/exclusive=true"));
+    const hasWaited = pods.length === 0 && (await awaitExclusiveJobs(work));
     const progress = pods.map(readPodProgress);
     if (hasWaited || progress.some(({ phase }) => phase === "Running")) workedAt = Date.now();
     const isFailing = outcome === "failed" || progress.some((one) => one.restarts >= MAX_RESTARTS);
@@ -108,14 +105,11 @@ export async function backUpNamespace(
 
 const runningJob = z.object({ ready: z.number().positive() });
 
-/** Waits while one of these Jobs has a running pod. Returns whether it had to wait. */
-function awaitJobs(
-  { objects, call }: ClaimWork,
-  path: string,
-  labelSelector: string,
-): Promise<boolean> {
+/** Waits while a prune or a check keeps K8up from starting a backup. Returns whether one did. */
+function awaitExclusiveJobs({ objects, call }: ClaimWork): Promise<boolean> {
+  const labelSelector = "k8upjob/exclusive=true";
   return poll({ ...call, name: "the backup", pauseMs: 2000 }, async ({ count }) => {
-    const jobs = await objects.list(`/apis/batch/v1/${path}`, { labelSelector });
+    const jobs = await objects.list("/apis/batch/v1/jobs", { labelSelector });
     const running = jobs.find(({ status }) => runningJob.safeParse(status).success)?.metadata;
     if (running === undefined) return count > 1;
     const waiting = `waiting for the job ${running.namespace}/${running.name}`;

@@ -96,7 +96,7 @@ export async function placeRestoringPod(
   begun: string,
 ): Promise<PodPlacement> {
   const [app, volumes, nodes] = await Promise.all([
-    findApp(objects, claim),
+    findAppOfClaim(objects, claim),
     listPersistentVolumes(objects),
     listWorkingNodes(objects),
   ]);
@@ -135,7 +135,7 @@ const workload = z.object({
   volumeClaimTemplates: z.array(z.object({ metadata: z.object({ name: z.string() }) })).default([]),
 });
 
-interface App {
+export interface AppOfClaim {
   exists: boolean;
   spec: z.infer<typeof podSpec>;
   /** All claims of its pod. */
@@ -143,7 +143,7 @@ interface App {
 }
 
 /** The pod that uses the claim. For an app that is scaled to 0, the pod that it would make. */
-async function findApp(objects: ObjectApi, claim: PvcName): Promise<App> {
+export async function findAppOfClaim(objects: ObjectApi, claim: PvcName): Promise<AppOfClaim> {
   const pods = await listPodsOfClaim(objects, claim);
   if (pods[0]) return { exists: true, spec: pods[0].spec, claims: pods.flatMap(mountedClaims) };
   const ordinal = claim.name.split("-").at(-1) ?? "";

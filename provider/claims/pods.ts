@@ -108,7 +108,7 @@ export async function explainResticPod(objects: KubeRestClient, pod: KubeObject)
     const ofLastPass = log.split(RESTORE_PASS).at(-1) ?? "";
     const errors = ofLastPass.split("\n").flatMap((line) => fromJson(resticError, line) ?? []);
     const fault = errors[0]?.message ?? PLAIN_ERROR.exec(ofLastPass)?.[0].replace(/(\\?"})+$/, "");
-    if (fault !== undefined) return fault.trim();
+    if (fault !== undefined) return fault.replace(/\n[^]*/, "");
   }
   if (isConditionTrue(pod, "Ready")) return "";
   return mainCauseOfPod(pod, await listWarningEvents(objects, pod.metadata.namespace));

@@ -6,6 +6,7 @@
 import { randomBytes } from "node:crypto";
 import { z } from "zod";
 import { ProviderError, hasReason } from "../../base/errors";
+import { printableShellWord } from "../../base/shell";
 import { DAY_MS, PollAgain, poll, within } from "../../base/wait";
 import { claimPathInSnapshot } from "../../clients/k8up/objects";
 import { readClaimRecords } from "../../clients/k8up/receipts";
@@ -14,6 +15,7 @@ import { ApiFailure, isApiOutage, isConflict } from "../../clients/kube/failure"
 import type { KubeObject } from "../../clients/kube/objectClient";
 import { pvcTitle } from "../../clients/kube/volumes";
 import type { KubePvc, PvcName } from "../../clients/kube/volumes";
+import { ownCommand } from "../../contract/commands";
 import { fromJson } from "../../contract/json";
 import { placeOnAnyNode } from "./placement";
 import type { PodPlacement } from "./placement";
@@ -145,9 +147,18 @@ export async function restoreWithRestic(
   } catch (error) {
     if (!hasReason(error, "operation", "deadline", "data-loss")) throw error;
     const discard = `To discard the new volume:\n  kubectl -n ${namespace} delete pod,pvc ${name}`;
-    throw new ProviderError(error.reason, error.what, `${error.remedy ?? REPEAT}\n${discard}`);
+    const remedy = DAMAGED_INDEX.test(error.what) ? repairIndexRemedy(access) : error.remedy;
+    throw new ProviderError(error.reason, error.what, `${remedy ?? REPEAT}\n${discard}`);
   }
 }
+
+const DAMAGED_INDEX = /<index\/\w+>|Unknown blob|not found in repository/;
+
+const repairIndexRemedy = ({ repository }: ResticAccess): string =>
+  "The index of the repository may be damaged. The claim is unchanged. Rebuild the index, " +
+  "with the keys of the store in your environment, and repeat the command:\n" +
+  `  restic -r ${printableShellWord(repository)} repair index\n` +
+  `For its password:\n  ${ownCommand("claims password")}`;
 
 interface PodTask {
   namespace: string;
@@ -177,6 +188,9 @@ async function findRunningRestore(
   );
 }
 
+/** Pod Security, a policy or a webhook has refused a pod. A quota gives the same status. */
+const POLICY_REFUSAL = /violates PodSecurity|denied (the )?request/;
+
 /** Only root can restore owners. Where a policy forbids that, the pod runs as K8up's pods do. */
 async function startRestore(
   work: ClaimWork,
@@ -189,7 +203,7 @@ async function startRestore(
   try {
     return await createPod(work, task, buildResticPod(access, { ...request, asRoot: true }));
   } catch (error) {
-    if (!hasReason(error, "operation")) throw error;
+    if (!hasReason(error, "operation") || !POLICY_REFUSAL.test(error.what)) throw error;
     const pod = await createPod(work, task, buildResticPod(access, request));
     work.call.status(
       `warning: ${claim.namespace} forbids root, so the files will belong to the user of K8up`,

@@ -39,7 +39,7 @@ import { ownCommand } from "../../contract/commands";
 import { reattachVolume } from "../resources/retention/reattach";
 import type { PodUsingPvc, ReattachResult } from "../resources/retention/reattach";
 import { setRetainPolicy } from "../resources/retention/retain";
-import { placeRestoringPod } from "./placement";
+import { findAppOfClaim, placeRestoringPod } from "./placement";
 import { markClaimAccepted } from "./plan";
 import type { ClaimRestorePlan } from "./plan";
 import { podsApiPath } from "./pods";
@@ -52,7 +52,7 @@ const REPEAT = "No volume is lost. Repeat the command to continue.";
 
 export interface ClaimRestoreDialog {
   /** Called for a damaged backup. Throws to refuse the rest of it. */
-  confirmLosses: (claim: PvcName, snapshot: string, losses: RestoreLosses) => Promise<void>;
+  confirmLosses: (claim: PvcName, losses: RestoreLosses) => Promise<void>;
   /** Called for a claim that stays as it is. The others go on, unless it throws. */
   onFailure: (error: ProviderError) => void;
 }
@@ -80,11 +80,30 @@ export async function restoreClaims(
       dialog.onFailure(error);
     }
   }
+  // An app must not start with only some of its claims restored.
+  const failed = plans.filter((plan) => !volumes.has(plan));
+  for (const { name } of failed) {
+    const { claims } = await findAppOfClaim(work.objects, name);
+    for (const plan of volumes.keys()) {
+      if (plan.name.namespace !== name.namespace || !claims.includes(plan.name.name)) continue;
+      volumes.delete(plan);
+      failed.push(plan);
+      dialog.onFailure(heldBackError(plan.name, name));
+    }
+  }
   const attaching = [...volumes].map(([plan, volume]) => attach(api, work, plan, volume));
   // The failure of one must not leave another claim deleted.
   await Promise.allSettled(attaching);
   return Promise.all(attaching);
 }
+
+const heldBackError = (claim: PvcName, failed: PvcName): ProviderError =>
+  new ProviderError(
+    "operation",
+    `${pvcTitle(claim)} is unchanged, because its app also needs ${pvcTitle(failed)}`,
+    "Its new volume is ready. Repeat the command for both, or take only this one:\n  " +
+      ownCommand(`claims restore ${pvcTitle(claim)}`),
+  );
 
 const interimName = ({ namespace, name }: PvcName): PvcName => ({
   namespace,
@@ -109,7 +128,7 @@ async function fillVolume(
     snapshot,
     into,
     placement,
-    confirmLosses: (losses) => dialog.confirmLosses(name, snapshot, losses),
+    confirmLosses: (losses) => dialog.confirmLosses(name, losses),
   });
   const { volumeName } = (await requireInterim(work, name)).spec;
   const marks = {

@@ -46,7 +46,7 @@ const backupSpec = z.object({
   volumes: items,
 });
 
-/** The variables of the operator that have a literal value. */
+/** The variables of the operator. One that comes from a Secret has no value here. */
 type OperatorSettings = Readonly<Record<string, string | undefined>>;
 
 export interface ResticAccess {
@@ -108,6 +108,7 @@ export async function findResticAccess(
     const remedy = `For the cause: ${ownCommand("status")}`;
     throw new ProviderError("checks", "K8up is not installed", remedy);
   }
+  refuseSecretsOfOperator(schedule, operator);
   const { podConfigRef } = backupSpec.parse(scheduledBackupSpec(schedule, operator));
   const accountName = operator["BACKUP_PODEXECACCOUNTNAME"] ?? "pod-executor";
   const [config, account] = await Promise.all([
@@ -123,6 +124,25 @@ export async function findResticAccess(
     podConfig: podConfig.parse(config ?? {}),
     serviceAccountName,
   };
+}
+
+/** A pod cannot read a Secret of another namespace. */
+function refuseSecretsOfOperator(
+  { namespace, backend }: BackupSchedule,
+  operator: OperatorSettings,
+): void {
+  const { repoPasswordSecretRef, s3 } = backend;
+  const needed = [
+    ...(repoPasswordSecretRef ? [] : ["BACKUP_GLOBALREPOPASSWORD"]),
+    ...(s3 && !s3["secretAccessKeySecretRef"] ? ["BACKUP_GLOBALSECRETACCESSKEY"] : []),
+  ];
+  const hidden = needed.find((name) => name in operator && operator[name] === undefined);
+  if (hidden === undefined || backend.envFrom.some((one) => "secretRef" in one)) return;
+  throw new ProviderError(
+    "input",
+    `the backups of ${namespace} use ${hidden} from a Secret that only K8up's operator can read`,
+    `Copy that Secret to ${namespace}, and refer to its entries in spec.backend of the schedule.`,
+  );
 }
 
 export interface ResticPodRequest {

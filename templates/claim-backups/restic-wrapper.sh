@@ -33,7 +33,8 @@ take_init_lease() {
       set_holder /metadata/resourceVersion "$version" "$1" && return
     fi
     ((SECONDS - since < 2 * INIT_SECONDS)) || break
-    sleep 1
+    echo "waiting for the init of another pod" >&2
+    sleep 2
   done
   return 1
 }

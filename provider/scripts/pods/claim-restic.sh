@@ -40,19 +40,39 @@ find_lost_items() {
     ] | unique_by(.item)' "$ERRORS"
 }
 
-# Removes the lost items, which can have holes, and verifies all the others.
+# Removes a lost item, because it can have holes.
+remove_lost_item() {
+  local LC_ALL=C IFS='' pattern file replacement=$'\xef\xbf\xbd'
+  rm -rf -- "$target$1" || return
+  [[ $1 == *$replacement* ]] || return 0
+  # JSON has replaced the bytes that are not UTF-8. So try each file that it can mean.
+  pattern=${1//$replacement/?}
+  for file in "$target"${pattern//[[\\*]/?}; do
+    [[ -f $file && ! -L $file ]] || continue
+    restic dump --no-lock "$source" "${file#"$target"}" | cmp -s - "$file" ||
+      rm -- "$file" || return
+  done
+}
+
+# Verifies all but the lost items. A pass can find more: restic names one hard link at a time.
 restore_the_rest() {
-  local lost item
-  lost=$(find_lost_items) || return
-  jq --exit-status --arg top "$top/" 'length > 0 and all(.item | startswith($top) and . != $top)' \
-    <<<"$lost" >/dev/null || return
-  while read -r item; do
-    item=$(base64 -d <<<"$item" && echo .) && rm -rf -- "$target${item%.}" || return
-  done < <(jq --raw-output '.[].item | @base64' <<<"$lost")
-  # In this file, restic expands patterns and variables, and trims spaces.
-  jq --raw-output '.[].item | gsub("(?<c>[*?\\[\\\\])"; "\\\(.c)") | gsub("[$\\s\ufffd]"; "?")' \
-    <<<"$lost" >/tmp/lost || return
-  restore_pass --no-lock --exclude-file=/tmp/lost || return
+  local lost='[]' found item
+  while true; do
+    found=$(find_lost_items) || return
+    lost=$(jq --exit-status --slurp --arg top "$top/" '
+      (add | unique_by(.item)) as $all
+      | (.[0] | length) < ($all | length) and all($all[].item; startswith($top) and . != $top)
+      | if . then $all else false end' <<<"$lost $found") || return
+    while read -r item; do
+      item=$(base64 -d <<<"$item" && echo .) && remove_lost_item "${item%.}" || return
+    done < <(jq --raw-output '.[].item | @base64' <<<"$found")
+    # In this file, restic expands patterns and variables, and trims spaces.
+    jq --raw-output '.[].item | explode | map([.] | implode
+      | if . == "$" then "$$" elif . == "\n" then "[\t-\r]"
+        elif test("[*?\\[\\\\\\s\ufffd]") then "[\\\(.)]" else . end) | add
+    ' <<<"$lost" >/tmp/lost || return
+    restore_pass --no-lock --exclude-file=/tmp/lost && break
+  done
   jq --compact-output --arg top "$top/" \
     '{lost: length, items: [.[:1000][].item | ltrimstr($top)], cause: .[0].cause}' <<<"$lost"
 }

@@ -84,7 +84,9 @@ export function testChoiceOfSnapshot() {
     const text = await space.backUp(1);
     expect(text).toMatch(/dying-disk\/a has no complete new backup: .*f\d: permission denied\n/);
     expect(text).toContain("dying-disk/b is backed up");
-    expect((await space.status()).findings).toMatch(/^The last backup of dying-disk\/a has failed/);
+    expect((await space.status()).findings).toMatch(
+      /^The last backup of dying-disk\/a has failed.*\n.*at least until/,
+    );
 
     await space.lose("a");
     const refusal = await space.restore("a", 1);

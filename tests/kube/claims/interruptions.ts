@@ -1,6 +1,4 @@
 /** A restore that is cut or fails leaves the data of the claim, and can be repeated. */
-import { renameSync } from "node:fs";
-import { join } from "node:path";
 import { errorText } from "../../../base/errors";
 import type { KubeRequestSender } from "../../../clients/kube/objectClient";
 import { claimsApiPath } from "../../../clients/kube/volumes";
@@ -59,22 +57,18 @@ export function testInterruptedRestores() {
     expect(await backups.objects.list(claimsApiPath(space.name))).toHaveLength(1);
   });
 
-  test.concurrent(
-    "a failure of restic, or an unlisted pod, leaves the claim as it is",
-    async () => {
-      const space = await afterLoss("failed-restore");
-      const confirmed = await plan(space);
-      const keys = join(space.repository, "keys");
-      renameSync(keys, `${keys}-away`);
-      await expect(restore(confirmed)).rejects.toThrow("wrong password or no key found");
-      renameSync(`${keys}-away`, keys);
+  test.concurrent("a lost index, or an unlisted pod, leaves the claim as it is", async () => {
+    const space = await afterLoss("failed-restore");
+    const confirmed = await plan(space);
+    await space.sh('rm "$RESTIC_REPOSITORY"/index/*');
+    await expect(restore(confirmed)).rejects.toThrow(/restic -r \S+failed-restore\S* repair index/);
+    await space.sh("restic repair index");
 
-      await space.addApp("late", "data");
-      await expect(restore(confirmed)).rejects.toThrow(/the pod late .* was not listed/);
-      expect(await space.read("data")).toEqual({ file: "written since" });
+    await space.addApp("late", "data");
+    await expect(restore(confirmed)).rejects.toThrow(/the pod late .* was not listed/);
+    expect(await space.read("data")).toEqual({ file: "written since" });
 
-      await restore(await plan(space));
-      expect(await space.read("data")).toEqual({ file: "saved" });
-    },
-  );
+    await restore(await plan(space));
+    expect(await space.read("data")).toEqual({ file: "saved" });
+  });
 }

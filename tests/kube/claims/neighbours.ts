@@ -87,8 +87,7 @@ export function testNeighbours() {
       metadata: { annotations: { "k8up.io/backup-restic-args": null } },
     });
     await space.addClaim("small", { file: "2" });
-    await space.startJob("Backup", "second");
-    expect(await space.outcome("backups", "second")).toBe("succeeded");
+    expect(await space.backUp(1)).toMatch(/large has no .* still runs[^]*small is backed up/);
     await space.sh(`echo >'${pipe}'`);
     expect(await space.outcome("backups", "first")).toBe("succeeded");
     expect(await countSnapshots("slow-line/large")).toBe(1);

@@ -1,6 +1,6 @@
 /** A repository that is damaged, locked, new, or used twice at once. */
 import { randomBytes } from "node:crypto";
-import { mkdirSync, readFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import { listK8upPods } from "../../../provider/claims/pods";
@@ -46,6 +46,9 @@ export function testRepository() {
     });
     mkdirSync(join(directory, "folder"));
     await space.write("data", { "folder/file": "inside" });
+    // A hard link, and two names that JSON cannot tell apart. The first one shares the large file.
+    await space.sh(`cd '${directory}'; ln f\\[* link; cp link $'n\\xe9'; echo whole >$'n\\xe8'`);
+    await space.addClaim("log", { file: "log" });
     await space.addClaim("other", { file: "other" });
     await space.backUp();
     await flipBit(space, large);
@@ -53,14 +56,26 @@ export function testRepository() {
     await space.replaceClaim("data", { file: "present" });
     await space.replaceClaim("other");
 
-    const text = await space.restore("data bit-rot/other", 1);
-    expect(text).toContain(`cannot supply 2 paths of bit-rot/data:\n  ${large}\n  folder\n`);
+    await space.replaceClaim("log");
+    const volumes = ["data", "log"].map((name) => ({
+      name,
+      persistentVolumeClaim: { claimName: name },
+    }));
+    await space.addApp("app", "data", { volumes });
+
+    const text = await space.restore("data bit-rot/log bit-rot/other", 1);
+    expect(text).toContain(`4 paths of bit-rot/data:\n  ${large}\n  folder\n  link\n  n`);
+    expect(text).toContain("log is unchanged, because its app also needs bit-rot/data");
+    expect(await space.read("log")).toEqual({});
     expect(await space.read("data")).toEqual({ file: "present" });
     expect(await space.read("other")).toEqual({ file: "other" });
 
-    const [remedy = ""] = /restore bit-rot\/data --snapshot \w+ --partial/.exec(text) ?? [];
-    expect(await expectClaims(`${remedy} --yes`)).toContain("lacks 2 paths of its backup");
+    const [remedy = ""] = /restore bit-rot\/data .* --partial/.exec(text) ?? [];
+    expect(await expectClaims(`${remedy} --yes`)).toContain("lacks 4 paths of its backup");
+    const restored = await space.directoryOf("data");
+    expect(await space.sh(`cd '${restored}'; head -c 9 n*; rm n*`)).toBe("whole\n");
     expect(await space.read("data")).toEqual(intact);
+    expect(await space.read("log")).toEqual({ file: "log" });
   });
 
   test.concurrent("two listings and a restore pass the lock of a killed prune", async () => {
@@ -99,9 +114,19 @@ export function testRepository() {
     const one = await BackupNamespace.create("race-one", options);
     const two = await BackupNamespace.create("race-two", options);
     for (const space of [one, two]) await space.addClaim("data", { file: space.name });
-    await Promise.all([one.backUp(), two.backUp()]);
+    // The test holds the lease, so that both pods are ready for `init` at the same moment.
+    await backups.objects.patch(LEASE, { spec: { holderIdentity: "the test" } });
+    const both = Promise.all([one.backUp(), two.backUp()]);
+    for (const space of [one, two]) {
+      const pod = await space.awaitK8upPod(/Running/);
+      await soon("the wait", () =>
+        Promise.resolve(backups.pods.log(pod).includes("waiting for the init")),
+      );
+    }
+    expect(existsSync(one.repository)).toBe(false);
+    await backups.objects.patch(LEASE, { spec: { holderIdentity: "" } });
+    await both;
     expect(readdirSync(join(one.repository, "keys"))).toHaveLength(1);
     expect(await one.sh("restic check --read-data")).toContain("no errors were found");
-    expect((await backups.objects.get(LEASE))?.spec).toEqual({ holderIdentity: "" });
   });
 }

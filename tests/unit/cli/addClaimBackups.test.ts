@@ -2,6 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { parse, parseAllDocuments } from "yaml";
+import { kubeYamlDocument } from "../../../cli/claims/manifests";
 import { messageWithRemedy } from "../../../cli/errors";
 import { copyCase } from "../../fixtures/gitops-cases/cases";
 import { place, run, useStandIns } from "./standIns";
@@ -129,7 +130,12 @@ test("a tree of 0.10.0 is renewed, and keeps the user's edits", async () => {
 
 test("it warns of databases, and of a claim that K8up cannot mount", async () => {
   const block = (name: string, annotations = {}) =>
-    `---\n${JSON.stringify({ apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name, namespace: "shop", annotations }, spec: { volumeMode: "Block" } })}\n`;
+    kubeYamlDocument({
+      apiVersion: "v1",
+      kind: "PersistentVolumeClaim",
+      metadata: { name, namespace: "shop", annotations },
+      spec: { volumeMode: "Block" },
+    });
   appendFileSync(
     place("case/tree/prod/apps.yaml"),
     block("disk") + block("swap", { "k8up.io/backup": "false" }),

@@ -104,6 +104,16 @@ test.each<[string, Case, RegExp]>([
     /none\n[^]*delete snapshots[^]*is overdue/,
   ],
   ["a failure", { backups: [run(1), run(2, "Failed"), run(3, "Succeeded")] }, /shop has failed/],
+  [
+    "a backup that hangs",
+    { snapshots: [snapshot(50)], backups: [run(26)] },
+    /overdue.\n.*has not ended[^]*delete backups.k8up.io run26/,
+  ],
+  [
+    "a name that a volume of the schedule has",
+    { claim: { claim: "shop/certs" } },
+    /another volume of that name/,
+  ],
   ["a name with a dot", { claim: { claim: "shop/a.b" } }, /a name without a dot/],
   ["a failed pruning", { prunes: [run(2, "Failed")] }, /pruning .* has failed/],
   ["a backup of an empty volume", { volumeHours: 5 }, /UTC\n.*prunes them:\n.*restore/],
@@ -123,6 +133,7 @@ test("a lost volume is a finding if it keeps K8up from mounting another one", ()
     restoring: [],
     withFormerSnapshots: [],
     outdated: [],
+    unfinished: [],
   };
   const backups = { ...none, causes: {}, claims: { "shop/data": scheduled, "shop/db": scheduled } };
   const findings = (place: string) =>

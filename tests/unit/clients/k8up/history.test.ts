@@ -1,6 +1,10 @@
 /** Which backup a restore takes, and how long it stays. */
 import { DAY_MS } from "../../../../base/wait";
-import { chooseClaimSnapshot, divideClaimHistory } from "../../../../clients/k8up/history";
+import {
+  chooseClaimSnapshot,
+  divideClaimHistory,
+  findUnrestoredSnapshot,
+} from "../../../../clients/k8up/history";
 import type { ClaimSnapshot } from "../../../../clients/k8up/receipts";
 import { snapshotKeptUntil } from "../../../../clients/k8up/retention";
 import { listPersistentVolumes } from "../../../../clients/kube/volumes";
@@ -58,6 +62,11 @@ test.each<[string, ClaimSnapshot[], object | undefined, boolean, string]>([
   const [volume] = await listPersistentVolumes(objects);
   const choice = chooseClaimSnapshot(divideClaimHistory(snapshots, volume), isGone);
   expect("doubt" in choice ? choice.doubt : choice.snapshot.id).toContain(expected);
+});
+
+test("after two losses, the backup at risk is the one before the first", () => {
+  const snapshots = [on(1, "a"), on(2, "b", { accepted: true }), on(3, "c"), on(4, "c")];
+  expect(findUnrestoredSnapshot(snapshots)?.id).toBe("day 2");
 });
 
 const NOTHING = { keepLast: 0, keepHourly: 0, keepDaily: 0, keepMonthly: 0, keepYearly: 0 };

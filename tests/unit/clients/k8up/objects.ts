@@ -9,7 +9,7 @@ export const schedule = (namespace: string, when = "@daily-random", hours = 1000
       s3: { endpoint: "https://s3", bucket: "b" },
       volumeMounts: [{ name: "restic-wrapper" }],
     },
-    backup: { schedule: when },
+    backup: { schedule: when, volumes: [{ name: "certs" }] },
   },
 });
 
@@ -26,6 +26,6 @@ export const snapshot = (hours: number, more: object = {}, namespace = "shop"): 
 
 /** A Backup or a Prune. Without a reason, it still runs. */
 export const run = (hours: number, reason?: string): object => ({
-  metadata: { namespace: "shop", creationTimestamp: hoursAgo(hours) },
+  metadata: { name: `run${hours}`, namespace: "shop", creationTimestamp: hoursAgo(hours) },
   status: { conditions: reason ? [{ type: "Completed", status: "True", reason }] : [] },
 });
