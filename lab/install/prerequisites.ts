@@ -40,7 +40,8 @@ export async function requireMachine(): Promise<void> {
 
 /** Installs the missing system packages, and Nix. */
 export async function ensureSystemPackages(): Promise<void> {
-  await ensureDebianPackages();
+  // The scripts of backups need jq, and tests/kube runs them on this machine.
+  await ensureDebianPackages([...PACKAGES, "jq"]);
   await ensureNix();
 }
 

@@ -45,10 +45,11 @@ export function k0sDirectory(edition: Edition = "required"): string {
   return join(kubernetesDirectory, `k0s-${version}`);
 }
 
-/** The older edition if this required source would have to be built, and micromamba exists. */
-export async function quickestEdition(source: Source = KUBERNETES_SOURCE): Promise<Edition> {
+/** The older edition if the required Kubernetes would have to be built, and micromamba exists. */
+export async function quickestEdition(): Promise<Edition> {
+  const source = KUBERNETES_SOURCE;
   if (existsSync(directoryOf(source)) || !isOnPath("micromamba")) return "required";
-  return source.programs.every(isOnPath) || (await isPublished(source)) ? "required" : "older";
+  return isOnPath("kube-apiserver") || (await isPublished(source)) ? "required" : "older";
 }
 
 /** A directory with etcd, the programs of Kubernetes, kubectl, kwok and helm. */

@@ -156,7 +156,7 @@ const OLDER_SOURCES: readonly Source[] = [
   ...SOURCES.filter(({ name }) => name !== "etcd" && name !== "kubernetes"),
 ];
 
-/** Tests have the required control plane. Only `npm run lab` may take the older one. */
+/** Tests have the required versions. Only `npm run lab` may take the older ones. */
 export type Edition = "required" | "older";
 
 export const EDITIONS: Readonly<Record<Edition, readonly Source[]>> = {
@@ -171,7 +171,7 @@ export const KUBELETS: Readonly<Record<Edition, Source>> = {
     name: "kubelet",
     programs: ["kubelet"],
     packages: ["k8s.io/kubernetes/cmd/kubelet"],
-    minutes: 4,
+    minutes: 1,
   },
   older: fromConda("kubernetes-node", ["kubelet"]),
 };

@@ -11,7 +11,7 @@ import { run } from "../../support/command";
 import { step } from "../../support/progress";
 import { SUITE, extractPackage } from "../install/debian";
 import { builtProgram } from "../install/goModule";
-import { kubernetesDirectory, makeSource, quickestEdition } from "../kubernetes/ensure";
+import { kubernetesDirectory, makeSource } from "../kubernetes/ensure";
 import { KUBELETS, type Edition } from "../kubernetes/programs";
 import { labSource } from "../paths";
 
@@ -27,13 +27,7 @@ const FROM_DEBIAN = {
 export const podProgram = (): Promise<string> =>
   builtProgram({ module: "pods/program", package: ".", binary: "pod", duration: "some seconds" });
 
-/** For a control plane of this edition. A kubelet may be older than that, which saves its build. */
 export async function ensurePodPrograms(edition: Edition = "required"): Promise<string> {
-  const quickest = edition === "older" ? edition : await quickestEdition(KUBELETS.required);
-  return ensureWithKubelet(quickest);
-}
-
-export async function ensureWithKubelet(edition: Edition): Promise<string> {
   const [kubelet, runtime, pod] = await Promise.all([
     makeSource(KUBELETS[edition]),
     ensureRuntime(),

@@ -12,7 +12,7 @@ import { hashOf, makeOnce } from "../../support/cache";
 import { run } from "../../support/command";
 import { KUBERNETES_IN_GUESTS, ensureKubernetes, kubernetesDirectory } from "../kubernetes/ensure";
 import { labSource } from "../paths";
-import { ensureWithKubelet } from "../pods/programs";
+import { ensurePodPrograms } from "../pods/programs";
 import type { K0sBinary } from "./binary";
 import { IMAGE_SETTINGS, writeImages } from "./images";
 
@@ -21,7 +21,7 @@ const CONTROL_PLANE = ["etcd", "kube-apiserver", "kube-controller-manager", "kub
 /** Returns the path of the program `k0s` in a guest. */
 export async function ensureRealK0s(binary: K0sBinary): Promise<string> {
   const programs = await ensureKubernetes();
-  const forPods = await ensureWithKubelet("required");
+  const forPods = await ensurePodPrograms();
   const launcher = join(labSource, "realK0s", "k0s");
   const version = hashOf(
     createHash("sha256").update(readFileSync(binary.path)).digest("hex"),

@@ -79,3 +79,9 @@ test("the command that status prints restores the rows and the files of the back
   expect(await callApp(HELLO)).toBe("Good morning! This is visit 3.\n");
   await expectNoChanges();
 });
+
+test("the upkeep of the backups succeeds in K8up's image", async () => {
+  await kubectl("kc1", "-n k8up create job upkeep --from=cronjob/claim-backups-upkeep");
+  await kubectl("kc1", "-n k8up wait job/upkeep --for=condition=Complete --timeout=5m");
+  expect(await kubectl("kc1", "-n k8up logs job/upkeep")).not.toMatch(/error|not found/i);
+});
