@@ -11,7 +11,7 @@ import type { BackupStore } from "./store";
 /** Without it, Flux would expand `${` in a script or a password. */
 export const WITHOUT_SUBSTITUTION = { "kustomize.toolkit.fluxcd.io/substitute": "disabled" };
 
-const GENERATED_HEAD = "# Do not edit: `pulumi-microvm claims add-backups` replaces this file.\n";
+const GENERATED_HEAD = "# Do not edit: the command `claims add-backups` replaces this file.\n";
 const WRAPPER_VARIABLES = `${RESTIC_WRAPPER}-env`;
 const K8UP_JOBS = ["backup", "prune", "check", "archive", "restore"];
 const DEADLINE = ["spec", "backup", "activeDeadlineSeconds"];

@@ -17,7 +17,7 @@ const podSpec = z.looseObject({
   tolerations: z.array(z.looseObject({})).default([]),
 });
 /** The fields of a pod that choose its node. */
-export type PodPlacement = Pick<
+export type ResticPlacement = Pick<
   z.infer<typeof podSpec>,
   "nodeSelector" | "affinity" | "tolerations"
 >;
@@ -67,7 +67,7 @@ async function listWorkingNodes(objects: ObjectApi): Promise<KubeObject[]> {
 }
 
 /** Tolerates the taints that reserve these nodes, but not those that mark a trouble. */
-function tolerateTaints(nodes: readonly KubeObject[]): PodPlacement["tolerations"] {
+function tolerateTaints(nodes: readonly KubeObject[]): ResticPlacement["tolerations"] {
   const keys = nodes.flatMap(({ spec }) => nodeSpec.parse(spec).taints.map(({ key }) => key));
   return [...new Set(keys)]
     .filter((key) => !/^node\.(kubernetes|cilium)\.io\//.test(key))
@@ -75,7 +75,7 @@ function tolerateTaints(nodes: readonly KubeObject[]): PodPlacement["tolerations
 }
 
 /** For a pod that can run anywhere. It takes a tainted node only if there is no other. */
-export async function placeOnAnyNode(objects: ObjectApi): Promise<PodPlacement> {
+export async function placeOnAnyNode(objects: ObjectApi): Promise<ResticPlacement> {
   const nodes = await listWorkingNodes(objects);
   const hasFreeNode = nodes.some(({ spec }) => nodeSpec.parse(spec).taints.length === 0);
   return { tolerations: hasFreeNode ? [] : tolerateTaints(nodes) };
@@ -94,7 +94,7 @@ export async function placeRestoringPod(
   objects: ObjectApi,
   claim: PvcName,
   begun: string,
-): Promise<PodPlacement> {
+): Promise<ResticPlacement> {
   const [app, volumes, nodes] = await Promise.all([
     findAppOfClaim(objects, claim),
     listPersistentVolumes(objects),

@@ -18,7 +18,7 @@ import type { KubePvc, PvcName } from "../../clients/kube/volumes";
 import { ownCommand } from "../../contract/commands";
 import { fromJson } from "../../contract/json";
 import { placeOnAnyNode } from "./placement";
-import type { PodPlacement } from "./placement";
+import type { ResticPlacement } from "./placement";
 import {
   explainResticPod,
   hasPodEnded,
@@ -116,7 +116,7 @@ export interface ResticRestore {
   snapshot: string;
   /** The claim to fill. The pod gets its name, and stays until the caller deletes it. */
   into: KubePvc;
-  placement: PodPlacement;
+  placement: ResticPlacement;
   /** Called if the backup is damaged. Throws to refuse the rest. */
   confirmLosses: (losses: RestoreLosses) => Promise<void>;
 }

@@ -13,7 +13,7 @@ import { CLAIM_BACKUPS_PAGE } from "../../contract/claimBackups";
 import { ownCommand } from "../../contract/commands";
 import { helmMerge } from "../../contract/json";
 import type { JsonMap } from "../../contract/json";
-import type { PodPlacement } from "./placement";
+import type { ResticPlacement } from "./placement";
 
 const opaque = z.looseObject({});
 const items = z.array(opaque).default([]);
@@ -148,7 +148,7 @@ function refuseSecretsOfOperator(
 export interface ResticPodRequest {
   /** The arguments of provider/scripts/pods/claim-restic.sh. */
   args: readonly string[];
-  placement: PodPlacement;
+  placement: ResticPlacement;
   /** The claim to mount. */
   data?: { claimName: string; mountPath: string };
   /** Runs it as root with the default capabilities, which can give each file its owner. */
