@@ -2,34 +2,30 @@ import { statSync } from "node:fs";
 import { entryOf, passedEntries } from "./soak/record.mjs";
 
 /**
- * The order of test files: the longest ones start first, so that none of them is left at the end.
- * ~/.cache/pulumi-microvm/tests-*.json has their durations.
+ * The order of the long scenarios of `test:lab`. ~/.cache/pulumi-microvm/tests-*.json has their
+ * durations. The longest start early and the shortest last, so that no processor idles at the end.
+ * Files with a cluster alternate with the others, because API servers also work while they wait.
  */
 const LONGEST = [
+  "clusters/quorum",
   "vms/converge",
   "cli/copies",
-  "hosts/firstSwitch",
+  "clusters/faults",
+  "cli/confirmations",
+  "pods/drill",
   "vms/volumes",
-  "hosts/operators",
+  "gitops/bootstrap",
+  "hosts/firstSwitch",
+  "pulumi/releases",
+  "guides/firstCluster",
   "vms/qemu",
+  "hosts/operators",
+  "vms/import",
+  "vms/secrets",
 ].map((name) => `lab/${name}`);
 
 /** Of the other tests, those that start processes are the longest. */
 const FOLDERS = ["scripts", "kube", "grpc", "unit/provider", "unit/components"];
-
-/**
- * Those with a cluster are spread over the run: each controller has an API server, so two of these
- * files at once overload two processors. gitops/bootstrap also needs Flux, which the lab may still
- * build at the start.
- */
-const CLUSTERS = [
-  "clusters/quorum",
-  "pods/drill",
-  "clusters/faults",
-  "gitops/bootstrap",
-  "guides/firstCluster",
-  "pulumi/releases",
-].map((name) => `lab/${name}`);
 
 /** With every row, other files are the longest. */
 const LONGEST_IN_SOAK = [
@@ -69,12 +65,6 @@ function ordered(tests, names) {
   );
 }
 
-/** Merges two lists so that both last until the end. */
-function spread(first, second) {
-  const placed = (tests) => tests.map((test, index) => ({ test, at: index / tests.length }));
-  return [...placed(first), ...placed(second)].sort((a, b) => a.at - b.at).map(({ test }) => test);
-}
-
 export default class {
   sort(tests) {
     if (process.env["TEST_SOAK"] === "1") {
@@ -82,9 +72,7 @@ export default class {
       const open = tests.filter(({ path }) => !passed.has(entryOf(path)));
       return ordered(open, LONGEST_IN_SOAK);
     }
-    const isCluster = (test) => indexIn(CLUSTERS, test) !== -1;
-    const others = tests.filter((test) => !isCluster(test));
-    return spread(ordered(tests.filter(isCluster), CLUSTERS), ordered(others, LONGEST));
+    return ordered(tests, LONGEST);
   }
 
   /** Without a record of earlier runs, `--onlyFailures` selects all tests. */
