@@ -96,9 +96,9 @@ export function useCluster(site: SiteCopy, changes?: Record<string, unknown>): v
   afterAll(() => site.release());
 }
 
-/** kubectl as administrator, on a controller. */
+/** kubectl as administrator, on a controller. Rare garbage collections make its start cheaper. */
 export function kubectl(controller: string, words: string): Promise<string> {
-  return on(controller, `k0s kubectl ${words}`);
+  return on(controller, `GOGC=400 k0s kubectl ${words}`);
 }
 
 const nodeList = z.object({

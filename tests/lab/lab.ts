@@ -38,8 +38,19 @@ export interface Ended {
   text: string;
 }
 
-/** Runs a lab command to its end. A command that hangs fails the test. */
-export function lab(args: string[], input = ""): Promise<Ended> {
+/**
+ * Runs a lab command to its end. A command that hangs fails the test. `exec` and `ssh` run without
+ * the lab's own program, whose start costs more than most of their commands.
+ */
+export async function lab(args: string[], input = ""): Promise<Ended> {
+  const [verb, first = "", ...rest] = args;
+  if (verb === "ssh") {
+    return startProgram(sshCommand(...sshTarget(first), ...rest), process.env, input).ended;
+  }
+  // For kubectl, the lab's program writes the kubeconfig first.
+  if (verb === "exec" && first !== "kubectl") {
+    return startProgram(inOperator([first, ...rest]), labEnvironment(), input).ended;
+  }
   return start(args, input).ended;
 }
 
@@ -134,8 +145,7 @@ export const program = (...words: string[]): Promise<Ended> =>
 
 /** Runs a shell command on a host or guest. Any exit code except 0 fails the test. */
 export async function on(machine: string, command: string): Promise<string> {
-  const ssh = sshCommand(...sshTarget(machine), command);
-  const { code, stdout, text } = await startProgram(ssh, process.env).ended;
+  const { code, stdout, text } = await lab(["ssh", machine, command]);
   if (code !== 0) throw new Error(`${machine}: ${command}: exit ${code}:\n${text}`);
   return stdout.trimEnd();
 }

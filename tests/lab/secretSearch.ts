@@ -23,6 +23,9 @@ function shown(pid: string, words: string[]): string[] {
   return [...words, ...environment.filter((entry) => !handed(entry))];
 }
 
+/** A process that has kept its command for so many samples is read only once in as many. */
+const STEADY_SAMPLES = 20;
+
 /**
  * Collects what `processes` shows at any time. Reads a process again only if it runs another
  * command, and once more, since a process that starts may not have its environment yet.
@@ -31,15 +34,20 @@ class Samples {
   readonly seen = new Set<string>();
   /** Process -> how often it was read with its current command line. */
   private readonly read = new Map<string, { line: string; times: number }>();
+  private count = 0;
 
   take(): void {
-    for (const pid of pids()) {
+    const readsAll = this.count++ % STEADY_SAMPLES === 0;
+    const present = new Set(pids());
+    // A new process may get the number of one that has ended.
+    for (const pid of this.read.keys()) if (!present.has(pid)) this.read.delete(pid);
+    for (const pid of present) {
+      const before = this.read.get(pid);
+      if (before !== undefined && before.times > STEADY_SAMPLES && !readsAll) continue;
       const words = entriesOf(pid, "cmdline");
       const line = words.join(" ");
-      const before = this.read.get(pid);
       const times = before?.line === line ? before.times : 0;
-      if (times === 2) continue;
-      for (const entry of shown(pid, words)) this.seen.add(entry);
+      if (times < 2) for (const entry of shown(pid, words)) this.seen.add(entry);
       this.read.set(pid, { line, times: times + 1 });
     }
   }
