@@ -29,6 +29,8 @@ export interface System {
 interface Disk {
   hasData: boolean;
   token: "none" | "real" | "dummy";
+  /** The data has the CA of another cluster. */
+  hasForeignCa?: boolean;
   stopped?: string | undefined;
   stoppedVersion?: string;
   record?: string | undefined;
@@ -77,6 +79,8 @@ export const BALANCER = "198.18.0.99";
 const certificate = (name: string): string =>
   base64(readFileSync(join(checkout, "tests/fixtures/api", `${name}.crt`), "utf8"));
 const [OWN, WITH_BALANCER] = [certificate("server"), certificate("elsewhere")];
+/** In base64. */
+export const FOREIGN_CA = certificate("foreign");
 
 export class Machines {
   readonly vms = new Map<string, Vm>();
@@ -281,7 +285,7 @@ export class Machines {
     const { toplevel: system = "", k0s, address } = this.system(name) ?? {};
     if (k0s === undefined) return guestFacts({ name, system });
     const { hasData, token, stopped, stoppedVersion, record, taints, labels } = this.disk(name);
-    const { lacksIdentity = false, isRestored = false, used } = this.disk(name);
+    const { lacksIdentity = false, isRestored = false, hasForeignCa, used } = this.disk(name);
     const isActive = hasData && stopped === undefined && this.vm(name).isIdle !== true;
     const answers = this.api.answersAt(address);
     const facts = {
@@ -291,7 +295,7 @@ export class Machines {
       data: hasData ? "yes" : "no",
       ...{ token, stopped, record, taints, labels },
       ...(stopped !== undefined && { "stopped-version": stoppedVersion }),
-      ...(hasData && { ca: base64(identity.ca) }),
+      ...(hasData && { ca: hasForeignCa === true ? FOREIGN_CA : base64(identity.ca) }),
       ...(isActive && { version: `v${k0s.version}` }),
       ...(hasData &&
         isController(k0s.role) &&

@@ -3,7 +3,7 @@
  * its deletions, and the hosts must then lose nothing that the question has not listed. The test
  * knows only the screen and the files on the hosts. TEST_SEED selects other changes.
  */
-import { SELECTION, sampled } from "../../selection";
+import { SELECTION, SOAK, sampled } from "../../selection";
 import { TwoStacks } from "./twoStacks";
 import type { Vms } from "./twoStacks";
 
@@ -119,7 +119,13 @@ test("destroy keeps to its stack if another one is selected as Pulumi starts", a
 const OF_PURGE: Change[] = ["the site protects all", "prod is selected", "an up takes old back"];
 const isChange = (name: string): name is Change => name in CHANGES;
 
-describe.each(COMMANDS)("$words loses only what it has listed", (command) => {
+/**
+ * `test:lab` has one change for each command, and those of `up` and `destroy` are above. It runs
+ * more of them without Pulumi: tests/scripts/remedies/destroy and tests/unit/cli/applyAsks.
+ */
+const SAMPLED = COMMANDS.filter((command) => SOAK || ![UP, DESTROY].includes(command));
+
+describe.each(SAMPLED)("$words loses only what it has listed", (command) => {
   const moments = command.hasEngine ? [BEFORE_ANSWER, AT_ENGINE] : [BEFORE_ANSWER];
   const changes = command.hasEngine ? Object.keys(CHANGES).filter(isChange) : OF_PURGE;
   const rows = changes.flatMap((change) => moments.map((moment) => ({ change, moment })));

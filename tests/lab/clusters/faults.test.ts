@@ -160,7 +160,8 @@ describe("a member that wants to join", () => {
   const restoreOwnData = (guest: string): Promise<string> =>
     on(guest, `systemctl stop k0s; tar -x -f /root/own.tar -C ${DATA}; systemctl start k0s`);
 
-  test("a worker with the data of another CA is refused, and its data stays", async () => {
+  // tests/unit/remedies/refusals.test.ts has both roles in each run.
+  soakTest("a worker with the data of another CA is refused, and its data stays", async () => {
     const keptData = "ls -d /var/lib/k0s/left-* 2>/dev/null || true";
     const kept = await on("w1", keptData);
     const foreign = await restoreForeignData("w1");

@@ -110,25 +110,12 @@ describe("a new kernel of the hypervisors", () => {
   });
 });
 
-test.each<[string, Record<string, unknown>, RegExp]>([
-  [
-    "two of three controllers stop",
-    each(["c1", "c2"], "running", false),
-    /c1 and c2 would be stopped: 2 of 3 controllers, whose quorum is 2/,
-  ],
-  [
-    "two of three controllers leave",
-    { "vms.c2": undefined, "vms.c3": undefined },
+// tests/unit/remedies/refusals.test.ts has the other refusals of a plan.
+test("the preview refuses a change in which two of three controllers leave", async () => {
+  await site.set({ "vms.c2": undefined, "vms.c3": undefined });
+  expect(await failingPreview()).toMatch(
     /c2 and c3 would leave in one change: 2 of 3 controllers, whose quorum is 2/,
-  ],
-  [
-    "k0s skips a minor version",
-    { "cluster.k0sVersion": "1.38" },
-    /[cw]\d would skip a minor version, from k0s 1\.36\.3\S* to 1\.38\.3/,
-  ],
-])("the preview refuses a change in which %s", async (_, changes, refusal) => {
-  await site.set(changes);
-  expect(await failingPreview()).toMatch(refusal);
+  );
 });
 
 test("a controller whose disk is lost is replaced by one up of the same site", async () => {

@@ -220,8 +220,28 @@ test("Flux has applied the whole tree, and what it installs runs", async () => {
   expect(await kubectl("c1", agents)).toBe("2");
 });
 
+/** Creates the claim hello/data, and waits until it is bound. */
+async function createClaim(): Promise<void> {
+  const spec = {
+    storageClassName: "openebs-hostpath",
+    accessModes: ["ReadWriteOnce"],
+    resources: { requests: { storage: "1Mi" } },
+  };
+  // The scheduler would set this for a pod.
+  const annotations = { "volume.kubernetes.io/selected-node": "w1" };
+  const metadata = { namespace: "hello", name: "data", annotations };
+  const claim = { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata, spec };
+  await on("c1", `echo '${JSON.stringify(claim)}' | k0s kubectl apply -f -`);
+  await kubectl("c1", "-n hello wait --for=jsonpath={.status.phase}=Bound pvc/data --timeout=90s");
+}
+
+const volumeOfClaim = (): Promise<string> =>
+  kubectl("c1", "-n hello get pvc data -o jsonpath={.spec.volumeName}");
+
 test("a second up records the adoption", async () => {
   await expectNoChangesInSoak();
+  // The same up retains the volume of this claim, for a later test.
+  await createClaim();
   await up();
   const all = await state();
   const { stdout } = await pulumi("stack", "output", "ownership", "--json", STACK);
@@ -294,28 +314,10 @@ test("up does not push a rename with which Flux would delete Ceph", async () => 
 });
 
 test("a claim that kubectl deletes keeps its volume, until purge erases it", async () => {
-  const apply = (object: object) =>
-    on("c1", `echo '${JSON.stringify({ apiVersion: "v1", ...object })}' | k0s kubectl apply -f -`);
-  const volumeOfClaim = async (): Promise<string> => {
-    const spec = {
-      storageClassName: "openebs-hostpath",
-      accessModes: ["ReadWriteOnce"],
-      resources: { requests: { storage: "1Mi" } },
-    };
-    // The scheduler would set this for a pod.
-    const annotations = { "volume.kubernetes.io/selected-node": "w1" };
-    const metadata = { namespace: "hello", name: "data", annotations };
-    await apply({ kind: "PersistentVolumeClaim", metadata, spec });
-    await kubectl(
-      "c1",
-      "-n hello wait --for=jsonpath={.status.phase}=Bound pvc/data --timeout=90s",
-    );
-    return kubectl("c1", "-n hello get pvc data -o jsonpath={.spec.volumeName}");
-  };
   const volume = await volumeOfClaim();
-  await up();
   await kubectl("c1", "-n hello delete pvc data");
   await kubectl("c1", `wait --for=jsonpath={.status.phase}=Released pv/${volume}`);
+  await createClaim();
   const empty = await volumeOfClaim();
   // The lab makes the directory of a volume only for a pod.
   await on("w1", `mkdir -p /var/openebs/local/${volume} /var/openebs/local/${empty}`);
@@ -374,6 +376,9 @@ test("Flux upgrades Cilium by a commit, and the preview stays empty", async () =
     gitIn(other, "commit", "--quiet", "--all", "--message", "two operators");
     await run("git", "-C", other, "push", "--quiet");
   });
+  // One kubectl waits for Flux's next look at the repository, which can take a minute.
+  const applied = "--for=jsonpath={.spec.values.operator.replicas}=2 helmrelease/cilium";
+  await kubectl("c1", `-n kube-system wait ${applied} --timeout=180s`);
   await until("the new revision of Cilium", 180, async () =>
     ((await revisions("kube-system", "cilium"))[0] ?? 0) > 2 ? true : undefined,
   );

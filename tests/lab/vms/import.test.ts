@@ -64,12 +64,6 @@ async function forget(): Promise<void> {
   );
 }
 
-test("without import: true the VM is refused, and the error names the remedy", async () => {
-  const text = await failingUp();
-  expect(text).toMatch(/hv2: volume kw8\.var .* exists, but no stack has a record of it/);
-  expect(text).toMatch(/import: true/);
-});
-
 test("init describes the VM of an inventory as it runs, and names the others", async () => {
   const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-import-"));
   try {

@@ -76,6 +76,7 @@ describe("up refuses a volume", () => {
     ["that would shrink", /kw4\.large .* 32 MiB cannot become 16 MiB: a volume never shrinks/],
     ["that would grow without a control socket", /kw2\.var .* cannot grow while its VM runs/],
     ["whose image has no record", /kw4\.foreign .* exists, but no stack has a record of it/],
+    ["and names the remedy for that image", /import: true/],
     ["whose image is missing", /kw4\.missing .* was created earlier and is missing now/],
     ["whose image has unexpected content", /kw4\.damaged .* it is never formatted again/],
   ])("%s", (_, refusal) => expect(text).toMatch(refusal));

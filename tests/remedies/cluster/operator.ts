@@ -253,6 +253,10 @@ export class ClusterOperator implements Operator<Site> {
   /** Like `pulumi up`, this begins with a preview. */
   async up(site: Site): Promise<void> {
     await this.preview(site);
+    await this.upWithoutPreview(site);
+  }
+
+  async upWithoutPreview(site: Site): Promise<void> {
     await this.pass(site, false);
   }
 

@@ -380,6 +380,18 @@ describe("the host refuses what the last look at the state has missed", () => {
     expect(traces()).toEqual([]);
   });
 
+  guardTest("destroy keeps a volume that two ups have made anew", async () => {
+    const site = withVar({ onDelete: "delete" });
+    await operator.up(site);
+    beforeAnswer(async () => {
+      await operator.up({ vm: null });
+      expect(has("microvms/kc1/var.img")).toBe(false);
+      await operator.up(site);
+    });
+    await expect(runDestroy(false)).rejects.toMatchObject(UNCONFIRMED);
+    expect(has("microvms/kc1/var.img")).toBe(true);
+  });
+
   guardTest("destroy keeps a volume with another onDelete, and a new VM", async () => {
     beforeAnswer(() => operator.up(withVar({ onDelete: "delete" })));
     await expect(runDestroy(false)).rejects.toThrow("its onDelete has become delete");
