@@ -67,8 +67,8 @@ const OTHERS: Tests = {
   workers: 2,
 };
 
-/** They use programs that the lab builds. */
-const PROGRAMS: Tests = { name: "programs", projects: ["kube", "nix", "ssh"], workers: 1 };
+/** They use programs that the lab builds. They often wait, so two run at once. */
+const PROGRAMS: Tests = { name: "programs", projects: ["kube", "nix", "ssh"], workers: 2 };
 
 /** The script tests with GUARD of tests/selection.ts in their titles. */
 const GUARDS: Tests = {
