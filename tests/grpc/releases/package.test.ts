@@ -82,7 +82,7 @@ test("the comparison of types finds each kind of break", () => {
 type Declarations = Record<string, string>;
 
 /** Users read values of all types, and also write values of these. */
-const WRITTEN = /Args$|^(VmWants|K0sMember|SeedGate)$/;
+const WRITTEN = /Args$|^(VmWants|K0sMember|SeedGate|SiteDefinition)$/;
 
 /** Exports that a user's program can no longer use as it did with the release. */
 function typeBreaks(released: Declarations, now: Declarations): string[] {
@@ -91,6 +91,9 @@ function typeBreaks(released: Declarations, now: Declarations): string[] {
   return [...exportsOf("released")].flatMap(([name, was]) => {
     const is = today.get(name);
     if (is === undefined) return [`${name}: is gone`];
+    // TypeScript cannot relate two copies of its recursive generic types. So their text must stay,
+    // and SiteDefinition, which is all that they import, is compared like any other export.
+    if (name === "defineSite" && sourceText(was) === sourceText(is)) return [];
     const isPassable = !WRITTEN.test(name) || checker.isTypeAssignableTo(was, is);
     return [
       ...(checker.isTypeAssignableTo(is, was) ? [] : [`${name}: cannot be read`]),
@@ -99,6 +102,9 @@ function typeBreaks(released: Declarations, now: Declarations): string[] {
     ];
   });
 }
+
+const sourceText = (type: ts.Type) =>
+  type.getCallSignatures()[0]?.getDeclaration().getSourceFile().text;
 
 /** A type without an optional property is still assignable, so the names are compared too. */
 function lostProperties(
