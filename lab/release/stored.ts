@@ -61,7 +61,8 @@ export const OF_HOSTS = [
   "/nix/var/nix/gcroots/microvm",
   "/nix/var/nix/gcroots/pulumi-microvm*",
 ];
-const OF_GUESTS = ["/var/lib/k0s"];
+/** Gitea has its repository in a volume of OpenEBS. */
+const OF_GUESTS = ["/var/lib/k0s", "/var/openebs"];
 /** The backup is recorded once, and it has the data of the control plane. */
 const LEFT_OUT = [
   "/var/lib/pulumi-microvm/backups/*/*",
