@@ -230,9 +230,9 @@ const damagedBackupError = (name: PvcName, words: readonly string[]): ProviderEr
   new ProviderError(
     "data-loss",
     `${pvcTitle(name)} is unchanged, because a part of its backup cannot be read`,
-    "To restore all other files:\n  " +
+    "To restore all other files:\n    " +
       ownCommand(`claims restore ${words.join(" ")} --partial`) +
-      `\nTo choose another backup:\n  ${ownCommand(`claims snapshots ${pvcTitle(name)}`)}`,
+      `\n  To choose another backup:\n    ${ownCommand(`claims snapshots ${pvcTitle(name)}`)}`,
   );
 
 const alreadyRestoredText = (claim: string): string =>

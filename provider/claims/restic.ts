@@ -146,9 +146,13 @@ export async function restoreWithRestic(
     return result.lost;
   } catch (error) {
     if (!hasReason(error, "operation", "deadline", "data-loss")) throw error;
-    const discard = `To discard the new volume:\n  kubectl -n ${namespace} delete pod,pvc ${name}`;
+    const discard = `kubectl -n ${namespace} delete pod,pvc ${name}`;
     const remedy = DAMAGED_INDEX.test(error.what) ? repairIndexRemedy(access) : error.remedy;
-    throw new ProviderError(error.reason, error.what, `${remedy ?? REPEAT}\n${discard}`);
+    throw new ProviderError(
+      error.reason,
+      error.what,
+      `${remedy ?? REPEAT}\n  To discard the new volume:\n    ${discard}`,
+    );
   }
 }
 
@@ -157,8 +161,8 @@ const DAMAGED_INDEX = /<index\/\w+>|Unknown blob|not found in repository/;
 const repairIndexRemedy = ({ repository }: ResticAccess): string =>
   "The index of the repository may be damaged. The claim is unchanged. Rebuild the index, " +
   "with the keys of the store in your environment, and repeat the command:\n" +
-  `  restic -r ${printableShellWord(repository)} repair index\n` +
-  `For its password:\n  ${ownCommand("claims password")}`;
+  `    restic -r ${printableShellWord(repository)} repair index\n` +
+  `  For its password:\n    ${ownCommand("claims password")}`;
 
 interface PodTask {
   namespace: string;

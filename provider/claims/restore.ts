@@ -101,7 +101,7 @@ const heldBackError = (claim: PvcName, failed: PvcName): ProviderError =>
   new ProviderError(
     "operation",
     `${pvcTitle(claim)} is unchanged, because its app also needs ${pvcTitle(failed)}`,
-    "Its new volume is ready. Repeat the command for both, or take only this one:\n  " +
+    "Its new volume is ready. Repeat the command for both, or take only this one:\n    " +
       ownCommand(`claims restore ${pvcTitle(claim)}`),
   );
 
