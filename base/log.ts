@@ -20,6 +20,16 @@ export const silentLog: EngineLog = {
   notice: () => undefined,
 };
 
+/** Warns of what threatens data or the cluster. `status` and `drift` then exit with 5. */
+export function warnOfFault(
+  { log, urn }: { log: EngineLog; urn: string },
+  ...lines: string[]
+): void {
+  const text = lines.join("\n  ");
+  log.warning(urn, text);
+  log.notice({ kind: "fault", urn, text });
+}
+
 const named = (urn: string, text: string): string =>
   adviseThroughEngine(text, { stack: parseUrn(urn).stack });
 

@@ -126,8 +126,14 @@ export class Site extends pulumi.ComponentResource {
       this.kubeconfig = cluster.kubeconfig;
     }
     if (gitOps) this.ownership = gitOps.ownership;
-    // `status` compares the digest with the site file.
-    this.registerOutputs({ ...siteOutputs(this), checkout, siteDigest: digestOfSite(args.model) });
+    // `status` compares the digest with the site file, and the schedule with the backups.
+    const backupSchedule = args.model.cluster?.backup?.schedule;
+    this.registerOutputs({
+      ...siteOutputs(this),
+      checkout,
+      siteDigest: digestOfSite(args.model),
+      ...(backupSchedule && { backupSchedule }),
+    });
   }
 
   /** The hypervisor of that name. */

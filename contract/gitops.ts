@@ -64,6 +64,3 @@ export function chartName(chart: SeedChart): string {
 /** The actions for which Helm runs a chart's hooks. */
 export const HELM_ACTIONS = ["install", "upgrade"] as const;
 export type HelmAction = (typeof HELM_ACTIONS)[number];
-
-/** Begins the warning of a fault of Flux that lasts until somebody acts. `drift` counts these. */
-export const FLUX_WARNING_PREFIX = "Flux needs attention: ";

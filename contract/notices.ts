@@ -169,7 +169,25 @@ export interface RefusalNotice {
   what: string;
 }
 
+/** This warning of a resource is about a fault: it threatens data or the cluster. */
+export interface FaultNotice {
+  kind: "fault";
+  urn: string;
+  text: string;
+}
+
+/** If this variable is set, a refresh also sends the survey of provider/dataSurvey.ts. */
+export const DATA_SURVEY_ENV = "PULUMI_MICROVM_SURVEY";
+
+export interface DataSurveyNotice {
+  kind: "survey";
+  urn: string;
+  survey: object;
+}
+
 export type ProviderNotice =
+  | FaultNotice
+  | DataSurveyNotice
   | RefusalNotice
   | PlanNotice
   | ClusterNotice

@@ -1,5 +1,7 @@
-/** Reads the apps of a cluster and their data, for `status`. */
-import { errorText } from "../base/errors";
+/** Reads the apps of a cluster and their data, for `status`, `drift` and `up`. */
+import { z } from "zod";
+import { collectFailedReads } from "../base/partialReads";
+import type { FailedRead } from "../base/partialReads";
 import { within } from "../base/wait";
 import { isOnRbd, locateClaims } from "../clients/apps/claims";
 import type { ClaimStatus } from "../clients/apps/claims";
@@ -10,6 +12,8 @@ import type { UnreadyWorkload } from "../clients/apps/unready";
 import { ANSWER_SECONDS } from "../clients/host/guest";
 import { observeClaimBackups } from "../clients/k8up/health";
 import type { ClaimBackups } from "../clients/k8up/health";
+import { ONE_PAGE } from "../clients/kube/objectClient";
+import type { ObjectApi } from "../clients/kube/objectClient";
 import { pvcTitle } from "../clients/kube/volumes";
 import type { PersistentVolume } from "../clients/kube/volumes";
 import type { Context } from "./lifecycle/resource";
@@ -22,30 +26,104 @@ export interface AppsStatus {
   claims: ClaimStatus[];
   /** Absent if no namespace has a schedule of K8up. */
   backups?: ClaimBackups;
-  /** Why both lists are unknown. Absent if they were read. */
+  /** Why one of the two lists is unknown. Absent if both were read. */
   unread?: string;
+  /** Present with `unread` if no read was tried, because there is no API to ask. */
+  isSkipped?: true;
+  /** Absent if there are none. The other fields have all that could be read. */
+  failedReads?: FailedRead[];
 }
 
-export const appsNotRead = (unread: string): AppsStatus => ({ unready: [], claims: [], unread });
+export const appsNotRead = (unread: string): AppsStatus => ({
+  unready: [],
+  claims: [],
+  unread,
+  isSkipped: true,
+});
 
-/** Takes at most 14 requests, whatever the size of the cluster. */
-export async function readAppsStatus(context: Context): Promise<AppsStatus> {
-  const cluster = context.pool.cluster();
+/**
+ * - `all`: also the workloads, and the copies of Ceph.
+ * - `claims`: only their data and their backups.
+ * - `suspects`: the same, but it logs in to a worker only for a claim whose pod cannot start.
+ */
+export type AppsDepth = "all" | "claims" | "suspects";
+
+/** The number of requests does not grow with the cluster. A failed one hides no other result. */
+export async function readAppsStatus(
+  context: Context,
+  depth: AppsDepth = "all",
+): Promise<AppsStatus> {
+  const { pool } = context;
   const limits = within(context, ANSWER_SECONDS);
-  const objects = cluster.objects(limits);
-  try {
-    const { nodes } = await cluster.observe(limits);
-    const workloads = await listAllWorkloads(objects);
-    const disks = await openDisksWhereTheyAre(context, nodes);
-    const [unready, claims, backups] = await Promise.all([
-      findUnreadyWorkloads(objects, workloads),
-      locateClaims(objects, { ...disks, workloads }),
-      observeClaimBackups(objects),
-    ]);
-    return { unready, claims, ...(backups && { backups }) };
-  } catch (error) {
-    return appsNotRead(errorText(error));
-  }
+  const objects = pool.cluster().objects(limits);
+  const failedReads: FailedRead[] = [];
+  const tryRead = collectFailedReads(failedReads);
+  // The OSDs show what Ceph has lost with a host.
+  const hasLostHost = pool.names().some((host) => pool.closed(host) === "forgotten");
+  const listing =
+    depth === "all" || hasLostHost
+      ? tryRead("the workloads", listAllWorkloads(objects))
+      : undefined;
+
+  const readUnready = async (): Promise<UnreadyWorkload[] | undefined> => {
+    if (depth !== "all") return [];
+    const workloads = await listing;
+    return workloads && findUnreadyWorkloads(objects, workloads);
+  };
+  const readClaims = async (): Promise<ClaimStatus[]> => {
+    const { nodes } = await pool.cluster().observe(limits);
+    const disks = noteSilentWorkers(await openDisksWhereTheyAre(context, nodes), failedReads);
+    const suspects =
+      depth === "suspects" ? await tryRead("the pods", listAwaitedClaims(objects)) : undefined;
+    return locateClaims(objects, { ...disks, suspects, workloads: await listing }, tryRead);
+  };
+  const [unready, claims, backups] = await Promise.all([
+    tryRead("the pods", readUnready()),
+    tryRead("the claims", readClaims()),
+    tryRead("the backups of claims", observeClaimBackups(objects, Date.now(), tryRead)),
+  ]);
+  const unread = unready && claims ? undefined : failedReads[0]?.reason;
+  return {
+    unready: unready ?? [],
+    claims: claims ?? [],
+    ...(backups && { backups }),
+    ...(unread !== undefined && { unread }),
+    ...(failedReads.length > 0 && { failedReads }),
+  };
+}
+
+const withClaims = z.object({
+  volumes: z
+    .array(z.object({ persistentVolumeClaim: z.object({ claimName: z.string() }).optional() }))
+    .default([]),
+});
+
+/** The claims of pending pods. A pod stays pending if the directory of its volume is missing. */
+async function listAwaitedClaims(objects: ObjectApi): Promise<Set<string>> {
+  const query = { ...ONE_PAGE, fieldSelector: "status.phase=Pending" };
+  const claims = (await objects.list("/api/v1/pods", query)).flatMap(({ metadata, spec }) =>
+    withClaims
+      .parse(spec)
+      .volumes.flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? [])
+      .map((name) => `${metadata.namespace}/${name}`),
+  );
+  return new Set(claims);
+}
+
+/** A worker that should run and does not answer may have lost data, so that is a failed read. */
+function noteSilentWorkers(disks: WorkerDisks, failedReads: FailedRead[]): WorkerDisks {
+  return {
+    ...disks,
+    async findPaths(vm, member, paths) {
+      const found = await disks.findPaths(vm, member, paths);
+      const shouldAnswer = member.running && disks.closed(member.host) === undefined;
+      if (shouldAnswer && paths.some((path) => !found.has(path))) {
+        const reason = `${vm} does not answer over SSH, or cannot read its disk`;
+        failedReads.push({ part: `the claims on ${vm}`, reason, vm });
+      }
+      return found;
+    },
+  };
 }
 
 /** Until a move is decided, the data of a member is not on the host that the site names. */

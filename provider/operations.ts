@@ -6,6 +6,7 @@ import type { FailureNotice } from "../contract/notices";
 import { InitFailed, ProviderError, errorText } from "../base/errors";
 import type { HostFacts } from "../clients/host/facts/hostFacts";
 import { ANSWER_SECONDS } from "../clients/host/guest";
+import { locateVm } from "../clients/host/vmPlace";
 import { hasBgp, hasMetalLb, listPolicies, listCiliumIpPools } from "../clients/kube/servicePools";
 import type { L2AnnouncementPolicy, LoadBalancerIpPool } from "../clients/kube/servicePools";
 import { listLoadBalancers } from "../clients/kube/services";
@@ -19,6 +20,8 @@ import type { HostCheck } from "../contract/names";
 import { inputs as hypervisorInputs } from "../contract/resources/hypervisor";
 import { appsNotRead, readAppsStatus } from "./appStatus";
 import type { AppsStatus } from "./appStatus";
+import { listImageFileSystems } from "./dataSurvey";
+import type { ImageFileSystem } from "./dataSurvey";
 import { refuseIfClosed } from "./lifecycle/closedHosts";
 import { HostPool } from "./lifecycle/pool";
 import type { ResourceHandler, Context } from "./lifecycle/resource";
@@ -39,6 +42,7 @@ import type { StackObjects } from "./resources/hypervisor/stackObjects";
 import { pendingMemberMoves } from "./resources/member/view";
 import { observeRetention } from "./resources/retention/released";
 import type { RetentionStatus } from "./resources/retention/released";
+import { MOVING_STATUS } from "./resources/vm/state";
 import { drainHost, undrainHost } from "./rollout/hostDrain";
 import { describeApiWithoutHost, membersOnHost, rebootQuorumRefusals } from "./rollout/hostReboot";
 import { blockerAndRemedy } from "./rollout/planText";
@@ -52,6 +56,8 @@ export type { ClaimRestorePlan } from "./claims/plan";
 export type { ClaimWork } from "./claims/pods";
 export type { RestoreLosses } from "./claims/restic";
 export { restoreClaims } from "./claims/restore";
+export { observeClusterBackups, surveyResourceData } from "./dataSurvey";
+export type { ClusterBackupsSeen, DataSurvey, ImageFileSystem } from "./dataSurvey";
 export { isApiStopped } from "./lifecycle/stoppedApi";
 export { parseProviderConfig } from "./protocol/configuration";
 export { hostOrphans };
@@ -88,8 +94,13 @@ export interface ResourceStatus {
   paths: string[];
   /** Why it could not be read. */
   reason: string;
+  remedy?: string | undefined;
   /** What the provider has warned of, also if the read then failed. */
   warnings: readonly string[];
+  /** Those of the warnings that threaten data or the cluster. */
+  faults?: readonly string[];
+  /** Of a VM whose move has not ended: the host that has its data. */
+  movingOn?: string | undefined;
 }
 
 export interface HostStatus {
@@ -102,6 +113,7 @@ export interface HostStatus {
   orphans: Orphan[];
   /** Absent if the host was not read, or is not in the state. */
   room?: FreeHostCapacity | undefined;
+  disks?: ImageFileSystem[];
 }
 
 export interface StackObservations {
@@ -169,6 +181,7 @@ export class StackHosts {
   readonly pool: HostPool;
   private readonly failures = new Map<string, FailureNotice>();
   private readonly warnings = new Map<string, string[]>();
+  private readonly faults = new Set<string>();
   private readonly images = new Map<string, string>();
 
   constructor(
@@ -200,6 +213,7 @@ export class StackHosts {
         warning: (of, text) => this.warnings.set(of, [...(this.warnings.get(of) ?? []), text]),
         notice: (notice) => {
           if (notice.kind === "failure") this.failures.set(notice.urn, notice);
+          if (notice.kind === "fault") this.faults.add(notice.text);
           if (notice.kind === "image") this.images.set(notice.urn, notice.identity);
         },
       },
@@ -210,13 +224,17 @@ export class StackHosts {
   async observe(project = process.cwd()): Promise<StackObservations> {
     this.pool.readsAllMembers = true;
     const hosts = await Promise.all(this.hostNames().map((host) => this.observeHost(host)));
-    const resources = await Promise.all(
-      this.state.resources.map(async (one) => {
+    return { hosts, resources: await this.observeResources(this.state.resources, project) };
+  }
+
+  observeResources(all: readonly StackResource[], project: string): Promise<ResourceStatus[]> {
+    return Promise.all(
+      all.map(async (one) => {
         const status = await this.observeResource(one, project);
-        return { ...status, warnings: this.warnings.get(one.urn) ?? [] };
+        const warnings = this.warnings.get(one.urn) ?? [];
+        return { ...status, warnings, faults: warnings.filter((text) => this.faults.has(text)) };
       }),
     );
-    return { hosts, resources };
   }
 
   /** Reads the Services, unless the members already show that the API does not answer. */
@@ -418,7 +436,14 @@ export class StackHosts {
       const unknown = hostOrphans(host, facts, this.state);
       const { prefix, resources } = this.state;
       const orphans = await withoutMovedVms(this.context(prefix), unknown, resources);
-      return { host, reason: "", remedy: "", orphans, room };
+      return {
+        host,
+        reason: "",
+        remedy: "",
+        orphans,
+        room,
+        disks: listImageFileSystems(host, facts),
+      };
     } catch (error) {
       const isOurs = error instanceof ProviderError;
       const [reason, remedy] = isOurs ? [error.what, error.remedy ?? ""] : [errorText(error), ""];
@@ -445,11 +470,24 @@ export class StackHosts {
       const observed = found.properties;
       const paths = [...bound.diff(observed, inputs, inputs, []).keys()].sort();
       const condition = paths.length === 0 ? "ok" : "drifted";
-      return { ...status, observed, paths, condition };
+      const movingOn = await this.locateMovingVm(resource, observed);
+      return { ...status, observed, paths, condition, movingOn };
     } catch (error) {
       const reason = error instanceof InitFailed ? error.reasons.join("\n") : errorText(error);
-      return { ...status, condition: "unread", reason: this.failures.get(urn)?.what ?? reason };
+      const { what = reason, remedy } = this.failures.get(urn) ?? {};
+      return { ...status, condition: "unread", reason: what, remedy };
     }
+  }
+
+  /** The output `movedFrom` cannot tell the place: it repeats the input, also after the move. */
+  private async locateMovingVm(
+    { urn, type }: StackResource,
+    { status, name, host, movedFrom }: WireMap,
+  ): Promise<string | undefined> {
+    if (type !== "microvm:index:MicroVm" || status !== MOVING_STATUS) return undefined;
+    if (typeof name !== "string" || typeof host !== "string") return undefined;
+    const others = typeof movedFrom === "string" ? [movedFrom] : [];
+    return (await locateVm(this.pool, this.context(urn), name, host, others)).host;
   }
 }
 

@@ -21,6 +21,7 @@ import { formatTable } from "../report/table";
 import { hostsConfig, readSiteModel, readWholeSite, siteFile } from "../state/site";
 import { parseStackExport } from "../state/state";
 import type { StackFlags } from "../state/state";
+import { formatStackFinding } from "../report/findings";
 import { describeApps } from "../state/web";
 import type { Terminal } from "../terminal";
 import { isFileWrittenByUs } from "../userFile";
@@ -64,8 +65,9 @@ export async function copyUpCommand(terminal: Terminal, holder: string, flags: C
     // Only a tree has Services with a command.
     if (flags.json !== true && model.gitOps?.tree !== undefined) {
       const stack = run.leases.backend.qualified(copy.stack);
-      const { lines } = await describeApps(terminal, { directory, stack }, [], true);
+      const { lines, findings } = await describeApps(terminal, { directory, stack }, [], true);
       for (const line of lines) terminal.print(line);
+      for (const one of findings) terminal.print(formatStackFinding(one, terminal));
     }
     return EXIT.done;
   };

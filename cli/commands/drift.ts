@@ -1,15 +1,24 @@
-/** `pulumi-microvm drift`: previews the merged site, and reports drift in an issue. */
+/** `pulumi-microvm drift`: reports drift, and the faults that `status` finds, in an issue. */
 import { ownCommand } from "../../contract/commands";
-import { CliError, EXIT } from "../errors";
+import { CliError, EXIT, errorText } from "../errors";
 import type { ExitCode } from "../errors";
+import { listFaultsWithDrift } from "../findings/drift";
+import type { StackFinding } from "../findings/finding";
+import { listStackFindings } from "../findings/list";
+import { NOTHING_OBSERVED } from "../findings/observedStack";
+import type { ObservedStack } from "../findings/observedStack";
 import { writeDriftIssue } from "../forge/driftIssue";
 import { openForge } from "../forge/environment";
 import { formatCommentMarker } from "../forge/marker";
-import { hasDriftOrFault } from "../preview/findings";
+import { runInterruptibly } from "../interrupt";
+import { hideSecretsInFindings } from "../preview/build";
 import { optionsForCommand } from "../preview/options";
 import { planComment } from "../report/comment";
 import { MAX_COMMENT_BYTES } from "../report/cut";
+import { formatFindingsAndVerdict, withoutRepeatedFindings } from "../report/findings";
 import { formatPlanSummary } from "../report/text";
+import { observeStack, withHostsLeftOut } from "../state/observe";
+import { readRecordedState } from "../state/state";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
 import { makePreviewReport } from "./preview";
@@ -28,31 +37,55 @@ export async function driftCommand(
   // A host that is off may have drift, so --continue-on-error must not leave it out.
   const options = optionsForCommand("preview", args);
   const reported = await makePreviewReport(terminal, flags, options, ownCommand("drift"));
-  const { model, run } = reported;
-  terminal.print(formatPlanSummary(model, run, terminal));
-  const hasDrift = hasDriftOrFault(model);
-  // If a host is unreachable, the issue is not closed.
-  if (flags.issue && (hasDrift || model.isWhole)) await keepIssue(terminal, flags, reported);
-  if (!model.isWhole) return model.problems.length > 0 ? EXIT.blocked : EXIT.failed;
-  return hasDrift ? EXIT.findings : EXIT.done;
+  const { isWhole, problems } = reported.model;
+  const findings = listStackFindings(await observe(terminal, flags, reported), Date.now());
+  const faults = hideSecretsInFindings(listFaultsWithDrift(findings, reported.model), reported);
+  const model = withoutRepeatedFindings(reported.model, faults);
+  terminal.print(formatPlanSummary(model, reported.run, terminal));
+  if (faults.length > 0) terminal.print(`\n${formatFindingsAndVerdict(faults, terminal)}`);
+  // A failed preview may have missed drift, so it closes no issue.
+  if (flags.issue && (faults.length > 0 || isWhole)) {
+    await keepIssue(terminal, flags, { ...reported, model }, faults);
+  }
+  if (!isWhole) return problems.length > 0 ? EXIT.blocked : EXIT.failed;
+  return faults.length > 0 ? EXIT.findings : EXIT.done;
+}
+
+async function observe(
+  terminal: Terminal,
+  flags: StackFlags,
+  { leftOut }: Reported,
+): Promise<ObservedStack> {
+  const state = await readRecordedState(terminal, flags.directory, flags.stack).catch(errorText);
+  if (state === undefined) return NOTHING_OBSERVED;
+  if (typeof state === "string") {
+    return { ...NOTHING_OBSERVED, failedReads: [{ part: "the state", reason: state }] };
+  }
+  const stack = await terminal.during("looking at the hosts", () =>
+    runInterruptibly((signal) => observeStack(withHostsLeftOut(state, leftOut), flags, signal)),
+  );
+  if (stack === undefined) throw new CliError("cancelled; nothing was changed", EXIT.failed);
+  return stack;
 }
 
 async function keepIssue(
   terminal: Terminal,
   { account }: DriftFlags,
   reported: Reported,
+  faults: readonly StackFinding[],
 ): Promise<void> {
-  const { stack, key, model } = reported;
+  const { stack, key } = reported;
   if (stack === "") throw new CliError("the project is not known: pass -C", EXIT.usage);
-  const body = hasDriftOrFault(model) ? issueBody(reported) : undefined;
+  const body = faults.length > 0 ? issueBody(reported, faults) : undefined;
   const issue = { title: `Drift of ${stack}`, body };
   const done = await writeDriftIssue(openForge(process.env, account, terminal), stack, issue, key);
   terminal.note(`issue about drift: ${done}`);
 }
 
-function issueBody({ model, run, stack, key }: Reported): string {
+function issueBody({ model, run, stack, key }: Reported, faults: readonly StackFinding[]): string {
   const kind = "drift";
   const facts = { kind, stack, commit: run.commit, hash: "", entries: {} } as const;
   const first = `${formatCommentMarker(facts, key)}\n`;
-  return `${first}${planComment(model, run, { kind, longest: MAX_COMMENT_BYTES - first.length })}`;
+  const longest = MAX_COMMENT_BYTES - first.length;
+  return `${first}${planComment(model, run, { kind, longest, faults })}`;
 }

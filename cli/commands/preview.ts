@@ -46,6 +46,8 @@ export interface Reported extends PreviewResult {
   savedPlan: string;
   /** The event log of the preview. */
   events: string;
+  /** The notices of its provider. */
+  notices: string;
   /** The hypervisors that the plan has not contacted. Its `up` must leave them out too. */
   leftOut: string[];
 }
@@ -114,6 +116,7 @@ async function previewWithout(
     stack: full,
     savedPlan: recording.plan,
     events: recording.events,
+    notices: recording.notices,
     leftOut,
   };
 }

@@ -11,10 +11,14 @@ import { withLockCleanup } from "../copy/jobLock";
 import type { OnEngineStart } from "../copy/jobLock";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
-import { problemsOfUp } from "../preview/build";
+import { asFault, isFaultFinding } from "../findings/finding";
+import type { StackFinding } from "../findings/finding";
+import { listStackFindings } from "../findings/list";
+import { hideSecretsInFindings, problemsOfUp } from "../preview/build";
 import { parseEngineEvents } from "../preview/events";
 import type { EngineDiagnostic } from "../preview/events";
 import type { PreviewModel } from "../preview/model";
+import { parseObservationNotices } from "../preview/notices";
 import { offlineHostsAdvice } from "../preview/offHosts";
 import { MICRO_VM_TYPE } from "../preview/plan";
 import { runPulumiUp } from "../preview/run";
@@ -25,12 +29,15 @@ import { followProgress, chooseProgressOutput } from "../progress/follow";
 import { askYesNo } from "../question";
 import { formatFailedRun } from "../report/failure";
 import { blockedSteps } from "../report/cluster";
-import { leavesFluxFailing } from "../report/fluxAfterRun";
+import { formatStackFinding, isFindingInMessage, summarizeFindings } from "../report/findings";
 import { lostData, machinesWithEffect } from "../report/overview";
 import { formatPlanSummary } from "../report/text";
 import { stateAccessRemedy } from "../state/access";
+import { observeAfterRun, tabulateRun } from "../state/afterRun";
+import type { RunObservations } from "../state/afterRun";
 import { K0S_CLUSTER_TYPE } from "../state/cluster";
 import { exportAfterSuccessfulUp } from "../state/lastRun";
+import { withHostsLeftOut } from "../state/observe";
 import { cliCommandForStack, watchState } from "../state/pulumi";
 import { doubtAboutRepository, findRepositoryLack } from "../state/repository";
 import { refuseLockedStack } from "../state/stackLock";
@@ -62,7 +69,7 @@ export async function upCommand(
   const mustAsk = !flags.yes && !isPlanEmpty(plan);
   if (mustAsk && !(await askToApplyPlan(terminal, plan, "Pass --yes."))) return EXIT.notReviewed;
   if (exported !== undefined && isAlreadyRecorded(plan, exported)) {
-    await printResult(terminal, flags, plan, plan.events, parseStackExport(exported));
+    await printResult(terminal, flags, plan, plan, parseStackExport(exported));
     return EXIT.done;
   }
   await requireSameState();
@@ -136,7 +143,7 @@ export async function applyPlan(
   if (recording.exitCode === 0) {
     // A step that needs the state tries again, and reports the error.
     const state = await readRecordedState(terminal, directory, stack).catch(() => undefined);
-    await printResult(terminal, flags, plan, recording.events, state);
+    await printResult(terminal, flags, plan, recording, state);
     return EXIT.done;
   }
   const problems = problemsOfUp({ ...recording, plan: savedPlan });
@@ -151,38 +158,90 @@ export async function applyPlan(
   return hasUnconfirmedLoss(recording.notices) ? EXIT.notReviewed : EXIT.failed;
 }
 
-/** The end of a run that has succeeded. The stack is "deployed" only if its apps are too. */
+type RunLogs = Pick<Reported, "events" | "notices">;
+
+/** The end of a run that has succeeded. The stack is "deployed" only if nothing was found. */
 async function printResult(
   terminal: Terminal,
   flags: StackFlags,
-  { model, leftOut, stack }: Reported,
-  eventLog: string,
+  plan: Reported,
+  run: RunLogs,
   state: StackState | undefined,
 ): Promise<void> {
-  const doubt = doubtAboutRepository(eventLog);
-  const ofGitea = doubt && (await findRepositoryLack(terminal, flags, state));
-  const hasFluxFailed = leavesFluxFailing(eventLog);
-  // Flux has failed while Gitea was down. So its warnings are stale, and all apps are read again.
-  const isRecovering = hasFluxFailed && doubt === "push" && ofGitea === undefined;
-  const fault = ofGitea ?? (hasFluxFailed && !isRecovering ? "Flux needs attention" : undefined);
-  const byFlux = isRecovering ? "unknown" : objectsChangedByFlux(model);
-  const stopped = appsToComeBack(model);
-  const changed = byFlux === "unknown" ? byFlux : [...byFlux, ...stopped];
-  const isApplying = isRecovering || (model.flux?.isPushed === true && fault === undefined);
-  const needsTime = isApplying || stopped.length > 0;
-  const apps = await describeApps(terminal, flags, changed, needsTime, state);
-  const lack = fault ?? apps.lack;
-  const skipped = leftOut.length === 0 ? [] : [`Not contacted, and not changed: ${list(leftOut)}`];
-  const details = [...skipped, ...staleKubeconfigLines(model), ...apps.lines];
-  if (lack === undefined) {
+  const { model, leftOut, stack } = plan;
+  const { findings, access } = await inspectResult(terminal, flags, plan, run, state);
+  // Without changes, the warnings of the plan stand right above.
+  const shown = model.changes.length === 0 ? model.warnings : [];
+  const details = [
+    ...(leftOut.length === 0 ? [] : [`Not contacted, and not changed: ${list(leftOut)}`]),
+    ...staleKubeconfigLines(model),
+    ...access,
+    ...findings
+      .filter((one) => !shown.some((warning) => isFindingInMessage(one, warning)))
+      .map((one) => formatStackFinding(one, terminal)),
+  ];
+  if (findings.length === 0) {
     const result = terminal.paint("green", `${stack} is deployed.`);
-    const next = cliCommandForStack(flags, nextCommand(model, eventLog));
+    const next = cliCommandForStack(flags, nextCommand(model, run.events));
     terminal.print([`${result} Next: ${next}`, ...details].join("\n"));
     return;
   }
+  const lack = findings.some(isFaultFinding)
+    ? `it has ${summarizeFindings(findings)}`
+    : "an app is not ready";
   const result = terminal.paint("yellow", `The plan is applied to ${stack}, but ${lack}.`);
   terminal.print(
-    [...details, `${result} For the cause: ${cliCommandForStack(flags, "status")}`].join("\n"),
+    [...details, `${result} For details: ${cliCommandForStack(flags, "status")}`].join("\n"),
+  );
+}
+
+/** Finds the faults of the stack, and waits for the apps of this run. */
+async function inspectResult(
+  terminal: Terminal,
+  flags: StackFlags,
+  plan: Reported,
+  run: RunLogs,
+  state: StackState | undefined,
+): Promise<{ findings: StackFinding[]; access: string[] }> {
+  const { model } = plan;
+  const doubt = doubtAboutRepository(run.events);
+  const ofGitea = doubt && (await findRepositoryLack(terminal, flags, state));
+  const seen = await observeResult(terminal, flags, plan, run, state);
+  const besidesFlux = seen.faults.filter(
+    ({ urn }) => !/:Flux(HandOver|Watch)$/.test(parseUrn(urn).type),
+  );
+  const hasFluxFailed = besidesFlux.length < seen.faults.length;
+  // Flux has failed while Gitea was down. So its faults are stale, and all apps are read again.
+  const isRecovering = hasFluxFailed && doubt === "push" && ofGitea === undefined;
+  const byFlux = isRecovering ? "unknown" : objectsChangedByFlux(model);
+  const stopped = appsToComeBack(model);
+  const changed = byFlux === "unknown" ? byFlux : [...byFlux, ...stopped];
+  const isApplying = model.flux?.isPushed === true && !hasFluxFailed && ofGitea === undefined;
+  const needsTime = isRecovering || isApplying || stopped.length > 0;
+  const apps = await describeApps(terminal, flags, changed, needsTime, state);
+  const stack = tabulateRun(isRecovering ? { ...seen, faults: besidesFlux } : seen, state, flags);
+  const findings = [
+    ...(ofGitea ? [asFault("health", "Gitea", ofGitea)] : []),
+    ...listStackFindings(stack, Date.now()).filter(isFaultFinding),
+    ...apps.findings,
+  ];
+  return { findings: hideSecretsInFindings(findings, plan), access: apps.lines };
+}
+
+/** If nothing has changed, the observations of the preview still hold, and cost no login. */
+async function observeResult(
+  terminal: Terminal,
+  flags: StackFlags,
+  plan: Reported,
+  run: RunLogs,
+  state: StackState | undefined,
+): Promise<RunObservations> {
+  if (plan.model.changes.length === 0 || state === undefined) {
+    return parseObservationNotices(plan.notices);
+  }
+  const { faults } = parseObservationNotices(run.notices);
+  return terminal.during("looking at the data", () =>
+    observeAfterRun(withHostsLeftOut(state, plan.leftOut), flags, faults),
   );
 }
 

@@ -1,6 +1,6 @@
 /** What the loss of each hypervisor would cost: docs/cluster.md#the-loss-of-a-hypervisor. Pure. */
 import { isController, isWorker } from "../../contract/names";
-import type { BackupListing } from "../../provider/operations";
+import type { ClusterBackupsSeen } from "../../provider/operations";
 import type { Layout, LayoutMember } from "./layout";
 
 type Outcome = "kept" | "lost";
@@ -14,7 +14,7 @@ export interface HostLoss {
   /**
    * Of the newest backup of the cluster. A plan has `copies` if only those remain that were copied,
    * which scheduled ones are not. A status has `older` if an earlier one remains, and `unknown` if
-   * a hypervisor was not read, which could have the newest one.
+   * none was found while a hypervisor was not read.
    */
   backup: Outcome | "copies" | "older" | "unknown" | "none";
   /** Null without Ceph. */
@@ -99,11 +99,10 @@ function backupOf(
 /** Replaces what the settings promise of backups by what the hypervisors have. */
 export function withObservedBackups(
   losses: readonly HostLoss[],
-  { backups, unread }: BackupListing,
+  { backups, unread }: ClusterBackupsSeen,
 ): HostLoss[] {
   const outcome = (lost: string): HostLoss["backup"] => {
-    if (unread.size > 0) return "unknown";
-    if (backups.length === 0) return "none";
+    if (backups.length === 0) return Object.keys(unread).length > 0 ? "unknown" : "none";
     const left = backups.findLast(({ hosts }) => hosts.some((host) => host !== lost));
     if (left === undefined) return "lost";
     return left === backups.at(-1) ? "kept" : "older";

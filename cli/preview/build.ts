@@ -6,6 +6,7 @@ import type { ConfirmedLosses } from "../../contract/confirmation";
 import type { FluxPlan } from "../../contract/fluxPlan";
 import { NO_CLUSTER_YET_NOTE, fluxPlanLines } from "../../contract/fluxPlanText";
 import { parseJson } from "../../contract/json";
+import type { StackFinding } from "../findings/finding";
 import { confirmationOfPlan } from "./confirmation";
 import { hostLossesOfPlan } from "./losses";
 import { findDrift } from "./drift";
@@ -129,6 +130,22 @@ export function problemsOfUp(recording: PulumiRunOutput): PlanProblem[] {
   const events = eventsBeforeCancellation(recording.events);
   const log = { ...parseEngineEventLog(events, reader), hasGaps: false };
   return redacted(problemsOf(log, parseProviderNotices(recording.notices, reader), ""), reader);
+}
+
+/** Hides the secrets of a preview in findings, which end up in issues and in the logs of CI. */
+export function hideSecretsInFindings(
+  findings: readonly StackFinding[],
+  { savedPlan, events }: { savedPlan: string; events: string },
+): StackFinding[] {
+  if (findings.length === 0) return [];
+  const reader = new SecretHidingReader(undefined);
+  parseSavedPlan(savedPlan, reader);
+  parseEngineEventLog(events, reader);
+  return findings.map(({ severity, topic, ...texts }) => ({
+    severity,
+    topic,
+    ...redacted(texts, reader),
+  }));
 }
 
 function fluxField(notices: RunNotices): { flux?: FluxPlan } {

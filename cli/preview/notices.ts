@@ -7,6 +7,7 @@ import type {
   ClusterNotice,
   ClusterPlan,
   FailureNotice,
+  FaultNotice,
   HostLeftoverKind,
   HostLeftoverNotice,
   PlanNotice,
@@ -17,6 +18,7 @@ import type {
 } from "../../contract/notices";
 import { fromJson } from "../../contract/json";
 import { mergeOutages } from "../../contract/outages";
+import type { DataSurvey } from "../../provider/operations";
 import { compareUrn } from "./urn";
 import type { SecretHidingReader } from "./values";
 
@@ -161,4 +163,27 @@ export function parseProviderNotices(text: string, reader: SecretHidingReader): 
 
 function planIn({ name, steps, interruption, unread, remark }: ClusterNotice): ClusterPlan {
   return { name, steps, interruption, unread, remark };
+}
+
+const faultNotice = z.object({
+  kind: z.literal("fault"),
+  urn: z.string(),
+  text: z.string(),
+}) satisfies z.ZodType<FaultNotice>;
+const surveyNotice = z.object({
+  kind: z.literal("survey"),
+  // The provider of this package has written it.
+  survey: z.custom<DataSurvey>((value) => typeof value === "object" && value !== null),
+});
+
+/** What the provider has observed besides its resources. The texts can contain secrets. */
+export function parseObservationNotices(text: string): {
+  faults: FaultNotice[];
+  surveys: DataSurvey[];
+} {
+  const lines = text.split("\n");
+  return {
+    faults: lines.flatMap((line) => fromJson(faultNotice, line) ?? []),
+    surveys: lines.flatMap((line) => fromJson(surveyNotice, line)?.survey ?? []),
+  };
 }

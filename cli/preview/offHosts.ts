@@ -3,23 +3,28 @@ import { siteFilesByStack } from "../../base/stackFiles";
 import { ownCommand } from "../../contract/commands";
 import { unlessThrown } from "../../contract/errors";
 import { list } from "../../contract/plural";
+import type { SiteModel } from "../../site/model";
 import { loadStackSite, findStackSiteFile } from "../../site/stack";
 import { bareStackName } from "../state/target";
 import type { StackFlags } from "../state/target";
 import type { PreviewModel, PlanProblem } from "./model";
 import { CONTINUE_ON_ERROR } from "./options";
 
+/** Reads the site file without Pulumi. Undefined if there is none, or if it has errors. */
+export function tryLoadSiteModel({ directory, stack }: StackFlags): SiteModel | undefined {
+  const name = bareStackName(stack);
+  return unlessThrown(() =>
+    loadStackSite(findStackSiteFile(directory, name, siteFilesByStack(directory).get(name))),
+  )?.model;
+}
+
 /**
  * The hypervisors with `maintenance` or `forget` in the site file, also by their former names. The
  * refresh would wait for them until an `up` has recorded the key. The program reports a site file
  * that cannot be read.
  */
-export function hostsToSkipBySite({ directory, stack }: StackFlags): string[] {
-  const name = bareStackName(stack);
-  const site = unlessThrown(() =>
-    loadStackSite(findStackSiteFile(directory, name, siteFilesByStack(directory).get(name))),
-  );
-  return (site?.model.hypervisors ?? [])
+export function hostsToSkipBySite(flags: StackFlags): string[] {
+  return (tryLoadSiteModel(flags)?.hypervisors ?? [])
     .filter(({ maintenance, forget }) => maintenance || forget)
     .flatMap(({ name, renamedFrom }) => (renamedFrom === undefined ? [name] : [name, renamedFrom]));
 }

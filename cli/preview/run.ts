@@ -7,7 +7,7 @@ import { makePrivateDirectory, removePrivateDirectory } from "../../base/private
 import type { Finished } from "../../base/process";
 import type { ConfirmedLosses } from "../../contract/confirmation";
 import { LEFT_OUT_HOSTS_ENV } from "../../contract/leftOutHosts";
-import { NOTICES_FILE_ENV } from "../../contract/notices";
+import { DATA_SURVEY_ENV, NOTICES_FILE_ENV } from "../../contract/notices";
 import { writeLossConfirmation } from "../confirmation";
 import { forwardSignals } from "../interrupt";
 import { startPulumi } from "../state/pulumi";
@@ -95,7 +95,8 @@ async function record(
       PULUMI_DEBUG_COMMANDS: "true",
       [NOTICES_FILE_ENV]: notices,
       [LEFT_OUT_HOSTS_ENV]: leftOut.join(),
-      ...(confirmation && writeLossConfirmation(place, confirmation)),
+      // Only an `up` has a confirmation. Its survey comes after its changes.
+      ...(confirmation ? writeLossConfirmation(place, confirmation) : { [DATA_SURVEY_ENV]: "1" }),
     };
     const words = [...command(plan), ...log, ...args];
     const pulumi = startPulumi(words, { cwd: directory, env, output });

@@ -1,10 +1,13 @@
 /** The claims of a status in words. Pure. */
 import type { ClaimStatus } from "../../clients/apps/claims";
-import { describeVolumeLoss } from "../../clients/apps/localData";
-import { ownCommand } from "../../contract/commands";
+import type { ClaimBackup } from "../../clients/k8up/health";
+import { CLAIM_BACKUPS_PAGE } from "../../contract/claimBackups";
 import { list, plural, shortList } from "../../contract/plural";
-import { safeLine } from "./escape";
-import type { Status } from "./status";
+import type { AppsStatus } from "../../provider/operations";
+import { adviseRestoreFirst, claimRowNames, claimRowNamespace } from "../findings/claimRows";
+import { claimsSubcommand, isRefilledByUp, joinClaimRows } from "../findings/claimRows";
+import { mayAwaitRestore } from "../findings/claimRows";
+import type { ClaimRow } from "../findings/claimRows";
 
 const MAX_NAMES = 12;
 
@@ -22,11 +25,8 @@ export function claimTableRow({ claim, size, storage, place, ...data }: ClaimSta
   return [claim, size, data.data === "gone" ? "gone" : places[storage], COPY[data.copy]];
 }
 
-const namesOf = (claims: readonly ClaimStatus[]): string =>
-  shortList(
-    MAX_NAMES,
-    claims.map(({ claim }) => claim),
-  );
+const namesOf = (claims: readonly { claim: string }[]): string =>
+  shortList(MAX_NAMES, claimRowNames(claims));
 
 /** One line for each hypervisor whose loss takes the data of claims along. */
 export function describeLostClaims(all: readonly ClaimStatus[]): string {
@@ -39,53 +39,63 @@ export function describeLostClaims(all: readonly ClaimStatus[]): string {
   return lines.join("\n");
 }
 
-/** Names each claim whose data is gone, with the cause. Empty without any. */
-export function describeGoneClaims(claims: readonly ClaimStatus[]): string {
-  const lines = claims.flatMap(({ claim, loss }) =>
-    loss === undefined ? [] : `  ${safeLine(`${claim}: ${describeVolumeLoss(loss)}`)}`,
-  );
-  if (lines.length === 0) return "";
-  return [`The data of ${plural(lines.length, "claim")} is gone:`, ...lines].join("\n");
+/** The cell of the table: `3h ago`. */
+export function backupAgeCell(
+  { state, newest }: ClaimBackup = { state: "unscheduled" },
+  now = Date.now(),
+): string {
+  if (newest === undefined) return state === "excluded" ? "excluded" : "none";
+  const minutes = Math.max(0, Math.floor((now - Date.parse(newest)) / 60_000));
+  if (minutes < 120) return `${minutes}m ago`;
+  const hours = Math.floor(minutes / 60);
+  return hours < 48 ? `${hours}h ago` : `${Math.floor(hours / 24)}d ago`;
 }
 
-type Orphan = Status["orphans"][number];
+const listNamespaces = (rows: readonly ClaimRow[]): string[] => [
+  ...new Set(rows.map(claimRowNamespace)),
+];
 
-const orphanVm = ({ name }: Orphan): string | undefined => name.split(".")[0];
-
-/** Says how to remove the orphans, unless one of them may have the only copy of a bound claim. */
-export function adviseOnOrphans(status: Status): string {
-  const { orphans, apps, vms, unfinished = [], withoutSiteFile } = status;
-  if (orphans.length === 0) return "";
-  if (apps?.unread !== undefined) {
-    return "Keep them for now: they may have the data of claims, which were not read.";
-  }
-  const atRisk = (apps?.claims ?? []).filter((claim) =>
-    orphans.some((orphan) => mayHaveOnlyCopy(orphan, claim, vms)),
+const addBackups = (namespaces: readonly string[]): string =>
+  claimsSubcommand(
+    "add-backups",
+    namespaces.map((name) => `-n ${name}`),
   );
-  if (atRisk.length > 0) {
-    return `Keep them until you have checked the data of ${namesOf(atRisk)}: it may be only there.`;
-  }
-  // The state may be older than the hosts.
-  if (unfinished.length > 0) return "Keep them for now: the next up may take them over.";
-  const purge = ownCommand("purge NAME...");
-  const lines = withoutSiteFile
-    ? [
-        `First take over those that your program still has: ${ownCommand("up")}`,
-        `Remove only those that are still listed after that: ${purge}`,
-      ]
-    : [`Remove them for good: ${purge}`];
-  if (orphans.some((orphan) => !vms.some(({ name }) => name === orphanVm(orphan)))) {
-    lines.push(`Erase all data of a removed VM, with its /etc: ${ownCommand("purge --erase VM")}`);
-  }
-  return lines.join("\n");
-}
 
-function mayHaveOnlyCopy(orphan: Orphan, claim: ClaimStatus, vms: Status["vms"]): boolean {
-  const { storage, place, copy, data, lostWith } = claim;
-  // Only a local volume names its VM. Any disk may belong to other storage, as an OSD does.
-  if (storage !== "local") return copy !== "yes";
-  // A VM with another name may have been the same node.
-  if (place !== orphanVm(orphan)) return data === "gone";
-  const hasMoved = vms.some(({ name, hypervisor }) => name === place && hypervisor !== orphan.host);
-  return !hasMoved || data !== "present" || lostWith.includes(orphan.host);
+/** The lines below the table: how the claims without a backup get one. They are no findings. */
+export function adviseOnMissingBackups(apps: AppsStatus): string[] {
+  if (apps.failedReads !== undefined) return [];
+  if (apps.backups === undefined) {
+    return [
+      "No backup of these claims is known. A backup of the cluster lacks their data.",
+      `To add backups: ${CLAIM_BACKUPS_PAGE}`,
+    ];
+  }
+  const rows = joinClaimRows(apps).filter((row) => row.data !== "gone" && !isRefilledByUp(row));
+  const lines: string[] = [];
+  const unscheduled = rows.filter(({ state }) => state === "unscheduled");
+  if (unscheduled.length > 0) {
+    lines.push(
+      `Nothing backs up ${namesOf(unscheduled)}. To change that, run this and up:`,
+      `  ${addBackups(listNamespaces(unscheduled))}`,
+    );
+  }
+  if (apps.backups.outdated.length > 0) {
+    lines.push(
+      "These backups do not notice unreadable files, and a deleted claim can stop them.",
+      "To renew their schedule, run this and up:",
+      `  ${addBackups(apps.backups.outdated)}`,
+    );
+  }
+  const fresh = rows.filter(
+    (row) => row.state === "scheduled" && mayAwaitRestore(row) && !row.lastFailure && !row.obstacle,
+  );
+  if (fresh.length > 0) {
+    lines.push(
+      `This cluster knows of no backup of ${namesOf(fresh)} yet.`,
+      ...adviseRestoreFirst(fresh),
+      "Otherwise, to make one now:",
+      `  ${claimsSubcommand("backup", listNamespaces(fresh))}`,
+    );
+  }
+  return lines;
 }

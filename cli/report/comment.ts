@@ -6,11 +6,13 @@ import { addTargetToCommands } from "../../base/advice";
 import { withoutCommandMarks } from "../../contract/commands";
 import { MAX_FLUX_CHANGES_SHOWN } from "../../contract/fluxPlanText";
 import { restoreEngineMarks } from "../advice";
+import type { StackFinding } from "../findings/finding";
 import type { PreviewModel } from "../preview/model";
 import { clusterStepsSection } from "./cluster";
 import { MAX_COMMENT_BYTES, fit } from "./cut";
 import type { CutBlock } from "./cut";
 import { code, markdownLink } from "./escape";
+import { countFindings, findingsSection } from "./findings";
 import { fluxPlanTable, fluxPlanGapsSection, lastFluxDeletionRow } from "./flux";
 import {
   changeDetailsBlock,
@@ -61,16 +63,18 @@ export interface PlanCommentOptions {
   longest?: number;
   /** Default: preview. */
   kind?: Kind;
+  /** Those of `drift`. */
+  faults?: readonly StackFinding[];
 }
 
 /** Renders the plan as Markdown of at most `longest` bytes, without the marker. */
 export function planComment(
   model: PreviewModel,
   run: RunInfo,
-  { longest = MAX_COMMENT_BYTES, kind = "preview" }: PlanCommentOptions = {},
+  { longest = MAX_COMMENT_BYTES, kind = "preview", faults = [] }: PlanCommentOptions = {},
 ): string {
   const listing = (most: number) =>
-    fit(blocks(model, run, kind, most), WORDING[kind].rest, longest);
+    fit(blocks(model, run, kind, most, faults), WORDING[kind].rest, longest);
   const text = listing(MAX_FLUX_CHANGES_SHOWN);
   // If the cut has dropped a deletion by Flux, list only its deletions, and no other changes.
   return text.includes(lastFluxDeletionRow(model.flux, MAX_FLUX_CHANGES_SHOWN)) ? text : listing(0);
@@ -82,12 +86,19 @@ export function renderFullPlanReport(model: PreviewModel, run: RunInfo): string 
 }
 
 /** The parts of the report in their order. Each section has a noun and an importance. */
-function blocks(model: PreviewModel, run: RunInfo, kind: Kind, mostOfFlux: number): CutBlock[] {
+function blocks(
+  model: PreviewModel,
+  run: RunInfo,
+  kind: Kind,
+  mostOfFlux: number,
+  faults: readonly StackFinding[] = [],
+): CutBlock[] {
   const { problems, cluster, flux, uncoveredClaims } = model;
   const { drift, renewal } = WORDING[kind];
   const all = [
-    fixed(title(model, run)),
+    fixed(title(model, run, faults)),
     fixed(renderPlanOverview(model)),
+    section("Faults", findingsSection(faults), "faults", 9.5),
     section("Blocked", problemsSection(problems), "problems", 9),
     section("Needs attention", warningsSection(urgentWarnings(model)), "warnings", 8.5),
     section(`Cluster ${code(cluster?.name ?? "")}`, clusterStepsSection(cluster), "steps", 9),
@@ -114,7 +125,7 @@ function blocks(model: PreviewModel, run: RunInfo, kind: Kind, mostOfFlux: numbe
   }));
 }
 
-function title(model: PreviewModel, run: RunInfo): string {
+function title(model: PreviewModel, run: RunInfo, faults: readonly StackFinding[]): string {
   const stack = model.stack === "" ? run.stack : model.stack;
   const parts = [
     ...(run.commit === "" ? [] : [`commit ${code(run.commit.slice(0, 12))}`]),
@@ -122,7 +133,8 @@ function title(model: PreviewModel, run: RunInfo): string {
     ...(run.hash === "" ? [] : [`plan ${code(run.hash.slice(0, 12))}`]),
   ];
   const facts = parts.length === 0 ? "" : `${parts.join(" · ")}\n\n`;
-  return `## ${code(stack) || "Preview"}: ${planHeadline(model)}\n\n${facts}`;
+  const headline = [countFindings(faults), planHeadline(model)].filter(Boolean).join("; ");
+  return `## ${code(stack) || "Preview"}: ${headline}\n\n${facts}`;
 }
 
 function again({ command, ignoresSecrets, hash }: RunInfo, renewal: string): string {

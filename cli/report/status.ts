@@ -1,290 +1,59 @@
 /** The status of a stack, as `status --json` prints it. Pure. */
-import { z } from "zod";
-import type { ClosedHostReason } from "../../base/configSchema";
-import type { WireMap } from "../../base/wire";
-import { API_PORT } from "../../contract/names";
-import { NO_SERVICE_DATA } from "../../provider/operations";
-import type { HostStatus, StackObservations, ResourceStatus } from "../../provider/operations";
-import type { AppsStatus, RetentionStatus, FreeHostCapacity } from "../../provider/operations";
-import { parseSize } from "../../site/parse/units";
-import type { HostLoss } from "../loss/losses";
-import { claimBackupWarnings } from "./claimBackups";
-import { describeServiceProblems, buildServiceStatuses } from "./services";
-import type { ServiceStatus } from "./services";
+import { hasOnlyNotes } from "../findings/finding";
+import type { FindingTopic, StackFinding } from "../findings/finding";
+import type { ObservedStack } from "../findings/observedStack";
 
-export interface Status {
+/** The observations that only the findings show. */
+type Judged = "reports" | "failedReads" | "hasServiceRange" | "backupDuty" | "unfinished";
+
+export interface Status extends Omit<ObservedStack, Judged> {
   version: 1;
-  /** `endpoint`: the URL of its API. */
-  cluster?: { name: string; endpoint: string } | undefined;
-  /** What the Kustomizations have applied. Empty if it is unknown, and absent without Flux. */
-  fluxRevisions?: string[] | undefined;
-  hypervisors: HypervisorStatus[];
-  vms: VmStatus[];
-  members: ClusterMemberStatus[];
-  /** Of the type LoadBalancer. Absent if there are none. */
-  services?: ServiceStatus[];
-  /** Why the Services could not be read. Absent if they were. */
-  servicesUnread?: string;
-  /** What fails now, or will fail if nobody acts. Further lines have details and the remedy. */
+  findings: (Pick<StackFinding, "object" | "severity" | "remedy"> & { cause: string })[];
+  /** The faults and warnings that have no key of their own, as texts. */
   warnings: string[];
-  ownership: Ownership;
-  /** What the loss of each hypervisor would cost. Empty without a cluster. */
-  losses: HostLoss[];
-  /** Other resources that are not as recorded. */
-  others: OtherStatus[];
-  orphans: { host: string; kind: string; name: string; text: string }[];
-  /** Workloads that are not ready, and the data of claims. They do not change `isFine`. */
-  apps?: AppsStatus;
-  /** Released volumes, and claims that are not covered yet. They are no findings. */
-  volumes?: RetentionStatus;
   /** A last run that has not succeeded, and differences from the site file. Absent: none. */
   unfinished?: string[];
-  /** Only the program knows what the stack should have. */
-  withoutSiteFile?: true;
-  /** Nothing needs attention. */
+  /** Whether `status` exits with 0. */
   isFine: boolean;
 }
 
-interface HypervisorStatus {
-  name: string;
-  state: "ok" | "unreachable" | ClosedHostReason;
-  reason: string;
-  remedy: string;
-  rebootRequired: boolean;
-  failedChecks: string[];
-  room: FreeHostCapacity | undefined;
-}
+const WITH_OWN_KEY: readonly FindingTopic[] = ["host", "drift", "leftover", "unfinished"];
 
-interface VmStatus {
-  name: string;
-  hypervisor: string;
-  address: string;
-  vcpu: number | undefined;
-  memoryMiB: number | undefined;
-  /** Of all its volumes. */
-  diskMiB: number;
-  running: boolean | null;
-  stale: boolean;
-  condition: ResourceStatus["condition"];
-  drifted: string[];
-  reason: string;
-}
+const asText = ({ what, remedy }: StackFinding): string => `${what}\n${remedy}`.trimEnd();
 
-interface OtherStatus {
-  resource: string;
-  /** Empty for a resource of the cluster. */
-  hypervisor: string;
-  condition: ResourceStatus["condition"];
-  drifted: string[];
-  reason: string;
-}
-
-/** A map of texts. Empty for a resource that lacks it, or that could not be read. */
-const texts = z.record(z.string(), z.string()).catch({});
-
-const TYPE = "microvm:index:";
-const OWN_ROWS: ReadonlySet<string> = new Set([`${TYPE}MicroVm`, `${TYPE}K0sNode`]);
-
-/**
- * Builds the status from what was observed. `range`: the site's addresses for Services. With it, an
- * unreachable Service is a finding.
- */
-export function buildStackStatus(
-  { hosts, resources }: StackObservations,
-  losses: HostLoss[] = [],
-  live = NO_SERVICE_DATA,
-  range: readonly string[] = [],
-): Status {
-  const services = buildServiceStatuses(live, range);
-  const ofServices = {
-    ...(services.length > 0 && { services }),
-    ...(live.unread !== "" && { servicesUnread: live.unread }),
-  };
-  const of = (type: string): ResourceStatus[] =>
-    resources.filter(({ resource }) => resource.type === `${TYPE}${type}`);
-  const vms = of("MicroVm").map((vm) => vmStatus(vm, of("Volume")));
-  vms.sort((a, b) => (a.name < b.name ? -1 : 1));
-  const found = {
-    cluster: of("K0sCluster").map(clusterStatus)[0],
-    hypervisors: hosts.map((host) => hypervisorStatus(host, resources)),
-    vms,
-    members: membersOf(of("K0sNode"), of("K0sCluster")),
-    ...ofServices,
-    warnings: [...warningsIn(resources), ...(range.length > 0 ? serviceWarnings(ofServices) : [])],
-    ownership: ownershipIn(resources),
-    losses,
-    others: resources
-      .filter(({ resource: { type }, condition }) => !OWN_ROWS.has(type) && !isCalm(condition))
-      .filter((one) => !hasNewClaims(one))
-      .map(otherStatus),
-    orphans: hosts.flatMap(({ orphans }) =>
-      orphans.map(({ host, kind, name, text: what }) => ({ host, kind, name, text: what })),
-    ),
-  };
-  return { version: 1, ...found, isFine: isFine(found) };
-}
-
-export type UnfinishedWork = Pick<Status, "unfinished" | "withoutSiteFile">;
-
-/** The status with these findings, each of which needs attention. */
-export function addUnfinishedWork(status: Status, work: UnfinishedWork): Status {
-  return { ...status, ...work, isFine: status.isFine && work.unfinished === undefined };
-}
-
-/** A trouble with the backups of claims is a finding. A claim without a schedule is none. */
-export function addAppsStatus(status: Status, apps: AppsStatus | undefined): Status {
-  if (apps === undefined) return status;
-  const added = claimBackupWarnings(apps);
-  const isFine = status.isFine && added.length === 0;
-  return { ...status, apps, warnings: [...status.warnings, ...added], isFine };
-}
-
-/** The names of the hypervisors that do not answer, or that the site says not to contact. */
-export const unreadHypervisors = ({ hypervisors }: Status): string[] =>
-  hypervisors.filter(({ state }) => state !== "ok").map(({ name }) => name);
-
-/** A new claim is work for the next `up`, but nothing has gone wrong. */
-const hasNewClaims = ({ resource, condition }: ResourceStatus): boolean =>
-  resource.type === `${TYPE}VolumeRetention` && condition === "drifted";
-
-/** The row of a hypervisor has their verdicts. A check that only warns is no finding. */
-const OF_HOST: ReadonlySet<string> = new Set([`${TYPE}Hypervisor`, `${TYPE}NixosSystem`]);
-
-/** Whatever a resource warns of while it is read is a finding. */
-function warningsIn(resources: readonly ResourceStatus[]): string[] {
-  const others = resources.filter(({ resource }) => !OF_HOST.has(resource.type));
-  return [...new Set(others.flatMap(({ warnings }) => warnings))];
-}
-
-export function serviceWarnings({
-  services = [],
-  servicesUnread,
-}: Pick<Status, "services" | "servicesUnread">): string[] {
-  if (servicesUnread === undefined) return describeServiceProblems(services);
-  return [`The Services were not read: ${servicesUnread}`];
-}
-
-function hypervisorStatus(
-  { host, closed, reason, remedy, room }: HostStatus,
-  resources: readonly ResourceStatus[],
-): HypervisorStatus {
-  const observed = (type: string): WireMap | undefined =>
-    resources.find(
-      ({ resource }) => resource.type === `${TYPE}${type}` && resource.inputs["host"] === host,
-    )?.observed;
-  const state = closed ?? (reason === "" ? "ok" : "unreachable");
-  const verdicts = texts.parse(observed("Hypervisor")?.["verdicts"]);
-  const rebootRequired = ["NixosSystem", "HypervisorReboot"].some(
-    (type) => observed(type)?.["rebootRequired"] === true,
-  );
-  const failedChecks = Object.entries(verdicts)
-    .filter(([, verdict]) => verdict === "failed")
-    .map(([name]) => name);
-  return { name: host, state, reason, remedy, rebootRequired, failedChecks, room };
-}
-
-function clusterStatus({ resource: { inputs } }: ResourceStatus): Status["cluster"] {
-  const host = text(inputs["endpoint"]);
-  const endpoint = `https://${host.includes(":") ? `[${host}]` : host}:${API_PORT}`;
-  return { name: text(inputs["name"]), endpoint };
-}
-
-function vmStatus(
-  { resource, observed, condition, paths, reason }: ResourceStatus,
-  volumes: readonly ResourceStatus[],
-): VmStatus {
-  const { vcpu, memory = "" } = texts.parse(resource.inputs["hardwareParts"]);
-  const sizes = volumes
-    .map((volume) => volume.resource.inputs)
-    .filter(({ vm }) => vm === resource.inputs["name"])
-    .map(({ sizeMiB }) => Number(sizeMiB));
-  const running = observed?.["running"];
+export function toStatusJson(stack: ObservedStack, findings: readonly StackFinding[]): Status {
+  const { cluster, fluxRevisions, hypervisors, vms, members, services, servicesUnread } = stack;
+  const { ownership, losses, others, orphans, apps, volumes, withoutSiteFile } = stack;
+  const { disks, clusterBackups } = stack;
+  const unfinished = findings.filter(({ topic }) => topic === "unfinished").map(asText);
   return {
-    name: text(resource.inputs["name"]),
-    hypervisor: text(observed?.["movedFrom"] ?? resource.inputs["host"]),
-    address: text(resource.inputs["address"]),
-    vcpu: vcpu === undefined ? undefined : Number(vcpu),
-    memoryMiB: parseSize(memory),
-    diskMiB: sizes.reduce((sum, size) => sum + size, 0),
-    running: typeof running === "boolean" ? running : null,
-    stale: observed?.["stale"] === true,
-    condition,
-    drifted: paths,
-    reason,
+    version: 1,
+    cluster,
+    fluxRevisions,
+    hypervisors,
+    disks,
+    vms,
+    members,
+    services,
+    servicesUnread,
+    ownership,
+    losses,
+    clusterBackups,
+    others,
+    orphans,
+    apps,
+    volumes,
+    withoutSiteFile,
+    findings: findings.map(({ object, severity, what, remedy }) => ({
+      object,
+      severity,
+      cause: what,
+      remedy,
+    })),
+    warnings: findings
+      .filter(({ severity, topic }) => severity !== "note" && !WITH_OWN_KEY.includes(topic))
+      .map(asText),
+    ...(unfinished.length > 0 && { unfinished }),
+    isFine: hasOnlyNotes(findings),
   };
-}
-
-function otherStatus({ resource, condition, paths, reason }: ResourceStatus): OtherStatus {
-  const name = `${resource.type.slice(TYPE.length)} ${resource.id}`;
-  const hypervisor = text(resource.inputs["host"]);
-  return { resource: name, hypervisor, condition, drifted: paths, reason };
-}
-
-function isFine({
-  hypervisors,
-  vms,
-  members,
-  warnings,
-  others,
-  orphans,
-}: Omit<Status, "version" | "isFine">): boolean {
-  return (
-    hypervisors.every(({ state, rebootRequired }) => state !== "unreachable" && !rebootRequired) &&
-    vms.every(({ condition, stale }) => isCalm(condition) && !stale) &&
-    members.every(({ condition }) => isCalm(condition)) &&
-    warnings.length === 0 &&
-    others.length === 0 &&
-    orphans.length === 0
-  );
-}
-
-export const isOnSkippedHost = (condition: ResourceStatus["condition"]): boolean =>
-  condition === "in maintenance" || condition === "forgotten";
-
-const isCalm = (condition: ResourceStatus["condition"]): boolean =>
-  condition === "ok" || isOnSkippedHost(condition);
-
-const text = (value: unknown): string => (typeof value === "string" ? value : "");
-
-/** Object -> pulumi, or a controller and its object. */
-type Ownership = Record<string, string>;
-
-/** Who changes each object of the cluster. */
-function ownershipIn(resources: readonly ResourceStatus[]): Ownership {
-  const found = resources.flatMap(({ observed }) =>
-    Object.entries(texts.parse(observed?.["writers"])),
-  );
-  return Object.fromEntries(found.sort(([a], [b]) => (a < b ? -1 : 1)));
-}
-
-export interface ClusterMemberStatus {
-  name: string;
-  /** That of the last `up`, or the older one if its upgrade is pending. */
-  k0sVersion: string;
-  role: string;
-  /** ready, not ready, incomplete or cordoned; unknown if nobody could read it. */
-  state: string;
-  condition: ResourceStatus["condition"];
-  drifted: string[];
-  /** Why it could not be read, or why the API of a controller does not answer. */
-  reason: string;
-}
-
-/** `clusters`: what was found of K0sCluster, which knows why a controller does not answer. */
-function membersOf(
-  nodes: readonly ResourceStatus[],
-  clusters: readonly ResourceStatus[],
-): ClusterMemberStatus[] {
-  const unavailable = texts.parse(clusters[0]?.observed?.["unavailable"]);
-  const outdated = texts.parse(clusters[0]?.observed?.["outdated"]);
-  return nodes
-    .map(({ resource: { inputs }, observed, condition, paths, reason }) => {
-      const name = text(inputs["name"]);
-      const why = reason === "" ? (unavailable[name] ?? "") : reason;
-      const state = text(observed?.["status"]) || "unknown";
-      const k0sVersion = outdated[name] ?? text(inputs["k0sVersion"]);
-      const role = text(inputs["role"]);
-      return { name, k0sVersion, role, state, condition, drifted: paths, reason: why };
-    })
-    .sort((a, b) => (a.name < b.name ? -1 : 1));
 }

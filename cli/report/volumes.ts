@@ -2,7 +2,6 @@
 import { ownCommand } from "../../contract/commands";
 import { plural, shortList } from "../../contract/plural";
 import type { ReleasedVolume, RetentionStatus } from "../../provider/operations";
-import { safeLine } from "./escape";
 
 const MAX_NAMES = 20;
 
@@ -31,8 +30,8 @@ export const unretainedText = (claims: readonly string[]): string =>
   `Claims whose volume the next up retains: ${shortList(MAX_NAMES, claims)}`;
 
 /** The lines below the table. Empty if there is nothing to say. */
-export function pvRetentionText({ released, uncovered, unbound, unread }: RetentionStatus): string {
-  const lines = unread === undefined ? [] : [`The volumes were not read: ${safeLine(unread)}`];
+export function pvRetentionText({ released, uncovered, unbound }: RetentionStatus): string {
+  const lines: string[] = [];
   if (released.length > 0) {
     lines.push(`Give one back to its claim: ${ownCommand("reattach NAMESPACE/CLAIM")}`);
     lines.push(`Erase one for good: ${ownCommand("purge VOLUME")}`);

@@ -32,7 +32,7 @@ export function doubtAboutRepository(eventLog: string): "push" | "member" | unde
   return changed.includes("microvm:index:K0sNode") ? "member" : undefined;
 }
 
-/** Continues "The plan is applied, but". Undefined if Gitea has the commit, or may be down. */
+/** Says what is wrong with Gitea. Undefined if it has the commit, or may be down. */
 export async function findRepositoryLack(
   terminal: Terminal,
   { directory, stack }: StackFlags,

@@ -31,6 +31,7 @@ const schema = z.object({
           protect: z.boolean().default(false),
           retainOnDelete: z.boolean().default(false),
           customTimeouts: z.object({ update: z.number().optional() }).nullish(),
+          created: z.string().optional(),
           inputs: properties,
           outputs: properties,
         }),
@@ -46,6 +47,8 @@ export interface StackState extends Stack {
     type: string;
     protect: boolean;
     retainOnDelete: boolean;
+    /** RFC 3339. */
+    created?: string | undefined;
     outputs?: Record<string, unknown>;
   })[];
   /** The engine has begun an update or a deletion, and has not recorded its end. */

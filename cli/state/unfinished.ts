@@ -1,10 +1,11 @@
 /** What a stack still lacks by its last run and by its site file. The hosts cannot tell that. */
 import { NoSiteFile } from "../../base/project";
 import { ownCommand } from "../../contract/commands";
+import type { FaultAndRemedy } from "../../contract/faults";
 import { legacySiteFileDigest, siteFileDigest } from "../../site/load";
 import { errorText } from "../errors";
-import type { Status, UnfinishedWork } from "../report/status";
-import { describeUnappliedEdits } from "../report/unapplied";
+import type { ObservedStack, VmStatus } from "../findings/observedStack";
+import { describeUnappliedEdits } from "../findings/unapplied";
 import type { Terminal } from "../terminal";
 import { STACK_LOCK_REMEDY } from "./access";
 import { readLastRun } from "./lastRun";
@@ -12,28 +13,34 @@ import { readSiteModel, siteFile } from "./site";
 import { findStackLockHolder } from "./stackLock";
 import type { StackFlags, StackState } from "./state";
 
-/** Findings for `status`. A second line has the remedy. What cannot be read is a finding too. */
+/** For `status`. What cannot be read counts as unfinished too. */
 export async function findUnfinishedWork(
   terminal: Terminal,
   flags: StackFlags,
   state: StackState,
-  vms: Status["vms"],
-): Promise<UnfinishedWork> {
-  const unread = (what: string) => (error: unknown) => [`${what}: ${errorText(error)}`];
+  vms: readonly VmStatus[],
+): Promise<Pick<ObservedStack, "unfinished" | "withoutSiteFile">> {
+  const unread = (what: string) => (error: unknown) => [
+    { what: `${what}: ${errorText(error)}`, remedy: "" },
+  ];
   const [ofRun, ofSite] = await Promise.all([
     ofLastRun(flags, state).catch(unread("The result of the last run was not read")),
     ofSiteFile(terminal, flags, state, vms).catch(unread("The site file was not compared")),
   ]);
-  const unfinished = [...ofRun, ...(ofSite ?? [])];
   return {
-    ...(unfinished.length > 0 && { unfinished }),
+    unfinished: [
+      ...ofRun.map((one) => ({ ...one, object: "the last run" })),
+      ...(ofSite ?? []).map((one) => ({ ...one, object: "the site file" })),
+    ],
     ...(ofSite === undefined && { withoutSiteFile: true }),
   };
 }
 
-async function ofLastRun(flags: StackFlags, state: StackState): Promise<string[]> {
+async function ofLastRun(flags: StackFlags, state: StackState): Promise<FaultAndRemedy[]> {
   const holder = await findStackLockHolder(flags);
-  if (holder !== undefined) return [`${NOT_ENDED}\nThe lock is that of ${holder}.`];
+  if (holder !== undefined) {
+    return [{ ...NOT_ENDED, remedy: `${NOT_ENDED.remedy}\nThe lock is that of ${holder}.` }];
+  }
   // A run that was killed has no entry in the history.
   if (state.isBeingUpdated === true) return [NOT_ENDED];
   const last = await readLastRun(flags);
@@ -43,20 +50,21 @@ async function ofLastRun(flags: StackFlags, state: StackState): Promise<string[]
   const remedy =
     "Unless it was cancelled, correct its cause. " +
     `Then continue with: ${ownCommand(last.command)}`;
-  return [`The last ${last.command} failed. It began at ${time}.\n${remedy}`];
+  return [{ what: `The last ${last.command} failed. It began at ${time}.`, remedy }];
 }
 
-const NOT_ENDED =
-  "The last run has not ended: it still runs, or it was killed.\n" +
-  `${STACK_LOCK_REMEDY}\nThen continue with: ${ownCommand("up")}`;
+const NOT_ENDED = {
+  what: "The last run has not ended: it still runs, or it was killed.",
+  remedy: `${STACK_LOCK_REMEDY}\nThen continue with: ${ownCommand("up")}`,
+};
 
 /** Undefined if the stack has no site file. */
 async function ofSiteFile(
   terminal: Terminal,
   { directory, stack }: StackFlags,
   state: StackState,
-  vms: Status["vms"],
-): Promise<string[] | undefined> {
+  vms: readonly VmStatus[],
+): Promise<FaultAndRemedy[] | undefined> {
   const site = await siteFile(directory, stack).catch((error: unknown) => {
     // A program of the user can name its files itself.
     if (error instanceof Error && error.cause instanceof NoSiteFile) return undefined;
@@ -67,9 +75,6 @@ async function ofSiteFile(
   const digests = [siteFileDigest(site.file), legacySiteFileDigest(site.file)];
   const parts = describeUnappliedEdits(model, digests, state, vms);
   if (parts.length === 0) return [];
-  return [
-    ["The stack differs from its site file.", ...parts, `See the plan: ${ownCommand("up")}`].join(
-      "\n",
-    ),
-  ];
+  const what = ["The stack differs from its site file.", ...parts].join("\n");
+  return [{ what, remedy: `See the plan: ${ownCommand("up")}` }];
 }

@@ -6,10 +6,12 @@ import { z } from "zod";
 import { MASKED_SECRET } from "../../base/secretMask";
 import { WIRE_SIG_KEY } from "../../base/wire";
 import type { ChangedObjects } from "../../clients/apps/changed";
-import { describeUnreadyWorkload } from "../../clients/apps/unready";
 import { parseJson } from "../../contract/json";
 import { errorText } from "../errors";
-import { safeLine, warningText } from "../report/escape";
+import { noteUnreadyWorkload } from "../findings/apps";
+import { asFault, asNote } from "../findings/finding";
+import type { StackFinding } from "../findings/finding";
+import { safeLine } from "../report/escape";
 import type { Terminal } from "../terminal";
 import { inspectApps } from "./appAddresses";
 import type { AppFindings } from "./appAddresses";
@@ -19,10 +21,10 @@ import type { StackFlags, StackState } from "./state";
 const outputs = z.object({ web: z.record(z.string(), z.string()) });
 
 export interface AppAccessReport {
-  /** What each app waits for, or the command that reaches it. */
+  /** The command that reaches each ready app. */
   lines: string[];
-  /** Continues "The plan is applied, but". Absent: the apps were seen ready. */
-  lack?: string;
+  /** What the other apps wait for. */
+  findings: StackFinding[];
 }
 
 /**
@@ -38,13 +40,12 @@ export async function describeApps(
 ): Promise<AppAccessReport> {
   const web = await readWebOutput(flags, state);
   const hasChanges = changed === "unknown" || changed.length > 0;
-  if (Object.keys(web).length === 0 && !hasChanges) return { lines: [] };
-  const warn = (words: string): string => terminal.paint("yellow", warningText(words));
+  if (Object.keys(web).length === 0 && !hasChanges) return { lines: [], findings: [] };
   try {
-    return reportOn(web, await inspectApps(terminal, flags, web, changed, isApplying, state), warn);
+    return reportOn(web, await inspectApps(terminal, flags, web, changed, isApplying, state));
   } catch (error) {
-    const lines = [warn(`The cluster was not read: ${errorText(error)}`)];
-    return { lines, lack: "the apps may not be ready" };
+    const what = `The cluster was not read: ${errorText(error)}`;
+    return { lines: [], findings: [asFault("read", "the apps", what)] };
   }
 }
 
@@ -64,11 +65,9 @@ async function readWebOutput(
 function reportOn(
   web: Readonly<Record<string, string>>,
   { unreachable, waiting, idle = [] }: AppFindings,
-  warn: (words: string) => string,
 ): AppAccessReport {
-  const ofServices = Object.entries(web).flatMap(([service, command]) => {
-    const why = unreachable.get(service);
-    if (why !== undefined) return warn(`The Service ${service} ${why}`);
+  const lines = Object.entries(web).flatMap(([service, command]) => {
+    if (unreachable.has(service)) return [];
     if (idle.includes(service)) return `${safeLine(service)} has no pods: it is scaled to 0.`;
     const mayWait = waiting.some(
       ({ namespace }) => service.startsWith(`${namespace}/`) || namespace.includes(MASKED_SECRET),
@@ -76,7 +75,8 @@ function reportOn(
     if (mayWait) return [];
     return `To reach ${safeLine(service)}:\n    ${safeLine(command)}`;
   });
-  const lines = [...waiting.map(describeUnreadyWorkload).map(warn), ...ofServices];
-  const areReady = unreachable.size === 0 && waiting.length === 0;
-  return areReady ? { lines } : { lines, lack: "an app is not ready" };
+  const ofServices = [...unreachable].map(([service, why]) =>
+    asNote("service", service, `The Service ${service} ${why}`),
+  );
+  return { lines, findings: [...waiting.map(noteUnreadyWorkload), ...ofServices] };
 }

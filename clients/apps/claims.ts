@@ -1,4 +1,5 @@
 /** Finds where the data of each bound claim is, and which hypervisor takes it along if it fails. */
+import { requireRead } from "../../base/partialReads";
 import type { ObjectApi, KubeObject } from "../kube/objectClient";
 import { allowsNode, listPersistentVolumes, pvcTitle } from "../kube/volumes";
 import type { PersistentVolume } from "../kube/volumes";
@@ -19,8 +20,8 @@ export interface ClaimStatus extends DataCopies, VolumeData {
 }
 
 export interface ClaimSurroundings extends WorkerDisks {
-  /** Those of the whole cluster. Rook runs each OSD as one. */
-  workloads: readonly KubeObject[];
+  /** Those of the whole cluster. Rook runs each OSD as one. Without them, Ceph is not read. */
+  workloads: readonly KubeObject[] | undefined;
 }
 
 export const isOnRbd = ({ spec }: PersistentVolume): boolean =>
@@ -33,11 +34,15 @@ export const isOnRbd = ({ spec }: PersistentVolume): boolean =>
 export async function locateClaims(
   objects: ObjectApi,
   surroundings: ClaimSurroundings,
+  tryRead = requireRead,
 ): Promise<ClaimStatus[]> {
   const { members, nodes, workloads } = surroundings;
   const all = await listPersistentVolumes(objects);
   const bound = all.filter(({ status }) => status.phase === "Bound");
-  const ceph = bound.some(isOnRbd) ? await readCephObjects(objects, workloads) : undefined;
+  const ceph =
+    workloads && bound.some(isOnRbd)
+      ? await tryRead("Ceph", readCephObjects(objects, workloads))
+      : undefined;
   const localData = await observeLocalData(bound, surroundings);
   const vms = new Map(
     Object.entries(members).map(([name, { hostName = name, host }]) => [hostName, { name, host }]),

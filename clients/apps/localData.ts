@@ -6,7 +6,7 @@ import type { ClosedHostReason } from "../../base/configSchema";
 import { getOrCreate } from "../../contract/collections";
 import type { ClusterConfig, ClusterMember } from "../../contract/resources/config";
 import type { KubeLabels } from "../kube/objects";
-import { allowsNode } from "../kube/volumes";
+import { allowsNode, pvcTitle } from "../kube/volumes";
 import type { PersistentVolume } from "../kube/volumes";
 
 const HOSTNAME = "kubernetes.io/hostname";
@@ -32,6 +32,8 @@ export interface WorkerDisks {
   members: ClusterConfig["members"];
   /** By the name of the node. */
   nodes: ReadonlyMap<string, { labels: KubeLabels }>;
+  /** If present, a guest is asked only for these claims, each as NAMESPACE/NAME. */
+  suspects?: ReadonlySet<string> | undefined;
   closed(host: string): ClosedHostReason | undefined;
   /** Path -> whether it exists in the guest. Omits what could not be read. */
   findPaths(vm: string, member: ClusterMember, paths: string[]): Promise<Map<string, boolean>>;
@@ -85,7 +87,9 @@ async function observeNode(
   if (disks.closed(member.host) === "forgotten") {
     return volumes.map((one) => [one, gone("host forgotten")]);
   }
-  const paths = volumes.flatMap(({ spec }) => spec.local?.path ?? []);
+  const paths = volumes
+    .filter(({ spec }) => disks.suspects?.has(pvcTitle(spec.claimRef)) ?? true)
+    .flatMap(({ spec }) => spec.local?.path ?? []);
   if (paths.length === 0) return [];
   const existing = await disks.findPaths(vm, member, paths);
   return volumes.map((volume) => {

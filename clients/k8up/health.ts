@@ -1,5 +1,5 @@
 /** Observes the backups of all claims, for `status`. */
-import { DAY_MS } from "../../base/wait";
+import { requireRead } from "../../base/partialReads";
 import { RESTORED_SNAPSHOT, RESTORING_CLAIM } from "../../contract/claimBackups";
 import { getOrCreate } from "../../contract/collections";
 import { ONE_PAGE } from "../kube/objectClient";
@@ -13,6 +13,7 @@ import {
 } from "../kube/volumes";
 import type { KubePvc, PersistentVolume } from "../kube/volumes";
 import { resticRepository } from "./backends";
+import { BACKUP_GRACE_MS, nextScheduledRun } from "./cron";
 import { divideClaimHistory, findUnrestoredSnapshot, volumeDataSince } from "./history";
 import {
   EXCLUDED_AS_DELETED,
@@ -28,10 +29,6 @@ import { findBackupObstacle } from "./obstacles";
 import { isSnapshotIncomplete, readClaimRecords } from "./receipts";
 import type { ListedSnapshot } from "./receipts";
 import { snapshotKeptUntil } from "./retention";
-
-const HOUR_MS = DAY_MS / 24;
-/** How long a backup may take after its time. */
-const GRACE_MS = 6 * HOUR_MS;
 
 export interface ClaimBackup {
   /** `unscheduled`: its namespace has no schedule. `excluded`: by an annotation, or ephemeral. */
@@ -66,6 +63,8 @@ export interface ClaimBackups {
   unfinished: K8upRun[];
   /** The namespaces whose schedule `claims add-backups` would renew. */
   outdated: string[];
+  /** By namespace: a schedule that is invalid, or has no run. Absent if there are none. */
+  neverRunning?: Record<string, string>;
   /** The claims whose restore has not ended. */
   restoring: string[];
   /** The namespaces with snapshots of a former address, which can keep K8up from listing others. */
@@ -76,16 +75,21 @@ export interface ClaimBackups {
 export async function observeClaimBackups(
   objects: ObjectApi,
   now = Date.now(),
+  tryRead = requireRead,
 ): Promise<ClaimBackups | undefined> {
-  const schedules = await listBackupSchedules(objects);
-  if (schedules.length === 0) return undefined;
-  const [snapshots, backups, prunes, claims, volumes] = await Promise.all([
-    listK8upSnapshots(objects),
-    objects.list(`${K8UP_API}/backups`, ONE_PAGE),
-    objects.list(`${K8UP_API}/prunes`, ONE_PAGE),
-    listVolumeClaims(objects),
-    listPersistentVolumes(objects),
-  ]);
+  const listedSchedules = await tryRead("the schedules of K8up", listBackupSchedules(objects));
+  if (listedSchedules?.length === 0) return undefined;
+  const [listedSnapshots, backups = [], prunes = [], claims = [], volumes = []] = await Promise.all(
+    [
+      tryRead("the snapshots of K8up", listK8upSnapshots(objects)),
+      tryRead("the backups of K8up", objects.list(`${K8UP_API}/backups`, ONE_PAGE)),
+      tryRead("the prunes of K8up", objects.list(`${K8UP_API}/prunes`, ONE_PAGE)),
+      tryRead("the claims", listVolumeClaims(objects)),
+      tryRead("the claims", listPersistentVolumes(objects)),
+    ],
+  );
+  const schedules = listedSchedules ?? [];
+  const snapshots = listedSnapshots ?? [];
   const listed = new Map<string, ListedSnapshot[]>();
   for (const one of snapshots.filter((one) => !isOfFormerRepository(one, schedules))) {
     getOrCreate(listed, one.namespace, () => []).push({ ...one, time: one.date });
@@ -100,6 +104,7 @@ export async function observeClaimBackups(
     const title = pvcTitle(claim.metadata);
     const own = schedules.filter((one) => one.namespace === namespace);
     const backup = assessClaim(claim, volume, own, listed.get(namespace) ?? [], now);
+    if (listedSnapshots === undefined && backup.state === "overdue") backup.state = "scheduled";
     const hasReleased = backup.unrestored !== undefined && released.includes(title);
     found[title] = { ...backup, ...(hasReleased && { hasReleased }) };
   }
@@ -108,18 +113,25 @@ export async function observeClaimBackups(
   );
   const former = snapshots.filter((one) => isOfFormerRepository(one, schedules));
   const runs = backups.map(parseK8upRun);
-  const failed = findFailing(runs, schedules);
+  const failed = findFailing(runs, listedSchedules);
+  const neverRunning = schedules
+    .filter(({ when }) => nextScheduledRun(when, now) === undefined)
+    .map(({ namespace, when }) => [namespace, when] as const);
   return {
     claims: found,
     failed: failed.map(({ namespace }) => namespace),
-    failedPrunes: findFailing(prunes.map(parseK8upRun), schedules).map((one) => one.namespace),
+    failedPrunes: findFailing(prunes.map(parseK8upRun), listedSchedules).map(
+      (one) => one.namespace,
+    ),
     causes: Object.fromEntries(
       failed.flatMap(({ namespace, cause }) => (cause ? [[namespace, cause]] : [])),
     ),
     unfinished: runs.filter(
-      ({ outcome, created }) => outcome === "running" && now - Date.parse(created) > GRACE_MS,
+      ({ outcome, created }) =>
+        outcome === "running" && now - Date.parse(created) > BACKUP_GRACE_MS,
     ),
     outdated: schedules.filter((one) => one.isOutdated).map(({ namespace }) => namespace),
+    ...(neverRunning.length > 0 && { neverRunning: Object.fromEntries(neverRunning) }),
     restoring: [...new Set(restoring)],
     withFormerSnapshots: [...new Set(former.map(({ namespace }) => namespace))],
   };
@@ -193,28 +205,21 @@ function judgeSchedules(
 ): ClaimBackup["state"] {
   if (schedules.length === 0) return "unscheduled";
   const isLate = ({ created, when }: BackupSchedule): boolean =>
-    now > Math.max(since, Date.parse(created)) + longestPauseMs(when) + GRACE_MS;
+    now - BACKUP_GRACE_MS >
+    (nextScheduledRun(when, Math.max(since, Date.parse(created))) ?? Infinity);
   return schedules.some(isLate) ? "overdue" : "scheduled";
 }
 
-/** The time between two runs, rounded up to a day, a week, a month or a year. */
-function longestPauseMs(when: string): number {
-  if (when.startsWith("@every ")) {
-    return Math.max(DAY_MS, Number(/([\d.]+)h/.exec(when)?.[1] ?? 0) * HOUR_MS);
-  }
-  const [, , day = "*", month = "*", weekday = "*"] = when.trim().split(/\s+/).slice(-5);
-  if (/^@(yearly|annually)/.test(when) || month !== "*") return 366 * DAY_MS;
-  if (when.startsWith("@monthly") || day !== "*") return 31 * DAY_MS;
-  return when.startsWith("@weekly") || weekday !== "*" ? 7 * DAY_MS : DAY_MS;
-}
-
-/** The newest finished run of each namespace with a schedule, if it has failed. */
-function findFailing(runs: readonly K8upRun[], schedules: readonly BackupSchedule[]): K8upRun[] {
+/** The newest finished run of each namespace that may have a schedule, if it has failed. */
+function findFailing(
+  runs: readonly K8upRun[],
+  schedules: readonly BackupSchedule[] | undefined,
+): K8upRun[] {
   const finished = runs
     .filter(({ outcome }) => outcome !== "running")
     .sort((a, b) => Date.parse(a.created) - Date.parse(b.created));
   const last = new Map(finished.map((run) => [run.namespace, run]));
-  const namespaces = new Set(schedules.map(({ namespace }) => namespace));
+  const namespaces = new Set((schedules ?? runs).map(({ namespace }) => namespace));
   return [...namespaces]
     .flatMap((namespace) => last.get(namespace) ?? [])
     .filter(({ outcome }) => outcome === "failed");

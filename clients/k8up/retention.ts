@@ -5,6 +5,7 @@
  * days have one, 25 more can follow. So the snapshot stays for at least 25 days.
  */
 import { DAY_MS } from "../../base/wait";
+import { shortestSchedulePauseMs } from "./cron";
 import type { BackupSchedule } from "./objects";
 import type { ClaimSnapshot } from "./receipts";
 
@@ -35,19 +36,14 @@ export function snapshotKeptUntil(
   const counts = { ...retention, keepDaily: retention.keepDaily || KEEP_DAILY };
   const own = Date.parse(snapshot.time);
   const later = all.map(({ time }) => Date.parse(time)).filter((time) => time > own);
+  const pauseMs = shortestSchedulePauseMs(when, now);
   const spans = PERIODS.map(({ rule, length, shortestMs }) => {
     const period = (time: number): string => new Date(time).toISOString().slice(0, length);
     const taken = new Set(later.map(period));
     if (taken.has(period(own)) || period(own) === period(now)) return 0;
     // The present period may get its backup at once, and end right after it.
-    if (shortestMs > shortestPauseMs(when)) taken.add(period(now));
-    return (counts[rule] - 1 - taken.size) * Math.max(shortestMs, shortestPauseMs(when));
+    if (shortestMs > pauseMs) taken.add(period(now));
+    return (counts[rule] - 1 - taken.size) * Math.max(shortestMs, pauseMs);
   });
   return now + Math.max(0, ...spans);
-}
-
-/** The time between two runs, rounded down to a day, an hour or nothing. */
-function shortestPauseMs(when: string): number {
-  if (/^(@(daily|weekly|monthly|yearly|annually)|\d+ +\d+ )/.test(when)) return DAY_MS;
-  return /^(@hourly|\d+ )/.test(when) ? HOUR_MS : 0;
 }

@@ -29,6 +29,8 @@ import { pulumiPackageSchema } from "./schema";
 import { faultsWithSiteKeys } from "./siteResources";
 import { UnreadResources } from "./unreadResources";
 import type { WireMap } from "../../base/wire";
+import { DATA_SURVEY_ENV } from "../../contract/notices";
+import { sendDataSurvey } from "../dataSurvey";
 
 type Handler<Request, Response> = (request: Request) => Response | Promise<Response>;
 
@@ -168,9 +170,11 @@ export class ProviderServer {
     const inputs = properties("inputs") ?? {};
     const state = properties("properties") ?? {};
     this.noteCluster(message.getUrn(), inputs);
-    const found = await resource
+    const reading = resource
       .read(context, message.getId(), inputs, state)
       .catch((error: unknown) => this.unread.recordedAfter(context, resource, error));
+    const survey = process.env[DATA_SURVEY_ENV] && sendDataSurvey(context, resource.type, inputs);
+    const [found] = await Promise.all([reading, survey]);
     const response = new pb.ReadResponse();
     if (found === undefined) return messages.encodeReadResponse(response);
     response.setId(found.id);

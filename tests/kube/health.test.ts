@@ -1,5 +1,5 @@
 /** Troubles of the real Flux: what a preview, `up` and `status` say, and their remedies. */
-import { buildStackStatus } from "../../cli/report/status";
+import { tabulateStack } from "../../cli/findings/observedStack";
 import { ensureAddOn, ensureK0s } from "../../lab/kubernetes/ensure";
 import { StackHosts, parseProviderConfig } from "../../provider/operations";
 import { soakTest } from "../selection";
@@ -53,8 +53,11 @@ async function status(): Promise<string> {
     });
   const stack = { config: parseProviderConfig({ hosts: "{}" }), resources, prefix: "" };
   const hosts = new StackHosts(stack, new AbortController().signal);
-  const { warnings, others } = buildStackStatus(await hosts.observe().finally(() => hosts.close()));
-  return [...warnings, ...others.map((one) => JSON.stringify(one))].join("\n");
+  const { reports, others } = tabulateStack(await hosts.observe().finally(() => hosts.close()));
+  return [
+    ...new Set(reports.map(({ text }) => text)),
+    ...others.map((one) => JSON.stringify(one)),
+  ].join("\n");
 }
 
 async function expectStatus(says: RegExp): Promise<void> {

@@ -40,6 +40,8 @@ export interface FileSystemFact {
 export interface DiskImageFact {
   sizeBytes: number;
   allocatedBytes: number;
+  /** Of the file system that has it. Absent if df did not answer. */
+  space?: { mountPoint: string; usedKiB: number; freeKiB: number };
   /** File system and label by blkid. Empty if it finds none. Absent if it could not read. */
   content?: { fsType: string; label: string };
   /**
@@ -119,6 +121,7 @@ const SHAPES: ReadonlyMap<string, readonly RegExp[]> = new Map([
   ],
   ["held", [NAME_PATTERN]],
   ["image", [PATH_PATTERN, NUMBER_PATTERN, NUMBER_PATTERN]],
+  ["image-space", [PATH_PATTERN, NUMBER_PATTERN, NUMBER_PATTERN, /^\//]],
   ["identity", [PATH_PATTERN, ANY_TEXT, ANY_TEXT]],
   ["blkid", [/^looked$/]],
   ["content", [PATH_PATTERN, ANY_TEXT, ANY_TEXT]],
@@ -230,15 +233,23 @@ function parseImages(of: ProbeRows): Map<string, DiskImageFact> {
   const known = new Map(
     of("content").map(([path = "", fsType = "", label = ""]) => [path, { fsType, label }]),
   );
+  const spaces = new Map(
+    of("image-space").map(([path = "", used, free, mountPoint = ""]) => [
+      path,
+      { mountPoint, usedKiB: Number(used), freeKiB: Number(free) },
+    ]),
+  );
   const closed = new Set(of("closed-image").flat());
   const looked = of("blkid").length > 0;
   const links = new Map(of("link").map(([path = "", to]) => [`${VMS_DIRECTORY}/${path}`, to]));
   return new Map(
     of("image").map(([path = "", size, blocks]) => {
       const target = links.get(path);
+      const space = spaces.get(path);
       const bytes = {
         sizeBytes: Number(size),
         allocatedBytes: Number(blocks) * 512,
+        ...(space && { space }),
         ...(target !== undefined && { target }),
         ...(closed.has(path) && { isClosed: true as const }),
       };

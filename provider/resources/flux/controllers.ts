@@ -4,6 +4,7 @@
  * reports them, and restores what Flux needs to do so.
  */
 import { readFileSync, statSync } from "node:fs";
+import { warnOfFault } from "../../../base/log";
 import { sha256 } from "../../../base/hash";
 import { isProgramMissing, outputOf } from "../../../base/process";
 import type { Inputs, State } from "../../../contract/resources/fluxControllers";
@@ -34,7 +35,6 @@ import {
   reportRefusals,
   describeRestoredObjects,
   unreadyWorkloads,
-  warnLines,
   warnOfAddOnDamage,
   warnOfUnready,
 } from "../shared/addOns";
@@ -70,7 +70,7 @@ async function look(
   const instance = await instanceOf(cluster.objects(limits), wanted.namespace, all);
   const found = withDeleted(stateOf(context, all, instance), recorded);
   if (found === undefined && isRefresh) {
-    warnLines(context, "Flux: all its controllers are missing", "up installs them again.");
+    warnOfFault(context, "Flux: all its controllers are missing", "up installs them again.");
   }
   if (found === undefined || found.owner === "foreign") return found;
   // Checks that this is the right cluster. Otherwise, Flux of another cluster would apply the tree

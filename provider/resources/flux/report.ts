@@ -1,5 +1,6 @@
 /** Warns while Flux fails, or runs another tree than the checkout has. */
 import { resolve } from "node:path";
+import { warnOfFault } from "../../../base/log";
 import { nearestProject } from "../../../base/project";
 import { within } from "../../../base/wait";
 import { compareCheckoutToFlux } from "../../../clients/flux/checkout";
@@ -11,7 +12,6 @@ import { bareRepoPath, readFlux, sourceTitle } from "../../../clients/flux/view"
 import type { FluxView } from "../../../clients/flux/view";
 import { ownCommand } from "../../../contract/commands";
 import { withRemedyBelow } from "../../../contract/faults";
-import { FLUX_WARNING_PREFIX } from "../../../contract/gitops";
 import { plural, shortList } from "../../../contract/plural";
 import type { HostPool } from "../../lifecycle/pool";
 import type { Context } from "../../lifecycle/resource";
@@ -35,20 +35,20 @@ const warned = new WeakMap<HostPool, string[]>();
 export const fluxKubeApi = (context: Context) =>
   context.pool.cluster().objects(within(context, LOOK_SECONDS));
 
-/**
- * One line about an object of Flux. What ends by itself, or what the tree asks for, is no fault.
- */
-export function describeFluxTrouble({ state, title, what }: Trouble): string {
-  const isFault = state === "failing" || state === "suspended";
-  return `${isFault ? FLUX_WARNING_PREFIX : "Flux: "}${title} ${what}`;
-}
+/** What ends by itself, or what the tree asks for, is no fault. */
+const isFault = ({ state }: Trouble): boolean => state === "failing" || state === "suspended";
+
+export const describeFluxTrouble = (trouble: Trouble): string =>
+  `Flux${isFault(trouble) ? " needs attention" : ""}: ${trouble.title} ${trouble.what}`;
 
 /** Logs one warning for each trouble, so that the log drops those that a run finds twice. */
 export function warnOfTroubles({ log, urn, pool }: Context, troubles: readonly Trouble[]): void {
   const titles = troubles.map(({ title }) => title);
   warned.set(pool, titles);
   for (const one of troubles.slice(0, NAMED)) {
-    log.warning(urn, withRemedyBelow(describeFluxTrouble(one), one.remedy));
+    const text = withRemedyBelow(describeFluxTrouble(one), one.remedy);
+    if (isFault(one)) warnOfFault({ log, urn }, text);
+    else log.warning(urn, text);
   }
   if (troubles.length <= NAMED) return;
   const more = plural(troubles.length - NAMED, "more object");

@@ -41,8 +41,9 @@ export function dataLossWarnings({ name, members: recorded }: Inputs, view: Clus
   const lost = nameList(members.filter(({ k0s }) => k0s?.hasData === false));
   if (lost.length === 0 || members.length - lost.length >= quorumSize(members.length)) return [];
   return [
-    `${name} has no quorum, because its data is gone on ${lost.join(", ")}. Bring the volumes ` +
-      `back, or restore a backup: ${ownCommand("restore FILE --identity KEYFILE")}`,
+    `${name} has no quorum, because its data is gone on ${lost.join(", ")}.\n` +
+      "  Bring the volumes back, or restore a backup: " +
+      ownCommand("restore FILE --identity KEYFILE"),
   ];
 }
 
@@ -58,8 +59,8 @@ function caWarnings({ name }: Inputs, view: ClusterView): string[] {
   if (expires === undefined || expires.getTime() - Date.now() > CA_DAYS * DAY_MS) return [];
   const verb = expires < new Date() ? "expired" : "expires";
   return [
-    `the CA of ${name} ${verb} on ${day(expires)}. A restart does not renew it. ` +
-      `Plan its replacement: ${CA_GUIDE}`,
+    `the CA of ${name} ${verb} on ${day(expires)}. A restart does not renew it.\n` +
+      `  Plan its replacement: ${CA_GUIDE}`,
   ];
 }
 
@@ -74,7 +75,7 @@ function certificateWarnings({ members }: Inputs, view: ClusterView): string[] {
     .map(([name, expires]) => {
       const verb = expires.getTime() < Date.now() ? "expired" : "expire";
       return (
-        `${name}: its certificates of k0s ${verb} on ${day(expires)}. A restart renews them: ` +
+        `${name}: its certificates of k0s ${verb} on ${day(expires)}.\n  A restart renews them: ` +
         ownCommand(`restart ${name}`)
       );
     });
@@ -91,7 +92,7 @@ function futureWarnings({ members }: Inputs, view: ClusterView): string[] {
     .filter((name) => members[name] !== undefined)
     .map(
       (name) =>
-        `${name}: its certificates of k0s are not valid yet. ${CLOCKS} If they are right, ` +
+        `${name}: its certificates of k0s are not valid yet.\n  ${CLOCKS} If they are right, ` +
         `restart k0s, which renews them: ${ownCommand(`ssh ${name} systemctl restart k0s`)}`,
     );
 }
@@ -155,7 +156,9 @@ function expiryOf({ controllers, certificates }: ClusterView): Map<string, Date>
   const seen = controllers.flatMap(({ name, k0s }): [string, Date][] =>
     k0s?.certificatesExpire === undefined ? [] : [[name, k0s.certificatesExpire]],
   );
-  return new Map([...(certificates ?? []), ...seen]);
+  // The API can still serve an older certificate than its file has. The earlier end counts.
+  const all = [...(certificates ?? []), ...seen];
+  return new Map([...all, ...all.toSorted(([, a], [, b]) => b.getTime() - a.getTime())]);
 }
 
 const day = (date: Date): string => date.toISOString().slice(0, 10);

@@ -1,4 +1,5 @@
 /** Derives the outputs of `K0sCluster` from what the controllers report. */
+import { warnOfFault } from "../../../base/log";
 import { OTHER_CLUSTER, hasApiIdentity, matchesClusterCa } from "../../../clients/k0s/identity";
 import { withKubeErrors } from "../../../clients/kube/failure";
 import { kubeconfigStatus, kubeApiUrl } from "../../../clients/k0s/kubeconfig";
@@ -53,7 +54,7 @@ export async function observeCluster(
   const losses = recorded === undefined ? [] : dataLossWarnings(before ?? wanted, own);
   const disks = fullDiskWarnings(wanted, own, suspects);
   for (const text of [...losses, ...disks, ...clusterWarnings(wanted, own, before)]) {
-    context.log.warning(context.urn, text);
+    warnOfFault(context, text);
   }
   const state = k0sClusterState(context, wanted, view, recorded);
   if (state === undefined) return undefined;

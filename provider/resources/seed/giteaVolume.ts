@@ -2,6 +2,7 @@
  * Gives Gitea a new volume if its own is lost, or is not on the node that the site names. The old
  * one is retained, and `GitSeed` pushes the repository again. Other seeds are not affected.
  */
+import { warnOfFault } from "../../../base/log";
 import { ProviderError } from "../../../base/errors";
 import type { ObjectDrift } from "../../../clients/helm/inventory";
 import type { HelmState } from "../../../clients/helm/release";
@@ -80,7 +81,7 @@ export async function mustGiteaAwaitNode(
   const node = giteaVolumeNode(wanted);
   if (node === undefined || !(await mayGitNodeBeDown(context, { node }))) return false;
   const remedy = `Bring ${node} back, or set another worker as gitops.seeds.gitea.node.`;
-  warnLines(context, `${wanted.releaseName} stays down, and ${fault.why}`, remedy);
+  warnOfFault(context, `${wanted.releaseName} stays down, and ${fault.why}`, remedy);
   return true;
 }
 

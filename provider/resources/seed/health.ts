@@ -1,4 +1,5 @@
 /** Says in each refresh what a release lacks and what fails in it, also if Flux manages it. */
+import { warnOfFault } from "../../../base/log";
 import { emptyDrift, replicaCount } from "../../../clients/helm/inventory";
 import type { ReleaseDamage, ObjectDrift } from "../../../clients/helm/inventory";
 import { withKubeErrors } from "../../../clients/kube/failure";
@@ -6,7 +7,7 @@ import type { Unmet } from "../../../clients/readiness/gate";
 import { cephGate, countDown } from "../../../clients/readiness/platform";
 import type { Context } from "../../lifecycle/resource";
 import { nodesExpectedDown } from "../member/view";
-import { unreadyWorkloads, warnLines, warnOfAddOnDamage, warnOfUnready } from "../shared/addOns";
+import { unreadyWorkloads, warnOfAddOnDamage, warnOfUnready } from "../shared/addOns";
 import { giteaVolumeRemedy } from "./giteaVolume";
 import { isHandedOver, releaseKey } from "./state";
 import type { Inputs, SeenSeed, State } from "./state";
@@ -49,7 +50,7 @@ export async function warnOfReleaseHealth(
 }
 
 function warnOfAbsence(context: Context, wanted: Inputs, isOfFlux: boolean): void {
-  warnLines(
+  warnOfFault(
     context,
     `the Helm release ${releaseKey(wanted)} is no longer installed`,
     isOfFlux

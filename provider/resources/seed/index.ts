@@ -3,6 +3,7 @@
  * belongs to Flux as soon as its HelmRelease exists in the cluster. After that, this resource only
  * reports it. Removing the resource does not remove the release.
  */
+import { warnOfFault } from "../../../base/log";
 import { ownCommand } from "../../../contract/commands";
 import { declaration, releaseRemovalText } from "../../../contract/resources/seed";
 import { isUnanswered, ProviderError } from "../../../base/errors";
@@ -131,7 +132,7 @@ export const helmSeedResource: ResourceDefinition<Inputs, State> = {
       // A plan says more, so only `status` warns.
       if (fault !== undefined && context.project !== undefined) {
         const remedy = `To give it a new one, and push again, run: ${ownCommand("up")}`;
-        context.log.warning(context.urn, `${wanted.releaseName}: ${fault.why}\n  ${remedy}`);
+        warnOfFault(context, `${wanted.releaseName}: ${fault.why}`, remedy);
       }
       const isDamaged = fault !== undefined || hasObjectsToRestore(findings);
       const isIncomplete = state?.status === "deployed" && isDamaged;

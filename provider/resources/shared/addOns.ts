@@ -1,4 +1,5 @@
 /** What a preview says about the objects of a seed or of Flux: missing, failing or refused ones. */
+import { warnOfFault } from "../../../base/log";
 import { vmNameLookup } from "../../../base/clusterConfig";
 import { ProviderError } from "../../../base/errors";
 import type { ApiRefusal } from "../../../clients/helm/dryRun";
@@ -39,7 +40,7 @@ export function warnOfAddOnDamage(
   remedy: readonly string[],
 ): void {
   const say = (faults: string[], ...lines: string[]): void => {
-    if (faults.length > 0) warnLines(context, `${name}: ${faults.join("; ")}`, ...lines);
+    if (faults.length > 0) warnOfFault(context, `${name}: ${faults.join("; ")}`, ...lines);
   };
   const ofClaims = (objects: readonly Manifest[], text: string): string[] =>
     objects.filter(isVolumeClaim).map((one) => `${kubeTitle(one)} ${text}`);
@@ -99,12 +100,12 @@ export async function warnOfUnready(
     // The user knows of a closed host, which may never come back. A plan merges equal warnings.
     const isKnown = down.every(({ host }) => context.pool.closed(host) !== undefined);
     if (isKnown) warnLines(context, `pods of add-ons are not ready without ${names}`);
-    else warnLines(context, title, `First bring back what is down: ${names}`);
+    else warnOfFault(context, title, `First bring back what is down: ${names}`);
     return;
   }
   const about = unready.flatMap((one) => one.about);
   const reasons = await tryExplainNotReady(context, context.pool.releases().cluster, about);
-  warnLines(context, title, ...capList(MOST, reasons), remedy);
+  warnOfFault(context, title, ...capList(MOST, reasons), remedy);
 }
 
 /** The workers that should run, and do not report. */

@@ -37,7 +37,7 @@ probe_file_systems() {
   done
   listed=$(df -a -k -l "$@" --output=avail,source,target 2>/dev/null || true)
   [ -n "$listed" ] || return 0
-  [ "$(printf '%s\n' "$listed" | wc -l)" -le 1000 ] || return 0
+  [ "${#listed}" -le 100000 ] || return 0
   # `df -l` recognises remote file systems by the same characters.
   while read -r device place _; do
     case $device in *:* | //*) file_system_fact "$device" "$place" '' ;; esac
@@ -225,8 +225,21 @@ probe_images() {
   done
   [ $# -eq 0 ] && return 0
   look stat -L --printf "image\\t%n\\t%s\\t%b\\n$IDENTITY" -- "$@"
+  probe_image_space "$@"
   probe_contents "$@"
   closed_images "$@"
+}
+
+# The used and the free KiB, and the mount point, of the file system of each image. Its path cannot
+# tell which one that is, because a link may lead to another disk.
+probe_image_space() {
+  { df -k --output=file,used,avail,target -- "$@" 2>/dev/null || true; } |
+    while read -r image used free place; do
+      # The free space is negative if root has used its reserve.
+      case $free in -[0-9]*) free=0 ;; esac
+      case $used$free in *[!0-9]* | '') continue ;; esac
+      case $image:$place in /*:/*) fact image-space "$image" "$used" "$free" "$place" ;; esac
+    done
 }
 
 image_paths() {

@@ -3,7 +3,7 @@ import { cpSync, existsSync, readFileSync, readdirSync, writeFileSync } from "no
 import { join } from "node:path";
 import { generateNamespaceObjects, newBackupSchedule } from "../../../cli/claims/manifests";
 import { parseBackupStore } from "../../../cli/claims/store";
-import { adviseOnMissingBackups, claimBackupWarnings } from "../../../cli/report/claimBackups";
+import { adviseOnMissingBackups } from "../../../cli/report/claims";
 import type { ClaimStatus } from "../../../clients/apps/claims";
 import { observeClaimBackups } from "../../../clients/k8up/health";
 import { K8UP_API, parseK8upRun } from "../../../clients/k8up/objects";
@@ -23,6 +23,7 @@ import {
 import { run } from "../../../support/command";
 import { claimOf, claimSpec, podSpec, soon } from "../storage";
 import { BUCKET, backups, expectClaims } from "./harness";
+import { statusOf } from "../../unit/cli/statusOf";
 
 const FIXTURES = join(checkout, "tests", "fixtures", "claim-backups");
 const ORIGIN = "https://s3.example.org";
@@ -223,7 +224,7 @@ export class BackupNamespace {
         .filter((text) => text.includes(this.name))
         .join("\n");
     return {
-      findings: ownText(claimBackupWarnings(apps)),
+      findings: ownText(statusOf({ apps }).warnings),
       advice: ownText(adviseOnMissingBackups(apps)),
     };
   }

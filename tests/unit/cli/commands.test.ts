@@ -9,7 +9,7 @@ import { makeStdioTerminal } from "../../../cli/terminal";
 import type { Terminal } from "../../../cli/terminal";
 import { StackHosts } from "../../../provider/operations";
 import { documented } from "../../troubleshooting";
-import { END, refresh, said, step, urnOf } from "./eventLog";
+import { END, plain, refresh, said, step, urnOf } from "./eventLog";
 import { KEY, calls, forge, place, pulumiPreviews, run, useStandIns, vm } from "./standIns";
 
 useStandIns();
@@ -91,6 +91,7 @@ describe("preview", () => {
 });
 
 describe("drift", () => {
+  beforeEach(writeState);
   const drifted = refresh("MicroVm", "kw1", {
     oldOutputs: { running: true },
     newOutputs: { running: false },
@@ -112,13 +113,36 @@ describe("drift", () => {
   });
 
   test.each([
-    ["FluxHandOver", "Flux needs attention: Kustomization a/b is suspended\n  Resume it.", 5],
-    ["Seed", "gitea is not ready\n  Check its pods.", 5],
-    ["FluxHandOver", "The Git server is ahead of the checkout\n  Fetch it.", 0],
-  ])("with a warning of %s: %j, exits with %d", async (type, text, code) => {
-    pulumiPreviews([step(type, "a", { op: "same" }), said("warning", text, urnOf(type, "a")), END]);
-    expect((await run("drift", "--issue")).code).toBe(code);
-    expect(forge().issues).toHaveLength(code === 0 ? 0 : 1);
+    ["kc1: its certificates of k0s expire tomorrow", true, 5],
+    ["The Git server is ahead of the checkout\n  Fetch it.", false, 0],
+  ])("says the warning %j once. As a fault: %s", async (text, isFault, expected) => {
+    const urn = urnOf("Seed", "a");
+    pulumiPreviews([same, said("warning", text, urn), END]);
+    const resource = { urn, type: "microvm:index:Seed", id: "", inputs: {}, outputs: {} };
+    const read = { resource, observed: {}, condition: "ok" as const, paths: [], reason: "" };
+    const resources = [{ ...read, warnings: [text], faults: isFault ? [text] : [] }];
+    jest.spyOn(StackHosts.prototype, "observe").mockResolvedValueOnce({ hosts: [], resources });
+    const { code, out } = await run("drift", "--issue");
+    expect([code, out.split(text).length]).toEqual([expected, 2]);
+    expect(forge().issues.map(({ body }) => body.split(text).length)).toEqual(isFault ? [2] : []);
+  });
+
+  test("opens the issue for a dead host, without the secrets of the plan", async () => {
+    const withSecret = step("MicroVm", "kw1", { op: "same", new: { key: plain("a-secret-name") } });
+    pulumiPreviews([withSecret, said("error", "away", urnOf("MicroVm", "kw1"))], 1);
+    const hosts = [{ host: "hv1", reason: "no route to a-secret-name", remedy: "", orphans: [] }];
+    jest.spyOn(StackHosts.prototype, "observe").mockResolvedValueOnce({ hosts, resources: [] });
+    expect((await run("drift", "--issue")).code).toBe(3);
+    expect(forge().issues[0]?.body).toMatch(/: 1 fault; [^]*no route to \[secret\]/);
+  });
+
+  test("has a fault if it cannot read the state", async () => {
+    pulumiPreviews([same, END]);
+    rmSync(place("outputs"));
+    expect(await run("drift")).toMatchObject({
+      code: 5,
+      out: expect.stringMatching(/1 fault: the state$/),
+    });
   });
 
   test("leaves the issue open while a host cannot be read", async () => {

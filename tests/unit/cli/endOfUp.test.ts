@@ -2,14 +2,14 @@
 import { writeFileSync } from "node:fs";
 import { ProviderError } from "../../../base/errors";
 import { appsToComeBack, objectsChangedByFlux } from "../../../cli/commands/up";
-import { leavesFluxFailing } from "../../../cli/report/fluxAfterRun";
 import { awaitServiceAddresses, inspectApps } from "../../../cli/state/appAddresses";
 import { repeatAfterErrors } from "../../../cli/state/appAddresses";
 import * as repository from "../../../cli/state/repository";
 import { parseKubeObject } from "../../../clients/kube/objectClient";
-import { FLUX_WARNING_PREFIX } from "../../../contract/gitops";
-import { logOf, said, step, urnOf } from "./eventLog";
-import { place, run, useStandIns } from "./standIns";
+import { NOTICES_FILE_ENV } from "../../../contract/notices";
+import { StackHosts } from "../../../provider/operations";
+import { END, logOf, step, urnOf } from "./eventLog";
+import { place, pulumiPreviews, run, useStandIns } from "./standIns";
 
 jest.mock("../../../cli/state/appAddresses", () => ({
   ...jest.requireActual<object>("../../../cli/state/appAddresses"),
@@ -44,7 +44,7 @@ describe("the last lines", () => {
     jest.mocked(repository.doubtAboutRepository).mockReturnValueOnce("member");
     jest.mocked(repository.findRepositoryLack).mockResolvedValueOnce("Gitea lacks it");
     const { out, code } = await run("up", "--yes");
-    expect(out).toMatch(/but Gitea lacks it\. .* status$/);
+    expect(out).toMatch(/Gitea lacks it\n.* 1 fault: Gitea\. .* status$/);
     expect([code, out.includes("deployed")]).toEqual([0, false]);
   });
 
@@ -58,7 +58,7 @@ describe("the last lines", () => {
   ])("say instead: %s", async (why, answer) => {
     find.mockImplementation(answer);
     const { out, code } = await run("up", "--yes");
-    expect(out).toMatch(new RegExp(`${why}\\n.* not (be )?ready\\. .* status$`));
+    expect(out).toMatch(new RegExp(`${why}\\n.* (not ready|1 fault: the apps)\\. .* status$`));
     expect([code, /deployed|curl/.test(out)]).toEqual([0, false]);
   });
 });
@@ -128,12 +128,52 @@ describe("the address of a Service", () => {
   });
 });
 
-test("Flux still fails after a run, unless the hand-over has looked again", () => {
-  const fault = said("warning", `${FLUX_WARNING_PREFIX}apps fails`, urnOf("FluxHandOver", "flux"));
-  const handOver = (op: string): object => step("FluxHandOver", "flux", { op });
-  expect(leavesFluxFailing(logOf(fault, handOver("same")))).toBe(true);
-  expect(leavesFluxFailing(logOf(fault, handOver("update")))).toBe(false);
-  expect(leavesFluxFailing(logOf(fault, handOver("update"), fault))).toBe(true);
+describe("the faults of the stack", () => {
+  const urn = urnOf("FluxHandOver", "flux");
+  const fault = { kind: "fault", urn, text: "apps fails" };
+  const sendInEachRun = (notice: object): void =>
+    writeFileSync(
+      place("before"),
+      `[ -z "$log" ] || echo '${JSON.stringify(notice)}' >"$${NOTICES_FILE_ENV}"`,
+    );
+
+  beforeEach(() => {
+    const type = "pulumi:providers:microvm";
+    const provider = { urn: `urn:pulumi:prod::site::${type}::prod`, type, inputs: { hosts: "{}" } };
+    const resources = [provider, { urn, type: "microvm:index:FluxHandOver" }];
+    writeFileSync(place("outputs"), JSON.stringify({ deployment: { resources } }));
+  });
+  afterEach(() => jest.restoreAllMocks());
+
+  const gone = { claim: "shop/data", data: "gone" };
+  const space = { mountPoint: "/", usedKiB: 9, freeKiB: 0 };
+  test.each([
+    ["FluxHandOver flux", fault],
+    ["data of shop/data", { kind: "survey", survey: { apps: { unready: [], claims: [gone] } } }],
+    [
+      "disk of hv1",
+      { kind: "survey", survey: { disks: [{ host: "hv1", space, unwrittenKiB: 1 }] } },
+    ],
+  ])("come from the preview if nothing changes: %s", async (object, notice) => {
+    const context = jest.spyOn(StackHosts.prototype, "context");
+    pulumiPreviews([step("MicroVm", "kw1", { op: "same" }), END]);
+    sendInEachRun(notice);
+    const { out, code } = await run("up");
+    expect(out.split("\n").at(-1)).toContain(`but it has 1 fault: ${object}.`);
+    expect([code, out.includes("deployed"), context.mock.calls]).toEqual([0, false, []]);
+  });
+
+  test.each([
+    [{ faults: [] }, /is deployed/],
+    [{ faults: ["apps fails"] }, /fault apps fails\n.*1 fault/],
+    [{ condition: "unread", reason: "no route" }, /Not read: FluxHandOver flux\n +no route/],
+  ])("are read again after a change: %j", async (now, says) => {
+    jest
+      .spyOn(StackHosts.prototype, "observeResources")
+      .mockImplementation((all) => Promise.resolve(all.map((resource) => ({ resource, ...now }))));
+    sendInEachRun(fault);
+    expect((await run("up", "--yes")).out).toMatch(says);
+  });
 });
 
 test.each([

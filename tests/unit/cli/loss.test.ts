@@ -3,17 +3,16 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import { buildClusterLayout } from "../../../cli/loss/layout";
+import { tabulateStack } from "../../../cli/findings/observedStack";
 import { assessHostLosses, worsenedHostLosses } from "../../../cli/loss/losses";
 import { hostLossesOfPlan } from "../../../cli/preview/losses";
 import { SecretHidingReader } from "../../../cli/preview/values";
 import { hostLossTable } from "../../../cli/report/sections";
-import { buildStackStatus } from "../../../cli/report/status";
 import { parseStackExport } from "../../../cli/state/state";
-import { makeStdioTerminal } from "../../../cli/terminal";
 import { checkout } from "../../../lab/paths";
 import type { DeclaredResource, Layout, LayoutMember } from "../../../cli/loss/layout";
 import type { ResourceState } from "../../../cli/preview/events";
-import { statusText } from "../../../cli/report/statusText";
+import { statusOf } from "./statusOf";
 
 const member = (
   role: LayoutMember["role"],
@@ -44,7 +43,7 @@ test("with one of three hypervisors down, the loss of another one costs the quor
   expect(rows.map(({ quorum }) => quorum)).toEqual(["lost", "kept", "lost"]);
   expect(rows.map(({ cephZones }) => cephZones?.remaining)).toEqual([1, 2, 1]);
   const hosts = [{ host: "hv2", reason: "no route", remedy: "", orphans: [] }];
-  const text = statusText(buildStackStatus({ hosts, resources: [] }, rows), makeStdioTerminal());
+  const { text } = statusOf({ ...tabulateStack({ hosts, resources: [] }), losses: rows });
   expect(text).toContain("if a hypervisor failed, with hv2 counted as down:");
 });
 
@@ -132,22 +131,16 @@ describe("the recorded state of the lab", () => {
   const declared = (state: string) => parseStackExport(state)?.declared ?? [];
 
   test("has its table in status, which does not count as a finding", () => {
-    const status = buildStackStatus(
-      { hosts: [], resources: [] },
-      assessHostLosses(buildClusterLayout(declared(text))),
-    );
+    const losses = assessHostLosses(buildClusterLayout(declared(text)));
     const cells = (line: string): string => line.replaceAll(/ {2,}/g, "|");
-    const linesIn = (columns: number) => {
-      const screen = { columns, rows: 24, write: () => undefined };
-      return statusText(status, { ...makeStdioTerminal(), screen }).split("\n");
-    };
+    const linesIn = (columns: number) => statusOf({ losses }, columns).text.split("\n");
     expect(linesIn(60)[2]).toMatch(/^hv2: QUORUM kept; API kept; GITEA lost;/);
     expect(linesIn(80).slice(1, 4).map(cells)).toEqual([
       "IF DOWN|QUORUM|API|GITEA|BACKUP|CEPH ZONES|WORKER MEMORY",
       "hv1|lost|lost|kept|kept, unless scheduled|1 of 1 left|100% left",
       "hv2|kept|kept|lost|kept|0 of 1 left|0% left",
     ]);
-    expect(status.isFine).toBe(true);
+    expect(statusOf({ losses }).isFine).toBe(true);
   });
 
   test("has no zone of Ceph if the worker has no zone label", () => {

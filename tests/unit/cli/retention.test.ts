@@ -1,12 +1,11 @@
 /** How previews and `status` show new claims and released volumes. */
-import { hasDriftOrFault } from "../../../cli/preview/findings";
 import { renderFullPlanReport } from "../../../cli/report/comment";
-import { buildStackStatus } from "../../../cli/report/status";
-import { statusText } from "../../../cli/report/statusText";
+import { tabulateStack } from "../../../cli/findings/observedStack";
 import { formatPlanSummary } from "../../../cli/report/text";
 import { makeStdioTerminal } from "../../../cli/terminal";
 import type { ReleasedVolume, ResourceStatus } from "../../../provider/operations";
 import { END, build, refresh, step, urnOf } from "./eventLog";
+import { statusOf } from "./statusOf";
 
 const TYPE = "VolumeRetention";
 const terminal = { ...makeStdioTerminal(), paint: (_: string, text: string): string => text };
@@ -20,7 +19,7 @@ test("a new claim is a line of the preview, but no drift and no other plan", () 
     step(TYPE, "volumes", { oldOutputs: found, diff: { uncovered: "output" } }),
     END,
   ]);
-  expect(hasDriftOrFault(model)).toBe(false);
+  expect(model.drift).toEqual([]);
   expect(hash).toEqual(build([END]).hash);
   for (const text of [formatPlanSummary(model, RUN, terminal), renderFullPlanReport(model, RUN)]) {
     expect(text).toMatch(/the next up retains: `?shop\/data/);
@@ -39,7 +38,7 @@ describe("status", () => {
     const names = { urn: urnOf(TYPE, "volumes"), type: `microvm:index:${TYPE}`, id: "production" };
     const resource = { ...names, inputs: {}, outputs: {} };
     const found = { observed: {}, condition, paths: ["uncovered"], reason: "", warnings: [] };
-    return buildStackStatus({ hosts: [], resources: [{ resource, ...found }] });
+    return statusOf(tabulateStack({ hosts: [], resources: [{ resource, ...found }] }));
   };
   const ago = (hours: number): string => new Date(Date.now() - hours * 3_600_000).toISOString();
 
@@ -58,7 +57,7 @@ describe("status", () => {
     };
     const released = [volume, { ...volume, name: "pvc-2", state: "reserved" } as const];
     const volumes = { released, uncovered: ["a/new"], unbound: ["a/pending"] };
-    const text = statusText({ ...statusWith("ok"), volumes }, terminal);
+    const { text } = statusOf({ volumes });
     expect(text).toMatch(/^RELEASED VOLUME +FORMER CLAIM +SIZE +AGE/m);
     expect(text).toMatch(/^pvc-1 +shop\/data +10Gi +3 days +3 hours ago\npvc-2 .* reserved /m);
     expect(text).toMatch(/reattach NAMESPACE\/CLAIM\n.*purge VOLUME\n.*a\/new\n.*a\/pending/);

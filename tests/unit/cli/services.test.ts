@@ -3,8 +3,7 @@ import { buildClusterLayout } from "../../../cli/loss/layout";
 import { assessHostLosses, worsenedHostLosses } from "../../../cli/loss/losses";
 import { renderPlanOverview } from "../../../cli/report/overview";
 import { hostLossTable } from "../../../cli/report/sections";
-import { buildStackStatus } from "../../../cli/report/status";
-import { statusText } from "../../../cli/report/statusText";
+import { tabulateStack } from "../../../cli/findings/observedStack";
 import { formatPlanSummary } from "../../../cli/report/text";
 import { makeStdioTerminal } from "../../../cli/terminal";
 import type { Terminal } from "../../../cli/terminal";
@@ -16,6 +15,7 @@ import type { ResourceStatus } from "../../../provider/operations";
 import { ANNOUNCED, listIn, serviceObject } from "../../serviceObjects";
 import type { Lists } from "../../serviceObjects";
 import { END, build, step, urnOf } from "./eventLog";
+import { statusOf } from "./statusOf";
 
 afterEach(() => jest.restoreAllMocks());
 
@@ -49,8 +49,7 @@ async function statusWith(lists: Lists | Error, range: string[] = RANGE, member 
   const config = parseProviderConfig({ hosts: "{}", agent: "false", cluster });
   const hosts = new StackHosts({ config, resources: [], prefix: "" }, new AbortController().signal);
   const found = { hosts: [], resources: [member] };
-  const status = buildStackStatus(found, [], await hosts.observeServices(found), range);
-  return { ...status, text: statusText(status, terminal) };
+  return statusOf(tabulateStack(found, await hosts.observeServices(found), range));
 }
 
 const withBlog = (parts: Parameters<typeof serviceObject>[1], more: Lists = {}): Lists => ({
@@ -70,7 +69,7 @@ describe("status", () => {
   test("has nothing new without such a Service", async () => {
     const status = await statusWith({});
     expect(status.text).toMatch(/^Members.*\n.*\nkw1.*\n\nEverything is as recorded.$/);
-    expect(status).not.toHaveProperty("services");
+    expect(status.services).toBeUndefined();
   });
 
   const fixed = (loadBalancerIP: string, refusal: string) => ({
@@ -108,7 +107,7 @@ describe("status", () => {
     const services = [serviceObject("blog"), serviceObject("shop")];
     const { text, isFine } = await statusWith({ services }, []);
     expect(text).toContain("default/blog and default/shop are pending: the site has no addresses");
-    expect(text).toMatch(/Set cluster.loadBalancer.range .*\n\n.* its Services need attention.$/);
+    expect(text).toMatch(/Set cluster.loadBalancer.range .*\n\nNo faults, but 1 note: Services$/);
     expect(isFine).toBe(true);
   });
 
@@ -123,9 +122,11 @@ describe("status", () => {
 
   test("says if the Services were not read, unless no member was read either", async () => {
     const refused = new Error("forbidden");
-    expect((await statusWith(refused)).warnings).toEqual(["The Services were not read: forbidden"]);
+    expect((await statusWith(refused)).warnings.join()).toMatch(
+      /Not read: the Services\nforbidden/,
+    );
     const unread: ResourceStatus = { ...READY, observed: undefined, condition: "unread" };
-    expect((await statusWith(refused, RANGE, unread)).warnings).toEqual([]);
+    expect((await statusWith(refused, RANGE, unread)).text).not.toContain("Services");
   });
 });
 
@@ -190,7 +191,7 @@ describe("the loss of a hypervisor", () => {
 
   test("names the live Services in status", () => {
     const losses = assessHostLosses(layout(["hv2"]), ["default/shop"]);
-    const text = statusText(buildStackStatus({ hosts: [], resources: [] }, losses), terminal);
+    const { text } = statusOf({ losses });
     expect(text).toContain("Without hv2, no node announces default/shop.");
   });
 

@@ -1,21 +1,19 @@
 /** What status, purge and doctor conclude, without hosts. */
 import { selectOrphan, refuseRunningOrphan } from "../../../cli/commands/purge";
 import { checkMinVersion } from "../../../cli/doctor/local";
-import { buildStackStatus } from "../../../cli/report/status";
+import { tabulateStack } from "../../../cli/findings/observedStack";
 import { clusterIdentityInState } from "../../../cli/state/cluster";
 import { parseStackExport } from "../../../cli/state/state";
 import type { StackState } from "../../../cli/state/state";
-import { makeStdioTerminal } from "../../../cli/terminal";
 import { parseProviderConfig } from "../../../provider/protocol/configuration";
 import { makeOwnershipRecord } from "../../../base/ownership";
-import { statusText } from "../../../cli/report/statusText";
 import type { Orphan, ResourceStatus } from "../../../provider/operations";
 import { StackHosts } from "../../../provider/operations";
 import { hostOrphans } from "../../../provider/resources/hypervisor/orphans";
 import { plain, urnOf } from "./eventLog";
+import { statusOf } from "./statusOf";
 
 const PREFIX = "urn:pulumi:prod::site::";
-const terminal = { ...makeStdioTerminal(), paint: (_: string, text: string): string => text };
 
 describe("the state", () => {
   const provider = {
@@ -161,7 +159,7 @@ describe("status", () => {
   });
   const host = { host: "hv1", reason: "", remedy: "", orphans: [] };
   const of = (resources: ResourceStatus[], more: object = {}) =>
-    buildStackStatus({ hosts: [{ ...host, ...more }], resources });
+    statusOf(tabulateStack({ hosts: [{ ...host, ...more }], resources }));
 
   test("is fine if all is as recorded", () => {
     expect(of([read("MicroVm", "kw1"), read("Volume", "v")]).isFine).toBe(true);
@@ -184,7 +182,7 @@ describe("status", () => {
     ];
     const status = of(resources, { room: { memoryMiB: 2600, diskMiB: 900 } });
     const fluxRevisions = [`main@sha1:${"a".repeat(40)}`];
-    const text = statusText({ ...status, fluxRevisions }, terminal).replaceAll(/ +/g, " ");
+    const text = statusOf({ ...status, fluxRevisions }).text.replaceAll(/ +/g, " ");
     expect(text).toContain("lab at https://192.0.2.20:6443\nFlux runs: main@sha1:aaaaaaaaaaaa\n");
     expect(text).toContain("hv1 2.5GiB 900MiB ok\n");
     expect(text).toContain("kw1 hv1 192.0.2.31 2 7GiB 20GiB running\n");
@@ -195,14 +193,14 @@ describe("status", () => {
     const text = "etcd of production has the alarm NOSPACE: its database is full";
     const status = of([read("K0sCluster", "production", { warnings: [text] })]);
     expect(status).toMatchObject({ isFine: false, warnings: [text] });
-    expect(statusText(status, terminal)).toContain(text);
+    expect(status.text).toContain(text);
   });
 
   test("shows the warning of any resource once, with its remedy after a long cause", () => {
     const warnings = [`gitea fails: ${"x".repeat(5000)}\n  Run up.`];
     const status = of([read("Seed", "a", { warnings }), read("K0sNode", "b", { warnings })]);
-    expect(status).toMatchObject({ isFine: false, warnings });
-    expect(statusText(status, terminal)).toMatch(/^gitea fails: x{500}.{0,600}\n {2}Run up\.$/m);
+    expect(status).toMatchObject({ isFine: false, warnings: { length: 1 } });
+    expect(status.text).toMatch(/^warning gitea fails: x{500}.{0,600}\n {2}Run up\.$/m);
   });
 
   test("is fine with a check of a hypervisor that only warns", () => {
@@ -223,9 +221,10 @@ describe("status", () => {
     ]);
     expect(status.isFine).toBe(false);
     expect(status.others).toEqual([]);
-    const text = statusText(status, terminal);
+    const text = status.text;
     expect(text).toMatch(/^kc1 .* controller +ready$/m);
-    expect(text).toMatch(/^kc2 .* controller +not ready +the VM does not run$/m);
+    expect(text).toMatch(/^kc2 .* controller +not ready$/m);
+    expect(text).toContain("kc2 is not ready: the VM does not run");
   });
 
   test("shows who changes what in the cluster", () => {
@@ -238,8 +237,8 @@ describe("status", () => {
       read("Volume", "v"),
     ]);
     expect(status.isFine).toBe(true);
-    expect(statusText(status, terminal)).not.toContain("Helm release");
-    expect(statusText(status, terminal, true)).toMatch(
+    expect(status.text).not.toContain("Helm release");
+    expect(statusOf(status, 200, true).text).toMatch(
       /^Helm release a\/cilium +helm-controller: HelmRelease a\/x\nHelm release o.* +pulumi$/m,
     );
   });
@@ -248,9 +247,9 @@ describe("status", () => {
     const silent = { condition: "unread" as const, observed: undefined, reason: "lab: no answer" };
     const status = of([member("kc1", silent), member("kc2", silent)]);
     expect(status.isFine).toBe(false);
-    const text = statusText(status, terminal);
-    expect(text).toMatch(/^kc1 .* controller +unknown +unread; lab: no answer$/m);
-    expect(text).toMatch(/^kc2 .* controller +unknown +unread$/m);
+    const text = status.text;
+    expect(text).toMatch(/^fault Not read: kc1, kc2\n +lab: no answer$/m);
+    expect(text).toMatch(/^kc2 .* controller +unknown +not read$/m);
   });
 
   test("says once why a hypervisor is unreachable, with the remedy", () => {
@@ -260,9 +259,9 @@ describe("status", () => {
     seed.resource.inputs = {};
     const resources = [read("MicroVm", "kw1", unread), read("Volume", "kw1.var", unread), seed];
     const status = of(resources, { reason, remedy: "Check its network." });
-    const text = statusText(status, terminal);
+    const text = status.text;
     expect(text.split(reason)).toHaveLength(2);
-    expect(text).toContain(`${reason}; remedy: Check its network.`);
+    expect(text).toContain(`${reason}\n  So its VMs were not read: kw1.\n  Check its network.`);
     expect(text).toMatch(/^kw1 +hv1 .* unknown +not read$/m);
     expect(text).not.toContain("kw1.var");
     expect(text).toContain("no API answers");
@@ -272,7 +271,7 @@ describe("status", () => {
     [
       "stale",
       of([read("MicroVm", "kw1", { observed: { running: true, stale: true } })]),
-      /kw1 +hv1 .* running +stale: /,
+      /kw1 +hv1 .* running +stale\n[^]*restart kw1/,
     ],
     [
       "drifted",
@@ -287,9 +286,9 @@ describe("status", () => {
     [
       "not read",
       of([read("MicroVm", "kw1", { condition: "unread", observed: undefined, reason: "a\nb" })]),
-      /not read: a b/,
+      /Not read: kw1\n +a\n +b/,
     ],
-    ["unreachable", of([], { reason: "hv1: away" }), /hv1 .* unreachable +hv1: away/],
+    ["unreachable", of([], { reason: "hv1: away" }), /hv1 .* unreachable\n\nfault hv1: away/],
     [
       "to be rebooted",
       of([read("NixosSystem", "hv1", { observed: { rebootRequired: true } })]),
@@ -308,13 +307,13 @@ describe("status", () => {
   ];
   test.each(cases)("tells what is %s", (_, status, expected) => {
     expect(status.isFine).toBe(false);
-    expect(statusText(status, terminal)).toMatch(expected);
+    expect(status.text).toMatch(expected);
   });
 
   test.each(["in maintenance", "forgotten"] as const)("a host that is %s is fine", (closed) => {
     const status = of([read("MicroVm", "kw1", { condition: closed })], { closed, reason: "x" });
     expect(status).toMatchObject({ isFine: true, hypervisors: [{ state: closed }] });
-    expect(statusText(status, terminal)).toMatch(new RegExp(`^kw1 .* unknown\\s+${closed}`, "m"));
+    expect(status.text).toMatch(new RegExp(`^kw1 .* unknown\\s+${closed}`, "m"));
   });
 
   test.each([
@@ -383,16 +382,14 @@ describe("doctor", () => {
 
 test("a drained host does not pass as all is well", () => {
   const fine = { condition: "ok", drifted: [], reason: "" };
-  const status = {
-    ...buildStackStatus({ hosts: [], resources: [] }, []),
+  const { text, isFine } = statusOf({
+    hypervisors: [
+      { name: "hv2", state: "ok", failedChecks: [] },
+      { name: "hv3", state: "in maintenance", failedChecks: [] },
+    ],
     vms: [{ ...fine, name: "kw2", hypervisor: "hv2", address: "", running: true, stale: false }],
     members: [{ ...fine, name: "kw2", k0sVersion: "", role: "worker", state: "drained" }],
-  };
-  expect(statusText(status, makeStdioTerminal())).toMatch(/pulumi-microvm undrain hv2\S*$/);
-  const hypervisors = [{ name: "hv3", state: "in maintenance", reason: "", remedy: "" }];
-  const unread = {
-    ...status,
-    hypervisors: hypervisors.map((one) => ({ ...one, failedChecks: [] })),
-  };
-  expect(statusText(unread, makeStdioTerminal())).toMatch(/Not read: hv3.*\n.*undrain hv2/);
+  });
+  expect(text).toMatch(/undrain hv2\n\n.*hv3 .* not read.\n\nNo faults, but 2 notes: hv2, hv3$/);
+  expect(isFine).toBe(true);
 });

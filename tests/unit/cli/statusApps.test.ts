@@ -1,12 +1,10 @@
 /** What `status` says of apps, claims and backups. */
 import { withObservedBackups } from "../../../cli/loss/losses";
 import type { HostLoss } from "../../../cli/loss/losses";
-import { buildStackStatus } from "../../../cli/report/status";
-import type { Status } from "../../../cli/report/status";
-import { statusText } from "../../../cli/report/statusText";
-import { makeStdioTerminal } from "../../../cli/terminal";
+import type { ObservedStack, VmStatus } from "../../../cli/findings/observedStack";
 import type { ClaimStatus } from "../../../clients/apps/claims";
 import type { AppsStatus } from "../../../provider/operations";
+import { statusOf } from "./statusOf";
 
 const LOCAL: ClaimStatus = {
   claim: "gitea/gitea-shared-storage",
@@ -43,15 +41,8 @@ const loss = (hypervisor: string): HostLoss => ({
   services: { addresses: "kept", names: [] },
 });
 
-function textOf(apps: Partial<AppsStatus>, more: Partial<Status> = {}): string {
-  const status = {
-    ...buildStackStatus({ hosts: [], resources: [] }),
-    apps: { unready: [], claims: [], ...apps },
-    ...more,
-  };
-  const screen = { columns: 80, rows: 24, write: () => undefined };
-  return statusText(status, { ...makeStdioTerminal(), screen, paint: (_, text) => text });
-}
+const textOf = (apps: Partial<AppsStatus>, more: Partial<ObservedStack> = {}): string =>
+  statusOf({ apps: { unready: [], claims: [], ...apps }, ...more }, 80).text;
 
 test("claims and losses are tables at 80 columns", () => {
   expect(textOf({ claims: [LOCAL, ON_CEPH] }, { losses: [loss("hv1")] }).split("\n")).toEqual([
@@ -75,14 +66,17 @@ test("claims and losses are tables at 80 columns", () => {
 test("all is not well with a failing app, or with apps that were not read", () => {
   const app = { workload: "Deployment a/b", namespace: "a", state: "0 of 1", cause: "no node" };
   expect(textOf({ unready: [app] })).toMatch(
-    /^Deployment a\/b: 0 of 1\n {2}no node\n\nNot ready: 1 workload\..*$/,
+    /^note Deployment a\/b: 0 of 1\n {2}no node\n\nNo faults, but 1 note: Deployment a\/b$/,
   );
-  expect(textOf({ unread: "no route" })).toMatch(/: no route\n\nNot read: the apps\./);
+  expect(textOf({ unread: "no route" })).toMatch(/^fault Not read: the apps.*\n +no route/);
 });
 
 test("nothing is called left over while the stack differs from its site file", () => {
   const orphans = [{ host: "hv1", kind: "VM", name: "added", text: "a running VM" }];
-  const text = textOf({}, { orphans, unfinished: ["The stack differs from its site file."] });
+  const text = textOf(
+    {},
+    { orphans, unfinished: [{ object: "site", what: "It differs.", remedy: "" }] },
+  );
   expect(text).toContain("the next up may take them over");
   expect(text).not.toContain("purge");
   expect(textOf({}, { orphans, withoutSiteFile: true })).toMatch(/First take over .* up\n.*purge/);
@@ -109,7 +103,7 @@ test.each<[string, ClaimStatus["data"], boolean]>([
   ["hv1", "present", false],
 ])("an image on hv1 of a VM on %s, where the data is %s", (hypervisor, data, advisesPurge) => {
   const orphans = [{ host: "hv1", kind: "volume", name: "kw1.var", text: "a retained volume" }];
-  const vm: Status["vms"][number] = {
+  const vm: VmStatus = {
     name: "kw1",
     hypervisor,
     address: "",
@@ -138,13 +132,13 @@ test("a claim whose data is gone is named, and no host has its only copy", () =>
 test.each([
   [[], [], ["none", "none"]],
   [[], ["hv2"], ["unknown", "unknown"]],
-  [[["hv1"]], ["hv2"], ["unknown", "unknown"]],
+  [[["hv1"]], ["hv2"], ["lost", "kept"]],
   [[["hv1"]], [], ["lost", "kept"]],
   [[["hv1", "hv2"], ["hv1"]], [], ["older", "kept"]],
   [[["hv1"], ["hv1", "hv2"]], [], ["kept", "kept"]],
 ])("backups on %j, with %j unread, are %j", (places, silent, expected) => {
   const backups = places.map((hosts, index) => ({ name: String(index), bytes: 1, hosts }));
-  const unread = new Map(silent.map((host) => [host, "unreachable"]));
+  const unread = Object.fromEntries(silent.map((host) => [host, "unreachable"]));
   const promised = ["hv1", "hv2"].map((host) => ({ ...loss(host), backup: "copies" as const }));
   const found = withObservedBackups(promised, { backups, unread });
   expect(found.map(({ backup }) => backup)).toEqual(expected);

@@ -1,15 +1,11 @@
 /** What `status` says of the backups of claims, from the objects of K8up. */
-import { claimBackupWarnings } from "../../../cli/report/claimBackups";
-import { addAppsStatus, buildStackStatus } from "../../../cli/report/status";
-import { statusText } from "../../../cli/report/statusText";
-import { makeStdioTerminal } from "../../../cli/terminal";
 import type { ClaimStatus } from "../../../clients/apps/claims";
 import { observeClaimBackups } from "../../../clients/k8up/health";
 import { CLAIM_DATA_SINCE, RESTORING_CLAIM } from "../../../contract/claimBackups";
-import { withoutCommandMarks } from "../../../contract/commands";
 import { VOLUMES, clusterWith, volume } from "../clients/apps/objects";
 import { hoursAgo, run, schedule, snapshot } from "../clients/k8up/objects";
 import { parseCommandLine } from "./commandLine";
+import { statusOf } from "./statusOf";
 
 const CLAIM: ClaimStatus = {
   claim: "shop/data",
@@ -54,10 +50,7 @@ async function expectStatus(given: Case, says: RegExp, isFine: boolean): Promise
   });
   const backups = await observeClaimBackups(objects);
   const apps = { unready: [], claims: [{ ...CLAIM, ...given.claim }], ...(backups && { backups }) };
-  const status = addAppsStatus(buildStackStatus({ hosts: [], resources: [] }), apps);
-  const text = withoutCommandMarks(
-    statusText(status, { ...makeStdioTerminal(), paint: (_, words) => words }),
-  );
+  const { text, ...status } = statusOf({ apps });
   expect(text).toMatch(says);
   expect(status.isFine).toBe(isFine);
   expect(api.requests).toHaveLength(backups ? 6 : 1);
@@ -71,11 +64,15 @@ test.each<[string, Case, RegExp]>([
   ["a recent backup", {}, /no copy +3h ago\n\n/],
   ["no K8up", { schedules: [] }, /none\nNo backup of these claims/],
   ["a new namespace", { schedules: [schedule("blog")], snapshots: [] }, /add-backups -n shop/],
-  ["a new cluster", { snapshots: [], volumeHours: 1 }, /claims restore shop\/data/],
+  [
+    "a new cluster",
+    { snapshots: [], volumeHours: 1 },
+    /claims restore shop\/data\n.*\n.*claims backup/,
+  ],
   ["a new schedule", { schedules: [schedule("shop", "@daily", 1)], snapshots: [] }, /backup shop/],
   [
     "a weekly schedule",
-    { schedules: [schedule("shop", "0 3 * * 0")], snapshots: [snapshot(100)] },
+    { schedules: [schedule("shop", "@weekly-random")], snapshots: [snapshot(100)] },
     /4d ago/,
   ],
   ["a success after a failure", { backups: [run(3, "Succeeded"), run(5, "Failed")] }, /3h ago/],
@@ -85,12 +82,19 @@ test.each<[string, Case, RegExp]>([
     { volumeHours: 5, annotations: { [CLAIM_DATA_SINCE]: hoursAgo(5) } },
     /3h ago/,
   ],
-  ["lost data", { claim: GONE }, /is gone:\n.*\n.*\n.* claims restore shop\/data/],
-  ["lost data with unlisted backups", { claim: GONE, snapshots: [] }, /claims restore/],
-  ["lost data without a backup", { claim: GONE, schedules: [] }, /no backup of shop\/data\. See/],
 ])("no finding: %s", (_, given, says) => expectStatus(given, says, true));
 
 test.each<[string, Case, RegExp]>([
+  ["lost data", { claim: GONE }, /is gone:\n.*\n.*\n.* claims restore shop\/data/],
+  ["lost data with unlisted backups", { claim: GONE, snapshots: [] }, /claims restore/],
+  ["lost data without a backup", { claim: GONE, schedules: [] }, /no backup of shop\/data\. See/],
+  [
+    "a month under a schedule of two days",
+    { schedules: [schedule("shop", "0 3 */2 * *")], snapshots: [snapshot(720)] },
+    /is overdue/,
+  ],
+  ["a schedule without a run", { schedules: [schedule("shop", "0 3 30 2 *")] }, /never makes/],
+  ["a new cluster, days later", { snapshots: [] }, /overdue.\n.*\n.*restore[^]*claims backup/],
   ["an old backup", { snapshots: [snapshot(31)] }, /shop\/data is overdue/],
   [
     "only backups of other claims and repositories",
@@ -125,7 +129,7 @@ test.each<[string, Case, RegExp]>([
   ["an interrupted restore", { annotations: { [RESTORING_CLAIM]: "shop/data" } }, /has not ended/],
 ])("a finding: %s", (_, given, says) => expectStatus(given, says, false));
 
-test("a lost volume is a finding if it keeps K8up from mounting another one", () => {
+test("a lost volume names the claims that K8up cannot mount with it", () => {
   const scheduled = { state: "scheduled" } as const;
   const none = {
     failed: [],
@@ -137,14 +141,16 @@ test("a lost volume is a finding if it keeps K8up from mounting another one", ()
   };
   const backups = { ...none, causes: {}, claims: { "shop/data": scheduled, "shop/db": scheduled } };
   const findings = (place: string) =>
-    claimBackupWarnings({
-      unready: [],
-      backups,
-      claims: [
-        { ...CLAIM, ...GONE },
-        { ...CLAIM, claim: "shop/db", place },
-      ],
-    });
-  expect(findings("kw1").join()).toMatch(/shop\/data has lost .*\n.*cannot back up shop\/db/);
-  expect(findings("kw2")).toEqual([]);
+    statusOf({
+      apps: {
+        unready: [],
+        backups,
+        claims: [
+          { ...CLAIM, ...GONE },
+          { ...CLAIM, claim: "shop/db", place },
+        ],
+      },
+    }).warnings;
+  expect(findings("kw1").join()).toMatch(/shop\/data: .*\n.*cannot back up shop\/db/);
+  expect(findings("kw2").join()).not.toContain("shop/db");
 });

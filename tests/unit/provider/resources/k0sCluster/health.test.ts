@@ -23,7 +23,7 @@ test("certificates that expire in less than 60 days, with the restart that renew
   // Only one controller is looked at while nothing is wrong.
   const seen = view([{ ...RUNNING, certificatesExpire: later }], { certificates });
   expect(clusterWarnings(wanted(3), seen)).toEqual([
-    `kc2: its certificates of k0s expire on ${day(soon)}. A restart renews them: ` +
+    `kc2: its certificates of k0s expire on ${day(soon)}.\n  A restart renews them: ` +
       "pulumi-microvm restart kc2",
   ]);
 });
@@ -62,7 +62,7 @@ describe("after a clock was ahead", () => {
   test("they are a warning while another API answers", () => {
     expect(refuse(ahead, RUNNING)).not.toThrow();
     expect(clusterWarnings(wanted(2), view([ahead, RUNNING]))).toEqual([
-      expect.stringMatching(/^kc1: .* not valid yet.*ssh kc1 systemctl restart k0s$/),
+      expect.stringMatching(/^kc1: .* not valid yet.\n.*ssh kc1 systemctl restart k0s$/),
     ]);
   });
 
@@ -81,8 +81,8 @@ test("a CA that expires, once, and no restart as its remedy", () => {
   ];
   expect(clusterWarnings(wanted(2), view(bothWith(later)))).toEqual([]);
   expect(clusterWarnings(wanted(2), view(bothWith(soon)))).toEqual([
-    `the CA of production expires on ${day(soon)}. A restart does not renew it. ` +
-      `Plan its replacement: ${DOCS}/operations.md#the-cas-of-k0s`,
+    `the CA of production expires on ${day(soon)}. A restart does not renew it.\n` +
+      `  Plan its replacement: ${DOCS}/operations.md#the-cas-of-k0s`,
   ]);
   const expired = { caExpires: inDays(-1), certificatesExpire: inDays(-1), isApiReady: false };
   const owner = { urn: "urn:pulumi:lab::pulumi-microvm::T::n" };

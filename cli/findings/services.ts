@@ -2,10 +2,13 @@
 import { CILIUM_LB_CLASSES, L2_CLASS, l2PoliciesForService } from "../../clients/kube/servicePools";
 import type { LoadBalancerService } from "../../clients/kube/services";
 import { hasIpInSpans } from "../../contract/addressSpans";
+import { getOrCreate } from "../../contract/collections";
 import { ownCommand } from "../../contract/commands";
 import { rangeText } from "../../contract/loadBalancer";
 import { list } from "../../contract/plural";
 import type { ServiceObservations } from "../../provider/operations";
+import { asNote, asWarning } from "./finding";
+import type { StackFinding } from "./finding";
 
 export interface ServiceStatus {
   /** NAMESPACE/NAME. */
@@ -154,22 +157,20 @@ function whyUnannounced(service: LoadBalancerService, cluster: Cluster): Cause |
   };
 }
 
-export const SERVICE_TABLE_COLUMNS = ["SERVICE", "ADDRESS", "NODE"];
-
-export const serviceTableRow = ({ name, addresses, node, state }: ServiceStatus): string[] => [
-  name,
-  addresses.join(", ") || "pending",
-  node ?? (state === "not announced" ? "none" : "-"),
-];
-
-/** One text for each cause, with the remedy in a second line. */
-export function describeServiceProblems(services: readonly ServiceStatus[]): string[] {
-  const names = new Map<string, string[]>();
-  for (const { name, state, reason, remedy } of services.filter((one) => one.reason !== "")) {
-    const text = `${state}: ${reason}\n${remedy}`;
-    names.set(text, [...(names.get(text) ?? []), name]);
+/** One finding for each cause. A site without a range has not asked for addresses. */
+export function findUnreachableServices(stack: {
+  services?: readonly ServiceStatus[] | undefined;
+  hasServiceRange?: boolean;
+}): StackFinding[] {
+  const byCause = new Map<string, { names: string[]; remedy: string }>();
+  for (const { name, state, reason, remedy } of stack.services ?? []) {
+    if (reason === "") continue;
+    getOrCreate(byCause, `${state}: ${reason}`, () => ({ names: [], remedy })).names.push(name);
   }
-  return [...names].map(([text, some]) =>
-    some.length === 1 ? `Service ${list(some)} is ${text}` : `Services ${list(some)} are ${text}`,
-  );
+  const judge = stack.hasServiceRange ? asWarning : asNote;
+  return [...byCause].map(([cause, { names, remedy }]) => {
+    const subject =
+      names.length === 1 ? `Service ${list(names)} is` : `Services ${list(names)} are`;
+    return judge("service", "Services", `${subject} ${cause}`, remedy);
+  });
 }

@@ -4,7 +4,7 @@ import { COMPONENT_PREFIX } from "../../contract/components";
 import { shortList } from "../../contract/plural";
 import type { SiteModel } from "../../site/model";
 import type { StackState } from "../state/state";
-import type { Status } from "./status";
+import type { VmStatus } from "./observedStack";
 
 const MAX_NAMES = 12;
 
@@ -16,7 +16,7 @@ export function describeUnappliedEdits(
   site: SiteModel,
   digests: readonly string[],
   { resources, declared = [] }: Pick<StackState, "resources" | "declared">,
-  vms: Status["vms"],
+  vms: readonly VmStatus[],
 ): string[] {
   const sites = declared.filter(({ type }) => type === `${COMPONENT_PREFIX}Site`);
   // The stack's site file is at most a part of a program with several sites.
@@ -64,7 +64,7 @@ export function describeUnappliedEdits(
 
 function isResized(
   { name, vcpu, memoryMiB }: SiteModel["vms"][number],
-  vms: Status["vms"],
+  vms: readonly VmStatus[],
 ): boolean {
   const now = vms.find((one) => one.name === name);
   return (now?.vcpu ?? vcpu) !== vcpu || (now?.memoryMiB ?? memoryMiB) !== memoryMiB;

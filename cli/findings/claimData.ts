@@ -1,0 +1,128 @@
+/** Finds the claims whose data is gone, replaced by an empty volume, or short of copies. Pure. */
+import { describeVolumeLoss } from "../../clients/apps/localData";
+import { formatSnapshotTime } from "../../clients/k8up/history";
+import { ownCommand } from "../../contract/commands";
+import { DOCS } from "../../contract/manual";
+import { plural, shortList } from "../../contract/plural";
+import { GITEA_CLAIM } from "../../provider/operations";
+import { claimRowNames, claimRowNamespace, claimsSubcommand } from "./claimRows";
+import { hasBackupSchedule, isRefilledByUp, joinClaimRows } from "./claimRows";
+import type { ClaimRow } from "./claimRows";
+import { MAX_FINDING_NAMES, asFault, asNote } from "./finding";
+import type { StackFinding } from "./finding";
+import type { ObservedStack } from "./observedStack";
+
+const listNames = (rows: readonly ClaimRow[]): string =>
+  shortList(MAX_FINDING_NAMES, claimRowNames(rows));
+
+const nameData = (rows: readonly ClaimRow[]): string =>
+  `data of ${rows.length === 1 ? listNames(rows) : plural(rows.length, "claim")}`;
+
+export function findClaimDataFaults(stack: ObservedStack, now: number): StackFinding[] {
+  const { apps } = stack;
+  if (apps === undefined) return [];
+  const rows = joinClaimRows(apps);
+  const restoring = apps.backups?.restoring ?? [];
+  const replaced = rows.filter(
+    ({ claim, unrestored, data }) => unrestored && data !== "gone" && !restoring.includes(claim),
+  );
+  return [
+    ...judgeGoneData(rows, apps.failedReads !== undefined),
+    ...judgeReplacedVolumes(replaced, now),
+    ...restoring.map((claim) => {
+      const repeat = `Unless it still runs, repeat it:\n${claimsSubcommand("restore", [claim])}`;
+      return asFault("data", `data of ${claim}`, `The restore of ${claim} has not ended.`, repeat);
+    }),
+    ...judgeCephCopies(stack, rows),
+  ];
+}
+
+/** K8up mounts the claims of one namespace and node in one pod, so a lost volume stops them all. */
+export function listBlockedByLostVolume(rows: readonly ClaimRow[]): ClaimRow[] {
+  const local = rows.filter((row) => row.storage === "local" && hasBackupSchedule(row));
+  const pod = (row: ClaimRow): string => `${claimRowNamespace(row)} ${row.place ?? ""}`;
+  const stopped = new Set(local.filter(({ data }) => data === "gone").map(pod));
+  return local.filter((row) => row.data !== "gone" && stopped.has(pod(row)));
+}
+
+/** `isPartial`: a read has failed, so any claim may have backups. */
+function judgeGoneData(rows: readonly ClaimRow[], isPartial: boolean): StackFinding[] {
+  const gone = rows.filter(({ data }) => data === "gone");
+  if (gone.length === 0) return [];
+  const what = [
+    `The data of ${plural(gone.length, "claim")} is gone:`,
+    ...gone.map(({ claim, loss }) => (loss ? `${claim}: ${describeVolumeLoss(loss)}` : claim)),
+  ];
+  const blocked = listBlockedByLostVolume(rows);
+  if (blocked.length > 0) {
+    what.push(`Until you restore or delete that, K8up cannot back up ${listNames(blocked)}.`);
+  }
+
+  const ofApps = gone.filter((row) => !isRefilledByUp(row));
+  // The repository can have backups that the cluster does not list.
+  const saved = ofApps.filter((row) => isPartial || hasBackupSchedule(row) || row.newest);
+  const unsaved = ofApps.filter((row) => !saved.includes(row));
+  const remedy: string[] = [];
+  if (gone.some(({ claim }) => claim.endsWith(`/${GITEA_CLAIM}`))) {
+    remedy.push("To bring Gitea back, set gitops.seeds.gitea.node to a worker that runs. Then:");
+    remedy.push(ownCommand("up"));
+  }
+  if (saved.length > 0) {
+    remedy.push("To bring the data back from the backups:");
+    remedy.push(claimsSubcommand("restore", claimRowNames(saved)));
+  }
+  if (unsaved.length > 0) {
+    remedy.push(`This cluster knows of no backup of ${listNames(unsaved)}. See:`);
+    remedy.push(`${DOCS}/recovery.md#the-data-of-a-lost-disk`);
+  }
+  return [asFault("data", nameData(gone), what.join("\n"), ...remedy)];
+}
+
+function judgeReplacedVolumes(rows: readonly ClaimRow[], now: number): StackFinding[] {
+  if (rows.length === 0) return [];
+  const what = [
+    "These claims have new volumes, without the data of their backups:",
+    ...rows.map(
+      ({ claim, unrestored = "", keptUntil }) =>
+        `${claim}: last backed up ${formatSnapshotTime(unrestored)}` +
+        describeBackupPruning("That backup", keptUntil, now),
+    ),
+  ];
+  const remedy = [
+    ...claimRowNames(rows.filter(({ hasReleased }) => hasReleased)).map(
+      (claim) =>
+        `Its released volume may be newer. Try it first:\n${ownCommand(`reattach ${claim}`)}`,
+    ),
+    "Restore the backups before the schedule prunes them:",
+    claimsSubcommand("restore", claimRowNames(rows)),
+    "Or keep the present data:",
+    claimsSubcommand("accept", claimRowNames(rows)),
+  ];
+  return [asFault("data", nameData(rows), what.join("\n"), ...remedy)];
+}
+
+/** A further line, or nothing if no schedule prunes the backup. */
+export function describeBackupPruning(
+  backup: string,
+  keptUntil: string | undefined,
+  now: number,
+): string {
+  if (keptUntil === undefined) return "";
+  return Date.parse(keptUntil) > now
+    ? `\n${backup} can be restored at least until ${formatSnapshotTime(keptUntil)}.`
+    : `\nThe next pruning may remove ${backup.toLowerCase()}.`;
+}
+
+function judgeCephCopies(
+  { hypervisors, members }: ObservedStack,
+  rows: readonly ClaimRow[],
+): StackFinding[] {
+  const degraded = rows.filter(({ copy, data }) => copy === "degraded" && data !== "gone");
+  if (degraded.length === 0) return [];
+  const isIntended =
+    hypervisors.some(({ state }) => state === "in maintenance") ||
+    members.some(({ state }) => state === "drained" || state === "stopped");
+  const what = `Ceph lacks copies of ${listNames(degraded)}.`;
+  const remedy = "Bring its OSDs back. For the cause: kubectl describe cephcluster -A";
+  return [(isIntended ? asNote : asFault)("data", "Ceph", what, remedy)];
+}

@@ -1,0 +1,43 @@
+/**
+ * Turns the observations of a stack into one list of findings. Pure.
+ *
+ * Each finder judges one subject, and needs no other one to be readable. A finder leaves something
+ * out only if another finding names its cause, and that one is then a fault.
+ */
+import { findAppTroubles } from "./apps";
+import { findClaimBackupFaults } from "./claimBackups";
+import { findClaimDataFaults } from "./claimData";
+import { findClusterBackupFaults } from "./clusterBackups";
+import { findFullHostDisks } from "./disks";
+import { FINDING_SEVERITIES } from "./finding";
+import type { StackFinding } from "./finding";
+import { findHostTroubles } from "./hosts";
+import { findLeftovers } from "./leftovers";
+import type { ObservedStack } from "./observedStack";
+import { findFailedReads } from "./reads";
+import { findPendingWork, findReportedTroubles, findResourceTroubles } from "./resources";
+import { findUnreachableServices } from "./services";
+
+type Finder = (stack: ObservedStack, now: number) => StackFinding[];
+
+/** In the order in which the user should act: causes first, and a restore before a backup. */
+const FINDERS: readonly Finder[] = [
+  findHostTroubles,
+  findFullHostDisks,
+  findResourceTroubles,
+  findReportedTroubles,
+  findFailedReads,
+  findClaimDataFaults,
+  findClaimBackupFaults,
+  findClusterBackupFaults,
+  findUnreachableServices,
+  findAppTroubles,
+  findLeftovers,
+  findPendingWork,
+];
+
+/** The worst findings come first. */
+export function listStackFindings(stack: ObservedStack, now: number): StackFinding[] {
+  const all = FINDERS.flatMap((find) => find(stack, now));
+  return FINDING_SEVERITIES.flatMap((severity) => all.filter((one) => one.severity === severity));
+}

@@ -1,0 +1,69 @@
+/** Observes what the last lines of `up` need: the data of the stack, and the faults that remain. */
+import { collectFailedReads } from "../../base/partialReads";
+import type { FailedRead } from "../../base/partialReads";
+import type { FaultNotice } from "../../contract/notices";
+import { StackHosts, surveyResourceData } from "../../provider/operations";
+import type { DataSurvey } from "../../provider/operations";
+import { NOTHING_OBSERVED } from "../findings/observedStack";
+import type { ObservedStack } from "../findings/observedStack";
+import { runInterruptibly } from "../interrupt";
+import { urnLabel } from "../preview/urn";
+import { readClusterBackupDuty } from "./observe";
+import type { StackFlags, StackState } from "./state";
+
+export interface RunObservations {
+  faults: readonly Pick<FaultNotice, "urn" | "text">[];
+  surveys: readonly DataSurvey[];
+  failedReads?: FailedRead[];
+}
+
+/** Takes the survey, and reads the resources of `faults` again, which the run may have repaired. */
+export function observeAfterRun(
+  state: StackState,
+  { directory }: StackFlags,
+  faults: RunObservations["faults"],
+): Promise<RunObservations> {
+  const failedReads: FailedRead[] = [];
+  const tryRead = collectFailedReads(failedReads);
+  const suspects = state.resources.filter(({ urn }) => faults.some((one) => one.urn === urn));
+  return runInterruptibly(async (signal) => {
+    const hosts = new StackHosts(state, signal);
+    try {
+      const surveys = state.resources.map(({ urn, type, inputs }) => {
+        const kind = type.replace("microvm:index:", "");
+        return tryRead(
+          urnLabel(urn),
+          surveyResourceData(hosts.context(urn), kind, inputs, "claims"),
+        );
+      });
+      const read = await hosts.observeResources(suspects, directory);
+      for (const { resource, condition, reason } of read) {
+        if (condition === "unread") failedReads.push({ part: urnLabel(resource.urn), reason });
+      }
+      return {
+        faults: read.flatMap((one) =>
+          (one.faults ?? []).map((text) => ({ urn: one.resource.urn, text })),
+        ),
+        surveys: (await Promise.all(surveys)).filter((one) => one !== undefined),
+        failedReads,
+      };
+    } finally {
+      hosts.close();
+    }
+  });
+}
+
+export function tabulateRun(
+  { faults, surveys, failedReads }: RunObservations,
+  state: StackState | undefined,
+  flags: StackFlags,
+): ObservedStack {
+  return {
+    ...NOTHING_OBSERVED,
+    ...surveys.find(({ apps }) => apps !== undefined),
+    disks: surveys.flatMap(({ disks = [] }) => disks),
+    reports: faults.map(({ urn, text }) => ({ resource: urnLabel(urn), text, isFault: true })),
+    failedReads,
+    backupDuty: state && readClusterBackupDuty(state, flags),
+  };
+}

@@ -1,0 +1,91 @@
+/** Observes a whole stack, for `status` and `drift`. cli/findings judges the result. */
+import { z } from "zod";
+import { COMPONENT_PREFIX } from "../../contract/components";
+import { stopsApi } from "../../contract/stoppedCluster";
+import { StackHosts, observeClusterBackups } from "../../provider/operations";
+import { BACKUP_SCHEDULES } from "../../site/cluster/schema";
+import { tabulateStack, unreadHypervisors } from "../findings/observedStack";
+import type { ClusterBackupDuty, ObservedStack } from "../findings/observedStack";
+import { buildClusterLayout } from "../loss/layout";
+import { assessHostLosses, withObservedBackups } from "../loss/losses";
+import { tryLoadSiteModel } from "../preview/offHosts";
+import { K0S_CLUSTER_TYPE } from "./cluster";
+import type { StackFlags, StackState } from "./state";
+
+/** Undefined after an interruption, which makes hosts look unreachable. */
+export async function observeStack(
+  state: StackState,
+  flags: StackFlags,
+  signal: AbortSignal,
+): Promise<ObservedStack | undefined> {
+  const stackHosts = new StackHosts(state, signal);
+  try {
+    const stack = await readStack(stackHosts, state, flags);
+    return signal.aborted ? undefined : stack;
+  } catch (error) {
+    if (signal.aborted) return undefined;
+    throw error;
+  } finally {
+    stackHosts.close();
+  }
+}
+
+async function readStack(
+  stackHosts: StackHosts,
+  state: StackState,
+  flags: StackFlags,
+): Promise<ObservedStack> {
+  const found = await stackHosts.observe(flags.directory);
+  const layout = buildClusterLayout(state.declared ?? []);
+  const silent = found.hosts
+    .filter(({ reason, closed }) => reason !== "" && closed === undefined)
+    .map(({ host }) => host);
+  const [live, volumes, fluxRevisions, apps, clusterBackups] = await Promise.all([
+    stackHosts.observeServices(found),
+    stackHosts.observeVolumes(found),
+    stackHosts.observeRevisions(found),
+    stackHosts.observeApps(found),
+    layout &&
+      state.config.cluster &&
+      observeClusterBackups(stackHosts.context(state.prefix), silent),
+  ]);
+  const tables = tabulateStack(found, live, layout?.serviceRange);
+  const announced = live.services.filter(({ node }) => node !== undefined).map(({ name }) => name);
+  const losses = assessHostLosses(layout, announced, unreadHypervisors(tables));
+  return {
+    ...tables,
+    losses: clusterBackups ? withObservedBackups(losses, clusterBackups) : losses,
+    fluxRevisions,
+    volumes,
+    apps,
+    clusterBackups,
+    backupDuty: readClusterBackupDuty(state, flags),
+  };
+}
+
+const withSchedule = z.object({ backupSchedule: z.enum(BACKUP_SCHEDULES) });
+
+/** Undefined if the cluster has no schedule, or is stopped. */
+export function readClusterBackupDuty(
+  { config: { cluster }, declared = [] }: StackState,
+  flags: StackFlags,
+): ClusterBackupDuty | undefined {
+  if (cluster?.backup === undefined || stopsApi(Object.values(cluster.members))) return undefined;
+  const [recorded] = declared
+    .filter(({ type }) => type === `${COMPONENT_PREFIX}Site`)
+    .flatMap(({ outputs }) => withSchedule.safeParse(outputs).data?.backupSchedule ?? []);
+  // Releases before 0.12.0 have not recorded it.
+  const schedule = recorded ?? tryLoadSiteModel(flags)?.cluster?.backup?.schedule ?? "none";
+  if (schedule === "none") return undefined;
+  const created = declared.find(({ type }) => type === K0S_CLUSTER_TYPE)?.created;
+  return { schedule, since: created ? Date.parse(created) : 0, members: cluster.members };
+}
+
+/** The state with these hypervisors in maintenance, because the run has left them out. */
+export function withHostsLeftOut(state: StackState, names: readonly string[]): StackState {
+  const hosts = Object.entries(state.config.hosts).map(
+    ([name, host]) =>
+      [name, names.includes(name) && !host.forget ? { ...host, maintenance: true } : host] as const,
+  );
+  return { ...state, config: { ...state.config, hosts: Object.fromEntries(hosts) } };
+}
