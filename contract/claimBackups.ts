@@ -7,7 +7,10 @@ export const CLAIM_BACKUPS_DIRECTORY = "claim-backups";
 /** The setting with PROJECT.STACK, which is the end of the address of a stack's repository. */
 export const BACKUP_PATH_SETTING = "CLAIM_BACKUP_PATH";
 
-export const CLAIM_BACKUPS_PAGE = `${DOCS}/recovery.md#back-up-claims`;
+/** The setting with the schedule by which the daily check expects backups of the cluster. */
+export const CLUSTER_BACKUP_SETTING = "CLUSTER_BACKUP_SCHEDULE";
+
+export const CLAIM_BACKUPS_PAGE = `${DOCS}/backups.md`;
 
 /** Annotates the new volume of an unfinished restore, and its interim claim: NAMESPACE/CLAIM. */
 export const RESTORING_CLAIM = "pulumi-microvm/restoring";

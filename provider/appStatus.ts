@@ -10,6 +10,8 @@ import type { WorkerDisks } from "../clients/apps/localData";
 import { findUnreadyWorkloads, listAllWorkloads } from "../clients/apps/unready";
 import type { UnreadyWorkload } from "../clients/apps/unready";
 import { ANSWER_SECONDS } from "../clients/host/guest";
+import { observeDailyCheck } from "../clients/k8up/dailyCheck";
+import type { DailyCheck } from "../clients/k8up/dailyCheck";
 import { observeClaimBackups } from "../clients/k8up/health";
 import type { ClaimBackups } from "../clients/k8up/health";
 import { ONE_PAGE } from "../clients/kube/objectClient";
@@ -26,6 +28,8 @@ export interface AppsStatus {
   claims: ClaimStatus[];
   /** Absent if no namespace has a schedule of K8up. */
   backups?: ClaimBackups;
+  /** Absent if the cluster has none of the jobs of `claims add-backups`. */
+  dailyCheck?: DailyCheck;
   /** Why one of the two lists is unknown. Absent if both were read. */
   unread?: string;
   /** Present with `unread` if no read was tried, because there is no API to ask. */
@@ -77,16 +81,18 @@ export async function readAppsStatus(
       depth === "suspects" ? await tryRead("the pods", listAwaitedClaims(objects)) : undefined;
     return locateClaims(objects, { ...disks, suspects, workloads: await listing }, tryRead);
   };
-  const [unready, claims, backups] = await Promise.all([
+  const [unready, claims, backups, dailyCheck] = await Promise.all([
     tryRead("the pods", readUnready()),
     tryRead("the claims", readClaims()),
     tryRead("the backups of claims", observeClaimBackups(objects, Date.now(), tryRead)),
+    tryRead("the check of the backups", observeDailyCheck(objects)),
   ]);
   const unread = unready && claims ? undefined : failedReads[0]?.reason;
   return {
     unready: unready ?? [],
     claims: claims ?? [],
     ...(backups && { backups }),
+    ...(dailyCheck && { dailyCheck }),
     ...(unread !== undefined && { unread }),
     ...(failedReads.length > 0 && { failedReads }),
   };

@@ -51,6 +51,7 @@ export { backUpCluster, fetchBackup, listBackups } from "./backup/backups";
 export type { ClusterBackup, BackupListing } from "./backup/backups";
 export { isVolumeDataGone } from "./appStatus";
 export { backUpNamespace, selectBackupSchedules } from "./claims/backup";
+export { runDailyCheck } from "./claims/check";
 export { acceptClaimVolume, listBackupsOfClaim, planClaimRestore } from "./claims/plan";
 export type { ClaimRestorePlan } from "./claims/plan";
 export type { ClaimWork } from "./claims/pods";

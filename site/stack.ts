@@ -12,6 +12,7 @@ import { parseCopyStackName, copyStackName } from "../contract/copies";
 import type { NumberedCopy } from "../contract/copies";
 import { findCopyConflict } from "./copies/neighbours";
 import { beyondCount, copyConflict } from "./copies/rules";
+import { withClusterBackups } from "./gitops/backups";
 import { hasCopiesKey, loadSiteWithWarnings, locateSiteIssues } from "./load";
 import type { LoadedSite } from "./load";
 import type { SiteModel } from "./model";
@@ -101,7 +102,7 @@ function withBackupPaths(loaded: LoadedSite, site: StackSite): LoadedSite {
     if (gitOps === undefined) return model;
     const path = claimBackupPath(copy ? { ...site, stack: copyStackName(copy) } : site);
     const settings = { ...gitOps.settings, [BACKUP_PATH_SETTING]: path };
-    return { ...model, gitOps: { ...gitOps, settings } };
+    return withClusterBackups({ ...model, gitOps: { ...gitOps, settings } });
   };
   return { ...loaded, model: withPath(loaded.model), copies: loaded.copies.map(withPath) };
 }

@@ -16,6 +16,7 @@ export const PAGES: readonly string[] = [
   join("docs", "import.md"),
   join("docs", "ci-and-state.md"),
   join("docs", "operations.md"),
+  join("docs", "backups.md"),
   join("docs", "recovery.md"),
   join("docs", "troubleshooting.md"),
   join("docs", "volumes.md"),

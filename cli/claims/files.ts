@@ -4,6 +4,7 @@
  *     clusters/prod/claim-backups.yaml   a Kustomization for K8up, and one for each namespace
  *     claim-backups/prod/operator/       K8up and its upkeep
  *     claim-backups/prod/namespace/      the schedule, the credentials and the wrapper of restic
+ *     claim-backups/prod/check/          the daily check, and the address for the controllers
  */
 import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
@@ -11,18 +12,18 @@ import { isDeepStrictEqual } from "node:util";
 import { parse, parseAllDocuments, parseDocument } from "yaml";
 import { z } from "zod";
 import { sha256 } from "../../base/hash";
-import { runProgram } from "../../base/process";
 import { shownPath } from "../../base/project";
-import { CLAIM_BACKUPS_DIRECTORY } from "../../contract/claimBackups";
 import { locateTreeRepository } from "../../gitops/readGitOps";
 import { mapAt, textAt } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
 import { FLUX_NAMESPACE, SETTINGS_MAP } from "../../gitops/tree/pulumiObjects";
+import { backupFilePaths } from "../../site/gitops/backups";
+import type { BackupFilePaths } from "../../site/gitops/backups";
 import type { GitOpsTreeModel } from "../../site/gitops/model";
 import { failUsage } from "../errors";
 import { readIfExists } from "../init/gitops/prepare";
 import {
-  WITHOUT_SUBSTITUTION,
+  generateCheckObjects,
   generateNamespaceObjects,
   generateOperatorObjects,
   kubeYamlDocument,
@@ -30,6 +31,7 @@ import {
   readBackupTemplate,
   renewBackupSchedule,
 } from "./manifests";
+import { encryptBackupSecret } from "./secrets";
 import {
   BACKUP_ADDRESS_REMEDY,
   BACKUP_SECRET_NAME,
@@ -38,36 +40,12 @@ import {
 } from "./store";
 import type { BackupStore } from "./store";
 
-const LIST_NAME = "claim-backups.yaml";
 const OPERATOR = "k8up";
+const ACCESS = "backup-store";
+const CHECK = "backup-check";
 const LIST_HEAD =
   "# K8up, and the namespaces that it backs up. `pulumi-microvm claims add-backups` adds\n" +
-  "# new ones. When you remove a namespace, remove its Kustomization here too.\n";
-
-/** Absolute paths. */
-export type BackupFilePaths = Record<
-  | "list"
-  | "operator"
-  | "upkeep"
-  | "operatorObjects"
-  | "schedule"
-  | "credentials"
-  | "namespaceObjects",
-  string
->;
-
-export function backupFilePaths({ directory, path }: GitOpsTreeModel): BackupFilePaths {
-  const own = join(directory, CLAIM_BACKUPS_DIRECTORY, path.replace(/^clusters\//, ""));
-  return {
-    list: join(directory, path, LIST_NAME),
-    operator: join(own, "operator", "k8up.yaml"),
-    upkeep: join(own, "operator", "upkeep.yaml"),
-    operatorObjects: join(own, "operator", "generated.yaml"),
-    namespaceObjects: join(own, "namespace", "generated.yaml"),
-    schedule: join(own, "namespace", "schedule.yaml"),
-    credentials: join(own, "namespace", "credentials.sops.yaml"),
-  };
-}
+  "# new ones. When you remove a namespace, remove its Kustomization here, and run it again.\n";
 
 /** The kustomization.yaml of a directory. Without one, Flux applies all files there. */
 export const findKustomizeFile = (directory: string): string | undefined =>
@@ -83,6 +61,8 @@ export interface BackupFilesRequest {
   store: BackupStore | undefined;
   namespaces: readonly string[];
   env: NodeJS.ProcessEnv;
+  /** The new text of the file with the URL, if that changes. */
+  ping: string | undefined;
 }
 
 /** The new texts by path, each after the files that it refers to. The user's edits stay. */
@@ -98,21 +78,30 @@ export async function planBackupFiles(request: BackupFilesRequest): Promise<Map<
   const schedule = readIfExists(paths.schedule);
   if (schedule !== undefined && store !== undefined) refuseOtherStore(paths.schedule, store);
   update(paths.namespaceObjects, generateNamespaceObjects());
-  update(
-    paths.schedule,
-    schedule ? renewBackupSchedule(schedule) : newBackupSchedule(requireStore()),
-  );
+  const renewed = schedule ? renewBackupSchedule(schedule) : newBackupSchedule(requireStore());
+  update(paths.schedule, renewed);
   if (!existsSync(paths.credentials)) {
     const credentials = readStoreCredentials(requireStore(), env);
-    files.set(paths.credentials, await encryptSecret(tree, paths.credentials, credentials));
+    const names = { name: BACKUP_SECRET_NAME };
+    files.set(
+      paths.credentials,
+      await encryptBackupSecret(tree, paths.credentials, names, credentials),
+    );
   }
-  const list = listText(request, paths);
-  update(paths.operatorObjects, generateOperatorObjects(listedNamespaces(list)));
-  for (const file of [paths.operator, paths.upkeep]) {
+  const namespaces = [
+    ...new Set([...listedNamespaces(readIfExists(paths.list) ?? ""), ...request.namespaces]),
+  ];
+  update(paths.operatorObjects, generateOperatorObjects(namespaces));
+  const check = generateCheckObjects(renewed, namespaces);
+  if (check !== undefined) update(paths.checkObjects, check);
+  if (check !== undefined && request.ping !== undefined) files.set(paths.ping, request.ping);
+  for (const file of [paths.operator, paths.upkeep, ...(check ? [paths.check] : [])]) {
     if (!existsSync(file)) files.set(file, readBackupTemplate(basename(file)));
   }
-  update(paths.list, list);
-  for (const file of [paths.namespaceObjects, paths.operatorObjects, paths.upkeep, paths.list]) {
+  update(paths.list, listText(request, paths, check !== undefined));
+  const indexed = [paths.namespaceObjects, paths.operatorObjects, paths.upkeep, paths.list];
+  if (files.has(paths.ping)) indexed.push(paths.ping);
+  for (const file of indexed) {
     const index = findKustomizeFile(dirname(file));
     if (index === undefined) continue;
     update(index, withResource(files.get(index) ?? readFileSync(index, "utf8"), basename(file)));
@@ -133,36 +122,24 @@ function refuseOtherStore(file: string, store: BackupStore): void {
   );
 }
 
-/** Encrypts by the rules of the tree's .sops.yaml. The plain text is never in a file. */
-async function encryptSecret(
-  tree: GitOpsTreeModel,
-  file: string,
-  stringData: Record<string, string>,
-): Promise<string> {
-  const metadata = { name: BACKUP_SECRET_NAME, annotations: WITHOUT_SUBSTITUTION };
-  const input = JSON.stringify({ apiVersion: "v1", kind: "Secret", metadata, stringData });
-  const options = [
-    "--encrypt",
-    "--encrypted-regex=^(data|stringData)$",
-    `--filename-override=${file}`,
-  ];
-  // sops cannot open the socket that Node gives a child as its input. `cat` makes it a pipe.
-  const args = ["-c", 'cat | sops "$@" /dev/stdin', "sh", ...options];
-  const { code, stdout, stderr } = await runProgram("sh", args, { cwd: tree.directory, input });
-  if (code === 0) return stdout;
-  failUsage(
-    `sops cannot encrypt the credentials: ${stderr.trim()}`,
-    `This needs sops 3.9 or newer, and a rule in .sops.yaml for ${shownPath(file)}.`,
-  );
-}
-
 const listedNamespaces = (list: string): string[] =>
   parseAllDocuments(list)
+    .filter((one) => one.getIn(["metadata", "name"]) !== ACCESS)
     .map((one) => one.getIn(["spec", "targetNamespace"]))
     .filter((name) => typeof name === "string");
 
-/** The file with a Kustomization for each namespace. */
-function listText({ tree, root, namespaces }: BackupFilesRequest, paths: BackupFilePaths): string {
+/** Leaves only the credentials and the certificates of the directory `namespace`. */
+const WITHOUT_K8UP_OBJECTS = {
+  target: { group: "k8up.io" },
+  patch: "$patch: delete\napiVersion: k8up.io/v1\nkind: Schedule\nmetadata: { name: any }\n",
+};
+
+/** The file with a Kustomization for each namespace, and two for the daily check. */
+function listText(
+  { tree, root, namespaces }: BackupFilesRequest,
+  paths: BackupFilePaths,
+  hasCheck: boolean,
+): string {
   const repository = locateTreeRepository(tree).directory;
   const account = textAt(root, "spec", "serviceAccountName");
   const kustomization = (name: string, file: string, more: object): string => {
@@ -186,16 +163,25 @@ function listText({ tree, root, namespaces }: BackupFilesRequest, paths: BackupF
   };
   const present = readIfExists(paths.list);
   const listed = listedNamespaces(present ?? "");
+  const common = {
+    decryption: mapAt(root, "spec", "decryption"),
+    postBuild: { substituteFrom: [{ kind: "ConfigMap", name: SETTINGS_MAP.metadata.name }] },
+    dependsOn: [{ name: OPERATOR }],
+  };
   const added = namespaces
     .filter((namespace) => !listed.includes(namespace))
     .map((namespace) =>
       kustomization(kustomizationName(namespace), paths.schedule, {
         targetNamespace: namespace,
-        decryption: mapAt(root, "spec", "decryption"),
-        postBuild: { substituteFrom: [{ kind: "ConfigMap", name: SETTINGS_MAP.metadata.name }] },
-        dependsOn: [{ name: OPERATOR }],
+        ...common,
       }),
     );
+  const names = parseAllDocuments(present ?? "").map((one) => one.getIn(["metadata", "name"]));
+  if (hasCheck && !names.includes(ACCESS)) {
+    const access = { targetNamespace: OPERATOR, patches: [WITHOUT_K8UP_OBJECTS], ...common };
+    added.push(kustomization(ACCESS, paths.schedule, access));
+  }
+  if (hasCheck && !names.includes(CHECK)) added.push(kustomization(CHECK, paths.check, common));
   if (present !== undefined && added.length === 0) return present;
   const start = present ?? LIST_HEAD + kustomization(OPERATOR, paths.operator, { wait: true });
   return `${start.trimEnd()}\n${added.join("")}`;

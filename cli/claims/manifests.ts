@@ -3,7 +3,16 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isMap, isNode, isSeq, parseAllDocuments, parseDocument, stringify } from "yaml";
 import type { Document } from "yaml";
-import { CLAIM_BACKUPS_DIRECTORY, RESTIC_WRAPPER } from "../../contract/claimBackups";
+import { longestBackupAgeMs } from "../../clients/k8up/cron";
+import { parseBackupSchedule } from "../../clients/k8up/objects";
+import { describeStoreAccess } from "../../clients/k8up/storeAccess";
+import { assembleScript } from "../../clients/ssh/script";
+import {
+  BACKUP_PATH_SETTING,
+  CLAIM_BACKUPS_DIRECTORY,
+  CLUSTER_BACKUP_SETTING,
+  RESTIC_WRAPPER,
+} from "../../contract/claimBackups";
 import { packageRoot } from "../init/pin";
 import { k8upBackend } from "./store";
 import type { BackupStore } from "./store";
@@ -17,6 +26,9 @@ const K8UP_JOBS = ["backup", "prune", "check", "archive", "restore"];
 const DEADLINE = ["spec", "backup", "activeDeadlineSeconds"];
 /** The deadline that 0.10.0 wrote. It ends a first backup of 108 GB at 20 Mbit/s. */
 const SHORT_DEADLINE_SECONDS = 43200;
+const HOUR_MS = 3_600_000;
+/** A fixed day, so that the generated text depends only on the schedule. */
+const SAMPLE_DAY = Date.UTC(2028, 0, 1);
 
 export const readBackupTemplate = (name: string): string =>
   readFileSync(join(packageRoot(), "templates", CLAIM_BACKUPS_DIRECTORY, name), "utf8");
@@ -60,6 +72,41 @@ export const generateNamespaceObjects = (): string =>
   readBackupTemplate("namespace-rights.yaml") +
   configMap({ name: WRAPPER_VARIABLES }, { RESTIC_BINARY: `/${RESTIC_WRAPPER}/restic` }) +
   configMap({ name: RESTIC_WRAPPER }, { restic: readBackupTemplate("restic-wrapper.sh") });
+
+/**
+ * The script, the rights and the settings of the daily check, for the text of a schedule. Undefined
+ * if only K8up's pods can reach its store.
+ */
+export function generateCheckObjects(
+  scheduleText: string,
+  namespaces: readonly string[],
+): string | undefined {
+  const [schedule] = parseAllDocuments(scheduleText)
+    .filter((one) => one.get("kind") === "Schedule")
+    .flatMap((one) => parseBackupSchedule(one.toJS()) ?? []);
+  const access = schedule && describeStoreAccess(schedule);
+  if (schedule === undefined || access === undefined) return undefined;
+  const settings = kubeYamlDocument({
+    apiVersion: "v1",
+    kind: "ConfigMap",
+    metadata: { name: "backup-store", namespace: "k8up" },
+    data: {
+      repository: access.repository,
+      credentials: access.credentials
+        .map(({ variable, kind, name, key }) => `${variable} ${kind} ${name} ${key}\n`)
+        .join(""),
+      stack: `\${${BACKUP_PATH_SETTING}}`,
+      clusterSchedule: `\${${CLUSTER_BACKUP_SETTING}:=daily}`,
+      claimHours: String(Math.ceil((longestBackupAgeMs(schedule.when, SAMPLE_DAY) ?? 0) / HOUR_MS)),
+      namespaces: JSON.stringify(namespaces),
+    },
+  });
+  const script = configMap(
+    { name: "backup-check", namespace: "k8up" },
+    { "check.sh": assembleScript("backup-check") },
+  );
+  return GENERATED_HEAD + readBackupTemplate("check-rights.yaml") + settings + script;
+}
 
 export function newBackupSchedule(store: BackupStore): string {
   const document = parseDocument(readBackupTemplate("schedule.yaml"));

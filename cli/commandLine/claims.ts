@@ -11,13 +11,15 @@ const CREDENTIALS = `
 The first run takes the credentials from the environment:
   s3:    BACKUP_ACCESS_KEY, BACKUP_SECRET_KEY, and optionally BACKUP_REGION
   rest:  BACKUP_REST_USER and BACKUP_REST_PASSWORD, if the server needs them
-  both:  BACKUP_PASSWORD for existing backups; default: a new random password`;
+  both:  BACKUP_PASSWORD for existing backups; default: a new random password
+
+Any run takes BACKUP_PING_URL, which the daily check calls if all is well.`;
 
 export function addClaimCommands(program: Command, { terminal, shared, end }: CliContext): void {
   const claims = program.command("claims").description("back up and restore the data of apps");
   claims
     .command("add-backups")
-    .description("add daily backups by K8up to the GitOps tree, and commit them")
+    .description("add daily backups of claims and cluster, and their check, to the GitOps tree")
     .argument("[address]", "s3:https://HOST/BUCKET or rest:https://HOST; only the first time")
     .option(
       "-n, --namespace <name>",
@@ -43,6 +45,13 @@ export function addClaimCommands(program: Command, { terminal, shared, end }: Cl
     .action(async (namespaces: string[]) => {
       const { claimsBackupCommand } = await import("../commands/claims.js");
       end(await claimsBackupCommand(terminal, namespaces, await shared()));
+    });
+  claims
+    .command("check")
+    .description("run the daily check of all backups now, and wait for it")
+    .action(async () => {
+      const { claimsCheckCommand } = await import("../commands/claims.js");
+      end(await claimsCheckCommand(terminal, await shared()));
     });
   claims
     .command("snapshots")

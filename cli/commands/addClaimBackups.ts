@@ -1,5 +1,5 @@
 /** `pulumi-microvm claims add-backups` and `claims password`: the backups in the GitOps tree. */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { gitOutput } from "../../base/git";
 import { shownPath } from "../../base/project";
 import { KubeRestClient } from "../../clients/kube/objectClient";
@@ -10,14 +10,13 @@ import { list } from "../../contract/plural";
 import { loadGitOps } from "../../gitops/readGitOps";
 import { mapDisksByNode } from "../../gitops/releases/cephDisks";
 import { PROGRAMS } from "../../gitops/tree/commands";
-import { parseGoYaml } from "../../gitops/tree/goYaml";
-import { dig, mapAt, textAt } from "../../gitops/tree/json";
+import { dig, textAt } from "../../gitops/tree/json";
 import { isSame, kubeKey } from "../../gitops/tree/objects";
 import type { TreeObject } from "../../gitops/tree/objects";
 import { SETTINGS_MAP } from "../../gitops/tree/pulumiObjects";
-import { decrypt } from "../../gitops/tree/sops";
 import type { FluxTree } from "../../gitops/tree/walk";
 import { withClusterApi } from "../../provider/operations";
+import { backupFilePaths, withClusterBackups } from "../../site/gitops/backups";
 import type { GitOpsModel, GitOpsTreeModel } from "../../site/gitops/model";
 import type { SiteModel } from "../../site/model";
 import { claimBackupPath } from "../../site/stack";
@@ -25,18 +24,24 @@ import { CliError, EXIT, errorText, failUsage } from "../errors";
 import type { ExitCode } from "../errors";
 import { writeAtomically } from "../init/repository";
 import { withStackCluster } from "../state/cluster";
-import { readConfigValue } from "../state/pulumi";
 import { readSiteModel, readSiteQuietly, siteFile } from "../state/site";
 import type { StackFlags } from "../state/state";
 import { readTreeSecrets } from "../state/tree";
 import type { Terminal } from "../terminal";
-import { backupFilePaths, findKustomizeFile, planBackupFiles } from "../claims/files";
+import { findKustomizeFile, planBackupFiles } from "../claims/files";
 import {
   POD_SECURITY_LABEL,
   findNamespacesWithData,
   findUnmountableClaims,
   podSecurityInTree,
 } from "../claims/namespaces";
+import {
+  PING_VARIABLE,
+  decryptBackupSecret,
+  hasPingUrl,
+  readPingUrl,
+  renewPingSecret,
+} from "../claims/secrets";
 import { parseBackupStore, repositoryInStore } from "../claims/store";
 
 export async function addClaimBackupsCommand(
@@ -46,12 +51,13 @@ export async function addClaimBackupsCommand(
   flags: StackFlags,
 ): Promise<ExitCode> {
   const store = address === undefined ? undefined : parseBackupStore(address);
+  const url = readPingUrl(process.env);
   const stackSite = await siteFile(flags.directory, flags.stack);
   const site = readSiteModel(terminal, stackSite);
   const { gitOps, tree } = requireTree(site);
   const ofStack = claimBackupPath(stackSite);
   const settings = { ...gitOps.settings, [BACKUP_PATH_SETTING]: ofStack };
-  const { read, withData } = await terminal.during("reading the GitOps tree", () =>
+  const { read, withData, hasStackKey } = await terminal.during("reading the GitOps tree", () =>
     readTree({ ...gitOps, settings }, site, flags),
   );
   const hasCopies = site.copies !== undefined;
@@ -64,7 +70,8 @@ export async function addClaimBackupsCommand(
   }
 
   const root = read.root ?? {};
-  const files = await planBackupFiles({ tree, root, store, namespaces, env: process.env });
+  const ping = url && !hasCopies ? await renewPingSecret(flags, tree, ofStack, url) : undefined;
+  const files = await planBackupFiles({ tree, root, store, namespaces, env: process.env, ping });
   const committed = await writeAndCommit(tree, files);
   for (const warning of await findUnmountableClaims(read.objects, namespaces)) {
     terminal.note(`warning: ${warning}`);
@@ -86,19 +93,44 @@ export async function addClaimBackupsCommand(
         ? "Each copy gets its own restic repository:\n" +
             `  ${DOCS}/temporary-clusters.md#backups-of-claims`
         : `The restic repository of this stack:\n  ${repositoryInStore(store, ofStack)}`,
-      "Keep its password in a safe place, away from the hosts.\n" +
-        `Nothing opens the backups without it. To print it:\n  ${ownCommand("claims password")}`,
+      `Its password is encrypted in the tree. To print it:\n  ${ownCommand("claims password")}`,
     );
     if (!files.has(backupFilePaths(tree).credentials)) {
       lines.push("The tree keeps the credentials that it had. Change them with sops.");
     }
   }
-  lines.push(
-    `Next:\n  ${ownCommand("up")}` +
-      (namespaces.length > 0 ? `\n  ${ownCommand("claims backup")}` : ""),
-  );
+  const hasCheck = existsSync(backupFilePaths(tree).check);
+  lines.push(...(hasCheck ? describeCheck(site, ofStack, hasStackKey) : [NO_CHECK]));
+  const next = ["up"];
+  if (namespaces.length > 0) next.push("claims backup");
+  if (hasCheck && !hasCopies) next.push("backup", "claims check");
+  lines.push(["Next:", ...next.map((words) => ownCommand(words))].join("\n  "));
   terminal.print(lines.join("\n\n"));
   return EXIT.done;
+}
+
+const NO_CHECK =
+  "Only K8up's pods reach the store of this schedule. So it gets no backups of the cluster, " +
+  "and no daily check.";
+
+function describeCheck(site: SiteModel, ofStack: string, hasStackKey: boolean): string[] {
+  if (site.copies !== undefined) {
+    return ["Each copy checks its backups daily. It calls no URL, and stores no backup of itself."];
+  }
+  const recipients = withClusterBackups(site).cluster?.backup?.recipients ?? [];
+  return [
+    recipients.length === 0
+      ? "The cluster gets no backups yet, because the tree is not encrypted with age. " +
+        "Set cluster.backup.recipients in the site."
+      : ["The cluster's backups go to the same store, encrypted for:", ...recipients].join("\n  "),
+    "To open all backups, keep this repository and the passphrase away from the hosts." +
+      (hasStackKey ? "" : " The stack has no ageKey, so also keep the key that decrypts the tree."),
+    hasPingUrl(requireTree(site).tree, ofStack)
+      ? "A daily check reads the backups, and calls your URL if all is well."
+      : "A daily check reads the backups, but only status and drift show its result. For an " +
+        "alarm, let it call a monitor such as healthchecks.io or Uptime Kuma:\n" +
+        `  export ${PING_VARIABLE}=URL\n  ${ownCommand("claims add-backups")}`,
+  ];
 }
 
 export async function claimsPasswordCommand(
@@ -111,10 +143,8 @@ export async function claimsPasswordCommand(
     const remedy = `To add them, see: ${ownCommand("claims add-backups --help")}`;
     failUsage("the tree has no backups of claims yet", remedy);
   }
-  const sops = { run: PROGRAMS.command, ageKey: await readConfigValue(flags, "ageKey") };
-  const secret = await decrypt(sops, mapAt(parseGoYaml(readFileSync(credentials, "utf8"))));
-  const password = textAt(secret, "stringData", "RESTIC_PASSWORD");
-  if (password === "") {
+  const password = (await decryptBackupSecret(flags, credentials))["RESTIC_PASSWORD"];
+  if (!password) {
     throw new CliError(`${shownPath(credentials)} has no stringData.RESTIC_PASSWORD`, EXIT.failed);
   }
   // The terminal would wrap a long password.
@@ -134,7 +164,7 @@ async function readTree(
   gitOps: GitOpsModel,
   site: SiteModel,
   flags: StackFlags,
-): Promise<{ read: FluxTree; withData: string[] }> {
+): Promise<{ read: FluxTree; withData: string[]; hasStackKey: boolean }> {
   const secrets = (await readTreeSecrets(flags)) ?? { areUnknown: true };
   const disks = mapDisksByNode(site.vms, site.hypervisors);
   // The next preview shows the warnings.
@@ -149,6 +179,7 @@ async function readTree(
   if (reading === undefined) throw new Error("the GitOps tree was not read");
   return {
     read: reading.tree,
+    hasStackKey: "ageKey" in secrets,
     withData: await findNamespacesWithData(reading.tree.objects, seeds),
   };
 }
@@ -230,7 +261,7 @@ async function writeAndCommit(
     failUsage(`${shownPath(file)} has uncommitted changes`, "Commit them, and repeat the command.");
   }
   for (const [file, text] of files) writeAtomically(file, text, 0o666);
-  const paths = [...new Set([...own, ...files.keys()])];
+  const paths = [...new Set([...own, ...files.keys()])].filter((file) => existsSync(file));
   try {
     await git("add", "--force", "--", ...paths);
     const staged = await git("diff", "--cached", "--name-only", "-z", "--", ...paths);

@@ -2,11 +2,12 @@
 import { createWriteStream, openSync, renameSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { shellWord } from "../../base/shell";
+import { observeDailyCheck } from "../../clients/k8up/dailyCheck";
 import { ownCommand } from "../../contract/commands";
 import { plural } from "../../contract/plural";
 import { BYTES_PER_MIB } from "../../contract/sizes";
 import { backUpCluster, fetchBackup, listBackups } from "../../provider/operations";
-import type { ClusterBackup, BackupListing } from "../../provider/operations";
+import type { ClusterBackup, BackupListing, Context } from "../../provider/operations";
 import { verifyBackup } from "../backup/archive";
 import type { Sealed, VerifiedBackup } from "../backup/archive";
 import { CliError, EXIT, errorText } from "../errors";
@@ -27,8 +28,22 @@ export function backupCommand(terminal: Terminal, flags: StackFlags): Promise<Ex
     for (const [host, reason] of made.uncopied) {
       terminal.note(`nothing was copied from or to ${host}: ${reason}`);
     }
-    return made.uncopied.size === 0 ? EXIT.done : EXIT.findings;
+    const isStored = await reportUpload(terminal, context, made.name);
+    return made.uncopied.size === 0 && isStored ? EXIT.done : EXIT.findings;
   });
+}
+
+/** Returns false if the controller has tried to send the backup to the store, and has failed. */
+async function reportUpload(terminal: Terminal, context: Context, name: string): Promise<boolean> {
+  const objects = context.pool.cluster().objects(context);
+  const upload = await observeDailyCheck(objects).then(
+    (check) => check?.upload,
+    (error: unknown) => terminal.note(`whether a store has it is unknown: ${errorText(error)}`),
+  );
+  if (upload?.name !== name) return true;
+  if (upload.fault === "") terminal.print("The store has it too.");
+  else terminal.note(`the upload to the store has failed: ${upload.fault}`);
+  return upload.fault === "";
 }
 
 export function backupListCommand(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {

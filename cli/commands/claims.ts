@@ -22,6 +22,7 @@ import {
   listBackupsOfClaim,
   planClaimRestore,
   restoreClaims,
+  runDailyCheck,
   selectBackupSchedules,
   withClusterApi,
 } from "../../provider/operations";
@@ -33,6 +34,7 @@ import type {
 } from "../../provider/operations";
 import { CliError, EXIT, errorText, failUsage } from "../errors";
 import type { ExitCode } from "../errors";
+import { explainCheckFault } from "../findings/dailyCheck";
 import { ask } from "../question";
 import { withStackCluster } from "../state/cluster";
 import type { StackFlags } from "../state/state";
@@ -117,6 +119,19 @@ async function backUpAndReport(
     );
   }
   return isComplete;
+}
+
+export function claimsCheckCommand(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {
+  return withClaims(terminal, flags, async (work) => {
+    const { faults, isUrlCalled } = await runDailyCheck(work);
+    for (const { what, remedy } of faults.map(explainCheckFault)) {
+      terminal.print([printable(what), ...remedy.split("\n")].join("\n  "));
+    }
+    if (faults.length > 0) return EXIT.findings;
+    terminal.print("No backup is overdue, and today's share of their data is intact.");
+    terminal.print(isUrlCalled ? "Your URL was called." : "This stack has no URL to call.");
+    return EXIT.done;
+  });
 }
 
 export function claimsSnapshotsCommand(

@@ -8,6 +8,7 @@ import { findAppTroubles } from "./apps";
 import { findClaimBackupFaults } from "./claimBackups";
 import { findClaimDataFaults } from "./claimData";
 import { findClusterBackupFaults } from "./clusterBackups";
+import { findDailyCheckFaults } from "./dailyCheck";
 import { findFullHostDisks } from "./disks";
 import { FINDING_SEVERITIES } from "./finding";
 import type { StackFinding } from "./finding";
@@ -30,6 +31,7 @@ const FINDERS: readonly Finder[] = [
   findClaimDataFaults,
   findClaimBackupFaults,
   findClusterBackupFaults,
+  findDailyCheckFaults,
   findUnreachableServices,
   findAppTroubles,
   findLeftovers,

@@ -142,11 +142,11 @@ export function describeNextSteps(remaining: InitNextSteps): string {
         ]),
     ...(remaining.ageKeyFile === undefined
       ? []
-      : [`Keep a copy of ${remaining.ageKeyFile} too: it opens the secrets in gitops/.`]),
+      : [`${remaining.ageKeyFile} opens the secrets in gitops/. The stack has a copy of it.`]),
     ...(remaining.ageKeyFile === undefined || copies !== undefined
       ? []
       : [
-          "Nothing backs up the data of your apps yet. To add daily backups:\n" +
+          "Nothing backs up the cluster and your data yet. To add daily backups, with an alarm:\n" +
             indentLines([commandFor(remaining, "claims add-backups s3:https://HOST/BUCKET")]),
         ]),
     ...(copies?.keyFile === undefined

@@ -1,5 +1,6 @@
 /** The claims of a status in words. Pure. */
 import type { ClaimStatus } from "../../clients/apps/claims";
+import type { DailyCheck } from "../../clients/k8up/dailyCheck";
 import type { ClaimBackup } from "../../clients/k8up/health";
 import { CLAIM_BACKUPS_PAGE } from "../../contract/claimBackups";
 import { list, plural, shortList } from "../../contract/plural";
@@ -45,7 +46,21 @@ export function backupAgeCell(
   now = Date.now(),
 ): string {
   if (newest === undefined) return state === "excluded" ? "excluded" : "none";
-  const minutes = Math.max(0, Math.floor((now - Date.parse(newest)) / 60_000));
+  return formatAge(newest, now);
+}
+
+/** The last result and its age. Its faults are findings. */
+export function describeDailyCheck({ job, result }: DailyCheck = {}, now = Date.now()): string {
+  if (job === undefined) return "";
+  const title = "Daily check of the backups:";
+  if (result === undefined) return `${title} none has ended yet.`;
+  const outcome = result.faults.length === 0 ? "good" : "failed";
+  const call = result.isUrlCalled ? "It has called your URL." : "It has called no URL.";
+  return `${title} ${outcome}, ${formatAge(result.time, now)}. ${call}`;
+}
+
+function formatAge(time: string, now: number): string {
+  const minutes = Math.max(0, Math.floor((now - Date.parse(time)) / 60_000));
   if (minutes < 120) return `${minutes}m ago`;
   const hours = Math.floor(minutes / 60);
   return hours < 48 ? `${hours}h ago` : `${Math.floor(hours / 24)}d ago`;

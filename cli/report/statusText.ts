@@ -12,7 +12,7 @@ import type { HostLoss } from "../loss/losses";
 import { describeLostServices, hostLossColumns } from "../loss/table";
 import type { Terminal } from "../terminal";
 import { CLAIM_COLUMNS, adviseOnMissingBackups, backupAgeCell } from "./claims";
-import { claimTableRow, describeLostClaims } from "./claims";
+import { claimTableRow, describeDailyCheck, describeLostClaims } from "./claims";
 import { safeLine } from "./escape";
 import { formatFindingsAndVerdict } from "./findings";
 import { formatTable } from "./table";
@@ -38,6 +38,7 @@ export function statusText(
     titled("Members of the cluster", MEMBER_COLUMNS, members.map(memberRow)),
     titled("Services of the type LoadBalancer", SERVICE_COLUMNS, services.map(serviceRow)),
     apps ? claimSection(apps, titled) : "",
+    describeDailyCheck(apps?.dailyCheck),
     ...(volumes ? volumeSections(volumes, titled) : []),
     showsOwnership ? titled("Ownership", OWNERSHIP_COLUMNS, Object.entries(ownership)) : "",
     lossTable(losses, unreadHypervisors(stack), titled),

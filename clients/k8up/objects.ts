@@ -19,8 +19,8 @@ export const K8UP_JOB = "k8upjob";
 const jsonMap = z.record(z.string(), z.json());
 const metadata = z.object({
   name: z.string(),
-  namespace: z.string(),
-  creationTimestamp: z.string(),
+  namespace: z.string().default(""),
+  creationTimestamp: z.string().default(""),
 });
 
 const namedItems = z.array(z.object({ name: z.string() })).default([]);
@@ -66,31 +66,36 @@ export interface BackupSchedule {
 
 /** The schedules that make backups. Empty without K8up. */
 export async function listBackupSchedules(objects: ObjectApi): Promise<BackupSchedule[]> {
-  return (await objects.list(`${K8UP_API}/schedules`, ONE_PAGE)).flatMap((object) => {
-    const { metadata, spec } = schedule.parse(object);
-    if (spec.backup === undefined) return [];
-    const { schedule: when, ...own } = spec.backup;
-    const common = {
-      podSecurityContext: spec.podSecurityContext,
-      resources: spec.resourceRequirementsTemplate,
-      ...(spec.backend && { backend: spec.backend }),
-      ...(spec.podConfigRef && { podConfigRef: spec.podConfigRef }),
-    };
-    // K8up merges maps and replaces lists, as Helm does.
-    const backupSpec = helmMerge(common, own);
-    const backend = k8upBackendSchema.parse(backupSpec["backend"] ?? {});
-    const hasWrapper = backend.volumeMounts.some(({ name }) => name === RESTIC_WRAPPER);
-    return {
-      namespace: metadata.namespace,
-      created: metadata.creationTimestamp,
-      when,
-      backend,
-      backupSpec,
-      volumeNames: namedItems.parse(own["volumes"]).map(({ name }) => name),
-      retention: spec.prune?.retention,
-      isOutdated: metadata.name === "claim-backups" && !hasWrapper,
-    };
-  });
+  return (await objects.list(`${K8UP_API}/schedules`, ONE_PAGE)).flatMap(
+    (object) => parseBackupSchedule(object) ?? [],
+  );
+}
+
+/** Reads a Schedule of the cluster or of the tree. Undefined if it makes no backups. */
+export function parseBackupSchedule(object: unknown): BackupSchedule | undefined {
+  const { metadata, spec } = schedule.parse(object);
+  if (spec.backup === undefined) return undefined;
+  const { schedule: when, ...own } = spec.backup;
+  const common = {
+    podSecurityContext: spec.podSecurityContext,
+    resources: spec.resourceRequirementsTemplate,
+    ...(spec.backend && { backend: spec.backend }),
+    ...(spec.podConfigRef && { podConfigRef: spec.podConfigRef }),
+  };
+  // K8up merges maps and replaces lists, as Helm does.
+  const backupSpec = helmMerge(common, own);
+  const backend = k8upBackendSchema.parse(backupSpec["backend"] ?? {});
+  const hasWrapper = backend.volumeMounts.some(({ name }) => name === RESTIC_WRAPPER);
+  return {
+    namespace: metadata.namespace,
+    created: metadata.creationTimestamp,
+    when,
+    backend,
+    backupSpec,
+    volumeNames: namedItems.parse(own["volumes"]).map(({ name }) => name),
+    retention: spec.prune?.retention,
+    isOutdated: metadata.name === "claim-backups" && !hasWrapper,
+  };
 }
 
 /** Where a snapshot has the files of a claim. Its host name is the namespace. */

@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { FLUX_NAMESPACE } from "../../contract/gitops";
-import { BACKUP_PATH_SETTING } from "../../contract/claimBackups";
+import { BACKUP_PATH_SETTING, CLUSTER_BACKUP_SETTING } from "../../contract/claimBackups";
 import { IP_POOL_SETTING } from "../../contract/loadBalancer";
 import type { GitOpsModel } from "../../site/gitops/model";
 import type { SiteModel } from "../../site/model";
@@ -56,7 +56,13 @@ interface StackSecrets {
 }
 
 /** Settings that the site has without `gitops.settings`. */
-export const DEFAULT_SETTINGS = ["CLUSTER_NAME", "API_HOST", "API_PORT", BACKUP_PATH_SETTING];
+export const DEFAULT_SETTINGS = [
+  "CLUSTER_NAME",
+  "API_HOST",
+  "API_PORT",
+  BACKUP_PATH_SETTING,
+  CLUSTER_BACKUP_SETTING,
+];
 
 /** The settings that the user has written, and can move. Those of a range are derived. */
 export function userSettingNames({ settings }: Pick<GitOpsModel, "settings">): string[] {

@@ -428,6 +428,8 @@ in
     })
 
     (mkIf (isController && cfg.backup.schedule != "none") {
+      # It sends each backup to the store of the claims' backups, if the cluster has one.
+      environment.systemPackages = [ pkgs.restic ];
       systemd.services.k0s-backup = {
         description = "Encrypted backup of the k0s cluster";
         after = [ "k0s.service" ];

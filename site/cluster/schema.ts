@@ -153,16 +153,19 @@ export const BACKUP_SCHEDULES = ["none", "hourly", "daily", "weekly"] as const;
 
 const count = z.int().min(1).max(1000);
 
+export const KEPT_BACKUPS = 7;
+
 export const BACKUP = {
   recipients: key(
     z.array(recipient),
     "Public keys of age (age1...) or SSH. Each backup is encrypted for all of them, and each " +
       "of their owners can restore it.",
   ).requiredByRule(),
-  keep: defaulted(count, 7, "How many backups each hypervisor keeps. Default: 7."),
+  keep: defaulted(count, KEPT_BACKUPS, "How many backups each hypervisor keeps. Default: 7."),
   schedule: enumKey(
     BACKUP_SCHEDULES,
-    "How often a controller makes a scheduled backup. Default: none.",
+    "How often a controller makes a scheduled backup. Default: none. After claims add-backups, " +
+      "none means daily.",
   ),
 };
 

@@ -819,7 +819,10 @@ export interface ClusterDefinition {
     recipients: ReadonlyArray<string>;
     /** How many backups each hypervisor keeps. Default: 7. */
     keep?: number | undefined;
-    /** How often a controller makes a scheduled backup. Default: none. */
+    /**
+     * How often a controller makes a scheduled backup. Default: none. After claims
+     * add-backups, none means daily.
+     */
     schedule?: "none" | "hourly" | "daily" | "weekly" | undefined;
   } | undefined;
 }

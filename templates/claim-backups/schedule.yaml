@@ -1,5 +1,6 @@
-# Flux applies this directory in each namespace that has backups. After you add a job such as
-# `check`, run `pulumi-microvm claims add-backups`: each job needs the volume restic-wrapper.
+# Flux applies this directory in each namespace that has backups. After an edit, run
+# `pulumi-microvm claims add-backups`: it passes the store and the times on to the daily check, and
+# gives each job the volume restic-wrapper.
 apiVersion: k8up.io/v1
 kind: Schedule
 metadata:

@@ -3,6 +3,7 @@ import type { Terminal } from "../../cli/terminal";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { testChoiceOfSnapshot } from "./claims/choice";
 import { testCopies } from "./claims/copies";
+import { testDailyCheck } from "./claims/dailyCheck";
 import { testDatabases } from "./claims/databases";
 import { backups as mockCluster } from "./claims/harness";
 import { testInterruptedRestores } from "./claims/interruptions";
@@ -37,3 +38,4 @@ describe("backups of claims", () => {
   testInterruptedRestores();
 });
 describe("the upkeep", testUpkeep);
+describe("the daily check", testDailyCheck);

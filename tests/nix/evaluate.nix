@@ -16,6 +16,7 @@ rec {
     nftables = "nftables";
     gzip = "gzip";
     age = "age";
+    restic = "restic";
     openssl = "openssl";
     k0s_1_36 = drv "k0s" "1.36.3+k0s.2";
     # for the real k0s-nix

@@ -99,6 +99,7 @@ const COMMON = [
   "kubectl",
   "ls",
   "mkdir",
+  "restic",
   "mount",
   "mv",
   "nc",

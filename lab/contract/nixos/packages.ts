@@ -9,6 +9,7 @@ const COREUTILS = `base64 basename cat chgrp chmod chown cksum comm cp cut date 
 
 const PROGRAMS: Readonly<Record<string, string>> = {
   age: "age",
+  restic: "restic",
   coreutils: COREUTILS,
   "coreutils-full": COREUTILS,
   curl: "curl",

@@ -83,6 +83,7 @@ if [ -n "${k0sPackage:-}" ]; then
   fi
   if [ -n "$k0sBackupUnit" ]; then
     printf '%s\n' "$k0sBackupUnit" >"$out/etc/systemd/system/k0s-backup.service"
+    ln -s /usr/local/lib/pulumi-microvm-lab/programs/restic/restic "$out/sw/bin/"
   fi
   printf '%s\n' "$k0sUnit" >"$out/etc/systemd/system/k0s.service"
   ln -s ../k0s.service "$out/etc/systemd/system/multi-user.target.wants/k0s.service"

@@ -10,8 +10,8 @@ K0S_BACKUPS=/etc/pulumi-microvm/backups
 # finds only a snapshot at the top of the archive.
 K0S_TEMPORARY=$RUN/archiving
 
-# archive_k0s KEYS: makes the backup. KEYS is a file with one recipient per line. If it fails, it
-# sets `archive_fault` and returns false.
+# archive_k0s KEYS: makes the backup. KEYS is a file with one recipient per line. Sets
+# `archive_name`. If it fails, it sets `archive_fault` and returns false.
 archive_k0s() {
   k0s_archiving=$k0s_own/archiving
   forget_archiving
@@ -24,8 +24,8 @@ archive_k0s() {
       2>"$k0s_archiving/k0s-says" && : >"$k0s_archiving/complete"
   } | age --encrypt --recipients-file "$1" 2>"$k0s_archiving/age-says" >"$K0S_BACKUPS/.part" &&
     [ -e "$k0s_archiving/complete" ]; then
-    if sync "$K0S_BACKUPS/.part" &&
-      mv -fT "$K0S_BACKUPS/.part" "$K0S_BACKUPS/$(date -u +%Y%m%dT%H%M%SZ).tar.gz.age"; then
+    archive_name=$(date -u +%Y%m%dT%H%M%SZ).tar.gz.age
+    if sync "$K0S_BACKUPS/.part" && mv -fT "$K0S_BACKUPS/.part" "$K0S_BACKUPS/$archive_name"; then
       return 0
     fi
     archive_fault="the backup could not be written to $K0S_BACKUPS"

@@ -1,4 +1,4 @@
-# needs: k0s-archive
+# needs: k0s-archive k0s-upload
 # ExecStart of k0s-backup.service, which a timer starts on all controllers at the same time. One of
 # them makes a backup: the first whose API answers. An imported controller has no such timer.
 # $1: a file with a recipient per line  $2: how many backups stay in the /etc share
@@ -58,7 +58,13 @@ flock 4
 trap forget_archiving EXIT
 archive_k0s "$keys" || {
   echo "the backup failed: $archive_fault" >&2
+  if wants_upload; then record_backup "${archive_fault:-k0s has failed}"; fi
   exit 1
 }
 limit_share
 echo "a backup is in $K0S_BACKUPS"
+# A slow store must not hold up the provider.
+forget_archiving
+trap - EXIT
+exec 4>&-
+upload_backup 14400

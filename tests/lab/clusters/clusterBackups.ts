@@ -1,6 +1,6 @@
 /**
  * Backups of a cluster, and its restore after all of its data was lost. The commands come from
- * docs/recovery.md, and run as they stand there.
+ * docs/backups.md and docs/recovery.md, and run as they stand there.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -47,7 +47,7 @@ import type { Changes } from "../operator";
 import type { SiteCopy } from "../site";
 import { leaks, searchGuest, searchHost, searchOperator } from "../secretSearch";
 
-const GUIDE = read(join("docs", "recovery.md"));
+const GUIDE = read(join("docs", "backups.md")) + read(join("docs", "recovery.md"));
 /** Where the guide has the key. */
 const KEYS = "~/.config/pulumi-microvm/";
 const KEY = "backup-key.txt";

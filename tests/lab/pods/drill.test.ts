@@ -8,7 +8,7 @@ import { renewHost } from "../../../lab/machines/hosts";
 import { HOSTS } from "../../../lab/machines/network";
 import { kubectl } from "../cluster";
 import { bootId, expectNoChanges, ok, on, program, up } from "../lab";
-import { PodSite, callApp } from "./podSite";
+import { PodSite, callApp, countPings } from "./podSite";
 
 const HELLO = "30080";
 const SHOP = "30081";
@@ -54,6 +54,13 @@ test("claims backup saves each claim", async () => {
   for (const claim of CLAIMS) expect(text).toContain(`${claim} is backed up`);
   // If this row is there at the end, the data has not come from the backup.
   expect(await callApp(`${SHOP}/add/too-late`)).toContain("too-late");
+});
+
+test("the timer sends the cluster's backup to the store, and the check calls the URL", async () => {
+  await on("kc1", "systemctl start k0s-backup || { journalctl -u k0s-backup; false; }");
+  expect(await countPings()).toBe(0);
+  await ok(program("claims", "check"));
+  expect(await countPings()).toBe(1);
 });
 
 test("the host is installed again on an empty disk", async () => {

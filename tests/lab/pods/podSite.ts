@@ -17,6 +17,12 @@ import type { Started } from "../lab";
 import { SiteCopy } from "../site";
 
 const STORE = `${OPERATOR}:7071`;
+const MONITOR = `http://${OPERATOR}:7072`;
+/** Answers with the number of calls of /ping. */
+const MONITOR_PROGRAM = `let calls = 0;
+  http
+    .createServer(({ url }, answer) => answer.end(String(url === "/ping" ? ++calls : calls)))
+    .listen(7072, "${OPERATOR}");`;
 const BUCKET = "backups";
 const BUILD_TIMEOUT_MS = 3_600_000;
 
@@ -27,6 +33,8 @@ export const callApp = (place: string): Promise<string> =>
   until(`the app at ${place}`, 300, () =>
     execute(...CURL, "--fail", `http://198.18.0.31:${place}`),
   );
+
+export const countPings = async (): Promise<number> => Number(await execute(...CURL, MONITOR));
 
 export class PodSite {
   readonly gitOps = new LabGitOps();
@@ -84,7 +92,12 @@ export class PodSite {
     const { command } = await objectStoreCommand(this.gitOps.directory, STORE, BUCKET);
     const root = [`ROOT_ACCESS_KEY_ID=${id}`, `ROOT_SECRET_ACCESS_KEY=${secret}`];
     await this.serve(`http://${STORE}`, "env", ...root, ...command);
-    const keys = [`BACKUP_ACCESS_KEY=${id}`, `BACKUP_SECRET_KEY=${secret}`];
+    const keys = [
+      `BACKUP_ACCESS_KEY=${id}`,
+      `BACKUP_SECRET_KEY=${secret}`,
+      `BACKUP_PING_URL=${MONITOR}/ping`,
+    ];
+    await this.serve(MONITOR, "node", "--eval", MONITOR_PROGRAM);
     const words = ["claims", "add-backups", `s3:http://${STORE}/${BUCKET}`, ...options];
     const text = await execute("env", ...keys, process.execPath, MAIN, STACK, ...words);
     this.edit("claim-backups/lab/operator/k8up.yaml", /url: https:\S+/, `url: ${CHARTS}`);

@@ -1,9 +1,11 @@
 /** `claims add-backups` in a Git repository, with stand-ins for Pulumi and sops. */
 import { execFileSync } from "node:child_process";
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { parse, parseAllDocuments } from "yaml";
+import { parse, parseAllDocuments, parseDocument } from "yaml";
 import { kubeYamlDocument } from "../../../cli/claims/manifests";
 import { messageWithRemedy } from "../../../cli/errors";
+import { ageKeyOf } from "../../../contract/age";
+import { loadStackSite } from "../../../site/stack";
 import { copyCase } from "../../fixtures/gitops-cases/cases";
 import { place, run, useStandIns } from "./standIns";
 import type { Result } from "./standIns";
@@ -37,16 +39,22 @@ function addApp(namespace: string, labels = {}): void {
 }
 
 const coveredNamespaces = (): unknown[] =>
-  parseAllDocuments(read("case/tree/prod/claim-backups.yaml"), { version: "1.1" }).flatMap(
-    (one) => one.getIn(["spec", "targetNamespace"]) ?? [],
-  );
+  parseAllDocuments(read("case/tree/prod/claim-backups.yaml"), { version: "1.1" })
+    .flatMap((one) => one.getIn(["spec", "targetNamespace"]) ?? [])
+    .filter((name) => name !== "k8up");
+
+let site: string;
 
 beforeEach(() => {
-  Object.assign(process.env, { BACKUP_ACCESS_KEY: "id", BACKUP_SECRET_KEY: SECRET });
+  Object.assign(process.env, {
+    BACKUP_ACCESS_KEY: "id",
+    BACKUP_SECRET_KEY: SECRET,
+    BACKUP_PING_URL: "",
+  });
   writeFileSync(place("Pulumi.yaml"), "name: site\n");
   writeFileSync(place("sops"), SOPS, { mode: 0o755 });
   rmSync(place("case"), { recursive: true, force: true });
-  const site = copyCase({ name: "flux-instance-chart" }, place("case"));
+  site = copyCase({ name: "flux-instance-chart" }, place("case"));
   const config = { "site:site": { value: site }, "site:ageKey": { value: "key" } };
   writeFileSync(place("config"), JSON.stringify(config));
   rmSync(place("case/tree/prod/instance.yaml"));
@@ -89,6 +97,59 @@ test("a repeated command keeps the password and the address, and adds new namesp
   expect((await add()).failure).toBeUndefined();
   expect(coveredNamespaces()).toEqual(["shop", "no"]);
   expect(read("sops-input")).toBe(credentials);
+});
+
+test("the URL goes only to sops, under the name of its stack", async () => {
+  expect((await add(S3)).out).toContain("export BACKUP_PING_URL=");
+  process.env["BACKUP_PING_URL"] = "https://monitor.example.org/hunter2?a=${b}";
+  const { out, failure } = await add();
+  expect(failure).toBeUndefined();
+  expect(parse(read("sops-input"))).toMatchObject({
+    stringData: { "site.prod": process.env["BACKUP_PING_URL"] },
+  });
+  expect(git("show", "--stat")).toContain("ping.sops.yaml");
+  expect(out + read("sops-arguments") + git("show")).not.toContain("hunter2");
+});
+
+test.each(["hunter2", 'https://a.example.org/hunter2"'])("the URL %s is refused", (url) => {
+  process.env["BACKUP_PING_URL"] = url;
+  return expectRefusal([S3], "BACKUP_PING_URL is not a valid URL");
+});
+
+test("the cluster gets backups for the keys of the credentials, beside its own", async () => {
+  const [ofStack, ofUser] = [1, 2].map((byte) => ageKeyOf(new Uint8Array(32).fill(byte)));
+  const load = () => loadStackSite({ file: site, stack: "prod" }).model;
+  await add(S3);
+  appendFileSync(
+    place("case/tree/claim-backups/prod/namespace/credentials.sops.yaml"),
+    `sops: { age: [{ recipient: ${ofStack} }] }\n`,
+  );
+  expect(load().cluster?.backup).toEqual({ recipients: [ofStack], keep: 7, schedule: "daily" });
+
+  const own = { recipients: [ofUser], keep: 3, schedule: "weekly" };
+  const document = parseDocument(readFileSync(site, "utf8"));
+  document.setIn(["cluster", "backup"], own);
+  writeFileSync(site, document.toString());
+  expect(load().cluster?.backup).toEqual({ ...own, recipients: [ofUser, ofStack] });
+  expect(load().gitOps?.settings).toMatchObject({ CLUSTER_BACKUP_SCHEDULE: "weekly" });
+
+  // As in a tree of 0.11.0.
+  rmSync(place("case/tree/claim-backups/prod/check"), { recursive: true });
+  expect(load().cluster?.backup).toEqual(own);
+});
+
+test("the check follows the times and the certificates of an edited schedule", async () => {
+  await add(S3);
+  const schedule = parseDocument(read(SCHEDULE));
+  schedule.setIn(["spec", "backup", "schedule"], "0 3 * * 1-5");
+  schedule.addIn(["spec", "backup", "volumes"], { name: "tls", configMap: { name: "nas" } });
+  schedule.addIn(["spec", "backend", "volumeMounts"], { name: "tls", mountPath: "/tls" });
+  schedule.setIn(["spec", "backend", "tlsOptions"], { caCert: "/tls/ca.crt" });
+  writeFileSync(place(SCHEDULE), schedule.toString());
+  await add();
+  const generated = read("case/tree/claim-backups/prod/check/generated.yaml");
+  expect(generated).toContain('claimHours: "78"');
+  expect(generated).toContain("RESTIC_CACERT configmap nas ca.crt");
 });
 
 test("a tree of 0.10.0 is renewed, and keeps the user's edits", async () => {

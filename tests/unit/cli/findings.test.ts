@@ -4,6 +4,7 @@ import { listFaultsWithDrift } from "../../../cli/findings/drift";
 import { listStackFindings } from "../../../cli/findings/list";
 import { NOTHING_OBSERVED } from "../../../cli/findings/observedStack";
 import type { ObservedStack } from "../../../cli/findings/observedStack";
+import type { BackupCheckFault } from "../../../clients/k8up/dailyCheck";
 import { hoursAgo } from "../clients/k8up/objects";
 import { statusOf } from "./statusOf";
 
@@ -43,6 +44,11 @@ function healthyStack(): ObservedStack {
     apps: {
       unready: [],
       claims: [{ ...local, claim: "shop/data", place: "kw1", lostWith: ["hv1"] }],
+      dailyCheck: {
+        job: { created: hoursAgo(900), schedule: "17 5 * * *" },
+        result: { time: hoursAgo(2), isUrlCalled: true, faults: [] },
+        upkeep: { created: hoursAgo(900), schedule: "*/5 * * * *", lastSuccess: hoursAgo(0) },
+      },
       backups: {
         claims: { "shop/data": { state: "scheduled", newest: hoursAgo(3) } },
         failed: [],
@@ -93,6 +99,12 @@ interface Harm {
 }
 
 const IN_API = ["hv1 dead"];
+const foundByCheck = (fault: BackupCheckFault): Harm => ({
+  says: new RegExp(fault.cause),
+  needsNone: IN_API,
+  add: ({ apps }) => apps?.dailyCheck?.result?.faults.push(fault),
+});
+
 const HARMS: Record<string, Harm> = {
   "hv1 dead": { says: /hv1: no route/, add: (stack) => killHost(stack, "hv1") },
   "hv2 dead": { says: /hv2: no route/, add: (stack) => killHost(stack, "hv2") },
@@ -132,6 +144,24 @@ const HARMS: Record<string, Harm> = {
     needsNone: IN_API,
     add: ({ apps }) => set(apps?.backups?.claims, { "blog/db": { state: "overdue" } }),
   },
+  "changed pack": foundByCheck({ kind: "damaged", cause: "pack 5f1c contains 2 errors" }),
+  "wrong keys": foundByCheck({ kind: "store", cause: "the signature does not match" }),
+  "not in the store": foundByCheck({ kind: "claim", claim: "wiki/db", cause: "has none" }),
+  "upload failed": {
+    says: /quota exceeded/,
+    needsNone: IN_API,
+    add: ({ apps }) => set(apps?.dailyCheck, { upload: { fault: "quota exceeded" } }),
+  },
+  "check stopped": {
+    says: /No check of the backups has ended/,
+    needsNone: IN_API,
+    add: ({ apps }) => set(apps?.dailyCheck?.result, { time: hoursAgo(31) }),
+  },
+  "upkeep stopped": {
+    says: /The upkeep of the backups fails/,
+    needsNone: IN_API,
+    add: ({ apps }) => set(apps?.dailyCheck?.upkeep, { lastSuccess: hoursAgo(7) }),
+  },
   "claims unread": {
     says: /timed out/,
     needsNone: IN_API,
@@ -162,6 +192,7 @@ const failsDrift = (stack: ObservedStack): boolean =>
 
 test("a healthy stack has no finding", () => {
   expect(statusOf(healthyStack())).toMatchObject({ findings: [], isFine: true });
+  expect(statusOf(healthyStack()).text).toContain("Daily check of the backups: good, 2h ago.");
 });
 
 test.each(Object.entries(HARMS))("%s is one finding, and the last line counts it", (_, harm) => {

@@ -51,7 +51,7 @@ test("claims and losses are tables at 80 columns", () => {
     "gitea/gitea-shared-storage  10Gi  kw1 on hv1           no copy      none",
     "shop/data                   10Gi  pool ceph-blockpool  has a copy   none",
     expect.stringContaining("No backup of these claims is known"),
-    expect.stringContaining("recovery.md#back-up-claims"),
+    expect.stringContaining("backups.md"),
     "",
     "What would happen if a hypervisor failed:",
     "IF DOWN  QUORUM  API   GITEA  BACKUP     CEPH ZONES   WORKER MEMORY  SERVICES",

@@ -183,7 +183,7 @@ test("three hosts get three copies, the secrets, and a commit of our files", asy
   const settings = { HELLO_IP: "192.0.2.216", SERVICE_TYPE: "LoadBalancer" };
   expect(site().gitOps?.settings).toMatchObject(settings);
   expect(git("ls-tree", "-r", "HEAD")).toContain("gitops/apps/hello.yaml");
-  expect(out).toContain(`Keep a copy of ${place(KEY)}`);
+  expect(out).toContain(`${place(KEY)} opens the secrets`);
   expect(out).toContain("export PULUMI_CONFIG_PASSPHRASE_FILE=");
 });
 

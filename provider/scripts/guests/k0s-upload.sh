@@ -1,0 +1,61 @@
+# needs: k0s-archive backup-store
+# Sends a backup of the cluster to the store of the claims' backups, if the cluster has one, and
+# prunes the older ones there. They have their own repository: the index of the claims' repository
+# could exceed the memory of a controller, and their prune would have to wait for a long backup.
+
+kube() { run_k0s 60 kubectl --namespace=k8up "$@"; }
+
+# upload_backup SECONDS: sends the backup that archive_k0s has made, and records the result.
+upload_backup() {
+  wants_upload || return 0
+  upload_directory=$(mktemp -d "$RUN/upload.XXXXXX") || return
+  upload_fault=''
+  (send_backup "$1" <"$K0S_BACKUPS/$archive_name") >/dev/null 2>"$upload_directory/errors" ||
+    upload_fault=$(grep -m 1 . "$upload_directory/errors" || echo "restic has timed out")
+  rm -rf "$upload_directory"
+  record_backup "$upload_fault" || return
+  [ -n "$upload_fault" ] || return 0
+  echo "the upload of the backup failed: $upload_fault" >&2
+  return 1
+}
+
+# If the API does not answer, the daily check finds that the backup is missing.
+wants_upload() {
+  command -v restic >/dev/null || return
+  upload_schedule=$(read_entry configmap backup-store clusterSchedule) || return
+  [ "${upload_schedule:-none}" != none ]
+}
+
+# record_backup FAULT: the result of the last attempt. An empty fault is a success.
+record_backup() {
+  write_result cluster-backup-result --from-literal="time=$(date -u +%Y-%m-%dT%H:%M:%SZ)" \
+    --from-literal="name=${archive_name:-}" --from-literal="fault=$1"
+}
+
+send_backup() {
+  open_store "$upload_directory" || return
+  identity=$(cluster_identity) || return
+  export RESTIC_REPOSITORY="$store.cluster" RESTIC_CACHE_DIR="$upload_directory"
+  ensure_repository || return
+  # It removes only the locks of processes that have died.
+  timeout 60 restic unlock </dev/null || return
+  timeout "$1" restic backup --quiet --retry-lock=5m --host="$identity" \
+    --stdin --stdin-filename="$archive_name" || return
+  timeout "$1" restic forget --quiet --retry-lock=5m --host="$identity" --group-by=host \
+    --keep-last=7 --keep-daily=30 --keep-monthly=12 --prune
+}
+
+# Two `restic init` at once would damage the repository. So a controller that does not get the
+# lock waits until the time of its holder has passed.
+ensure_repository() {
+  found=0
+  probe_repository 2>"$upload_directory/probe" || found=$?
+  if [ "$found" != 10 ]; then
+    cat "$upload_directory/probe" >&2
+    return "$found"
+  fi
+  kube create configmap cluster-backup-init 2>/dev/null || sleep 90
+  timeout 60 restic init </dev/null || true
+  kube delete configmap cluster-backup-init --ignore-not-found
+  probe_repository
+}

@@ -1,0 +1,179 @@
+#!/bin/bash
+# shellcheck shell=bash
+# needs: backup-store
+# The daily check of the backups, in a pod with K8up's image. It asks the store itself:
+# 1. Does the cluster, and each claim that should have one, have a fresh and complete backup?
+# 2. Is today's share of the data intact? The share advances only then, so damage stays reported.
+# It calls the owner's URL only if it has found no fault, and records the result for `status`.
+set -euo pipefail
+
+NO_REPOSITORY=10
+work=$(mktemp -d)
+export RESTIC_CACHE_DIR=$work/cache
+: >"$work/faults"
+
+kube() { timeout 120 kubectl --namespace=k8up "$@"; }
+
+# fault KIND CAUSE. clients/k8up/dailyCheck.ts has the kinds.
+fault() {
+  jq --null-input --compact-output --arg kind "$1" --arg cause "$2" \
+    '{kind: $kind, cause: $cause[:400]}' >>"$work/faults"
+}
+
+first_error() { grep -m 1 . "$work/errors" || echo "it has ended without a message"; }
+
+# list_snapshots FILE: leaves an empty list if the repository does not exist yet.
+list_snapshots() {
+  local code=0
+  echo '[]' >"$1"
+  probe_repository 2>"$work/errors" || code=$?
+  ((code != NO_REPOSITORY)) || return 0
+  ((code == 0)) && restic snapshots --json --no-lock >"$1" 2>"$work/errors" && return
+  fault store "$(first_error)"
+  return 1
+}
+
+# read_back ARGUMENT...: runs restic without a lock, which would hold up the backups. A prune moves
+# data meanwhile, so a failure is tried again if the index has changed.
+read_back() {
+  local before
+  for _ in 1 2 3; do
+    before=$(restic list index --no-lock | sort) || true
+    restic "$@" --no-lock --quiet >/dev/null 2>"$work/errors" && return
+    cat "$work/errors" >&2
+    [[ $(restic list index --no-lock | sort) != "$before" ]] || break
+  done
+  fault damaged "$RESTIC_REPOSITORY: $(first_error)"
+}
+
+# The time of a snapshot has fractions of a second, and the zone of its maker.
+# shellcheck disable=SC2016
+TIMES='
+  def seconds: (.[:19] + "Z" | fromdate) - (
+    if endswith("Z") then 0
+    else (if .[-6:-5] == "-" then -60 else 60 end)
+      * ((.[-5:-3] | tonumber) * 60 + (.[-2:] | tonumber)) end);
+  def shown: todate | "\(.[:10]) \(.[11:16]) UTC";
+  def is_older($hours): now - . > $hours * 3600;'
+
+check_cluster() {
+  local schedule hours=30 identity newest failure
+  schedule=$(jq --raw-output .data.clusterSchedule "$work/settings")
+  [[ $schedule != none ]] || return 0
+  [[ $schedule != weekly ]] || hours=174
+  export RESTIC_REPOSITORY=$store.cluster
+  list_snapshots "$work/snapshots" || return 0
+  identity=$(cluster_identity)
+  failure=$(read_entry configmap cluster-backup-result fault)
+  newest=$(jq --arg host "$identity" "$TIMES"'
+    map(select(.hostname == $host) | .time |= seconds) | max_by(.time)' "$work/snapshots")
+  jq --compact-output --argjson hours "$hours" --arg failure "$failure" "$TIMES"'
+    if $failure != "" then $failure
+    elif . == null then "the store has none"
+    elif .time | is_older($hours) then "the newest in the store is of \(.time | shown)"
+    else empty end | {kind: "cluster", cause: .}' <<<"$newest" >>"$work/faults"
+  [[ $newest != null ]] || return 0
+  # A recovery would use this one, and it is replaced before its share comes.
+  read_back dump "$(jq --raw-output .id <<<"$newest")" /
+  read_back check --read-data-subset="$share/$READ_DAYS"
+}
+
+# K8up calls a backup a success also if a claim has failed, so the receipts decide.
+check_claims() {
+  export RESTIC_REPOSITORY=$store
+  kube get schedules.k8up.io,persistentvolumeclaims --all-namespaces --output=json >"$work/objects"
+  list_snapshots "$work/snapshots" || return 0
+  jq --compact-output --slurp "$TIMES"'
+    . as [$settings, $objects, $snapshots]
+    | ($settings.data.claimHours | tonumber) as $hours
+    | ( $objects.items
+        | map(select(.kind == "Schedule" and .metadata.name == "claim-backups") | .metadata)
+        | INDEX(.namespace) ) as $schedules
+    | (($settings.data.namespaces | fromjson) + ($schedules | keys)) as $namespaces
+    | ($snapshots | map(.time |= seconds)) as $snapshots
+    | ($snapshots | INDEX("\(.hostname) \(.paths[0]) \(.time)")) as $data
+    | ( [ $snapshots[]
+          | select(.paths[0] | startswith("/receipt?"))
+          | {hostname, time} + (.paths[0][9:] | split("&") | map(split("=") | {(.[0]): .[1]}) | add)
+        ] | group_by([.hostname, .claim]) | INDEX("\(.[0].hostname)/\(.[0].claim)") ) as $receipts
+
+    | $objects.items[]
+    | select(.kind == "PersistentVolumeClaim" and .spec.volumeName != null)
+    | .spec.volumeName as $volume
+    | .metadata
+    | (.annotations // {}) as $marks
+    | select((.namespace | IN($namespaces[])) and .deletionTimestamp == null)
+    | select($marks["k8up.io/backup"] // "t" | ascii_downcase | IN("1", "t", "true"))
+    | select(any(.ownerReferences[]?; .kind == "Pod" and .controller) | not)
+    | "\(.namespace)/\(.name)" as $claim
+    | ($receipts[$claim] // [] | sort_by(.time)) as $all
+    | ($all | map(select((.volume // $volume) == $volume))) as $own
+    | ( $own
+        | map(select(.result == "complete" and $data["\(.hostname) /data/\(.claim) \(.time)"]))
+        | last.time ) as $newest
+    | ([., $schedules[.namespace], $settings.metadata | .creationTimestamp // empty | fromdate]
+        | max) as $expected_since
+    | ($marks | has("pulumi-microvm/accepted") or has("pulumi-microvm/reattached")) as $accepted
+    | if ($all | length) > ($own | length) and ($accepted | not) then
+        {kind: "replaced", cause: "it has a new volume, and its backup was not restored"}
+      elif $schedules[.namespace] == null then {cause: "its namespace has no schedule"}
+      elif ($own | last.result // "complete") != "complete" then
+        {cause: "its last backup could not read all files"}
+      elif $newest != null then
+        select($newest | is_older($hours))
+        | {cause: "the newest in the store is of \($newest | shown)"}
+      elif $own != [] or ($expected_since | is_older($hours)) then {cause: "the store has none"}
+      else empty end
+    | {kind: "claim", claim: $claim} + .
+  ' "$work/settings" "$work/objects" "$work/snapshots" >>"$work/faults"
+  [[ $(jq length "$work/snapshots") == 0 ]] ||
+    read_back check --read-data-subset="$share/$READ_DAYS"
+}
+
+# The Secret has the URL under the name of its stack. So no copy and no other stack finds it.
+call_url() {
+  local url stack code=0 status
+  stack=$(jq --raw-output .data.stack "$work/settings")
+  url=$(read_entry secret backup-ping "$stack")
+  [[ -n $url ]] || return 0
+  # The URL stays out of the arguments, and out of the messages of curl.
+  status=$(printf 'url = "%s"\n' "$url" | curl --config - --globoff --silent --fail --location \
+    --max-time 20 --retry 3 --output /dev/null --write-out '%{http_code}') || code=$?
+  if ((code == 0)); then
+    is_called=true
+  elif [[ $status == 000 ]]; then
+    fault ping "curl has exited with $code"
+  else
+    fault ping "its server has answered with the status $status"
+  fi
+}
+
+# Runs at each exit, so that a check which breaks off is no good one.
+record_result() {
+  local code=$?
+  ((code == 0)) || fault broken "it has ended with the exit code $code"
+  jq --slurp --argjson called "$is_called" --argjson share "$share" '
+    { time: (now | todate),
+      isUrlCalled: $called,
+      nextShare: ($share + if any(.kind | IN("store", "damaged", "broken")) then 0 else 1 end),
+      faults: unique_by([.kind, .claim])[:1000] }' "$work/faults" | tee "$work/result"
+  write_result backup-check-result --from-file="result=$work/result"
+  [[ ! -s $work/faults ]] || exit 1
+}
+
+is_called=false
+share=$(read_entry configmap backup-check-result result | jq --slurp '.[0].nextShare // 1')
+trap record_result EXIT
+if [[ ! ${READ_DAYS:-} =~ ^[1-9][0-9]{0,2}$ ]] || ((READ_DAYS > 256)); then
+  fault broken "READ_DAYS in its CronJob must be a number from 1 to 256"
+  exit 0
+fi
+((share <= READ_DAYS)) || share=1
+kube get configmap backup-store --output=json >"$work/settings"
+if open_store "$work" 2>"$work/errors"; then
+  check_cluster
+  check_claims
+else
+  fault store "$(first_error)"
+fi
+[[ -s $work/faults ]] || call_url

@@ -1,0 +1,66 @@
+# Opens the store of the backups, for a controller and for the daily check. The ConfigMap
+# k8up/backup-store has its address, and says which objects have its credentials: one line
+# `VARIABLE KIND NAME KEY` for each. The caller defines `kube`, which runs kubectl in k8up.
+
+# read_entry KIND NAME KEY: prints nothing if the object or its entry is missing.
+read_entry() {
+  entry_value=.
+  [ "$1" != secret ] || entry_value='base64decode .'
+  kube get --ignore-not-found \
+    --output="go-template={{with .data}}{{with index . \"$3\"}}{{$entry_value}}{{end}}{{end}}" \
+    -- "$1" "$2" </dev/null
+}
+
+# open_store DIRECTORY: sets `store`, and exports the variables of restic. Certificates go into the
+# directory. A controller runs restic as root, so the cluster must not name a path or a command.
+open_store() {
+  store=$(read_entry configmap backup-store repository) || return
+  case $store in
+    s3:* | rest:* | b2:* | azure:* | gs:*) ;;
+    *)
+      echo "the ConfigMap k8up/backup-store has no address of a store" >&2
+      return 1
+      ;;
+  esac
+  store_entries=$(read_entry configmap backup-store credentials) || return
+  while read -r store_variable store_kind store_name store_key; do
+    store_value=$(read_entry "$store_kind" "$store_name" "$store_key") || return
+    [ -n "$store_value" ] || continue
+    case $store_variable in
+      RESTIC_CACERT | RESTIC_TLS_CLIENT_CERT)
+        printf '%s\n' "$store_value" >>"$1/$store_variable" || return
+        export "$store_variable=$1/$store_variable"
+        ;;
+      RESTIC_PASSWORD | RESTIC_REST_* | AWS_*ACCESS_KEY* | AWS_DEFAULT_REGION | \
+        B2_ACCOUNT_* | AZURE_ACCOUNT_* | GOOGLE_PROJECT_ID | GOOGLE_ACCESS_TOKEN)
+        export "$store_variable=$store_value"
+        ;;
+    esac
+  done <<END
+$store_entries
+END
+  [ -z "${RESTIC_PASSWORD:-}" ] || return 0
+  echo "no Secret in the namespace k8up has the password of the backups" >&2
+  return 1
+}
+
+# probe_repository: returns 10 if it does not exist. restic would try a silent store for 15 minutes.
+probe_repository() {
+  probe_code=0
+  timeout "${OPEN_SECONDS:-60}" restic cat config --no-lock >/dev/null || probe_code=$?
+  [ "$probe_code" -lt 124 ] || echo "the store does not answer" >&2
+  return "$probe_code"
+}
+
+# Prints the identity of the cluster, which a restore keeps. It is the host name of its snapshots,
+# so the backups of a new cluster never displace those of a lost one.
+cluster_identity() {
+  kube get namespace kube-system '--output=jsonpath={.metadata.uid}'
+}
+
+# write_result NAME OPTION...: replaces a ConfigMap that `status` reads.
+write_result() {
+  kube create configmap "$@" --dry-run=client --output=json |
+    kube apply --server-side --force-conflicts --validate=false --field-manager=claim-backups \
+      --filename=- >/dev/null
+}

@@ -1,0 +1,67 @@
+/**
+ * What the backups in the GitOps tree add to a site. So `claims add-backups` edits no site file,
+ * which may be a program. It reads files of the tree.
+ */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { parse } from "yaml";
+import { z } from "zod";
+import { tryReadFile } from "../../base/files";
+import { isAgePublicKey } from "../../contract/age";
+import { CLAIM_BACKUPS_DIRECTORY, CLUSTER_BACKUP_SETTING } from "../../contract/claimBackups";
+import { unlessThrown } from "../../contract/errors";
+import { KEPT_BACKUPS } from "../cluster/schema";
+import type { BackupModel, SiteModel } from "../model";
+import type { GitOpsTreeModel } from "./model";
+
+/** The absolute paths of the files that `claims add-backups` writes. */
+export function backupFilePaths({ directory, path }: GitOpsTreeModel) {
+  const own = join(directory, CLAIM_BACKUPS_DIRECTORY, path.replace(/^clusters\//, ""));
+  return {
+    list: join(directory, path, "claim-backups.yaml"),
+    operator: join(own, "operator", "k8up.yaml"),
+    upkeep: join(own, "operator", "upkeep.yaml"),
+    operatorObjects: join(own, "operator", "generated.yaml"),
+    namespaceObjects: join(own, "namespace", "generated.yaml"),
+    schedule: join(own, "namespace", "schedule.yaml"),
+    credentials: join(own, "namespace", "credentials.sops.yaml"),
+    check: join(own, "check", "check.yaml"),
+    checkObjects: join(own, "check", "generated.yaml"),
+    ping: join(own, "check", "ping.sops.yaml"),
+  };
+}
+export type BackupFilePaths = ReturnType<typeof backupFilePaths>;
+
+const encrypted = z.object({
+  sops: z.object({ age: z.array(z.object({ recipient: z.string() })) }),
+});
+
+/**
+ * The keys of age that open the credentials of the store. Flux must decrypt those, so the stack's
+ * `ageKey` is among them, also after it was replaced.
+ */
+function readStoreRecipients(tree: GitOpsTreeModel): string[] {
+  const text = tryReadFile(backupFilePaths(tree).credentials) ?? "";
+  const keys = unlessThrown(() => encrypted.parse(parse(text)).sops.age) ?? [];
+  return keys.map(({ recipient }) => recipient).filter(isAgePublicKey);
+}
+
+/** Gives a site whose tree has the daily check a schedule for the backups of its cluster. */
+export function withClusterBackups(model: SiteModel): SiteModel {
+  const { cluster, gitOps } = model;
+  if (!cluster || !gitOps?.tree || !existsSync(backupFilePaths(gitOps.tree).check)) return model;
+  const expecting = (schedule: BackupModel["schedule"]): SiteModel => ({
+    ...model,
+    gitOps: { ...gitOps, settings: { ...gitOps.settings, [CLUSTER_BACKUP_SETTING]: schedule } },
+  });
+  // A copy is made anew, and never restored.
+  if (model.copies !== undefined) return expecting("none");
+  const { recipients = [], keep = KEPT_BACKUPS, schedule = "none" } = cluster.backup ?? {};
+  const backup: BackupModel = {
+    recipients: [...new Set([...recipients, ...readStoreRecipients(gitOps.tree)])],
+    keep,
+    schedule: schedule === "none" ? "daily" : schedule,
+  };
+  if (backup.recipients.length === 0) return model;
+  return { ...expecting(backup.schedule), cluster: { ...cluster, backup } };
+}

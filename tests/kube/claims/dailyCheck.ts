@@ -1,0 +1,204 @@
+/**
+ * The daily check, and the controller's upload of the cluster's backup. The check looks at all
+ * namespaces, so these tests run last, and build on each other.
+ */
+import { once } from "node:events";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { basename, join } from "node:path";
+import { z } from "zod";
+import { generateCheckObjects, readBackupTemplate } from "../../../cli/claims/manifests";
+import { observeDailyCheck } from "../../../clients/k8up/dailyCheck";
+import { assembleScript } from "../../../clients/ssh/script";
+import { OBJECT_STORE_KEY } from "../../../lab/standIns/objectStore";
+import { statusOf } from "../../unit/cli/statusOf";
+import { backups, expectClaims } from "./harness";
+import { BackupNamespace, NEW_SCHEDULE } from "./namespace";
+
+const TOKEN = "0f6c-secret-token";
+const calls: string[] = [];
+const monitor = createServer((request, response) => {
+  calls.push(request.url ?? "");
+  response.writeHead(request.url?.includes("deleted") ? 404 : 200).end();
+});
+let shop: BackupNamespace;
+
+const setSecret = (name: string, stringData: Record<string, string>) =>
+  backups.storage.apply({
+    apiVersion: "v1",
+    kind: "Secret",
+    metadata: { name, namespace: "k8up" },
+    stringData,
+  });
+
+const setCredentials = (changes = {}) =>
+  setSecret("claim-backups", {
+    RESTIC_PASSWORD: "tests",
+    AWS_ACCESS_KEY_ID: OBJECT_STORE_KEY.id,
+    AWS_SECRET_ACCESS_KEY: OBJECT_STORE_KEY.secret,
+    ...changes,
+  });
+
+function setUrl(path: string) {
+  const { port } = z.object({ port: z.number() }).parse(monitor.address());
+  return setSecret("backup-ping", { checked: `http://127.0.0.1:${port}/${path}` });
+}
+
+const setSettings = (data: object) =>
+  backups.objects.patch("/api/v1/namespaces/k8up/configmaps/backup-store", { data });
+
+const applyCronJob = (days: number, openSeconds = 120) =>
+  backups.apply(
+    readBackupTemplate("check.yaml")
+      .replace('"28"', `"${days}"`)
+      .replace('"120"', `"${openSeconds}"`),
+  );
+
+/** Runs functions of the controller's script, for a backup of this name. */
+const onController = (command: string, name = "20270102T000000Z.tar.gz.age") =>
+  shop.sh(`unset RESTIC_PASSWORD RESTIC_REPOSITORY
+    export KUBECONFIG=${backups.directory}/kubeconfig
+    cat >${backups.directory}/upload <<'SCRIPT'\n${assembleScript("k0s-upload")}
+      RUN=${backups.directory} K0S_BACKUPS=${backups.directory} k0s=env archive_name=${name}
+      head -c 100000 /dev/urandom >$RUN/$archive_name
+      ${command}\nSCRIPT\nsh ${backups.directory}/upload`);
+
+async function expectAlarm(cause: RegExp) {
+  calls.length = 0;
+  expect(await expectClaims("check", 5)).toMatch(cause);
+  expect(calls).toEqual([]);
+  // What `status` and `drift` present.
+  const apps = {
+    unready: [],
+    claims: [],
+    dailyCheck: (await observeDailyCheck(backups.objects)) ?? {},
+  };
+  expect(statusOf({ apps })).toMatchObject({ isFine: false, text: expect.stringMatching(cause) });
+}
+
+async function expectGoodDay() {
+  calls.length = 0;
+  expect(await expectClaims("check")).toContain("Your URL was called");
+  expect(calls).toEqual([`/${TOKEN}?status=up&msg=OK`]);
+}
+
+/** Flips a bit in the largest pack. A second call undoes that. */
+async function flipBit(repository: string) {
+  const pack = (await shop.sh(`ls -S ${repository}/data/*/* | sed -n 1p`)).trim();
+  const bytes = readFileSync(pack);
+  bytes.writeUInt8(bytes.readUInt8(50_000) ^ 1, 50_000);
+  writeFileSync(pack, bytes);
+  return pack;
+}
+
+export function testDailyCheck() {
+  beforeAll(async () => {
+    await once(monitor.listen(0, "127.0.0.1"), "listening");
+    await backups.storage.sh("kubectl delete schedules.k8up.io --all --all-namespaces");
+    shop = await BackupNamespace.create("checked");
+    cpSync(shop.repository, `${shop.repository}.cluster`, { recursive: true });
+    await shop.sh(`head -c 100000 /dev/urandom >${await shop.addClaim("data")}/photo`);
+    await shop.addClaim("cache", {}, { metadata: { annotations: { "k8up.io/backup": "false" } } });
+    await backups.apply(
+      (generateCheckObjects(NEW_SCHEDULE, [shop.name]) ?? "")
+        .replaceAll("${CLAIM_BACKUP_PATH}", shop.name)
+        .replace("${CLUSTER_BACKUP_SCHEDULE:=daily}", "daily")
+        .replace("https://s3.example.org", `http://127.0.0.1:${backups.storePort}`),
+    );
+    await applyCronJob(1);
+    await setCredentials();
+    await setUrl(`${TOKEN}?status=up&msg=OK`);
+    await shop.backUp();
+  });
+  afterAll(() => void monitor.close());
+
+  test("the backup of an earlier cluster does not count, and is never pruned", async () => {
+    const restic = `restic -r ${shop.repository}.cluster`;
+    await shop.sh(`echo old | ${restic} backup --stdin --host=earlier`);
+    await expectAlarm(/cluster.*the store has none/);
+
+    const own = await onController("cluster_identity");
+    await shop.sh(`for hour in 1 2 3 4 5 6 7 8; do
+      echo $hour | ${restic} backup --stdin --host=${own} --time="2020-01-01 0$hour:00:00"
+    done`);
+    await expectAlarm(/cluster.*the newest in the store is of 2020-01-01 08:00 UTC/);
+    await onController("upload_backup 600");
+    const kept = await shop.sh(`${restic} snapshots --compact`);
+    expect(kept).toContain("earlier");
+    expect(kept).toContain("2020-01-01 03:00");
+    expect(kept).not.toContain("2020-01-01 02:00");
+  });
+
+  test("on a good day, the URL is called, also with a claim that is too new", async () => {
+    await shop.addClaim("new");
+    await expectGoodDay();
+  });
+
+  test("a changed pack is found within the days of a round, and stays reported", async () => {
+    const pack = await flipBit(shop.repository);
+    await applyCronJob(2);
+    // One of the two shares has the pack.
+    await expectClaims("check").catch(() => undefined);
+    await expectAlarm(/damaged.*backups\/checked:/);
+    await expectAlarm(/damaged/);
+    // The repair of docs/backups.md. The next good day reads all data.
+    await shop.sh(`cd ${backups.directory}; restic repair packs ${basename(pack)}`);
+    await shop.backUp();
+    await shop.addClaim("newer");
+  });
+
+  test("the newest backup of the cluster is read each day", async () => {
+    await applyCronJob(256);
+    await flipBit(`${shop.repository}.cluster`);
+    await expectAlarm(/damaged.*checked\.cluster:/);
+    await flipBit(`${shop.repository}.cluster`);
+  });
+
+  test("claims without a fresh backup are named", async () => {
+    await setSettings({ claimHours: "0" });
+    await expectAlarm(/checked\/data.*the newest in the store[^]*checked\/newer.*has none/);
+    await setSettings({ claimHours: "30" });
+  });
+
+  test("wrong keys of the store are named once", async () => {
+    await applyCronJob(1, 5);
+    await setCredentials({ AWS_SECRET_ACCESS_KEY: "wrong" });
+    await expectAlarm(/cannot open the store.*signature/);
+    await setCredentials();
+    await applyCronJob(1);
+  });
+
+  test("a failed backup of the cluster is an alarm until the next one works", async () => {
+    await setCredentials({ RESTIC_PASSWORD: "wrong" });
+    await expect(onController("upload_backup 600")).rejects.toThrow("wrong password");
+    await setCredentials();
+    await expectAlarm(/cluster.*wrong password/);
+    await onController("upload_backup 600");
+    await expectGoodDay();
+  });
+
+  test("a copy calls no URL", async () => {
+    calls.length = 0;
+    await setSettings({ stack: "checked-1.9f86d081884c7d65" });
+    await expectClaims("check");
+    expect(calls).toEqual([]);
+    await setSettings({ stack: shop.name });
+  });
+
+  test("a URL that fails is named without its text", async () => {
+    await setUrl(`deleted/${TOKEN}`);
+    const text = await expectClaims("check", 5);
+    expect(text).toContain("status 404");
+    const pods = await backups.objects.list("/api/v1/namespaces/k8up/pods");
+    const logs = pods.map(({ metadata }) =>
+      backups.pods.log(`/api/v1/namespaces/k8up/pods/${metadata.name}`),
+    );
+    expect(logs.join()).toContain("status 404");
+    expect(text + logs.join() + JSON.stringify(pods)).not.toContain(TOKEN);
+  });
+
+  test("a claim that has lost its volume is an alarm", async () => {
+    await shop.replaceClaim("data");
+    await expectAlarm(/claims restore checked\/data/);
+  });
+}
