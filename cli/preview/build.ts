@@ -31,6 +31,7 @@ import {
   listVolumeChanges,
 } from "./plan";
 import { blockingHosts, problemsOf, listUnreadableHosts, collectPreviewWarnings } from "./problems";
+import { withoutEffectsOfDeadHosts } from "./problems";
 import { startsWithoutState } from "./takeover";
 import { SecretHidingReader, fieldAt } from "./values";
 
@@ -106,7 +107,7 @@ export function buildPreview(recording: PulumiRunOutput, key: string | undefined
     unchanged: log.steps.filter((step) => !isChangeStep(step)).map(({ urn }) => urn),
   };
   return {
-    model: redacted(model, reader),
+    model: redacted(withoutEffectsOfDeadHosts(model), reader),
     hash: isWhole ? planHash(log.steps, notices.flux) : undefined,
     confirmation: {
       ...confirmationOfPlan(log.steps, recording.notices),

@@ -9,7 +9,7 @@ import { UNREAD_CAUSES } from "../../contract/notices";
 import type { FailureNotice } from "../../contract/notices";
 import { plain as withoutColors } from "./events";
 import type { EngineDiagnostic, PulumiLog } from "./events";
-import type { PlanProblem, UnreadHost } from "./model";
+import type { PlanProblem, PreviewModel, UnreadHost } from "./model";
 import type { RunNotices } from "./notices";
 import { isComponentUrn, isOwnUrn, urnLabel } from "./urn";
 import { valueText } from "./plan";
@@ -171,4 +171,23 @@ export function listUnreadableHosts(log: PulumiLog, notices: RunNotices): Unread
   return [...hosts.values()]
     .map((host) => ({ ...host, resources: host.resources.sort() }))
     .sort((a, b) => compare(a.host, b.host));
+}
+
+/** If the error of a host blocks the plan, drops the warnings and the drift that follow from it. */
+export function withoutEffectsOfDeadHosts(model: PreviewModel): PreviewModel {
+  const dead = model.unread.filter(({ host, text }) =>
+    model.problems.some((one) => one.resource === `Hypervisor ${host}` && one.text === text),
+  );
+  const follows = (text: string): boolean => dead.some((host) => text.includes(host.text));
+  const hidesApi = model.unread.some((one) => !dead.includes(one) && follows(one.text));
+  return {
+    ...model,
+    warnings: model.warnings.filter(
+      ({ text }) => !follows(text) && !(hidesApi && NO_API.test(text)),
+    ),
+    drift: model.drift.filter(
+      ({ resource, observed }) =>
+        !follows(observed) && !(hidesApi && resource.startsWith("ClusterApi ")),
+    ),
+  };
 }

@@ -56,12 +56,22 @@ export const findingsSection = (findings: readonly StackFinding[]): CommentSecti
 export const isFindingInMessage = ({ what }: StackFinding, { text }: { text: string }): boolean =>
   what.split("\n")[0] === text.split("\n")[0];
 
-/** The plan without the warnings that are findings too. */
+/** The plan without the texts that the findings have too. */
 export function withoutRepeatedFindings(
   model: PreviewModel,
   findings: readonly StackFinding[],
 ): PreviewModel {
   const isNew = (message: { text: string }): boolean =>
     !findings.some((one) => isFindingInMessage(one, message));
-  return { ...model, warnings: model.warnings.filter(isNew) };
+  const repeated = model.problems.filter((one) => !isNew(one));
+  const refer = <T extends { text: string }>(one: T): T =>
+    repeated.some(({ text }) => one.text.includes(text))
+      ? { ...one, text: "see its fault", remedy: "" }
+      : one;
+  return {
+    ...model,
+    problems: model.problems.map(refer),
+    unread: model.unread.map(refer),
+    warnings: model.warnings.filter(isNew),
+  };
 }

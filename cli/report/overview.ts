@@ -167,7 +167,7 @@ function unreadHosts({ unread, problems }: PreviewModel): string[] {
 
 /** Why a host was not read. Empty if a problem says the same. */
 export function whyHostWasNotRead({ text }: UnreadHost, problems: readonly PlanProblem[]): string {
-  return problems.some((problem) => problem.text === text) ? "" : summarizeError(text);
+  return problems.some((problem) => text.includes(problem.text)) ? "" : summarizeError(text);
 }
 
 export function driftedResources({ drift: all }: PreviewModel): string[] {

@@ -41,6 +41,18 @@ export function commands(site: SiteCopy): void {
     }
   });
 
+  test("a full file system with an image is a fault", async () => {
+    const place = "/var/lib/microvms/thin";
+    await on("hv1", `mkdir ${place} && mount -t tmpfs -o size=1M tmpfs ${place}`);
+    try {
+      await on("hv1", `cd ${place} && truncate -s 8M var.img && head -c 922K /dev/zero >filler`);
+      const cause: unknown = expect.stringContaining(`${place} is 90% full`);
+      expect(await status()).toMatchObject({ code: 5, found: { findings: [{ cause }] } });
+    } finally {
+      await on("hv1", `umount ${place} && rmdir ${place}`);
+    }
+  });
+
   test("ssh passes on input, options and the exit code; logs leaves nothing behind", async () => {
     const cli = ["exec", process.execPath, MAIN, STACK];
     const command = ["uname", "-s", "-n", "; cat; exit 7"];

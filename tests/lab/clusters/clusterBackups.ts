@@ -182,6 +182,18 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
         "age-encryption.org/v1 600",
       );
     }
+
+    const old = "20200101T000000Z.tar.gz.age";
+    const rename = (from: string, to: string) =>
+      Promise.all(
+        ["hv1", "hv2"].map((host) =>
+          on(host, `cd /var/lib/pulumi-microvm/backups/lab && mv ${from} ${to}`),
+        ),
+      );
+    await rename(name, old);
+    const { code, text } = await program("status").finally(() => rename(old, name));
+    expect(text).toMatch(/daily backup of the cluster is overdue.\n.* 2020-01-01/);
+    expect(code).toBe(5);
   });
 
   test("no key of the cluster is anywhere outside of it", async () => {

@@ -41,6 +41,7 @@ soakDescribe("a cluster of a controller and a worker", () => {
     const status = await failing(program("status"));
     expect(status).not.toContain("purge");
     expect(status).toMatch(/^w1 +hv1 /m);
+    expect(status).toContain("The move of w1 has not ended");
     await site.set(FIRST);
     await ok(program("up", "--yes"));
     expect(await units("w1")).toEqual(["active", "inactive"]);
@@ -67,6 +68,7 @@ soakDescribe("a cluster of a controller and a worker", () => {
     await up();
     await expectWhole("hv2");
     await ok(program("drift"));
+    expect((await program("status")).stdout).toMatch(/^c1 +hv2 .*\nw1 +hv2 /m);
   });
 
   test("the members of a stopped cluster move back", async () => {

@@ -7,6 +7,7 @@ import { validateCommand } from "../../../cli/commands/validate";
 import { derivePlanSigningKey } from "../../../cli/preview/planKey";
 import { makeStdioTerminal } from "../../../cli/terminal";
 import type { Terminal } from "../../../cli/terminal";
+import { NOTICES_FILE_ENV } from "../../../contract/notices";
 import { StackHosts } from "../../../provider/operations";
 import { documented } from "../../troubleshooting";
 import { END, plain, refresh, said, step, urnOf } from "./eventLog";
@@ -134,6 +135,27 @@ describe("drift", () => {
     jest.spyOn(StackHosts.prototype, "observe").mockResolvedValueOnce({ hosts, resources: [] });
     expect((await run("drift", "--issue")).code).toBe(3);
     expect(forge().issues[0]?.body).toMatch(/: 1 fault; [^]*no route to \[secret\]/);
+  });
+
+  test.each(["drift", "preview"])("%s states the error of a dead host once", async (command) => {
+    const reason = "hv1: no route";
+    const ofHost = { urn: urnOf("Hypervisor", "hv1"), host: "hv1", what: reason };
+    const ofApi = { urn: urnOf("Seed", "a"), host: "cluster a", what: `no API: ${reason}` };
+    const notices = [ofHost, ofApi].map((one) =>
+      JSON.stringify({ kind: "failure", cause: "unreachable", ...one }),
+    );
+    writeFileSync(
+      place("before"),
+      `[ $1 != preview ] || echo '${notices.join("\n")}' >"$${NOTICES_FILE_ENV}"`,
+    );
+    const outputs = { oldOutputs: { status: "ready" }, newOutputs: { status: "unreachable" } };
+    const messages = [said("warning", ofApi.what, ofApi.urn), said("error", reason, ofHost.urn)];
+    pulumiPreviews([refresh("ClusterApi", "a", outputs), ...messages], 1);
+    const hosts = [{ host: "hv1", reason, remedy: "", orphans: [] }];
+    const observe = jest.spyOn(StackHosts.prototype, "observe");
+    observe.mockResolvedValue({ hosts, resources: [] });
+    const { out } = await run(command).finally(() => observe.mockRestore());
+    expect([out.split(reason).length, out.includes("ClusterApi")]).toEqual([2, false]);
   });
 
   test("has a fault if it cannot read the state", async () => {

@@ -61,7 +61,7 @@ describe("k0s that was stopped by hand", () => {
   test("is no reason for a restore, unlike lost data", () => {
     expect(dataLossWarnings(wanted(3), view([IDLE, IDLE, EMPTY]))).toEqual([]);
     expect(dataLossWarnings(wanted(3), view([IDLE, EMPTY, EMPTY]))).toEqual([
-      expect.stringMatching(/data is gone on kc2, kc3.*restore a backup/),
+      expect.stringMatching(/data is gone on kc2, kc3.\n.*restore a backup/),
     ]);
   });
 });
