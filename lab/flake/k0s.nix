@@ -76,6 +76,11 @@ let
   ifDualStack = value: if isDualStack then value else { };
   podPrefix = fromJSON (builtins.elemAt (builtins.split "/" cluster.dualStack.podNetwork) 2);
 
+  ca = {
+    expiresAfter = "87600h";
+    certificatesExpireAfter = "87600h";
+  };
+
   configuration =
     if isController then
       toJSON {
@@ -84,6 +89,7 @@ let
         metadata.name = cluster.name;
         spec = {
           api = {
+            inherit ca;
             address = machine.network.ip;
             sans =
               [ machine.network.ip ]
@@ -116,6 +122,7 @@ let
           storage = {
             type = "etcd";
             etcd = {
+              inherit ca;
               peerAddress = machine.network.ip;
               extraArgs.unsafe-no-fsync = "true";
             };

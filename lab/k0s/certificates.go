@@ -28,7 +28,7 @@ func createCertificates(vars *k0sVars, config *clusterConfig) error {
 	}
 	const manager, scheduler = "system:kube-controller-manager", "system:kube-scheduler"
 	kubelet, proxy := "apiserver-kubelet-client", "front-proxy-client"
-	pairs, err := p.createAll([]request{
+	pairs, err := p.createAll(config.Spec.API.CA, []request{
 		{name: "admin", commonName: "kubernetes-admin", organization: "system:masters", ca: "ca"},
 		{name: "ccm", commonName: manager, organization: manager, ca: "ca"},
 		{name: "scheduler", commonName: scheduler, organization: scheduler, ca: "ca"},
@@ -71,7 +71,7 @@ func createEtcdCertificates(vars *k0sVars, config *clusterConfig) error {
 	local := []string{"127.0.0.1", "localhost"}
 	peer := config.Spec.Storage.Etcd.PeerAddress
 	client := "apiserver-etcd-client"
-	_, err := p.createAll([]request{
+	_, err := p.createAll(config.Spec.Storage.Etcd.CA, []request{
 		{name: client, commonName: client, organization: client, ca: "etcd/ca", hosts: local},
 		{name: "etcd/server", commonName: "etcd-server", organization: "etcd-server",
 			ca: "etcd/ca", hosts: local},

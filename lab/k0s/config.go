@@ -10,6 +10,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -26,12 +27,14 @@ type clusterConfig struct {
 			K0sAPIPort        int               `json:"k0sApiPort"`
 			SANs              []string          `json:"sans"`
 			ExtraArgs         map[string]string `json:"extraArgs"`
+			CA                caConfig          `json:"ca"`
 		} `json:"api"`
 		Storage struct {
 			Type string `json:"type"`
 			Etcd struct {
 				PeerAddress string            `json:"peerAddress"`
 				ExtraArgs   map[string]string `json:"extraArgs"`
+				CA          caConfig          `json:"ca"`
 			} `json:"etcd"`
 		} `json:"storage"`
 		Network struct {
@@ -64,6 +67,19 @@ type clusterConfig struct {
 	effective json.RawMessage
 }
 
+// caConfig has the lifetime of what a CA signs (pkg/apis/k0s/v1beta1/cert.go).
+type caConfig struct {
+	CertificatesExpireAfter textDuration `json:"certificatesExpireAfter"`
+}
+
+// textDuration is a duration such as "8760h".
+type textDuration struct{ time.Duration }
+
+func (d *textDuration) UnmarshalText(text []byte) (err error) {
+	d.Duration, err = time.ParseDuration(string(text))
+	return err
+}
+
 type object = map[string]any
 
 // The fields of spec (pkg/apis/k0s/v1beta1/clusterconfig_types.go). k0s refuses others.
@@ -77,6 +93,7 @@ var specFields = object{
 // The defaults of pkg/apis/k0s/v1beta1, without images.
 func defaultConfig() object {
 	address := firstPublicAddress()
+	ca := object{"expiresAfter": "87600h0m0s", "certificatesExpireAfter": "8760h0m0s"}
 	return object{
 		"apiVersion": "k0s.k0sproject.io/v1beta1",
 		"kind":       "ClusterConfig",
@@ -84,13 +101,13 @@ func defaultConfig() object {
 		"spec": object{
 			"api": object{
 				"address": address, "port": 6443, "k0sApiPort": 9443, "sans": []any{address},
-				"ca": object{"expiresAfter": "87600h0m0s", "certificatesExpireAfter": "8760h0m0s"},
+				"ca": ca,
 			},
 			"controllerManager": object{},
 			"scheduler":         object{},
 			"storage": object{
 				"type": "etcd",
-				"etcd": object{"peerAddress": address, "externalCluster": nil},
+				"etcd": object{"peerAddress": address, "externalCluster": nil, "ca": ca},
 			},
 			"network": object{
 				"provider": "kuberouter", "podCIDR": "10.244.0.0/16",

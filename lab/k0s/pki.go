@@ -97,12 +97,13 @@ func (p pki) create(r request) (keyPair, error) {
 }
 
 // createAll creates several certificates in parallel, because generating keys is slow.
-func (p pki) createAll(requests []request) (map[string]keyPair, error) {
+func (p pki) createAll(ca caConfig, requests []request) (map[string]keyPair, error) {
 	pairs := map[string]keyPair{}
 	var failed error
 	var mutex sync.Mutex
 	var group sync.WaitGroup
 	for _, r := range requests {
+		r.lifetime = ca.CertificatesExpireAfter.Duration
 		group.Add(1)
 		go func() {
 			defer group.Done()

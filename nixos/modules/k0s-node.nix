@@ -46,20 +46,41 @@ let
   gateways = card.gateway ++ builtins.catAttrs "Gateway" card.routes;
 
   isDualStack = cfg.dualStack != null;
-  # k0s-nix has no option for it, and declaring one would change the k0s.yaml of every cluster.
-  dualStackConfiguration = (pkgs.formats.yaml { }).generate "k0s.yaml" {
+  inherit (config.services.k0s) spec;
+  # k0s renews the certificates of a controller only when it starts, by default for a year. These
+  # last as long as the CAs, whose keys are in the same directory. Kubelets renew their own.
+  tenYears = "87600h";
+  withLastingCertificates =
+    part:
+    part
+    // {
+      ca = {
+        expiresAfter = part.ca.expiresAfter or tenYears;
+        certificatesExpireAfter = tenYears;
+      };
+    };
+  # The configuration of k0s-nix, with the settings for which it has no options.
+  completedConfiguration = (pkgs.formats.yaml { }).generate "k0s.yaml" {
     apiVersion = "k0s.k0sproject.io/v1beta1";
     kind = "Cluster";
     metadata.name = config.services.k0s.clusterName;
-    spec = config.services.k0s.spec // {
-      network = config.services.k0s.spec.network // {
-        dualStack = {
-          enabled = true;
-          IPv6podCIDR = cfg.dualStack.podNetwork;
-          IPv6serviceCIDR = cfg.dualStack.serviceNetwork;
+    spec =
+      spec
+      // optionalAttrs isController {
+        api = withLastingCertificates spec.api;
+        storage = spec.storage // {
+          etcd = withLastingCertificates spec.storage.etcd;
+        };
+      }
+      // optionalAttrs isDualStack {
+        network = spec.network // {
+          dualStack = {
+            enabled = true;
+            IPv6podCIDR = cfg.dualStack.podNetwork;
+            IPv6serviceCIDR = cfg.dualStack.serviceNetwork;
+          };
         };
       };
-    };
   };
   # k0s gives each node a /117, which Kubernetes refuses in a network that is larger than a /101.
   nodePrefix =
@@ -558,7 +579,12 @@ in
       };
 
       environment.etc.${condition}.source = scriptOf "k0s-condition";
-      environment.etc."k0s/k0s.yaml".source = mkIf isDualStack (mkForce dualStackConfiguration);
+      # A user's own file, with mkForce, may lack the lifetimes, but not the second family.
+      environment.etc."k0s/k0s.yaml".source =
+        if isDualStack then
+          mkForce completedConfiguration
+        else
+          mkIf isController (lib.mkOverride 99 completedConfiguration);
 
       systemd.services.k0s = {
         # k0s needs the node's address. microvm-guest delays this target until the address is set.

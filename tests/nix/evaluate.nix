@@ -25,7 +25,10 @@ rec {
     mount = "mount";
     k0s = drv "k0s" "1.35.5+k0s.0";
     formats.yaml = _: {
-      generate = name: value: "/nix/store/${hash value}-${name}";
+      generate = name: value: {
+        outPath = "/nix/store/${hash value}-${name}";
+        inherit value;
+      };
     };
     # for templates/site
     htop = "htop";

@@ -119,7 +119,7 @@ let
             value: isInt value && value >= low && value <= high
           );
       };
-      path = one "path" (value: isPath value || isString value);
+      path = one "path" (value: isPath value || isString value || value ? outPath);
       lines = one "lines" isString // {
         merge = _: concatStringsSep "\n";
       };

@@ -222,8 +222,8 @@ export const configOf = ({ address }: Machine): string =>
     kind: "ClusterConfig",
     metadata: { name: "contract" },
     spec: {
-      api: { address, sans: [address, "k0s.example.com"] },
-      storage: { type: "etcd", etcd: { peerAddress: address } },
+      api: { address, sans: [address, "k0s.example.com"], ca: LIFETIMES },
+      storage: { type: "etcd", etcd: { peerAddress: address, ca: LIFETIMES } },
       network: {
         provider: "custom",
         podCIDR: NETWORKS.pods,
@@ -238,6 +238,9 @@ export const configOf = ({ address }: Machine): string =>
       telemetry: { enabled: false },
     },
   });
+
+/** As in nixos/modules/k0s-node.nix. */
+const LIFETIMES = { expiresAfter: "87600h", certificatesExpireAfter: "87600h" };
 
 /** Components of k0s that need images or a network. Members work without them. */
 const DISABLED =

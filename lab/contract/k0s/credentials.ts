@@ -1,5 +1,7 @@
 /** The join tokens and the kubeconfigs of a controller. */
+import { X509Certificate } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
 import { holds, matches, same, type Report } from "../report";
@@ -91,6 +93,12 @@ export async function tokenInvalidation(report: Report, { k1 }: Cluster): Promis
 
 export async function kubeconfigs(report: Report, { k1 }: Cluster): Promise<void> {
   const server = `https://${k1.address}:6443`;
+  await report.check("certificatesExpireAfter applies to what each CA signs", async () => {
+    for (const name of ["server", "admin", "front-proxy-client", "etcd/server", "etcd/peer"]) {
+      const { validTo } = new X509Certificate(await readFile(join(k1.data, "pki", `${name}.crt`)));
+      holds(new Date(validTo).getFullYear() >= new Date().getFullYear() + 9, `${name}: ${validTo}`);
+    }
+  });
   await report.check("kubeconfig admin", async () => {
     const file = parseKubeconfig(output(await k1.k0s("kubeconfig", "admin")));
     same(namesOf(file), { cluster: "local", context: "Default", user: "user", server });

@@ -85,12 +85,13 @@ record_cluster() {
   write_file "$k0s_own/cluster.json" 0600 "$p_record"
 }
 
-# mint_identity: k0s signs the identity with its CA, and keeps the key in its PKI directory.
+# mint_identity: k0s signs the identity with its CA, and keeps the key in its PKI directory. It
+# lasts two years, and not ten: it leaves the controller as the kubeconfig, and cannot be revoked.
 mint_identity() {
   journal "making the identity $K0S_IDENTITY"
   rm -f "$k0s_data/pki/$K0S_IDENTITY.crt" "$k0s_data/pki/$K0S_IDENTITY.key"
   run_k0s 60 kubeconfig create "$K0S_IDENTITY" --data-dir="$k0s_data" --groups=system:masters \
-    --certificate-expires-after=8760h >/dev/null
+    --certificate-expires-after=17520h >/dev/null
   chmod 0600 "$k0s_data/pki/$K0S_IDENTITY.key"
 }
 

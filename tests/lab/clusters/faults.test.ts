@@ -210,6 +210,13 @@ describe("a member that wants to join", () => {
 const status = async (): Promise<string> => (await program("status")).stdout;
 
 describe("what happens in a year", () => {
+  test("each certificate of a controller is still valid in 400 days", async () => {
+    const check = `openssl x509 -noout -checkend ${400 * 24 * 3600} -in`;
+    const valid = await on("c1", `find ${PKI} -name '*.crt' -print -exec ${check} {} ';'`);
+    expect(valid).toContain("etcd/peer.crt\nCertificate will not expire");
+    expect(valid).not.toContain("Certificate will expire");
+  });
+
   soakTest("certificates that expire soon are shown, until the restart of the VM", async () => {
     const words = /c1: its certificates of k0s expire on \d{4}-\d\d-\d\d/;
     // For the same names, by the cluster's CA.

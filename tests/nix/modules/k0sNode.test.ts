@@ -47,6 +47,22 @@ describe("k0s-node", () => {
     });
   });
 
+  const configuration = (more = "") =>
+    `(t.k0sNode ${node("controller", more)}).environment.etc."k0s/k0s.yaml".source`;
+
+  test("the certificates of the API and of etcd last as long as their CAs", () => {
+    const ca = { expiresAfter: "87600h", certificatesExpireAfter: "87600h" };
+    expect(evaluate(`${configuration()}.value.spec`)).toMatchObject({
+      api: { address: "192.0.2.21", ca },
+      storage: { etcd: { peerAddress: "192.0.2.21", ca } },
+    });
+  });
+
+  test("a user's own k0s.yaml stays", () => {
+    const own = '({ lib, ... }: { environment.etc."k0s/k0s.yaml".source = lib.mkForce "/own"; })';
+    expect(evaluate(configuration(own))).toBe("/own");
+  });
+
   /** The fields of spec.api for these options. */
   const api = (more: string) =>
     evaluate(`let a = (t.k0sNode ${node("controller", `{ k0s-node = { ${more} }; }`)})
