@@ -42,8 +42,7 @@ export function hostLines(host: NewHost, microvm: string, pin: GitPin | undefine
   return moduleText(
     `Makes ${name} a hypervisor. The host's own configuration imports this file.`,
     [
-      hasOwnBridge && "{ pkgs, ... }:",
-      keepsResolver && "{ lib, ... }:",
+      hasOwnBridge ? "{ config, lib, pkgs, ... }:" : "{ config, lib, ... }:",
       "let",
       `  microvm = ${microvm};`,
       `  pulumi-microvm = ${ours ? fetchGit(ours.url, ours.rev) : `./${MODULE_COPY_FOLDER}`};`,
@@ -58,8 +57,16 @@ export function hostLines(host: NewHost, microvm: string, pin: GitPin | undefine
     uplink.nat !== undefined ? [] : hasOwnBridge ? ownBridge(host) : ourBridge(host),
     (host.networks ?? []).map(networkNix),
     keepsResolver ? WITHOUT_RESOLVED : [],
+    GARBAGE_COLLECTION,
   );
 }
+
+/** As in modules/host.nix of the template. */
+const GARBAGE_COLLECTION = [
+  "# Collects old systems. It deletes no generation, and so stays off if you have set options.",
+  'nix.gc.automatic = lib.mkDefault (config.nix.gc.options == "");',
+  'nix.gc.dates = lib.mkDefault "weekly";',
+];
 
 const WITHOUT_RESOLVED = [
   "# systemd-networkd makes only the bridge. By default, it would also replace the resolver.",

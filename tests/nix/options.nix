@@ -78,6 +78,8 @@ in
     nix.enable = option types.bool true;
     nix.package = option types.raw "nix";
     nix.gc.automatic = bool;
+    nix.gc.dates = option types.str "03:15";
+    nix.gc.options = option types.str "";
     nix.settings.experimental-features = listOf types.str;
 
     system.switch.enable = option types.bool true;

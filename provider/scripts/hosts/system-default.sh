@@ -1,6 +1,32 @@
 # needs: begin system
 # Makes the running, confirmed system the default of the next boot. Sets the profile first, because
 # a boot loader has entries only for the generations of the profile. p_toplevel
+KEPT_GENERATIONS=5
+
+install_boot_entries() {
+  run_switch "$p_toplevel" boot
+  [ "$code" = 0 ] || fail operation \
+    "$p_toplevel runs, but is not the default boot entry: $(meaning "$code"): $(switch_lines)" \
+    "Check the boot loader (is /boot full?), then run up again."
+}
+
+# Deletes our own old generations and their boot entries, so that Nix can collect their systems.
+# Call it after the default has changed: until then, any of them may be the default.
+delete_old_generations() {
+  booted=$(readlink -f "$SYSTEMS/booted-system" || true)
+  old=$(list_own_generations | head -n "-$KEPT_GENERATIONS" | while read -r number system; do
+    case $system in
+      "$p_toplevel" | "$previous" | "$booted") ;;
+      *) printf ' %s' "$number" ;;
+    esac
+  done)
+  [ -n "$old" ] || return 0
+  journal "deleting our old generations of the system:$old"
+  # shellcheck disable=SC2086
+  nix-env --profile "$PROFILES/system" --delete-generations $old ||
+    fail operation "nix-env could not delete the old generations$old" "Run up again."
+  install_boot_entries
+}
 
 make_default() {
   require_ours "$record" "the NixOS system of this host"
@@ -29,10 +55,8 @@ make_default() {
   set_profile "$p_toplevel"
   status "making it the default of the next boot"
   journal "making $p_toplevel the default of the next boot"
-  run_switch "$p_toplevel" boot
-  [ "$code" = 0 ] || fail operation \
-    "$p_toplevel runs, but is not the default boot entry: $(meaning "$code"): $(switch_lines)" \
-    "Check the boot loader (is /boot full?), then run up again."
+  install_boot_entries
+  delete_old_generations
   remove_files "$rolled_back" "$trial"
   remove_files "$roots/previous"
 }

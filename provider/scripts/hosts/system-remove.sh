@@ -18,7 +18,7 @@ forget_system() {
   journal "removing the record of the NixOS system"
   remove_files "$roots/toplevel" "$roots/previous" "$trial" "$rolled_back" "$RUN/built-system"
   [ ! -d "$roots" ] || rmdir "$roots"
-  remove_files "$record"
+  remove_files "$own_generations" "$record"
 }
 
 lock 5 system

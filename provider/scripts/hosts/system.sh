@@ -13,6 +13,8 @@ record=$STATE/systems/nixos.json
 trial=$STATE/systems/trial
 # Holds the system that was rolled back last, until another system is confirmed.
 rolled_back=$STATE/systems/rolled-back
+# A line `NUMBER SYSTEM` for each generation that we have added to the profile, the oldest first.
+own_generations=$STATE/systems/generations
 roots=$GCROOTS/pulumi-microvm-system
 
 this_boot() {
@@ -112,8 +114,24 @@ no_way_back() {
 set_profile() {
   [ "$(readlink -f "$PROFILES/system" || true)" = "$1" ] && return 0
   journal "setting the system profile to $1"
+  find_generation "$1"
+  existing=$generation
   nix-env --profile "$PROFILES/system" --set "$1" ||
     fail operation "nix-env could not set the system profile to $1"
+  find_generation "$1"
+  # Nix uses the newest generation again if it has this system. That one may be the owner's.
+  [ "$generation" != "$existing" ] || return 0
+  # Without its line, as on a full disk, the generation counts as the owner's and stays.
+  write_file "$own_generations" 0644 "$(list_own_generations && echo "$generation $1")" || true
+}
+
+# Prints the lines of $own_generations that are still true. Nix can give a number out again.
+list_own_generations() {
+  [ -e "$own_generations" ] || return 0
+  while read -r own_number own_system; do
+    found_system=$(readlink "$PROFILES/system-$own_number-link") || continue
+    if [ "$found_system" = "$own_system" ]; then echo "$own_number $own_system"; fi
+  done <"$own_generations"
 }
 
 # find_generation SYSTEM: sets `generation` to the number of its newest generation, or to empty.

@@ -23,6 +23,17 @@ describe("virtualization", () => {
     });
   });
 
+  test.each([
+    ["", true],
+    ["--delete-older-than 7d", false],
+  ])("with nix.gc.options = %j, the template collects garbage: %s", (options, automatic) => {
+    const template = join(checkout, "templates/site/modules/host.nix");
+    const module = `({ config, lib, ... }:
+      { inherit (import ${template} { inherit config lib; hypervisor = { }; }) nix; })`;
+    const gc = `(t.virtualization [ ${module} { nix.gc.options = "${options}"; } ]).nix.gc`;
+    expect(evaluate(gc)).toEqual({ automatic, dates: "weekly", options });
+  });
+
   test("only root and the user of the VMs can enter their directories", () => {
     expect(evaluate("(t.virtualization [ ]).systemd.tmpfiles.rules")).toContain(
       "z /var/lib/microvms 0700 microvm kvm -",
