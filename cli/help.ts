@@ -30,6 +30,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   ],
   "guest-key": ["web", "web db --ssh"],
   validate: ["", "--site stacks/test.yaml --no-flake"],
+  "renew-workflows": [""],
   doctor: ["", "--no-hosts"],
   completion: [
     "bash >>~/.bashrc",

@@ -17,6 +17,9 @@ const schema = z.object({
   jobs: z.record(z.string(), z.object({ steps: z.array(step) })),
 });
 
+/** `${{ KEY }}` or `${{ KEY || 'DEFAULT' }}`. */
+const EXPRESSION = /\$\{\{ (\S+)(?: \|\| '(.*?)')? \}\}/g;
+
 /** The only condition that a shell step of the template has. */
 const AFTER_INSTALL = "always() && steps.install.outcome == 'success'";
 
@@ -62,7 +65,10 @@ export async function runWorkflow(
     if (precondition !== "success") continue;
     const env = { ...ofRunner };
     for (const [variable, value] of Object.entries({ ...workflow.env, ...own })) {
-      env[variable] = value.replace(/\$\{\{ (\S+) \}\}/g, (_, key: string) => context[key] ?? "");
+      env[variable] = value.replace(
+        EXPRESSION,
+        (_, key: string, otherwise?: string) => context[key] ?? otherwise ?? "",
+      );
     }
     // The runner passes a file. With -c alone, Bash would replace itself with the last command.
     const started = startProgram("bash", ["-ec", `${run}\nexit`], { cwd, env });

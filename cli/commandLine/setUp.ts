@@ -72,6 +72,14 @@ export function addCheckCommands(program: Command, { terminal, place, end }: Cli
     });
 
   program
+    .command("renew-workflows")
+    .description("merge the changes of this version into your workflows; your edits stay")
+    .action(async () => {
+      const { renewWorkflowsCommand } = await import("../commands/renewWorkflows.js");
+      end(await renewWorkflowsCommand(terminal, place().directory));
+    });
+
+  program
     .command("doctor")
     .description("list missing requirements of this machine and of each host, with remedies")
     .option("--site <file>", "default: the stack's site file")

@@ -9,6 +9,7 @@ import { resolveStack } from "../state/selection";
 import type { StackPlace, StackFlags } from "../state/target";
 import { checkGitTree } from "../state/tree";
 import type { Terminal } from "../terminal";
+import { outdatedWorkflowWarnings } from "../workflows/installed";
 
 export interface ValidateFlags extends StackPlace {
   site?: string;
@@ -25,6 +26,7 @@ export async function validateCommand(terminal: Terminal, flags: ValidateFlags):
   // Copies have the same modules, so one evaluation stands for all.
   const [model = loaded.model] = models;
   for (const warning of staleSiteJsonWarnings(model)) terminal.note(`warning: ${warning}`);
+  for (const warning of outdatedWorkflowWarnings(directory)) terminal.note(`warning: ${warning}`);
   const once = withoutRepeats(terminal);
   for (const one of tree ? models : []) {
     if (one.gitOps) await checkGitTree(once, { ...one.gitOps, siteFile: found.file }, one, ofStack);

@@ -96,14 +96,15 @@ export function projectFiles({ name, stack, hosts, hasWorkers, root, pin }: Proj
     edit("flake.nix", /\.\/modules\/guest\.nix/, `[ ./modules/guest.nix ./${PLATFORM_NIX_FILE} ]`);
   }
 
-  for (const path of ["README.md", "flake.nix"]) files.set(path, forStack(textOf(path), stack));
+  for (const path of ["README.md", "flake.nix"])
+    files.set(path, templateForStack(textOf(path), stack));
   return new Map([...files].filter(([path]) => !WORKFLOW.test(path)));
 }
 
 const WORKFLOW = /^\.git(hub|ea)\//;
 
 /** Quoted where it is a whole value: a stack may be called 1.10. */
-const forStack = (text: string, stack: string) => ({
+export const templateForStack = (text: string, stack: string) => ({
   content: text.replace(/(?<=: )(prod)$|\bprod\b/gm, (_, whole: unknown) =>
     whole === undefined ? stack : stringify(stack).trim(),
   ),
@@ -113,7 +114,7 @@ const forStack = (text: string, stack: string) => ({
 export const ciWorkflowFiles = (root: string, stack: string, hasCopies: boolean) =>
   [...templateFiles(root)]
     .filter(([path]) => WORKFLOW.test(path) && /\/(copy|sweep)\.yml$/.test(path) === hasCopies)
-    .map(([path, { content }]) => [path, forStack(String(content), stack)] as const);
+    .map(([path, { content }]) => [path, templateForStack(String(content), stack)] as const);
 
 export const vendoredFiles = (root: string): RepoFiles =>
   new Map([...ownFlakeFiles(root)].map(([path, file]) => [`${VENDOR_DIRECTORY}/${path}`, file]));

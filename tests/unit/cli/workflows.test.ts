@@ -15,6 +15,7 @@ const KINDS = [".github", ".gitea"] as const;
 const NAMES = ["apply.yml", "copy.yml", "destroy.yml", "drift.yml", "preview.yml", "sweep.yml"];
 /** They change the stack. */
 const CHANGING = ["apply.yml", "destroy.yml"];
+const STACK = "${{ vars.SITE_STACK || 'prod' }}";
 const QUEUE = "exec node_modules/.bin/pulumi-microvm queue";
 /** Whether the event is no change of labels, or adds the label `cluster`. */
 const NO_OTHER_LABEL = {
@@ -57,7 +58,7 @@ const schema = z.strictObject({
     z.string(),
     z.strictObject({
       if: z.string().optional(),
-      "runs-on": z.literal("ubuntu-latest"),
+      "runs-on": z.literal("${{ vars.SITE_RUNNER || 'ubuntu-latest' }}"),
       environment: z.string().optional(),
       "timeout-minutes": z.number(),
       steps: z.array(stepSchema),
@@ -80,6 +81,10 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
   (kind, name) => {
     const workflow = read(kind, name);
     const steps = jobsOf(workflow).flatMap((job) => job.steps);
+
+    test("names a stack only as the default of its variable", () => {
+      expect(textOf(kind, name)).not.toMatch(/(?<!vars\.SITE_STACK \|\| ')\bprod\b/);
+    });
 
     test("never runs code of a fork with secrets", () => {
       expect(Object.keys(workflow.on)).not.toContain("pull_request_target");
@@ -150,8 +155,9 @@ describe.each(KINDS)("%s", (kind) => {
 
   test.each(CHANGING)("%s runs in a protected environment, one run at a time", (name) => {
     const workflow = read(kind, name);
-    expect(workflow.concurrency.group).toMatch(/^prod$| && 'prod' \|\| 'skipped' \}\}$/);
-    expect(jobsOf(workflow).map((job) => job.environment)).toEqual(["prod"]);
+    const group = name === "apply.yml" ? STACK : " && inputs.stack || 'skipped' }}";
+    expect(workflow.concurrency.group).toContain(group);
+    expect(jobsOf(workflow).map((job) => job.environment)).toEqual([STACK]);
   });
 
   const termsOf = (name: string): string[] =>
@@ -164,7 +170,10 @@ describe.each(KINDS)("%s", (kind) => {
 
   test("destroy requires the name and main, and a skipped run is in another group", () => {
     const terms = termsOf("destroy.yml").slice(0, -1);
-    expect(terms).toEqual(["inputs.stack == 'prod'", "github.ref == 'refs/heads/main'"]);
+    expect(terms).toEqual([
+      "inputs.stack == (vars.SITE_STACK || 'prod')",
+      "github.ref == 'refs/heads/main'",
+    ]);
     expect(read(kind, "destroy.yml").concurrency.group).toContain(`{{ ${terms.join(" && ")} &&`);
   });
 

@@ -1,6 +1,8 @@
+# pulumi-microvm: apply, revision 1. The command renew-workflows reads this line.
+#
 # Applies what was merged, if the plan is still the one that was reviewed on the pull request.
 #
-# Give the environment `prod` reviewers, and allow only this branch in it.
+# Give the environment of the stack's name reviewers, and allow only this branch in it.
 # The job is skipped until you set the variable PULUMI_BACKEND_URL of the repository.
 name: apply
 
@@ -15,19 +17,19 @@ permissions:
 
 # A run that is cancelled in the middle leaves a part of its plan, which needs a new review.
 concurrency:
-  group: prod
+  group: ${{ vars.SITE_STACK || 'prod' }}
   cancel-in-progress: false
 
 env:
-  STACK: prod
+  STACK: ${{ vars.SITE_STACK || 'prod' }}
   # Where the state is: node_modules/pulumi-microvm/docs/ci-and-state.md.
   PULUMI_BACKEND_URL: ${{ vars.PULUMI_BACKEND_URL }}
 
 jobs:
   apply:
     if: vars.PULUMI_BACKEND_URL != ''
-    runs-on: ubuntu-latest
-    environment: prod
+    runs-on: ${{ vars.SITE_RUNNER || 'ubuntu-latest' }}
+    environment: ${{ vars.SITE_STACK || 'prod' }}
     timeout-minutes: 360
     steps:
       # An empty cache: on a permanent runner, a pull request could have left evaluations.

@@ -1,3 +1,5 @@
+# pulumi-microvm: copy, revision 1. The command renew-workflows reads this line.
+#
 # Gives a pull request with the label `cluster` its own cluster, tests it, and removes it. To switch
 # this on, set the variable COPIES_STACK of the repository to the name of a site with `copies`.
 #
@@ -36,7 +38,7 @@ jobs:
       && contains(github.event.pull_request.labels.*.name, 'cluster')
       && (!github.event.label || github.event.label.name == 'cluster')
       && vars.COPIES_STACK != ''
-    runs-on: ubuntu-latest
+    runs-on: ${{ vars.SITE_RUNNER || 'ubuntu-latest' }}
     # Keep it above the limits of the steps together, and below `copies.lifetime` of the site.
     timeout-minutes: 180
     steps:

@@ -1,3 +1,5 @@
+# pulumi-microvm: destroy, revision 1. The command renew-workflows reads this line.
+#
 # Destroys the stack: by hand only, from main, and only if its name is typed. Volumes stay, unless
 # the site says otherwise. If that would lose data with `protect`, nothing is changed.
 # The job is skipped until you set the variable PULUMI_BACKEND_URL of the repository.
@@ -15,19 +17,23 @@ permissions:
 
 # A group has room for one waiting run. A run that is skipped must not take that place.
 concurrency:
-  group: ${{ inputs.stack == 'prod' && github.ref == 'refs/heads/main' && 'prod' || 'skipped' }}
+  group: >-
+    ${{ inputs.stack == (vars.SITE_STACK || 'prod') && github.ref == 'refs/heads/main'
+    && inputs.stack || 'skipped' }}
   cancel-in-progress: false
 
 env:
-  STACK: prod
+  STACK: ${{ vars.SITE_STACK || 'prod' }}
   # Where the state is: node_modules/pulumi-microvm/docs/ci-and-state.md.
   PULUMI_BACKEND_URL: ${{ vars.PULUMI_BACKEND_URL }}
 
 jobs:
   destroy:
-    if: inputs.stack == 'prod' && github.ref == 'refs/heads/main' && vars.PULUMI_BACKEND_URL != ''
-    runs-on: ubuntu-latest
-    environment: prod
+    if: >-
+      inputs.stack == (vars.SITE_STACK || 'prod') && github.ref == 'refs/heads/main'
+      && vars.PULUMI_BACKEND_URL != ''
+    runs-on: ${{ vars.SITE_RUNNER || 'ubuntu-latest' }}
+    environment: ${{ vars.SITE_STACK || 'prod' }}
     timeout-minutes: 360
     steps:
       - uses: actions/checkout@v5

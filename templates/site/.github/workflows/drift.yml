@@ -1,3 +1,5 @@
+# pulumi-microvm: drift, revision 1. The command renew-workflows reads this line.
+#
 # Looks for drift at night. One issue says what drifted; it is closed when the drift is gone.
 # The job is skipped until you set the variable PULUMI_BACKEND_URL of the repository.
 name: drift
@@ -13,18 +15,18 @@ permissions:
 
 # A preview takes no lock. In the group of `apply`, a waiting run would replace a waiting `apply`.
 concurrency:
-  group: drift-prod
+  group: drift-${{ vars.SITE_STACK || 'prod' }}
   cancel-in-progress: false
 
 env:
-  STACK: prod
+  STACK: ${{ vars.SITE_STACK || 'prod' }}
   # Where the state is: node_modules/pulumi-microvm/docs/ci-and-state.md.
   PULUMI_BACKEND_URL: ${{ vars.PULUMI_BACKEND_URL }}
 
 jobs:
   drift:
     if: vars.PULUMI_BACKEND_URL != ''
-    runs-on: ubuntu-latest
+    runs-on: ${{ vars.SITE_RUNNER || 'ubuntu-latest' }}
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5

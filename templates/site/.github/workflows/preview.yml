@@ -1,3 +1,5 @@
+# pulumi-microvm: preview, revision 1. The command renew-workflows reads this line.
+#
 # Previews each pull request, and keeps one comment on it up to date.
 #
 # A preview evaluates the flake of the branch, and has access to the SSH key of the hosts. It
@@ -15,11 +17,11 @@ permissions:
 # One for each pull request: a group has room for one waiting run, and discards the others. A preview
 # takes no lock. During an apply, its plan may be outdated: update the branch, which starts another.
 concurrency:
-  group: preview-prod-${{ github.event.pull_request.number }}
+  group: preview-${{ vars.SITE_STACK || 'prod' }}-${{ github.event.pull_request.number }}
   cancel-in-progress: false
 
 env:
-  STACK: prod
+  STACK: ${{ vars.SITE_STACK || 'prod' }}
   # Where the state is: node_modules/pulumi-microvm/docs/ci-and-state.md.
   PULUMI_BACKEND_URL: ${{ vars.PULUMI_BACKEND_URL }}
 
@@ -28,7 +30,7 @@ jobs:
     if: >-
       github.event.pull_request.head.repo.full_name == github.repository
       && vars.PULUMI_BACKEND_URL != ''
-    runs-on: ubuntu-latest
+    runs-on: ${{ vars.SITE_RUNNER || 'ubuntu-latest' }}
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5

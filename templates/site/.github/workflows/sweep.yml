@@ -1,3 +1,5 @@
+# pulumi-microvm: sweep, revision 1. The command renew-workflows reads this line.
+#
 # Removes the copies whose lifetime has ended, such as that of a runner lost in the tests. To switch
 # this on, set the variable COPIES_STACK of the repository to the name of a site with `copies`.
 name: sweep
@@ -22,7 +24,7 @@ env:
 jobs:
   sweep:
     if: vars.COPIES_STACK != ''
-    runs-on: ubuntu-latest
+    runs-on: ${{ vars.SITE_RUNNER || 'ubuntu-latest' }}
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5

@@ -635,7 +635,7 @@ describe("--copies", () => {
 
     await succeeds("3", "--addresses", "192.0.2.18-192.0.2.40");
     expect(ends(site().vms)).toBe("21 22");
-    expect(read("site/.github/workflows/apply.yml")).toContain("STACK: prod");
+    expect(read("site/.github/workflows/apply.yml")).toContain("vars.SITE_STACK || 'prod'");
   });
 
   test("a workstation on Wi-Fi gets copies and a lasting site in one nat network", async () => {

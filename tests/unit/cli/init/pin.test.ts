@@ -63,11 +63,17 @@ test("the flake and a host get the commit, and npm the compiled package", () => 
   expect(text(".npmrc")).toMatch(/^#.*\nyes=false\n$/);
   expect(text("flake.nix")).toContain(`pulumi-microvm.url = "git+${PIN.url}?rev=${REV}";`);
   expect(text("flake.nix")).toContain("# roles.worker");
-  expect(text(".github/workflows/apply.yml")).toContain('STACK: "1.10"');
-  expect(text(".github/workflows/preview.yml")).toContain("group: preview-1.10-$");
+  expect(text(".github/workflows/apply.yml")).toContain("STACK: ${{ vars.SITE_STACK || '1.10' }}");
+  expect(text(".github/workflows/preview.yml")).toContain(
+    "preview-${{ vars.SITE_STACK || '1.10' }}",
+  );
   expect(hosts.map((host) => hostLines(host, "M", PIN))).toEqual([
     expect.stringContaining(`rev = "${REV}";`),
   ]);
+  const collection = /^ +nix\.gc\..*/gm;
+  expect(hostLines(hostOf(1), "M", PIN).match(collection)).toEqual(
+    text("modules/host.nix").match(collection),
+  );
   expect(hostLines(hostOf(1), "M", PIN)).toContain("pulumi-microvm = ./pulumi-microvm;");
 });
 
