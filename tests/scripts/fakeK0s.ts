@@ -165,6 +165,7 @@ case $1 in
   is-active)
     if [ -e "$BOX/units/$2" ]; then echo active; else echo inactive; exit 3; fi ;;
   reset-failed) ;;
+  show) [ "$2" != --property=InvocationID ] || echo 1f ;;
   stop)
     [ -e "$BOX/units/$2" ] || [ -e "$BOX/etc/$2" ] || {
       echo "Failed to stop $2: Unit $2 not loaded." >&2; exit 5; }

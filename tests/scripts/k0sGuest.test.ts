@@ -137,6 +137,22 @@ describe("the facts", () => {
     });
   });
 
+  test("etcd is outdated if it panics in this start of k0s, and the API does not answer", () => {
+    installK0s(box);
+    found();
+    const panic = "panic: tocommit(9) is out of range [lastIndex(7)]. Was the raft log corrupted";
+    const logs = (component: string): void => {
+      const line = `level=info msg="${panic}" component=${component} stream=stderr`;
+      box.stub("journalctl", `case $* in *_SYSTEMD_INVOCATION_ID=1f) echo '${line}' ;; esac`);
+    };
+    logs("etcd");
+    expect(facts()?.isEtcdOutdated).toBeUndefined();
+    box.write("k0s/slow", "9");
+    expect(facts()?.isEtcdOutdated).toBe(true);
+    logs("kubelet");
+    expect(facts()?.isEtcdOutdated).toBeUndefined();
+  });
+
   test("a worker has the CA only in the kubeconfig of its kubelet", () => {
     installK0s(box, "worker");
     const ca = Buffer.from(CA).toString("base64");

@@ -54,6 +54,8 @@ export interface K0sFacts {
    * is not a valid word.
    */
   etcdAlarms: readonly string[];
+  /** Its etcd crashes at each start, because its data is older than what it has confirmed. */
+  isEtcdOutdated?: true;
   /** What the file systems of k0s run out of. Absent: nothing. */
   shortages?: readonly DiskShortage[];
 }
@@ -120,6 +122,7 @@ export function parseK0sFacts(lines: readonly (readonly string[])[]): K0sFacts |
     isApiReady: field("api") === "yes",
     etcdMembers: fromJson(memberList, field("members"))?.members,
     etcdAlarms: (fromJson(alarmList, field("alarms"))?.alarms ?? []).map(({ alarm }) => alarm),
+    ...(field("etcd-outdated") === "yes" && { isEtcdOutdated: true }),
     ...(shortages.length > 0 && { shortages }),
   };
 }

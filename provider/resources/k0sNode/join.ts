@@ -177,7 +177,7 @@ const ACTS: Readonly<Record<Exclude<JoinStep, "wait">, Act>> = {
     return undefined;
   },
 
-  /** Removes the membership of a member without data. k0s would try to resume it for minutes. */
+  /** Removes the membership of a member without usable data, which k0s would try to resume. */
   async remove(joining, { k0s }) {
     const { call, cluster, guest, wanted } = joining;
     await gate(joining, "remove");
@@ -253,14 +253,21 @@ async function refuseClockOf({ call, cluster, guest, wanted }: ClusterJoinTask):
 
 /**
  * Waits until the member is ready. `endToken` also ends the token of an interrupted join. Returns
- * undefined if it has lost its vote: another step follows.
+ * undefined if it has lost its vote, or its etcd turns out to be outdated: another step follows.
  */
 async function finish(joining: ClusterJoinTask, seen: Seen): Promise<JoinedMember | undefined> {
   // After `k0s etcd leave`, the object of a controller says Joined until the leader has looked.
   const hasLeft = (now: K0sState): boolean =>
     seen.isVoter && listedOf(joining.wanted, now).etcd?.isJoined === false;
-  const observed = await ready(joining, seen, hasLeft);
-  if (hasLeft(observed)) return undefined;
+  // If this run has started the VM, its etcd may not have crashed yet.
+  let { k0s } = seen;
+  const readGuest = async (): Promise<void> => {
+    if (!seen.isVoter || k0s.isApiReady) return;
+    k0s = await joining.guest.readAgain(joining.call).catch(() => k0s);
+  };
+  const givesUp = (now: K0sState): boolean => hasLeft(now) || k0s.isEtcdOutdated === true;
+  const observed = await ready(joining, seen, givesUp, readGuest);
+  if (givesUp(observed)) return undefined;
   // An earlier run has begun this join.
   if (seen.k0s.token === "real") await withPodNetwork(joining, observed);
   const endToken = async (): Promise<void> => {
@@ -274,6 +281,7 @@ function ready(
   joining: ClusterJoinTask,
   { isVoter, memberId }: Seen,
   givesUp: (observed: K0sState) => boolean = () => false,
+  meanwhile?: () => Promise<void>,
 ): Promise<K0sState> {
   const { call, cluster, wanted } = joining;
   const isNew = (observed: K0sState): boolean =>
@@ -284,6 +292,7 @@ function ready(
     ...(isWorker(wanted.role) && { podsOf: wanted.hostName }),
     what: isWorker(wanted.role) ? "its node is Ready" : "it votes in etcd",
     until: (observed) => (isReady(wanted, observed) && isNew(observed)) || givesUp(observed),
+    ...(meanwhile && { act: meanwhile }),
     why: (observed) => whyNotReady(joining, observed),
   });
 }

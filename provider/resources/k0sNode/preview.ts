@@ -25,7 +25,7 @@ import type { Inputs, State } from "./state";
 import { effectOnMember, findVm, hasChange, isDrainedFirst, losesNode, vmChange } from "./vm";
 import { refuseHostDeclaredVm, refuseLossOfImage, refuseMissingShares } from "../vm/refusals";
 import { refuseVmConflicts } from "../vm/beforeStart";
-import { describeIdleK0s, isK0sIdle } from "../member/data";
+import { describeIdleK0s, describeOutdatedEtcd, isK0sIdle } from "../member/data";
 
 /** Throws if the change would fail, so that a preview reports it. */
 export async function refuseMemberChange(
@@ -162,7 +162,7 @@ export const explainPendingPods = (
     ? `${name}: up replaces pods of CoreDNS and Cilium that still have its old DNS settings`
     : undefined;
 
-/** The line for a stopped k0s. Reads the guest only if it is not ready. */
+/** The line for a k0s that is stopped or cannot start. Reads the guest only if it is not ready. */
 export async function explainStoppedK0s(
   context: Context,
   node: Inputs,
@@ -170,5 +170,6 @@ export async function explainStoppedK0s(
 ): Promise<string | undefined> {
   if (observed?.status !== "not ready") return undefined;
   const { k0s } = await contactGuest(context, node);
+  if (k0s?.isEtcdOutdated === true) return describeOutdatedEtcd(node.name);
   return k0s !== undefined && isK0sIdle(k0s) ? describeIdleK0s(node.name, k0s) : undefined;
 }

@@ -11,7 +11,7 @@ import { foreignData, isResumableK0sStop } from "../member/data";
  * `restart`: restart k0s, so that it registers its node again. A controller may still register it
  * without a restart.
  * `set-aside`: the data belongs to a membership that has ended. Move it away.
- * `remove`: the cluster lists the member, but its data is gone. Remove the old membership.
+ * `remove`: the cluster lists the member, but its data is gone or outdated. Remove the membership.
  * `join`: join with a token.
  */
 export type JoinStep = "wait" | "resume" | "restart" | "set-aside" | "remove" | "join";
@@ -23,7 +23,10 @@ export interface JoinFacts {
   /** etcd lists its address. The member may still be a learner. */
   isInEtcd: boolean;
   hasNode: boolean;
-  k0s: Pick<K0sFacts, "hasData" | "unit" | "stopped" | "token" | "version" | "caFingerprint">;
+  k0s: Pick<
+    K0sFacts,
+    "hasData" | "unit" | "stopped" | "token" | "version" | "caFingerprint" | "isEtcdOutdated"
+  >;
   /** The fingerprint of the cluster's CA. */
   ca: string;
 }
@@ -40,6 +43,8 @@ function stepOfController({ role, isVoter, isInEtcd, hasNode, k0s }: JoinFacts):
   const isMember = isVoter || isInEtcd;
   if (!k0s.hasData) return isMember ? "remove" : "join";
   if (!isMember) return "set-aside";
+  // Only a leader with the newer entries causes this, so the cluster loses none.
+  if (k0s.isEtcdOutdated === true) return "remove";
   if (!isK0sRunning(k0s)) return "resume";
   // With a real token, it is still joining. The founder never had a token. k0s reports its version
   // when the kubelet has its credentials. The kubelet may start minutes later.

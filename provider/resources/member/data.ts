@@ -45,3 +45,7 @@ export function foreignData({ name, found, expected, cluster }: ForeignClusterDa
     `Restore the right volume of ${name}, or move /var/lib/k0s there to another place.`,
   );
 }
+
+export const describeOutdatedEtcd = (name: string): string =>
+  `${name}: its etcd crashes, because its disk has returned to older data. An up sets that data ` +
+  "aside, and lets it join again";

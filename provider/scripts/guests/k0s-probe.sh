@@ -70,7 +70,14 @@ probe_k0s_process() {
   version=$(run_k0s 5 status 2>/dev/null | sed -n 's/^Version: *//p') || true
   [ -z "$version" ] || fact k0s version "$version"
   [ "$k0s_role" = controller ] || return 0
-  if api_answers; then fact k0s api yes; elif [ -z "$version" ]; then return 0; fi
+  if api_answers; then
+    fact k0s api yes
+  elif etcd_has_lost_entries; then
+    fact k0s etcd-outdated yes
+    return 0
+  elif [ -z "$version" ]; then
+    return 0
+  fi
   members=$(run_k0s 5 etcd member-list --data-dir="$k0s_data" 2>/dev/null) || return 0
   fact k0s members "$(printf '%s' "$members" | tr -d '\t\n')"
   if alarms=$(etcd_alarms); then fact k0s alarms "$alarms"; fi
@@ -106,6 +113,15 @@ probe_pod_settings() {
   fact pod-setting search "$dns_search"
   fact pod-setting options "$dns_options"
   fact pod-setting hosts "$(cksum 2>/dev/null </etc/hosts)"
+}
+
+# Whether etcd panics because its log lacks entries that it has confirmed to the leader, as after
+# the rollback of its disk. k0s starts it again every five seconds. Older lines prove nothing.
+etcd_has_lost_entries() {
+  invocation=$(systemctl show --property=InvocationID --value "$k0s_service" 2>/dev/null) || true
+  [ -n "$invocation" ] || return 1
+  timeout 5 journalctl -q -o cat --since=-60s "_SYSTEMD_INVOCATION_ID=$invocation" 2>/dev/null |
+    grep -q 'msg="panic: tocommit([0-9]*) is out of range .* component=etcd stream=stderr$'
 }
 
 probe_k0s() {

@@ -311,6 +311,41 @@ test("a controller whose disk was lost leaves etcd on another controller first",
   expect(guest.done).toEqual(["join TOKEN", "retire token"]);
 });
 
+describe("a controller whose disk has returned to older data", () => {
+  const OUTDATED = { ...CONTROLLER, isApiReady: false, isEtcdOutdated: true as const };
+  const withKc2 = (isJoined: boolean) =>
+    observedOf([], [etcdMember("kc1"), etcdMember("kc2", { memberId: "old", isJoined })], ["kc1"]);
+
+  beforeEach(() => {
+    cluster.observed = withKc2(true);
+    cluster.healthy = [member("kc1"), member("kc2", { isHealthy: false }), member("kc3")];
+    guest.facts = OUTDATED;
+    kc1.after = (step) => {
+      if (step.startsWith("etcd leave")) cluster.observed = withKc2(false);
+    };
+    votes("new");
+    const joins = guest.after;
+    guest.after = (step) => {
+      if (step === "set aside") guest.facts = EMPTY;
+      joins(step);
+    };
+  });
+
+  test.each([false, true])("keeps it, and joins again (crashes later: %s)", async (isLate) => {
+    const starting = { ...CONTROLLER, isApiReady: false };
+    if (isLate) jest.spyOn(guest, "readAgain").mockResolvedValueOnce(starting);
+    await join(controller);
+    expect(kc1.done[0]).toBe("etcd leave 198.18.0.31");
+    expect(guest.done.slice(1)).toEqual(["set aside", "join TOKEN", "retire token"]);
+  });
+
+  test("is not touched without a healthy majority", async () => {
+    cluster.healthy[2] = member("kc3", { isHealthy: false });
+    await expect(join(controller, 0.05)).rejects.toThrow("kc3");
+    expect([guest.done, kc1.done]).toEqual([[], []]);
+  });
+});
+
 test("a list of etcd that times out sets no data aside", async () => {
   guest.facts = { ...CONTROLLER, isApiReady: false };
   kc1.facts = { ...CONTROLLER, etcdMembers: undefined };
