@@ -34,6 +34,7 @@ import type { FreeHostCapacity } from "./resources/hypervisor/demand";
 import { eraseHostData, findStackData, findVmDataOnHost } from "./resources/hypervisor/erasure";
 import type { DestroyRequest, HostData } from "./resources/hypervisor/erasure";
 import { withoutMovedVms } from "./resources/hypervisor/movedOrphans";
+import { listOutdatedImages, purgeOutdatedImage } from "./resources/move/outdated";
 import { orphanConfirmation, hostOrphans } from "./resources/hypervisor/orphans";
 import { orphanAsVm, orphanAsVolume } from "./resources/hypervisor/orphans";
 import type { Orphan, Stack, StackResource } from "./resources/hypervisor/orphans";
@@ -332,6 +333,8 @@ export class StackHosts {
       workSeconds: PURGE_SECONDS,
       confirmation: orphanConfirmation(orphan, facts),
     };
+    const outdated = listOutdatedImages(facts).find(({ name }) => name === orphan.name);
+    if (outdated !== undefined) return purgeOutdatedImage(context, orphan.host, facts, outdated);
     const inputs = orphan.kind === "VM" ? orphanAsVm(orphan, facts) : orphanAsVolume(orphan, facts);
     await resource.remove(context, inputs, {});
   }

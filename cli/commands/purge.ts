@@ -125,7 +125,8 @@ async function purgeOrphan(
 }
 
 function refuseProtected(orphan: Orphan, { records }: HostFacts, protection: ProtectedItems): void {
-  const { kind, name, urn } = orphan;
+  const { kind, urn } = orphan;
+  const name = orphan.outdatedCopyOf ?? orphan.name;
   const { image = "" } = parseRecord(records.get(`volumes/${name}`)) ?? {};
   const isProtected =
     kind === "VM" ? protection.vms.includes(name) : protectsVolume(protection, name, image);

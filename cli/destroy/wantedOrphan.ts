@@ -16,6 +16,7 @@ export function refuseWantedOrphan(
   { records, vms }: Pick<HostFacts, "records" | "vms">,
   site: SiteModel | undefined,
 ): void {
+  if (orphan.outdatedCopyOf !== undefined) return;
   const { host, kind, name } = orphan;
   const [vm = ""] = name.split(".");
   if (kind === "volume" && parseRecord(records.get(`volumes/${name}`))?.phase === "retained")

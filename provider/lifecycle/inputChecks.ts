@@ -1,6 +1,6 @@
 /** Checks a resource's inputs: their shape, and changes of immutable ones. Pure. */
 import { z } from "zod";
-import type { CheckedInputs, InputFault, ResourceDefinition } from "./resource";
+import type { CheckedInputs, ImmutableRemedy, InputFault, ResourceDefinition } from "./resource";
 import { containsUnknown, equal, copySecrecy, revealSecrets, toWireValue } from "../../base/wire";
 import type { WireMap } from "../../base/wire";
 
@@ -42,11 +42,14 @@ export function checkImmutableInputs<I extends object>(
   olds: WireMap | undefined,
 ): InputFault[] {
   if (olds === undefined) return [];
-  const remedies: Readonly<Record<string, string | undefined>> = immutable;
-  return Object.entries(remedies).flatMap(([property, remedy]) => {
+  const remedies: Readonly<Record<string, ImmutableRemedy | undefined>> = immutable;
+  return Object.entries(remedies).flatMap(([property, remedy = ""]) => {
     if (!isMoved(olds, inputs, [property]) || containsUnknown(inputs[property])) return [];
     if (isRenamed?.(property, revealSecrets(inputs), revealSecrets(olds)) === true) return [];
-    return [{ property, reason: `cannot be changed. ${remedy ?? ""}`.trim() }];
+    const recorded = olds[property];
+    const name = typeof recorded === "string" ? recorded : "NAME";
+    const text = typeof remedy === "string" ? remedy : remedy(name);
+    return [{ property, reason: `cannot be changed. ${text}`.trim() }];
   });
 }
 

@@ -92,7 +92,7 @@ export interface ResourceDefinition<I extends object, S extends object> {
   timeoutSeconds: number;
   id(inputs: I): string;
   /** Inputs that cannot change, each with a remedy. Resources are never replaced. */
-  immutable: Readonly<Partial<Record<keyof I & string, string>>>;
+  immutable: Readonly<Partial<Record<keyof I & string, ImmutableRemedy>>>;
   /**
    * The previous name of the resource, as at the end of its URN. Undefined if it was not renamed.
    * Pure.
@@ -258,3 +258,6 @@ export interface ResourceHandler {
   ): Promise<WireMap>;
   remove(context: Context, inputs: WireMap, state: WireMap): Promise<void>;
 }
+
+/** A text, or a function of the recorded value. Use a function only for a name, never a secret. */
+export type ImmutableRemedy = string | ((recorded: string) => string);

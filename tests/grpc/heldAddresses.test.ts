@@ -138,7 +138,7 @@ test("the error of a move between hypervisors has the remedy", async () => {
   const { message } = await failure(
     previewed([want("kc1", { ip: IP })], { host: "hv2" }, [want("kc2")]),
   );
-  expect(message).toContain("also set movedFrom to its present hypervisor");
+  expect(message).toContain("also set movedFrom: hv1");
 });
 
 test("a hypervisor that does not answer hides none of the others, and blocks nothing", async () => {

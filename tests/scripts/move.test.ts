@@ -2,6 +2,7 @@
 import * as fs from "node:fs";
 import { StackHosts, parseProviderConfig } from "../../provider/operations";
 import { findDiskShortages } from "../../provider/resources/hypervisor/capacity";
+import { parseTarSize } from "../../provider/resources/move/cargo";
 import { FIRST, MOVED, expectNewestData, expectSettled, hosts, hv1, hv2 } from "./movedVm";
 import { killMoveAt, runningOn, siteWith, snapshot, stack, useMovedVm, write } from "./movedVm";
 import { IMAGE } from "./remedies/site";
@@ -66,6 +67,28 @@ describe("a VM that has moved", () => {
     );
   });
 
+  test("leaves an image when it returns, which blocks no move, and can be purged", async () => {
+    await stack.up(siteWith("hv1", "hv2"));
+    await stack.dryRun(MOVED);
+    const { command, orphans } = asCommand();
+    const found = await orphans("hv1");
+    expect(found).toMatchObject([{ kind: "volume", outdatedCopyOf: "kc1.var" }]);
+    const image = hv1.moved(`${IMAGE}.trash-${found[0].name.split("-")[1]}`);
+    const listed = await command.facts("hv1");
+    fs.utimesSync(image, 0, 0);
+    await expect(command.purge(found[0], listed)).rejects.toThrow("has changed since");
+    await command.purge(found[0], await asCommand().command.facts("hv1"));
+    expect([fs.existsSync(image), fs.readdirSync(hv1.path("state/trash"))]).toEqual([false, []]);
+    await expectSettled(FIRST, "hv1");
+  });
+
+  test("is taken over by an older state, after the edit that the refusal names", async () => {
+    stack.restore(oldState);
+    await expect(stack.dryRun(siteWith("hv2"))).rejects.toThrow("also set movedFrom: hv1");
+    await stack.up(MOVED);
+    await expectSettled(siteWith("hv2"), "hv2");
+  });
+
   test("does not start from its old image after a destroy, unless that is wanted", async () => {
     await stack.destroy();
     await expect(stack.up(FIRST)).rejects.toThrow(/outdated data of kc1[^]*held\/kc1\/move on hv1/);
@@ -94,6 +117,35 @@ test("a changed stream and a full disk end the attempt, and the next up finishes
   fs.rmSync(hv2.path("bin/tar"));
   await stack.up(MOVED);
   await expectSettled(MOVED, "hv2");
+});
+
+test("a VM that cannot start on its target returns by the edit that the error names", async () => {
+  const systemctl = hv2.path("bin/systemctl");
+  fs.renameSync(systemctl, `${systemctl}-real`);
+  hv2.stub("systemctl", '[ "$1" != start ] && exec "$0-real" "$@"');
+  const wayBack = "set hypervisor: hv1 and movedFrom: hv2";
+  await expect(stack.up(MOVED)).rejects.toThrow(wayBack);
+  await expect(stack.up(MOVED)).rejects.toThrow(wayBack);
+  await expect(stack.dryRun(FIRST)).rejects.toThrow("movedFrom: hv2");
+  await stack.up(siteWith("hv1", "hv2"));
+  await expectSettled(FIRST, "hv1");
+});
+
+test("an image needs room for its data, and not for its holes or compressed blocks", async () => {
+  hv2.stub("df", "echo 1024 /dev/sda /");
+  await stack.dryRun(MOVED);
+  fs.writeFileSync(hv1.moved(IMAGE), fs.readFileSync(hv1.moved(IMAGE)).fill(1, 4096));
+  // As ZFS, with 8 blocks for that data.
+  hv1.stub("stat", `PATH=$REAL_PATH; stat "$@" | sed '/^image/s/[0-9]*$/8/'`);
+  await expect(stack.dryRun(MOVED)).rejects.toThrow("the data takes 2MiB");
+});
+
+test.each([
+  ["303030313030303030303000", 2 * 1024 ** 2],
+  ["800000000000000240000000", 9 * 1024 ** 3],
+  ["", undefined],
+])("the size %j in a header of tar is %s", (hex, bytes) => {
+  expect(parseTarSize(hex)).toBe(bytes);
 });
 
 test("a late step of a killed run cannot hand over a VM whose move was undone", async () => {

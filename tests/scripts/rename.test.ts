@@ -301,3 +301,15 @@ test("a hypervisor is renamed, and its VMs do not change", async () => {
   const claim = fs.readFileSync(box.path("state/hosts/host.json"), "utf8");
   expect(claim).toContain("Hypervisor::hv9");
 });
+
+test("the record of an image that a move back has set aside follows its directory", async () => {
+  const record = (vm: string): string => {
+    const image = box.moved(`/var/lib/microvms/${vm}/var.img`);
+    return `${makeOwnershipRecord("urn", { image, phase: "retained" })}\n`;
+  };
+  fs.mkdirSync(box.path("state/trash"));
+  box.write("state/trash/kc1.var-1T1.json", record("kc1"));
+  await stack.up(program({ vm: "kc2", renamedFrom: "kc1" }));
+  const moved = fs.readFileSync(box.path("state/trash/kc2.var-1T1.json"), "utf8");
+  expect(moved).toContain("/kc2/var.img");
+});

@@ -117,7 +117,7 @@ const SHAPES: ReadonlyMap<string, readonly RegExp[]> = new Map([
   ["nix", [/^(version|flakes)$/, ANY_TEXT]],
   [
     "record",
-    [/^(hosts|vms|shares|volumes|closures|systems|clusters|moves)$/, NAME_PATTERN, ANY_TEXT],
+    [/^(hosts|vms|shares|volumes|closures|systems|clusters|moves|trash)$/, NAME_PATTERN, ANY_TEXT],
   ],
   ["held", [NAME_PATTERN]],
   ["image", [PATH_PATTERN, NUMBER_PATTERN, NUMBER_PATTERN]],

@@ -7,7 +7,6 @@
 import type { Addresses } from "../../../base/addresses";
 import { vmAddresses, addressConflicts, wantedVmAddresses } from "../../../base/addresses";
 import { urnStackPrefix } from "../../../base/urn";
-import { remedyForChange } from "../../../contract/changes/kinds";
 import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../../base/record";
@@ -15,6 +14,7 @@ import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { within } from "../../../base/wait";
 import type { Inputs } from "../../../contract/resources/hypervisor";
 import type { Context } from "../../lifecycle/resource";
+import { movedFromRemedy } from "../move/place";
 import { renameHint } from "../shared/renamed";
 import type { VmWants } from "../../../contract/resources/vm";
 
@@ -48,7 +48,7 @@ export async function refuseHeldVmAddresses(
   if (lines.length === 0) return;
   throw new ProviderError(
     "owned",
-    `${wanted.host}: running VMs still use addresses that the site gives to other VMs; ` +
+    `${wanted.host}: VMs still use addresses that the site gives to other VMs; ` +
       `nothing was changed:\n  - ${lines.join("\n  - ")}`,
   );
 }
@@ -115,8 +115,9 @@ function linesOf(vm: VmWants, wanted: HostVms, all: readonly Holder[]): string[]
 function describe(vm: VmWants, { host, wants }: HostVms, holder: Holder, held: string[]): string {
   const { name } = vm;
   const old = holder.name;
+  // Its unit may only be between two failed starts.
+  if (old === name) return `${name} is on ${holder.host}. ${movedFromRemedy(holder.host)}`;
   const what = `${name}: VM ${old} runs on ${holder.host} with the ${held.join(" and the ")}.`;
-  if (old === name) return `${what} ${remedyForChange("move")}`;
   const first = `up without this change of ${name} first: it removes or changes ${old}.`;
   const hasLeft = holder.host === host && !wants.some((one) => one.name === old);
   if (hasLeft) return `${what} ${renameHint(name, old)} Otherwise run ${first}`;

@@ -195,17 +195,18 @@ async function explainStrayVms(context: Context, wanted: Inputs): Promise<string
 }
 
 /**
- * What `status` reports as not in the state, and what a destroy erases. Only for a refresh: in an
- * update, it may be about to be deleted. A refresh has the inputs of the state, which may be older
- * than the site.
+ * Tells what the host has besides the recorded inputs, and what a destroy erases. Only for a
+ * refresh. Those inputs can be older than the site. After a failed run, they can also be ahead of
+ * the rest of the state. So only `status` knows whether the state lacks something.
  */
 async function tellOfData(context: Context, wanted: Inputs, facts: HostFacts): Promise<void> {
   const vms = strayVms(context, wanted, facts);
   if (vms.length > 0) {
     context.log.warning(
       context.urn,
-      `${wanted.host}: this host has VMs of this stack that the state lacks: ${vms.join(", ")}. ` +
-        "An up takes over those that the site has there, and does not change the others",
+      `${wanted.host}: the last up did not assign these VMs to this host, but it has them: ` +
+        `${vms.join(", ")}. An up keeps those that the site has there. To see whether one is ` +
+        `left over, run: ${ownCommand("status")}`,
     );
   }
   const volumes = explainStrayVolumes(facts, wanted, context);

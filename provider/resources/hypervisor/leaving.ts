@@ -111,7 +111,7 @@ function refuseVolumeRemoval(
   );
 }
 
-/** The volumes that `status` lists as not in the state. Undefined if there are none. */
+/** The volumes of the stack that these inputs lack. Undefined if there are none. */
 export function explainStrayVolumes(
   facts: HostFacts,
   wanted: Inputs,
@@ -122,7 +122,7 @@ export function explainStrayVolumes(
     .map(({ key }) => key);
   if (keys.length === 0) return undefined;
   return (
-    `${wanted.host} keeps volumes that the state lacks: ${keys.sort().join(", ")}. ` +
+    `${wanted.host} keeps volumes that the last up did not ask for: ${keys.sort().join(", ")}. ` +
     `To see whether one is still needed, run: ${ownCommand("status")}`
   );
 }

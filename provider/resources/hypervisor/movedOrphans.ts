@@ -10,9 +10,9 @@ export async function withoutMovedVms(
   resources: readonly StackResource[],
 ): Promise<Orphan[]> {
   const { pool } = context;
-  const isLeftOver = async ({ host, name, urn }: Orphan): Promise<boolean> => {
+  const isLeftOver = async ({ host, name, urn, outdatedCopyOf }: Orphan): Promise<boolean> => {
     const recorded = resources.find((one) => one.urn === urn)?.inputs["host"];
-    if (typeof recorded !== "string") return true;
+    if (typeof recorded !== "string" || outdatedCopyOf !== undefined) return true;
     if (pool.closed(recorded) !== undefined) return false;
     const [vm = ""] = name.split(".");
     // A host that cannot be read has its own line in the report.

@@ -11,6 +11,7 @@ import { NOTHING_CONFIRMED, NO_IMAGE_IDENTITY } from "../../../contract/confirma
 import type { ConfirmedLosses } from "../../../contract/confirmation";
 import { HOST_STATE_DIRECTORY } from "../../../contract/names";
 import { BYTES_PER_MIB, formatSize } from "../../../contract/sizes";
+import { listOutdatedImages } from "../move/outdated";
 
 export interface StackResource {
   urn: string;
@@ -40,6 +41,8 @@ export interface Orphan {
   urn: string;
   /** What it is, for people. */
   text: string;
+  /** `kw1.var`, if this is an earlier image of that volume, which a move back has set aside. */
+  outdatedCopyOf?: string;
 }
 
 /** Records of this stack that the state does not know. Pure. */
@@ -88,7 +91,22 @@ export function hostOrphans(
       const age = move?.phase === "left" ? ` from before its move to ${move.peer}` : "";
       return [{ host, kind: "volume", name, urn, text: `${what}${age}, ${size}: ${image}` }];
     })
+    .concat(outdatedOrphans(host, { records, images }, prefix))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+function outdatedOrphans(
+  host: string,
+  facts: Pick<HostFacts, "records" | "images">,
+  prefix: string,
+): Orphan[] {
+  return listOutdatedImages(facts)
+    .filter(({ urn }) => urn.startsWith(prefix))
+    .map(({ name, volume, urn, path, sizeBytes }) => {
+      const size = formatSize(Math.ceil(sizeBytes / BYTES_PER_MIB));
+      const text = `an outdated image from before its VM moved away and back, ${size}: ${path}`;
+      return { host, kind: "volume", name, urn, text, outdatedCopyOf: volume };
+    });
 }
 
 /** Binds the removal of an orphan to its record and its image, as these facts have them. */

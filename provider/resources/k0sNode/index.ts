@@ -7,7 +7,6 @@ import { isDeepStrictEqual } from "node:util";
 import { declaration } from "../../../contract/resources/k0sNode";
 import { VM_INPUTS_WITHOUT_DIFF } from "../../../contract/resources/vm";
 import { ZONE_LABEL, isController } from "../../../contract/names";
-import { remedyForChange } from "../../../contract/changes/kinds";
 import { withKubeErrors } from "../../../clients/kube/failure";
 import type { K0sState } from "../../../clients/k0s/observed";
 import { isConnectionLost } from "../../../base/errors";
@@ -31,7 +30,7 @@ import { refreshedNodeState, nodeStateWithoutApi, predictNodeStatus, nodeVmOutpu
 import type { Inputs, State } from "./state";
 import { findVm, hasChange } from "./vm";
 import { warnOfClusterLock } from "../member/lockWarning";
-import { mayChangeHost } from "../move/place";
+import { mayChangeHost, movedFromRemedy } from "../move/place";
 import { isFormerName } from "../shared/renamed";
 import { retryWhileLate } from "../shared/slots";
 import { convergeK0sNode } from "./converge";
@@ -80,7 +79,7 @@ export const k0sNodeResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 1800,
   immutable: {
-    host: remedyForChange("move"),
+    host: movedFromRemedy,
     machineId: "This is another machine.",
     name: REJOIN,
     hostName: REJOIN,

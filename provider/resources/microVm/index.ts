@@ -1,7 +1,6 @@
 /** `MicroVm`: a VM in the layout of microvm.nix. Installs it, and starts, stops or restarts it. */
 import { VM_INPUTS_WITHOUT_DIFF } from "../../../contract/resources/vm";
 import { declaration, inputs, outputs } from "../../../contract/resources/microVm";
-import { remedyForChange } from "../../../contract/changes/kinds";
 import { parseRecord } from "../../../base/record";
 import type { HostFacts, VmFact } from "../../../clients/host/facts/hostFacts";
 import { requireConfirmation, removalParams } from "../../lifecycle/confirmed";
@@ -21,7 +20,7 @@ import type { VmSpec, State } from "../vm/state";
 import { mustReconnectTap, decideVmEffect, explainVmChange, planVmChange } from "../vm/decision";
 import { requireRecords } from "../shared/lostRecords";
 import { withVmMove } from "./onVmHost";
-import { mayChangeHost } from "../move/place";
+import { mayChangeHost, movedFromRemedy } from "../move/place";
 import { isFormerName } from "../shared/renamed";
 import { renameVmIfPending } from "../vm/rename";
 import type { VmDriftProperty } from "../../../contract/changes/drift";
@@ -180,7 +179,7 @@ const onOneHost: ResourceDefinition<VmSpec, State> = {
   ...declaration,
   timeoutSeconds: 600,
   immutable: {
-    host: remedyForChange("move"),
+    host: movedFromRemedy,
     machineId: "This is another machine.",
     name: "If the VM has a new name, set renamedFrom to its old name.",
   },

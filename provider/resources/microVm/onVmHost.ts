@@ -65,7 +65,7 @@ export function withVmMove(vm: Definition): Definition {
       if (isOnOtherHost(place, wanted)) {
         refuseMoveWithoutRole(wanted, observed);
         const target = context.pool.get(wanted.host);
-        refuseRepeatedMove(wanted, place, await target.read(context));
+        await refuseRepeatedMove(context, wanted, place, await target.read(context));
         if (wanted.address !== "") await requireSshForwarding(target, context, wanted);
       }
       await vm.refuse?.(context, atPlace(wanted, place), observed, ...earlier);

@@ -4,6 +4,7 @@ import type { RevealedMap } from "../../../base/wire";
 import { locateVm, moveRecordPath } from "../../../clients/host/vmPlace";
 import type { VmMoveRecord, VmPlace } from "../../../clients/host/vmPlace";
 import { ownCommand } from "../../../contract/commands";
+import { DOCS } from "../../../contract/manual";
 import type { Context } from "../../lifecycle/resource";
 import { requireMachineId } from "../shared/fields";
 import { hasSameMachineId } from "../shared/renamed";
@@ -61,6 +62,11 @@ export function mayChangeHost(property: string, news: RevealedMap, olds: Reveale
   const moves = news["movedFrom"] !== undefined || olds["movedFrom"] === news["host"];
   return ["host", "machineId"].includes(property) && news["host"] !== olds["host"] && moves;
 }
+
+/** The remedy for another `host`. An older state has the VM on `from` even after its move. */
+export const movedFromRemedy = (from: string): string =>
+  `To move the VM with its data, or if it has moved already, also set movedFrom: ${from} for it ` +
+  `(${DOCS}/operations.md#move-a-vm).`;
 
 /** Throws if the VM would have to move although the site does not say so, or would use old data. */
 export async function refuseUnstatedMove(

@@ -19,8 +19,15 @@ import { fileSystemOfPath } from "../shared/fileSystems";
 import { refuseHostObstacles } from "../shared/obstacles";
 import type { ObstacleCheck } from "../shared/obstacles";
 import { refuseReplaced } from "../shared/replacedImages";
-import { formatMovedBytes, recordedVmVolumes, surveyForMove, volumesToMove } from "./cargo";
+import {
+  formatMovedBytes,
+  measuredVolumes,
+  recordedVmVolumes,
+  surveyForMove,
+  volumesToMove,
+} from "./cargo";
 import type { MovedVolume } from "./cargo";
+import { listOutdatedImages } from "./outdated";
 
 const refusal = (vm: string, why: string, remedy: string): ProviderError =>
   new ProviderError("checks", `${vm} cannot move: ${why}`, remedy);
@@ -58,7 +65,7 @@ export async function refuseMovesToHost(
       refuseBoundVm(name, source);
       refuseOtherLan(vm, source, host, facts);
       await refuseUnfitTarget(context, vm, source, host);
-      volumes.push(...volumesNeedingRoom(name, source, facts));
+      volumes.push(...(await volumesNeedingRoom(context, name, source, facts)));
     } else if (before?.wants.some((one) => one.name === name) !== true) {
       await refuseNamesake(context, name, from, host);
     }
@@ -67,18 +74,26 @@ export async function refuseMovesToHost(
 }
 
 /** For a run in which the hypervisor knows of no new move: a retry, or an undone edit. */
-export function refuseRepeatedMove(
+export async function refuseRepeatedMove(
+  context: Context,
   { name, host }: { name: string; host: string },
   source: VmPlace,
   target: HostFacts,
-): void {
+): Promise<void> {
   refuseBoundVm(name, source);
-  refuseWithoutRoom(host, target, volumesNeedingRoom(name, source, target));
+  refuseWithoutRoom(host, target, await volumesNeedingRoom(context, name, source, target));
 }
 
 /** An earlier attempt has taken space, which the next one frees first. */
-const volumesNeedingRoom = (vm: string, source: VmPlace, target: HostFacts): MovedVolume[] =>
-  vmMoveRecord(target, vm)?.phase === "arriving" ? [] : volumesToMove(source.facts, vm);
+async function volumesNeedingRoom(
+  context: Context,
+  vm: string,
+  source: VmPlace,
+  target: HostFacts,
+): Promise<MovedVolume[]> {
+  if (vmMoveRecord(target, vm)?.phase === "arriving") return [];
+  return measuredVolumes(source.facts, vm, await surveyForMove(context, source.host, vm));
+}
 
 /** The site does not show the network of a host with DHCP. */
 function refuseOtherLan(
@@ -168,6 +183,7 @@ function refuseBoundVm(vm: string, { host, facts }: VmPlace): void {
     }
   }
   const recorded = recordedVmVolumes(facts, vm).map(({ image }) => image);
+  recorded.push(...listOutdatedImages(facts).map(({ path }) => path));
   for (const image of facts.images.keys()) {
     if (!image.startsWith(`${VMS_DIRECTORY}/${vm}/`) || recorded.includes(image)) continue;
     const remedy = "If the VM does not use it, move it out of that directory.";

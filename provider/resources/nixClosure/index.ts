@@ -1,7 +1,6 @@
 /** `NixClosure`: store paths that are valid on a host and kept by GC roots. */
 import { UNRECORDED_OWNER, declaration } from "../../../contract/resources/nixClosure";
 import type { Inputs, State } from "../../../contract/resources/nixClosure";
-import { remedyForChange } from "../../../contract/changes/kinds";
 import { ProviderError, isUnanswered } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { makeOwnershipRecord, checkOwnership, refuseOtherOwners } from "../../../base/ownership";
@@ -10,7 +9,7 @@ import { packageDiffText, diffPackageVersions } from "../shared/packages";
 import type { Context, ResourceDefinition } from "../../lifecycle/resource";
 import { deliverClosures } from "../shared/closures";
 import { copyClosuresInBatch } from "../shared/deliveryGroups";
-import { mayChangeHost } from "../move/place";
+import { mayChangeHost, movedFromRemedy } from "../move/place";
 import { isFormerName, recordKeyOnHost } from "../shared/renamed";
 import { withLimit } from "../shared/slots";
 import { requireMachineId } from "../shared/fields";
@@ -91,7 +90,7 @@ async function leaveFormerHost(context: Context, before: Inputs): Promise<void> 
 export const nixClosureResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 14_400,
-  immutable: { host: remedyForChange("move"), machineId: "This is another machine." },
+  immutable: { host: movedFromRemedy, machineId: "This is another machine." },
   formerName: ({ renamedFrom }) => renamedFrom,
   recordedName: ({ name }) => name,
   isRenamed: (property, news, olds) =>

@@ -11,6 +11,7 @@ import { ownershipRecordPrefix } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { retryWhileLate, withLimit } from "../shared/slots";
 import { mustReconnectTap, decideVmEffect } from "./decision";
+import { withMoveBackRemedy } from "./failedArrival";
 import { guestKeyParameters } from "./guestKey";
 import { switchGuestLive } from "./liveSwitch";
 import { confirmTap, restartSeconds, settleVmStart, slotParameters, startDeadline } from "./start";
@@ -55,7 +56,11 @@ export interface VmBefore {
  */
 export async function activate(context: Context, wanted: VmSpec, found: VmBefore): Promise<State> {
   const { requireAllowed } = found;
-  const once = (): Promise<State> => installAndSettle(context, wanted, found);
+  const once = (): Promise<State> =>
+    installAndSettle(context, wanted, found).catch((error: unknown) => {
+      const wasUp = found.observed?.running === true && found.observed.status !== "starting";
+      throw wasUp ? error : withMoveBackRemedy(error, wanted);
+    });
   // Retries happen inside the limiter. Otherwise, a VM that waits for its turn again would keep
   // its slot on the host.
   const work = async (): Promise<State> => {

@@ -13,7 +13,7 @@ import type { RevealedMap } from "../../../base/wire";
 import { parseImportedInputs, notAnId, requireMachineId, splitImportId } from "../shared/fields";
 import { requireRecords } from "../shared/lostRecords";
 import { onHostOfVm } from "./onVmHost";
-import { mayChangeHost } from "../move/place";
+import { mayChangeHost, movedFromRemedy } from "../move/place";
 import { isFormerName, pathAfterRename } from "../shared/renamed";
 import { reportImageIdentity, requireConfirmedWipe } from "./confirmed";
 import { growFileSystemInGuest } from "./guest";
@@ -61,7 +61,7 @@ const onOneHost: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 86_400,
   immutable: {
-    host: remedyForChange("move"),
+    host: movedFromRemedy,
     machineId: "This is another machine.",
     vm: NEVER,
     name: NEVER,

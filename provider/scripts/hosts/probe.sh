@@ -177,12 +177,17 @@ probe_nix() {
 # The format of stat for the two parts of an identity: identity.sh.
 IDENTITY='identity\t%n\t%d:%i:%.9W\t%.9Y\n'
 
+# is_from_move TEXT: whether move-target.sh has put this record into the trash, and not the user.
+is_from_move() {
+  case $1 in *'"phase":"retained"'*) ;; *) return 1 ;; esac
+}
+
 probe_records() {
   # First, so that a record is never newer in its identity than in its text.
   look stat --printf "$IDENTITY" -- "$STATE"/vms/*.json "$STATE"/volumes/*.json
   for record in "$STATE"/hosts/*.json "$STATE"/vms/*.json "$STATE"/volumes/*.json \
     "$STATE"/closures/*.json "$STATE"/systems/*.json "$STATE"/clusters/*.json \
-    "$STATE"/shares/*.json; do
+    "$STATE"/shares/*.json "$STATE"/trash/*.json; do
     first_line "$record" || continue
     kind=${record%/*}
     kind=${kind##*/}
@@ -190,6 +195,7 @@ probe_records() {
     name=${name%.json}
     # The administrator may have deleted the share.
     if [ "$kind" = shares ] && [ ! -d "$MICROVMS/$name/etc" ]; then continue; fi
+    if [ "$kind" = trash ] && ! is_from_move "$first"; then continue; fi
     fact record "$kind" "$name" "$first"
   done
 }
@@ -245,6 +251,12 @@ probe_image_space() {
 image_paths() {
   find -H "$MICROVMS" -mindepth 2 -maxdepth 2 -type f ! -path "$UNSAFE" \
     \( -name '*.img' -o -name '*.raw' \) -print 2>/dev/null || true
+  for record in "$STATE"/trash/*.json; do
+    if ! first_line "$record" || ! is_from_move "$first"; then continue; fi
+    image=${first#*\"image\":\"}
+    time=${record##*-}
+    printf '%s\n' "${image%%\"*}.trash-${time%.json}"
+  done
   set -- "$STATE"/volumes/*.json
   [ -f "$1" ] || return 0
   # Each image, and its unfinished copy in a move: move-receive.sh.

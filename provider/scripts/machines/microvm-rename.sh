@@ -114,6 +114,15 @@ move_settings() {
     "$GCROOTS/microvm/old-$p_from"
 }
 
+# The images that a move back has set aside are in the renamed directory: move-target.sh.
+move_outdated_records() {
+  for found in "$STATE/trash/$p_from".*.json; do
+    if ! grep -Fqs '"phase":"retained"' "$found"; then continue; fi
+    write_file "$found" 0644 "$(sed "s|\"image\":\"$old/|\"image\":\"$new/|" "$found")"
+    move "$found" "$p_name.${found#"$STATE/trash/$p_from."}"
+  done
+}
+
 # Moves the hold of interrupted work on a volume, which is found under the new key.
 move_holds() {
   end_arrival "$p_from"
@@ -162,6 +171,7 @@ rename_vm() {
   [ ! -e "$record" ] || put_phase renaming
   stop_old
   move_directory
+  move_outdated_records
   move_settings
   move_holds
   move_volumes

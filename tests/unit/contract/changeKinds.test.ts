@@ -113,7 +113,6 @@ test("the strongest effect wins", () => {
 });
 
 test("what cannot change is what the resources refuse, with the table's remedy", () => {
-  expect(microVmResource.immutable.host).toBe(remedyForChange("move"));
   for (const property of ["image", "fsType", "vm", "name"] as const) {
     expect(volumeResource.immutable[property]).toBe(remedyForChange("volumeFixed"));
   }

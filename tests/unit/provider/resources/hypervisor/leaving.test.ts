@@ -68,7 +68,7 @@ test("the preview accepts deletions that work, and a rename", async () => {
   await expect(preview([vm(), volume("delete")], renamed)).resolves.toBeUndefined();
 });
 
-test("a refresh names what the stack has on the host besides the state", async () => {
+test("a refresh names what the stack has on the host besides its recorded inputs", async () => {
   const said: string[] = [];
   const context = contextWith([vm(), volume("retain")], said);
   const recorded = { machineId: MACHINE_ID, hostname: "h", verdicts: {}, ownership: "owned" };
@@ -77,7 +77,9 @@ test("a refresh names what the stack has on the host besides the state", async (
   expect(said).toEqual([]);
   await hypervisorResource.observe(context, empty, recorded);
   expect(said).toEqual([
-    expect.stringContaining("the state lacks: kc1. An up takes over those that the site has"),
-    expect.stringContaining("the state lacks: kc1.var"),
+    expect.stringContaining("but it has them: kc1. An up keeps those that the site has"),
+    expect.stringContaining("did not ask for: kc1.var"),
   ]);
+  // A refused removal leaves the same inputs, and the VM in the state.
+  expect(said.join()).not.toContain("the state");
 });
