@@ -49,6 +49,8 @@ export interface ResourcePlan {
 export interface PlanNotice extends ResourcePlan {
   kind: "plan";
   urn: string;
+  /** The step makes, finishes or undoes the move of its VM. */
+  isMove?: true;
 }
 
 /** What happens to members of the k0s cluster, in its order. */

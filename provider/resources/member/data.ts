@@ -47,5 +47,5 @@ export function foreignData({ name, found, expected, cluster }: ForeignClusterDa
 }
 
 export const describeOutdatedEtcd = (name: string): string =>
-  `${name}: its etcd crashes, because its disk has returned to older data. An up sets that data ` +
-  "aside, and lets it join again";
+  `etcd crashes on ${name}, whose disk has returned to older data: up sets that data aside, and ` +
+  "lets it join again";

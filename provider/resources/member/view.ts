@@ -14,7 +14,7 @@ import { within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { vmHostName } from "../../../base/clusterConfig";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
-import { describeIdleK0s, isK0sIdle } from "./data";
+import { describeIdleK0s, describeOutdatedEtcd, isK0sIdle } from "./data";
 import { describeFullDisks } from "./disks";
 
 /** A preview waits this long for a guest. Its probe takes up to 20 s if k0s hangs. */
@@ -271,6 +271,7 @@ export function whyApiIsDown({ name, k0s, absence, error }: ControllerState): st
 }
 
 function describeUnit(name: string, k0s: K0sFacts | undefined): string {
+  if (k0s?.isEtcdOutdated === true) return describeOutdatedEtcd(name);
   if (k0s !== undefined && isK0sIdle(k0s)) return describeIdleK0s(name, k0s);
   return `k0s is ${k0s?.unit ?? "missing"} on ${name}, and ${NO_API_TEXT}`;
 }

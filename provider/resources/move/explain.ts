@@ -21,7 +21,14 @@ export async function explainVmMove(
   const ifRunning: PlanEffect = running ? "restart" : "stop";
   const ifStopped: PlanEffect = running ? "start" : "nextStart";
   const effect = runs ? ifRunning : ifStopped;
-  context.log.notice({ kind: "plan", urn: context.urn, effect, reason, packages: [] });
+  context.log.notice({
+    kind: "plan",
+    urn: context.urn,
+    effect,
+    reason,
+    packages: [],
+    isMove: true,
+  });
   return `${name}: ${reason}`;
 }
 
