@@ -4,10 +4,18 @@ import type { ClusterModel, VmModel } from "../site/model";
 import { kubeconfigForPlugin, kubernetesProvider } from "./gitops/kubernetes";
 import { ClusterApi } from "./gitops/resources";
 import type { K0sCluster } from "./resources";
+import { stateUrns } from "./sdk/lastState";
 import * as pulumi from "./sdk/pulumi";
 import { dependencyOrFail, knownOutput } from "./sdk/registration";
 
 const NAME = "cluster";
+
+/** The components that the plugin itself constructs. */
+const PLUGIN_COMPONENT = /kubernetes:(helm\.sh\/v4|yaml\/v2|kustomize\/v2):/;
+
+const NOT_RENDERED =
+  "Without the API, this preview cannot render your charts and manifests, and shows their " +
+  "objects as deleted. An up waits for the API, and keeps those that your program still has";
 
 export interface UserProviderArgs {
   cluster: ClusterModel;
@@ -38,8 +46,31 @@ export function registerUserProvider(
     pulumi.isDryRun() || (await knownOutput(api.id)) ? [api] : [],
   );
   const connection = knownOutput(api.connection);
-  const kubeconfig = kubeconfigForPlugin(resource.kubeconfig, connection, isStopped);
+  const kubeconfig = hiddenFromComponents(
+    api,
+    kubeconfigForPlugin(resource.kubeconfig, connection, isStopped),
+  );
   const { parent } = options;
   const args = { caFingerprint, kubeconfig, isForUser: true };
   return kubernetesProvider(NAME, args, { parent, dependsOn });
+}
+
+/**
+ * Makes the kubeconfig unknown in a preview without the API, if the stack has such components. The
+ * plugin would fail them (pulumi/pulumi-kubernetes#3463), and no `up` could repair the cluster. The
+ * engine does not call a plugin whose settings are unknown.
+ */
+function hiddenFromComponents(
+  api: ClusterApi,
+  kubeconfig: pulumi.Output<string>,
+): pulumi.Output<string> {
+  if (!pulumi.isDryRun()) return kubeconfig;
+  const mustHide = async (): Promise<boolean> =>
+    (await knownOutput(api.awaited)) === true &&
+    (await stateUrns())?.some((urn) => PLUGIN_COMPONENT.test(urn)) === true;
+  return pulumi.output(mustHide()).apply((isHidden) => {
+    if (!isHidden) return kubeconfig;
+    void pulumi.log.warn(NOT_RENDERED, api);
+    return api.nextConnection.apply(() => kubeconfig);
+  });
 }

@@ -22,3 +22,6 @@ export function clusterUrnInSite(urn: string): string | undefined {
   const site = siteUrnPrefix(urn);
   return site && `${site}${COMPONENT_PREFIX}Cluster$microvm:index:K0sCluster::cluster`;
 }
+
+/** Set by the CLI for a run that takes over the user's objects: cli/preview/adoption.ts. */
+export const ADOPT_OBJECTS_ENV = "PULUMI_MICROVM_ADOPT_OBJECTS";

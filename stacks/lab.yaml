@@ -27,7 +27,7 @@ gitops:
   seeds:
     cilium: { helmRelease: kube-system/cilium }
     openebs: { helmRelease: openebs/openebs }
-    rookCeph: { helmReleases: [ rook-ceph/rook-ceph, rook-ceph/rook-ceph-cluster ] }
+    rookCeph: { helmReleases: [rook-ceph/rook-ceph, rook-ceph/rook-ceph-cluster] }
     gitea:
       chart: { repository: "http://127.0.0.1:18878", name: gitea, version: 12.4.0 }
       node: kw1
@@ -55,7 +55,6 @@ hypervisors:
     disk: 4GiB
     # The machine that runs the lab may have no virtualization extensions.
     checks: { kvm: warn }
-    shared: true
   hv2:
     address: 198.18.0.12
     ssh:
@@ -65,7 +64,6 @@ hypervisors:
     memory: 2GiB
     disk: 4GiB
     checks: { kvm: warn }
-    shared: true
 
 vms:
   kc1:

@@ -10,7 +10,7 @@ export function addDailyCommands(program: Command, invocation: CliContext): void
     .description("show the plan, ask, and deploy the site")
     .argument("[pulumi-options...]", "options for pulumi preview and pulumi up, after --")
     .option("-y, --yes", "do not ask")
-    .option("--take-over", "after the loss of the state, take over the VMs")
+    .option("--take-over", "take over VMs and cluster objects that the state lacks")
     .action(async (options: string[], flags: { yes?: boolean; takeOver?: boolean }) => {
       const { upCommand } = await import("../commands/up.js");
       const { target, args } = await sharedWith(options);

@@ -14,9 +14,11 @@ import type { ExitCode } from "../errors";
 import { asFault, isFaultFinding } from "../findings/finding";
 import type { StackFinding } from "../findings/finding";
 import { listStackFindings } from "../findings/list";
+import { withObjectAdoption } from "../preview/adoption";
 import { hideSecretsInFindings, problemsOfUp } from "../preview/build";
 import { parseEngineEvents } from "../preview/events";
 import type { EngineDiagnostic } from "../preview/events";
+import { describeInterruptedMoves } from "../preview/interruptedMoves";
 import type { PreviewModel } from "../preview/model";
 import { parseObservationNotices } from "../preview/notices";
 import { offlineHostsAdvice } from "../preview/offHosts";
@@ -48,10 +50,24 @@ import type { Terminal } from "../terminal";
 import { makePreviewReport } from "./preview";
 import type { Reported } from "./preview";
 
-export async function upCommand(
+type UpFlags = StackFlags & { yes: boolean; takeOver?: boolean };
+
+export function upCommand(
   terminal: Terminal,
-  flags: StackFlags & { yes: boolean; takeOver?: boolean },
+  flags: UpFlags,
   args: readonly string[],
+): Promise<ExitCode> {
+  if (flags.takeOver !== true) return planAndApply(terminal, flags, args);
+  return withObjectAdoption(terminal, { ...flags, args }, (check) =>
+    planAndApply(terminal, flags, args, check),
+  );
+}
+
+async function planAndApply(
+  terminal: Terminal,
+  flags: UpFlags,
+  args: readonly string[],
+  check?: (plan: Reported) => void,
 ): Promise<ExitCode> {
   const [requireSameState] = await Promise.all([watchState(flags, "up"), refuseLockedStack(flags)]);
   const [plan, exported] = await Promise.all([
@@ -61,6 +77,7 @@ export async function upCommand(
   ]);
   showPlanOrRefuse(terminal, plan, "");
   if (plan.hash === undefined) return endAfterFailedPreview(terminal, plan);
+  check?.(plan);
   const takesOver = plan.model.takenOverVms !== undefined && flags.takeOver !== true;
   if (takesOver && !(await askToTakeOverVms(terminal, plan.model, !flags.yes))) {
     return EXIT.notReviewed;
@@ -150,6 +167,10 @@ export async function applyPlan(
   // Without problems, Pulumi has failed before its first event, and its last line says why.
   if (problems.length > 0) {
     terminal.print(formatFailedRun(problems, (text) => terminal.paint("red", text)));
+  }
+  if (recording.isCancelled === true || problems.length === 0) {
+    for (const line of describeInterruptedMoves(plan.notices, recording.events))
+      terminal.note(line);
   }
   const advice = recording.isCancelled
     ? `Cancelled. The state has the completed steps. Continue with: ${ownCommand("up")}`

@@ -1,7 +1,7 @@
 /** Errors and warnings of a preview, and hosts that it could not read. Pure. */
 import { addTargetToCommands } from "../../base/advice";
 import { parseUrn } from "../../base/urn";
-import { withoutCommandMarks } from "../../contract/commands";
+import { ownCommand, withoutCommandMarks } from "../../contract/commands";
 import type { FluxNotice } from "../../contract/fluxPlan";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { HOST_CHECK_NAMES } from "../../contract/names";
@@ -11,7 +11,7 @@ import { plain as withoutColors } from "./events";
 import type { EngineDiagnostic, PulumiLog } from "./events";
 import type { PlanProblem, PreviewModel, UnreadHost } from "./model";
 import type { RunNotices } from "./notices";
-import { isComponentUrn, isOwnUrn, urnLabel } from "./urn";
+import { isComponentUrn, isOwnUrn, isUserKubernetesUrn, urnLabel } from "./urn";
 import { valueText } from "./plan";
 
 const INCOMPLETE_LOG: PlanProblem = {
@@ -57,6 +57,10 @@ const OF_CHECK = /^microvm:index:\w+ resource '[^']*' has a problem: /;
 const ONE = /^1 error occurred:\s+\* /;
 export const stripErrorCount = (error: string): string => error.replace(ONE, "");
 
+const EXISTING_OBJECT_REMEDY =
+  "If it belongs to this stack, as after a restore or with an older state, take it over: " +
+  ownCommand("up --take-over");
+
 /** `key` is the same for errors with the same cause. */
 function problemOf(
   { urn, text }: EngineDiagnostic,
@@ -66,6 +70,9 @@ function problemOf(
   if (OF_CHECK.test(text)) {
     const fault = text.replace(OF_CHECK, "");
     return { key: fault, problem: { ...plain, text: fault } };
+  }
+  if (isUserKubernetesUrn(urn) && text.includes(" already exists")) {
+    return { key: "exists", problem: { ...plain, remedy: EXISTING_OBJECT_REMEDY } };
   }
   const failure = failures.findLast((one) => one.urn === urn);
   if (failure === undefined) return { key: JSON.stringify([urn, text]), problem: plain };

@@ -1,5 +1,5 @@
 /** What the URNs of a preview stand for. Pure. */
-import { parseUrn } from "../../base/urn";
+import { isUserResourceUrn, parseUrn } from "../../base/urn";
 import { COMPONENT_PREFIX } from "../../contract/components";
 
 const OWN = "microvm:index:";
@@ -12,6 +12,10 @@ export const compareUrn = (a: { urn: string }, b: { urn: string }): number =>
 
 /** A resource of our provider. */
 export const isOwnUrn = (urn: string): boolean => parseUrn(urn).type.startsWith(OWN);
+
+/** A resource of the plugin `kubernetes` that the user's own program has added. */
+export const isUserKubernetesUrn = (urn: string): boolean =>
+  urn !== "" && parseUrn(urn).type.startsWith("kubernetes:") && isUserResourceUrn(urn);
 
 /** A group of resources. It is nothing real. */
 export const isComponentUrn = (urn: string): boolean =>

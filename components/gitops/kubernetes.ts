@@ -3,7 +3,7 @@ import type * as custom from "@pulumi/kubernetes/apiextensions";
 import type * as core from "@pulumi/kubernetes/core/v1";
 import type * as provider from "@pulumi/kubernetes/provider";
 import * as pulumi from "../sdk/pulumi";
-import { API_PROBE_NAME } from "../../contract/components";
+import { ADOPT_OBJECTS_ENV, API_PROBE_NAME } from "../../contract/components";
 import { OWN_FIELD_MANAGER } from "../../contract/names";
 import { lastOutputsOfType } from "../sdk/lastState";
 import { muteRejections } from "../sdk/managed";
@@ -40,6 +40,9 @@ const OWN_OBJECT_SETTINGS = {
   // Repeats an interrupted creation. A field of another manager is still a conflict.
   upsertExistingObjects: true,
 };
+
+/** A restored object can have older values, which belong to the field manager of the old state. */
+const ADOPTION_SETTINGS = { upsertExistingObjects: true, enablePatchForce: true };
 
 export interface KubernetesProviderArgs {
   /**
@@ -93,6 +96,7 @@ export function kubernetesProvider(
     // Otherwise, the refresh would fail, and no `up` could bring the API back.
     skipUpdateUnreachable: true,
     ...(!isForUser && OWN_OBJECT_SETTINGS),
+    ...(isForUser && process.env[ADOPT_OBJECTS_ENV] === "1" && ADOPTION_SETTINGS),
     kubeClientSettings: { timeout: timeout ?? TIMEOUT_SECONDS },
   };
   const ignoreChanges = timeout === undefined ? ["kubeClientSettings"] : [];

@@ -16,9 +16,13 @@ export interface ResourceWithWriters extends pulumi.Resource {
 type Args<T extends ResourceType> = ResourceArgs<ResourceInputs<T>>;
 
 /** The API as this machine reaches it. Objects of @pulumi/kubernetes depend on it. */
-export class ClusterApi extends resourceClass("ClusterApi", "connection", "status")<
-  Args<"ClusterApi">
-> {}
+export class ClusterApi extends resourceClass(
+  "ClusterApi",
+  "awaited",
+  "connection",
+  "status",
+  "nextConnection",
+)<Args<"ClusterApi">> {}
 
 /** The user's repository as a branch of the Git server in the cluster. */
 export class GitSeed extends resourceClass("GitSeed", "seeded")<Args<"GitSeed">> {}

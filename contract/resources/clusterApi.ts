@@ -38,6 +38,14 @@ export const outputs = z.object({
     .string()
     .optional()
     .describe("Changes when an up finds the API back after an outage. Absent: there was none."),
+  awaited: z
+    .boolean()
+    .optional()
+    .describe("Only in a preview: the API does not answer, so the up will wait for it."),
+  nextConnection: z
+    .string()
+    .optional()
+    .describe("Only with awaited, and always unknown: the connection after that wait."),
 });
 export type State = z.infer<typeof outputs>;
 

@@ -714,6 +714,10 @@ export interface OutputDescriptions extends Record<string, unknown> {
     status?: unknown;
     /** Changes when an up finds the API back after an outage. Absent: there was none. */
     connection?: unknown;
+    /** Only in a preview: the API does not answer, so the up will wait for it. */
+    awaited?: unknown;
+    /** Only with awaited, and always unknown: the connection after that wait. */
+    nextConnection?: unknown;
   };
   GitSeed: {
     /**
@@ -833,7 +837,7 @@ export const PROPERTY_NAMES: Readonly<Record<string, readonly string[]>> = {
   ],
   ClusterApi: [
     "cluster", "endpoint", "caFingerprint", "stopped", "digests", "retainsVolumes", "status",
-    "connection",
+    "connection", "awaited", "nextConnection",
   ],
   GitSeed: [
     "directory", "commit", "content", "branch", "repository", "namespace", "service", "port",

@@ -5,9 +5,9 @@
  * Check, Diff, Create, Read, Update and Delete, previews by dry runs, secrets, field managers,
  * conflicts, and an API that is unreachable with and without skipUpdateUnreachable and
  * deleteUnreachable. Like the plugin, it needs the whole schema of the API in time, leaves the
- * kubeconfig in TMPDIR, and takes over the fields of kubectl.
+ * kubeconfig in TMPDIR, and takes over the fields of kubectl. Its one component is ConfigGroup.
  *
- * Not implemented: Charts, Helm releases, ConfigGroups, invokes, lists, imports, YAML rendering,
+ * Not implemented: Charts, Helm releases, YAML files, invokes, lists, imports, YAML rendering,
  * client-side apply, generated names, generateName, `stringData` (rejected), waiting for objects to
  * become ready, checks against the OpenAPI schema, patch resources, and the properties of other
  * kinds than Secret and ConfigMap whose change replaces the object.

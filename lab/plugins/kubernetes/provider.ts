@@ -10,6 +10,7 @@ import { containsUnknown, toPropertyMap } from "../../../base/wire";
 import type { WireMap } from "../../../base/wire";
 import { configurationOf, diffConfig } from "./config";
 import type { Configuration } from "./config";
+import { constructConfigGroup } from "./configGroup";
 import { Kube, leaveKubeconfig } from "./kube";
 import { Objects } from "./objects";
 import { diffOf } from "./diff";
@@ -76,6 +77,11 @@ export class KubernetesProvider {
       read: unary<messages.GrpcReadRequest, Buffer>((request) => this.read(request)),
       update: unary<messages.GrpcUpdateRequest, Buffer>((request) => this.update(request)),
       delete: unary<messages.GrpcDeleteRequest, Empty>((request) => this.remove(request)),
+      construct: unary<pb.ConstructRequest, pb.ConstructResponse>((request) => {
+        // skipUpdateUnreachable does not cover components: provider_construct.go.
+        this.configured();
+        return constructConfigGroup(request);
+      }),
       cancel: unary<Empty, Empty>(() => new Empty()),
       attach: unary<unknown, Empty>(() => new Empty()),
     };

@@ -20,6 +20,7 @@ import { ProviderError, isUnanswered, errorText } from "../../../base/errors";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { within } from "../../../base/wait";
 import type { Limits } from "../../../base/wait";
+import { UNKNOWN_VALUE } from "../../../base/wire";
 import { printable } from "../../../base/printable";
 import type { Context, ResourceDefinition } from "../../lifecycle/resource";
 import { apiStoppedError, isApiStopped } from "../../lifecycle/stoppedApi";
@@ -100,6 +101,8 @@ const isNewEndpoint = (endpoint: string, before: Inputs | undefined): boolean =>
 
 const statusOf = ({ stopped }: Inputs): string => (stopped === true ? "stopped" : "ready");
 
+const AWAITED = { awaited: true, nextConnection: UNKNOWN_VALUE };
+
 export const clusterApiResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 180,
@@ -116,6 +119,7 @@ export const clusterApiResource: ResourceDefinition<Inputs, State> = {
   // A new `connection` would make the preview wait for the plugin a second time.
   predict: (wanted, state) => ({
     ...(state?.connection !== undefined && { connection: state.connection }),
+    ...(wanted.stopped !== true && state?.status !== "ready" && AWAITED),
     status: statusOf(wanted),
   }),
 

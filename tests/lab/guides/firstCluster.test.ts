@@ -5,6 +5,7 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { soakTest } from "../../selection";
 import { awaitBuilt, ok } from "../lab";
 import { LIMIT_MS, NewUser } from "./newUser";
 
@@ -61,6 +62,25 @@ test("the repository has the package, Git has all files, and the preview is empt
   const file = (name: string): string => readFileSync(join(user.directory, name), "utf8");
   expect(file("package.json")).toContain('"file:vendor/pulumi-microvm.tgz"');
   expect(await ok(user.later("git ls-files --others --exclude-standard"))).toBe("");
+  await ok(user.later("pulumi preview --expect-no-changes"));
+});
+
+soakTest("an existing object is taken over, and its component blocks no repair", async () => {
+  const up = "npx pulumi-microvm up --yes";
+  const map = '{ apiVersion: "v1", kind: "ConfigMap", metadata, data: { value: "new" } }';
+  const group = `new k8s.yaml.v2.ConfigGroup("group", { objs: [${map}] }, { provider });`;
+  const kubectl = "kubectl --kubeconfig kubeconfig";
+  const get = `${kubectl} get configmap whoami -o 'jsonpath={.data.value} {.metadata.uid}'`;
+  const create = `${kubectl} create configmap whoami --from-literal=value=old`;
+  const refused = await user.later(`echo '${group}' >>index.ts`, create, up);
+  expect(refused.text).toMatch(/already exists[^]*up --take-over/);
+  await ok(user.later(`${up} --take-over`, "pulumi preview --expect-no-changes"));
+  const adopted = await ok(user.later(get));
+  expect(adopted).toMatch(/^new /);
+
+  const repair = await ok(user.later("npx pulumi-microvm ssh kc1 systemctl stop k0s", up));
+  expect(repair).toContain("cannot render your charts");
+  expect(await ok(user.later(get))).toBe(adopted);
   await ok(user.later("pulumi preview --expect-no-changes"));
 });
 

@@ -1,8 +1,9 @@
 /** When `up` runs the engine, and what it says before and after that. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { listUnrecorded } from "../../../cli/preview/unrecorded";
+import { ADOPT_OBJECTS_ENV } from "../../../contract/components";
 import { NOTICES_FILE_ENV } from "../../../contract/notices";
-import { END, componentStep, plain, said, step, urnOf } from "./eventLog";
+import { END, componentStep, logOf, plain, said, step, urnOf } from "./eventLog";
 import { calls, place, pulumiPreviews, run, ups, useStandIns, vm } from "./standIns";
 
 useStandIns();
@@ -120,4 +121,60 @@ test("a new endpoint makes the kubeconfig file stale", async () => {
   const change = { old: { endpoint: "192.0.2.1" }, new: { endpoint: "192.0.2.9" } };
   pulumiPreviews([step("K0sCluster", "a", { ...change, diff: { endpoint: "input" } }), END]);
   expect((await run("up", "--yes")).out).toMatch(/file is stale\.\n.* kubeconfig$/);
+});
+
+test("an interrupted run names its open move, and no finished or later one", async () => {
+  const names = ["kw1", "kw2", "kw3"];
+  const notices = names.map((name) => {
+    const urn = urnOf("MicroVm", name);
+    return JSON.stringify({
+      kind: "plan",
+      urn,
+      effect: "restart",
+      reason: "",
+      packages: [],
+      isMove: true,
+    });
+  });
+  writeFileSync(
+    place("before"),
+    `echo '${notices.join("\n")}' >"\${${NOTICES_FILE_ENV}:-/dev/null}"`,
+  );
+  pulumiPreviews([vm(1), END]);
+  const finished = { resOutputsEvent: { metadata: { op: "update", urn: VM } } };
+  writeFileSync(place("failed-up"), logOf(vm(1), finished, step("MicroVm", "kw2", {})));
+  const { out } = await run("up", "--yes");
+  expect(out.match(/The move of \w+ has not ended/g)).toEqual(["The move of kw2 has not ended"]);
+});
+
+describe("an object of the user that the state lacks", () => {
+  const PROVIDER = VM.replace("microvm:index:MicroVm::kw1", "pulumi:providers:kubernetes::cluster");
+  const mapUrn = (name: string) => `urn:pulumi:prod::site::kubernetes:core/v1:ConfigMap::${name}`;
+  const configMap = (op: string, resource: string, name: string): object => {
+    const state = { inputs: { kind: "ConfigMap", metadata: { name } } };
+    const metadata = { op, urn: mapUrn(resource), [op === "create" ? "new" : "old"]: state };
+    return { resourcePreEvent: { metadata } };
+  };
+
+  test("has a remedy", async () => {
+    pulumiPreviews([said("error", 'configmaps "a" already exists', mapUrn("a")), END], 255);
+    expect((await run("up", "--yes")).out).toContain("up --take-over");
+  });
+
+  test("is taken over by a setting that lasts one run", async () => {
+    const log = place("adopts");
+    writeFileSync(place("before"), `[ $1 != up ] || echo "[$${ADOPT_OBJECTS_ENV}]" >>${log}`);
+    const provider = { resourcePreEvent: { metadata: { op: "update", urn: PROVIDER } } };
+    pulumiPreviews([provider, configMap("create", "a", "a"), configMap("delete", "b", "b"), END]);
+    expect(await run("up", "--yes", "--take-over")).toMatchObject({ code: 0 });
+    expect(readFileSync(log, "utf8")).toBe("[1]\n[]\n");
+    expect(ups()[1]).toContain(`--target=${PROVIDER}`);
+  });
+
+  test("is not taken over while its former resource would delete it", async () => {
+    pulumiPreviews([configMap("create", "new", "a"), configMap("delete", "old", "a"), END]);
+    const { failure } = await run("up", "--yes", "--take-over");
+    expect(failure).toMatchObject({ exitCode: 3, remedy: expect.stringContaining(mapUrn("old")) });
+    expect(ups()).toEqual([]);
+  });
 });

@@ -120,7 +120,11 @@ test.each(["unreachable", "stopped"])(
   "an API that was %s gets a new connection",
   async (status) => {
     const away = { status, connection: "old" };
-    expect(clusterApiResource.predict(wanted, away)).toEqual({ ...away, ...READY });
+    expect(clusterApiResource.predict(wanted, away)).toMatchObject({
+      ...away,
+      ...READY,
+      awaited: true,
+    });
     const back = await clusterApiResource.converge(context(), wanted, READY, away);
     expect(back).toEqual({ ...READY, connection: expect.stringMatching(/^[\w-]{36}$/) });
     expect(await clusterApiResource.observe(context(), wanted, back)).toEqual(back);
