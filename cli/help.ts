@@ -61,6 +61,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     "backup",
     "restore shop/data",
   ],
+  recover: ["", "--stack prod --confirm prod", "--backup prod.age --identity key.txt"],
   restore: ["prod.age --identity key.txt"],
 };
 

@@ -3,10 +3,12 @@
  * follow: controllers, then workers. The provider decides when each one changes. A destroy ends the
  * whole cluster, so members do not leave it one by one.
  */
-import { K0S_DATA_DIRECTORY, isController, isWorker, formatTaint } from "../contract/names";
+import { isController, isWorker, formatTaint } from "../contract/names";
 import * as pulumi from "./sdk/pulumi";
 import type { ClusterModel, VmModel } from "../site/model";
 import { nodeLabels } from "../site/vm/nodeLabels";
+import { endAfterMachinesIfAsked } from "./machinesOnly";
+import { k0sDataVolumes, withFingerprintColons } from "./providerInputs";
 import type { MicroVm } from "./microVm";
 import { dependencyOrFail, ifRegistered } from "./sdk/registration";
 import { K0sCluster, K0sNode } from "./resources";
@@ -80,7 +82,8 @@ export class Cluster extends pulumi.ComponentResource {
         podNetwork: both(podNetwork, cluster.dualStack?.podNetwork),
         serviceNetwork: both(serviceNetwork, cluster.dualStack?.serviceNetwork),
         nodeLocalLoadBalancing,
-        caFingerprint: caFingerprint === undefined ? undefined : withColons(caFingerprint),
+        caFingerprint:
+          caFingerprint === undefined ? undefined : withFingerprintColons(caFingerprint),
         maxUnavailable: cluster.maxUnavailable,
         members: Object.fromEntries(
           members.flatMap((vm) => {
@@ -89,25 +92,16 @@ export class Cluster extends pulumi.ComponentResource {
           }),
         ),
         taints: taintsOf(members),
-        dataVolumes: Object.fromEntries(members.flatMap(dataVolumeOf)),
+        dataVolumes: k0sDataVolumes(members),
       },
       {
         parent: this,
-        dependsOn: controllersOf(members, machines),
+        dependsOn: endAfterMachinesIfAsked(machines.values()).then<pulumi.Resource[]>(() =>
+          controllersOf(members, machines),
+        ),
       },
     );
   }
-}
-
-/** The volume that is mounted nearest to the data of k0s, as an entry of `dataVolumes`. */
-function dataVolumeOf({ name, volumes }: VmModel) {
-  const above = volumes.flatMap(({ image, mountPoint }) => {
-    const root = mountPoint?.replace(/\/$/, "");
-    if (root === undefined || !`${K0S_DATA_DIRECTORY}/`.startsWith(`${root}/`)) return [];
-    return { image, directory: K0S_DATA_DIRECTORY.slice(root.length) };
-  });
-  const [nearest] = above.sort((a, b) => a.directory.length - b.directory.length);
-  return nearest === undefined ? [] : [[name, nearest] as const];
 }
 
 /** Undefined if no member has any. */
@@ -124,11 +118,6 @@ function controllersOf(
 ): Promise<pulumi.Resource[]> {
   const controllers = members.filter(({ role }) => isController(role));
   return Promise.all(controllers.flatMap(({ name }) => machines.get(name)?.started ?? []));
-}
-
-/** The format of openssl: `AB:CD:...`. */
-function withColons(hex: string): string {
-  return (hex.toUpperCase().match(/../g) ?? []).join(":");
 }
 
 export interface ClusterArgs {

@@ -1,7 +1,7 @@
 /** The provider's configuration for a site. Pure, so that the CLI needs no SDK for it. */
-import { ROLES_WITHOUT_CLUSTER } from "../contract/names";
+import { K0S_DATA_DIRECTORY, ROLES_WITHOUT_CLUSTER } from "../contract/names";
 import type { ClusterConfig, HostConfig } from "../contract/resources/config";
-import type { HypervisorModel, SiteModel } from "../site/model";
+import type { HypervisorModel, SiteModel, VmModel } from "../site/model";
 
 /** The input `hosts` of the provider, as JSON. */
 export function providerHostsJson(hypervisors: HypervisorModel[]): string {
@@ -36,4 +36,26 @@ export function clusterJson({ cluster, vms }: SiteModel): string | undefined {
     backup: backup && { recipients: backup.recipients, keep: backup.keep },
     ...(cluster.retainVolumes === true && { retainVolumes: true }),
   } satisfies ClusterConfig);
+}
+
+/** The input `dataVolumes` of the cluster. */
+export const k0sDataVolumes = (
+  vms: readonly VmModel[],
+): Record<string, { image: string; directory: string }> =>
+  Object.fromEntries(vms.flatMap(dataVolumeOf));
+
+/** The volume that is mounted nearest to the data of k0s, as an entry of `dataVolumes`. */
+function dataVolumeOf({ name, volumes }: VmModel) {
+  const above = volumes.flatMap(({ image, mountPoint }) => {
+    const root = mountPoint?.replace(/\/$/, "");
+    if (root === undefined || !`${K0S_DATA_DIRECTORY}/`.startsWith(`${root}/`)) return [];
+    return { image, directory: K0S_DATA_DIRECTORY.slice(root.length) };
+  });
+  const [nearest] = above.sort((a, b) => a.directory.length - b.directory.length);
+  return nearest === undefined ? [] : [[name, nearest] as const];
+}
+
+/** The format of openssl: `AB:CD:...`. */
+export function withFingerprintColons(hex: string): string {
+  return (hex.toUpperCase().match(/../g) ?? []).join(":");
 }

@@ -11,7 +11,10 @@ import { parse, parseDocument } from "yaml";
 import { z } from "zod";
 import { UnconfirmedLoss, asError } from "../../base/errors";
 import { startProgram } from "../../base/process";
+import { parsePersistentVolumeList } from "../../clients/kube/volumes";
+import type { PersistentVolume } from "../../clients/kube/volumes";
 import { ownCommand } from "../../contract/commands";
+import { unlessThrown } from "../../contract/errors";
 import type { BackupOrigin } from "../../provider/operations";
 import { installRemedy } from "../doctor/programs";
 import { CliError, EXIT, errorText } from "../errors";
@@ -20,6 +23,9 @@ const SNAPSHOT = "etcd-snapshot.db";
 /** The path of the snapshot in older backups. `k0s restore` does not find it there. */
 const OLD_SNAPSHOT = /^pulumi-microvm\/archiving\/[^/]+\/etcd-snapshot\.db$/;
 const CONFIGURATION = "k0s.yaml";
+/** The PersistentVolumes at the time of the backup: scripts/guests/k0s-archive.sh. */
+const VOLUMES = "pki/pulumi-microvm-volumes.json";
+const MAX_VOLUMES_BYTES = 64 * 1024 * 1024;
 /**
  * The key pairs that a backup must contain. Without them, a controller would create new ones, and
  * no member would trust it.
@@ -143,12 +149,23 @@ async function* decrypted({ file, identity }: Sealed): AsyncGenerator<Buffer, vo
   }
 }
 
+/** The key has failed, so the backup itself may be whole. */
+export class BackupKeyError extends CliError {
+  constructor(
+    what: string,
+    remedy: string,
+    readonly isOtherKey = false,
+  ) {
+    super(what, EXIT.findings, remedy);
+  }
+}
+
 function explained(file: string, identity: string, says: string): CliError {
   if (says.includes("no identity matched")) {
-    return new CliError(
+    return new BackupKeyError(
       `${file} is not encrypted for the key in ${identity}`,
-      EXIT.findings,
       "Pass the key of one of the recipients that the site had when the backup was made.",
+      true,
     );
   }
   const reason =
@@ -166,6 +183,8 @@ function explained(file: string, identity: string, says: string): CliError {
   }
   const [, what = `${file} cannot be opened`, remedy = TAKE_ANOTHER] =
     causesOf(file, identity).find(([pattern]) => pattern.test(reason)) ?? [];
+  const isOfFile = [TAKE_ANOTHER, PASS_FILE].includes(remedy);
+  if (!isOfFile) return new BackupKeyError(`${what}: ${reason}`, remedy);
   return new CliError(`${what}: ${reason}`, EXIT.findings, remedy);
 }
 
@@ -195,6 +214,8 @@ export interface VerifiedBackup extends BackupOrigin {
   made: Date;
   /** Of the decrypted backup. */
   sha256: string;
+  /** Absent in a backup from before 0.12.0. */
+  volumes?: PersistentVolume[] | undefined;
 }
 
 /** Reads the whole backup. Fails if a cluster cannot be restored from it. */
@@ -220,6 +241,9 @@ async function read(sealed: Sealed): Promise<Contents & Pick<VerifiedBackup, "sh
   const sha256 = await eachEntry(sealed, async (header, content) => {
     const { name, size, mtime } = header;
     if (WANTED.has(name)) contents.texts.set(name, await smallText(header, content));
+    if (name === VOLUMES && size <= MAX_VOLUMES_BYTES) {
+      contents.texts.set(name, (await buffer(content)).toString("utf8"));
+    }
     if (isSnapshot(name)) {
       await checkSnapshot(size, content);
       contents.snapshotBytes = size;
@@ -264,5 +288,6 @@ function checked(contents: Contents & Pick<VerifiedBackup, "sha256">): VerifiedB
     snapshotBytes,
     made,
     sha256,
+    volumes: unlessThrown(() => parsePersistentVolumeList(textOf(VOLUMES))),
   };
 }

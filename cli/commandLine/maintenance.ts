@@ -1,6 +1,7 @@
 /** The commands that maintain hosts, volumes and backups. */
 import type { Command } from "commander";
 import type { PurgeOptions } from "../commands/purge";
+import type { RecoverFlags } from "../commands/recover";
 import type { CliContext } from "./invocation";
 import { collectOption, parseNonEmptyText } from "./values";
 
@@ -117,6 +118,19 @@ export function addBackupCommands(program: Command, { terminal, shared, end }: C
       end(await backupVerifyCommand(terminal, { file, identity }));
     });
 
+  program
+    .command("recover")
+    .description("bring the site back after the loss of hosts, the cluster or the state")
+    .option("--confirm <stack>", "the name of the stack, instead of typing it")
+    .option("--backup <file>", "a backup of the cluster; default: the newest that is found")
+    .option("--identity <file>", "a further key for the backups of the cluster")
+    .option("--new-cluster", "replace a lost cluster from Git, also if it has a backup")
+    .option("--skip-unreadable", "go on without the backups that cannot be opened")
+    .option("--lost-disk <hosts...>", "hosts that have lost the disk of /var/lib, but not NixOS")
+    .action(async (flags: RecoverFlags) => {
+      const { recoverCommand } = await import("../commands/recover.js");
+      end(await recoverCommand(terminal, await shared(), flags));
+    });
   program
     .command("restore")
     .description("restore a cluster that has lost its quorum or its data from a backup")

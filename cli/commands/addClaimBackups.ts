@@ -7,9 +7,6 @@ import { BACKUP_PATH_SETTING } from "../../contract/claimBackups";
 import { ownCommand } from "../../contract/commands";
 import { DOCS } from "../../contract/manual";
 import { list } from "../../contract/plural";
-import { loadGitOps } from "../../gitops/readGitOps";
-import { mapDisksByNode } from "../../gitops/releases/cephDisks";
-import { PROGRAMS } from "../../gitops/tree/commands";
 import { dig, textAt } from "../../gitops/tree/json";
 import { isSame, kubeKey } from "../../gitops/tree/objects";
 import type { TreeObject } from "../../gitops/tree/objects";
@@ -26,7 +23,7 @@ import { writeAtomically } from "../init/repository";
 import { withStackCluster } from "../state/cluster";
 import { readSiteModel, readSiteQuietly, siteFile } from "../state/site";
 import type { StackFlags } from "../state/state";
-import { readTreeSecrets } from "../state/tree";
+import { readTreeOffline } from "../state/tree";
 import type { Terminal } from "../terminal";
 import { findKustomizeFile, planBackupFiles } from "../claims/files";
 import {
@@ -57,9 +54,10 @@ export async function addClaimBackupsCommand(
   const { gitOps, tree } = requireTree(site);
   const ofStack = claimBackupPath(stackSite);
   const settings = { ...gitOps.settings, [BACKUP_PATH_SETTING]: ofStack };
-  const { read, withData, hasStackKey } = await terminal.during("reading the GitOps tree", () =>
-    readTree({ ...gitOps, settings }, site, flags),
+  const { read, seeds, ageKey } = await terminal.during("reading the GitOps tree", () =>
+    readTreeOffline({ ...gitOps, settings }, site, flags),
   );
+  const withData = await findNamespacesWithData(read.objects, seeds);
   const hasCopies = site.copies !== undefined;
   await refuseUnfitTree(read, tree, hasCopies ? undefined : ofStack);
   const namespaces = named.length > 0 ? named : withData;
@@ -100,7 +98,7 @@ export async function addClaimBackupsCommand(
     }
   }
   const hasCheck = existsSync(backupFilePaths(tree).check);
-  lines.push(...(hasCheck ? describeCheck(site, ofStack, hasStackKey) : [NO_CHECK]));
+  lines.push(...(hasCheck ? describeCheck(site, ofStack, ageKey !== undefined) : [NO_CHECK]));
   const next = ["up"];
   if (namespaces.length > 0) next.push("claims backup");
   if (hasCheck && !hasCopies) next.push("backup", "claims check");
@@ -158,30 +156,6 @@ function requireTree({ gitOps }: SiteModel): { gitOps: GitOpsModel; tree: GitOps
     "backups of claims need gitops.tree and gitops.flux in the site file",
     `Set up Flux first: ${DOCS}/gitops.md#set-up-flux`,
   );
-}
-
-async function readTree(
-  gitOps: GitOpsModel,
-  site: SiteModel,
-  flags: StackFlags,
-): Promise<{ read: FluxTree; withData: string[]; hasStackKey: boolean }> {
-  const secrets = (await readTreeSecrets(flags)) ?? { areUnknown: true };
-  const disks = mapDisksByNode(site.vms, site.hypervisors);
-  // The next preview shows the warnings.
-  const reader = { warn: (): void => undefined, isOffline: true };
-  const { reading, seeds } = await loadGitOps(
-    { ...gitOps, site },
-    disks,
-    secrets,
-    PROGRAMS,
-    reader,
-  );
-  if (reading === undefined) throw new Error("the GitOps tree was not read");
-  return {
-    read: reading.tree,
-    hasStackKey: "ageKey" in secrets,
-    withData: await findNamespacesWithData(reading.tree.objects, seeds),
-  };
 }
 
 /** `ofStack`: undefined for a site with copies, each of which gets another path. */

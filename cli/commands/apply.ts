@@ -23,6 +23,7 @@ import {
   askToApplyPlan,
   isPlanEmpty,
   showPlanOrRefuse,
+  warnIfFoundingPastBackups,
 } from "./up";
 
 export interface ApplyFlags extends JobLockFlags {
@@ -81,6 +82,7 @@ async function applyReviewed(
   const now = await makePreviewReport(terminal, flags, args, ownCommand("apply"));
   showPlanOrRefuse(terminal, now, now.run.hash);
   if (now.hash === undefined) return endAfterFailedPreview(terminal, now);
+  await warnIfFoundingPastBackups(terminal, flags, now.model);
   const takesOver = now.model.takenOverVms !== undefined;
   if (isPlanEmpty(now)) {
     terminal.note("There is nothing to review. The run records new stack outputs and aliases.");

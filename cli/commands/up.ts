@@ -78,6 +78,7 @@ async function planAndApply(
   showPlanOrRefuse(terminal, plan, "");
   if (plan.hash === undefined) return endAfterFailedPreview(terminal, plan);
   check?.(plan);
+  await warnIfFoundingPastBackups(terminal, flags, plan.model);
   const takesOver = plan.model.takenOverVms !== undefined && flags.takeOver !== true;
   if (takesOver && !(await askToTakeOverVms(terminal, plan.model, !flags.yes))) {
     return EXIT.notReviewed;
@@ -91,6 +92,17 @@ async function planAndApply(
   }
   await requireSameState();
   return withLockCleanup(flags, (onStart) => applyPlan(terminal, flags, args, plan, onStart));
+}
+
+/** Loads the reader of backups only for a plan that founds a cluster. */
+export async function warnIfFoundingPastBackups(
+  terminal: Terminal,
+  flags: StackFlags,
+  { cluster }: PreviewModel,
+): Promise<void> {
+  if (!cluster?.steps.some(({ action }) => action === "found")) return;
+  const { warnOfBackupsBeforeFounding } = await import("../recover/beforeFounding.js");
+  await warnOfBackupsBeforeFounding(terminal, flags);
 }
 
 /** Whether `pulumi up` would change nothing, not even the state. */

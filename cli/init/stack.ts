@@ -20,7 +20,7 @@ const pulumi = (cwd: string, args: readonly string[], env: NodeJS.ProcessEnv = {
   });
 
 /** Reads Pulumi's settings: `pulumi whoami` also fails while the user's backend is unreachable. */
-function isLoggedIn(): boolean {
+export function isLoggedInToPulumi(): boolean {
   if ((setting("PULUMI_BACKEND_URL") ?? setting("PULUMI_ACCESS_TOKEN")) !== undefined) return true;
   const home = setting("PULUMI_CREDENTIALS_PATH") ?? setting("PULUMI_HOME");
   const file = join(home ?? join(homedir(), ".pulumi"), "credentials.json");
@@ -29,7 +29,11 @@ function isLoggedIn(): boolean {
   return credentials.safeParse(JSON.parse(readFileSync(file, "utf8") || "{}")).success;
 }
 
-async function stackNames(cwd: string, args: string[], env?: NodeJS.ProcessEnv): Promise<string[]> {
+export async function listPulumiStackNames(
+  cwd: string,
+  args: string[],
+  env?: NodeJS.ProcessEnv,
+): Promise<string[]> {
   const listed: unknown = JSON.parse(await pulumi(cwd, ["stack", "ls", ...args, "--json"], env));
   return z
     .array(z.object({ name: z.string() }))
@@ -42,8 +46,8 @@ async function stackNames(cwd: string, args: string[], env?: NodeJS.ProcessEnv):
  * names, so a second repository with them would delete the VMs of the first.
  */
 export async function requireNewStack(scratch: string, project: string, stack: string) {
-  const local = isLoggedIn() ? {} : { PULUMI_BACKEND_URL: "file://~" };
-  const stacks = await stackNames(scratch, ["--all"], local).catch((error: unknown) => {
+  const local = isLoggedInToPulumi() ? {} : { PULUMI_BACKEND_URL: "file://~" };
+  const stacks = await listPulumiStackNames(scratch, ["--all"], local).catch((error: unknown) => {
     // The creation of the stack reports it, after the files are written.
     if (isProgramMissing(error)) return [];
     const remedy =
@@ -72,11 +76,11 @@ export async function ensureStack(cwd: string, stack: string, isUnused: boolean)
   const own = defaultPassphraseFile();
   const file = own ?? setting("PULUMI_CONFIG_PASSPHRASE_FILE");
   if (file !== undefined && (own !== undefined || !existsSync(file))) ensurePassphrase(file);
-  if (!isLoggedIn()) await pulumi(cwd, ["login", "--local"]);
+  if (!isLoggedInToPulumi()) await pulumi(cwd, ["login", "--local"]);
   const env = file === undefined ? {} : { PULUMI_CONFIG_PASSPHRASE_FILE: resolve(file) };
   const create = ["stack", "init", "--secrets-provider=passphrase", `--stack=${stack}`];
   // If `stack init` cannot read an existing state in S3, it replaces it with an empty one.
-  const names = isUnused ? [] : await stackNames(cwd, []);
+  const names = isUnused ? [] : await listPulumiStackNames(cwd, []);
   if (names.some((name) => name === stack.replace(/^organization\/([^/]+\/)?/, ""))) {
     throw new Error(
       `the stack ${stack} already exists\n` +

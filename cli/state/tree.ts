@@ -15,6 +15,7 @@ import {
 import { findGitRoot } from "../../gitops/tree/artifact";
 import { PROGRAMS } from "../../gitops/tree/commands";
 import { isOfflineOrNoTool } from "../../gitops/tree/inputs";
+import type { FluxTree } from "../../gitops/tree/walk";
 import { fluxControllerName } from "../../clients/flux/writers";
 import type { GitOpsModel } from "../../site/gitops/model";
 import type { SiteModel } from "../../site/model";
@@ -61,6 +62,27 @@ export async function checkGitTree(
   await digestOfBuild(gitOps, ifEmpty, true).catch(skipping("gitops.flux.manifests"));
   if (read) await checkPush(gitOps, read, warn).catch(skipping("the repository"));
   if (faults.length > 0) throw new CliError(faults.join("\n"), EXIT.findings);
+}
+
+/** The objects of the tree. The next preview shows the warnings about it. */
+export async function readTreeOffline(
+  gitOps: GitOpsModel,
+  site: SiteModel,
+  flags: StackFlags,
+): Promise<{ read: FluxTree; seeds: GitOpsReading["seeds"]; ageKey: string | undefined }> {
+  const stated = await readTreeSecrets(flags);
+  const secrets = stated ?? { areUnknown: true };
+  const disks = mapDisksByNode(site.vms, site.hypervisors);
+  const reader = { warn: (): void => undefined, isOffline: true };
+  const { reading, seeds } = await loadGitOps(
+    { ...gitOps, site },
+    disks,
+    secrets,
+    PROGRAMS,
+    reader,
+  );
+  if (reading === undefined) throw new Error("the GitOps tree was not read");
+  return { read: reading.tree, seeds, ageKey: stated?.ageKey };
 }
 
 /** Uncommitted changes and other branches are usual while a site is edited, and get no warning. */

@@ -38,6 +38,27 @@ export interface ListedSnapshot {
   content?: { files: number; bytes: number } | undefined;
 }
 
+const summary = z.object({ total_files_processed: z.number(), total_bytes_processed: z.number() });
+const stored = z
+  .object({
+    id: z.string(),
+    time: z.string(),
+    hostname: z.string().default(""),
+    paths: z.array(z.string()),
+    summary: summary.optional(),
+  })
+  .transform(({ summary, ...snapshot }) => ({
+    ...snapshot,
+    content: summary && {
+      files: summary.total_files_processed,
+      bytes: summary.total_bytes_processed,
+    },
+  }));
+export type StoredSnapshot = z.infer<typeof stored>;
+
+/** The output of `restic snapshots --json`. */
+export const resticSnapshotList = z.array(stored);
+
 export interface ClaimSnapshot extends Omit<ListedSnapshot, "paths"> {
   /** Absent for a backup without the wrapper, and for one that was killed at its very end. */
   receipt?: BackupReceipt | undefined;

@@ -1,7 +1,7 @@
 /** PersistentVolumes and their claims. */
 import { z } from "zod";
 import { OWN_FIELD_MANAGER } from "../../contract/names";
-import { ONE_PAGE } from "./objectClient";
+import { ONE_PAGE, parseKubeObject } from "./objectClient";
 import type { KubeObject, ObjectApi } from "./objectClient";
 import { labelRequirement, selects } from "./objects";
 
@@ -86,6 +86,12 @@ export const pvcApiPath = ({ namespace, name }: PvcName): string =>
 
 export async function listPersistentVolumes(objects: ObjectApi): Promise<PersistentVolume[]> {
   return (await objects.list(PV_API, ONE_PAGE)).map((one) => volume.parse(one));
+}
+
+/** Reads the output of `kubectl get pv --output=json`. */
+export function parsePersistentVolumeList(json: string): PersistentVolume[] {
+  const { items } = z.object({ items: z.array(z.unknown()) }).parse(JSON.parse(json));
+  return items.map((one) => volume.parse(parseKubeObject(one)));
 }
 
 export async function listVolumeClaims(objects: ObjectApi): Promise<KubePvc[]> {

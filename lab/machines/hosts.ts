@@ -74,6 +74,9 @@ export async function rebootHost(host: LabHost, hard: boolean): Promise<void> {
   await step(`booting ${host.name}`, () => boot(host, debian));
 }
 
+/** The host stays off until `rebootHost` or `renewHost`. */
+export const cutPower = (host: LabHost): Promise<void> => stop(host, 0);
+
 /** Replaces a host by a new one, with its first system and an empty Nix store. */
 export async function renewHost(host: LabHost): Promise<void> {
   const debian = await debianRoot();

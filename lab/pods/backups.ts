@@ -1,9 +1,10 @@
 /** K8up for real pods: the programs of its image, and its chart. Only tests wait for them. */
-import { cpSync } from "node:fs";
+import { cpSync, rmSync, symlinkSync } from "node:fs";
 import { basename, join } from "node:path";
 import { addGuestProgram } from "../install/guestPrograms";
 import { ensureK8up, ensureRestic } from "../kubernetes/backupPrograms";
 import { labSource } from "../paths";
+import { programDirectory } from "../stack/environment";
 import { ensureObjectStore } from "../standIns/objectStore";
 
 export async function ensureBackupPrograms(): Promise<void> {
@@ -17,6 +18,9 @@ export async function provideK8up(chart: string): Promise<void> {
   const k8up = await ensureK8up();
   addGuestProgram("k8up", k8up);
   addGuestProgram("restic", await ensureRestic());
+  // For `recover`.
+  rmSync(join(programDirectory, "restic"), { force: true });
+  symlinkSync(join(await ensureRestic(), "restic"), join(programDirectory, "restic"));
   cpSync(join(labSource, "pods", "k8up"), chart, { recursive: true });
   const filter = (path: string): boolean => basename(path) !== "kustomization.yaml";
   for (const part of ["crds", "rbac"]) {

@@ -28,6 +28,8 @@ pkgs.mkShell {
     pkgs.age
     pkgs.sops
     pkgs.openssl
+    # opens the backups in a recovery
+    pkgs.restic
     # runs the installer of Pulumi, if nixpkgs has only an older version
     pkgs.curl
     # the checks

@@ -9,7 +9,7 @@ import { ProviderError, hasReason } from "../../base/errors";
 import { printableShellWord } from "../../base/shell";
 import { DAY_MS, PollAgain, poll, within } from "../../base/wait";
 import { claimPathInSnapshot } from "../../clients/k8up/objects";
-import { readClaimRecords } from "../../clients/k8up/receipts";
+import { readClaimRecords, resticSnapshotList } from "../../clients/k8up/receipts";
 import type { ClaimSnapshot } from "../../clients/k8up/receipts";
 import { ApiFailure, isApiOutage, isConflict } from "../../clients/kube/failure";
 import type { KubeObject } from "../../clients/kube/objectClient";
@@ -39,16 +39,6 @@ const LISTING_SECONDS = 600;
 const NO_REPOSITORY = 10;
 const REPEAT = "The claim is unchanged. Correct that, and repeat the command.";
 
-const summary = z.object({ total_files_processed: z.number(), total_bytes_processed: z.number() });
-const listing = z.array(
-  z.object({
-    id: z.string(),
-    time: z.string(),
-    paths: z.array(z.string()),
-    summary: summary.optional(),
-  }),
-);
-
 /** Reads the snapshots of a claim from the repository itself. */
 export async function listResticSnapshots(
   work: ClaimWork,
@@ -75,17 +65,12 @@ export async function listResticSnapshots(
     for (const line of new Set(lines.filter((one) => one.startsWith("Ignoring ")))) {
       call.status(`warning: the list lacks a snapshot that restic cannot read. ${line}`);
     }
-    const lists = lines.map((line) => fromJson(listing, line)).filter((one) => one !== undefined);
+    const lists = lines
+      .map((line) => fromJson(resticSnapshotList, line))
+      .filter((one) => one !== undefined);
     if (lists.length !== 2)
       throw new ProviderError("operation", `${doing}: restic printed no list`);
-    const listed = lists.flat().map(({ summary, ...snapshot }) => ({
-      ...snapshot,
-      content: summary && {
-        files: summary.total_files_processed,
-        bytes: summary.total_bytes_processed,
-      },
-    }));
-    return readClaimRecords(listed, claim.name).snapshots;
+    return readClaimRecords(lists.flat(), claim.name).snapshots;
   } finally {
     await objects.delete(podApiPath(started), started.metadata.uid);
   }

@@ -18,7 +18,12 @@ import type { HostClient } from "../../clients/host/host";
 import type { Call } from "../../clients/host/operation";
 import { forecastClusterLock } from "./lockForecast";
 import type { LockForecast } from "./lockForecast";
-import { describeLockHolder, isLockHolderAlive, newLockHolder } from "./lockHolder";
+import {
+  describeLockHolder,
+  inheritedLockHolder,
+  isLockHolderAlive,
+  newLockHolder,
+} from "./lockHolder";
 
 const LEASE_SECONDS = 60;
 const RENEWAL_MS = 10_000;
@@ -57,13 +62,22 @@ export class ClusterLock {
 
   constructor(private readonly hosts: LockHosts) {}
 
+  /** For a process that works under the same lock. Empty while it is not held. */
+  get holder(): string {
+    return this.lease?.holder ?? "";
+  }
+
   /** Runs the work under the lock, with a signal that ends it if the lock is lost. */
   async hold<C extends Call, T>(
     call: C,
     work: (call: C) => Promise<T>,
     command = "up or destroy",
   ): Promise<T> {
-    const lease = (this.lease ??= new Lease(this.hosts, call, newLockHolder(command)));
+    const lease = (this.lease ??= new Lease(
+      this.hosts,
+      call,
+      inheritedLockHolder() || newLockHolder(command),
+    ));
     const signal = AbortSignal.any([lease.lost.signal, call.signal]);
     setMaxListeners(0, signal);
     this.users += 1;
@@ -151,7 +165,7 @@ class Lease {
   constructor(
     private readonly hosts: LockHosts,
     private readonly caller: Pick<Call, "urn" | "status">,
-    private readonly holder: string,
+    readonly holder: string,
   ) {}
 
   /** A holder on another machine is alive if it renews its lease. Otherwise, that soon expires. */
@@ -248,6 +262,7 @@ class Lease {
     this.stop();
     const granted = [...this.boots.keys()];
     this.boots.clear();
+    if (this.holder === inheritedLockHolder()) return;
     await Promise.allSettled(
       granted.map((host) => this.send(this.hosts.get(host), { seconds: "0" }, RELEASE_MS)),
     );

@@ -3,7 +3,7 @@ import { sha256 } from "../../base/hash";
 import { parseUrn, urnStackPrefix } from "../../base/urn";
 import type { HostClient } from "../../clients/host/host";
 import type { Call } from "../../clients/host/operation";
-import { describeLockHolder, isLockHolderAlive } from "./lockHolder";
+import { describeLockHolder, inheritedLockHolder, isLockHolderAlive } from "./lockHolder";
 
 export interface LockForecast {
   what: string;
@@ -16,7 +16,12 @@ export async function forecastClusterLock(
   call: Call,
   host: Pick<HostClient, "ask">,
 ): Promise<LockForecast | undefined> {
-  const parameters = { stack: sha256(urnStackPrefix(call.urn)), seconds: "", holder: "", dead: "" };
+  const parameters = {
+    stack: sha256(urnStackPrefix(call.urn)),
+    seconds: "",
+    holder: inheritedLockHolder(),
+    dead: "",
+  };
   const [line = ""] = await host.ask(call, "cluster-lock", parameters);
   const [answer, , holder = ""] = line.split("\t");
   const isAlive = isLockHolderAlive(holder);

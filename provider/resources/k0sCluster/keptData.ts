@@ -21,9 +21,10 @@ interface Kept extends ControllerState {
   isUnread?: boolean;
 }
 
-async function readKept(
+/** Reads the data of k0s from the guest of a member, or else from its image. */
+export async function readKeptK0sData(
   context: Context,
-  { dataVolumes }: Inputs,
+  { dataVolumes }: Pick<Inputs, "dataVolumes">,
   [name, member]: [string, MemberInputs],
 ): Promise<Kept> {
   const seen = await readK0sMember(context, name, member);
@@ -50,7 +51,7 @@ export async function previewCreateOrResume(
   view: ClusterView,
 ): Promise<Report | undefined> {
   const members = Object.entries(wanted.members);
-  const all = await Promise.all(members.map((member) => readKept(context, wanted, member)));
+  const all = await Promise.all(members.map((member) => readKeptK0sData(context, wanted, member)));
   const kept = all.filter(({ k0s }) => k0s?.hasData === true);
   refuseUnfitClusterData(context, wanted, controllerMembers(kept));
   const unread = nameList(controllerMembers(all).filter(({ isUnread }) => isUnread));

@@ -93,7 +93,7 @@ export function buildRestorePlan(
     );
   }
   const target = maker.isForgotten === true ? replacementOf(maker, controllers) : maker;
-  const hasBegun = isBegun(target);
+  const hasBegun = isRestoreBegun(target);
   for (const one of controllers) {
     refuseImported(one);
     refuseUnseen(one, one === target);
@@ -128,7 +128,7 @@ const answers = ({ k0s }: Controller): boolean => k0s?.isApiReady === true && !k
  * Whether a restore on the target has begun. Its data moves first, and a mark stays until the
  * restore has ended.
  */
-const isBegun = (target: Controller): boolean =>
+export const isRestoreBegun = (target: Controller): boolean =>
   target.k0s?.isRestored === true || target.k0s?.stopped === reasonOf(target);
 
 /** Why k0s is stopped on the controllers. */

@@ -118,7 +118,7 @@ export function choosePvToAttach(all: readonly PersistentVolume[], name: string)
 }
 
 const fields = z.record(z.string(), z.unknown());
-const savedClaimSchema = z.object({
+export const savedClaimSchema = z.object({
   metadata: fields,
   spec: fields,
   managedFields: z.unknown().optional(),
@@ -126,7 +126,7 @@ const savedClaimSchema = z.object({
 /** What is needed to make a claim again. */
 type SavedClaim = z.infer<typeof savedClaimSchema>;
 
-function toSaved({ metadata, spec }: KubePvc): SavedClaim {
+export function toSavedClaim({ metadata, spec }: KubePvc): SavedClaim {
   const { name, namespace, labels, ownerReferences } = metadata;
   const kept = Object.entries(metadata.annotations).filter(
     ([key, value]) =>
@@ -252,7 +252,7 @@ class Reattachment {
     }
     this.requireListedPods(pods);
     if (isReplaced) await this.retainVolumeOf(claim);
-    const isReady = await this.reserve(found, isReplaced ? toSaved(claim) : undefined);
+    const isReady = await this.reserve(found, isReplaced ? toSavedClaim(claim) : undefined);
     if (!isReady) return "waiting for Kubernetes to reserve the volume";
     if (claim === undefined) return this.createClaim(volume);
     if (isReplaced) return this.deleteClaim(claim, pods);

@@ -238,11 +238,8 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
   soakTest("data is lost, a restore is killed, another one brings the cluster back", async () => {
     await kubectl("c1", "create configmap after --from-literal=a=b");
     for (const name of controllers) await wipeData(name);
-    const [list = [], fetch = [], again, restore = [], join] = section("Restore the cluster");
-    expect([again, join]).toEqual([
-      ["pulumi-microvm", "up"],
-      ["pulumi-microvm", "up"],
-    ]);
+    const [list = [], fetch = [], restore = [], join] = section("Restore the cluster");
+    expect(join).toEqual(["pulumi-microvm", "up"]);
     // Without the cluster.
     for (const words of [list, fetch]) await ok(run(words));
     expect(await failingUp()).toContain("no controller of the cluster answers");

@@ -1,35 +1,52 @@
 /**
- * The drill of docs/recovery.md: an app's data returns after its host has lost its disk. The
- * kubelet, containerd, K8up, restic and the S3 server are real. The tests build on each other.
+ * The drill of docs/recovery.md: the cluster and the apps' data return after the host of the only
+ * controller has died. The kubelet, containerd, K8up, restic and the S3 server are real. The tests
+ * build on each other.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { renewHost } from "../../../lab/machines/hosts";
-import { HOSTS } from "../../../lab/machines/network";
-import { kubectl } from "../cluster";
-import { bootId, expectNoChanges, ok, on, program, up } from "../lab";
+import { soakTest } from "../../selection";
+import { caFingerprint, kubectl } from "../cluster";
+import { bootId, ok, on, program, up } from "../lab";
+import { RECOVER, followScreen, killHost, loseState, reinstallHosts } from "../losses";
 import { PodSite, callApp, countPings } from "./podSite";
 
 const HELLO = "30080";
 const SHOP = "30081";
 const ITEMS = ["apples", "pears", "plums"];
 const CLAIMS = ["shop/data", "shop/data-archive", "hello/visits"];
-const MORE_MEMORY = { "vms.kw2.memory": "256MiB" };
+const AT_FIRST = { "vms.kc1.hypervisor": "hv2" };
+const MORE_MEMORY = { ...AT_FIRST, "vms.kw2.memory": "256MiB" };
 
 const site = new PodSite();
 site.use();
+afterAll(() => reinstallHosts("hv2"));
+
+const inApp = (app: string, script: string) =>
+  kubectl("kc1", `-n shop exec deployment/${app} -- sh -c '${script}'`);
 
 /** The checksum, the owner and the mode of the shop's files in both claims, as it sees them. */
 function describeFiles(): Promise<string> {
   const files = "/data/files/* /archive/files/*";
   const script = `sha256sum ${files} && stat -c "%n %u:%g %a" /data /archive ${files}`;
-  return kubectl("kc1", `-n shop exec deployment/shop -- sh -c '${script}'`);
+  return inApp("shop", script);
 }
 
 let filesAtBackup: string;
+let ca: string;
+
+async function expectShopOfBackup() {
+  expect(await callApp(SHOP)).toBe(ITEMS.join(" "));
+  expect(await describeFiles()).toBe(filesAtBackup);
+  expect(await callApp(`${SHOP}/add/figs`)).toBe([...ITEMS, "figs"].join(" "));
+  expect(await callApp(HELLO)).toBe("Good morning! This is visit 3.\n");
+}
 
 test("one up leads to apps that answer, and that write to their claims", async () => {
-  site.addApp("shop", readFileSync(join(__dirname, "shop.yaml"), "utf8"));
+  for (const app of ["shop", "notes"]) {
+    site.addApp(app, readFileSync(join(__dirname, `${app}.yaml`), "utf8"));
+  }
+  await site.set(AT_FIRST);
   await up();
   expect(await callApp(HELLO)).toBe("Hello from the lab! This is visit 1.\n");
   for (const item of ITEMS) await callApp(`${SHOP}/add/${item}`);
@@ -50,10 +67,12 @@ test("an up adds backups, changes an answer, and restarts the worker with its da
 test("claims backup saves each claim", async () => {
   filesAtBackup = await describeFiles();
   expect(new Set(filesAtBackup.match(/^\w{64}/gm)).size).toBe(2 * ITEMS.length);
+  for (const app of ["notes", "cache"]) await inApp(app, "echo saved >/data/text");
   const text = await ok(program("claims", "backup"));
   for (const claim of CLAIMS) expect(text).toContain(`${claim} is backed up`);
   // If this row is there at the end, the data has not come from the backup.
   expect(await callApp(`${SHOP}/add/too-late`)).toContain("too-late");
+  await inApp("notes", "echo newer >/data/text");
 });
 
 test("the timer sends the cluster's backup to the store, and the check calls the URL", async () => {
@@ -63,32 +82,52 @@ test("the timer sends the cluster's backup to the store, and the check calls the
   expect(await countPings()).toBe(1);
 });
 
-test("the host is installed again on an empty disk", async () => {
-  await Promise.all(HOSTS.filter(({ name }) => name === "hv2").map(renewHost));
-  await site.set({ ...MORE_MEMORY, "hypervisors.hv2.forget": true });
-  await up();
-  await site.set(MORE_MEMORY);
-  await up();
-  expect(await on("kw2", "find /var -name shop.db")).toBe("");
+test("on a healthy site, recover changes nothing", async () => {
+  expect(await ok(program(...RECOVER))).toContain("nothing was changed");
 });
 
-test("the command that status prints restores the rows and the files of the backup", async () => {
-  const { text: status } = await program("status");
-  const named = [...status.matchAll(/claims restore((?: [\w-]+\/[\w-]+)+)/g)].flatMap(
-    ([, claims = ""]) => claims.trim().split(" "),
-  );
-  expect(new Set(named)).toEqual(new Set(CLAIMS));
-  await ok(program("claims", "restore", ...named, "--yes"));
+test("the controller's host dies: one edit and one command bring all back", async () => {
+  ca = await caFingerprint("kc1");
+  await killHost("hv2");
+  const text = await followScreen(["status"], async (screen) => {
+    expect(screen).toContain("forget: true");
+    await site.set({ "hypervisors.hv2.forget": true, "vms.kw2.hypervisor": "hv1" });
+  });
+  expect(text).toMatch(/kc1, kw2 +new on hv1/);
+  expect(text).toMatch(/shop\/cache +has no backup, and starts empty/);
+  expect(text).toMatch(/shop\/notes +stays as it is, on kw1/);
 
-  expect(await callApp(SHOP)).toBe(ITEMS.join(" "));
-  expect(await describeFiles()).toBe(filesAtBackup);
-  expect(await callApp(`${SHOP}/add/figs`)).toBe([...ITEMS, "figs"].join(" "));
-  expect(await callApp(HELLO)).toBe("Good morning! This is visit 3.\n");
-  await expectNoChanges();
+  expect(await caFingerprint("kc1")).toBe(ca);
+  await expectShopOfBackup();
+  expect(await inApp("notes", "cat /data/text")).toBe("newer");
+  expect(await inApp("cache", "ls /data")).toBe("");
 });
 
 test("the upkeep of the backups succeeds in K8up's image", async () => {
   await kubectl("kc1", "-n k8up create job upkeep --from=cronjob/claim-backups-upkeep");
   await kubectl("kc1", "-n k8up wait job/upkeep --for=condition=Complete --timeout=5m");
   expect(await kubectl("kc1", "-n k8up logs job/upkeep")).not.toMatch(/error|not found/i);
+});
+
+soakTest("all hosts and the state are lost: the repository and the store are enough", async () => {
+  await reinstallHosts("hv1", "hv2");
+  await loseState();
+  await site.set(AT_FIRST);
+  await followScreen(["up"]);
+  expect(await caFingerprint("kc1")).toBe(ca);
+  await expectShopOfBackup();
+  expect(await inApp("notes", "cat /data/text")).toBe("saved");
+});
+
+soakTest("without a backup of the cluster, a new one gets the data of the claims", async () => {
+  await inApp("notes", "echo saved again >/data/text");
+  await kubectl("kc1", "-n shop annotate pvc data data-archive k8up.io/backup=false");
+  await ok(program("claims", "backup", "shop"));
+  await inApp("notes", "echo newest >/data/text");
+  await reinstallHosts("hv2");
+  site.loseClusterBackups();
+  expect(await followScreen(["up"])).toContain("new, from Git");
+  expect(await caFingerprint("kc1")).not.toBe(ca);
+  await expectShopOfBackup();
+  expect(await inApp("notes", "cat /data/text")).toBe("newest");
 });

@@ -1,5 +1,5 @@
 /** The site of `npm run lab` with real pods, for scenarios. It has no Ceph, which saves time. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { checkout } from "../../../lab/paths";
 import { ensureBackupPrograms, provideK8up } from "../../../lab/pods/backups";
@@ -12,7 +12,7 @@ import { useCluster } from "../cluster";
 import { GITEA_CHART, LabGitOps, setSecret } from "../gitOpsSite";
 import { CHARTS, OPERATOR } from "../guides/templateCharts";
 import { terminate } from "../kill";
-import { MAIN, STACK, awaitBuilt, execute, start, until } from "../lab";
+import { MAIN, STACK, STACK_NAME, awaitBuilt, execute, start, until } from "../lab";
 import type { Started } from "../lab";
 import { SiteCopy } from "../site";
 
@@ -102,6 +102,11 @@ export class PodSite {
     const text = await execute("env", ...keys, process.execPath, MAIN, STACK, ...words);
     this.edit("claim-backups/lab/operator/k8up.yaml", /url: https:\S+/, `url: ${CHARTS}`);
     return text;
+  }
+
+  loseClusterBackups(): void {
+    const repository = `pulumi-microvm.${STACK_NAME}.cluster`;
+    rmSync(join(this.gitOps.directory, "objects", BUCKET, repository), { recursive: true });
   }
 
   private async makeTree(): Promise<void> {

@@ -1,0 +1,135 @@
+/** `pulumi-microvm recover`: brings a site back after the loss of hosts, the cluster or the state. */
+import { isDeepStrictEqual } from "node:util";
+import { withPrivateDirectory } from "../../base/privateDirectory";
+import { ownCommand } from "../../contract/commands";
+import { LOCK_HOLDER_ENV } from "../../contract/recovery";
+import { withJobLock } from "../copy/jobLock";
+import { EXIT, failUsage } from "../errors";
+import type { ExitCode } from "../errors";
+import { runInterruptibly } from "../interrupt";
+import { confirmByTypingName } from "../question";
+import { findSiteLosses } from "../recover/losses";
+import { planRecovery } from "../recover/plan";
+import type { RecoveryOptions, RecoveryPlan } from "../recover/plan";
+import { formatRecoveryPlan } from "../recover/planText";
+import { changedSincePlan, requireSameSite, withChildVariable } from "../recover/runs";
+import { openSiteToRecover, refuseAnsweringVms, surveySite, withSiteHosts } from "../recover/site";
+import type { SiteToRecover } from "../recover/site";
+import { withStackForRecovery } from "../recover/stack";
+import { carryOutRecovery } from "../recover/steps";
+import { watchState } from "../state/pulumi";
+import { readSiteModel, siteFile } from "../state/site";
+import { readRecordedState } from "../state/state";
+import type { StackFlags, StackState } from "../state/state";
+import { bareStackName } from "../state/target";
+import type { Terminal } from "../terminal";
+
+export interface RecoverFlags extends RecoveryOptions {
+  /** The name of the stack, in place of the question. */
+  confirm?: string;
+}
+
+export function recoverCommand(
+  terminal: Terminal,
+  flags: StackFlags,
+  options: RecoverFlags,
+): Promise<ExitCode> {
+  return withStackForRecovery(flags, async (keepStack) => {
+    const model = readSiteModel(terminal, await siteFile(flags.directory, flags.stack));
+    if (model.copies !== undefined) {
+      failUsage("a copy is not recovered, but made anew", `See: ${ownCommand("copy --help")}`);
+    }
+    return runInterruptibly(async (signal) => {
+      const site = await openSiteToRecover({ terminal, flags, model, signal });
+      return withPrivateDirectory((scratch) => recover(site, { ...options, scratch }, keepStack));
+    });
+  });
+}
+
+async function recover(
+  site: SiteToRecover,
+  options: RecoverFlags & { scratch: string },
+  keepStack: () => Promise<void>,
+): Promise<ExitCode> {
+  const { terminal, flags, signal } = site;
+  const name = bareStackName(flags.stack);
+  const requireSameState = await watchState(flags, "recover");
+  const state = await readRecordedState(terminal, flags.directory, flags.stack);
+  const plan = await terminal.during("looking at the hosts and the backups", () =>
+    withSiteHosts(site, async (context) => {
+      const made = await planRecovery(context, site, state, options);
+      if (made !== undefined) await context.pool.clusterLock.requireFree(context, "recover");
+      return made;
+    }),
+  );
+  if (plan === undefined) {
+    terminal.print(
+      `No host, quorum or claim of ${name} is known to be lost, so nothing was changed.\n` +
+        `To start or repair its VMs: ${ownCommand("up")}`,
+    );
+    return EXIT.done;
+  }
+  terminal.print(formatRecoveryPlan(plan));
+  await confirmByTypingName(terminal, `Type ${name} to recover: `, name, options.confirm, signal);
+  await keepStack();
+
+  const faults = await withClusterLocked(site, (locked) =>
+    withJobLock(terminal, { ...flags, recoverLock: true }, async (onStart) => {
+      await requireSameState();
+      await requireSameLosses(locked, state, plan, options);
+      return carryOutRecovery(locked, plan, onStart);
+    }),
+  );
+  return reportResult(terminal, name, plan, faults);
+}
+
+/** The runs of Pulumi in the work share the lock. */
+function withClusterLocked<T>(
+  site: SiteToRecover,
+  work: (site: SiteToRecover) => Promise<T>,
+): Promise<T> {
+  return withSiteHosts(site, (context) => {
+    const { clusterLock } = context.pool;
+    return clusterLock.hold(
+      context,
+      ({ signal }) =>
+        withChildVariable(LOCK_HOLDER_ENV, clusterLock.holder, () => work({ ...site, signal })),
+      "recover",
+    );
+  });
+}
+
+/** A host, a VM or the quorum can have come back while the question was open. */
+async function requireSameLosses(
+  site: SiteToRecover,
+  state: StackState | undefined,
+  plan: RecoveryPlan,
+  { lostDisk = [] }: RecoveryOptions,
+): Promise<void> {
+  await requireSameSite(site);
+  await withSiteHosts(site, async (context) => {
+    const survey = await surveySite(context, site, state);
+    const losses = findSiteLosses(survey, lostDisk);
+    if (!isDeepStrictEqual(losses, plan.losses)) throw changedSincePlan("what is lost");
+    await refuseAnsweringVms(context, site.model, survey, losses);
+  });
+}
+
+function reportResult(
+  terminal: Terminal,
+  name: string,
+  plan: RecoveryPlan,
+  faults: string[],
+): ExitCode {
+  const undecided = plan.claims.filter(({ action }) => action === "undecided");
+  const left = [...undecided.map(({ claim }) => `${claim} is not restored.`), ...faults];
+  if (left.length > 0) {
+    const result = terminal.paint("yellow", `${name} runs, but is not whole yet.`);
+    terminal.print([...left, `${result} For the next step: ${ownCommand("status")}`].join("\n"));
+    return EXIT.findings;
+  }
+  const isNew = plan.losses.isClusterLost && plan.backup === undefined;
+  const result = terminal.paint("green", `${name} is recovered.`);
+  terminal.print(`${result} Commit the site. Next: ${ownCommand(isNew ? "kubeconfig" : "status")}`);
+  return EXIT.done;
+}

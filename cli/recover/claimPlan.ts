@@ -1,0 +1,88 @@
+/** Decides what happens to each claim in a recovery. Pure. */
+import { DAY_MS } from "../../base/wait";
+import { findUnrestoredSnapshot } from "../../clients/k8up/history";
+import { isSnapshotIncomplete } from "../../clients/k8up/receipts";
+import type { ClaimSnapshot } from "../../clients/k8up/receipts";
+import type { ClaimRecovery } from "../../contract/recovery";
+import type { SurveyedVolume, VolumeDirectory } from "../../provider/operations";
+
+/** A claim whose backups have ended so long before those of the others was deleted. */
+const DELETED_AFTER_MS = 8 * DAY_MS;
+
+export interface ClaimFacts {
+  /** The volumes that the recovered cluster will have. Undefined: they are not known yet. */
+  volumes: readonly SurveyedVolume[] | undefined;
+  /** Until when the cluster knows its claims, in milliseconds: the time of its backup, or 0. */
+  knownUntil: number;
+  /** NAMESPACE/NAME of the claims that the tree states. */
+  stated: readonly string[];
+  /** By claim, the oldest first. */
+  snapshots: ReadonlyMap<string, readonly ClaimSnapshot[]>;
+  /** The namespaces whose backups could not be opened. */
+  unopened: readonly string[];
+  /** Volumes of the snapshots that a worker still has. */
+  directories: readonly VolumeDirectory[];
+  /** The steps of an interrupted recovery. */
+  begun: readonly ClaimRecovery[];
+}
+
+/** A claim that needs no step, or for which only the user can choose one. */
+export type ClaimWithoutStep = { claim: string } & (
+  | { action: "keep"; node?: string | undefined }
+  | { action: "new" }
+  | { action: "undecided"; why: string }
+);
+export type PlannedClaim = ClaimRecovery | ClaimWithoutStep;
+
+export const isClaimStep = (one: PlannedClaim): one is ClaimRecovery =>
+  ["restore", "empty", "adopt"].includes(one.action);
+
+/** The last complete backup before the loss. Those of an empty successor do not count. */
+export function chooseSnapshotForRecovery(
+  all: readonly ClaimSnapshot[],
+): ClaimSnapshot | undefined {
+  const complete = all.filter((one) => !isSnapshotIncomplete(one));
+  // Without a receipt, only the size tells a backup of an empty successor.
+  const likely = complete.filter(({ receipt, content }) => receipt?.volume || content?.files !== 0);
+  return findUnrestoredSnapshot(likely) ?? complete.at(-1);
+}
+
+export function planClaimsForRecovery(facts: ClaimFacts): PlannedClaim[] {
+  const { volumes = [], knownUntil, stated, snapshots, begun } = facts;
+  const lastTime = (all: readonly ClaimSnapshot[]): number => Date.parse(all.at(-1)?.time ?? "");
+  const newest = Math.max(...[...snapshots.values()].map(lastTime));
+  const recent = [...snapshots]
+    .filter(([, all]) => lastTime(all) > Math.max(knownUntil, newest - DELETED_AFTER_MS))
+    .map(([claim]) => claim);
+  const known = [...volumes, ...begun].map(({ claim }) => claim);
+  const all = new Set([...known, ...recent, ...(knownUntil === Infinity ? [] : stated)]);
+  return [...all]
+    .sort()
+    .map((claim) => begun.find((step) => step.claim === claim) ?? planClaim(claim, facts));
+}
+
+function planClaim(claim: string, facts: ClaimFacts): PlannedClaim {
+  const volume = facts.volumes?.find((one) => one.claim === claim);
+  const history = facts.snapshots.get(claim) ?? [];
+  const snapshot = chooseSnapshotForRecovery(history);
+  const directory = facts.directories.find((one) => one.volume === snapshot?.receipt?.volume);
+  if (directory !== undefined && facts.volumes === undefined) {
+    return { claim, action: "keep", node: directory.node };
+  }
+  if (volume !== undefined && volume.data !== "gone") {
+    return { claim, action: "keep", node: volume.node };
+  }
+  if (directory !== undefined) return { claim, action: "adopt", ...directory };
+  const lost = volume && { lostVolume: volume.name };
+  if (snapshot !== undefined) {
+    return { claim, action: "restore", snapshot: snapshot.id, time: snapshot.time, ...lost };
+  }
+  if (facts.unopened.includes(claim.split("/")[0] ?? "")) {
+    return { claim, action: "undecided", why: "its backups were not opened" };
+  }
+  if (history.length > 0) {
+    return { claim, action: "undecided", why: "each of its backups lacks files" };
+  }
+  if (facts.volumes === undefined) return { claim, action: "keep" };
+  return lost ? { claim, action: "empty", ...lost } : { claim, action: "new" };
+}

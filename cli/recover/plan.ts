@@ -1,0 +1,218 @@
+/** Observes a site and its backups, and lets the planners decide. Changes nothing. */
+import { listBackupSchedules } from "../../clients/k8up/objects";
+import { listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
+import type { PersistentVolume } from "../../clients/kube/volumes";
+import { withFingerprintColons } from "../../components/providerInputs";
+import { ownCommand } from "../../contract/commands";
+import type { RecoveryRecord } from "../../contract/recovery";
+import { stopsApi } from "../../contract/stoppedCluster";
+import {
+  GITEA_CLAIM,
+  findVolumeDirectories,
+  readRecoveryRecord,
+  surveyVolumes,
+} from "../../provider/operations";
+import type { Context, SurveyedVolume } from "../../provider/operations";
+import type { SiteModel } from "../../site/model";
+import type { StackState } from "../state/state";
+import { readTreeOffline } from "../state/tree";
+import {
+  clusterBackupInFile,
+  findBackupIdentities,
+  findClusterBackups,
+  listClaimBackupsInStores,
+  openNewestClusterBackup,
+} from "./backups";
+import type { BackupSearch, OpenedClusterBackup } from "./backups";
+import { chooseSnapshotForRecovery, planClaimsForRecovery } from "./claimPlan";
+import type { PlannedClaim } from "./claimPlan";
+import { findSiteLosses, refuseRecovery, requireReplaceableCluster } from "./losses";
+import type { SiteLosses, SiteSurvey } from "./losses";
+import { refuseAnsweringVms, silentHostRemedy, surveySite } from "./site";
+import type { SiteToRecover } from "./site";
+
+export interface RecoveryOptions {
+  /** The file of a backup of the cluster. Default: the newest one that is found. */
+  backup?: string;
+  identity?: string;
+  lostDisk?: string[];
+  newCluster?: boolean;
+  skipUnreadable?: boolean;
+}
+
+export interface RecoveryPlan {
+  survey: SiteSurvey;
+  losses: SiteLosses;
+  /** Only for a lost cluster. Without it, the cluster is made anew. */
+  backup: OpenedClusterBackup | undefined;
+  claims: PlannedClaim[];
+  /** False if only the recovered cluster can tell where its volumes are. */
+  areVolumesKnown: boolean;
+  isCephLost: boolean;
+  /** That of an interrupted recovery. */
+  record: RecoveryRecord | undefined;
+  remarks: string[];
+}
+
+/** Undefined if nothing is lost. `scratch`: a private directory, which gets the backup. */
+export async function planRecovery(
+  context: Context,
+  site: SiteToRecover,
+  state: StackState | undefined,
+  options: RecoveryOptions & { scratch: string },
+): Promise<RecoveryPlan | undefined> {
+  const { model, flags, signal } = site;
+  const survey = await surveySite(context, site, state);
+  const losses = findSiteLosses(survey, options.lostDisk ?? []);
+  const record = await readRecoveryRecord(context);
+  const hasApi = survey.members.some(({ answers }) => answers);
+  const objects = hasApi ? context.pool.cluster().objects(context) : undefined;
+  const live = objects && (await listPersistentVolumes(objects));
+  const liveVolumes = live && (await surveyAppVolumes(context, model, survey, losses, live));
+  const isIntact =
+    survey.recorded !== undefined &&
+    losses.gone.length + losses.reinstalled.length === 0 &&
+    !losses.isClusterLost &&
+    !liveVolumes?.some(({ data }) => data === "gone");
+  refuseClosedSite(model, isIntact && record === undefined);
+  if (isIntact && record === undefined) return undefined;
+  if (losses.isClusterLost) requireReplaceableCluster(survey);
+  await refuseAnsweringVms(context, model, survey, losses);
+
+  const tree = model.gitOps?.tree && (await readTreeOffline(model.gitOps, model, flags));
+  const search: BackupSearch = {
+    objects: tree?.read.objects ?? [],
+    scratch: options.scratch,
+    signal,
+    skipsUnreadable: options.skipUnreadable === true,
+    remarks: [],
+  };
+  const backup =
+    losses.isClusterLost && options.newCluster !== true
+      ? await chooseClusterBackup(context, model, survey, search, {
+          ...options,
+          ageKey: tree?.ageKey,
+        })
+      : undefined;
+  const isNew = losses.isClusterLost && backup === undefined;
+  const saved = isNew ? [] : backup?.verified.volumes;
+  const volumes =
+    liveVolumes ?? (saved && (await surveyAppVolumes(context, model, survey, losses, saved)));
+  const scheduled = objects && (await listBackupSchedules(objects));
+  const claims = await planClaims(context, search, {
+    volumes,
+    knownUntil: hasApi ? Infinity : ((saved && backup?.verified.made.getTime()) ?? 0),
+    scheduled: scheduled?.map(({ namespace }) => namespace) ?? [],
+    record,
+  });
+  return {
+    survey,
+    losses,
+    backup,
+    claims,
+    areVolumesKnown: volumes !== undefined || model.cluster === undefined,
+    isCephLost: hasLostCeph(model, vmsWithoutDisks(survey, losses)),
+    record,
+    remarks: [...new Set(search.remarks)],
+  };
+}
+
+/** A host in maintenance is neither read nor gone, so nothing can be said about its data. */
+function refuseClosedSite({ hypervisors, vms, cluster }: SiteModel, isIntact: boolean): void {
+  const closed = hypervisors.find(({ maintenance, forget }) => maintenance && !forget);
+  if (closed !== undefined) {
+    const remedy = `Remove that key. ${silentHostRemedy(closed.name)}`;
+    refuseRecovery(`${closed.name} has maintenance: true, so it was not read`, remedy);
+  }
+  if (isIntact || cluster === undefined || !stopsApi(vms)) return;
+  refuseRecovery(
+    "the site stops the cluster",
+    `Remove running: false from the cluster and its controllers, and run: ${ownCommand("recover")}`,
+  );
+}
+
+/** A VM that no host has can still have its images, for example after a destroy. */
+export function vmsWithoutDisks({ members }: SiteSurvey, losses: SiteLosses): string[] {
+  const absent = [...losses.newVms, ...losses.unreplaced].map(({ name }) => name);
+  return absent.filter((vm) => !members.some(({ name, data }) => name === vm && data !== "no"));
+}
+
+/** An OSD needs a volume without a file system. */
+function hasLostCeph({ gitOps, vms }: SiteModel, lost: readonly string[]): boolean {
+  if (!gitOps?.seeds.some(({ name }) => name === "rookCeph")) return false;
+  const withOsds = vms.filter(({ volumes }) => volumes.some(({ fsType }) => fsType === "none"));
+  return withOsds.length > 0 && withOsds.every(({ name }) => lost.includes(name));
+}
+
+/** Without the claim of Gitea: `up` gives it a new volume, and pushes the tree again. */
+async function surveyAppVolumes(
+  context: Context,
+  model: SiteModel,
+  survey: SiteSurvey,
+  losses: SiteLosses,
+  volumes: readonly PersistentVolume[],
+): Promise<SurveyedVolume[]> {
+  const vms = vmsWithoutDisks(survey, losses);
+  const hasGitea = model.gitOps?.seeds.some(({ name }) => name === "gitea") === true;
+  const ofApps = volumes.filter(({ spec }) => !hasGitea || spec.claimRef.name !== GITEA_CLAIM);
+  return surveyVolumes(context, ofApps, { vms, isCephLost: hasLostCeph(model, vms) });
+}
+
+async function chooseClusterBackup(
+  context: Context,
+  { cluster }: SiteModel,
+  { members, recorded }: SiteSurvey,
+  search: BackupSearch,
+  options: RecoveryOptions & { ageKey: string | undefined },
+): Promise<OpenedClusterBackup | undefined> {
+  const { backup: file, ageKey, identity } = options;
+  const stated = cluster?.caFingerprint && withFingerprintColons(cluster.caFingerprint);
+  const ofSurvivor = members.find(({ caFingerprint }) => caFingerprint)?.caFingerprint;
+  const wanted = {
+    name: cluster?.name ?? "",
+    caFingerprint: ofSurvivor ?? stated ?? recorded?.caFingerprint,
+    identities: findBackupIdentities(search.scratch, ageKey, identity),
+  };
+  const sources = file ? [clusterBackupInFile(file)] : await findClusterBackups(context, search);
+  const found = await openNewestClusterBackup(sources, wanted, search);
+  if (found !== undefined || sources.length === 0) return found;
+  refuseRecovery(
+    [...new Set(search.remarks), "no backup of this cluster is usable"].join("\n"),
+    `If you have another one: ${ownCommand("recover --backup FILE")}\n  ` +
+      (ofSurvivor ? "" : "To restore a cluster with another CA, set cluster.caFingerprint.\n  ") +
+      `For a new cluster from Git: ${ownCommand("recover --new-cluster")}`,
+  );
+}
+
+interface KnownClaims {
+  volumes: SurveyedVolume[] | undefined;
+  knownUntil: number;
+  /** The namespaces that have a schedule in the running cluster. */
+  scheduled: string[];
+  record: RecoveryRecord | undefined;
+}
+
+async function planClaims(
+  context: Context,
+  search: BackupSearch,
+  { volumes, knownUntil, scheduled, record }: KnownClaims,
+): Promise<PlannedClaim[]> {
+  const needsBackups = knownUntil < Infinity || volumes?.some(({ data }) => data === "gone");
+  const { snapshots, opened, unopened } = await listClaimBackupsInStores(
+    needsBackups ? search : { ...search, objects: [] },
+  );
+  const unknownVolumes = [...snapshots.values()]
+    .flatMap((all) => chooseSnapshotForRecovery(all)?.receipt?.volume ?? [])
+    .filter(
+      (volume) => /^pvc-[\w-]+$/.test(volume) && !volumes?.some(({ name }) => name === volume),
+    );
+  return planClaimsForRecovery({
+    volumes,
+    knownUntil,
+    stated: search.objects.filter(({ kind }) => kind === "PersistentVolumeClaim").map(pvcTitle),
+    snapshots,
+    unopened: [...unopened, ...scheduled.filter((namespace) => !opened.includes(namespace))],
+    directories: await findVolumeDirectories(context, unknownVolumes, volumes ?? []),
+    begun: record?.claims ?? [],
+  });
+}

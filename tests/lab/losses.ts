@@ -1,0 +1,43 @@
+/** Loses parts of the lab's site, and recovers as a user does who reads only the screens. */
+import { cutPower, renewHost } from "../../lab/machines/hosts";
+import { HOSTS } from "../../lab/machines/network";
+import { STACK, STACK_NAME, execute, expectNoChanges, ok, program, pulumi } from "./lab";
+
+const hostsNamed = (names: string[]) => HOSTS.filter(({ name }) => names.includes(name));
+
+/** The route saves the minute that each connection would take to fail. */
+export async function killHost(name: string) {
+  for (const host of hostsNamed([name])) {
+    await cutPower(host);
+    await execute("ip", "route", "add", "unreachable", `${host.address}/32`);
+  }
+}
+
+/** With empty disks. Also for a host that `killHost` has ended. */
+export async function reinstallHosts(...names: string[]) {
+  for (const host of hostsNamed(names)) {
+    await execute("ip", "route", "flush", "type", "unreachable", `${host.address}/32`);
+  }
+  await Promise.all(hostsNamed(names).map(renewHost));
+}
+
+/** The settings of the stack stay, because they are in the repository. */
+export const loseState = () =>
+  ok(pulumi("stack", "rm", "--force", "--yes", "--preserve-config", STACK));
+
+export const RECOVER = ["recover", "--confirm", STACK_NAME];
+
+/**
+ * Runs the command, and follows its screen: `edit` gets the text, and makes the edit that it asks
+ * for. The screen must name `recover`, which must then succeed at once, with an empty preview. So
+ * no message comes twice. Returns the text of `recover`.
+ */
+export async function followScreen(first: string[], edit?: (screen: string) => Promise<void>) {
+  const screen = await program(...first);
+  expect(screen.code).not.toBe(0);
+  expect(screen.text).toMatch(/pulumi-microvm .*recover/);
+  await edit?.(screen.text);
+  const text = await ok(program(...RECOVER));
+  await expectNoChanges();
+  return text;
+}
