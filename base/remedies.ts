@@ -9,13 +9,34 @@ export const k0sLogRemedy = (vm: string): string =>
 export const REMOVE_CLUSTER_REMEDY =
   "remove `cluster`, `gitops`, and `role`, `labels` and `taints` of all VMs";
 
-/** Without its controllers, the cluster refuses `forget: true`. */
-export const REINSTALL_REMEDY =
-  "If the host was reinstalled on purpose, set forget: true for it, run up, and remove forget. " +
-  `If it had half of the controllers or more, follow ${DOCS}/recovery.md#if-a-hypervisor-is-gone ` +
-  "instead.";
+// Each message about a loss names two ways on: if the thing comes back, and if it does not. The
+// second one always ends in `recover`, so that the advice cannot go in a circle.
+
+const RECOVER = ownCommand("recover");
+
+export const goneHostRemedy = (host: string): string =>
+  `If ${host} is gone for good, set forget: true for it in the site, and another hypervisor for ` +
+  `its VMs, without movedFrom. Or install it again, and set its new hostKey. Then run: ${RECOVER}`;
+
+export const silentHostRemedy = (host: string): string =>
+  `If ${host} comes back, wait, or set maintenance: true for it meanwhile.\n  ` +
+  goneHostRemedy(host);
+
+/** For a site that has `forget: true` for the hosts already. */
+export const FORGOTTEN_HOST_REMEDY =
+  "If the host comes back, undo forget: true. If it does not, give its VMs another hypervisor, " +
+  "without movedFrom. Or install it again, and set its new hostKey in place of forget. " +
+  `Then run: ${RECOVER}`;
+
+export const REINSTALL_REMEDY = `If the host was reinstalled, run: ${RECOVER}`;
+
+/** For a site that has the new `hostKey`. */
+export const NEW_HOST_KEY_REMEDY =
+  `If the host still has its data, run: ${ownCommand("up")}\n  ` + REINSTALL_REMEDY;
+
+export const LOST_CLUSTER_REMEDY = `If the controllers have lost their data, run: ${RECOVER}`;
+
+export const LOST_STATE_REMEDY = `If the state is lost, run: ${RECOVER}`;
 
 /** How a second operator gets the state and its secrets. */
 export const COLLEAGUE_DOCS_LINK = `${DOCS}/everyday.md#let-a-colleague-join`;
-
-export const LOST_STATE_DOCS_LINK = `${DOCS}/recovery.md#a-lost-state`;

@@ -1,4 +1,5 @@
 /** A complete site: the provider with its hosts, all hypervisors, all VMs, and the cluster. */
+import { FORGOTTEN_HOST_REMEDY } from "../base/remedies";
 import { stopsApi } from "../contract/stoppedCluster";
 import { CILIUM_POOL_NAME } from "../contract/loadBalancer";
 import { isWorker } from "../contract/names";
@@ -408,6 +409,6 @@ function forgotten({ name }: HypervisorModel, vms: VmModel[]): string {
   if (all === "") return host;
   return (
     `${host} If it still runs, this stays on it: ${all}. ` +
-    "Keep it switched off while other VMs use these addresses"
+    `Keep it switched off while other VMs use these addresses.\n  ${FORGOTTEN_HOST_REMEDY}`
   );
 }

@@ -16,7 +16,7 @@ import { observeClaimBackups } from "../clients/k8up/health";
 import type { ClaimBackups } from "../clients/k8up/health";
 import { ONE_PAGE } from "../clients/kube/objectClient";
 import type { ObjectApi } from "../clients/kube/objectClient";
-import { pvcTitle } from "../clients/kube/volumes";
+import { isVolumeReleased, listPersistentVolumes, pvcTitle } from "../clients/kube/volumes";
 import type { PersistentVolume } from "../clients/kube/volumes";
 import type { Context } from "./lifecycle/resource";
 import { pendingMemberMoves } from "./resources/member/view";
@@ -30,6 +30,8 @@ export interface AppsStatus {
   backups?: ClaimBackups;
   /** Absent if the cluster has none of the jobs of `claims add-backups`. */
   dailyCheck?: DailyCheck;
+  /** The released volumes whose data is gone. Absent if there are none. */
+  lostVolumes?: string[];
   /** Why one of the two lists is unknown. Absent if both were read. */
   unread?: string;
   /** Present with `unread` if no read was tried, because there is no API to ask. */
@@ -87,15 +89,40 @@ export async function readAppsStatus(
     tryRead("the backups of claims", observeClaimBackups(objects, Date.now(), tryRead)),
     tryRead("the check of the backups", observeDailyCheck(objects)),
   ]);
+  const mayReattach = Object.values(backups?.claims ?? {}).some(({ hasReleased }) => hasReleased);
+  const lostVolumes =
+    claims && (depth === "all" || mayReattach)
+      ? await tryRead("the released volumes", findLostReleasedVolumes(context, backups))
+      : undefined;
   const unread = unready && claims ? undefined : failedReads[0]?.reason;
   return {
     unready: unready ?? [],
     claims: claims ?? [],
     ...(backups && { backups }),
     ...(dailyCheck && { dailyCheck }),
+    ...(lostVolumes?.length && { lostVolumes }),
     ...(unread !== undefined && { unread }),
     ...(failedReads.length > 0 && { failedReads }),
   };
+}
+
+/** Also takes `hasReleased` from the claims that have only such volumes. */
+async function findLostReleasedVolumes(
+  context: Context,
+  backups: ClaimBackups | undefined,
+): Promise<string[]> {
+  const cluster = context.pool.cluster();
+  const limits = within(context, ANSWER_SECONDS);
+  const released = (await listPersistentVolumes(cluster.objects(limits))).filter(isVolumeReleased);
+  if (released.length === 0) return [];
+  const disks = await openDisksWhereTheyAre(context, (await cluster.observe(limits)).nodes);
+  const data = await observeLocalData(released, disks);
+  const isLost = (volume: PersistentVolume): boolean => data.get(volume)?.data === "gone";
+  const usable = released.filter((one) => !isLost(one)).map(({ spec }) => pvcTitle(spec.claimRef));
+  for (const [claim, backup] of Object.entries(backups?.claims ?? {})) {
+    if (!usable.includes(claim)) delete backup.hasReleased;
+  }
+  return released.filter(isLost).map(({ metadata }) => metadata.name);
 }
 
 const withClaims = z.object({

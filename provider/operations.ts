@@ -2,6 +2,7 @@
 import { urnPrefixForStack } from "../base/urn";
 import type { StackName } from "../base/urn";
 import { ownCommand } from "../contract/commands";
+import type { FaultAndRemedy } from "../contract/faults";
 import type { FailureNotice } from "../contract/notices";
 import { InitFailed, ProviderError, errorText } from "../base/errors";
 import type { HostFacts } from "../clients/host/facts/hostFacts";
@@ -38,11 +39,14 @@ import { listOutdatedImages, purgeOutdatedImage } from "./resources/move/outdate
 import { orphanConfirmation, hostOrphans } from "./resources/hypervisor/orphans";
 import { orphanAsVm, orphanAsVolume } from "./resources/hypervisor/orphans";
 import type { Orphan, Stack, StackResource } from "./resources/hypervisor/orphans";
+import { lookAtForgottenHost } from "./resources/hypervisor/returned";
 import { eraseCopy, notACopyError, objectsOn } from "./resources/hypervisor/stackObjects";
 import type { StackObjects } from "./resources/hypervisor/stackObjects";
 import { pendingMemberMoves } from "./resources/member/view";
 import { observeRetention } from "./resources/retention/released";
 import type { RetentionStatus } from "./resources/retention/released";
+import { otherMachineError } from "./resources/shared/fields";
+import { hostHasStackRecords, lostRecordsError } from "./resources/shared/lostRecords";
 import { MOVING_STATUS } from "./resources/vm/state";
 import { drainHost, undrainHost } from "./rollout/hostDrain";
 import { describeApiWithoutHost, membersOnHost, rebootQuorumRefusals } from "./rollout/hostReboot";
@@ -123,6 +127,8 @@ export interface HostStatus {
   /** Absent if the host was not read, or is not in the state. */
   room?: FreeHostCapacity | undefined;
   disks?: ImageFileSystem[];
+  /** Present if it answers, but is another machine, or has lost the records of the stack. */
+  loss?: FaultAndRemedy | undefined;
 }
 
 export interface StackObservations {
@@ -447,19 +453,46 @@ export class StackHosts {
       const unknown = hostOrphans(host, facts, this.state);
       const { prefix, resources } = this.state;
       const orphans = await withoutMovedVms(this.context(prefix), unknown, resources);
-      return {
-        host,
-        reason: "",
-        remedy: "",
-        orphans,
-        room,
-        disks: listImageFileSystems(host, facts),
-      };
+      const disks = listImageFileSystems(host, facts);
+      const error = this.findLoss(host, facts);
+      const loss = error && { what: error.what, remedy: error.remedy ?? "" };
+      return { host, reason: "", remedy: "", orphans, room, disks, loss };
     } catch (error) {
       const isOurs = error instanceof ProviderError;
       const [reason, remedy] = isOurs ? [error.what, error.remedy ?? ""] : [errorText(error), ""];
       return { host, reason, remedy, orphans: [] };
     }
+  }
+
+  private findLoss(host: string, facts: HostFacts): ProviderError | undefined {
+    const machineId = this.hypervisorOf(host)?.outputs["machineId"];
+    if (typeof machineId === "string" && machineId !== facts.machineId) {
+      return otherMachineError(facts, host, machineId);
+    }
+    const hadVms = this.vmsOn((one) => one === host).length > 0;
+    const isEmptied = hadVms && !hostHasStackRecords(facts, this.state.prefix);
+    return isEmptied ? lostRecordsError(host) : undefined;
+  }
+
+  private vmsOn(matches: (host: string) => boolean): string[] {
+    return this.state.resources
+      .filter(({ type }) => type === "microvm:index:MicroVm")
+      .flatMap(({ inputs: { host, name } }) =>
+        typeof host === "string" && typeof name === "string" && matches(this.pool.nameOf(host))
+          ? name
+          : [],
+      );
+  }
+
+  /** The hosts with `forget: true` that are back, and endanger what has replaced their VMs. */
+  async observeReturnedHosts(): Promise<(FaultAndRemedy & { host: string })[]> {
+    const forgotten = this.pool.names().filter((host) => this.pool.closed(host) === "forgotten");
+    const found = forgotten.map(async (host) => {
+      const elsewhere = this.vmsOn((one) => one !== host);
+      const fault = await lookAtForgottenHost(this.context(this.state.prefix), host, elsewhere);
+      return fault === undefined ? [] : [{ host, ...fault }];
+    });
+    return (await Promise.all(found)).flat();
   }
 
   /** Reads one resource, as a refresh does. */

@@ -21,7 +21,7 @@ import type { EngineDiagnostic } from "../preview/events";
 import { describeInterruptedMoves } from "../preview/interruptedMoves";
 import type { PreviewModel } from "../preview/model";
 import { parseObservationNotices } from "../preview/notices";
-import { offlineHostsAdvice } from "../preview/offHosts";
+import { UP_WITHOUT_OFFLINE_HOSTS } from "../preview/offHosts";
 import { MICRO_VM_TYPE } from "../preview/plan";
 import { runPulumiUp } from "../preview/run";
 import { askToTakeOverVms, allowVmTakeover } from "../preview/takeover";
@@ -129,7 +129,8 @@ export function showPlanOrRefuse(
 
 export function endAfterFailedPreview(terminal: Terminal, { model, offHosts }: Reported): ExitCode {
   terminal.note("Nothing was changed: the preview failed.");
-  if (offHosts.length > 0) terminal.note(offlineHostsAdvice(offHosts));
+  if (offHosts.length > 0)
+    terminal.note(`To go on without ${list(offHosts)} in one run: ${UP_WITHOUT_OFFLINE_HOSTS}`);
   return model.problems.length > 0 ? EXIT.blocked : EXIT.failed;
 }
 

@@ -1,4 +1,5 @@
 /** `pulumi-microvm validate`: checks the site file, its GitOps tree and its flake. */
+import { FORGOTTEN_HOST_REMEDY } from "../../base/remedies";
 import { plural } from "../../contract/plural";
 import type { StackSite } from "../../site/stack";
 import { CliError, EXIT, errorText } from "../errors";
@@ -32,6 +33,12 @@ export async function validateCommand(terminal: Terminal, flags: ValidateFlags):
     if (one.gitOps) await checkGitTree(once, { ...one.gitOps, siteFile: found.file }, one, ofStack);
   }
   const { vms, hypervisors } = model;
+  for (const { name, forget } of hypervisors) {
+    if (!forget || !vms.some(({ hypervisor }) => hypervisor === name)) continue;
+    terminal.note(
+      `warning: ${name} has forget: true, and still has VMs\n  ${FORGOTTEN_HOST_REMEDY}`,
+    );
+  }
   const counts = `${plural(hypervisors.length, "hypervisor")}, ${plural(vms.length, "VM")}`;
   const each = models.length > 1 ? ` in each of ${models.length} copies` : "";
   terminal.print(`${found.file}: ${counts}${each}: no errors`);

@@ -2,7 +2,6 @@
 import { describeVolumeLoss } from "../../clients/apps/localData";
 import { formatSnapshotTime } from "../../clients/k8up/history";
 import { ownCommand } from "../../contract/commands";
-import { DOCS } from "../../contract/manual";
 import { plural, shortList } from "../../contract/plural";
 import { GITEA_CLAIM } from "../../provider/operations";
 import { claimRowNames, claimRowNamespace, claimsSubcommand } from "./claimRows";
@@ -72,8 +71,8 @@ function judgeGoneData(rows: readonly ClaimRow[], isPartial: boolean): StackFind
     remedy.push(claimsSubcommand("restore", claimRowNames(saved)));
   }
   if (unsaved.length > 0) {
-    remedy.push(`This cluster knows of no backup of ${listNames(unsaved)}. See:`);
-    remedy.push(`${DOCS}/recovery.md#the-data-of-a-lost-disk`);
+    remedy.push(`This cluster knows of no backup of ${listNames(unsaved)}.`);
+    remedy.push(`Bring the disk back, or start empty: ${ownCommand("recover")}`);
   }
   return [asFault("data", nameData(gone), what.join("\n"), ...remedy)];
 }

@@ -7,6 +7,7 @@ import { list } from "../../contract/plural";
 import { asFault, asNote } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";
+import { traceHostOutage } from "./outage";
 
 const OBJECT = "backup of the cluster";
 const HOUR_MS = DAY_MS / 24;
@@ -20,6 +21,8 @@ export const clusterBackupTime = (name: string): string =>
 export function findClusterBackupFaults(stack: ObservedStack, now: number): StackFinding[] {
   const { clusterBackups, backupDuty } = stack;
   if (clusterBackups === undefined || backupDuty === undefined) return [];
+  // Scheduled backups are on the hosts of controllers. The finding of a dead one says what is left.
+  if (traceHostOutage(stack).controllers.length > 0) return [];
   const { schedule, since, members } = backupDuty;
   const newest = clusterBackups.backups
     .filter(({ bytes }) => bytes > 0)

@@ -22,6 +22,10 @@ export interface ObservedStack {
   /** What the Kustomizations have applied. Empty if it is unknown, and absent without Flux. */
   fluxRevisions?: string[] | undefined;
   hypervisors: HypervisorStatus[];
+  /** Forgotten hosts that answer, and have old VMs that must not run. */
+  returnedHosts?: (FaultAndRemedy & { host: string })[];
+  /** By hypervisor: the key for its loss that the site file has, and the state lacks. */
+  pendingHostEdits?: Record<string, "forget" | "hostKey">;
   vms: VmStatus[];
   members: ClusterMemberStatus[];
   /** Of the type LoadBalancer. Absent if there are none. */
@@ -77,6 +81,8 @@ export interface HypervisorStatus {
   state: "ok" | "unreachable" | ClosedHostReason;
   reason: string;
   remedy: string;
+  /** Present if it answers without the data of the stack. `reason` says how that shows. */
+  isEmptied?: true;
   rebootRequired: boolean;
   failedChecks: string[];
   room: FreeHostCapacity | undefined;
@@ -151,7 +157,7 @@ export function tabulateStack(
 
 /** The names of the hypervisors that do not answer, or that the site says not to contact. */
 export const unreadHypervisors = ({ hypervisors }: ObservedStack): string[] =>
-  hypervisors.filter(({ state }) => state !== "ok").map(({ name }) => name);
+  hypervisors.filter(({ state, isEmptied }) => state !== "ok" || isEmptied).map(({ name }) => name);
 
 /** A new claim is work for the next `up`, but nothing has gone wrong. */
 const hasNewClaims = ({ resource, condition }: ResourceStatus): boolean =>
@@ -172,7 +178,7 @@ const listReports = ({
   }));
 
 function hypervisorStatus(
-  { host, closed, reason, remedy, room }: HostStatus,
+  { host, closed, reason, remedy, room, loss }: HostStatus,
   resources: readonly ResourceStatus[],
 ): HypervisorStatus {
   const observed = (type: string): WireMap | undefined =>
@@ -187,7 +193,16 @@ function hypervisorStatus(
   const failedChecks = Object.entries(verdicts)
     .filter(([, verdict]) => verdict === "failed")
     .map(([name]) => name);
-  return { name: host, state, reason, remedy, rebootRequired, failedChecks, room };
+  const row: HypervisorStatus = {
+    name: host,
+    state,
+    reason,
+    remedy,
+    rebootRequired,
+    failedChecks,
+    room,
+  };
+  return loss ? { ...row, isEmptied: true, reason: loss.what, remedy: loss.remedy } : row;
 }
 
 function clusterStatus({ resource: { inputs } }: ResourceStatus): ObservedStack["cluster"] {

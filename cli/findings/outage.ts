@@ -1,4 +1,4 @@
-/** Works out what follows from unreachable hosts, so that only their findings say it. Pure. */
+/** Works out what follows from dead or emptied hosts, so that only their findings say it. Pure. */
 import { quorumSize } from "../../clients/k0s/members";
 import type { ObservedStack } from "./observedStack";
 
@@ -6,6 +6,8 @@ export interface HostOutage {
   hosts: string[];
   /** The VMs on these hosts. */
   vms: string[];
+  /** Those of them that are controllers. */
+  controllers: string[];
   /** Too few controllers are left on other hosts. */
   hidesCluster: boolean;
   /** Whether a failure with this text is that of one of the hosts. */
@@ -13,7 +15,7 @@ export interface HostOutage {
 }
 
 export function traceHostOutage({ hypervisors, vms, members }: ObservedStack): HostOutage {
-  const dead = hypervisors.filter(({ state }) => state === "unreachable");
+  const dead = hypervisors.filter(({ state, isEmptied }) => state === "unreachable" || isEmptied);
   const hosts = dead.map(({ name }) => name);
   const lost = vms.filter(({ hypervisor }) => hosts.includes(hypervisor)).map(({ name }) => name);
   const controllers = members.filter(({ role }) => role.startsWith("controller"));
@@ -23,6 +25,7 @@ export function traceHostOutage({ hypervisors, vms, members }: ObservedStack): H
   return {
     hosts,
     vms: lost,
+    controllers: controllers.map(({ name }) => name).filter((name) => lost.includes(name)),
     hidesCluster:
       controllers.length > 0 && left.length < quorumSize(controllers.length) && !isApiRead,
     explains: (reason) => dead.some((host) => reason.includes(host.reason)),

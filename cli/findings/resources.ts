@@ -21,10 +21,15 @@ export function findResourceTroubles(stack: ObservedStack): StackFinding[] {
   const explained = [...outage.vms, ...down.map(({ name }) => name)];
   const members = stack.members.filter((one) => differs(one) && !explained.includes(one.name));
   const others = stack.others.filter(
-    (one) => differs(one) && !(outage.hidesCluster && one.hypervisor === ""),
+    (one) =>
+      differs(one) &&
+      !outage.hosts.includes(one.hypervisor) &&
+      !(outage.hidesCluster && one.hypervisor === ""),
   );
   return [
-    ...stack.vms.flatMap((vm) => judgeVm(vm) ?? []),
+    ...stack.vms
+      .filter(({ name }) => !outage.vms.includes(name))
+      .flatMap((vm) => judgeVm(vm) ?? []),
     ...members.map(judgeMember),
     ...others.map(({ resource, condition, drifted }) => {
       const what = `${resource}: ${condition} ${driftedSiteKeys(resource, drifted)}`.trimEnd();

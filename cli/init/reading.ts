@@ -1,8 +1,8 @@
 /** Logs in to the hosts, reads them, and tells those of the site from new ones. */
+import { NEW_HOST_KEY_REMEDY } from "../../base/remedies";
 import { sshFingerprint, sshKeyBlob } from "../../clients/ssh/hostKey";
 import type { HypervisorModel, SshEndpoint } from "../../site/model";
 import { isUsableIp, isIPv4Network } from "../../contract/ip";
-import { DOCS } from "../../contract/manual";
 import { CliError, EXIT, failUsage } from "../errors";
 import { askYesNo, askInterruptibly } from "../question";
 import type { Terminal } from "../terminal";
@@ -160,7 +160,7 @@ function requireDistinct(hop: Hop, seen: readonly Hop[], stated: readonly Hyperv
   throw new CliError(
     `${hop.destination}: the site pins another host key for it, as ${changed.name}`,
     EXIT.failed,
-    `If the host was reinstalled, follow ${DOCS}/recovery.md.`,
+    `Compare the key on its console, and set it as hostKey in the site.\n  ${NEW_HOST_KEY_REMEDY}`,
   );
 }
 

@@ -29,12 +29,14 @@ export function hostsToSkipBySite(flags: StackFlags): string[] {
     .flatMap(({ name, renamedFrom }) => (renamedFrom === undefined ? [name] : [name, renamedFrom]));
 }
 
+export const UP_WITHOUT_OFFLINE_HOSTS = ownCommand(`up -- ${CONTINUE_ON_ERROR}`);
+
 /** The two ways to change the VMs of the other hosts. */
 export function offlineHostsAdvice(hosts: readonly string[]): string {
   return (
-    `To go on without ${list(hosts)}, set maintenance: true for ` +
+    `To go on without ${list(hosts)} for a while, set maintenance: true for ` +
     `${hosts.length === 1 ? "it" : "them"} in the site file.\n` +
-    `For one run only: ${ownCommand(`up -- ${CONTINUE_ON_ERROR}`)}`
+    `For one run only: ${UP_WITHOUT_OFFLINE_HOSTS}`
   );
 }
 

@@ -19,7 +19,8 @@ const NAMES_SHOWN = 5;
 
 const REMEDY =
   `If a colleague has the state, log in to that backend: ${COLLEAGUE_DOCS_LINK}\n` +
-  `  If the state is lost, take the VMs over: ${ownCommand("up --take-over")}`;
+  `  If the state is lost, take the VMs over: ${ownCommand("up --take-over")}\n` +
+  `  If a host or its data is lost too, run: ${ownCommand("recover")}`;
 
 /** Whether the plan has hypervisors, and the state has none. */
 export function startsWithoutState(steps: readonly EngineStep[]): boolean {

@@ -4,7 +4,14 @@ import type { FindingTopic, StackFinding } from "../findings/finding";
 import type { ObservedStack } from "../findings/observedStack";
 
 /** The observations that only the findings show. */
-type Judged = "reports" | "failedReads" | "hasServiceRange" | "backupDuty" | "unfinished";
+type Judged =
+  | "returnedHosts"
+  | "pendingHostEdits"
+  | "reports"
+  | "failedReads"
+  | "hasServiceRange"
+  | "backupDuty"
+  | "unfinished";
 
 export interface Status extends Omit<ObservedStack, Judged> {
   version: 1;

@@ -39,7 +39,7 @@ export function statusText(
     titled("Services of the type LoadBalancer", SERVICE_COLUMNS, services.map(serviceRow)),
     apps ? claimSection(apps, titled) : "",
     describeDailyCheck(apps?.dailyCheck),
-    ...(volumes ? volumeSections(volumes, titled) : []),
+    ...(volumes ? volumeSections(volumes, apps?.lostVolumes ?? [], titled) : []),
     showsOwnership ? titled("Ownership", OWNERSHIP_COLUMNS, Object.entries(ownership)) : "",
     lossTable(losses, unreadHypervisors(stack), titled),
     ...describeLostServices(losses),
@@ -75,9 +75,16 @@ function claimSection(apps: AppsStatus, titled: Titled): string {
   return [table, ...adviseOnMissingBackups(apps)].join("\n");
 }
 
-function volumeSections(volumes: RetentionStatus, titled: Titled): string[] {
-  const rows = volumes.released.map((one) => releasedVolumeRow(one));
-  return [titled("Volumes of deleted claims", RELEASED_PV_COLUMNS, rows), pvRetentionText(volumes)];
+function volumeSections(
+  volumes: RetentionStatus,
+  lost: readonly string[],
+  titled: Titled,
+): string[] {
+  const rows = volumes.released.map((one) => releasedVolumeRow(one, lost.includes(one.name)));
+  return [
+    titled("Volumes of deleted claims", RELEASED_PV_COLUMNS, rows),
+    pvRetentionText(volumes, lost),
+  ];
 }
 
 function lossTable(losses: readonly HostLoss[], down: string[], titled: Titled): string {
@@ -102,6 +109,7 @@ const HOST_COLUMNS = ["NAME", "MEMORY LEFT", "DISK LEFT", "STATE", ""];
 const hostRow = ({
   name,
   state,
+  isEmptied,
   rebootRequired,
   failedChecks,
   room,
@@ -109,7 +117,7 @@ const hostRow = ({
   name,
   sizeCell(room?.memoryMiB, formatRoundedSize),
   sizeCell(room?.diskMiB, formatRoundedSize),
-  state,
+  isEmptied ? "no data" : state,
   joinRemarks(
     rebootRequired && "reboot required",
     failedChecks.length > 0 && `failed checks: ${failedChecks.join(", ")}`,

@@ -7,9 +7,14 @@ const MAX_NAMES = 20;
 
 export const RELEASED_PV_COLUMNS = ["RELEASED VOLUME", "FORMER CLAIM", "SIZE", "AGE", "SINCE", ""];
 
-export function releasedVolumeRow(volume: ReleasedVolume, now = Date.now()): string[] {
+export function releasedVolumeRow(
+  volume: ReleasedVolume,
+  isLost: boolean,
+  now = Date.now(),
+): string[] {
   const { name, claim, size, created, since } = volume;
-  return [name, claim, size, ageOf(created, now), `${ageOf(since, now)} ago`, noteOf(volume)];
+  const note = isLost ? "its data is gone" : noteOf(volume);
+  return [name, claim, size, ageOf(created, now), `${ageOf(since, now)} ago`, note];
 }
 
 function noteOf({ state, replacedBy }: ReleasedVolume): string {
@@ -30,12 +35,15 @@ export const unretainedText = (claims: readonly string[]): string =>
   `Claims whose volume the next up retains: ${shortList(MAX_NAMES, claims)}`;
 
 /** The lines below the table. Empty if there is nothing to say. */
-export function pvRetentionText({ released, uncovered, unbound }: RetentionStatus): string {
+export function pvRetentionText(
+  { released, uncovered, unbound }: RetentionStatus,
+  lost: readonly string[],
+): string {
   const lines: string[] = [];
-  if (released.length > 0) {
+  if (released.some(({ name }) => !lost.includes(name))) {
     lines.push(`Give one back to its claim: ${ownCommand("reattach NAMESPACE/CLAIM")}`);
-    lines.push(`Erase one for good: ${ownCommand("purge VOLUME")}`);
   }
+  if (released.length > 0) lines.push(`Erase one for good: ${ownCommand("purge VOLUME")}`);
   if (uncovered.length > 0) lines.push(unretainedText(uncovered));
   if (unbound.length > 0) {
     lines.push(`Claims without a volume to retain yet: ${shortList(MAX_NAMES, unbound)}`);

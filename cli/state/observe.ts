@@ -35,7 +35,10 @@ async function readStack(
   state: StackState,
   flags: StackFlags,
 ): Promise<ObservedStack> {
-  const found = await stackHosts.observe(flags.directory);
+  const [found, returnedHosts] = await Promise.all([
+    stackHosts.observe(flags.directory),
+    stackHosts.observeReturnedHosts(),
+  ]);
   const layout = buildClusterLayout(state.declared ?? []);
   const silent = found.hosts
     .filter(({ reason, closed }) => reason !== "" && closed === undefined)
@@ -54,6 +57,8 @@ async function readStack(
   const losses = assessHostLosses(layout, announced, unreadHypervisors(tables));
   return {
     ...tables,
+    returnedHosts,
+    ...(silent.length > 0 && { pendingHostEdits: findPendingHostEdits(state, flags) }),
     losses: clusterBackups ? withObservedBackups(losses, clusterBackups) : losses,
     fluxRevisions,
     volumes,
@@ -61,6 +66,15 @@ async function readStack(
     clusterBackups,
     backupDuty: readClusterBackupDuty(state, flags),
   };
+}
+
+function findPendingHostEdits({ config }: StackState, flags: StackFlags) {
+  const edits: NonNullable<ObservedStack["pendingHostEdits"]> = {};
+  for (const { name, forget, endpoint } of tryLoadSiteModel(flags)?.hypervisors ?? []) {
+    if (forget) edits[name] = "forget";
+    else if (endpoint.hostKey !== config.hosts[name]?.hostKey) edits[name] = "hostKey";
+  }
+  return edits;
 }
 
 const withSchedule = z.object({ backupSchedule: z.enum(BACKUP_SCHEDULES) });

@@ -1,4 +1,5 @@
 /** What a stack still lacks by its last run and by its site file. The hosts cannot tell that. */
+import { LOST_STATE_REMEDY } from "../../base/remedies";
 import { NoSiteFile } from "../../base/project";
 import { ownCommand } from "../../contract/commands";
 import type { FaultAndRemedy } from "../../contract/faults";
@@ -76,5 +77,6 @@ async function ofSiteFile(
   const parts = describeUnappliedEdits(model, digests, state, vms);
   if (parts.length === 0) return [];
   const what = ["The stack differs from its site file.", ...parts].join("\n");
-  return [{ what, remedy: `See the plan: ${ownCommand("up")}` }];
+  const ifLost = state.resources.length === 0 ? `\n${LOST_STATE_REMEDY}` : "";
+  return [{ what, remedy: `See the plan: ${ownCommand("up")}${ifLost}` }];
 }

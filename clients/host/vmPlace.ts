@@ -5,6 +5,7 @@
 import { z } from "zod";
 import type { ClosedHostReason, ProviderConfig } from "../../base/configSchema";
 import { ProviderError } from "../../base/errors";
+import { goneHostRemedy } from "../../base/remedies";
 import { stackOwnership } from "../../base/ownership";
 import { parseRecord } from "../../base/record";
 import { fromJson } from "../../contract/json";
@@ -107,7 +108,8 @@ const maintenanceError = (vm: string, host: string): ProviderError =>
   new ProviderError(
     "maintenance",
     `${vm} may be on ${host}, which is in maintenance`,
-    `A move needs both hosts. Remove maintenance: true, and run up when ${host} is back.`,
+    `A move needs both hosts. Remove maintenance: true, and run up when ${host} is back.\n  ` +
+      goneHostRemedy(host),
   );
 
 /** The host through which a member of the cluster is reached. Reads nothing unless it moves. */

@@ -4,6 +4,7 @@
  */
 import { X509Certificate } from "node:crypto";
 import { ProviderError } from "../../base/errors";
+import { LOST_CLUSTER_REMEDY } from "../../base/remedies";
 import { isFuture } from "../host/facts/k0sFacts";
 import type { Call } from "../host/operation";
 import { isSlowToAnswer } from "../../base/silences";
@@ -46,6 +47,7 @@ export async function findApiIdentity(
   const causes: string[] = [];
   const errors: unknown[] = [];
   let lacking = 0;
+  let empty = 0;
   const read = async (guest: K0sGuestApi, index: number): Promise<FoundApiIdentity | undefined> => {
     try {
       const stored = await guest.readIdentity(within(call, CONTROLLER_READ_SECONDS));
@@ -54,6 +56,7 @@ export async function findApiIdentity(
       if (identity !== undefined && !isOther && hasApiIdentity(stored)) {
         return { identity, controllerName: guest.name };
       }
+      if (!hasData) empty += 1;
       if (hasData && !isOther) lacking += 1;
       causes[index] = `${guest.name}: ${isOther ? OTHER_CLUSTER : whyNone(stored)}`;
     } catch (error) {
@@ -65,7 +68,12 @@ export async function findApiIdentity(
   };
   const found = await firstFound(controllers.map((guest, index) => () => read(guest, index)));
   if (found !== undefined) return found;
-  throw lacking === 0 ? noControllerError(cluster, causes, errors) : noIdentity(cluster, causes);
+  if (lacking > 0) throw noIdentity(cluster, causes);
+  const error = noControllerError(cluster, causes, errors);
+  if (empty === 0 || empty < controllers.length) throw error;
+  // k0s does not start without data, so its log has nothing.
+  const remedy = `If the cluster is not created yet, run up. ${LOST_CLUSTER_REMEDY}`;
+  throw new ProviderError(error.reason, error.what, remedy, error.place);
 }
 
 async function firstFound<T>([first, ...rest]: (() => Promise<T | undefined>)[]): Promise<

@@ -1,6 +1,7 @@
 /** Errors of the Kubernetes API. */
 import { z } from "zod";
 import { ProviderError } from "../../base/errors";
+import { LOST_CLUSTER_REMEDY, goneHostRemedy } from "../../base/remedies";
 import { ownCommand } from "../../contract/commands";
 import { fromJson } from "../../contract/json";
 import { DOCS } from "../../contract/manual";
@@ -87,7 +88,7 @@ export function noControllerError(
       "unreachable",
       `${what}: each is on a hypervisor that is in maintenance or forgotten`,
       "Until one is back, only VMs without a role can change: " +
-        ownCommand("up -- --continue-on-error"),
+        `${ownCommand("up -- --continue-on-error")}\n  ${goneHostRemedy("a host")}`,
       `cluster ${cluster}`,
     );
   }
@@ -96,7 +97,7 @@ export function noControllerError(
   const remedy =
     connectionRemedy(errors, controllers) ??
     "If k0s is stopped on the controllers, up starts it, like systemctl start k0s. Otherwise, " +
-      `check its log: ${ownCommand(`ssh ${first} journalctl -u k0s`)}`;
+      `check its log: ${ownCommand(`ssh ${first} journalctl -u k0s`)}\n  ${LOST_CLUSTER_REMEDY}`;
   return new ProviderError(
     "unreachable",
     `${what}: ${causes.join("; ")}`,

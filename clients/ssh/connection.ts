@@ -12,6 +12,7 @@ import { ChannelOpenError } from "./client";
 import type { Client } from "./client";
 import { LOGIN_TIMEOUT_MS, sshHandshake } from "./handshake";
 import { TCP_FORWARDING_REMEDY, HOST_ADVICE, networkErrorRemedy, routesError } from "./loginErrors";
+import { hypervisorLoginRemedies } from "./loginErrors";
 import type { LoginRemedies } from "./loginErrors";
 import { isSameNetworkPath, lastSshLogins, refusedSshRoutes, findSshRoutes } from "./routes";
 import type { SshLogin, Route } from "./routes";
@@ -72,13 +73,16 @@ interface Machine {
   runsScripts: boolean;
 }
 
+const adviceFor = ({ name, runsScripts }: Omit<Machine, "hop">): LoginRemedies =>
+  runsScripts ? hypervisorLoginRemedies(name) : HOST_ADVICE;
+
 async function connectOnce(to: Machine, config: ProviderConfig, wait: Wait): Promise<Client> {
   const { name, hop } = to;
   if (hop.jump === undefined) return byAnyRoute(to, config, wait, undefined);
   const via = `${name} (jump host)`;
   const jump = await toJumpHost({ name: via, hop: hop.jump, runsScripts: false }, config, wait);
   try {
-    const through = (route: Route): Promise<Duplex> => tunnel(name, route, via, jump, wait);
+    const through = (route: Route): Promise<Duplex> => tunnel(to, route, via, jump, wait);
     const client = await byAnyRoute(to, config, wait, through);
     void client.closed.then(() => jump.end());
     return client;
@@ -125,7 +129,8 @@ async function byAnyRoute(
     const open = through && (() => through(route));
     // A proxy has a login of its own.
     const timeoutMs = route.proxy ? LOGIN_TIMEOUT_MS : CONNECT_TIMEOUT_MS;
-    const peer = { name, hostKey: hop.hostKey, route, advice: HOST_ADVICE, timeoutMs, open };
+    const advice = adviceFor({ name, runsScripts });
+    const peer = { name, hostKey: hop.hostKey, route, advice, timeoutMs, open };
     try {
       const keys = new Keyring(config, route.keys, last?.identities);
       const client = await sshHandshake(peer, keys, wait);
@@ -210,7 +215,7 @@ export async function login(guest: GuestPeer, config: ProviderConfig, wait: Wait
 
 /** A host that is down drops packets, so the jump host would wait for minutes. */
 async function tunnel(
-  name: string,
+  { name, runsScripts }: Machine,
   { address, port }: Route,
   via: string,
   jump: Client,
@@ -227,7 +232,7 @@ async function tunnel(
     throw new ProviderError(
       "unreachable",
       `${name} (${address}:${port}): cannot be reached: ${error.what}`,
-      networkErrorRemedy(error.what, HOST_ADVICE),
+      networkErrorRemedy(error.what, adviceFor({ name, runsScripts })),
     );
   }
 }

@@ -6,9 +6,10 @@ import { findProgram } from "../../base/programs";
 import type { Wait } from "../../base/wait";
 import type { LoginKey, Keyring } from "./authentication";
 import { Client } from "./client";
-import { loginError } from "./loginErrors";
+import { sshFingerprint, sshKeyBlob } from "./hostKey";
+import { loginError, wrongKeyIn } from "./loginErrors";
 import type { LoginRemedies, SshLoginFailure } from "./loginErrors";
-import { isHostKeyProved, parseSshLoginLog } from "./loginLog";
+import { PRINT_HOST_KEY, isHostKeyProved, parseSshLoginLog } from "./loginLog";
 import type { SshLoginStage } from "./loginLog";
 import { openTunnelPort, startMaster } from "./master";
 import type { Route } from "./routes";
@@ -51,8 +52,31 @@ export async function sshHandshake(peer: SshPeer, keys: Keyring, wait: Wait): Pr
     offer = goesOn ? await keys.next(wait.signal) : [];
     if (offer.length > 0) continue;
     const where = `${name} (${route.address}:${route.port})`;
-    throw loginError(where, { ...route, hostKey }, progress, keys, advice);
+    const shown = advice.newKey && wrongKeyIn(progress, hostKey);
+    const shownKey = shown && (await readShownKey(peer, shown, wait));
+    throw loginError(where, { ...route, hostKey }, { ...progress, shownKey }, keys, advice);
   }
+}
+
+/** By fingerprint. */
+const shownKeys = new Map<string, string>();
+
+/**
+ * The key with this fingerprint, for the remedy. It takes a second key exchange, without a login,
+ * so that ordinary logins start no further process.
+ */
+async function readShownKey(
+  peer: SshPeer,
+  fingerprint: string,
+  wait: Wait,
+): Promise<string | undefined> {
+  if (shownKeys.has(fingerprint)) return shownKeys.get(fingerprint);
+  const route = { ...peer.route, options: [PRINT_HOST_KEY, ...(peer.route.options ?? [])] };
+  const attempt = await attemptSshLogin({ ...peer, route }, [], wait).catch(() => undefined);
+  attempt?.client?.end();
+  const key = attempt?.progress.shownKey;
+  if (key !== undefined) shownKeys.set(sshFingerprint(sshKeyBlob(key)), key);
+  return shownKeys.get(fingerprint);
 }
 
 /** One run of OpenSSH. Without a client, it has failed. `isProved`: only for an empty offer. */

@@ -1,5 +1,6 @@
 /** The errors of a connection and its login, each with its remedy. Pure. */
 import { ProviderError, isLoginRejected } from "../../base/errors";
+import { NEW_HOST_KEY_REMEDY, silentHostRemedy } from "../../base/remedies";
 import type { Keyring } from "./authentication";
 import { sshFingerprint, sshKeyBlob } from "./hostKey";
 import type { SshLoginProgress } from "./loginLog";
@@ -15,9 +16,11 @@ type Keys = Pick<Keyring, "skipped" | "count" | "usesAgent" | "agentError">;
 
 /** The remedies of login errors, and the origin of the pinned key. */
 export interface LoginRemedies {
-  /** Where the pinned key comes from, for example `the site`. */
+  /** Where the pinned key comes from, for example `the stack`. */
   pinnedBy: string;
   wrongKey: string;
+  /** In place of `wrongKey`, if the whole key of the host could be read. */
+  newKey?: (key: string) => string;
   refused: string;
   /** No connection was made. */
   network: Record<NetworkFault, string>;
@@ -27,15 +30,14 @@ export interface LoginRemedies {
   broken: string;
 }
 
-const NETWORK =
-  "Check the address and the network. If the host is down, set maintenance: true on the " +
-  "hypervisor.";
+const NETWORK = "Check the address and the network.";
+const READ_KEY = "cat /etc/ssh/ssh_host_ed25519_key.pub";
 
+/** For any machine of the site. A hypervisor gets `hypervisorLoginRemedies`. */
 export const HOST_ADVICE: LoginRemedies = {
-  pinnedBy: "the site",
-  wrongKey:
-    "Find out why. If the host was reinstalled, or the pin is wrong, set hostKey in the site to " +
-    "the key on its console: cat /etc/ssh/ssh_host_ed25519_key.pub",
+  // The pin comes from the site, or from the state that the last `up` has written.
+  pinnedBy: "the stack",
+  wrongKey: `Find out why. Then set hostKey in the site to the key on its console: ${READ_KEY}`,
   refused:
     "Add your public key to the authorized keys of that user on the host. If it is there, add " +
     "the private key to the SSH agent, or its file to ssh.identityFiles in the site.",
@@ -43,9 +45,7 @@ export const HOST_ADVICE: LoginRemedies = {
     name:
       "Correct the address in the site, or make the name known: in DNS, or as a Host with a " +
       "HostName in your SSH configuration.",
-    refused:
-      "Start sshd on the host, or correct the port in the site. If the host is not usable, set " +
-      "maintenance: true on the hypervisor.",
+    refused: "Start sshd on the host, or correct the port in the site.",
     route: NETWORK,
     timeout: NETWORK,
   },
@@ -54,6 +54,30 @@ export const HOST_ADVICE: LoginRemedies = {
     "check on its console whether the host is overloaded.",
   broken: "Run up again. If it persists, read sshd's log on the host: journalctl -u sshd",
 };
+
+/** Each remedy also says how to go on if the hypervisor is lost. */
+export function hypervisorLoginRemedies(host: string): LoginRemedies {
+  const { network, wrongKey, notSsh } = HOST_ADVICE;
+  const orLost = (remedy: string): string => `${remedy}\n  ${silentHostRemedy(host)}`;
+  return {
+    ...HOST_ADVICE,
+    wrongKey: `${wrongKey}\n  ${NEW_HOST_KEY_REMEDY}`,
+    newKey: (key) =>
+      [
+        `Another machine may answer there. Compare this key on the host's console: ${READ_KEY}`,
+        `If it is the same, set it in the site, in hypervisors.${host}.ssh:`,
+        `hostKey: "${key}"`,
+        NEW_HOST_KEY_REMEDY,
+      ].join("\n  "),
+    network: {
+      name: orLost(network.name),
+      refused: orLost(network.refused),
+      route: orLost(network.route),
+      timeout: orLost(network.timeout),
+    },
+    notSsh: orLost(notSsh),
+  };
+}
 
 export const TCP_FORWARDING_REMEDY =
   "Set AllowTcpForwarding yes in its sshd_config (NixOS: services.openssh.settings). Also check " +
@@ -82,11 +106,12 @@ export function loginError(
   if (shown !== undefined) {
     const pin = `${advice.pinnedBy} pins ${sshFingerprint(sshKeyBlob(hostKey))}`;
     const what = `${where}: the host showed the key ${shown}, but ${pin}`;
-    return new ProviderError("host-key", what, advice.wrongKey);
+    const withKey = failure.shownKey && advice.newKey?.(failure.shownKey);
+    return new ProviderError("host-key", what, withKey ?? advice.wrongKey);
   }
   if (proxy !== undefined && stage === "connecting" && failure.banner === undefined) {
     const printed = messages.filter((line) => !line.startsWith("kex_exchange")).join("; ");
-    return proxyError(where, `${proxy.setting} failed: ${printed || "it printed nothing"}`);
+    return proxyError(where, `${proxy.setting} failed: ${printed || "it printed nothing"}`, advice);
   }
   if (stage === "authenticating" && timedOutWhile !== undefined) {
     const what = `${where}: the login timed out`;
@@ -194,7 +219,7 @@ function connectionError(
   return unreachable(text, isSsh ? advice.broken : advice.notSsh);
 }
 
-function proxyError(where: string, cause: string): ProviderError {
+function proxyError(where: string, cause: string, advice: LoginRemedies): ProviderError {
   const what = `${where}: cannot be reached: ${cause}`;
   if (cause.includes("Host key verification failed")) {
     return new ProviderError(
@@ -216,7 +241,7 @@ function proxyError(where: string, cause: string): ProviderError {
     return new ProviderError("unreachable", what, `On the jump host: ${TCP_FORWARDING_REMEDY}`);
   }
   const fault = networkFault(cause);
-  const otherwise = fault === undefined ? "" : ` Otherwise: ${HOST_ADVICE.network[fault]}`;
+  const otherwise = fault === undefined ? "" : ` Otherwise: ${advice.network[fault]}`;
   const remedy = `Check this setting in your SSH configuration.${otherwise}`;
   return new ProviderError("unreachable", what, remedy);
 }

@@ -16,6 +16,8 @@ export interface SshLoginProgress {
   banner: string | undefined;
   /** The fingerprint of the host's key. */
   shown: string | undefined;
+  /** That key itself. Only with `PRINT_HOST_KEY`. */
+  shownKey?: string | undefined;
   /** The fingerprints of the keys that were offered, and of the last one that the host knew. */
   offered: string[];
   known: string | undefined;
@@ -24,6 +26,9 @@ export interface SshLoginProgress {
   /** Why the host has ended the connection, in its own words. */
   farewell: string | undefined;
 }
+
+/** Makes OpenSSH log the host's key. The command supplies no key, so the pin still decides. */
+export const PRINT_HOST_KEY = `KnownHostsCommand /bin/sh -c 'echo "shown key: $0 $1" >&2' %t %K`;
 
 const STAGES: readonly [SshLoginStage, RegExp][] = [
   ["authenticating", /^debug1: SSH2_MSG_NEWKEYS received/m],
@@ -50,6 +55,7 @@ export function parseSshLoginLog(log: string): SshLoginProgress {
     messages: messages.slice(-LAST_LINES).map(printable),
     banner: all(/^debug1: .*?banner line 0: (.{0,60})/gm)[0],
     shown: all(/^debug1: Server host key: \S+ (\S+)/gm)[0],
+    shownKey: /^shown key: ((?:ssh|ecdsa)-[\w-]+ [\w+/=]+)$/m.exec(log)?.[1],
     offered: all(/^debug1: Offering public key: .*?((?:CERT )?SHA256:\S+)/gm),
     known: all(/^debug1: Server accepts key: .*?((?:CERT )?SHA256:\S+)/gm).at(-1),
     methods: all(/^\S+@\S+: Permission denied \((.*)\)/gm)

@@ -2,12 +2,14 @@
  * The commands in the remedy of a script. The script writes a placeholder, such as `{k0s-log}`, so
  * a host can choose one of these commands, but cannot compose one. Pure.
  */
+import { REINSTALL_REMEDY } from "../../base/remedies";
 import { ownCommand } from "../../contract/commands";
 
 /** `machine`: where the script has run. */
 export function fillScriptCommands(remedy: string, machine: string): string {
   const journal = (options: string): string => ownCommand(`ssh ${machine} journalctl ${options}`);
   return remedy
+    .replaceAll("{if-reinstalled}", () => REINSTALL_REMEDY)
     .replaceAll("{k0s-log}", () => journal("-u k0s"))
     .replaceAll("{operations-log}", () => journal("-t pulumi-microvm"))
     .replaceAll("{last-boot-log}", () => journal("-b -1"))

@@ -1,13 +1,13 @@
 /** Finds the pods of a claim, and a node for its new volume on which they can run. */
 import { z } from "zod";
 import { ProviderError } from "../../base/errors";
+import { goneHostRemedy } from "../../base/remedies";
 import { K8UP_JOB } from "../../clients/k8up/objects";
 import { isConditionTrue, statusConditions } from "../../clients/kube/objectClient";
 import type { KubeObject, ObjectApi } from "../../clients/kube/objectClient";
 import { allowsNode, listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume, PvcName } from "../../clients/kube/volumes";
 import { RESTORING_CLAIM } from "../../contract/claimBackups";
-import { ownCommand } from "../../contract/commands";
 import { mountedClaims, podsApiPath } from "./pods";
 
 const podSpec = z.looseObject({
@@ -49,8 +49,7 @@ export async function refusePodsOnSilentNodes(objects: ObjectApi, claim: PvcName
     throw new ProviderError(
       "input",
       `a pod of ${pvcTitle(claim)} is on ${spec.nodeName ?? ""}, which does not answer`,
-      "Bring it back. If its hypervisor is lost, set forget: true for that, and run " +
-        `${ownCommand("up")}. Then repeat the command.`,
+      `Bring it back, and repeat the command. ${goneHostRemedy("its hypervisor")}`,
     );
   }
 }

@@ -7,6 +7,7 @@ import { parseUrn } from "../../base/urn";
 import { LEFT_OUT_HOSTS_ENV } from "../../contract/leftOutHosts";
 import type { PlanNotice } from "../../contract/notices";
 import { ProviderError, hasReason } from "../../base/errors";
+import { goneHostRemedy } from "../../base/remedies";
 import type { ErrorReason } from "../../base/errors";
 import { ReportedElsewhere } from "../../clients/host/failures";
 import type { ClosedHostReason, ProviderConfig } from "../../base/configSchema";
@@ -48,7 +49,7 @@ export function refuseIfClosed(context: Context, inputs: WireMap, verb: string):
   const how = closed(context, inputs);
   if (how === undefined) return;
   const host = hostOf(inputs) ?? "";
-  const gone = verb === "removed" ? ` ${forgetRemedy(host)}` : "";
+  const gone = verb === "removed" ? forgetRemedy(host) : goneHostRemedy(host);
   const meanwhile = verb === "restarted" ? "" : " Until then, take this change out of the site.";
   throw new ProviderError(
     "maintenance",
@@ -56,7 +57,7 @@ export function refuseIfClosed(context: Context, inputs: WireMap, verb: string):
     how === "forgotten"
       ? "To use the host again, remove forget: true from the hypervisor."
       : `Remove maintenance: true if the site has it, and run up when ${host} is back.` +
-          `${meanwhile}${gone}`,
+          `${meanwhile}\n  ${gone}`,
   );
 }
 
@@ -74,11 +75,11 @@ export function forgottenResourceNote(type: string, inputs: WireMap, urn: string
 }
 
 /** The causes of a failed removal that can mean that the machine is gone for good. */
-const LOST: readonly ErrorReason[] = ["unreachable", "host-key", "authentication"];
+const LOST: readonly ErrorReason[] = ["unreachable", "host-key", "authentication", "wrong-machine"];
 
-/** The remedy for a machine that will never respond again. */
+/** For a removal, which needs no recovery. */
 const forgetRemedy = (host: string): string =>
-  `If ${host} is gone for good, set forget: true for it in the site, and run up.`;
+  `To give up what ${host} has, set forget: true for it in the site, and run up.`;
 
 const AFTER_EDIT =
   "A destroy uses the address and the keys of the last up. If you have changed them, run up first.";

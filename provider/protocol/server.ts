@@ -31,6 +31,7 @@ import { UnreadResources } from "./unreadResources";
 import type { WireMap } from "../../base/wire";
 import { DATA_SURVEY_ENV } from "../../contract/notices";
 import { sendDataSurvey } from "../dataSurvey";
+import { adviseThroughEngine } from "../../base/adviceFile";
 
 type Handler<Request, Response> = (request: Request) => Response | Promise<Response>;
 
@@ -107,7 +108,11 @@ export class ProviderServer {
         const checked = resourceOf(urn).check(newsOf(request), oldsOf(request));
         this.noteCluster(urn, checked.inputs);
         this.registered.add(urn, checked.object);
-        return checkResponse({ ...checked, faults: faultsWithSiteKeys(urn, checked) });
+        const faults = faultsWithSiteKeys(urn, checked).map(({ property, reason }) => ({
+          property,
+          reason: adviseThroughEngine(reason, { stack: parseUrn(urn).stack }),
+        }));
+        return checkResponse({ ...checked, faults });
       }),
       diff: unary<messages.GrpcDiffRequest, pb.DiffResponse>((request) => this.diff(request)),
       create: unary<messages.GrpcCreateRequest, Buffer>((request) => this.create(request)),

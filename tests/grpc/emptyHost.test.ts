@@ -72,7 +72,9 @@ test.each<[string, WireMap]>([
   expect(read.message).toContain("has lost all records of this stack");
   expect(read.initFailed?.properties).toEqual(recorded);
   const removed = await failure(provider.remove(type, "hv1/x", inputs));
-  expect(removed.message).toMatch(/has lost all records of this stack.*\n.*set forget: true/);
+  expect(removed.message).toMatch(
+    /has lost all records of this stack.*\n.*mounted.*\n.*--lost-disk hv1/,
+  );
   expect(host.operations).toEqual([]);
 
   host.facts.push(CLAIM);

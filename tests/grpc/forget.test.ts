@@ -68,7 +68,7 @@ describe("a removal says how to forget the host", () => {
     const provider = await providerOf({});
     const other = { ...vm, machineId: "f".repeat(32) };
     const { message } = await failure(provider.remove("MicroVm", "hv1/kc1", other));
-    expect(message).toMatch(/set forget: true.*remove forget/);
+    expect(message).toMatch(/reinstalled, run: .* recover.*set forget: true/s);
     expect(message).toContain("make it persistent");
   });
 

@@ -182,7 +182,7 @@ describe("a hypervisor takes the quorum along", () => {
     await provider.logged("The up fails: production has lost its quorum");
     const { message } = await failure(update(false));
     expect(message).toContain("production has lost its quorum: 2 of its 3 controllers were on");
-    expect(message).toContain("pulumi-microvm --stack=test restore FILE");
+    expect(message).toContain("pulumi-microvm --stack=test recover");
   });
 
   test("a controller that was imported gets its system first: a restore needs it", async () => {

@@ -44,7 +44,7 @@ describe("SSH", () => {
   test("another host key is pinned", async () => {
     const message = await said(configOf(host, operator, { hostKey: keyPair().publicKey }));
     expect(message).toMatch(documented("wrong host key"));
-    expect(message).toMatch(/^hv1 \(.*\n.* set hostKey .*: cat/);
+    expect(message).toMatch(/^hv1 \(.*\n.*console: cat.*\n.*\n +hostKey: "ssh-/);
   });
 
   test("the host does not accept the key", async () => {

@@ -29,7 +29,7 @@ afterEach(async () => {
 
 test.each([
   ["cannot be reached", { port: 1 }],
-  ["the site pins", { hostKey: keyPair().publicKey }],
+  ["the stack pins", { hostKey: keyPair().publicKey }],
 ])("%s: reads keep the state, with one warning, and updates fail", async (cause, wrong) => {
   await provider.configure(configOf(host, operator, wrong));
   const read = await provider.read("Volume", "hv1/kc1.var", volume, state);

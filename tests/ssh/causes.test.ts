@@ -44,6 +44,19 @@ test("a closed port is not the network, also behind a jump host", async () => {
   );
 });
 
+test("a silent hypervisor gets both ways on, unlike a silent jump host", async () => {
+  const dead = site(keys(), { port: await closedPort() });
+  await expect(open(dead)).rejects.toThrow(/maintenance: true.*\n.*forget: true.* recover/);
+  await expect(open(site(keys(), { jump: dead.hop }))).rejects.toThrow(/port in the site\.$/);
+});
+
+test("a changed host key is printed for the site, also behind a jump host", async () => {
+  const hostKey = key.split(" ", 2).join(" ");
+  const refused = open(site(keys(), { hostKey, jump: site().hop }));
+  await expect(refused).rejects.toThrow(`hostKey: "${sshd.hostKey}"\n`);
+  await expect(refused).rejects.toThrow(/still has its data.* up.*\n.*reinstalled.* recover/);
+});
+
 test("another kind of server is quoted", async () => {
   const { port, close } = await listen((socket) => socket.end("HTTP/1.1 400 Bad Request\r\n\r\n"));
   await expect(open(site(keys(), { port })).finally(close)).rejects.toThrow(

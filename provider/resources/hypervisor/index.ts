@@ -39,6 +39,7 @@ import { hostNetworksToCheck, restoreHostNetworks } from "./restoreNetworks";
 import { describeStack } from "./reservations";
 import { refuseRemovalOfOpenImage } from "../shared/replacedImages";
 import { refusePciDevices } from "../shared/pciDevices";
+import { refuseOldTwins } from "./returned";
 
 /** The input of the checks. `urn` distinguishes the claims of other stacks on a shared host. */
 interface CheckInputs extends Inputs {
@@ -293,6 +294,9 @@ export const hypervisorResource: ResourceDefinition<Inputs, State> = {
     if (wanted.copyOf !== undefined) await refuseCopyOverOldData(context, wanted, facts, before);
     else if (recorded === undefined) refuseTakeover(context, wanted.host, facts);
     refuse(context, wanted, facts, recorded, before);
+    if (recorded === undefined) {
+      await refuseOldTwins(context, wanted.host, facts, strayVms(context, wanted, facts));
+    }
     // A preview does not call the provider for the removal of a VM.
     const isRemoved = (vm: string): boolean => !wanted.wants.some(({ name }) => name === vm);
     refuseRemovalOfOpenImage(wanted.host, facts, context.urn, isRemoved);

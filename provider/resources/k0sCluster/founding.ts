@@ -3,8 +3,8 @@ import { kubeletRegistration } from "../../../clients/k0s/registration";
 import type { K0sFacts } from "../../../clients/k0s/k0sGuest";
 import { controllerMembers, quorumSize } from "../../../clients/k0s/members";
 import { ProviderError, hasReason } from "../../../base/errors";
+import { FORGOTTEN_HOST_REMEDY } from "../../../base/remedies";
 import { makeOwnershipRecord, stackOwnership } from "../../../base/ownership";
-import { ownCommand } from "../../../contract/commands";
 import type { Context } from "../../lifecycle/resource";
 import { getsOurUnit, willSystemChange, isMemberImported, planClusterSteps } from "./plan";
 import { apiReady, guestOf, findClusterFounder, etcdPeerAddresses, withData } from "../member/view";
@@ -144,7 +144,7 @@ async function lostQuorum(
     "data-loss",
     `${name} has lost its quorum: ${gone.length} of its ${peers.length} controllers were on ` +
       "hosts with forget: true",
-    `Restore a backup: ${ownCommand("restore FILE --identity KEYFILE")}`,
+    FORGOTTEN_HOST_REMEDY,
   );
 }
 

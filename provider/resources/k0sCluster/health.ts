@@ -42,8 +42,7 @@ export function dataLossWarnings({ name, members: recorded }: Inputs, view: Clus
   if (lost.length === 0 || members.length - lost.length >= quorumSize(members.length)) return [];
   return [
     `${name} has no quorum, because its data is gone on ${lost.join(", ")}.\n` +
-      "  Bring the volumes back, or restore a backup: " +
-      ownCommand("restore FILE --identity KEYFILE"),
+      `  Bring the volumes back, or restore a backup: ${ownCommand("recover")}`,
   ];
 }
 

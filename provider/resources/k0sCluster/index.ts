@@ -11,6 +11,7 @@ import { remedyForChange } from "../../../contract/changes/kinds";
 import { OTHER_CLUSTER } from "../../../clients/k0s/identity";
 import { makeKubeconfig, kubeApiUrl, withApiUrl } from "../../../clients/k0s/kubeconfig";
 import { ProviderError, isConnectionLost } from "../../../base/errors";
+import { FORGOTTEN_HOST_REMEDY } from "../../../base/remedies";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { within } from "../../../base/wait";
 import type { CreateOrUpdate, Context, ResourceDefinition } from "../../lifecycle/resource";
@@ -247,8 +248,7 @@ export const k0sClusterResource: ResourceDefinition<Inputs, State> = {
     const hasController = Object.values(members).some(({ role }) => isController(role));
     if (hasController) return [];
     const reason =
-      "must have a controller on a hypervisor without forget: true. If all controllers are lost, " +
-      `see ${DOCS}/recovery.md#if-a-hypervisor-is-gone`;
+      "must have a controller on a hypervisor without forget: true. " + FORGOTTEN_HOST_REMEDY;
     return [{ property: "members", reason }];
   },
 

@@ -8,6 +8,7 @@ import { isHostForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
 import { controllerMembers, minorOf, nameList, pureWorkers } from "../../../clients/k0s/members";
 import { GO_BACK, asSentence, blockerAndRemedy } from "../../rollout/planText";
 import { ProviderError, asError, isLoginRejected } from "../../../base/errors";
+import { LOST_CLUSTER_REMEDY } from "../../../base/remedies";
 import { parseRecord } from "../../../base/record";
 import type { FixedClusterSettings } from "../../../base/record";
 import { STACK_RENAME_HINT, refuseOtherOwners, stackOwnership } from "../../../base/ownership";
@@ -179,9 +180,8 @@ export function refuseNewClusterWithCa({ name, caFingerprint }: Inputs, view: Cl
   throw new ProviderError(
     "foreign",
     `no controller of ${name} has data of a cluster with the CA ${caFingerprint}`,
-    `Restore a backup of that cluster: ${ownCommand("restore FILE --identity KEYFILE")}. If its ` +
-      "controllers still exist, add them to the site. To create a new cluster, remove " +
-      "cluster.caFingerprint.",
+    "If its controllers still exist, add them to the site. To create a new cluster, remove " +
+      `cluster.caFingerprint.\n  ${LOST_CLUSTER_REMEDY}`,
   );
 }
 
@@ -250,8 +250,9 @@ function refuseLost(
   const error = new ProviderError(
     "data-loss",
     `no controller has data of the cluster with the CA ${recorded.caFingerprint}`,
-    `Restore a backup: ${ownCommand("restore FILE --identity KEYFILE")}. To abandon the cluster ` +
-      `and its data instead, follow ${DOCS}/recovery.md#end-the-cluster-and-keep-the-vms`,
+    `Bring their volumes back, or restore a backup: ${ownCommand("recover")}\n` +
+      "  To abandon the cluster and its data instead, follow " +
+      `${DOCS}/recovery.md#end-the-cluster-and-keep-the-vms`,
   );
   if (onLoss === undefined) throw error;
   onLoss(error);

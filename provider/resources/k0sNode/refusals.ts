@@ -8,6 +8,7 @@ import type { K0sFacts } from "../../../clients/k0s/k0sGuest";
 import type { K0sState } from "../../../clients/k0s/observed";
 import { asSentence, blockerAndRemedy } from "../../rollout/planText";
 import { ProviderError } from "../../../base/errors";
+import { goneHostRemedy } from "../../../base/remedies";
 import { listedOf } from "./state";
 import type { Inputs } from "./state";
 
@@ -123,7 +124,7 @@ export function refuseEarlyWorkerUpgrade(
     "checks",
     `${name} is not upgraded to k0s ${k0sVersion}: the controller ${controller.name} may be ` +
       `older, and ${host} is in maintenance`,
-    `End the maintenance first. If ${host} is gone for good, set forget: true for it.`,
+    `End the maintenance first. ${goneHostRemedy(host)}`,
   );
 }
 

@@ -1,5 +1,6 @@
 /** Until a VM has moved, its resources work on the host that has it. */
 import { ProviderError } from "../../../base/errors";
+import { goneHostRemedy } from "../../../base/remedies";
 import type { RevealedMap } from "../../../base/wire";
 import { locateVm, moveRecordPath } from "../../../clients/host/vmPlace";
 import type { VmMoveRecord, VmPlace } from "../../../clients/host/vmPlace";
@@ -66,7 +67,7 @@ export function mayChangeHost(property: string, news: RevealedMap, olds: Reveale
 /** The remedy for another `host`. An older state has the VM on `from` even after its move. */
 export const movedFromRemedy = (from: string): string =>
   `To move the VM with its data, or if it has moved already, also set movedFrom: ${from} for it ` +
-  `(${DOCS}/operations.md#move-a-vm).`;
+  `(${DOCS}/operations.md#move-a-vm).\n  ${goneHostRemedy(from)}`;
 
 /** Throws if the VM would have to move although the site does not say so, or would use old data. */
 export async function refuseUnstatedMove(

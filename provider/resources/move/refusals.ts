@@ -1,5 +1,6 @@
 /** Why a VM cannot move, as far as the hosts know. site/vm/move.ts has what the site shows. */
 import { ProviderError } from "../../../base/errors";
+import { FORGOTTEN_HOST_REMEDY } from "../../../base/remedies";
 import { refuseOtherOwners, stackOwnership } from "../../../base/ownership";
 import { printable } from "../../../base/printable";
 import { parseRecord } from "../../../base/record";
@@ -119,10 +120,7 @@ export async function refuseEmptyStart(
 ): Promise<void> {
   if (context.pool.closed(from) !== undefined) {
     if (target.records.has(`shares/${vm}`)) return;
-    const remedy =
-      `Set hypervisor: ${from} without movedFrom, and run up. A later up can create the VM on ` +
-      "another host, with empty volumes.";
-    throw refusal(vm, `${from} has forget: true`, remedy);
+    throw refusal(vm, `${from} has forget: true`, FORGOTTEN_HOST_REMEDY);
   }
   const facts = await context.pool.get(from).read(context);
   const hasData = recordedVmVolumes(facts, vm).length > 0 || facts.vms.has(vm);

@@ -27,11 +27,18 @@ export function parseImportedInputs<T>(schema: z.ZodType<T>, found: object, id: 
 
 /** Throws if the host has another machine-id. Its host key can be right all the same. */
 export function requireMachineId(facts: HostFacts, hostName: string, expected: string): void {
-  if (facts.machineId === expected) return;
-  throw new ProviderError(
+  if (facts.machineId !== expected) throw otherMachineError(facts, hostName, expected);
+}
+
+export function otherMachineError(
+  facts: HostFacts,
+  hostName: string,
+  expected: string,
+): ProviderError {
+  return new ProviderError(
     "wrong-machine",
     `${hostName}: the machine-id is ${facts.machineId}, not ${expected}: this is another machine`,
-    `${REINSTALL_REMEDY} ` +
-      "If it lost /etc/machine-id at a reboot, restore that file and make it persistent.",
+    "If it lost /etc/machine-id at a reboot, restore that file and make it persistent.\n  " +
+      REINSTALL_REMEDY,
   );
 }

@@ -2,7 +2,7 @@
  * Detects hosts that answer but have lost all records of a stack. Their disk may not be mounted.
  */
 import { ProviderError } from "../../../base/errors";
-import { REINSTALL_REMEDY } from "../../../base/remedies";
+import { ownCommand } from "../../../contract/commands";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { stackOwnership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
@@ -23,7 +23,8 @@ export function lostRecordsError(host: string): ProviderError {
   return new ProviderError(
     "data-loss",
     `${host}: /var/lib/pulumi-microvm has lost all records of this stack; nothing was changed`,
-    `Check whether the disk of /var/lib is mounted. ${REINSTALL_REMEDY}`,
+    "Check whether the disk of /var/lib is mounted. Then repeat the command.\n" +
+      `  If its data is gone for good, run: ${ownCommand(`recover --lost-disk ${host}`)}`,
   );
 }
 

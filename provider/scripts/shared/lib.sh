@@ -82,12 +82,10 @@ require_machine() {
   machine=
   read -r machine </etc/machine-id || true
   [ "$machine" != "$p_machine_id" ] || return 0
-  remedy="If it was reinstalled on purpose: set forget: true for the host, run up, remove forget."
-  remedy="$remedy If it had half of the controllers or more, follow"
-  remedy="$remedy node_modules/pulumi-microvm/docs/recovery.md#if-a-hypervisor-is-gone instead."
+  remedy="If it lost /etc/machine-id at a reboot, restore that file and make it persistent."
   fail wrong-machine \
     "the machine-id is $machine, not $p_machine_id: this is another machine; nothing was changed" \
-    "$remedy If it lost /etc/machine-id at a reboot, restore that file and make it persistent."
+    "$remedy {if-reinstalled}"
 }
 
 # write_file PATH MODE TEXT: writes a file atomically, also across a power failure. Only root may be

@@ -80,6 +80,9 @@ export function commands(site: SiteCopy): void {
     try {
       const { code, found } = await status();
       expect(code).toBe(5);
+      expect(found.findings.map(({ remedy }) => remedy)).toEqual([
+        expect.stringMatching(/comes back.*\n.*forget: true.* recover$/),
+      ]);
       expect(found.hypervisors.map(({ name, state }) => [name, state])).toEqual([
         ["hv1", "ok"],
         ["hv2", "unreachable"],

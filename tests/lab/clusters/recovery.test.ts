@@ -191,7 +191,7 @@ soakDescribe("recovery", () => {
       expect(await failing(restoring())).toContain("If it is gone, set forget: true for it");
       // Only a run without a preview records a site that has no controller left.
       await site.set({ ...cluster(2), ...FORGOTTEN });
-      expect(await failingUp()).toContain("docs/recovery.md#if-a-hypervisor-is-gone");
+      expect(await failingUp()).toMatch(/must have a controller .* recover/);
       const replaced = { ...cluster(1, 2), ...FORGOTTEN };
       await followRemedy(restorer, {
         refused: {},

@@ -15,7 +15,7 @@ export function hostGuards(site: SiteCopy): void {
     await site.set({ "hypervisors.hv1.ssh.hostKey": OTHER_KEY });
     const text = await failingUp();
     expect(text.match(/SHA256:[A-Za-z0-9+/]{43}/g)?.length).toBeGreaterThanOrEqual(2);
-    expect(text).toMatch(/the site pins SHA256:/);
+    expect(text).toMatch(/the stack pins SHA256:/);
     // The refresh uses the recorded key. The other login comes from this query.
     const logins = (await journalAfter("hv1", end, "_SYSTEMD_UNIT", "ssh.service")).filter((line) =>
       line.startsWith("Accepted publickey"),

@@ -13,7 +13,8 @@ useStack();
 
 describe("a hypervisor", () => {
   const FORGOTTEN = { host: { forget: true } } as const;
-  const REINSTALLED = "set forget: true for it, run up, and remove forget";
+  // Without a cluster, `forget` for one run has the same effect.
+  const REINSTALLED = /run: .* recover/;
 
   function reinstall(): void {
     for (const directory of ["state", "microvms", "units"]) {
@@ -44,7 +45,7 @@ describe("a hypervisor", () => {
   soakTest("with a wrong pin gets its hostKey", () =>
     followRemedy(operator, {
       refused: { host: { hostKey: key.publicKey.split(" ").slice(0, 2).join(" ") } },
-      says: ["but the site pins", "set hostKey in the site"],
+      says: ["but the stack pins", "set it in the site, in hypervisors.hv1.ssh"],
       steps: [{}],
     }),
   );

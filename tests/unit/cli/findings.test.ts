@@ -114,8 +114,9 @@ const HARMS: Record<string, Harm> = {
     add: ({ disks }) => disks?.push({ host: "hv3", unwrittenKiB: 0 }),
   },
   "old backup": {
-    says: /The newest one is of/,
-    add: ({ clusterBackups }) => set(clusterBackups, { backups: [backupOf(400 * 24)] }),
+    says: /The newest .* is of 2020-01-01/,
+    add: ({ clusterBackups }) =>
+      set(clusterBackups, { backups: [{ ...backupOf(0), name: "20200101T000000Z.tar.gz.age" }] }),
   },
   "backups unread": {
     says: /Not read: the backups on hv3/,
@@ -127,6 +128,7 @@ const HARMS: Record<string, Harm> = {
   },
   move: {
     says: /move of kw2 has not ended. It is down/,
+    needsNone: ["hv2 dead"],
     add: ({ vms }) => set(vms[2], { isMoving: true, running: false }),
   },
   "data gone": {
@@ -227,8 +229,19 @@ test("a further harm never improves the verdict, and hides no cause that can be 
 test("the dead host of the only controller names what follows, and the backup that is left", () => {
   const stack = healthyStack();
   killHost(stack, "hv1");
-  expect(statusOf(stack).text).toMatch(/kc1, kw1.\n.*needs this host.*\n.*backup of .* is on hv2/);
+  expect(statusOf(stack).text).toMatch(/kc1, kw1.\n.*needs this host.*\n.*backup .* on hv2 is of/);
+  set(stack.clusterBackups, { backups: [] });
+  expect(statusOf(stack).text).toMatch(/No other host has a backup[^]*\n1 fault: hv1$/);
 });
+
+test.each(["forget", "hostKey"] as const)(
+  "after the edit of %s, only the command is left",
+  (key) => {
+    const stack = { ...healthyStack(), pendingHostEdits: { hv2: key } };
+    killHost(stack, "hv2");
+    expect(statusOf(stack).findings[0]?.remedy).toMatch(/^The site has [^]* recover/);
+  },
+);
 
 test.each([
   ["a thin pool with room", 50, 50, 500, true],

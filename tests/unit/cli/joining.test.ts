@@ -102,6 +102,7 @@ describe("without the state", () => {
       const { out, failure } = await run(command);
       const text = failure === undefined ? out : messageWithRemedy(failure);
       expect(text).toMatch(/Log in to the backend .*pulumi .*login URL\n.*#let-a-colleague-join/);
+      expect(text).toMatch(/login --local\n[^]*If the state is lost, run: .* recover/);
     }
   });
 
@@ -155,7 +156,9 @@ describe("an empty state beside VMs of its name", () => {
   ])("%s changes nothing, and its remedy works", async (line, words) => {
     const { failure } = await run(...line.split(" "));
     expect(failure).toMatchObject({ exitCode: 2, message: expect.stringContaining(words) });
-    expect(messageWithRemedy(failure)).toMatch(/log in to that backend.*\n.* up --take-over$/);
+    expect(messageWithRemedy(failure)).toMatch(
+      /log in to that backend.*\n.* up --take-over\n.* recover$/,
+    );
     expect(ups()).toEqual([]);
     expect((await run("up", "--take-over", "--yes")).code).toBe(0);
     expect(isRefusedByProvider()).toBe(false);

@@ -61,5 +61,8 @@ describe("status", () => {
     expect(text).toMatch(/^RELEASED VOLUME +FORMER CLAIM +SIZE +AGE/m);
     expect(text).toMatch(/^pvc-1 +shop\/data +10Gi +3 days +3 hours ago\npvc-2 .* reserved /m);
     expect(text).toMatch(/reattach NAMESPACE\/CLAIM\n.*purge VOLUME\n.*a\/new\n.*a\/pending/);
+
+    const apps = { unready: [], claims: [], lostVolumes: ["pvc-1", "pvc-2"] };
+    expect(statusOf({ volumes, apps }).text).toMatch(/its data is gone\n\nErase one/);
   });
 });

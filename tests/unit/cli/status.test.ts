@@ -390,6 +390,8 @@ test("a drained host does not pass as all is well", () => {
     vms: [{ ...fine, name: "kw2", hypervisor: "hv2", address: "", running: true, stale: false }],
     members: [{ ...fine, name: "kw2", k0sVersion: "", role: "worker", state: "drained" }],
   });
-  expect(text).toMatch(/undrain hv2\n\n.*hv3 .* not read.\n\nNo faults, but 2 notes: hv2, hv3$/);
+  expect(text).toMatch(
+    /undrain hv2\n\n.*hv3 .* not read.\n.*\n.* recover\n\nNo faults, but 2 notes: hv2, hv3$/,
+  );
   expect(isFine).toBe(true);
 });

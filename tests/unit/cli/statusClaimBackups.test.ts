@@ -87,7 +87,11 @@ test.each<[string, Case, RegExp]>([
 test.each<[string, Case, RegExp]>([
   ["lost data", { claim: GONE }, /is gone:\n.*\n.*\n.* claims restore shop\/data/],
   ["lost data with unlisted backups", { claim: GONE, snapshots: [] }, /claims restore/],
-  ["lost data without a backup", { claim: GONE, schedules: [] }, /no backup of shop\/data\. See/],
+  [
+    "lost data without a backup",
+    { claim: GONE, schedules: [] },
+    /no backup of shop\/data\.\n.* recover/,
+  ],
   [
     "a month under a schedule of two days",
     { schedules: [schedule("shop", "0 3 */2 * *")], snapshots: [snapshot(720)] },

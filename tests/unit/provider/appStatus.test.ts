@@ -12,7 +12,10 @@ jest.mock("../../../provider/resources/member/workerDisks");
 const K8UP = "/apis/k8up.io/v1";
 
 /** Each app has lost its directory, and the last backup has failed. `broken`: a path, or `ssh`. */
-async function read({ count = 1, broken = "none", hasPods = true }, depth?: AppsDepth) {
+async function read(
+  { count = 1, broken = "none", hasPods = true, phase = "Bound" },
+  depth?: AppsDepth,
+) {
   const names = Array.from({ length: count }, (_, index) => `app${index}`);
   const waiting = (claimName: string) =>
     pod(
@@ -23,7 +26,17 @@ async function read({ count = 1, broken = "none", hasPods = true }, depth?: Apps
   const { api, objects } = clusterWith({
     [DEPLOYMENTS]: names.map((name) => workload(name)),
     [PODS]: hasPods ? names.map(waiting) : [],
-    [VOLUMES]: names.map((name) => volume(name, { ...onNodes("kw1"), local: { path: name } })),
+    [VOLUMES]: names.map((name) =>
+      volume(
+        name,
+        {
+          ...onNodes("kw1"),
+          local: { path: name },
+          claimRef: { namespace: "shop", name, uid: name },
+        },
+        phase,
+      ),
+    ),
     [`${K8UP}/schedules`]: ["shop", ...names].map((name) => schedule(name)),
     [`${K8UP}/backups`]: [run(2, "Failed")],
   });
@@ -42,7 +55,7 @@ async function read({ count = 1, broken = "none", hasPods = true }, depth?: Apps
   const apps = await readAppsStatus({ pool, signal, deadline: Infinity }, depth);
   const faults = statusOf({ apps }).findings.filter(({ severity }) => severity === "fault");
   const cost = { requests: api.requests.length, logins: findPaths.mock.calls.length };
-  return { faults: faults.map(({ object }) => object), cost };
+  return { faults: faults.map(({ object }) => object), cost, apps };
 }
 
 const DATA = "data of shop/app0";
@@ -69,4 +82,8 @@ test("the logins and the requests do not grow with the apps", async () => {
 test("an up without changes logs in to a worker only if a pod waits for its claim", async () => {
   expect((await read({ hasPods: false }, "suspects")).cost.logins).toBe(0);
   expect((await read({}, "suspects")).faults).toEqual([DATA, BACKUP]);
+});
+
+test("a released volume without its directory is lost", async () => {
+  expect((await read({ phase: "Released" })).apps.lostVolumes).toEqual(["pvc-app0"]);
 });

@@ -46,7 +46,7 @@ function recorded(inputs: Inputs): State {
 
 test("a cluster whose controllers are all on forgotten hosts: the error names the guide", () => {
   const [fault] = k0sClusterResource.check?.(wanted(0, 1), undefined) ?? [];
-  expect(fault?.reason).toContain(`see ${DOCS}/recovery.md#if-a-hypervisor-is-gone`);
+  expect(fault?.reason).toMatch(/comes back, undo forget.* recover/);
   expect(k0sClusterResource.check?.(wanted(1), undefined)).toEqual([]);
 });
 

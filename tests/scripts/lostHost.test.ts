@@ -1,0 +1,69 @@
+/** What `status` and a preview say of a host that has lost its data, or returns with old VMs. */
+import { spawnSync } from "node:child_process";
+import * as fs from "node:fs";
+import { observeStack } from "../../cli/state/observe";
+import { parseProviderConfig } from "../../provider/operations";
+import { statusOf } from "../unit/cli/statusOf";
+import { expectNewestData, hosts, hv1, runningOn, siteWith, stack, useMovedVm } from "./movedVm";
+
+useMovedVm();
+
+async function listFaults() {
+  const prefix = "urn:pulumi:lab::model::";
+  const resources = [...stack.state].map(([key, recorded]) => {
+    const type = `microvm:index:${key.split(" ")[0]}`;
+    return { ...recorded, type, urn: `${prefix}${type}::${key.split(" ")[1]}` };
+  });
+  const state = { config: parseProviderConfig(hosts.config()), resources, prefix };
+  const flags = { directory: hv1.path("."), stack: "lab" };
+  const observed = await observeStack(state, flags, new AbortController().signal);
+  const { text } = statusOf(observed ?? {});
+  return text.split("\n\n").filter((part) => part.startsWith("fault "));
+}
+
+test.each([
+  [/another machine[^]* recover$/, () => hv1.write("machine-id", `${"f".repeat(32)}\n`)],
+  [
+    /lost all records[^]* recover --lost-disk hv1$/,
+    () => fs.rmSync(hv1.path("state"), { recursive: true }),
+  ],
+])("a host without its data is one fault: %s", async (says, lose) => {
+  lose();
+  expect(await listFaults()).toEqual([expect.stringMatching(says)]);
+});
+
+test.each([undefined, "hv1"] as const)(
+  "a VM that leaves a forgotten host with movedFrom: %s leads to recover",
+  async (from) => {
+    hosts.forgetsHv1 = true;
+    const site = Object.fromEntries(Object.entries(siteWith("hv2", from)).slice(1));
+    await expect(stack.dryRun(site)).rejects.toThrow(/without movedFrom.* recover/);
+  },
+);
+
+test("a returned host is a fault, and is refused, until its old VM stays off", async () => {
+  const withBoth = siteWith("hv2");
+  const ofHv2 = Object.entries(withBoth).slice(1);
+  hosts.forgetsHv1 = true;
+  hosts.off.add("hv1");
+  await stack.up(Object.fromEntries(ofHv2.slice(0, 1)));
+  await stack.up(Object.fromEntries(ofHv2));
+  expect(await listFaults()).toEqual([]);
+
+  hosts.off.clear();
+  const commands = [...(await listFaults()).join().matchAll(/ ssh hv1 (.*)/g)];
+  expect(commands).toHaveLength(2);
+  // The stop alone would last only until the next boot.
+  for (const [, command = ""] of commands.reverse()) {
+    hosts.forgetsHv1 = false;
+    await expect(stack.dryRun(withBoth)).rejects.toThrow(/hv1 is back, .* the old kc1/);
+    spawnSync("sh", ["-c", hv1.moved(command)], { env: hv1.environment(0) });
+  }
+  hosts.forgetsHv1 = true;
+  expect(await listFaults()).toEqual([]);
+
+  hosts.forgetsHv1 = false;
+  await stack.up(withBoth);
+  expect([await stack.preview(withBoth), runningOn()]).toEqual([[], ["hv2"]]);
+  expectNewestData("hv1");
+});
