@@ -16,7 +16,8 @@ const claimStep = z.object({
 
 const claimRecovery = z.discriminatedUnion("action", [
   claimStep.extend({ action: z.literal("restore"), snapshot: z.string(), time: z.string() }),
-  claimStep.extend({ action: z.literal("empty") }),
+  // `isSearched`: the backups of its namespace were opened, and have none of it.
+  claimStep.extend({ action: z.literal("empty"), isSearched: z.boolean() }),
   // Its directory has survived on a worker, but the cluster will not know its volume.
   claimStep.extend({
     action: z.literal("adopt"),
@@ -37,6 +38,8 @@ export const recoveryRecord = z.object({
   since: z.string(),
   /** The cluster has gone back to a backup, or was made anew. */
   isClusterReplaced: z.boolean(),
+  /** The VMs that have lost their disks. */
+  lostVms: z.array(z.string()),
   claims: z.array(claimRecovery),
 });
 export type RecoveryRecord = z.infer<typeof recoveryRecord>;

@@ -73,7 +73,7 @@ export { findAnsweringAddresses, surveyHostForRecovery, surveyMembers } from "./
 export type { SurveyedHost, SurveyedMember } from "./recovery/survey";
 export { findVolumeDirectories, surveyVolumes } from "./recovery/volumes";
 export type { SurveyedVolume, VolumeDirectory } from "./recovery/volumes";
-export { hostOrphans };
+export { hostOrphans, lookAtForgottenHost };
 export { describeStack } from "./resources/hypervisor/reservations";
 export { planClusterRestore, restoreCluster } from "./resources/k0sCluster/restore";
 export type { BackupOrigin, ClusterRestorePlan } from "./resources/k0sCluster/restore";

@@ -119,13 +119,11 @@ function reportResult(
   terminal: Terminal,
   name: string,
   plan: RecoveryPlan,
-  faults: string[],
+  left: string[],
 ): ExitCode {
-  const undecided = plan.claims.filter(({ action }) => action === "undecided");
-  const left = [...undecided.map(({ claim }) => `${claim} is not restored.`), ...faults];
   if (left.length > 0) {
     const result = terminal.paint("yellow", `${name} runs, but is not whole yet.`);
-    terminal.print([...left, `${result} For the next step: ${ownCommand("status")}`].join("\n"));
+    terminal.print([...left, `${result} For details: ${ownCommand("status")}`].join("\n"));
     return EXIT.findings;
   }
   const isNew = plan.losses.isClusterLost && plan.backup === undefined;

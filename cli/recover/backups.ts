@@ -4,7 +4,6 @@ import { basename, join } from "node:path";
 import { readClaimRecords } from "../../clients/k8up/receipts";
 import type { ClaimSnapshot, StoredSnapshot } from "../../clients/k8up/receipts";
 import { getOrCreate } from "../../contract/collections";
-import { ownCommand } from "../../contract/commands";
 import type { TreeObject } from "../../gitops/tree/objects";
 import { fetchBackup, listBackups } from "../../provider/operations";
 import type { Context } from "../../provider/operations";
@@ -51,7 +50,7 @@ function passOver(search: BackupSearch, error: unknown, remedy?: string): void {
   refuseRecovery(
     errorText(error),
     `${own ?? "Correct that, and repeat the command."}\n  ` +
-      `To go on without these backups: ${ownCommand("recover --skip-unreadable")}`,
+      "To go on without these backups, add --skip-unreadable.",
   );
 }
 
@@ -125,7 +124,7 @@ export async function openNewestClusterBackup(
       search.remarks.push(`Passed over: the backups of the cluster with the CA ${caFingerprint}`);
     } catch (error) {
       const what = errorText(error).replaceAll(file, title);
-      const remedy = `Pass a recipient's key: ${ownCommand("recover --identity KEYFILE")}`;
+      const remedy = "Add the key of a recipient: --identity KEYFILE";
       const isDamaged = error instanceof CliError && error.exitCode === EXIT.findings;
       if (error instanceof BackupKeyError) passOver(search, what, remedy);
       else if (isDamaged) search.remarks.push(`Passed over: ${what}`);

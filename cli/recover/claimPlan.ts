@@ -18,7 +18,8 @@ export interface ClaimFacts {
   stated: readonly string[];
   /** By claim, the oldest first. */
   snapshots: ReadonlyMap<string, readonly ClaimSnapshot[]>;
-  /** The namespaces whose backups could not be opened. */
+  /** The namespaces whose backups were opened, and those whose could not be. */
+  opened: readonly string[];
   unopened: readonly string[];
   /** Volumes of the snapshots that a worker still has. */
   directories: readonly VolumeDirectory[];
@@ -29,7 +30,7 @@ export interface ClaimFacts {
 /** A claim that needs no step, or for which only the user can choose one. */
 export type ClaimWithoutStep = { claim: string } & (
   | { action: "keep"; node?: string | undefined }
-  | { action: "new" }
+  | { action: "new" | "unchecked" }
   | { action: "undecided"; why: string }
 );
 export type PlannedClaim = ClaimRecovery | ClaimWithoutStep;
@@ -56,33 +57,52 @@ export function planClaimsForRecovery(facts: ClaimFacts): PlannedClaim[] {
     .map(([claim]) => claim);
   const known = [...volumes, ...begun].map(({ claim }) => claim);
   const all = new Set([...known, ...recent, ...(knownUntil === Infinity ? [] : stated)]);
-  return [...all]
-    .sort()
-    .map((claim) => begun.find((step) => step.claim === claim) ?? planClaim(claim, facts));
+  return [...all].sort().map((claim) => planClaim(claim, facts));
 }
 
 function planClaim(claim: string, facts: ClaimFacts): PlannedClaim {
   const volume = facts.volumes?.find((one) => one.claim === claim);
-  const history = facts.snapshots.get(claim) ?? [];
-  const snapshot = chooseSnapshotForRecovery(history);
+  const begun = facts.begun.find((step) => step.claim === claim);
+  const isLostAgain = volume?.data === "gone" && volume.name !== begun?.lostVolume;
+  if (begun !== undefined && !isLostAgain) return begun;
+
+  const snapshot = chooseSnapshotForRecovery(facts.snapshots.get(claim) ?? []);
   const directory = facts.directories.find((one) => one.volume === snapshot?.receipt?.volume);
-  if (directory !== undefined && facts.volumes === undefined) {
-    return { claim, action: "keep", node: directory.node };
+  const survives = volume !== undefined && volume.data !== "gone";
+  // After a restore or a reattach, the cluster's backup still has the claim's former volume.
+  const isNewer = Date.parse(snapshot?.time ?? "") > facts.knownUntil;
+  if (directory !== undefined && (!survives || isNewer)) {
+    if (facts.volumes === undefined) return { claim, action: "keep", node: directory.node };
+    return { claim, action: "adopt", ...directory };
   }
-  if (volume !== undefined && volume.data !== "gone") {
-    return { claim, action: "keep", node: volume.node };
-  }
-  if (directory !== undefined) return { claim, action: "adopt", ...directory };
+  if (!survives) return planLostClaim(claim, volume, snapshot, facts);
+  return volume.data === "present"
+    ? { claim, action: "keep", node: volume.node }
+    : { claim, action: "unchecked" };
+}
+
+/** `volume`: undefined if the cluster does not know the claim, or if its volumes are not known. */
+function planLostClaim(
+  claim: string,
+  volume: SurveyedVolume | undefined,
+  snapshot: ClaimSnapshot | undefined,
+  facts: ClaimFacts,
+): PlannedClaim {
+  const undecided = (why: string): PlannedClaim => ({ claim, action: "undecided", why });
+  const history = facts.snapshots.get(claim) ?? [];
   const lost = volume && { lostVolume: volume.name };
+  if (volume?.doubt !== undefined) return undecided(volume.doubt);
   if (snapshot !== undefined) {
+    const later = history.slice(history.indexOf(snapshot) + 1);
+    const passesData = later.some((one) => !isSnapshotIncomplete(one) && one.content?.files !== 0);
+    const isOfLostVolume = volume !== undefined && snapshot.receipt?.volume === volume.name;
+    if (passesData && !isOfLostVolume) return undecided("two of its volumes have backups");
     return { claim, action: "restore", snapshot: snapshot.id, time: snapshot.time, ...lost };
   }
-  if (facts.unopened.includes(claim.split("/")[0] ?? "")) {
-    return { claim, action: "undecided", why: "its backups were not opened" };
-  }
-  if (history.length > 0) {
-    return { claim, action: "undecided", why: "each of its backups lacks files" };
-  }
-  if (facts.volumes === undefined) return { claim, action: "keep" };
-  return lost ? { claim, action: "empty", ...lost } : { claim, action: "new" };
+  const [namespace = ""] = claim.split("/");
+  if (facts.unopened.includes(namespace)) return undecided("its backups were not opened");
+  if (history.length > 0) return undecided("each of its backups lacks files");
+  if (lost)
+    return { claim, action: "empty", isSearched: facts.opened.includes(namespace), ...lost };
+  return { claim, action: facts.volumes === undefined ? "unchecked" : "new" };
 }

@@ -4,6 +4,7 @@
  * Example: hv2 has `forget: true`, and the site now has kc1 and kw2 on hv1, which lacks them. So
  * both VMs are lost. kc1 was the only controller, so the cluster is lost too.
  */
+import { moveRecordPath } from "../../clients/host/vmPlace";
 import { quorumSize } from "../../clients/k0s/members";
 import { ownCommand } from "../../contract/commands";
 import { isController } from "../../contract/names";
@@ -58,36 +59,52 @@ export function refuseRecovery(what: string, remedy: string): never {
 /** `lostDisks`: the hosts of which the user says that their disk is lost. */
 export function findSiteLosses(survey: SiteSurvey, lostDisks: readonly string[]): SiteLosses {
   const { forgotten, hosts, vms, recorded } = survey;
+  refuseUnmountedDisks(survey, lostDisks);
   const absent = vms.filter(({ name, host }) => {
     const own = hosts.find((one) => one.name === host);
     return own === undefined ? forgotten.includes(host) : !(name in own.vms);
   });
   const losses = {
     gone: forgotten.filter((name) => recorded?.hosts[name] !== undefined),
-    reinstalled: hosts
-      .filter((one) => isReinstalled(one, recorded, lostDisks))
-      .map((one) => one.name),
+    reinstalled: hosts.filter((one) => isReinstalled(one, recorded)).map((one) => one.name),
     newVms: absent.filter(({ host }) => !forgotten.includes(host)),
     unreplaced: absent.filter(({ host }) => forgotten.includes(host)),
   };
   for (const vm of absent) refuseSurvivorElsewhere(vm, hosts);
+  for (const vm of vms) refuseOutdatedCopy(vm, hosts);
   return { ...losses, isClusterLost: hasLostCluster(survey) };
 }
 
 function isReinstalled(
   { name, machineId, hasRecords }: SurveyedHost,
   recorded: RecordedSite | undefined,
-  lostDisks: readonly string[],
 ): boolean {
   const before = recorded?.hosts[name];
-  if (before === undefined) return false;
-  if (before.machineId !== machineId) return true;
-  if (hasRecords) return false;
-  if (!before.hasSameKey || lostDisks.includes(name)) return true;
+  return before !== undefined && (before.machineId !== machineId || !hasRecords);
+}
+
+function refuseUnmountedDisks({ hosts, recorded }: SiteSurvey, lostDisks: readonly string[]): void {
+  const isSameMachine = ({ name, machineId }: SurveyedHost): boolean =>
+    recorded?.hosts[name]?.machineId === machineId && recorded.hosts[name].hasSameKey;
+  const names = hosts
+    .filter((one) => !one.hasRecords && isSameMachine(one))
+    .map(({ name }) => name);
+  if (names.every((name) => lostDisks.includes(name))) return;
   refuseRecovery(
-    `${name} has lost its records, but was not installed again`,
+    `the records on ${list(names)} are gone, but NixOS was not installed again`,
     "If the disk of /var/lib is only not mounted, mount it. If that disk is lost, run: " +
-      ownCommand(`recover --lost-disk ${name}`),
+      ownCommand(`recover --lost-disk ${names.join(" ")}`),
+  );
+}
+
+/** It would pass for surviving data, though a backup may be newer. */
+function refuseOutdatedCopy({ name, host }: PlacedVm, hosts: readonly SurveyedHost[]): void {
+  if (!hosts.some((one) => one.name === host && one.outdated.includes(name))) return;
+  refuseRecovery(
+    `${host} has an outdated copy of ${name}, which a move has left`,
+    `To go on with that data, delete ${moveRecordPath(name)} on ${host}. To use the backups ` +
+      `instead, erase it: ${ownCommand(`purge --erase ${name} --host ${host}`)}\n  ` +
+      "Then repeat this command.",
   );
 }
 
@@ -118,12 +135,8 @@ export function hasLostCluster({
 }
 
 /** Throws unless a lost cluster can be replaced: by its backup, or by a new one. */
-export function requireReplaceableCluster({
-  members,
-  forgotten,
-  hosts,
-  recorded,
-}: SiteSurvey): void {
+export function requireReplaceableCluster(survey: SiteSurvey): void {
+  const { members, forgotten } = survey;
   const controllers = members.filter(({ role }) => isController(role));
   if (controllers.every(({ host }) => forgotten.includes(host))) {
     const names = list(controllers.map(({ name }) => name));
@@ -132,15 +145,26 @@ export function requireReplaceableCluster({
       `Set another hypervisor for ${names}, and run: ${ownCommand("recover")}`,
     );
   }
-  const inSite = members.map(({ name }) => name);
-  const omitted = recorded?.controllers.some(
-    (one) => !controllers.some(({ address }) => address === one),
-  );
-  const [stray] = hosts.flatMap(({ vms }) => Object.keys(vms)).filter((vm) => !inSite.includes(vm));
-  if (omitted === true && stray !== undefined) {
+  const stopped = members.filter(({ running, host }) => !running && !forgotten.includes(host));
+  if (stopped.length > 0) {
     refuseRecovery(
-      `the site lacks a controller of the state, and ${stray} may be that one`,
-      "Keep all controllers in the site until the recovery has ended.",
+      `the site stops ${list(stopped.map(({ name }) => name))}, but each member must take part`,
+      "Remove running: false until the recovery has ended, and repeat this command.",
     );
   }
+  refuseUnknownVms(survey);
+}
+
+/** A VM that is no member by this site may be a controller of a cluster that works. */
+function refuseUnknownVms({ members, hosts, vms, recorded }: SiteSurvey): void {
+  const lacksController = recorded?.controllers.some(
+    (one) => !members.some(({ address, role }) => address === one && isController(role)),
+  );
+  const known = (lacksController ? members : vms).map(({ name }) => name);
+  const others = hosts.flatMap((host) => Object.keys(host.vms)).filter((vm) => !known.includes(vm));
+  if (others.length === 0) return;
+  refuseRecovery(
+    `the hosts have VMs that may be controllers which the site lacks: ${list(others)}`,
+    "Use the newest site, and keep its VMs and their roles until the recovery has ended.",
+  );
 }

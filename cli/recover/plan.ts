@@ -1,11 +1,10 @@
 /** Observes a site and its backups, and lets the planners decide. Changes nothing. */
+import { DAY_MS } from "../../base/wait";
 import { listBackupSchedules } from "../../clients/k8up/objects";
 import { listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { withFingerprintColons } from "../../components/providerInputs";
-import { ownCommand } from "../../contract/commands";
 import type { RecoveryRecord } from "../../contract/recovery";
-import { stopsApi } from "../../contract/stoppedCluster";
 import {
   GITEA_CLAIM,
   findVolumeDirectories,
@@ -14,6 +13,7 @@ import {
 } from "../../provider/operations";
 import type { Context, SurveyedVolume } from "../../provider/operations";
 import type { SiteModel } from "../../site/model";
+import { evaluateFlake } from "../state/site";
 import type { StackState } from "../state/state";
 import { readTreeOffline } from "../state/tree";
 import {
@@ -28,8 +28,12 @@ import { chooseSnapshotForRecovery, planClaimsForRecovery } from "./claimPlan";
 import type { PlannedClaim } from "./claimPlan";
 import { findSiteLosses, refuseRecovery, requireReplaceableCluster } from "./losses";
 import type { SiteLosses, SiteSurvey } from "./losses";
-import { refuseAnsweringVms, silentHostRemedy, surveySite } from "./site";
+import { refuseAnsweringVms, surveySite } from "./site";
+import { refuseClosedSite, refuseUnfitKeys, refuseWithoutLostCluster } from "./refusals";
 import type { SiteToRecover } from "./site";
+
+/** After this time, a volume of an abandoned recovery may have new data that matters. */
+const RECORD_VALID_MS = 3 * DAY_MS;
 
 export interface RecoveryOptions {
   /** The file of a backup of the cluster. Default: the newest one that is found. */
@@ -51,6 +55,8 @@ export interface RecoveryPlan {
   isCephLost: boolean;
   /** That of an interrupted recovery. */
   record: RecoveryRecord | undefined;
+  /** The steps for the claims are those of the record. */
+  continues: boolean;
   remarks: string[];
 }
 
@@ -70,12 +76,15 @@ export async function planRecovery(
   const live = objects && (await listPersistentVolumes(objects));
   const liveVolumes = live && (await surveyAppVolumes(context, model, survey, losses, live));
   const isIntact =
+    record === undefined &&
+    !hasLostMachines(survey, losses) &&
     survey.recorded !== undefined &&
-    losses.gone.length + losses.reinstalled.length === 0 &&
-    !losses.isClusterLost &&
     !liveVolumes?.some(({ data }) => data === "gone");
-  refuseClosedSite(model, isIntact && record === undefined);
-  if (isIntact && record === undefined) return undefined;
+  refuseClosedSite(model, isIntact);
+  if (!losses.isClusterLost && record === undefined) {
+    refuseWithoutLostCluster(model, options, isIntact && !hasApi);
+  }
+  if (isIntact) return undefined;
   if (losses.isClusterLost) requireReplaceableCluster(survey);
   await refuseAnsweringVms(context, model, survey, losses);
 
@@ -95,15 +104,21 @@ export async function planRecovery(
         })
       : undefined;
   const isNew = losses.isClusterLost && backup === undefined;
+  refuseUnfitKeys(model, losses, isNew);
+  await evaluateFlake({ ...site.terminal, during: (_, work) => work() }, flags.directory, model);
   const saved = isNew ? [] : backup?.verified.volumes;
   const volumes =
     liveVolumes ?? (saved && (await surveyAppVolumes(context, model, survey, losses, saved)));
   const scheduled = objects && (await listBackupSchedules(objects));
+  // Until the machines are back, no claim has a new volume. So a fresh plan is the better one.
+  const isRecent = Date.now() - Date.parse(record?.since ?? "") < RECORD_VALID_MS;
+  const continues = isRecent && !hasLostMachines(survey, losses);
   const claims = await planClaims(context, search, {
     volumes,
     knownUntil: hasApi ? Infinity : ((saved && backup?.verified.made.getTime()) ?? 0),
     scheduled: scheduled?.map(({ namespace }) => namespace) ?? [],
-    record,
+    record: continues ? record : undefined,
+    lostVms: vmsWithoutDisks(survey, losses),
   });
   return {
     survey,
@@ -113,28 +128,28 @@ export async function planRecovery(
     areVolumesKnown: volumes !== undefined || model.cluster === undefined,
     isCephLost: hasLostCeph(model, vmsWithoutDisks(survey, losses)),
     record,
+    continues,
     remarks: [...new Set(search.remarks)],
   };
 }
 
-/** A host in maintenance is neither read nor gone, so nothing can be said about its data. */
-function refuseClosedSite({ hypervisors, vms, cluster }: SiteModel, isIntact: boolean): void {
-  const closed = hypervisors.find(({ maintenance, forget }) => maintenance && !forget);
-  if (closed !== undefined) {
-    const remedy = `Remove that key. ${silentHostRemedy(closed.name)}`;
-    refuseRecovery(`${closed.name} has maintenance: true, so it was not read`, remedy);
-  }
-  if (isIntact || cluster === undefined || !stopsApi(vms)) return;
-  refuseRecovery(
-    "the site stops the cluster",
-    `Remove running: false from the cluster and its controllers, and run: ${ownCommand("recover")}`,
-  );
+function hasLostMachines({ recorded }: SiteSurvey, losses: SiteLosses): boolean {
+  const { gone, reinstalled, newVms, isClusterLost } = losses;
+  // An older state can lack the host on which a VM was lost.
+  const hasMoved = newVms.some(({ name, host }) => (recorded?.vms[name] ?? host) !== host);
+  return isClusterLost || hasMoved || gone.length + reinstalled.length > 0;
 }
 
 /** A VM that no host has can still have its images, for example after a destroy. */
-export function vmsWithoutDisks({ members }: SiteSurvey, losses: SiteLosses): string[] {
-  const absent = [...losses.newVms, ...losses.unreplaced].map(({ name }) => name);
-  return absent.filter((vm) => !members.some(({ name, data }) => name === vm && data !== "no"));
+export function vmsWithoutDisks(survey: SiteSurvey, losses: SiteLosses): string[] {
+  const { members, recorded, forgotten, vms } = survey;
+  const absent = [...losses.newVms, ...losses.unreplaced]
+    .map(({ name }) => name)
+    .filter((vm) => !members.some(({ name, data }) => name === vm && data !== "no"));
+  const removed = Object.entries(recorded?.vms ?? {})
+    .filter(([vm, host]) => forgotten.includes(host) && !vms.some(({ name }) => name === vm))
+    .map(([vm]) => vm);
+  return [...absent, ...removed];
 }
 
 /** An OSD needs a volume without a file system. */
@@ -155,7 +170,8 @@ async function surveyAppVolumes(
   const vms = vmsWithoutDisks(survey, losses);
   const hasGitea = model.gitOps?.seeds.some(({ name }) => name === "gitea") === true;
   const ofApps = volumes.filter(({ spec }) => !hasGitea || spec.claimRef.name !== GITEA_CLAIM);
-  return surveyVolumes(context, ofApps, { vms, isCephLost: hasLostCeph(model, vms) });
+  const hasApi = survey.members.some(({ answers }) => answers);
+  return surveyVolumes(context, ofApps, { vms, hasApi, isCephLost: hasLostCeph(model, vms) });
 }
 
 async function chooseClusterBackup(
@@ -178,9 +194,9 @@ async function chooseClusterBackup(
   if (found !== undefined || sources.length === 0) return found;
   refuseRecovery(
     [...new Set(search.remarks), "no backup of this cluster is usable"].join("\n"),
-    `If you have another one: ${ownCommand("recover --backup FILE")}\n  ` +
+    "If you have another one, add: --backup FILE\n  " +
       (ofSurvivor ? "" : "To restore a cluster with another CA, set cluster.caFingerprint.\n  ") +
-      `For a new cluster from Git: ${ownCommand("recover --new-cluster")}`,
+      "For a new cluster from Git, add: --new-cluster",
   );
 }
 
@@ -189,13 +205,14 @@ interface KnownClaims {
   knownUntil: number;
   /** The namespaces that have a schedule in the running cluster. */
   scheduled: string[];
+  lostVms: string[];
   record: RecoveryRecord | undefined;
 }
 
 async function planClaims(
   context: Context,
   search: BackupSearch,
-  { volumes, knownUntil, scheduled, record }: KnownClaims,
+  { volumes, knownUntil, scheduled, lostVms, record }: KnownClaims,
 ): Promise<PlannedClaim[]> {
   const needsBackups = knownUntil < Infinity || volumes?.some(({ data }) => data === "gone");
   const { snapshots, opened, unopened } = await listClaimBackupsInStores(
@@ -211,8 +228,9 @@ async function planClaims(
     knownUntil,
     stated: search.objects.filter(({ kind }) => kind === "PersistentVolumeClaim").map(pvcTitle),
     snapshots,
+    opened,
     unopened: [...unopened, ...scheduled.filter((namespace) => !opened.includes(namespace))],
-    directories: await findVolumeDirectories(context, unknownVolumes, volumes ?? []),
+    directories: await findVolumeDirectories(context, unknownVolumes, volumes ?? [], lostVms),
     begun: record?.claims ?? [],
   });
 }

@@ -10,7 +10,8 @@ type Row = [subject: string, fate: string];
 const NEW_CLUSTER_COSTS =
   "A new cluster has only what is in Git and in your program. It lacks all other objects, such " +
   "as Secrets that a chart or a person has made. Each kubeconfig must be written again. Volumes " +
-  "that are not listed stay on the workers' disks, but no claim has them.";
+  "that are not listed stay on the workers' disks, but no claim has them. It cannot use the " +
+  "data of Ceph.";
 
 export function formatRecoveryPlan(plan: RecoveryPlan): string {
   const rows = [
@@ -29,8 +30,16 @@ export function formatRecoveryPlan(plan: RecoveryPlan): string {
 function headLines({ survey, losses, record }: RecoveryPlan): string[] {
   const lines = [
     ...survey.forgotten.map((host) => `${host} is gone. Keep it switched off.`),
-    ...losses.reinstalled.map((host) => `${host} is set up anew.`),
+    ...survey.hosts
+      .filter(({ name, hasRecords }) => hasRecords && losses.reinstalled.includes(name))
+      .map(({ name }) => `${name} is not the machine of the state. Its VMs are taken over.`),
   ];
+  const empty = survey.hosts.filter(({ hasRecords }) => !hasRecords).map(({ name }) => name);
+  if (empty.length > 0) {
+    lines.push(
+      `The stack has no data on ${list(empty)}. If a disk is only not mounted, stop here.`,
+    );
+  }
   if (record !== undefined) {
     lines.unshift(`This continues the recovery of ${formatSnapshotTime(record.since)}.`);
   } else if (survey.recorded === undefined) {
@@ -75,13 +84,15 @@ function claimFate(claim: PlannedClaim, { areVolumesKnown }: RecoveryPlan): stri
     case "adopt":
     case "keep":
       return `stays as it is${claim.node === undefined ? "" : `, on ${claim.node}`}`;
+    case "unchecked":
+      return "is left as it is; its data was not checked";
     case "undecided":
       return `is not restored: ${claim.why}`;
   }
 }
 
 function closingLines(plan: RecoveryPlan): string[] {
-  const { losses, backup, claims, areVolumesKnown, isCephLost, remarks } = plan;
+  const { losses, backup, areVolumesKnown, isCephLost, remarks } = plan;
   const lines = [...remarks];
   if (losses.isClusterLost && backup === undefined) lines.push(NEW_CLUSTER_COSTS);
   if (!areVolumesKnown) {
@@ -92,11 +103,6 @@ function closingLines(plan: RecoveryPlan): string[] {
       "Ceph has lost all its disks, and Rook does not create it again by itself." +
         (backup ? ` A new cluster gets a new Ceph: ${ownCommand("recover --new-cluster")}` : ""),
     );
-  }
-  const undecided = claims.filter(({ action }) => action === "undecided").map(({ claim }) => claim);
-  if (undecided.length > 0) {
-    const command = ownCommand(`claims restore ${undecided.join(" ")}`);
-    lines.push(`Afterwards, choose the backups of ${list(undecided)}: ${command}`);
   }
   return lines;
 }

@@ -18,7 +18,7 @@ import { lostData } from "../report/overview";
 import { readSiteQuietly } from "../state/site";
 import type { SiteToRecover } from "./site";
 
-export const CONTINUE_RECOVERY = `Correct that, and continue with: ${ownCommand("recover")}`;
+export const CONTINUE_RECOVERY = "Correct that, and repeat this command to continue.";
 
 export interface RecoveryRun {
   args?: string[];
@@ -41,7 +41,7 @@ export async function withChildVariable<T>(
   }
 }
 
-/** Previews, and runs `pulumi up` bound to that plan. Returns false if the plan is empty. */
+/** Previews, and runs `pulumi up` bound to that plan. Returns whether that had changes. */
 export async function runRecoveryUp(site: SiteToRecover, run: RecoveryRun): Promise<boolean> {
   const { terminal, flags, signal } = site;
   const { args = [] } = run;
@@ -64,7 +64,7 @@ export async function runRecoveryUp(site: SiteToRecover, run: RecoveryRun): Prom
   const confirmation = allowVmTakeover(plan.confirmation);
   const options = { ...flags, args, leftOut, confirmation, onStart: run.onStart };
   const recording = await runPulumiUp(options, progress);
-  if (recording.exitCode === 0) return true;
+  if (recording.exitCode === 0) return model.changes.length > 0;
   const problems = problemsOfUp({ ...recording, plan: savedPlan });
   if (problems.length > 0) {
     terminal.print(formatFailedRun(problems, (text) => terminal.paint("red", text)));
@@ -81,7 +81,7 @@ export const changedSincePlan = (what: string): CliError =>
   new CliError(
     `${what} has changed since the plan`,
     EXIT.notReviewed,
-    `For a new plan, run: ${ownCommand("recover")}`,
+    "Repeat this command for a new plan.",
   );
 
 /** The site can have further changes than the edit for the recovery. Pure. */
@@ -101,6 +101,6 @@ export function refuseUnlistedLosses(
     `the site also deletes what the plan of the recovery did not list: ${shortList(5, losses)}`,
     EXIT.notReviewed,
     `Take that change back, or review and apply it with ${ownCommand("up")}. ` +
-      `Then continue with: ${ownCommand("recover")}`,
+      "Then repeat this command.",
   );
 }

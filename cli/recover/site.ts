@@ -1,15 +1,17 @@
 /** The site of a recovery, and what has survived of it. Changes nothing. */
 import { z } from "zod";
+import { hostNameNow } from "../../base/configSchema";
 import type { ProviderConfig } from "../../base/configSchema";
+import { goneHostRemedy } from "../../base/remedies";
 import { urnPrefixForStack } from "../../base/urn";
 import { within } from "../../base/wait";
 import { clusterJson, k0sDataVolumes } from "../../components/providerInputs";
-import { ownCommand } from "../../contract/commands";
 import { isController } from "../../contract/names";
 import { list } from "../../contract/plural";
 import {
   StackHosts,
   findAnsweringAddresses,
+  lookAtForgottenHost,
   surveyHostForRecovery,
   surveyMembers,
 } from "../../provider/operations";
@@ -85,7 +87,7 @@ export async function surveySite(
   }
   const answers = await Promise.all(open.map(({ name }) => surveyHostForRecovery(context, name)));
   const hosts = answers.map((host): SurveyedHost => {
-    if ("silence" in host) refuseRecovery(host.silence, silentHostRemedy(host.name));
+    if ("silence" in host) refuseRecovery(host.silence, unreadHostRemedy(host.name));
     return host;
   });
   return {
@@ -97,10 +99,9 @@ export async function surveySite(
   };
 }
 
-export const silentHostRemedy = (host: string): string =>
-  `If ${host} comes back, nothing on it is lost: start it, and run ${ownCommand("up")}.\n  ` +
-  "If it does not, keep it switched off, set forget: true for it and another hypervisor for its " +
-  `VMs, and run: ${ownCommand("recover")}`;
+/** Without the advice of `maintenance`, with which a recovery could not go on. */
+export const unreadHostRemedy = (host: string): string =>
+  `If ${host} comes back, nothing on it is lost: start it.\n  ${goneHostRemedy(host)}`;
 
 const recordedMembers = z.record(
   z.string(),
@@ -111,9 +112,10 @@ function readRecordedSite({ resources, config }: StackState, now: ProviderConfig
   const text = (value: unknown): string => (typeof value === "string" ? value : "");
   const site: RecordedSite = { hosts: {}, vms: {}, controllers: [], caFingerprint: undefined };
   for (const { type, inputs, outputs } of resources) {
-    const host = text(inputs["host"]);
+    const former = text(inputs["host"]);
+    const host = hostNameNow(now, former);
     if (type === "microvm:index:Hypervisor") {
-      const hasSameKey = config.hosts[host]?.hostKey === now.hosts[host]?.hostKey;
+      const hasSameKey = config.hosts[former]?.hostKey === now.hosts[host]?.hostKey;
       site.hosts[host] = { machineId: text(outputs["machineId"]), hasSameKey };
     }
     if (type === "microvm:index:MicroVm") site.vms[text(inputs["name"])] = host;
@@ -131,9 +133,20 @@ function readRecordedSite({ resources, config }: StackState, now: ProviderConfig
 export async function refuseAnsweringVms(
   context: Context,
   { hypervisors }: SiteModel,
-  { hosts }: SiteSurvey,
+  { hosts, forgotten, vms: all }: SiteSurvey,
   { newVms, unreplaced }: SiteLosses,
 ): Promise<void> {
+  const remedy =
+    "If the former host works, undo the edit of the site. Otherwise, switch that host off, and " +
+    "repeat this command.";
+  for (const host of forgotten) {
+    const fault = await lookAtForgottenHost(
+      context,
+      host,
+      all.map(({ name }) => name),
+    );
+    if (fault !== undefined) refuseRecovery(`${host} answers, and its VMs may still run`, remedy);
+  }
   for (const { name: host } of hosts) {
     const mode = hypervisors.find(({ name }) => name === host)?.checks.address;
     if (mode === "off" || mode === "warn") continue;
@@ -147,8 +160,7 @@ export async function refuseAnsweringVms(
     const names = vms.filter(({ address }) => used.includes(address)).map(({ name }) => name);
     refuseRecovery(
       `${list(names)} may still run: ${host} gets an answer from ${list(used)}`,
-      "If the former host works, undo the edit of the site. Otherwise, switch that host off, and " +
-        `run: ${ownCommand("recover")}`,
+      remedy,
     );
   }
 }

@@ -7,11 +7,12 @@ import {
   listAllWorkloads,
 } from "../../clients/apps/unready";
 import { KubeRestClient } from "../../clients/kube/objectClient";
-import { pvcTitle } from "../../clients/kube/volumes";
+import { listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
 import { clusterJson, providerHostsJson } from "../../components/providerInputs";
 import { ownCommand } from "../../contract/commands";
+import { ADOPT_OBJECTS_ENV } from "../../contract/components";
 import { isController } from "../../contract/names";
-import { plural } from "../../contract/plural";
+import { list, plural } from "../../contract/plural";
 import { MACHINES_ONLY_ENV } from "../../contract/recovery";
 import type { RecoveryRecord } from "../../contract/recovery";
 import {
@@ -22,6 +23,7 @@ import {
   removeRecoveryRecord,
   restoreCluster,
   setLostClusterAside,
+  surveyVolumes,
   withClusterApi,
   writeRecoveryRecord,
 } from "../../provider/operations";
@@ -32,6 +34,7 @@ import { CliError, EXIT, errorText } from "../errors";
 import { pulumiStdout, stackOption } from "../state/pulumi";
 import { isClaimStep } from "./claimPlan";
 import { hasLostCluster } from "./losses";
+import { vmsWithoutDisks } from "./plan";
 import type { RecoveryPlan } from "./plan";
 import { CONTINUE_RECOVERY, changedSincePlan, runRecoveryUp, withChildVariable } from "./runs";
 import type { RecoveryRun } from "./runs";
@@ -56,22 +59,25 @@ export async function carryOutRecovery(
     await startMachines(site, plan, state, run);
     await withSiteHosts(site, (context) => replaceCluster(context, site, plan));
   }
-  await withSiteHosts(site, (context) => clearLostMembers(context, site));
-  await runRecoveryUp(site, run);
-  await withSiteHosts(site, (context) => giveClaimsTheirData(context, site, record));
-  const unready = await withSiteHosts(site, awaitApps);
-  // The first run records what the restored apps have changed, and the second must find nothing.
+  await withSiteHosts(site, (context) => clearLostMembers(context, site, record));
+  // The cluster has objects of the user's program that an older state lacks.
+  await withChildVariable(ADOPT_OBJECTS_ENV, "1", () => runRecoveryUp(site, run));
+  const left = await withSiteHosts(site, (context) => giveClaimsTheirData(context, site, record));
+  left.push(...(await withSiteHosts(site, (context) => findClaimsStillLost(context, plan))));
+  if (left.length === 0) left.push(...(await withSiteHosts(site, awaitApps)));
+  // The first run ends the adoption of objects, and the second must find nothing.
   const isUnsettled = (await runRecoveryUp(site, run)) && (await runRecoveryUp(site, run));
   await withSiteHosts(site, removeRecoveryRecord);
-  return isUnsettled ? [...unready, "The preview still has changes."] : unready;
+  return isUnsettled ? [...left, "The preview still has changes."] : left;
 }
 
-function buildRecord({ survey, losses, claims, record }: RecoveryPlan): RecoveryRecord {
+function buildRecord({ survey, losses, claims, record, continues }: RecoveryPlan): RecoveryRecord {
   const seconds = Math.min(...survey.hosts.map(({ clockSeconds }) => clockSeconds));
   return {
     version: 1,
-    since: record?.since ?? new Date(seconds * 1000).toISOString(),
+    since: continues && record ? record.since : new Date(seconds * 1000).toISOString(),
     isClusterReplaced: losses.isClusterLost || record?.isClusterReplaced === true,
+    lostVms: [...new Set([...(record?.lostVms ?? []), ...vmsWithoutDisks(survey, losses)])],
     claims: claims.filter(isClaimStep),
   };
 }
@@ -85,7 +91,9 @@ async function repairState(
   const exported = await pulumiStdout(flags.directory, ["stack", "export", ...stack]);
   if (recorded === undefined) return exported;
   const repaired = withoutLostResources(exported, {
-    lostHosts: [...losses.gone, ...losses.reinstalled],
+    lostHosts: model.hypervisors
+      .filter(({ name }) => [...losses.gone, ...losses.reinstalled].includes(name))
+      .flatMap(({ name, renamedFrom = name }) => [name, renamedFrom]),
     lostVms: [...losses.newVms, ...losses.unreplaced]
       .filter(({ name, host }) => (recorded.vms[name] ?? host) !== host)
       .map(({ name }) => name),
@@ -105,7 +113,7 @@ async function startMachines(
   run: RecoveryRun,
 ): Promise<void> {
   const isUnread = (vm: string): boolean =>
-    survey.members.some(({ name, data }) => name === vm && data === "unknown");
+    survey.members.some(({ name, isReachable }) => name === vm && !isReachable);
   const vms = survey.vms.filter(({ name, host }) => {
     const own = survey.hosts.find((one) => one.name === host);
     return own !== undefined && (own.vms[name] !== true || isUnread(name));
@@ -124,7 +132,7 @@ async function replaceCluster(
   const members = await surveySiteMembers(context, model);
   if (!hasLostCluster({ members, recorded: survey.recorded })) throw changedSincePlan("the quorum");
   if (backup === undefined) {
-    const unread = members.find(({ data, running }) => data === "unknown" && running !== false);
+    const unread = members.find(({ data, isReachable }) => data !== "no" && !isReachable);
     if (unread === undefined) return setLostClusterAside(context, members);
     throw new CliError(
       `the guest of ${unread.name} does not answer`,
@@ -148,20 +156,28 @@ async function replaceCluster(
   }
 }
 
-async function clearLostMembers(context: Context, { model }: SiteToRecover): Promise<void> {
+async function clearLostMembers(
+  context: Context,
+  { model }: SiteToRecover,
+  { lostVms }: RecoveryRecord,
+): Promise<void> {
   const members = await surveySiteMembers(context, model);
   if (!members.some(({ answers }) => answers)) return;
-  const lost = members.filter(({ data }) => data === "no");
+  // A restore also empties the surviving controllers, whose pods still run.
+  const lost = members.filter(({ name, data }) => data === "no" && lostVms.includes(name));
   await withClusterApi(context, "the lost members", () => removeLostMembers(context, lost));
 }
 
-/** Throws if a claim is left. The record then stays, with the backup that was confirmed for it. */
+/**
+ * Returns the failures that only the user can mend. Throws after any other: the record then stays,
+ * with the backup that was confirmed for each claim.
+ */
 async function giveClaimsTheirData(
   context: Context,
   { terminal }: SiteToRecover,
   record: RecoveryRecord,
-): Promise<void> {
-  if (record.claims.length === 0) return;
+): Promise<string[]> {
+  if (record.claims.length === 0) return [];
   const failures: ProviderError[] = [];
   await withClusterApi(context, "claims", (api) =>
     recoverClaims(
@@ -184,10 +200,28 @@ async function giveClaimsTheirData(
       record,
     ),
   );
-  if (failures.length === 0) return;
+  const needsUser = ({ reason }: ProviderError): boolean => ["input", "data-loss"].includes(reason);
+  if (failures.every(needsUser)) return failures.map((error) => errorText(error));
   for (const error of failures) terminal.note(`error: ${errorText(error)}`);
   const what = `the cluster runs, but ${plural(failures.length, "claim")} did not get the data`;
   throw new CliError(what, EXIT.failed, CONTINUE_RECOVERY);
+}
+
+async function findClaimsStillLost(context: Context, plan: RecoveryPlan): Promise<string[]> {
+  const undecided = plan.claims
+    .filter(({ action }) => action === "undecided")
+    .map(({ claim }) => claim);
+  const lines = undecided.map(
+    (claim) =>
+      `${claim} is not restored. Choose its backup: ${ownCommand(`claims restore ${claim}`)}`,
+  );
+  if (plan.areVolumesKnown) return lines;
+  const volumes = await listPersistentVolumes(context.pool.cluster().objects(context));
+  const gone = (await surveyVolumes(context, volumes, { vms: [], isCephLost: false, hasApi: true }))
+    .filter(({ claim, data }) => data === "gone" && !undecided.includes(claim))
+    .map(({ claim }) => claim);
+  if (gone.length === 0) return lines;
+  return [...lines, `The data of ${list(gone)} is lost too. For a plan: ${ownCommand("recover")}`];
 }
 
 /** Returns a line for each app that does not become ready in time. */

@@ -1,12 +1,12 @@
 /** The steps of a recovery for claims. Each looks at its claim again, and can be repeated. */
 import { ProviderError, hasReason } from "../../base/errors";
 import { PollAgain, endsInTime, poll, within } from "../../base/wait";
-import { isOnRbd } from "../../clients/apps/claims";
 import { listBackupSchedules } from "../../clients/k8up/objects";
 import { getPersistentVolume, getPvc, listPersistentVolumes } from "../../clients/kube/volumes";
 import type { PersistentVolume, PvcName } from "../../clients/kube/volumes";
 import type { KubeRequestSender } from "../../clients/kube/objectClient";
 import { CLAIM_DATA_SINCE, RESTORING_CLAIM } from "../../contract/claimBackups";
+import { ownCommand } from "../../contract/commands";
 import type { ClaimRecovery, RecoveryRecord } from "../../contract/recovery";
 import { planClaimRestore } from "../claims/plan";
 import type { ClaimRestorePlan } from "../claims/plan";
@@ -65,7 +65,8 @@ async function beginStep(
   }
   if (step.action === "empty") {
     const volume = step.lostVolume && (await getPersistentVolume(work.objects, step.lostVolume));
-    if (!volume || !(await isLost(work, step, volume))) return undefined;
+    if (!volume || !(await work.isDataGone(volume))) return undefined;
+    if (!step.isSearched) await refuseEmptyIfScheduled(work, step.claim);
     await startClaimEmpty(work, name, volume);
     work.onDone(`${step.claim} starts empty.`);
     return undefined;
@@ -78,13 +79,16 @@ async function beginStep(
   return undefined;
 }
 
-/** Only a worker's disk can be read again. That Ceph has lost all its disks is in the record. */
-const isLost = async (
-  { isDataGone }: ClaimRecoveryWork,
-  { lostVolume }: ClaimRecovery,
-  volume: PersistentVolume,
-): Promise<boolean> =>
-  (isOnRbd(volume) && volume.metadata.name === lostVolume) || isDataGone(volume);
+/** A chart or a program can have made a schedule that the tree does not show. */
+async function refuseEmptyIfScheduled({ objects }: ClaimWork, claim: string): Promise<void> {
+  const schedules = await listBackupSchedules(objects);
+  if (!schedules.some(({ namespace }) => claim.startsWith(`${namespace}/`))) return;
+  throw new ProviderError(
+    "input",
+    `${claim} may have backups after all, so it was not made empty`,
+    `To restore it: ${ownCommand(`claims restore ${claim}`)}`,
+  );
+}
 
 /** A backup replaces only a lost volume, or one that was made empty during this recovery. */
 async function findReasonNotToRestore(
@@ -98,9 +102,9 @@ async function findReasonNotToRestore(
   const claim = await getPvc(work.objects, splitClaimTitle(step.claim));
   if (claim === undefined) return "is not restored: no app has made that claim. Its backups stay";
   const volume = volumes.find(({ metadata }) => metadata.name === claim.spec.volumeName);
-  if (volume === undefined || (await isLost(work, step, volume))) return undefined;
+  if (volume === undefined || (await work.isDataGone(volume))) return undefined;
   const { creationTimestamp, annotations } = volume.metadata;
-  const isNew = Date.parse(creationTimestamp) >= Date.parse(since);
+  const isNew = step.lostVolume === undefined && Date.parse(creationTimestamp) >= Date.parse(since);
   return isNew && !(CLAIM_DATA_SINCE in annotations) ? undefined : "keeps the data that it has";
 }
 

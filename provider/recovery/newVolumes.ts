@@ -15,7 +15,6 @@ import {
   pvcTitle,
 } from "../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../clients/kube/volumes";
-import { ownCommand } from "../../contract/commands";
 import { fromJson } from "../../contract/json";
 import { mountedClaims, podApiPath, podsApiPath } from "../claims/pods";
 import type { ClaimWork } from "../claims/pods";
@@ -90,7 +89,6 @@ export async function adoptVolumeDirectory(
       throw new ProviderError(
         "input",
         `no app has made the claim ${pvcTitle(name)}. Its data stays in ${path} on ${node}`,
-        `Commit that claim, and run ${ownCommand("recover")} again.`,
       );
     }
     await objects.create(PV_API, releasedVolumeFor(claim, directory));

@@ -2,6 +2,7 @@
 import { isUnanswered, errorText } from "../../base/errors";
 import { stackOwnership } from "../../base/ownership";
 import { isVmDown } from "../../clients/host/facts/vmFacts";
+import { vmMoveRecord } from "../../clients/host/vmPlace";
 import type { ClusterMember } from "../../contract/resources/config";
 import type { Inputs } from "../../contract/resources/k0sCluster";
 import { isController } from "../../contract/names";
@@ -19,6 +20,8 @@ export interface SurveyedHost {
   hasRecords: boolean;
   /** The VMs of the stack -> whether they run. */
   vms: Record<string, boolean>;
+  /** The VMs of which a move has left an outdated or unfinished copy here. */
+  outdated: string[];
 }
 
 export interface SurveyedMember extends ClusterMember {
@@ -29,6 +32,8 @@ export interface SurveyedMember extends ClusterMember {
   /** Its API answers, and no restore is under way. */
   answers?: boolean;
   isBeingRestored?: boolean;
+  /** Its guest runs, and has k0s. */
+  isReachable?: boolean;
   /** The addresses of etcd's members, as this controller has recorded them. */
   peers?: string[] | undefined;
 }
@@ -45,7 +50,10 @@ export async function surveyHostForRecovery(
       .filter(([vm]) => stackOwnership(records.get(`vms/${vm}`), context) === "owned")
       .map(([vm, fact]) => [vm, !isVmDown(fact)] as const);
     const hasRecords = hostHasStackRecords(facts, context.urn);
-    return { name, machineId, clockSeconds, hasRecords, vms: Object.fromEntries(vms) };
+    const outdated = [...records.keys()]
+      .flatMap((key) => /^moves\/(.+)/.exec(key)?.[1] ?? [])
+      .filter((vm) => ["left", "arriving"].includes(vmMoveRecord(facts, vm)?.phase ?? ""));
+    return { name, machineId, clockSeconds, hasRecords, outdated, vms: Object.fromEntries(vms) };
   } catch (error) {
     if (context.signal.aborted || !isUnanswered(error)) throw error;
     return { name, silence: errorText(error).split("\n")[0] ?? "" };
@@ -77,6 +85,7 @@ export function surveyMembers(
       data: k0s.hasData ? "yes" : "no",
       caFingerprint: k0s.hasData ? k0s.caFingerprint : undefined,
       answers: k0s.isApiReady && !k0s.isRestored,
+      isReachable: absence === undefined,
       isBeingRestored: isRestoreBegun(seen),
       peers: peers && Object.values(peers).map((url) => new URL(url).hostname),
     };

@@ -1,12 +1,14 @@
 /** Finds out which volumes have survived, with or without the cluster's API. Changes nothing. */
 import { posix } from "node:path";
 import { vmHostName } from "../../base/clusterConfig";
-import { isOnRbd } from "../../clients/apps/claims";
+import { ProviderError } from "../../base/errors";
 import { localVolumeNode, observeLocalData } from "../../clients/apps/localData";
 import type { VolumeData } from "../../clients/apps/localData";
 import { pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
+import { ownCommand } from "../../contract/commands";
 import { isWorker } from "../../contract/names";
+import { isVolumeDataGone } from "../appStatus";
 import type { Context } from "../lifecycle/resource";
 import { openWorkerDisks } from "../resources/member/workerDisks";
 
@@ -18,6 +20,8 @@ export interface SurveyedVolume {
   /** NAMESPACE/NAME. */
   claim: string;
   data: VolumeData["data"];
+  /** Why only the user can replace the lost data. */
+  doubt?: string | undefined;
   /** Only of a local volume. */
   node?: string | undefined;
   path?: string | undefined;
@@ -28,6 +32,7 @@ export interface LostStorage {
   vms: readonly string[];
   /** No VM with an OSD has survived. */
   isCephLost: boolean;
+  hasApi: boolean;
 }
 
 /** Judges the bound ones of these volumes by the disks of the workers. */
@@ -36,24 +41,38 @@ export async function surveyVolumes(
   volumes: readonly PersistentVolume[],
   lost: LostStorage,
 ): Promise<SurveyedVolume[]> {
-  const { config } = context.pool.cluster();
+  const { pool } = context;
+  const cluster = pool.cluster();
+  const disks = openWorkerDisks(
+    context,
+    lost.hasApi ? (await cluster.observe(context)).nodes : new Map(),
+  );
   const bound = volumes.filter(({ status }) => status.phase === "Bound");
-  const seen = await observeLocalData(bound, openWorkerDisks(context, new Map()));
-  const lostNodes = lost.vms.map((vm) => vmHostName(config, vm));
-  return bound.map((volume) => {
-    const node = localVolumeNode(volume, new Map());
-    const isLost = isOnRbd(volume) ? lost.isCephLost : lostNodes.includes(node ?? "");
+  const seen = await observeLocalData(bound, disks);
+  const lostNodes = lost.vms.map((vm) => vmHostName(cluster.config, vm));
+  const asksCeph = lost.hasApi && pool.names().some((host) => pool.closed(host) === "forgotten");
+
+  const judge = async (
+    volume: PersistentVolume,
+    node = "",
+  ): Promise<Pick<SurveyedVolume, "data" | "doubt">> => {
+    if (volume.spec.csi?.driver.endsWith(".csi.ceph.com")) {
+      const isGone = lost.isCephLost || (asksCeph && (await isVolumeDataGone(context, volume)));
+      return isGone ? { data: "gone", doubt: "Ceph must be repaired first" } : { data: "unknown" };
+    }
+    if (lostNodes.includes(node)) return { data: "gone" };
     const { data = "unknown", loss } = seen.get(volume) ?? {};
-    // A node that the site lacks may be managed by hand, or have a retained image.
-    const ofDisk = loss?.cause === "node left" ? "unknown" : data;
-    return {
-      name: volume.metadata.name,
-      claim: pvcTitle(volume.spec.claimRef),
-      data: isLost ? "gone" : ofDisk,
-      node,
-      path: volume.spec.local?.path,
-    };
-  });
+    if (loss?.cause !== "node left") return { data };
+    return { data, doubt: `${node} has left the site, and may still have its data` };
+  };
+  const surveyed: SurveyedVolume[] = [];
+  for (const volume of bound) {
+    const { metadata, spec } = volume;
+    const node = localVolumeNode(volume, disks.nodes);
+    const place = { name: metadata.name, node, path: spec.local?.path };
+    surveyed.push({ ...place, claim: pvcTitle(spec.claimRef), ...(await judge(volume, node)) });
+  }
+  return surveyed;
 }
 
 export interface VolumeDirectory {
@@ -67,6 +86,7 @@ export async function findVolumeDirectories(
   context: Context,
   names: readonly string[],
   known: readonly SurveyedVolume[],
+  lostVms: readonly string[],
 ): Promise<VolumeDirectory[]> {
   if (names.length === 0) return [];
   const beside = known.flatMap(({ path }) => (path ? posix.dirname(path) : []));
@@ -74,11 +94,22 @@ export async function findVolumeDirectories(
     names.map((name) => posix.join(directory, name)),
   );
   const disks = openWorkerDisks(context, new Map());
-  const workers = Object.entries(disks.members).filter(([, { role }]) => isWorker(role));
-  const found = workers.map(async ([vm, member]) =>
-    [...(await disks.findPaths(vm, member, paths))]
-      .filter(([, exists]) => exists)
-      .map(([path]) => ({ volume: posix.basename(path), node: member.hostName ?? vm, path })),
+  const workers = Object.entries(disks.members).filter(
+    ([vm, { role }]) => isWorker(role) && !lostVms.includes(vm),
   );
+  const found = workers.map(async ([vm, member]) => {
+    const answers = await disks.findPaths(vm, member, paths);
+    if (!paths.every((path) => answers.has(path))) {
+      throw new ProviderError(
+        "guest",
+        `${vm} may have the data of claims, but its disk cannot be read; nothing was changed`,
+        "Start it, and repeat the command: " +
+          ownCommand(`ssh ${member.host} systemctl start microvm@${vm}.service`),
+      );
+    }
+    return paths
+      .filter((path) => answers.get(path))
+      .map((path) => ({ volume: posix.basename(path), node: member.hostName ?? vm, path }));
+  });
   return (await Promise.all(found)).flat();
 }

@@ -140,8 +140,10 @@ export async function execute(...words: string[]): Promise<string> {
 }
 
 /** `pulumi-microvm` for the lab's stack. */
-export const program = (...words: string[]): Promise<Ended> =>
-  lab(["exec", process.execPath, MAIN, STACK, ...words]);
+export const program = (...words: string[]): Promise<Ended> => startCli(...words).ended;
+
+export const startCli = (...words: string[]): Started =>
+  startProgram(inOperator([process.execPath, MAIN, STACK, ...words]), labEnvironment());
 
 /** Runs a shell command on a host or guest. Any exit code except 0 fails the test. */
 export async function on(machine: string, command: string): Promise<string> {

@@ -7,7 +7,7 @@ import { labKey } from "../../../lab/machines/keys";
 import { soakDescribe } from "../../selection";
 import { caFingerprint, clusterSite, each, expectMembers, kubectl, useCluster } from "../cluster";
 import { gone, processesBelow, send } from "../kill";
-import { MAIN, STACK, execute, ok, on, program, pulumi, start, unreachableRoute, up } from "../lab";
+import { STACK, execute, ok, on, program, pulumi, startCli, unreachableRoute, up } from "../lab";
 import { RECOVER, followScreen, killHost, loseState, reinstallHosts } from "../losses";
 import { SiteCopy } from "../site";
 
@@ -30,7 +30,7 @@ soakDescribe("recover", () => {
 
   /** Kills the command and all its processes when it has printed this. */
   async function killRecoveryAt(line: RegExp) {
-    const running = start(["exec", process.execPath, MAIN, STACK, ...RECOVER]);
+    const running = startCli(...RECOVER);
     await running.printed(line);
     const all = processesBelow(running.pid, "");
     for (const pid of all) send(pid, "SIGKILL");

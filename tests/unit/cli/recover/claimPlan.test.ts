@@ -27,6 +27,7 @@ const plan = (facts: Partial<ClaimFacts>) =>
     ...backups(backup(1, "pvc-a"), backup(2, "pvc-a")),
     knownUntil: dayOf(1),
     stated: [],
+    opened: [],
     unopened: [],
     directories: [],
     begun: [],
@@ -36,7 +37,22 @@ const plan = (facts: Partial<ClaimFacts>) =>
 test.each<[string, Partial<ClaimFacts>, object]>([
   ["is lost", {}, { action: "restore", snapshot: "day-2", lostVolume: "pvc-a" }],
   ["has survived", volume("present"), { action: "keep", node: "kw1" }],
-  ["was not read", volume("unknown"), { action: "keep" }],
+  ["was not read", volume("unknown"), { action: "unchecked" }],
+  [
+    "is lost again",
+    { begun: [{ claim, action: "empty", isSearched: true, lostVolume: "pvc-0" }] },
+    { snapshot: "day-2" },
+  ],
+  [
+    "was made anew long ago",
+    backups(backup(1, "pvc-0"), backup(2, "pvc-a")),
+    { action: "undecided" },
+  ],
+  [
+    "has changed its volume since the cluster's backup",
+    { volumes: [{ name: "pvc-0", claim, data: "present" }], ...ON_DISK },
+    { action: "adopt", volume: "pvc-a" },
+  ],
   ["has no backup", { snapshots: new Map() }, { action: "empty" }],
   ["has unread backups", { snapshots: new Map(), unopened: ["shop"] }, { action: "undecided" }],
   [

@@ -24,7 +24,17 @@ const RECORDED: RecordedSite = {
 };
 const surveyWith = (host: Partial<SurveyedHost> = {}, placed = "hv1"): SiteSurvey => ({
   forgotten: ["hv2"],
-  hosts: [{ name: "hv1", machineId: "1", clockSeconds: 0, hasRecords: true, vms: {}, ...host }],
+  hosts: [
+    {
+      name: "hv1",
+      machineId: "1",
+      clockSeconds: 0,
+      hasRecords: true,
+      vms: {},
+      outdated: [],
+      ...host,
+    },
+  ],
   vms: [{ name: "c1", host: placed, address: "c1" }],
   members: [controller("c1", { host: placed })],
   recorded: RECORDED,
@@ -51,6 +61,15 @@ test("a host without records is lost only as another machine, or if the user say
 
 test("a VM that another host has is not lost", () => {
   expect(() => findSiteLosses(surveyWith({ vms: { c1: false } }, "hv2"), [])).toThrow("not lost");
+});
+
+test("the copy that a move has left is not taken for the VM", () => {
+  expect(() => findSiteLosses(surveyWith({ outdated: ["c1"] }), [])).toThrow("outdated copy");
+});
+
+test("no cluster is replaced beside a VM that the site lacks", () => {
+  const survey = { ...surveyWith({ vms: { c2: true } }), recorded: undefined };
+  expect(() => requireReplaceableCluster(survey)).toThrow("may be controllers");
 });
 
 const YES = { data: "yes" } as const;
