@@ -1,5 +1,6 @@
 /** The stack of a recovery on a new machine. Pulumi decrypts its settings only for a stack. */
 import { existsSync, readFileSync } from "node:fs";
+import { homedir } from "node:os";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
 import { tryReadFile } from "../../base/files";
@@ -21,6 +22,7 @@ export function withStackForRecovery<T>(
 ): Promise<T> {
   const { directory, stack } = flags;
   const hasLogin = isLoggedInToPulumi() || hasOwnBackend(directory);
+  const local = `file://${homedir()}`;
   const withStack = async (): Promise<T> => {
     let isTemporary = await createIfMissing(flags);
     try {
@@ -28,7 +30,7 @@ export function withStackForRecovery<T>(
       await stackSecrets(directory, stack);
       return await work(async () => {
         isTemporary = false;
-        if (!hasLogin) await pulumiStdout(directory, ["login", "--local"]);
+        if (!hasLogin) await pulumiStdout(directory, ["login", local]);
       });
     } finally {
       // Without --force, Pulumi removes only an empty stack.
@@ -36,7 +38,7 @@ export function withStackForRecovery<T>(
       if (isTemporary) await tryPulumi(directory, remove);
     }
   };
-  return hasLogin ? withStack() : withChildVariable("PULUMI_BACKEND_URL", "file://~", withStack);
+  return hasLogin ? withStack() : withChildVariable("PULUMI_BACKEND_URL", local, withStack);
 }
 
 const hasOwnBackend = (directory: string): boolean =>
