@@ -62,7 +62,8 @@ test("a jump host that leads elsewhere is refused before authentication", async 
   const { message } = await failure(observe());
   expect(message).toMatch(/^hv1 \(hv1\.example:22\): the host showed the key/);
   expect(message.match(/SHA256:[A-Za-z0-9+/]{43}/g)).toHaveLength(2);
-  expect(other.counts).toMatchObject({ connections: 1, authentications: 0, sessions: 0 });
+  // The second key exchange reads the whole key, for the remedy.
+  expect(other.counts).toMatchObject({ connections: 2, authentications: 0, sessions: 0 });
   expect(other.offered).toEqual([]);
   await other.stop();
 });

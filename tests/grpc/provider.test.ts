@@ -243,7 +243,8 @@ describe("a host with a problem", () => {
     await provider.configure(config({ hostKey: pinned }));
     const failed = await failure(provider.create("Volume", volume, true));
     expect(failed.message.match(/SHA256:[A-Za-z0-9+/]{43}/g)?.length).toBe(2);
-    expect(host.counts).toMatchObject({ authentications: 0, connections: 1 });
+    // The second key exchange reads the whole key, for the remedy.
+    expect(host.counts).toMatchObject({ authentications: 0, connections: 2 });
   });
 
   test("that refuses the keys is tried once", async () => {
