@@ -33,6 +33,10 @@ export class CliError extends Error {
   }
 }
 
+/** Whether the error is the result of a check, and not a failure to run it. */
+export const isFindingError = (error: unknown): error is CliError =>
+  error instanceof CliError && error.exitCode === EXIT.findings;
+
 export function exitCodeForError(error: unknown): ExitCode {
   if (error instanceof CliError) return error.exitCode;
   return hasReason(error, "unconfirmed") ? EXIT.notReviewed : EXIT.failed;

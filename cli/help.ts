@@ -1,4 +1,4 @@
-/** The examples and exit codes in `--help`. */
+/** The examples, notes and exit codes in `--help`. docs/commands.md is made from them too. */
 import type { Command } from "commander";
 
 const OVERVIEW = `
@@ -20,7 +20,7 @@ Exit codes:
   4  the plan differs from the reviewed plan
   5  there are findings, such as drift or an error in the site file`;
 
-/** By command: what follows its name. */
+/** By command: what follows its name. A group also shows the first example of each member. */
 const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   init: [
     "root@192.0.2.11 root@192.0.2.12 root@192.0.2.13",
@@ -47,29 +47,78 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   apply: ["--hash 3f2a9c81d04e", "--pull-request 12"],
   drift: ["", "--issue"],
   queue: ["apply.yml destroy.yml"],
-  copy: ["up pr-17 -s dev", "list -s dev", "down pr-17 -s dev", "sweep -s dev"],
+  "copy up": ["pr-17 -s dev", "pr-17 -s dev --json --kubeconfig kubeconfig"],
+  "copy list": ["-s dev"],
+  "copy down": ["pr-17 -s dev"],
+  "copy sweep": ["-s dev"],
+  "copy comment": ["success failure success -s dev"],
   reattach: ["shop/data", "pvc-0f6c2d9e-41b7-4c55-9a3e-7d18b2c4e6a1 --yes"],
   purge: ["kw2.var kw2.osd", "--erase kw2", "kw2 --host hv2 --confirm kw2", "shop/data"],
   destroy: ["", "--erase", "--stack staging --erase --confirm staging"],
   drain: ["hv2"],
   undrain: ["hv2"],
   "authorize-keys": [""],
-  backup: ["", "list", "fetch -o prod.age", "verify prod.age --identity key.txt"],
-  claims: [
-    "add-backups s3:https://s3.example.org/backups",
-    "add-backups -n shop",
-    "backup",
-    "restore shop/data",
-  ],
+  backup: [""],
+  "backup list": ["", "--json"],
+  "backup fetch": ["-o prod.age", "20261218T235800Z.tar.gz.age"],
+  "backup verify": ["prod.age --identity key.txt"],
+  "backup restore": ["prod.age --identity key.txt"],
+  "claims add-backups": ["s3:https://s3.example.org/backups", "-n shop"],
+  "claims password": [""],
+  "claims backup": ["", "shop"],
+  "claims check": [""],
+  "claims snapshots": ["shop/data", "shop/data --json"],
+  "claims restore": ["shop/data", "shop/data --snapshot 5f1c2b0a -y"],
+  "claims accept": ["shop/data"],
+  "claims reattach": ["shop/data"],
   recover: ["", "--stack prod --confirm prod", "--backup prod.age --identity key.txt"],
   restore: ["prod.age --identity key.txt"],
 };
 
+const CREDENTIALS = `
+The first run takes the credentials from the environment:
+  s3:    BACKUP_ACCESS_KEY, BACKUP_SECRET_KEY, and optionally BACKUP_REGION
+  rest:  BACKUP_REST_USER and BACKUP_REST_PASSWORD, if the server needs them
+  both:  BACKUP_PASSWORD for existing backups; default: a new random password
+
+Any run takes BACKUP_PING_URL, which the daily check calls if all is well.`;
+
+const DATA_COMMANDS = `
+           the cluster            the data of apps
+  back up  backup                 claims backup
+  list     backup list            claims list CLAIM
+  check    backup check FILE      claims check
+  restore  backup restore FILE    claims restore CLAIM
+
+After the loss of hosts or of the state, recover brings back both.`;
+
+/** By command: a text below its options. Each begins with an empty line. */
+export const HELP_NOTES: Readonly<Record<string, string>> = {
+  backup: DATA_COMMANDS,
+  claims: DATA_COMMANDS,
+  "claims add-backups": CREDENTIALS,
+};
+
+/** The commands below this one, each before its own subcommands. */
+export const listAllCommands = (parent: Command): Command[] =>
+  parent.commands.flatMap((command) => [command, ...listAllCommands(command)]);
+
+/** The words after `pulumi-microvm`, as in `claims restore`. */
+export const fullCommandName = (command: Command): string =>
+  command.parent ? `${fullCommandName(command.parent)} ${command.name()}`.trimStart() : "";
+
+export function listHelpExamples(command: Command): string[] {
+  const name = fullCommandName(command);
+  return [
+    ...(EXAMPLES[name] ?? []).map((rest) => `pulumi-microvm ${name} ${rest}`.trimEnd()),
+    ...command.commands.flatMap((member) => listHelpExamples(member).slice(0, 1)),
+  ];
+}
+
 export function addHelpExamples(program: Command): void {
   program.addHelpText("after", OVERVIEW);
-  for (const command of program.commands) {
-    const name = command.name();
-    const lines = EXAMPLES[name]?.map((rest) => `  pulumi-microvm ${name} ${rest}`.trimEnd());
-    if (lines !== undefined) command.addHelpText("after", `\nExamples:\n${lines.join("\n")}`);
+  for (const command of listAllCommands(program)) {
+    command.addHelpText("after", HELP_NOTES[fullCommandName(command)] ?? "");
+    command.addHelpText("after", () => ["\nExamples:", ...listHelpExamples(command)].join("\n  "));
   }
 }

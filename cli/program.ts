@@ -6,11 +6,13 @@ import { resolve } from "node:path";
 import { Command } from "commander";
 import type { ParseOptionsResult } from "commander";
 import { setAdviceTarget } from "./advice";
+import { addBackupCommands } from "./commandLine/backups";
 import { addClaimCommands } from "./commandLine/claims";
 import { addCopyCommands } from "./commandLine/copies";
 import { addDailyCommands } from "./commandLine/daily";
 import type { CliContext } from "./commandLine/invocation";
-import { addBackupCommands, addMaintenanceCommands } from "./commandLine/maintenance";
+import { addMaintenanceCommands } from "./commandLine/maintenance";
+import { findMixUp } from "./commandLine/mixUps";
 import { addReviewCommands } from "./commandLine/review";
 import {
   addCheckCommands,
@@ -18,7 +20,7 @@ import {
   addGuestKeyCommand,
   addInitCommand,
 } from "./commandLine/setUp";
-import { addHelpExamples } from "./help";
+import { addHelpExamples, fullCommandName, listAllCommands } from "./help";
 import { findProject, extractStackOptions } from "./state/target";
 import type { StackPlace, StackFlags } from "./state/target";
 import { withCompletedCommands } from "./terminal";
@@ -37,7 +39,9 @@ export function makeProgram(
     .option("-s, --stack <name>", "default: the selected stack, or the only one")
     .showHelpAfterError("(pulumi-microvm --help lists commands and options)")
     // With their arguments, the commands would leave no room for the descriptions.
-    .configureHelp({ subcommandTerm: (command) => command.name() })
+    .configureHelp({
+      subcommandTerm: (command) => [command.name(), ...command.aliases()].join(", "),
+    })
     .configureOutput({
       outputError: (text, write) => write(wrapForTerminal(text, process.stderr.columns)),
     })
@@ -72,11 +76,25 @@ export function makeProgram(
   addReviewCommands(program.commandsGroup("Review changes:"), invocation);
   addCopyCommands(program.commandsGroup("Temporary clusters:"), invocation);
   addMaintenanceCommands(program.commandsGroup("Maintain:"), invocation);
-  addBackupCommands(program, invocation);
+  addBackupCommands(program.commandsGroup("Back up and restore:"), invocation);
   addClaimCommands(program, invocation);
   program.commandsGroup("Help:").helpCommand(true);
   addHelpExamples(program);
+  refuseMixUps(program, place);
   return program;
+}
+
+/** Runs before Commander checks the arguments, which would only ask for a missing option. */
+function refuseMixUps(program: Command, place: () => StackPlace): void {
+  for (const parent of [program, ...listAllCommands(program)]) {
+    parent.hook("preSubcommand", (_, command) => {
+      const error = findMixUp(fullCommandName(command), parent.args.slice(1));
+      if (error === undefined) return;
+      // Gives the command in the remedy its stack and its directory.
+      place();
+      throw error;
+    });
+  }
 }
 
 /**

@@ -1,9 +1,9 @@
 /**
  * Breaks the lines of a text between words, so that the terminal does not break them inside one.
  *
- * Spaces fill each row: the terminal then wraps between two words, and still copies one line. So
- * unmarked commands can be pasted too. A marked command (contract/commands.ts) moves
- * to a line of its own if it fits there.
+ * A command counts as one word: it begins a new row unless it fits, and nothing is put into it.
+ * Spaces fill each row of other text: the terminal then wraps between two words, and still copies
+ * one line. So a command that is not recognized can be pasted too.
  */
 import { stripVTControlCharacters } from "node:util";
 import { COMMAND_MARK, withoutCommandMarks } from "../contract/commands";
@@ -17,14 +17,12 @@ const WORD = / *(?:(?<![\w])(?:"[^"]*"|'[^']*')|\\ |[^ ])+/g;
 /** The indentation of a line, with the mark of a list's item. */
 const LEAD = /^ *(?:(?:[-+~|]|\d+\.) +)?/;
 
-/** A word with the spaces before it. */
-interface Piece {
-  text: string;
-  /** No line may end before it. */
-  isJoined: boolean;
-  /** The columns of all that should be in one row with it. */
-  needs: number;
-}
+/** The programs in our messages whose commands have no marks (contract/commands.ts). */
+const PROGRAMS = (
+  "age-keygen cd chmod curl export flux git helm journalctl kubectl mv nix nix-collect-garbage " +
+  "nixos-rebuild npm npx pulumi rm sops ssh ssh-add ssh-keygen ssh-keyscan sudo systemctl " +
+  "systemd-run tar wipefs zfs"
+).split(" ");
 
 const plain = (text: string): string => stripVTControlCharacters(withoutCommandMarks(text));
 const widthOf = (text: string): number => Array.from(plain(text)).length;
@@ -53,14 +51,14 @@ function wrapLine(line: string, columns: number): string {
   const indent = " ".repeat(Math.min(lead.length + (hangs ? 2 : 0), columns / 2));
   let result = "";
   let column = 0;
-  for (const { text, isJoined, needs } of piecesOf(line, columns - indent.length)) {
+  for (const text of piecesOf(line)) {
     const word = text.trimStart();
-    const gap = text.length - word.length;
-    if (column <= lead.length || column + gap + needs <= columns) {
+    if (column <= lead.length || column + widthOf(text) <= columns) {
       result += text;
       column += widthOf(text);
     } else {
-      result += (isJoined ? " ".repeat(columns - column) : "\n") + indent + word;
+      const isMarked = word.split(" ", 1).join("").includes(COMMAND_MARK.start);
+      result += (isMarked ? "\n" : " ".repeat(columns - column)) + indent + word;
       column = indent.length + widthOf(word);
     }
     // The terminal has broken a word that is longer than a row.
@@ -69,16 +67,26 @@ function wrapLine(line: string, columns: number): string {
   return result + line.slice(line.trimEnd().length);
 }
 
-/** `room`: the columns of a row after the first. */
-function piecesOf(line: string, room: number): Piece[] {
+/** The words and the commands of a line, each with the spaces before it. */
+function piecesOf(line: string): string[] {
   const words: string[] = line.match(WORD) ?? [];
-  return words.map((text, index) => {
-    const needs = widthOf(text.trimStart());
-    if (!text.includes(COMMAND_MARK.start)) return { text, isJoined: true, needs };
-    const rest = words.slice(index);
-    const last = rest.findIndex((word) => word.includes(COMMAND_MARK.end));
-    const command = rest.slice(0, last + 1).join("");
-    const whole = widthOf(command.trimStart());
-    return { text, isJoined: false, needs: last >= 0 && whole <= room ? whole : needs };
-  });
+  const pieces: string[] = [];
+  for (let index = 0; index < words.length;) {
+    const end = endOfPiece(words, index);
+    pieces.push(words.slice(index, end).join(""));
+    index = end;
+  }
+  return pieces;
+}
+
+/** The index after the word, or after the command that begins with it. */
+function endOfPiece(words: readonly string[], start: number): number {
+  const through = (isLast: (word: string) => boolean): number =>
+    words.findIndex((word, index) => index >= start && isLast(word)) + 1 || words.length;
+  const first = words[start]?.trimStart() ?? "";
+  if (first.includes(COMMAND_MARK.start)) return through((word) => word.includes(COMMAND_MARK.end));
+  // A command without marks begins a line or follows its introduction, and ends with its clause.
+  const isIntroduced = start === 0 || /(:|\brun)$/i.test(words[start - 1] ?? "");
+  const isProgram = PROGRAMS.includes(first) || /^[A-Z_]+=/.test(first);
+  return isIntroduced && isProgram ? through((word) => /\w[.,:]$/.test(word)) : start + 1;
 }

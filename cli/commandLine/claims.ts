@@ -2,20 +2,15 @@
 import { InvalidArgumentError } from "commander";
 import type { Command } from "commander";
 import type { PvcName } from "../../clients/kube/volumes";
+import type { JsonFlag } from "../json";
 import type { CliContext } from "./invocation";
+import { addReattachCommand } from "./maintenance";
 
 const NAMESPACE = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const CLAIM = /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/;
 
-const CREDENTIALS = `
-The first run takes the credentials from the environment:
-  s3:    BACKUP_ACCESS_KEY, BACKUP_SECRET_KEY, and optionally BACKUP_REGION
-  rest:  BACKUP_REST_USER and BACKUP_REST_PASSWORD, if the server needs them
-  both:  BACKUP_PASSWORD for existing backups; default: a new random password
-
-Any run takes BACKUP_PING_URL, which the daily check calls if all is well.`;
-
-export function addClaimCommands(program: Command, { terminal, shared, end }: CliContext): void {
+export function addClaimCommands(program: Command, context: CliContext): void {
+  const { terminal, shared, end } = context;
   const claims = program.command("claims").description("back up and restore the data of apps");
   claims
     .command("add-backups")
@@ -26,7 +21,6 @@ export function addClaimCommands(program: Command, { terminal, shared, end }: Cl
       "once for each; default: those of the tree's apps that can have claims",
       collectNamespace,
     )
-    .addHelpText("after", CREDENTIALS)
     .action(async (address: string | undefined, { namespace = [] }: { namespace?: string[] }) => {
       const { addClaimBackupsCommand } = await import("../commands/addClaimBackups.js");
       end(await addClaimBackupsCommand(terminal, address, namespace, await shared()));
@@ -40,7 +34,7 @@ export function addClaimCommands(program: Command, { terminal, shared, end }: Cl
     });
   claims
     .command("backup")
-    .description("make a backup now, and wait for it")
+    .description("back up the data of apps now, and wait for it")
     .argument("[namespaces...]", "default: all that have a schedule", collectNamespace)
     .action(async (namespaces: string[]) => {
       const { claimsBackupCommand } = await import("../commands/claims.js");
@@ -49,17 +43,20 @@ export function addClaimCommands(program: Command, { terminal, shared, end }: Cl
   claims
     .command("check")
     .description("run the daily check of all backups now, and wait for it")
-    .action(async () => {
+    .option("--json", "print the result as JSON")
+    .action(async (flags: JsonFlag) => {
       const { claimsCheckCommand } = await import("../commands/claims.js");
-      end(await claimsCheckCommand(terminal, await shared()));
+      end(await claimsCheckCommand(terminal, { ...flags, ...(await shared()) }));
     });
   claims
     .command("snapshots")
+    .alias("list")
     .description("list the backups of a claim")
     .argument("<claim>", "NAMESPACE/NAME", parseClaim)
-    .action(async (name: PvcName) => {
+    .option("--json", "print the result as JSON")
+    .action(async (name: PvcName, flags: JsonFlag) => {
       const { claimsSnapshotsCommand } = await import("../commands/claims.js");
-      end(await claimsSnapshotsCommand(terminal, name, await shared()));
+      end(await claimsSnapshotsCommand(terminal, name, { ...flags, ...(await shared()) }));
     });
   claims
     .command("restore")
@@ -82,6 +79,7 @@ export function addClaimCommands(program: Command, { terminal, shared, end }: Cl
       const { claimsAcceptCommand } = await import("../commands/claims.js");
       end(await claimsAcceptCommand(terminal, names, await shared()));
     });
+  addReattachCommand(claims, context);
 }
 
 function collectNamespace(text: string, earlier: string[] = []): string[] {
@@ -89,10 +87,16 @@ function collectNamespace(text: string, earlier: string[] = []): string[] {
   return [...new Set([...earlier, text])];
 }
 
-function parseClaim(text: string): PvcName {
+/** Undefined unless the text has the form NAMESPACE/NAME. */
+export function toClaimName(text: string): PvcName | undefined {
   const [namespace = "", name = "", more] = text.split("/");
-  if (NAMESPACE.test(namespace) && CLAIM.test(name) && more === undefined)
-    return { namespace, name };
+  const isClaim = NAMESPACE.test(namespace) && CLAIM.test(name) && more === undefined;
+  return isClaim ? { namespace, name } : undefined;
+}
+
+function parseClaim(text: string): PvcName {
+  const name = toClaimName(text);
+  if (name !== undefined) return name;
   throw new InvalidArgumentError("It must be NAMESPACE/NAME, as status lists it.");
 }
 

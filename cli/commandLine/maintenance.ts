@@ -1,14 +1,11 @@
-/** The commands that maintain hosts, volumes and backups. */
+/** The commands that maintain hosts and volumes. */
 import type { Command } from "commander";
 import type { PurgeOptions } from "../commands/purge";
-import type { RecoverFlags } from "../commands/recover";
 import type { CliContext } from "./invocation";
 import { collectOption, parseNonEmptyText } from "./values";
 
-export function addMaintenanceCommands(
-  program: Command,
-  { terminal, shared, end }: CliContext,
-): void {
+export function addMaintenanceCommands(program: Command, context: CliContext): void {
+  const { terminal, shared, end } = context;
   program
     .command("restart")
     .description("drain and restart VMs, in the order and with the checks of up")
@@ -19,15 +16,7 @@ export function addMaintenanceCommands(
       end(await restartCommand(terminal, [...new Set(vms)], { yes, ...(await shared()) }));
     });
 
-  program
-    .command("reattach")
-    .description("give a released volume of the cluster back to its claim")
-    .argument("<name>", "NAMESPACE/CLAIM, or the volume, as status lists it", parseNonEmptyText)
-    .option("--yes", "do not ask before pods restart")
-    .action(async (name: string, { yes = false }: { yes?: boolean }) => {
-      const { reattachCommand } = await import("../commands/reattach.js");
-      end(await reattachCommand(terminal, name, { yes, ...(await shared()) }));
-    });
+  addReattachCommand(program, context);
 
   program
     .command("purge")
@@ -60,7 +49,7 @@ export function addMaintenanceCommands(
   program
     .command("drain")
     .description("drain all nodes on a hypervisor before maintenance")
-    .argument("<hypervisor>")
+    .argument("<hypervisor>", "its name in the site")
     .action(async (host: string) => {
       const { runDrain } = await import("../commands/drain.js");
       end(await runDrain(terminal, host, await shared()));
@@ -69,7 +58,7 @@ export function addMaintenanceCommands(
   program
     .command("undrain")
     .description("make the nodes on a drained hypervisor schedulable again")
-    .argument("<hypervisor>")
+    .argument("<hypervisor>", "its name in the site")
     .action(async (host: string) => {
       const { runUndrain } = await import("../commands/drain.js");
       end(await runUndrain(terminal, host, await shared()));
@@ -84,63 +73,15 @@ export function addMaintenanceCommands(
     });
 }
 
-export function addBackupCommands(program: Command, { terminal, shared, end }: CliContext): void {
-  const backups = program
-    .command("backup")
-    .description("make an encrypted backup of the stack's cluster now")
-    .action(async () => {
-      const { backupCommand } = await import("../commands/backup.js");
-      end(await backupCommand(terminal, await shared()));
-    });
-  backups
-    .command("list")
-    .description("list the backups on the hypervisors")
-    .action(async () => {
-      const { backupListCommand } = await import("../commands/backup.js");
-      end(await backupListCommand(terminal, await shared()));
-    });
-  backups
-    .command("fetch")
-    .description("copy a backup to this machine, encrypted")
-    .argument("[name]", "default: the newest")
-    .option("-o, --output <file>", "default: its name, in the current directory")
-    .action(async (name: string | undefined, flags: { output?: string }) => {
-      const { backupFetchCommand } = await import("../commands/backup.js");
-      end(await backupFetchCommand(terminal, name, { ...flags, ...(await shared()) }));
-    });
-  backups
-    .command("verify")
-    .description("check that a cluster can be restored from a backup; contacts no host")
-    .argument("<file>")
-    .requiredOption("--identity <file>", "the key of a recipient, from age-keygen or SSH")
-    .action(async (file: string, { identity }: { identity: string }) => {
-      const { backupVerifyCommand } = await import("../commands/backup.js");
-      end(await backupVerifyCommand(terminal, { file, identity }));
-    });
-
-  program
-    .command("recover")
-    .description("bring the site back after the loss of hosts, the cluster or the state")
-    .option("--confirm <stack>", "the name of the stack, instead of typing it")
-    .option("--backup <file>", "a backup of the cluster; default: the newest that is found")
-    .option("--identity <file>", "a further key for the backups of the cluster")
-    .option("--new-cluster", "replace a lost cluster from Git, also if it has a backup")
-    .option("--skip-unreadable", "go on without the backups that cannot be opened")
-    .option("--lost-disk <hosts...>", "hosts that have lost the disk of /var/lib, but not NixOS")
-    .action(async (flags: RecoverFlags) => {
-      const { recoverCommand } = await import("../commands/recover.js");
-      end(await recoverCommand(terminal, await shared(), flags));
-    });
-  program
-    .command("restore")
-    .description("restore a cluster that has lost its quorum or its data from a backup")
-    .argument("<file>", "a backup, as backup fetch writes it")
-    .requiredOption("--identity <file>", "the key of a recipient, from age-keygen or SSH")
-    .option("--yes", "do not ask")
-    .option("--force", "with --yes: also if the cluster still has a quorum")
-    .action(async (file: string, flags: { identity: string; yes?: boolean; force?: boolean }) => {
-      const { identity, yes = false, force = false } = flags;
-      const { restoreCommand } = await import("../commands/restore.js");
-      end(await restoreCommand(terminal, { file, identity }, { yes, force, ...(await shared()) }));
+/** Adds `reattach` or `claims reattach`. */
+export function addReattachCommand(parent: Command, { terminal, shared, end }: CliContext): void {
+  parent
+    .command("reattach")
+    .description("give a released volume of the cluster back to its claim")
+    .argument("<name>", "NAMESPACE/CLAIM, or the volume, as status lists it", parseNonEmptyText)
+    .option("-y, --yes", "do not ask before pods restart")
+    .action(async (name: string, { yes = false }: { yes?: boolean }) => {
+      const { reattachCommand } = await import("../commands/reattach.js");
+      end(await reattachCommand(terminal, name, { yes, ...(await shared()) }));
     });
 }

@@ -48,6 +48,7 @@ export function addReviewCommands(
     .argument("[pulumi-options...]", "options for pulumi preview, after --")
     .option("--issue", "open, update or close the drift issue of the stack")
     .option("--account <name>", "owner of the issue; default: the token's account")
+    .option("--json", "print the result as JSON")
     .action(async (options: string[], flags: Partial<DriftFlags>) => {
       const { driftCommand } = await import("../commands/drift.js");
       const { target, args } = await sharedWith(options).catch(asFailedPreview);

@@ -66,7 +66,8 @@ export function addCheckCommands(program: Command, { terminal, place, end }: Cli
     .option("--site <file>", "default: the stack's site file")
     .option("--no-flake", "do not evaluate the flake")
     .option("--no-tree", "do not read the GitOps tree")
-    .action(async (flags: { site?: string; flake: boolean; tree: boolean }) => {
+    .option("--json", "print the result as JSON")
+    .action(async (flags: { site?: string; flake: boolean; tree: boolean; json?: boolean }) => {
       const { validateCommand } = await import("../commands/validate.js");
       end(await validateCommand(terminal, { ...flags, ...place() }));
     });
@@ -84,7 +85,8 @@ export function addCheckCommands(program: Command, { terminal, place, end }: Cli
     .description("list missing requirements of this machine and of each host, with remedies")
     .option("--site <file>", "default: the stack's site file")
     .option("--no-hosts", "only this machine")
-    .action(async (flags: { site?: string; hosts: boolean }) => {
+    .option("--json", "print the result as JSON")
+    .action(async (flags: { site?: string; hosts: boolean; json?: boolean }) => {
       const { doctorCommand } = await import("../commands/doctor.js");
       end(await doctorCommand(terminal, { ...flags, ...place() }));
     });

@@ -10,8 +10,10 @@ import { backUpCluster, fetchBackup, listBackups } from "../../provider/operatio
 import type { ClusterBackup, BackupListing, Context } from "../../provider/operations";
 import { verifyBackup } from "../backup/archive";
 import type { Sealed, VerifiedBackup } from "../backup/archive";
-import { CliError, EXIT, errorText } from "../errors";
+import { CliError, EXIT, errorText, isFindingError } from "../errors";
 import type { ExitCode } from "../errors";
+import { printJson } from "../json";
+import type { JsonFlag } from "../json";
 import { noClusterError, withStackCluster } from "../state/cluster";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
@@ -46,18 +48,23 @@ async function reportUpload(terminal: Terminal, context: Context, name: string):
   return upload.fault === "";
 }
 
-export function backupListCommand(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {
+export function backupListCommand(
+  terminal: Terminal,
+  flags: StackFlags & JsonFlag,
+): Promise<ExitCode> {
   return withStackCluster(terminal, flags, async ({ context }) => {
     const { backups, unread } = await listBackups(context.pool, context);
-    for (const one of backups) {
-      terminal.print(`${one.name}  ${mebibytes(one.bytes).padStart(9)}  ${one.hosts.join(", ")}`);
-    }
+    if (flags.json) printJson(terminal, { backups, unread: Object.fromEntries(unread) });
+    else for (const one of backups) terminal.print(backupRow(one));
     if (backups.length === 0)
       terminal.note(`There is no backup. Make one: ${ownCommand("backup")}`);
     for (const [host, reason] of unread) terminal.note(`not read: ${host}: ${reason}`);
     return unread.size === 0 ? EXIT.done : EXIT.findings;
   });
 }
+
+const backupRow = ({ name, bytes, hosts }: ClusterBackup): string =>
+  `${name}  ${mebibytes(bytes).padStart(9)}  ${hosts.join(", ")}`;
 
 export interface BackupFetchFlags extends StackFlags {
   /** Default: the name of the backup, in the current directory. */
@@ -124,10 +131,25 @@ export const backupCheckHint = (file: string): string =>
   ownCommand(`backup verify ${shellWord(file)} --identity KEYFILE`);
 
 /** Checks that a cluster can be restored from the backup. Contacts no host. */
-export async function backupVerifyCommand(terminal: Terminal, sealed: Sealed): Promise<ExitCode> {
-  const verified = await terminal.during("reading the backup", () => verifyBackup(sealed));
-  terminal.print(`${sealed.file} is whole: ${describeBackup(verified)}`);
-  return EXIT.done;
+export async function backupVerifyCommand(
+  terminal: Terminal,
+  sealed: Sealed,
+  { json }: JsonFlag,
+): Promise<ExitCode> {
+  const { file } = sealed;
+  try {
+    const verified = await terminal.during("reading the backup", () => verifyBackup(sealed));
+    const { cluster, caFingerprint, address, made, snapshotBytes } = verified;
+    const backup = { cluster, caFingerprint, address, made, snapshotBytes };
+    if (json) printJson(terminal, { file, backup, findings: [] });
+    else terminal.print(`${file} is whole: ${describeBackup(verified)}`);
+    return EXIT.done;
+  } catch (error) {
+    if (!json || !isFindingError(error)) throw error;
+    const findings = [{ what: error.message, remedy: error.remedy ?? "" }];
+    printJson(terminal, { file, backup: null, findings });
+    return EXIT.findings;
+  }
 }
 
 export const describeBackup = (verified: VerifiedBackup): string =>

@@ -6,6 +6,7 @@ import { within } from "../../base/wait";
 import { observeClaimBackups } from "../../clients/k8up/health";
 import type { ClaimBackup } from "../../clients/k8up/health";
 import { describeClaimHistory } from "../../clients/k8up/history";
+import type { ClaimHistory } from "../../clients/k8up/history";
 import type { BackupSchedule } from "../../clients/k8up/objects";
 import { EXCLUDE_CLAIM_REMEDY, describeBackupObstacle } from "../../clients/k8up/obstacles";
 import { isSnapshotIncomplete } from "../../clients/k8up/receipts";
@@ -35,6 +36,8 @@ import type {
 import { CliError, EXIT, errorText, failUsage } from "../errors";
 import type { ExitCode } from "../errors";
 import { explainCheckFault } from "../findings/dailyCheck";
+import { printJson } from "../json";
+import type { JsonFlag } from "../json";
 import { ask } from "../question";
 import { withStackCluster } from "../state/cluster";
 import type { StackFlags } from "../state/state";
@@ -121,10 +124,18 @@ async function backUpAndReport(
   return isComplete;
 }
 
-export function claimsCheckCommand(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {
+export function claimsCheckCommand(
+  terminal: Terminal,
+  flags: StackFlags & JsonFlag,
+): Promise<ExitCode> {
   return withClaims(terminal, flags, async (work) => {
     const { faults, isUrlCalled } = await runDailyCheck(work);
-    for (const { what, remedy } of faults.map(explainCheckFault)) {
+    const findings = faults.map(explainCheckFault).map(({ what, remedy }) => ({ what, remedy }));
+    if (flags.json) {
+      printJson(terminal, { findings, isUrlCalled });
+      return faults.length > 0 ? EXIT.findings : EXIT.done;
+    }
+    for (const { what, remedy } of findings) {
       terminal.print([printable(what), ...remedy.split("\n")].join("\n  "));
     }
     if (faults.length > 0) return EXIT.findings;
@@ -137,13 +148,26 @@ export function claimsCheckCommand(terminal: Terminal, flags: StackFlags): Promi
 export function claimsSnapshotsCommand(
   terminal: Terminal,
   name: PvcName,
-  flags: StackFlags,
+  flags: StackFlags & JsonFlag,
 ): Promise<ExitCode> {
   return withClaims(terminal, flags, async (work) => {
-    terminal.print(await listBackupsOfClaim(work, name));
+    const history = await listBackupsOfClaim(work, name);
+    if (flags.json) printJson(terminal, { claim: pvcTitle(name), backups: backupsJson(history) });
+    else terminal.print(describeClaimHistory(history).join("\n"));
     return EXIT.done;
   });
 }
+
+/** Null stands for what the backup has not recorded. */
+const backupsJson = ({ all, own }: ClaimHistory): object[] =>
+  all.map((snapshot) => ({
+    id: snapshot.id,
+    time: snapshot.time,
+    files: snapshot.content?.files ?? null,
+    bytes: snapshot.content?.bytes ?? null,
+    isComplete: snapshot.receipt ? !isSnapshotIncomplete(snapshot) : null,
+    isOfPresentVolume: own.includes(snapshot),
+  }));
 
 export function claimsAcceptCommand(
   terminal: Terminal,

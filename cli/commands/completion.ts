@@ -73,7 +73,9 @@ function readWords(program: Command, words: readonly string[]): TypedWords {
       if (value !== undefined) typed.values.set(option?.long, value);
       else if (option?.required === true) typed.open = option;
     } else {
-      const inner = typed.command.commands.find((one) => one.name() === word);
+      const inner = typed.command.commands.find((one) =>
+        [one.name(), ...one.aliases()].includes(word),
+      );
       if (inner === undefined) typed.operands.push(word);
       else typed.command = inner;
     }
@@ -98,13 +100,18 @@ function candidates(typed: TypedWords, isOption: boolean): string[] {
   }
   if (isOption) return optionsOf(command).map((one) => `${one.long ?? ""} ${one.description}`);
   const inner = command.createHelp().visibleCommands(command);
-  if (inner.length > 0) return inner.map((one) => `${one.name()} ${one.description()}`);
+  if (inner.length > 0) return inner.flatMap(commandCandidates);
   const all = command.registeredArguments;
   const argument = all[operands.length] ?? all.find(({ variadic }) => variadic);
   if (argument === undefined) return [];
   const kind = VALUE_KINDS[`${command.name()} ${argument.name()}`] ?? VALUE_KINDS[argument.name()];
   return argument.argChoices ?? namesOfKind(kind, typed);
 }
+
+const commandCandidates = (command: Command): string[] =>
+  [command.name(), ...command.aliases()].map(
+    (name) => `${name} ${command.summary() || command.description()}`,
+  );
 
 /** Without a named stack, the machines are those of all site files. A broken file gives none. */
 function namesOfKind(kind: ValueKind | undefined, { values }: TypedWords): string[] {

@@ -16,12 +16,14 @@ import { checkLocalMachine } from "../doctor/local";
 import { checkHostRequirements } from "../doctor/hosts";
 import { checkPulumiPlugins } from "../doctor/plugins";
 import { checkOptionalPrograms } from "../doctor/programs";
+import { printJson } from "../json";
+import type { JsonFlag } from "../json";
 import { deployedModels, evaluateFlake, siteFromArg, readWholeSite, siteFile } from "../state/site";
 import { resolveStack } from "../state/selection";
 import type { StackPlace } from "../state/target";
 import type { Terminal } from "../terminal";
 
-export interface DoctorFlags extends StackPlace {
+export interface DoctorFlags extends StackPlace, JsonFlag {
   site?: string;
   hosts: boolean;
 }
@@ -32,12 +34,16 @@ export async function doctorCommand(terminal: Terminal, flags: DoctorFlags): Pro
     checkLocalMachine(flags.directory, stack),
   );
   findings.push(...faults, ...(await siteFindings(terminal, flags, stack)));
+  if (flags.json) printJson(terminal, { findings });
+  else printFindings(terminal, findings);
+  return findings.length > 0 ? EXIT.findings : EXIT.done;
+}
+
+function printFindings(terminal: Terminal, findings: readonly DoctorFinding[]): void {
   for (const { where, what, remedy } of findings) {
     terminal.print(withRemedyBelow(`${terminal.paint("yellow", where)}: ${what}`, remedy));
   }
-  if (findings.length > 0) return EXIT.findings;
-  terminal.print(terminal.paint("green", "Nothing is missing."));
-  return EXIT.done;
+  if (findings.length === 0) terminal.print(terminal.paint("green", "Nothing is missing."));
 }
 
 /** The other checks go on without a stack. A missing Pulumi has a finding of its own. */

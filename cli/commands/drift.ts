@@ -11,6 +11,8 @@ import { writeDriftIssue } from "../forge/driftIssue";
 import { openForge } from "../forge/environment";
 import { formatCommentMarker } from "../forge/marker";
 import { runInterruptibly } from "../interrupt";
+import { printJson } from "../json";
+import type { JsonFlag } from "../json";
 import { hideSecretsInFindings } from "../preview/build";
 import { optionsForCommand } from "../preview/options";
 import { planComment } from "../report/comment";
@@ -24,7 +26,7 @@ import type { Terminal } from "../terminal";
 import { makePreviewReport } from "./preview";
 import type { Reported } from "./preview";
 
-export interface DriftFlags extends StackFlags {
+export interface DriftFlags extends StackFlags, JsonFlag {
   issue: boolean;
   account?: string;
 }
@@ -41,8 +43,13 @@ export async function driftCommand(
   const findings = listStackFindings(await observe(terminal, flags, reported), Date.now());
   const faults = hideSecretsInFindings(listFaultsWithDrift(findings, reported.model), reported);
   const model = withoutRepeatedFindings(reported.model, faults);
-  terminal.print(formatPlanSummary(model, reported.run, terminal));
-  if (faults.length > 0) terminal.print(`\n${formatFindingsAndVerdict(faults, terminal)}`);
+  if (flags.json) {
+    const { stack } = reported;
+    printJson(terminal, { stack, isWhole, problems, drift: model.drift, findings: faults });
+  } else {
+    terminal.print(formatPlanSummary(model, reported.run, terminal));
+    if (faults.length > 0) terminal.print(`\n${formatFindingsAndVerdict(faults, terminal)}`);
+  }
   // A failed preview may have missed drift, so it closes no issue.
   if (flags.issue && (faults.length > 0 || isWhole)) {
     await keepIssue(terminal, flags, { ...reported, model }, faults);

@@ -2,7 +2,6 @@
  * `pulumi-microvm status`: the current state of the hosts, as the provider reads it, compared
  * with the state, the site file and the last run. Changes nothing.
  */
-import { addStackToCommands } from "../advice";
 import { parseUrn } from "../../base/urn";
 import { pause } from "../../base/wait";
 import { EXIT } from "../errors";
@@ -11,6 +10,7 @@ import { hasOnlyNotes } from "../findings/finding";
 import { listStackFindings } from "../findings/list";
 import type { ObservedStack } from "../findings/observedStack";
 import { runInterruptibly } from "../interrupt";
+import { printJson } from "../json";
 import { toStatusJson } from "../report/status";
 import { statusText } from "../report/statusText";
 import { observeStack } from "../state/observe";
@@ -57,14 +57,10 @@ function show(
   const findings = listStackFindings(stack, Date.now());
   if (json) {
     const indent = watch === undefined ? 2 : 0;
-    terminal.print(JSON.stringify(toStatusJson(stack, findings), withRemedies, indent));
+    printJson(terminal, toStatusJson(stack, findings), indent);
   } else {
     if (watch !== undefined) terminal.print(new Date().toISOString());
     terminal.print(statusText(stack, findings, terminal, ownership));
   }
   return hasOnlyNotes(findings) ? EXIT.done : EXIT.findings;
 }
-
-/** The terminal leaves the strings of JSON as they are. */
-const withRemedies = (key: string, value: unknown): unknown =>
-  key === "remedy" && typeof value === "string" ? addStackToCommands(value) : value;

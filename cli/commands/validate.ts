@@ -1,9 +1,12 @@
 /** `pulumi-microvm validate`: checks the site file, its GitOps tree and its flake. */
 import { FORGOTTEN_HOST_REMEDY } from "../../base/remedies";
 import { plural } from "../../contract/plural";
+import { SiteError, formatSiteIssue } from "../../site/parse/issues";
 import type { StackSite } from "../../site/stack";
-import { CliError, EXIT, errorText } from "../errors";
+import { CliError, EXIT, errorText, isFindingError, messageWithRemedy } from "../errors";
 import type { ExitCode } from "../errors";
+import { printJson } from "../json";
+import type { JsonFlag } from "../json";
 import { deployedModels, evaluateFlake, siteFromArg, readWholeSite, siteFile } from "../state/site";
 import { staleSiteJsonWarnings } from "../state/legacySiteJson";
 import { resolveStack } from "../state/selection";
@@ -12,7 +15,7 @@ import { checkGitTree } from "../state/tree";
 import type { Terminal } from "../terminal";
 import { outdatedWorkflowWarnings } from "../workflows/installed";
 
-export interface ValidateFlags extends StackPlace {
+export interface ValidateFlags extends StackPlace, JsonFlag {
   site?: string;
   flake: boolean;
   /** Default: true. */
@@ -20,6 +23,41 @@ export interface ValidateFlags extends StackPlace {
 }
 
 export async function validateCommand(terminal: Terminal, flags: ValidateFlags): Promise<ExitCode> {
+  if (!flags.json) return checkSite(terminal, flags);
+  const warnings: Message[] = [];
+  const note = (text: string): void => {
+    if (text.startsWith(WARNING)) warnings.push({ message: text.slice(WARNING.length) });
+    else terminal.note(text);
+  };
+  const errors = await checkSite({ ...terminal, note, print: note }, flags).then(
+    () => [],
+    listErrors,
+  );
+  printJson(terminal, { errors, warnings });
+  return errors.length > 0 ? EXIT.findings : EXIT.done;
+}
+
+const WARNING = "warning: ";
+
+/** An item of `--json`. Only an error of the site file has a place. */
+interface Message {
+  message: string;
+  file?: string;
+  line?: number;
+  column?: number;
+}
+
+function listErrors(error: unknown): Message[] {
+  if (!isFindingError(error)) throw error;
+  if (!(error.cause instanceof SiteError)) return [{ message: messageWithRemedy(error) }];
+  return error.cause.issues.map((issue) => ({
+    message: formatSiteIssue(issue),
+    file: issue.file,
+    ...issue.position,
+  }));
+}
+
+async function checkSite(terminal: Terminal, flags: ValidateFlags): Promise<ExitCode> {
   const { directory, flake, tree = true } = flags;
   const { found, ofStack } = await findSite(terminal, flags);
   const loaded = readWholeSite(terminal, found, { isStrict: true });

@@ -91,8 +91,8 @@ export function readWholeSite(
     for (const warning of all) terminal.note(`warning: ${formatSiteIssue(warning)}`);
     return loaded;
   } catch (error) {
-    if (error instanceof SiteError) throw new CliError(error.message, EXIT.findings);
-    throw error;
+    if (!(error instanceof SiteError)) throw error;
+    throw Object.assign(new CliError(error.message, EXIT.findings), { cause: error });
   }
 }
 

@@ -112,11 +112,11 @@ export async function planClaimRestore(
   return { name, claim, pods, source: { snapshot: choice.snapshot, history, access, like } };
 }
 
-/** One line for each backup of the claim in the repository. */
-export async function listBackupsOfClaim(work: ClaimWork, name: PvcName): Promise<string> {
+/** The backups of the claim in the repository. */
+export async function listBackupsOfClaim(work: ClaimWork, name: PvcName): Promise<ClaimHistory> {
   const { volume } = await readClaim(work, name);
   const access = await findResticAccess(work.objects, name.namespace);
-  return describeClaimHistory(await readHistory(work, access, name, volume)).join("\n");
+  return readHistory(work, access, name, volume);
 }
 
 /** Records that the present volume is the right one, though an earlier one has backups. */

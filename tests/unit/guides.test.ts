@@ -8,8 +8,6 @@ import { checkout } from "../../lab/paths";
 import { formatSiteIssue, SiteError } from "../../site/parse/issues";
 import { parseSite } from "../siteFiles";
 import { EVERY_PAGE, PAGES, blocks, commands, inlineCode, overlaid, read } from "../documents";
-import { makeProgram } from "../../cli/program";
-import { makeStdioTerminal } from "../../cli/terminal";
 import { mistakes } from "../troubleshooting";
 import { parseCommandLine } from "./cli/commandLine";
 import { siteKeys } from "./site/keys";
@@ -184,16 +182,6 @@ test("the pages have the sites and modules that the NixOS contract suite evaluat
   const machines = guides().map(({ json }) => Object.keys(json.machines));
   expect(machines).toEqual([["vm1"], ["kc1", "kw1"]]);
   expect(variants().modules).toContain("i8042=off");
-});
-
-test("docs/cli.md names each command and each option", () => {
-  const page = inlineCode(read(join("docs", "cli.md"))).flatMap((code) => code.split(/[ [\]]/));
-  const { commands: top } = makeProgram(makeStdioTerminal(), "0", () => undefined);
-  const words = [...top, ...top.flatMap((command) => command.commands)].flatMap((command) => [
-    command.name(),
-    ...command.options.map(({ short, long }) => short ?? long ?? ""),
-  ]);
-  expect(words.filter((word) => !page.includes(word))).toEqual([]);
 });
 
 test("the README has a complete site file", () => {

@@ -1,10 +1,8 @@
 /** What a terminal of 80 columns shows of long lines, and what a user copies from it. */
 import fc from "fast-check";
 import { fillTargetMarks } from "../../../base/advice";
-import { makeProgram } from "../../../cli/program";
-import { makeStdioTerminal } from "../../../cli/terminal";
 import { wrapForTerminal } from "../../../cli/wrap";
-import { ownCommand } from "../../../contract/commands";
+import { ownCommand, withoutCommandMarks } from "../../../contract/commands";
 
 /** The terminal continues a long line in the next row. */
 const rowsOf = (text: string): string[] =>
@@ -33,9 +31,24 @@ test.each([
   "PULUMI_CONFIG_PASSPHRASE_FILE=/home/alice/.config/pulumi-microvm/passphrase pulumi up -s prod",
   `kubectl patch pv data --type merge -p '{"spec": {"claimRef": null}, "a": "b. c"}' --dry-run`,
   "wipefs --all /var/lib/microvms/kw1/osd.img /var/lib/microvms/kw2/osd.img && blkid -p osd.img",
+  "export PULUMI_CONFIG_PASSPHRASE_FILE=/home/alice/.config/pulumi-microvm/passphrase",
+  "kubectl -n k8up logs -l app.kubernetes.io/name=backup-check",
+  ownCommand("claims restore shop/data shop/uploads shop/database --snapshot 5f1c2b0a --partial"),
+])("nothing is put into a command, wherever it begins: %s", (command) => {
+  const whole = withoutCommandMarks(command);
+  expect(wrapForTerminal(`    ${command}`, 80)).toBe(`    ${whole}`);
+  for (let length = 1; length < PROSE.length; length++) {
+    const shown = wrapForTerminal(`  ${PROSE.slice(0, length)}: ${command}`, 80);
+    expect(shown).toContain(whole);
+    expect(rowsOf(shown).join("\n")).toContain(whole.slice(0, 78));
+  }
+});
+
+test.each([
+  `unknown-program --patch '{"spec": {"claimRef": null}, "a": "b: kubectl c"}' ${PROSE}`,
   `unknown-program ${PROSE}, ${PROSE}`,
   `# ${PROSE}, and ${PROSE}`,
-])("a longer command stays one line with the same words: %s", (command) => {
+])("an unknown command stays one line with the same words: %s", (command) => {
   const shown = wrapForTerminal(`    ${command}`, 80);
   expect(shown).not.toContain("\n");
   expect(wordsOf(rowsOf(shown).join("\n"))).toEqual(wordsOf(command));
@@ -45,7 +58,7 @@ test.each([
 test("no word is broken, lost or joined, whatever the line", () => {
   const word = fc.oneof(
     fc.stringMatching(/^[a-z]{1,30}[.,:]?$/),
-    fc.constantFrom("kubectl", "--all", "/var/lib", "&&", "host's"),
+    fc.constantFrom("program", "--all", "/var/lib", "&&", "host's"),
   );
   fc.assert(
     fc.property(fc.nat(8), fc.array(word, { size: "medium" }), (indent, words) => {
@@ -66,15 +79,4 @@ test("JSON, and all that goes to a file or a pipe, stays as it is", () => {
   const json = JSON.stringify({ warning: `${PROSE} and ${PROSE}` }, null, 2);
   expect(wrapForTerminal(json, 80)).toBe(json);
   expect(wrapForTerminal(PROSE.repeat(3), undefined)).toBe(PROSE.repeat(3));
-});
-
-test("each --help fits 80 columns", () => {
-  const program = makeProgram(makeStdioTerminal(), "0", () => undefined);
-  let text = "";
-  for (const command of [program, ...program.commands.flatMap((one) => [one, ...one.commands])]) {
-    command.configureOutput({ writeOut: (more) => (text += more), getOutHelpWidth: () => 80 });
-    command.outputHelp();
-  }
-  expect(text).toContain("Usage: pulumi-microvm copy up");
-  expect(text.split("\n").filter((line) => line.length > 80)).toEqual([]);
 });

@@ -1,0 +1,80 @@
+/** The commands for backups of the cluster. */
+import type { Command } from "commander";
+import type { RecoverFlags } from "../commands/recover";
+import type { JsonFlag } from "../json";
+import type { CliContext } from "./invocation";
+
+export function addBackupCommands(program: Command, context: CliContext): void {
+  const { terminal, shared, end } = context;
+  const backups = program
+    .command("backup")
+    .summary("back up the cluster now, without the data of apps")
+    .description(
+      "make an encrypted backup of the cluster's objects and keys now. It omits the data of " +
+        "apps: `claims backup` saves that",
+    )
+    .action(async () => {
+      const { backupCommand } = await import("../commands/backup.js");
+      end(await backupCommand(terminal, await shared()));
+    });
+  backups
+    .command("list")
+    .description("list the cluster's backups on the hypervisors")
+    .option("--json", "print the result as JSON")
+    .action(async (flags: JsonFlag) => {
+      const { backupListCommand } = await import("../commands/backup.js");
+      end(await backupListCommand(terminal, { ...flags, ...(await shared()) }));
+    });
+  backups
+    .command("fetch")
+    .description("copy a backup to this machine, encrypted")
+    .argument("[name]", "default: the newest")
+    .option("-o, --output <file>", "default: its name, in the current directory")
+    .action(async (name: string | undefined, flags: { output?: string }) => {
+      const { backupFetchCommand } = await import("../commands/backup.js");
+      end(await backupFetchCommand(terminal, name, { ...flags, ...(await shared()) }));
+    });
+  backups
+    .command("verify")
+    .alias("check")
+    .description("check that a cluster can be restored from a backup; contacts no host")
+    .argument("<file>", "a backup, as backup fetch writes it")
+    .requiredOption("--identity <file>", "the key of a recipient, from age-keygen or SSH")
+    .option("--json", "print the result as JSON")
+    .action(async (file: string, { identity, ...flags }: { identity: string } & JsonFlag) => {
+      const { backupVerifyCommand } = await import("../commands/backup.js");
+      end(await backupVerifyCommand(terminal, { file, identity }, flags));
+    });
+  addRestoreCommand(backups, context);
+
+  program
+    .command("recover")
+    .description("bring the site back after the loss of hosts, the cluster or the state")
+    .option("--confirm <stack>", "the name of the stack, instead of typing it")
+    .option("--backup <file>", "a backup of the cluster; default: the newest that is found")
+    .option("--identity <file>", "a further key for the backups of the cluster")
+    .option("--new-cluster", "replace a lost cluster from Git, also if it has a backup")
+    .option("--skip-unreadable", "go on without the backups that cannot be opened")
+    .option("--lost-disk <hosts...>", "hosts that have lost the disk of /var/lib, but not NixOS")
+    .action(async (flags: RecoverFlags) => {
+      const { recoverCommand } = await import("../commands/recover.js");
+      end(await recoverCommand(terminal, await shared(), flags));
+    });
+  addRestoreCommand(program, context);
+}
+
+/** Adds `restore` or `backup restore`. */
+function addRestoreCommand(parent: Command, { terminal, shared, end }: CliContext): void {
+  parent
+    .command("restore")
+    .description("restore a cluster that has lost its quorum or its data from a backup")
+    .argument("<file>", "a backup, as backup fetch writes it")
+    .requiredOption("--identity <file>", "the key of a recipient, from age-keygen or SSH")
+    .option("-y, --yes", "do not ask")
+    .option("--force", "with --yes: also if the cluster still has a quorum")
+    .action(async (file: string, flags: { identity: string; yes?: boolean; force?: boolean }) => {
+      const { identity, yes = false, force = false } = flags;
+      const { restoreCommand } = await import("../commands/restore.js");
+      end(await restoreCommand(terminal, { file, identity }, { yes, force, ...(await shared()) }));
+    });
+}

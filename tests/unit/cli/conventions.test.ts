@@ -1,0 +1,72 @@
+/** What holds for all commands, and the pattern of the commands for data. */
+import { messageWithRemedy } from "../../../cli/errors";
+import { fullCommandName, listHelpExamples } from "../../../cli/help";
+import { makeProgram } from "../../../cli/program";
+import { makeStdioTerminal } from "../../../cli/terminal";
+import { withCliTarget } from "../../../cli/advice";
+import { withoutCommandMarks } from "../../../contract/commands";
+import { commandsPage, listVisibleCommands } from "../../../tools/schema/commandsPage";
+import { read } from "../../documents";
+import { parseCommandLine } from "./commandLine";
+
+const program = makeProgram(makeStdioTerminal(), "0", () => undefined);
+const all = [program, ...listVisibleCommands(program)];
+const LISTS_OR_CHECKS = /^(list|check|report|preview|show the hypervisors|run the daily check)\b/;
+
+test.each(all.map((command) => ({ name: fullCommandName(command), command })))(
+  "$name has examples that parse, a help of 80 columns, -y with --yes, and --json for a result",
+  async ({ name, command }) => {
+    let help = "";
+    command.configureOutput({ writeOut: (more) => (help += more), getOutHelpWidth: () => 80 });
+    command.outputHelp();
+    expect(help).toContain(`Examples:\n  pulumi-microvm ${name}`);
+    expect(help.split("\n").filter((line) => line.length > 80)).toEqual([]);
+    for (const example of listHelpExamples(command)) {
+      await parseCommandLine(
+        example
+          .replace(/ [<>].*/, "")
+          .split(" ")
+          .slice(1),
+      );
+    }
+    const flags = command.options.map((option) => option.flags);
+    expect(flags).not.toContain("--yes");
+    if (LISTS_OR_CHECKS.test(command.description())) expect(flags).toContain("--json");
+    expect(command.registeredArguments.filter(({ description }) => !description)).toEqual([]);
+  },
+);
+
+test("docs/commands.md is what `npm run schema` writes", () => {
+  expect(read("docs/commands.md")).toBe(commandsPage());
+});
+
+test.each([
+  "backup check prod.age --identity key",
+  "backup restore backups/prod.age --identity keys/mine -y",
+  "restore --identity keys/mine tools/run",
+  "claims list shop/data",
+  "claims restore shop/data.age",
+  "claims restore tools/run",
+  "claims reattach shop/data -y",
+])("%s is accepted", (line) => expect(parseCommandLine(line.split(" "))).resolves.toBeUndefined());
+
+test.each([
+  ["restore shop/data", "claims restore shop/data"],
+  ["restore -y --snapshot 5f1c2b0a shop/data", "claims restore shop/data"],
+  ["backup restore shop/data --identity key", "claims restore shop/data"],
+  ["backup shop/data", "claims backup shop"],
+  ["backup list shop/data", "claims list shop/data"],
+  ["backup check shop/data", "claims check"],
+  ["claims restore prod.age", "restore prod.age --identity KEYFILE"],
+  ["claims restore --identity key old/prod.age", "restore old/prod.age --identity KEYFILE"],
+  ["claims check prod.age", "backup check prod.age --identity KEYFILE"],
+])("%s names %s", async (line, right) => {
+  const error = await parseCommandLine([...line.split(" "), "-s", "dev"]).catch(
+    (thrown: unknown) => thrown,
+  );
+  expect(error).toMatchObject({ exitCode: 2 });
+  expect(withoutCommandMarks(withCliTarget(messageWithRemedy(error)))).toContain(
+    `--stack=dev ${right}`,
+  );
+  await parseCommandLine(right.split(" "));
+});

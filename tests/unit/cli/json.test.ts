@@ -1,0 +1,97 @@
+/** With `--json`, stdout has one value, also if there are findings. */
+import { writeFileSync } from "node:fs";
+import { verifyBackup } from "../../../cli/backup/archive";
+import { CliError } from "../../../cli/errors";
+import { makeProgram } from "../../../cli/program";
+import { makeStdioTerminal } from "../../../cli/terminal";
+import { listBackups } from "../../../provider/backup/backups";
+import { END, refresh, step } from "./eventLog";
+import { place, pulumiPreviews, useStandIns } from "./standIns";
+
+jest.mock("../../../provider/backup/backups");
+jest.mock("../../../cli/backup/archive");
+useStandIns();
+
+async function runWithJson(...words: string[]): Promise<{ code: number; json: unknown }> {
+  let stdout = "";
+  let code = -1;
+  const print = (text: string): void => void (stdout += text);
+  const terminal = { ...makeStdioTerminal(), print, note: () => undefined };
+  const program = makeProgram(terminal, "0", (ended) => (code = ended));
+  await program.parseAsync(["-C", place(""), ...words, "--json"], { from: "user" });
+  return { code, json: JSON.parse(stdout) };
+}
+
+function writeState(more: object = {}): void {
+  const type = "pulumi:providers:microvm";
+  const inputs = { hosts: "{}", agent: "false", ...more };
+  const resources = [{ urn: `urn:pulumi:prod::site::${type}::prod`, type, inputs }];
+  writeFileSync(place("outputs"), JSON.stringify({ deployment: { resources } }));
+}
+
+const containing = (text: string): unknown => expect.stringContaining(text);
+
+test("validate has the place of an error, and the warnings", async () => {
+  const file = place("site.yaml");
+  const validate = (site: string) =>
+    runWithJson("validate", "--no-flake", "--no-tree", "--site", site);
+  writeFileSync(file, "flake: path:/flake\nhypervisors: {}\nvms: {}\ncolor: red\n");
+  expect(await validate(file)).toEqual({
+    code: 5,
+    json: { errors: [{ message: containing("color"), file, line: 4, column: 1 }], warnings: [] },
+  });
+  const warnings: unknown = expect.arrayContaining([{ message: containing("example key") }]);
+  expect(await validate("templates/site/stacks/prod.yaml")).toEqual({
+    code: 0,
+    json: { errors: [], warnings },
+  });
+});
+
+test("doctor", async () => {
+  const finding = {
+    where: "this machine",
+    what: containing("none.yaml"),
+    remedy: containing("--stack=prod validate"),
+  };
+  const findings: unknown = expect.arrayContaining([finding]);
+  expect(
+    await runWithJson("doctor", "-s", "prod", "--no-hosts", "--site", place("none.yaml")),
+  ).toEqual({ code: 5, json: { findings } });
+});
+
+test("drift", async () => {
+  writeState();
+  const outputs = { oldOutputs: { running: true }, newOutputs: { running: false } };
+  pulumiPreviews([refresh("MicroVm", "kw1", outputs), step("MicroVm", "kw1", { op: "same" }), END]);
+  expect(await runWithJson("drift")).toMatchObject({
+    code: 5,
+    json: { isWhole: true, drift: [{ resource: "MicroVm kw1" }], findings: [{ topic: "drift" }] },
+  });
+});
+
+test("backup list", async () => {
+  writeState({ cluster: JSON.stringify({ name: "production", drain: {}, members: {} }) });
+  const backups = [{ name: "20261218T235800Z.tar.gz.age", bytes: 4, hosts: ["hv1"] }];
+  jest.mocked(listBackups).mockResolvedValue({ backups, unread: new Map([["hv2", "no answer"]]) });
+  expect(await runWithJson("backup", "list")).toEqual({
+    code: 5,
+    json: { backups, unread: { hv2: "no answer" } },
+  });
+});
+
+test("backup check", async () => {
+  const check = () => runWithJson("backup", "check", "a.age", "--identity", "key");
+  const made = "2026-12-18T23:58:00.000Z";
+  const backup = {
+    cluster: "a",
+    caFingerprint: "AB",
+    address: "192.0.2.21",
+    snapshotBytes: 4,
+    made,
+  };
+  jest.mocked(verifyBackup).mockResolvedValue({ ...backup, made: new Date(made), sha256: "0" });
+  expect(await check()).toEqual({ code: 0, json: { file: "a.age", backup, findings: [] } });
+  jest.mocked(verifyBackup).mockRejectedValue(new CliError("damaged", 5, "Take another."));
+  const findings = [{ what: "damaged", remedy: "Take another." }];
+  expect(await check()).toEqual({ code: 5, json: { file: "a.age", backup: null, findings } });
+});
