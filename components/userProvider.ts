@@ -1,4 +1,5 @@
 /** The provider of @pulumi/kubernetes for the resources of a user's program. */
+import { CHARTS_NOT_RENDERED } from "../contract/components";
 import { stopsApi } from "../contract/stoppedCluster";
 import type { ClusterModel, VmModel } from "../site/model";
 import { kubeconfigForPlugin, kubernetesProvider } from "./gitops/kubernetes";
@@ -12,10 +13,6 @@ const NAME = "cluster";
 
 /** The components that the plugin itself constructs. */
 const PLUGIN_COMPONENT = /kubernetes:(helm\.sh\/v4|yaml\/v2|kustomize\/v2):/;
-
-const NOT_RENDERED =
-  "Without the API, this preview cannot render your charts and manifests, and shows their " +
-  "objects as deleted. An up waits for the API, and keeps those that your program still has";
 
 export interface UserProviderArgs {
   cluster: ClusterModel;
@@ -70,7 +67,7 @@ function hiddenFromComponents(
     (await stateUrns())?.some((urn) => PLUGIN_COMPONENT.test(urn)) === true;
   return pulumi.output(mustHide()).apply((isHidden) => {
     if (!isHidden) return kubeconfig;
-    void pulumi.log.warn(NOT_RENDERED, api);
+    void pulumi.log.warn(CHARTS_NOT_RENDERED, api);
     return api.nextConnection.apply(() => kubeconfig);
   });
 }

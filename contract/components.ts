@@ -25,3 +25,8 @@ export function clusterUrnInSite(urn: string): string | undefined {
 
 /** Set by the CLI for a run that takes over the user's objects: cli/preview/adoption.ts. */
 export const ADOPT_OBJECTS_ENV = "PULUMI_MICROVM_ADOPT_OBJECTS";
+
+/** The warning by which the CLI knows that a plan lacks the objects of charts and manifests. */
+export const CHARTS_NOT_RENDERED =
+  "Without the API, this preview cannot render your charts and manifests, and shows their " +
+  "objects as deleted. An up waits for the API, and keeps those that your program still has";

@@ -8,8 +8,8 @@
 import { shellWord } from "../../base/shell";
 import { parseUrn } from "../../base/urn";
 import { UNKNOWN_VALUE_MARKER } from "../../base/wire";
-import { pulumiCommand } from "../../contract/commands";
-import { ADOPT_OBJECTS_ENV } from "../../contract/components";
+import { ownCommand, pulumiCommand } from "../../contract/commands";
+import { ADOPT_OBJECTS_ENV, CHARTS_NOT_RENDERED } from "../../contract/components";
 import { NOTHING_CONFIRMED } from "../../contract/confirmation";
 import { isJsonMap } from "../../contract/json";
 import { CliError, EXIT } from "../errors";
@@ -60,7 +60,11 @@ function refuseDeletionOfAdopted(events: string): void {
       return { op, urn, key: isKnown ? `${String(kind)} ${name}` : undefined };
     });
   const created = objects.filter(({ op }) => op === "create");
+  const isUnrendered = parseEngineEvents(events).some(({ diagnosticEvent }) =>
+    diagnosticEvent?.message.includes(CHARTS_NOT_RENDERED),
+  );
   for (const { urn, key } of objects.filter(({ op }) => op === "delete")) {
+    if (isUnrendered) throw unrenderedError(urn);
     const twin = created.find((one) => key === undefined || [undefined, key].includes(one.key));
     if (twin === undefined) continue;
     throw new CliError(
@@ -72,6 +76,16 @@ function refuseDeletionOfAdopted(events: string): void {
     );
   }
 }
+
+const unrenderedError = (urn: string): CliError =>
+  new CliError(
+    "without the API, the preview cannot render your charts and manifests, so the deletion of " +
+      `${urnLabel(urn)} may delete what they take over; nothing was changed`,
+    EXIT.blocked,
+    `Bring the API back with ${ownCommand("up")}, without --take-over. Or remove the resource ` +
+      "from the state, which keeps its object. Then repeat this command: " +
+      pulumiCommand("state delete", shellWord(urn)),
+  );
 
 /** Only for an empty preview: any later run removes the setting before it creates an object. */
 async function resetProvider(

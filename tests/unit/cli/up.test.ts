@@ -1,7 +1,7 @@
 /** When `up` runs the engine, and what it says before and after that. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { listUnrecorded } from "../../../cli/preview/unrecorded";
-import { ADOPT_OBJECTS_ENV } from "../../../contract/components";
+import { ADOPT_OBJECTS_ENV, CHARTS_NOT_RENDERED } from "../../../contract/components";
 import { NOTICES_FILE_ENV } from "../../../contract/notices";
 import { END, componentStep, logOf, plain, said, step, urnOf } from "./eventLog";
 import { calls, place, pulumiPreviews, run, ups, useStandIns, vm } from "./standIns";
@@ -169,6 +169,17 @@ describe("an object of the user that the state lacks", () => {
     expect(await run("up", "--yes", "--take-over")).toMatchObject({ code: 0 });
     expect(readFileSync(log, "utf8")).toBe("[1]\n[]\n");
     expect(ups()[1]).toContain(`--target=${PROVIDER}`);
+  });
+
+  test("is not taken over by a chart that the preview could not render", async () => {
+    pulumiPreviews([
+      said("warning", CHARTS_NOT_RENDERED, VM),
+      configMap("delete", "old", "a"),
+      END,
+    ]);
+    const { failure } = await run("up", "--yes", "--take-over");
+    expect(failure).toMatchObject({ exitCode: 3, remedy: expect.stringContaining("API back") });
+    expect(ups()).toEqual([]);
   });
 
   test("is not taken over while its former resource would delete it", async () => {
