@@ -3,6 +3,9 @@
  * the backups and the claims. The last lines of `up` need that. An `up` without changes must not
  * log in again, so its preview takes the survey over the connections of the refresh.
  */
+import { collectFailedReads } from "../base/partialReads";
+import type { FailedRead } from "../base/partialReads";
+import { parseUrn } from "../base/urn";
 import type { WireMap } from "../base/wire";
 import type { HostFacts } from "../clients/host/facts/hostFacts";
 import { readAppsStatus } from "./appStatus";
@@ -32,6 +35,8 @@ export interface DataSurvey {
   disks?: ImageFileSystem[];
   clusterBackups?: ClusterBackupsSeen;
   apps?: AppsStatus;
+  /** Present in place of the others if the survey has failed. */
+  failedReads?: FailedRead[];
 }
 
 export function listImageFileSystems(
@@ -77,12 +82,18 @@ export async function surveyResourceData(
   return { apps, ...(clusterBackups && { clusterBackups }) };
 }
 
-/** Sends that part to the CLI. The refresh itself reports a host that cannot be read. */
+/** Sends that part to the CLI. A failure goes there too, and does not fail the refresh. */
 export async function sendDataSurvey(
   context: Context,
   type: string,
   inputs: WireMap,
 ): Promise<void> {
-  const survey = await surveyResourceData(context, type, inputs, "suspects").catch(() => undefined);
+  const failedReads: FailedRead[] = [];
+  const tryRead = collectFailedReads(failedReads);
+  const found = await tryRead(
+    `${type} ${parseUrn(context.urn).name}`,
+    surveyResourceData(context, type, inputs, "suspects"),
+  );
+  const survey = failedReads.length > 0 ? { failedReads } : found;
   if (survey !== undefined) context.log.notice({ kind: "survey", urn: context.urn, survey });
 }

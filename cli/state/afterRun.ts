@@ -54,7 +54,7 @@ export function observeAfterRun(
 }
 
 export function tabulateRun(
-  { faults, surveys, failedReads }: RunObservations,
+  { faults, surveys, failedReads = [] }: RunObservations,
   state: StackState | undefined,
   flags: StackFlags,
 ): ObservedStack {
@@ -63,7 +63,7 @@ export function tabulateRun(
     ...surveys.find(({ apps }) => apps !== undefined),
     disks: surveys.flatMap(({ disks = [] }) => disks),
     reports: faults.map(({ urn, text }) => ({ resource: urnLabel(urn), text, isFault: true })),
-    failedReads,
+    failedReads: [...failedReads, ...surveys.flatMap((one) => one.failedReads ?? [])],
     backupDuty: state && readClusterBackupDuty(state, flags),
   };
 }

@@ -7,7 +7,9 @@ import { repeatAfterErrors } from "../../../cli/state/appAddresses";
 import * as repository from "../../../cli/state/repository";
 import { parseKubeObject } from "../../../clients/kube/objectClient";
 import { NOTICES_FILE_ENV } from "../../../contract/notices";
+import { sendDataSurvey } from "../../../provider/dataSurvey";
 import { StackHosts } from "../../../provider/operations";
+import { contextOf } from "../provider/context";
 import { END, logOf, step, urnOf } from "./eventLog";
 import { place, pulumiPreviews, run, useStandIns } from "./standIns";
 
@@ -161,6 +163,18 @@ describe("the faults of the stack", () => {
     const { out, code } = await run("up");
     expect(out.split("\n").at(-1)).toContain(`but it has 1 fault: ${object}.`);
     expect([code, out.includes("deployed"), context.mock.calls]).toEqual([0, false, []]);
+  });
+
+  test("include a survey that has failed", async () => {
+    const context = contextOf(urnOf("Hypervisor", "h"), { notice: sendInEachRun });
+    jest.spyOn(context.pool, "get").mockImplementation(() => {
+      throw new Error("I/O error");
+    });
+    pulumiPreviews([step("MicroVm", "kw1", { op: "same" }), END]);
+    await sendDataSurvey(context, "Hypervisor", { host: "h" });
+    const { out } = await run("up");
+    expect(out).toMatch(/Not read: Hypervisor h\n +I\/O error/);
+    expect(out).not.toContain("deployed");
   });
 
   test.each([
