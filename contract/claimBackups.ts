@@ -10,6 +10,9 @@ export const BACKUP_PATH_SETTING = "CLAIM_BACKUP_PATH";
 /** The setting with the schedule by which the daily check expects backups of the cluster. */
 export const CLUSTER_BACKUP_SETTING = "CLUSTER_BACKUP_SCHEDULE";
 
+/** The setting with the members that the daily check does not expect to run: `kc3/kw3`. */
+export const STOPPED_MEMBERS_SETTING = "STOPPED_CLUSTER_MEMBERS";
+
 export const CLAIM_BACKUPS_PAGE = `${DOCS}/backups.md`;
 
 /** Annotates the new volume of an unfinished restore, and its interim claim: NAMESPACE/CLAIM. */

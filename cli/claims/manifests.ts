@@ -5,6 +5,7 @@ import { isMap, isNode, isSeq, parseAllDocuments, parseDocument, stringify } fro
 import type { Document } from "yaml";
 import { longestBackupAgeMs } from "../../clients/k8up/cron";
 import { parseBackupSchedule } from "../../clients/k8up/objects";
+import { resticKeepOptions } from "../../clients/k8up/retention";
 import { describeStoreAccess } from "../../clients/k8up/storeAccess";
 import { assembleScript } from "../../clients/ssh/script";
 import {
@@ -12,6 +13,7 @@ import {
   CLAIM_BACKUPS_DIRECTORY,
   CLUSTER_BACKUP_SETTING,
   RESTIC_WRAPPER,
+  STOPPED_MEMBERS_SETTING,
 } from "../../contract/claimBackups";
 import { packageRoot } from "../init/pin";
 import { k8upBackend } from "./store";
@@ -97,6 +99,8 @@ export function generateCheckObjects(
         .join(""),
       stack: `\${${BACKUP_PATH_SETTING}}`,
       clusterSchedule: `\${${CLUSTER_BACKUP_SETTING}:=daily}`,
+      retention: resticKeepOptions(schedule).join("\n"),
+      stoppedMembers: `/\${${STOPPED_MEMBERS_SETTING}:=_}/`,
       claimHours: String(Math.ceil((longestBackupAgeMs(schedule.when, SAMPLE_DAY) ?? 0) / HOUR_MS)),
       namespaces: JSON.stringify(namespaces),
     },

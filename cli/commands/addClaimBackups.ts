@@ -13,7 +13,11 @@ import type { TreeObject } from "../../gitops/tree/objects";
 import { SETTINGS_MAP } from "../../gitops/tree/pulumiObjects";
 import type { FluxTree } from "../../gitops/tree/walk";
 import { withClusterApi } from "../../provider/operations";
-import { backupFilePaths, withClusterBackups } from "../../site/gitops/backups";
+import {
+  backupFilePaths,
+  hasOnlyImportedControllers,
+  withClusterBackups,
+} from "../../site/gitops/backups";
 import type { GitOpsModel, GitOpsTreeModel } from "../../site/gitops/model";
 import type { SiteModel } from "../../site/model";
 import { claimBackupPath } from "../../site/stack";
@@ -111,16 +115,26 @@ const NO_CHECK =
   "Only K8up's pods reach the store of this schedule. So it gets no backups of the cluster, " +
   "and no daily check.";
 
+function describeClusterBackups(site: SiteModel): string {
+  if (hasOnlyImportedControllers(site)) {
+    return (
+      "All controllers are imported, so the store gets no backups of the cluster, " +
+      "and the daily check expects none."
+    );
+  }
+  const recipients = withClusterBackups(site).cluster?.backup?.recipients ?? [];
+  return recipients.length === 0
+    ? "The cluster gets no backups yet, because the tree is not encrypted with age. " +
+        "Set cluster.backup.recipients in the site."
+    : ["The cluster's backups go to the same store, encrypted for:", ...recipients].join("\n  ");
+}
+
 function describeCheck(site: SiteModel, ofStack: string, hasStackKey: boolean): string[] {
   if (site.copies !== undefined) {
     return ["Each copy checks its backups daily. It calls no URL, and stores no backup of itself."];
   }
-  const recipients = withClusterBackups(site).cluster?.backup?.recipients ?? [];
   return [
-    recipients.length === 0
-      ? "The cluster gets no backups yet, because the tree is not encrypted with age. " +
-        "Set cluster.backup.recipients in the site."
-      : ["The cluster's backups go to the same store, encrypted for:", ...recipients].join("\n  "),
+    describeClusterBackups(site),
     "To open all backups, keep this repository and the passphrase away from the hosts." +
       (hasStackKey ? "" : " The stack has no ageKey, so also keep the key that decrypts the tree."),
     hasPingUrl(requireTree(site).tree, ofStack)

@@ -35,7 +35,7 @@ export function backupCommand(terminal: Terminal, flags: StackFlags): Promise<Ex
   });
 }
 
-/** Returns false if the controller has tried to send the backup to the store, and has failed. */
+/** Returns false if the controller has failed to send the backup to the store, or to prune. */
 async function reportUpload(terminal: Terminal, context: Context, name: string): Promise<boolean> {
   const objects = context.pool.cluster().objects(context);
   const upload = await observeDailyCheck(objects).then(
@@ -45,7 +45,9 @@ async function reportUpload(terminal: Terminal, context: Context, name: string):
   if (upload?.name !== name) return true;
   if (upload.fault === "") terminal.print("The store has it too.");
   else terminal.note(`the upload to the store has failed: ${upload.fault}`);
-  return upload.fault === "";
+  if (upload.pruneFault)
+    terminal.note(`the pruning of older backups has failed: ${upload.pruneFault}`);
+  return upload.fault === "" && !upload.pruneFault;
 }
 
 export function backupListCommand(

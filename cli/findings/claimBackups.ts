@@ -27,6 +27,7 @@ export function findClaimBackupFaults({ apps }: ObservedStack, now: number): Sta
   );
   const namespaces = new Set([...backups.failed, ...overdue.map(claimRowNamespace)]);
   return [
+    ...(backups.unbound ?? []).map(explainUnboundClaim),
     ...rows.flatMap((row) => judgeClaim(row, now) ?? []),
     ...Object.entries(backups.neverRunning ?? {}).map(([name, when]) =>
       backupFault(
@@ -57,6 +58,15 @@ export function findClaimBackupFaults({ apps }: ObservedStack, now: number): Sta
     ),
   ];
 }
+
+export const explainUnboundClaim = (claim: string): StackFinding =>
+  asFault(
+    "data",
+    `data of ${claim}`,
+    `${claim} has backups, but no volume.`,
+    `To get its data back:\n${claimsSubcommand("restore", [claim])}`,
+    "If you no longer need it, delete the claim.",
+  );
 
 /** The trouble of one claim, which can also stop the backups of its neighbours. */
 function judgeClaim(row: ClaimRow, now: number): StackFinding | undefined {

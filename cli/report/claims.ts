@@ -87,7 +87,10 @@ export function adviseOnMissingBackups(apps: AppsStatus): string[] {
   }
   const rows = joinClaimRows(apps).filter((row) => row.data !== "gone" && !isRefilledByUp(row));
   const lines: string[] = [];
-  const unscheduled = rows.filter(({ state }) => state === "unscheduled");
+  const inFindings = new Set(apps.dailyCheck?.result?.faults.map(({ claim }) => claim));
+  const unscheduled = rows.filter(
+    ({ state, claim }) => state === "unscheduled" && !inFindings.has(claim),
+  );
   if (unscheduled.length > 0) {
     lines.push(
       `Nothing backs up ${namesOf(unscheduled)}. To change that, run this and up:`,

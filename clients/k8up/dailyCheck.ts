@@ -11,13 +11,29 @@ const checkFault = z.object({
   /**
    * `store`: it cannot be opened. `cluster`, `claim`: no fresh backup. `replaced`: a claim has lost
    * its volume. `damaged`: data cannot be read back. `ping`: the URL has failed. `broken`: the
-   * check itself has.
+   * check itself has. `unscheduled`: nothing backs up a claim. `unbound`: a claim has backups, but
+   * no volume. `wiped`: a repository is gone, or is another one. `prune`: that of the cluster's
+   * backups has failed. `member`: it is down.
    */
   kind: z
-    .enum(["store", "cluster", "claim", "replaced", "damaged", "ping", "broken"])
+    .enum([
+      "store",
+      "cluster",
+      "claim",
+      "replaced",
+      "damaged",
+      "ping",
+      "broken",
+      "unscheduled",
+      "unbound",
+      "wiped",
+      "prune",
+      "member",
+    ])
     .catch("broken"),
   /** NAMESPACE/NAME. */
   claim: z.string().optional(),
+  member: z.string().optional(),
   cause: z.string(),
 });
 export type BackupCheckFault = z.infer<typeof checkFault>;
@@ -31,8 +47,15 @@ const checkResult = z.object({
 export type BackupCheckResult = z.infer<typeof checkResult>;
 
 /** The last attempt of a controller. `fault` is empty if the backup is in the store. */
-const upload = z.object({ time: z.string(), name: z.string(), fault: z.string() });
+const upload = z.object({
+  time: z.string(),
+  name: z.string(),
+  fault: z.string(),
+  pruneFault: z.string().optional(),
+});
 export type ClusterBackupUpload = z.infer<typeof upload>;
+
+const storeSettings = z.object({ clusterSchedule: z.string().optional() });
 
 const cronJob = z.object({
   metadata: z.object({ creationTimestamp: z.string() }),
@@ -49,6 +72,8 @@ export interface BackupCronJob {
 export interface DailyCheck {
   /** Absent if the cluster has no daily check. */
   job?: BackupCronJob | undefined;
+  /** Present if the cluster has the settings of the check, so it should have its job too. */
+  hasStore?: true | undefined;
   /** Absent before its first end. */
   result?: BackupCheckResult | undefined;
   upload?: ClusterBackupUpload | undefined;
@@ -63,10 +88,15 @@ export async function observeDailyCheck(objects: ObjectApi): Promise<DailyCheck 
   ]);
   const data = (name: string): unknown => named(maps, name)?.["data"];
   const text = z.object({ result: z.string() }).optional().parse(data("backup-check-result"));
+  const job = parseCronJob(named(jobs, BACKUP_CHECK_JOB));
+  const store = storeSettings.optional().parse(data("backup-store"));
+  const wantsUpload = store !== undefined && store.clusterSchedule !== "none";
+  // Flux does not know the results, so they outlast backups that the user has removed.
   const found: DailyCheck = {
-    job: parseCronJob(named(jobs, BACKUP_CHECK_JOB)),
-    result: text && checkResult.parse(JSON.parse(text.result)),
-    upload: upload.optional().parse(data("cluster-backup-result")),
+    job,
+    hasStore: store && true,
+    result: (job ?? store) && text && checkResult.parse(JSON.parse(text.result)),
+    upload: wantsUpload ? upload.optional().parse(data("cluster-backup-result")) : undefined,
     upkeep: parseCronJob(named(jobs, "claim-backups-upkeep")),
   };
   return Object.values(found).some(Boolean) ? found : undefined;

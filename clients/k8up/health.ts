@@ -14,7 +14,12 @@ import {
 import type { KubePvc, PersistentVolume } from "../kube/volumes";
 import { resticRepository } from "./backends";
 import { BACKUP_GRACE_MS, nextScheduledRun } from "./cron";
-import { divideClaimHistory, findUnrestoredSnapshot, volumeDataSince } from "./history";
+import {
+  divideClaimHistory,
+  findUnrestoredSnapshot,
+  isBackupFromFuture,
+  volumeDataSince,
+} from "./history";
 import {
   EXCLUDED_AS_DELETED,
   K8UP_API,
@@ -65,6 +70,8 @@ export interface ClaimBackups {
   outdated: string[];
   /** By namespace: a schedule that is invalid, or has no run. Absent if there are none. */
   neverRunning?: Record<string, string>;
+  /** The claims that have backups, but no volume. Absent if there are none. */
+  unbound?: string[];
   /** The claims whose restore has not ended. */
   restoring: string[];
   /** The namespaces with snapshots of a former address, which can keep K8up from listing others. */
@@ -111,6 +118,10 @@ export async function observeClaimBackups(
   const restoring = [...claims, ...volumes].flatMap(
     ({ metadata }) => metadata.annotations[RESTORING_CLAIM] ?? [],
   );
+  const unbound = claims
+    .filter((claim) => isUnboundWithBackups(claim, listed.get(claim.metadata.namespace) ?? []))
+    .map(({ metadata }) => pvcTitle(metadata))
+    .filter((title) => !restoring.includes(title));
   const former = snapshots.filter((one) => isOfFormerRepository(one, schedules));
   const runs = backups.map(parseK8upRun);
   const failed = findFailing(runs, listedSchedules);
@@ -132,9 +143,17 @@ export async function observeClaimBackups(
     ),
     outdated: schedules.filter((one) => one.isOutdated).map(({ namespace }) => namespace),
     ...(neverRunning.length > 0 && { neverRunning: Object.fromEntries(neverRunning) }),
+    ...(unbound.length > 0 && { unbound }),
     restoring: [...new Set(restoring)],
     withFormerSnapshots: [...new Set(former.map(({ namespace }) => namespace))],
   };
+}
+
+function isUnboundWithBackups(claim: KubePvc, listed: readonly ListedSnapshot[]): boolean {
+  const { name, annotations, deletionTimestamp } = claim.metadata;
+  if (claim.spec.volumeName || deletionTimestamp) return false;
+  if (isExcludedFromBackups(annotations[K8UP_BACKUP]) || isEphemeralClaim(claim)) return false;
+  return readClaimRecords(listed, name).snapshots.length > 0;
 }
 
 /** `schedules` and `listed` are those of the claim's namespace. */
@@ -146,9 +165,11 @@ function assessClaim(
   now: number,
 ): ClaimBackup {
   const { name, annotations, deletionTimestamp } = claim.metadata;
-  const { snapshots, lastReceipt } = readClaimRecords(listed, name);
+  const isPast = ({ time }: { time: string }): boolean => !isBackupFromFuture(time, now);
+  const { snapshots } = readClaimRecords(listed, name);
+  const { lastReceipt } = readClaimRecords(listed.filter(isPast), name);
   const history = divideClaimHistory(snapshots, volume);
-  const lastGood = history.own.findLast((one) => !isSnapshotIncomplete(one));
+  const lastGood = history.own.findLast((one) => isPast(one) && !isSnapshotIncomplete(one));
   const newest = lastGood?.time;
   const isMounted = schedules.length > 0 && !isExcludedFromBackups(annotations[K8UP_BACKUP]);
   const obstacle =

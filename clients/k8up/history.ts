@@ -96,6 +96,12 @@ function followsUnrestoredVolume(volume: string, all: readonly ClaimSnapshot[]):
   return Date.parse(oldest?.time ?? "") < Date.parse(ofVolume[0]?.receipt?.since ?? "");
 }
 
+const CLOCK_SKEW_MS = 3_600_000;
+
+/** A backup from a clock that was ahead would pass for fresh until that day. */
+export const isBackupFromFuture = (time: string, now: number): boolean =>
+  Date.parse(time) > now + CLOCK_SKEW_MS;
+
 /** `2027-01-31 02:15 UTC` */
 export const formatSnapshotTime = (time: string): string =>
   `${new Date(time).toISOString().slice(0, 16).replace("T", " ")} UTC`;

@@ -29,6 +29,7 @@ const retention = z.object({
   keepLast: count,
   keepHourly: count,
   keepDaily: count,
+  keepWeekly: z.number().optional(),
   keepMonthly: count,
   keepYearly: count,
 });

@@ -47,3 +47,12 @@ export function snapshotKeptUntil(
   });
   return now + Math.max(0, ...spans);
 }
+
+/** The options of `restic forget` that keep what K8up would. None without pruning. */
+export function resticKeepOptions({ retention }: Pick<BackupSchedule, "retention">): string[] {
+  if (retention === undefined) return [];
+  return Object.entries({ ...retention, keepDaily: retention.keepDaily || KEEP_DAILY }).flatMap(
+    ([rule, count = 0]) =>
+      count > 0 ? `${rule.replace("keep", "--keep-").toLowerCase()}=${count}` : [],
+  );
+}

@@ -20,6 +20,7 @@ export interface AppliedKubeObject extends ResourceWithWriters {
 export interface ObjectOptions {
   parent?: pulumi.Resource;
   dependsOn: (pulumi.Resource | Promise<pulumi.Resource>)[];
+  ignoreChanges?: string[];
 }
 
 export class KubeObjectRegistrar {

@@ -4,7 +4,11 @@
  */
 import { join } from "node:path";
 import { FLUX_NAMESPACE } from "../../contract/gitops";
-import { BACKUP_PATH_SETTING, CLUSTER_BACKUP_SETTING } from "../../contract/claimBackups";
+import {
+  BACKUP_PATH_SETTING,
+  CLUSTER_BACKUP_SETTING,
+  STOPPED_MEMBERS_SETTING,
+} from "../../contract/claimBackups";
 import { IP_POOL_SETTING } from "../../contract/loadBalancer";
 import type { GitOpsModel } from "../../site/gitops/model";
 import type { SiteModel } from "../../site/model";
@@ -62,6 +66,7 @@ export const DEFAULT_SETTINGS = [
   "API_PORT",
   BACKUP_PATH_SETTING,
   CLUSTER_BACKUP_SETTING,
+  STOPPED_MEMBERS_SETTING,
 ];
 
 /** The settings that the user has written, and can move. Those of a range are derived. */

@@ -8,8 +8,13 @@ import { parse } from "yaml";
 import { z } from "zod";
 import { tryReadFile } from "../../base/files";
 import { isAgePublicKey } from "../../contract/age";
-import { CLAIM_BACKUPS_DIRECTORY, CLUSTER_BACKUP_SETTING } from "../../contract/claimBackups";
+import {
+  CLAIM_BACKUPS_DIRECTORY,
+  CLUSTER_BACKUP_SETTING,
+  STOPPED_MEMBERS_SETTING,
+} from "../../contract/claimBackups";
 import { unlessThrown } from "../../contract/errors";
+import { isController } from "../../contract/names";
 import { KEPT_BACKUPS } from "../cluster/schema";
 import type { BackupModel, SiteModel } from "../model";
 import type { GitOpsTreeModel } from "./model";
@@ -46,22 +51,41 @@ function readStoreRecipients(tree: GitOpsTreeModel): string[] {
   return keys.map(({ recipient }) => recipient).filter(isAgePublicKey);
 }
 
+/** Such a cluster has no timer for its backups. */
+export const hasOnlyImportedControllers = ({ vms }: SiteModel): boolean =>
+  vms.every((vm) => !isController(vm.role) || vm.import);
+
+/**
+ * Names the members that may be down on purpose. Without a quorum, no check runs, and no API would
+ * take the setting.
+ */
+function stoppedMembersSetting({ vms, hypervisors }: SiteModel): Record<string, string> {
+  const hosts = hypervisors.filter(({ maintenance }) => maintenance).map(({ name }) => name);
+  const stopped = vms.filter((vm) => vm.role && (!vm.running || hosts.includes(vm.hypervisor)));
+  const controllers = vms.filter(({ role }) => isController(role));
+  const running = controllers.filter((vm) => !stopped.includes(vm));
+  if (stopped.length === 0 || 2 * running.length <= controllers.length) return {};
+  return { [STOPPED_MEMBERS_SETTING]: stopped.map(({ name }) => name).join("/") };
+}
+
 /** Gives a site whose tree has the daily check a schedule for the backups of its cluster. */
 export function withClusterBackups(model: SiteModel): SiteModel {
   const { cluster, gitOps } = model;
   if (!cluster || !gitOps?.tree || !existsSync(backupFilePaths(gitOps.tree).check)) return model;
+  const settings = { ...gitOps.settings, ...stoppedMembersSetting(model) };
   const expecting = (schedule: BackupModel["schedule"]): SiteModel => ({
     ...model,
-    gitOps: { ...gitOps, settings: { ...gitOps.settings, [CLUSTER_BACKUP_SETTING]: schedule } },
+    gitOps: { ...gitOps, settings: { ...settings, [CLUSTER_BACKUP_SETTING]: schedule } },
   });
   // A copy is made anew, and never restored.
   if (model.copies !== undefined) return expecting("none");
   const { recipients = [], keep = KEPT_BACKUPS, schedule = "none" } = cluster.backup ?? {};
+  const wanted = schedule === "none" ? "daily" : schedule;
   const backup: BackupModel = {
     recipients: [...new Set([...recipients, ...readStoreRecipients(gitOps.tree)])],
     keep,
-    schedule: schedule === "none" ? "daily" : schedule,
+    schedule: hasOnlyImportedControllers(model) ? "none" : wanted,
   };
-  if (backup.recipients.length === 0) return model;
+  if (backup.recipients.length === 0) return expecting(backup.schedule);
   return { ...expecting(backup.schedule), cluster: { ...cluster, backup } };
 }

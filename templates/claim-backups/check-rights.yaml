@@ -9,7 +9,9 @@ kind: ClusterRole
 metadata:
   name: backup-check
 rules:
-  - { apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list] }
+  - { apiGroups: [""], resources: [persistentvolumeclaims, nodes], verbs: [list] }
+  - { apiGroups: [coordination.k8s.io], resources: [leases], verbs: [list] }
+  - { apiGroups: [etcd.k0sproject.io], resources: [etcdmembers], verbs: [get] }
   - { apiGroups: [""], resources: [namespaces], resourceNames: [kube-system], verbs: [get] }
   - { apiGroups: [k8up.io], resources: [schedules], verbs: [list] }
 ---

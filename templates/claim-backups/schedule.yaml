@@ -16,6 +16,7 @@ spec:
     schedule: "@daily-random"
     # 30 days, because a first backup can take many.
     activeDeadlineSeconds: 2592000
+  # Also for the cluster's backups. Remove it if the store is append-only.
   prune:
     schedule: "@weekly-random"
     activeDeadlineSeconds: 43200

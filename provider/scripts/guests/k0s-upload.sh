@@ -10,18 +10,26 @@ upload_backup() {
   wants_upload || return 0
   upload_directory=$(mktemp -d "$RUN/upload.XXXXXX") || return
   upload_fault=''
-  (send_backup "$1" <"$K0S_BACKUPS/$archive_name") >/dev/null 2>"$upload_directory/errors" ||
-    upload_fault=$(grep -m 1 . "$upload_directory/errors" || echo "restic has timed out")
+  prune_fault=''
+  (
+    send_backup "$1" <"$K0S_BACKUPS/$archive_name" 2>"$upload_directory/upload" || exit
+    prune_backups "$1" </dev/null 2>"$upload_directory/prune"
+  ) >/dev/null || if [ -e "$upload_directory/prune" ]; then
+    prune_fault=$(first_error_of prune)
+  else
+    upload_fault=$(first_error_of upload)
+  fi
   rm -rf "$upload_directory"
   record_backup "$upload_fault" || return
-  [ -n "$upload_fault" ] || return 0
-  echo "the upload of the backup failed: $upload_fault" >&2
-  return 1
+  [ -z "$upload_fault" ] || echo "the upload of the backup failed: $upload_fault" >&2
+  [ -z "$prune_fault" ] || echo "the pruning of older backups failed: $prune_fault" >&2
+  [ -z "$upload_fault$prune_fault" ]
 }
+
+first_error_of() { grep -m 1 . "$upload_directory/$1" || echo "restic has timed out"; }
 
 # If the API does not answer, the daily check finds that the backup is missing.
 wants_upload() {
-  command -v restic >/dev/null || return
   upload_schedule=$(read_entry configmap backup-store clusterSchedule) || return
   [ "${upload_schedule:-none}" != none ]
 }
@@ -29,10 +37,17 @@ wants_upload() {
 # record_backup FAULT: the result of the last attempt. An empty fault is a success.
 record_backup() {
   write_result cluster-backup-result --from-literal="time=$(date -u +%Y-%m-%dT%H:%M:%SZ)" \
-    --from-literal="name=${archive_name:-}" --from-literal="fault=$1"
+    --from-literal="name=${archive_name:-}" --from-literal="fault=$1" \
+    --from-literal="pruneFault=${prune_fault:-}"
 }
 
 send_backup() {
+  if ! command -v restic >/dev/null; then
+    echo "$(cat /proc/sys/kernel/hostname) has no restic. Update the flake's input" \
+      "pulumi-microvm, run up, and restart the VM if it is stale. If it is imported, add restic" \
+      "to its system." >&2
+    return 1
+  fi
   open_store "$upload_directory" || return
   identity=$(cluster_identity) || return
   export RESTIC_REPOSITORY="$store.cluster" RESTIC_CACHE_DIR="$upload_directory"
@@ -40,9 +55,17 @@ send_backup() {
   # It removes only the locks of processes that have died.
   timeout 60 restic unlock </dev/null || return
   timeout "$1" restic backup --quiet --retry-lock=5m --host="$identity" \
-    --stdin --stdin-filename="$archive_name" || return
+    --stdin --stdin-filename="$archive_name"
+}
+
+# Follows the Schedule of the claims. That has no retention if the store is append-only. The
+# cluster must not pass other options to restic, which runs as root.
+prune_backups() {
+  retention=$(read_entry configmap backup-store retention) || return
+  retention=$(printf '%s\n' "$retention" | grep -Ex -e '--keep-[a-z]+=[0-9]+') || return 0
+  # shellcheck disable=SC2086
   timeout "$1" restic forget --quiet --retry-lock=5m --host="$identity" --group-by=host \
-    --keep-last=7 --keep-daily=30 --keep-monthly=12 --prune
+    $retention --prune
 }
 
 # Two `restic init` at once would damage the repository. So a controller that does not get the

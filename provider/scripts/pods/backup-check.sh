@@ -4,10 +4,13 @@
 # The daily check of the backups, in a pod with K8up's image. It asks the store itself:
 # 1. Does the cluster, and each claim that should have one, have a fresh and complete backup?
 # 2. Is today's share of the data intact? The share advances only then, so damage stays reported.
+# It also asks the cluster whether a member is down, because a dead host may miss no backup.
 # It calls the owner's URL only if it has found no fault, and records the result for `status`.
 set -euo pipefail
 
 NO_REPOSITORY=10
+# How long a member may be down, as for a restart of its host.
+RESTART_MINUTES=15
 work=$(mktemp -d)
 export RESTIC_CACHE_DIR=$work/cache
 : >"$work/faults"
@@ -22,11 +25,26 @@ fault() {
 
 first_error() { grep -m 1 . "$work/errors" || echo "it has ended without a message"; }
 
+# recognise_repository ID: the next backup creates a wiped repository again, and only its ID shows
+# that. So the first ID of an address stays in the result. ID is empty if there is no repository.
+recognise_repository() {
+  local known
+  known=$(jq --raw-output '.[env.RESTIC_REPOSITORY] // ""' <<<"$repositories")
+  if [[ -z $known ]]; then
+    repositories=$(jq --arg id "$1" '.[env.RESTIC_REPOSITORY] = $id' <<<"$repositories")
+  elif [[ $known != "$1" ]]; then
+    fault wiped "$RESTIC_REPOSITORY"
+  fi
+}
+
 # list_snapshots FILE: leaves an empty list if the repository does not exist yet.
 list_snapshots() {
   local code=0
   echo '[]' >"$1"
-  probe_repository 2>"$work/errors" || code=$?
+  probe_repository >"$work/config" 2>"$work/errors" || code=$?
+  if ((code == 0 || code == NO_REPOSITORY)); then
+    recognise_repository "$(jq --raw-output .id "$work/config")"
+  fi
   ((code != NO_REPOSITORY)) || return 0
   ((code == 0)) && restic snapshots --json --no-lock >"$1" 2>"$work/errors" && return
   fault store "$(first_error)"
@@ -46,7 +64,8 @@ read_back() {
   fault damaged "$RESTIC_REPOSITORY: $(first_error)"
 }
 
-# The time of a snapshot has fractions of a second, and the zone of its maker.
+# The time of a snapshot has fractions of a second, and the zone of its maker. One from a clock
+# that was ahead would pass for fresh until that day.
 # shellcheck disable=SC2016
 TIMES='
   def seconds: (.[:19] + "Z" | fromdate) - (
@@ -54,7 +73,35 @@ TIMES='
     else (if .[-6:-5] == "-" then -60 else 60 end)
       * ((.[-5:-3] | tonumber) * 60 + (.[-2:] | tonumber)) end);
   def shown: todate | "\(.[:10]) \(.[11:16]) UTC";
+  def is_future: . > now + 3600;
   def is_older($hours): now - . > $hours * 3600;'
+
+# A controller need not be a Node, but it renews a lease while it runs.
+check_members() {
+  local stopped joined name kind since
+  stopped=$(jq --raw-output '.data.stoppedMembers // "" | ascii_downcase' "$work/settings")
+  kube get nodes,leases --namespace=kube-node-lease --output=json |
+    jq --raw-output --argjson minutes "$RESTART_MINUTES" "$TIMES"'
+      .items[]
+      | .metadata.name as $name
+      | .kind as $kind
+      | if $kind == "Node" then
+          .status.conditions[]? | select(.type == "Ready" and .status != "True").lastTransitionTime
+        else select($name | startswith("k0s-ctrl-")).spec.renewTime end
+      | values | seconds | select(is_older($minutes / 60))
+      | "\($name | ltrimstr("k0s-ctrl-")) \($kind) \(shown)"' >"$work/down"
+  while read -r name kind since; do
+    [[ $stopped != */"$name"/* ]] || continue
+    if [[ $kind == Lease ]]; then
+      # The lease of a removed controller stays.
+      joined=$(kube get etcdmember "$name" --ignore-not-found \
+        --output='jsonpath={.status.conditions[?(@.type=="Joined")].status}' </dev/null)
+      [[ $joined == True ]] || continue
+    fi
+    jq --null-input --compact-output --arg name "$name" --arg since "$since" \
+      '{kind: "member", member: $name, cause: "it is down since \($since)"}' >>"$work/faults"
+  done <"$work/down"
+}
 
 check_cluster() {
   local schedule hours=30 identity newest failure
@@ -64,9 +111,12 @@ check_cluster() {
   export RESTIC_REPOSITORY=$store.cluster
   list_snapshots "$work/snapshots" || return 0
   identity=$(cluster_identity)
+  failure=$(read_entry configmap cluster-backup-result pruneFault)
+  [[ -z $failure ]] || fault prune "$failure"
   failure=$(read_entry configmap cluster-backup-result fault)
   newest=$(jq --arg host "$identity" "$TIMES"'
-    map(select(.hostname == $host) | .time |= seconds) | max_by(.time)' "$work/snapshots")
+    map(select(.hostname == $host) | .time |= seconds | select(.time | is_future | not))
+    | max_by(.time)' "$work/snapshots")
   jq --compact-output --argjson hours "$hours" --arg failure "$failure" "$TIMES"'
     if $failure != "" then $failure
     elif . == null then "the store has none"
@@ -86,10 +136,10 @@ check_claims() {
   jq --compact-output --slurp "$TIMES"'
     . as [$settings, $objects, $snapshots]
     | ($settings.data.claimHours | tonumber) as $hours
-    | ( $objects.items
-        | map(select(.kind == "Schedule" and .metadata.name == "claim-backups") | .metadata)
-        | INDEX(.namespace) ) as $schedules
-    | (($settings.data.namespaces | fromjson) + ($schedules | keys)) as $namespaces
+    | ($objects.items | map(select(.kind == "Schedule" and .spec.backup).metadata)) as $schedules
+    | ( ($settings.data.namespaces | fromjson)
+        + ($schedules | map(select(.name == "claim-backups").namespace)) ) as $namespaces
+    | ($schedules | INDEX(.namespace)) as $schedules
     | ($snapshots | map(.time |= seconds)) as $snapshots
     | ($snapshots | INDEX("\(.hostname) \(.paths[0]) \(.time)")) as $data
     | ( [ $snapshots[]
@@ -98,26 +148,34 @@ check_claims() {
         ] | group_by([.hostname, .claim]) | INDEX("\(.[0].hostname)/\(.[0].claim)") ) as $receipts
 
     | $objects.items[]
-    | select(.kind == "PersistentVolumeClaim" and .spec.volumeName != null)
+    | select(.kind == "PersistentVolumeClaim")
     | .spec.volumeName as $volume
     | .metadata
     | (.annotations // {}) as $marks
-    | select((.namespace | IN($namespaces[])) and .deletionTimestamp == null)
+    | select(.deletionTimestamp == null)
     | select($marks["k8up.io/backup"] // "t" | ascii_downcase | IN("1", "t", "true"))
     | select(any(.ownerReferences[]?; .kind == "Pod" and .controller) | not)
     | "\(.namespace)/\(.name)" as $claim
     | ($receipts[$claim] // [] | sort_by(.time)) as $all
     | ($all | map(select((.volume // $volume) == $volume))) as $own
-    | ( $own
+    | ($own | map(select(.time | is_future | not))) as $past
+    | ( $past
         | map(select(.result == "complete" and $data["\(.hostname) /data/\(.claim) \(.time)"]))
         | last.time ) as $newest
     | ([., $schedules[.namespace], $settings.metadata | .creationTimestamp // empty | fromdate]
         | max) as $expected_since
     | ($marks | has("pulumi-microvm/accepted") or has("pulumi-microvm/reattached")) as $accepted
-    | if ($all | length) > ($own | length) and ($accepted | not) then
+    | if $volume == null then
+        select($all != []) | {kind: "unbound", cause: "it has backups, but no volume"}
+      elif .namespace | IN($namespaces[]) | not then
+        # A Schedule of the user can have another store. The claim of Gitea is filled by up.
+        select($schedules[.namespace] == null and .name != "gitea-shared-storage")
+        | select($expected_since | is_older($hours))
+        | {kind: "unscheduled", cause: "its namespace has no schedule"}
+      elif ($all | length) > ($own | length) and ($accepted | not) then
         {kind: "replaced", cause: "it has a new volume, and its backup was not restored"}
       elif $schedules[.namespace] == null then {cause: "its namespace has no schedule"}
-      elif ($own | last.result // "complete") != "complete" then
+      elif ($past | last.result // "complete") != "complete" then
         {cause: "its last backup could not read all files"}
       elif $newest != null then
         select($newest | is_older($hours))
@@ -148,24 +206,32 @@ call_url() {
   fi
 }
 
-# Runs at each exit, so that a check which breaks off is no good one.
+# Runs at each exit, so that a check which breaks off is no good one. After a signal, the exit code
+# here can be 0.
 record_result() {
-  local code=$?
-  ((code == 0)) || fault broken "it has ended with the exit code $code"
-  jq --slurp --argjson called "$is_called" --argjson share "$share" '
+  local code=$? cause="it was interrupted"
+  ((code == 0)) || cause="it has ended with the exit code $code"
+  [[ $is_finished == true ]] || fault broken "$cause"
+  jq --slurp --argjson called "$is_called" --argjson share "$share" --argjson ids "$repositories" '
     { time: (now | todate),
       isUrlCalled: $called,
       nextShare: ($share + if any(.kind | IN("store", "damaged", "broken")) then 0 else 1 end),
-      faults: unique_by([.kind, .claim])[:1000] }' "$work/faults" | tee "$work/result"
+      repositories: $ids,
+      faults: unique_by([.kind, .claim, .member, select(.kind == "wiped").cause])[:1000] }
+  ' "$work/faults" | tee "$work/result"
   write_result backup-check-result --from-file="result=$work/result"
   [[ ! -s $work/faults ]] || exit 1
 }
 
 is_called=false
-share=$(read_entry configmap backup-check-result result | jq --slurp '.[0].nextShare // 1')
+is_finished=false
+previous=$(read_entry configmap backup-check-result result)
+share=$(jq --slurp '.[0].nextShare // 1' <<<"$previous")
+repositories=$(jq --slurp '.[0].repositories // {}' <<<"$previous")
 trap record_result EXIT
 if [[ ! ${READ_DAYS:-} =~ ^[1-9][0-9]{0,2}$ ]] || ((READ_DAYS > 256)); then
   fault broken "READ_DAYS in its CronJob must be a number from 1 to 256"
+  is_finished=true
   exit 0
 fi
 ((share <= READ_DAYS)) || share=1
@@ -176,4 +242,6 @@ if open_store "$work" 2>"$work/errors"; then
 else
   fault store "$(first_error)"
 fi
+check_members
 [[ -s $work/faults ]] || call_url
+is_finished=true

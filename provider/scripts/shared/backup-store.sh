@@ -44,10 +44,11 @@ END
   return 1
 }
 
-# probe_repository: returns 10 if it does not exist. restic would try a silent store for 15 minutes.
+# probe_repository: prints its configuration, or returns 10 if it does not exist. restic would try a
+# silent store for 15 minutes.
 probe_repository() {
   probe_code=0
-  timeout "${OPEN_SECONDS:-60}" restic cat config --no-lock >/dev/null || probe_code=$?
+  timeout "${OPEN_SECONDS:-60}" restic cat config --no-lock || probe_code=$?
   [ "$probe_code" -lt 124 ] || echo "the store does not answer" >&2
   return "$probe_code"
 }

@@ -3,15 +3,17 @@
  * namespaces, so these tests run last, and build on each other.
  */
 import { once } from "node:events";
-import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { basename, join } from "node:path";
 import { z } from "zod";
 import { generateCheckObjects, readBackupTemplate } from "../../../cli/claims/manifests";
 import { observeDailyCheck } from "../../../clients/k8up/dailyCheck";
+import { pvcApiPath } from "../../../clients/kube/volumes";
 import { assembleScript } from "../../../clients/ssh/script";
 import { OBJECT_STORE_KEY } from "../../../lab/standIns/objectStore";
 import { statusOf } from "../../unit/cli/statusOf";
+import { claimOf, claimSpec } from "../storage";
 import { backups, expectClaims } from "./harness";
 import { BackupNamespace, NEW_SCHEDULE } from "./namespace";
 
@@ -65,7 +67,8 @@ const onController = (command: string, name = "20270102T000000Z.tar.gz.age") =>
 
 async function expectAlarm(cause: RegExp) {
   calls.length = 0;
-  expect(await expectClaims("check", 5)).toMatch(cause);
+  const text = await expectClaims("check", 5);
+  expect(text).toMatch(cause);
   expect(calls).toEqual([]);
   // What `status` and `drift` present.
   const apps = {
@@ -74,6 +77,62 @@ async function expectAlarm(cause: RegExp) {
     dailyCheck: (await observeDailyCheck(backups.objects)) ?? {},
   };
   expect(statusOf({ apps })).toMatchObject({ isFine: false, text: expect.stringMatching(cause) });
+  return text;
+}
+
+const RESULT = "/api/v1/namespaces/k8up/configmaps/backup-check-result";
+const recorded = z.object({
+  nextShare: z.number(),
+  repositories: z.record(z.string(), z.string()),
+});
+
+async function readResult() {
+  const data = z
+    .object({ result: z.string() })
+    .parse((await backups.objects.get(RESULT))?.["data"]);
+  return recorded.loose().parse(JSON.parse(data.result));
+}
+
+/** kc2 and kw2 are dead, kc3 and kw3 restart, and kc4 was removed. */
+async function addSilentMembers() {
+  await backups.apply(`
+    apiVersion: apiextensions.k8s.io/v1
+    kind: CustomResourceDefinition
+    metadata: { name: etcdmembers.etcd.k0sproject.io }
+    spec:
+      group: etcd.k0sproject.io
+      scope: Cluster
+      names: { kind: EtcdMember, plural: etcdmembers }
+      versions:
+        - name: v1beta1
+          served: true
+          storage: true
+          schema: { openAPIV3Schema: { type: object, x-kubernetes-preserve-unknown-fields: true } }`);
+  await backups.storage.sh(
+    "kubectl wait --for=condition=Established crd/etcdmembers.etcd.k0sproject.io",
+  );
+  const old = "2020-01-01T00:00:00.000000Z";
+  const recent = new Date().toISOString().replace("Z", "000Z");
+  for (const [name, renewTime] of Object.entries({ kc2: old, kc3: recent, kc4: old })) {
+    await backups.objects.create("/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases", {
+      metadata: { name: `k0s-ctrl-${name}` },
+      spec: { renewTime },
+    });
+  }
+  for (const name of ["kc2", "kc3"]) {
+    await backups.objects.create("/apis/etcd.k0sproject.io/v1beta1/etcdmembers", {
+      apiVersion: "etcd.k0sproject.io/v1beta1",
+      kind: "EtcdMember",
+      metadata: { name },
+      status: { conditions: [{ type: "Joined", status: "True" }] },
+    });
+  }
+  for (const [name, lastTransitionTime] of Object.entries({ kw2: old, kw3: recent })) {
+    await backups.objects.create("/api/v1/nodes", {
+      metadata: { name },
+      status: { conditions: [{ type: "Ready", status: "Unknown", lastTransitionTime }] },
+    });
+  }
 }
 
 async function expectGoodDay() {
@@ -95,12 +154,14 @@ export function testDailyCheck() {
   beforeAll(async () => {
     await once(monitor.listen(0, "127.0.0.1"), "listening");
     await backups.storage.sh("kubectl delete schedules.k8up.io --all --all-namespaces");
-    shop = await BackupNamespace.create("checked");
+    shop = await BackupNamespace.create("checked", {
+      schedule: NEW_SCHEDULE.replace("name: claim-backups", "name: nightly"),
+    });
     cpSync(shop.repository, `${shop.repository}.cluster`, { recursive: true });
     await shop.sh(`head -c 100000 /dev/urandom >${await shop.addClaim("data")}/photo`);
     await shop.addClaim("cache", {}, { metadata: { annotations: { "k8up.io/backup": "false" } } });
     await backups.apply(
-      (generateCheckObjects(NEW_SCHEDULE, [shop.name]) ?? "")
+      (generateCheckObjects(NEW_SCHEDULE.replace("keepLast: 30", "keepLast: 8"), [shop.name]) ?? "")
         .replaceAll("${CLAIM_BACKUP_PATH}", shop.name)
         .replace("${CLUSTER_BACKUP_SCHEDULE:=daily}", "daily")
         .replace("https://s3.example.org", `http://127.0.0.1:${backups.storePort}`),
@@ -120,18 +181,32 @@ export function testDailyCheck() {
     const own = await onController("cluster_identity");
     await shop.sh(`for hour in 1 2 3 4 5 6 7 8; do
       echo $hour | ${restic} backup --stdin --host=${own} --time="2020-01-01 0$hour:00:00"
-    done`);
+    done
+    echo ahead | ${restic} backup --stdin --host=${own} --time="2099-01-01 00:00:00"`);
     await expectAlarm(/cluster.*the newest in the store is of 2020-01-01 08:00 UTC/);
     await onController("upload_backup 600");
     const kept = await shop.sh(`${restic} snapshots --compact`);
     expect(kept).toContain("earlier");
     expect(kept).toContain("2020-01-01 03:00");
     expect(kept).not.toContain("2020-01-01 02:00");
+    expect(existsSync(".kube")).toBe(false);
   });
 
   test("on a good day, the URL is called, also with a claim that is too new", async () => {
     await shop.addClaim("new");
+    const unlisted = await BackupNamespace.create("unlisted");
+    await backups.storage.delete(unlisted.k8upPath("schedules"));
+    await unlisted.addClaim("data");
+    await unlisted.addClaim("gitea-shared-storage");
     await expectGoodDay();
+  });
+
+  test("a check that is terminated is no good one, and repeats its share", async () => {
+    const { nextShare } = await readResult();
+    const script = join(backups.directory, "terminated");
+    writeFileSync(script, `restic() { kill -TERM $$; }\n${assembleScript("backup-check")}`);
+    await shop.sh(`KUBECONFIG=~/kubeconfig TMPDIR=~ READ_DAYS=28 bash ${script} || true`);
+    expect(await readResult()).toMatchObject({ nextShare, faults: [{ kind: "broken" }] });
   });
 
   test("a changed pack is found within the days of a round, and stays reported", async () => {
@@ -154,10 +229,21 @@ export function testDailyCheck() {
     await flipBit(`${shop.repository}.cluster`);
   });
 
-  test("claims without a fresh backup are named", async () => {
+  test("claims without a fresh backup are named, and so are dead members", async () => {
+    await addSilentMembers();
+    await shop.sh(`for path in data/data 'receipt?claim=data&result=complete'; do
+      echo ahead | restic backup --stdin --stdin-filename="$path" --host=checked \\
+        --time="2099-01-01 00:00:00"
+    done`);
     await setSettings({ claimHours: "0" });
-    await expectAlarm(/checked\/data.*the newest in the store[^]*checked\/newer.*has none/);
-    await setSettings({ claimHours: "30" });
+    const text = await expectAlarm(
+      /checked\/data.*the newest in the store[^]*checked\/newer.*has none/,
+    );
+    expect(text).toMatch(/unlisted\/data.*\n.*add-backups -n unlisted\n.*k8up.io\/backup/);
+    expect(text).not.toMatch(/unlisted\/gitea|checked\/cache/);
+    expect(text.match(/(?<=the member )\w+/g)).toEqual(["kc2", "kw2"]);
+    // The next good day shows that these do not count.
+    await setSettings({ claimHours: "30", stoppedMembers: "/kc2/kw2/" });
   });
 
   test("wrong keys of the store are named once", async () => {
@@ -168,6 +254,29 @@ export function testDailyCheck() {
     await applyCronJob(1);
   });
 
+  test("a controller without restic records that", async () => {
+    await expect(onController("command() { false; }; upload_backup 600")).rejects.toThrow();
+    expect((await observeDailyCheck(backups.objects))?.upload?.fault).toContain("has no restic");
+  });
+
+  test("a failed pruning and a wiped repository are named, and their remedies work", async () => {
+    const appendOnly = `timeout() {
+        [ "$3" != forget ] || { echo 403 Forbidden >&2; return 1; }
+        command timeout "$@"
+      }
+      upload_backup 600`;
+    await shop.sh(`rm -r ${shop.repository}.cluster`);
+    await expect(onController(appendOnly)).rejects.toThrow("pruning");
+    const text = await expectAlarm(/wiped.*checked\.cluster/);
+    expect(text).toMatch(/pruning of older ones has failed: 403/);
+    expect(text).not.toContain("no fresh backup");
+    const newId = await shop.sh(`restic -r ${shop.repository}.cluster cat config | jq -j .id`);
+    expect(Object.values((await readResult()).repositories)).not.toContain(newId);
+    await backups.storage.sh(/kubectl .* delete .*/.exec(text)?.[0] ?? "false");
+    await setSettings({ retention: "" });
+    await onController(appendOnly);
+  });
+
   test("a failed backup of the cluster is an alarm until the next one works", async () => {
     await setCredentials({ RESTIC_PASSWORD: "wrong" });
     await expect(onController("upload_backup 600")).rejects.toThrow("wrong password");
@@ -175,6 +284,8 @@ export function testDailyCheck() {
     await expectAlarm(/cluster.*wrong password/);
     await onController("upload_backup 600");
     await expectGoodDay();
+    // The key of the new repository takes long to derive.
+    await setSettings({ clusterSchedule: "none" });
   });
 
   test("a copy calls no URL", async () => {
@@ -199,6 +310,21 @@ export function testDailyCheck() {
 
   test("a claim that has lost its volume is an alarm", async () => {
     await shop.replaceClaim("data");
-    await expectAlarm(/claims restore checked\/data/);
+    await backups.storage.delete(pvcApiPath(shop.claim("new")));
+    await shop.awaitNoClaim("new");
+    await backups.storage.apply(claimOf(shop.claim("new"), claimSpec("1Mi", "missing")));
+    await expectAlarm(/claims restore checked\/data[^]*checked\/new has backups, but no volume/);
+    expect((await shop.status()).findings).toContain("checked/new has backups, but no volume");
+  });
+
+  test("the faults outlast the CronJob, but not the removal of the backups", async () => {
+    const statusWithout = async (object: string) => {
+      await backups.storage.sh(`kubectl -n k8up delete ${object}`);
+      const dailyCheck = (await observeDailyCheck(backups.objects)) ?? {};
+      return statusOf({ apps: { unready: [], claims: [], dailyCheck } });
+    };
+    const { text } = await statusWithout("cronjob/backup-check");
+    expect(text).toMatch(/restore checked\/data[^]*fault The CronJob .* is missing/);
+    expect((await statusWithout("configmap/backup-store")).isFine).toBe(true);
   });
 }

@@ -195,6 +195,8 @@ export class BackupNamespace {
   sh(script: string): Promise<string> {
     const env = {
       PATH: `${join(backups.directory, "bin")}:${process.env["PATH"] ?? ""}`,
+      // kubectl would write its cache into the working directory.
+      HOME: backups.directory,
       TZ: "UTC",
       RESTIC_PASSWORD: PASSWORD,
       RESTIC_REPOSITORY: this.repository,

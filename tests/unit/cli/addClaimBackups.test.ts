@@ -138,6 +138,28 @@ test("the cluster gets backups for the keys of the credentials, beside its own",
   expect(load().cluster?.backup).toEqual(own);
 });
 
+function editSite(path: string, value: unknown) {
+  const document = parseDocument(readFileSync(site, "utf8"));
+  document.setIn(path.split("."), value);
+  writeFileSync(site, document.toString());
+  return loadStackSite({ file: site, stack: "prod" }).model.gitOps?.settings;
+}
+
+test("the check expects no backup of imported controllers, and no stopped member", async () => {
+  editSite("vms.kc1.import", true);
+  expect((await add(S3)).out).toContain("All controllers are imported");
+  const worker = { hypervisor: "hv1", profile: "all", role: "worker" };
+  editSite("vms.kw2", { ...worker, ip: "192.0.2.32", running: false });
+  const hostKey =
+    "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIK1BP2FxcZgl/MDbgbNVrmHOgZKU28m9OepzjxrxIP6q";
+  const host = { address: "192.0.2.12", nic: "eno1", hostIp: "192.0.2.12/24", ssh: { hostKey } };
+  editSite("hypervisors.hv2", { ...host, maintenance: true });
+  expect(editSite("vms.kw3", { ...worker, hypervisor: "hv2", ip: "192.0.2.33" })).toMatchObject({
+    CLUSTER_BACKUP_SCHEDULE: "none",
+    STOPPED_CLUSTER_MEMBERS: "kw2/kw3",
+  });
+});
+
 test("the check follows the times and the certificates of an edited schedule", async () => {
   await add(S3);
   const schedule = parseDocument(read(SCHEDULE));
@@ -145,10 +167,12 @@ test("the check follows the times and the certificates of an edited schedule", a
   schedule.addIn(["spec", "backup", "volumes"], { name: "tls", configMap: { name: "nas" } });
   schedule.addIn(["spec", "backend", "volumeMounts"], { name: "tls", mountPath: "/tls" });
   schedule.setIn(["spec", "backend", "tlsOptions"], { caCert: "/tls/ca.crt" });
+  schedule.deleteIn(["spec", "prune"]);
   writeFileSync(place(SCHEDULE), schedule.toString());
   await add();
   const generated = read("case/tree/claim-backups/prod/check/generated.yaml");
   expect(generated).toContain('claimHours: "78"');
+  expect(generated).toContain('retention: ""');
   expect(generated).toContain("RESTIC_CACERT configmap nas ca.crt");
 });
 

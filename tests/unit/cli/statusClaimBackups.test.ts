@@ -99,6 +99,7 @@ test.each<[string, Case, RegExp]>([
   ],
   ["a schedule without a run", { schedules: [schedule("shop", "0 3 30 2 *")] }, /never makes/],
   ["a new cluster, days later", { snapshots: [] }, /overdue.\n.*\n.*restore[^]*claims backup/],
+  ["a backup of the future", { snapshots: [snapshot(31), snapshot(-999)] }, /is overdue/],
   ["an old backup", { snapshots: [snapshot(31)] }, /shop\/data is overdue/],
   [
     "only backups of other claims and repositories",
