@@ -34,7 +34,10 @@ export function findClusterBackupFaults(stack: ObservedStack, now: number): Stac
   const unread = Object.keys(clusterBackups.unread);
   const makeOne = `To make one now: ${ownCommand("backup")}`;
   const isFirst = clusterBackups.backups.length === 0 && now - since <= MAX_AGE_MS[schedule];
-  if (isFirst && unread.length === 0) {
+  // `claims add-backups` gives an old cluster its schedule, together with the daily check.
+  const setUp = stack.apps?.dailyCheck?.job?.created;
+  const isJustSetUp = setUp !== undefined && now - Date.parse(setUp) <= MAX_AGE_MS[schedule];
+  if ((isFirst || isJustSetUp) && unread.length === 0) {
     return [asNote("backup", OBJECT, `The first ${schedule} ${OBJECT} is not made yet.`, makeOne)];
   }
   const found = newest ? `The newest one is of ${formatSnapshotTime(newest)}.` : "None was found.";

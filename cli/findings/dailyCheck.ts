@@ -62,7 +62,10 @@ function isSuperseded(fault: BackupCheckFault, stack: ObservedStack, now: number
   if (fault.kind === "member") {
     // The present state of a member decides. `up` lists none, because it has just seen to them.
     const { members } = stack;
-    return members.length === 0 || members.some(({ name }) => name.toLowerCase() === fault.member);
+    return (
+      members.length === 0 ||
+      members.some(({ name, hostName = name }) => hostName.toLowerCase() === fault.member)
+    );
   }
   if (fault.kind === "prune") return upload !== undefined;
   if (fault.kind === "cluster") {

@@ -265,6 +265,8 @@ function ownershipIn(resources: readonly ResourceStatus[]): Ownership {
 
 export interface ClusterMemberStatus {
   name: string;
+  /** Its name in the cluster, if that is another one. */
+  hostName?: string;
   /** That of the last `up`, or the older one if its upgrade is pending. */
   k0sVersion: string;
   role: string;
@@ -291,7 +293,18 @@ function membersOf(
       const state = text(observed?.["status"]) || "unknown";
       const k0sVersion = outdated[name] ?? text(inputs["k0sVersion"]);
       const role = text(inputs["role"]);
-      return { name, k0sVersion, role, state, condition, drifted: paths, reason: why, remedy };
+      const hostName = text(inputs["hostName"]) || name;
+      return {
+        name,
+        ...(hostName !== name && { hostName }),
+        k0sVersion,
+        role,
+        state,
+        condition,
+        drifted: paths,
+        reason: why,
+        remedy,
+      };
     })
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }

@@ -2,7 +2,6 @@
  * What the backups in the GitOps tree add to a site. So `claims add-backups` edits no site file,
  * which may be a program. It reads files of the tree.
  */
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { z } from "zod";
@@ -65,13 +64,14 @@ function stoppedMembersSetting({ vms, hypervisors }: SiteModel): Record<string, 
   const controllers = vms.filter(({ role }) => isController(role));
   const running = controllers.filter((vm) => !stopped.includes(vm));
   if (stopped.length === 0 || 2 * running.length <= controllers.length) return {};
-  return { [STOPPED_MEMBERS_SETTING]: stopped.map(({ name }) => name).join("/") };
+  return { [STOPPED_MEMBERS_SETTING]: stopped.map(({ hostName }) => hostName).join("/") };
 }
 
 /** Gives a site whose tree has the daily check a schedule for the backups of its cluster. */
 export function withClusterBackups(model: SiteModel): SiteModel {
   const { cluster, gitOps } = model;
-  if (!cluster || !gitOps?.tree || !existsSync(backupFilePaths(gitOps.tree).check)) return model;
+  if (!cluster || !gitOps?.tree) return model;
+  if (tryReadFile(backupFilePaths(gitOps.tree).check) === undefined) return model;
   const settings = { ...gitOps.settings, ...stoppedMembersSetting(model) };
   const expecting = (schedule: BackupModel["schedule"]): SiteModel => ({
     ...model,

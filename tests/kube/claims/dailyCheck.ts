@@ -107,7 +107,8 @@ async function addSilentMembers() {
         - name: v1beta1
           served: true
           storage: true
-          schema: { openAPIV3Schema: { type: object, x-kubernetes-preserve-unknown-fields: true } }`);
+          schema:
+            openAPIV3Schema: { type: object, x-kubernetes-preserve-unknown-fields: true }`);
   await backups.storage.sh(
     "kubectl wait --for=condition=Established crd/etcdmembers.etcd.k0sproject.io",
   );
@@ -218,6 +219,7 @@ export function testDailyCheck() {
     await expectAlarm(/damaged/);
     // The repair of docs/backups.md. The next good day reads all data.
     await shop.sh(`cd ${backups.directory}; restic repair packs ${basename(pack)}`);
+    expect(await shop.backUp(1)).toContain("storing the file again");
     await shop.backUp();
     await shop.addClaim("newer");
   });
@@ -265,13 +267,17 @@ export function testDailyCheck() {
         command timeout "$@"
       }
       upload_backup 600`;
-    await shop.sh(`rm -r ${shop.repository}.cluster`);
+    // The record changes instead of the repository, whose new key would take long to derive.
+    const before = await readResult();
+    const address = Object.keys(before.repositories).find((one) => one.endsWith(".cluster")) ?? "";
+    expect(await shop.sh("restic cat config | jq -j .id")).toBe(before.repositories[address]);
+    before.repositories[address] = "former";
+    await backups.objects.patch(RESULT, { data: { result: JSON.stringify(before) } });
     await expect(onController(appendOnly)).rejects.toThrow("pruning");
     const text = await expectAlarm(/wiped.*checked\.cluster/);
     expect(text).toMatch(/pruning of older ones has failed: 403/);
     expect(text).not.toContain("no fresh backup");
-    const newId = await shop.sh(`restic -r ${shop.repository}.cluster cat config | jq -j .id`);
-    expect(Object.values((await readResult()).repositories)).not.toContain(newId);
+    expect((await readResult()).repositories).toEqual(before.repositories);
     await backups.storage.sh(/kubectl .* delete .*/.exec(text)?.[0] ?? "false");
     await setSettings({ retention: "" });
     await onController(appendOnly);
@@ -284,13 +290,11 @@ export function testDailyCheck() {
     await expectAlarm(/cluster.*wrong password/);
     await onController("upload_backup 600");
     await expectGoodDay();
-    // The key of the new repository takes long to derive.
-    await setSettings({ clusterSchedule: "none" });
   });
 
   test("a copy calls no URL", async () => {
     calls.length = 0;
-    await setSettings({ stack: "checked-1.9f86d081884c7d65" });
+    await setSettings({ stack: "checked-1.9f86d081884c7d65", clusterSchedule: "none" });
     await expectClaims("check");
     expect(calls).toEqual([]);
     await setSettings({ stack: shop.name });

@@ -149,14 +149,14 @@ test("the check expects no backup of imported controllers, and no stopped member
   editSite("vms.kc1.import", true);
   expect((await add(S3)).out).toContain("All controllers are imported");
   const worker = { hypervisor: "hv1", profile: "all", role: "worker" };
-  editSite("vms.kw2", { ...worker, ip: "192.0.2.32", running: false });
+  editSite("vms.kw2", { ...worker, ip: "192.0.2.32", running: false, hostName: "spare" });
   const hostKey =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIK1BP2FxcZgl/MDbgbNVrmHOgZKU28m9OepzjxrxIP6q";
   const host = { address: "192.0.2.12", nic: "eno1", hostIp: "192.0.2.12/24", ssh: { hostKey } };
   editSite("hypervisors.hv2", { ...host, maintenance: true });
   expect(editSite("vms.kw3", { ...worker, hypervisor: "hv2", ip: "192.0.2.33" })).toMatchObject({
     CLUSTER_BACKUP_SCHEDULE: "none",
-    STOPPED_CLUSTER_MEMBERS: "kw2/kw3",
+    STOPPED_CLUSTER_MEMBERS: "spare/kw3",
   });
 });
 

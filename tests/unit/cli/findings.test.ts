@@ -149,6 +149,8 @@ const HARMS: Record<string, Harm> = {
   "changed pack": foundByCheck({ kind: "damaged", cause: "pack 5f1c contains 2 errors" }),
   "wrong keys": foundByCheck({ kind: "store", cause: "the signature does not match" }),
   "not in the store": foundByCheck({ kind: "claim", claim: "wiki/db", cause: "has none" }),
+  wiped: foundByCheck({ kind: "wiped", cause: "s3:nas/prod" }),
+  "foreign node down": foundByCheck({ kind: "member", member: "pi", cause: "is down since" }),
   "upload failed": {
     says: /quota exceeded/,
     needsNone: IN_API,
@@ -224,6 +226,36 @@ test("a further harm never improves the verdict, and hides no cause that can be 
     }
   });
   fc.assert(property);
+});
+
+test("a member that the check has missed counts as it is now", () => {
+  const stack = healthyStack();
+  set(stack.members[2], { hostName: "worker-2" });
+  foundByCheck({ kind: "member", member: "worker-2", cause: "down" }).add(stack);
+  expect(statusOf(stack).findings).toEqual([]);
+  killHost(stack, "hv2");
+  expect(statusOf(stack).findings).toMatchObject([{ object: "hv2" }]);
+});
+
+test("a stopped timer is one finding for the hosts and the store", () => {
+  const stack = healthyStack();
+  foundByCheck({ kind: "cluster", cause: "too old" }).add(stack);
+  // An upload from a clock that was ahead has mended nothing.
+  set(stack.apps?.dailyCheck, { upload: { time: hoursAgo(-99), fault: "" } });
+  expect(statusOf(stack).findings).toMatchObject([{ cause: expect.stringContaining("too old") }]);
+  set(stack.clusterBackups, { backups: [backupOf(99)] });
+  expect(statusOf(stack).findings).toMatchObject([{ cause: expect.stringContaining("overdue") }]);
+});
+
+test.each([
+  [1, [], "note"],
+  [1, [backupOf(999)], "note"],
+  [31, [], "fault"],
+])("an old cluster, %i hours after its backups were set up (%#)", (hours, backups, severity) => {
+  const stack = healthyStack();
+  set(stack.clusterBackups, { backups });
+  set(stack.apps?.dailyCheck?.job, { created: hoursAgo(hours) });
+  expect(statusOf(stack).findings).toMatchObject([{ severity }]);
 });
 
 test("the dead host of the only controller names what follows, and the backup that is left", () => {

@@ -361,6 +361,18 @@ test.each([
   },
 );
 
+test("the stop of a cluster leaves its list of stopped members as it is", async () => {
+  const site = parseSite(
+    SITE_TEXT.replace("cluster: {", "cluster: { running: false,"),
+    "/site.yaml",
+  );
+  const read = () => ({ ...gitOps(), settings: { CLUSTER_BACKUP_SCHEDULE: "daily" } });
+  const { names, find } = await registered(undefined, false, read, site);
+  await until(() => names().includes("FluxHandOver flux"));
+  const ignored = find("ConfigMap cluster-settings")?.getIgnorechangesList();
+  expect(ignored).toEqual(["data.STOPPED_CLUSTER_MEMBERS"]);
+});
+
 test("the root Kustomization decrypts with the Secret that the bootstrap lists", async () => {
   const { names, find } = await registered(undefined, false, () => ({
     ...gitOps(),
