@@ -100,7 +100,7 @@ export default tseslint.config(
   ...tseslint.configs.strictTypeChecked,
   {
     languageOptions: {
-      parserOptions: { project: "tsconfig.json", tsconfigRootDir: import.meta.dirname },
+      parserOptions: { project: "tests/tsconfig.json", tsconfigRootDir: import.meta.dirname },
     },
     rules: {
       "max-len": ["error", { code: 100, ignoreUrls: true }],
