@@ -10,6 +10,7 @@ import { errorText, unlessThrown } from "../../contract/errors";
 import { isJsonMap } from "../../contract/json";
 import { SiteModuleError, siteDataToJson } from "./data";
 import { packagesForSite, refuseUnguardedSdk } from "./imports";
+import { LINK_IMPORTS_GLOBAL, linkImportsPlugin, linkSiteImports } from "./linking";
 import type { SiteModuleAnswer } from "./run";
 import { RUN_CHECKS_GLOBAL, runDeferredSiteChecks, siteRunChecks } from "./runChecks";
 import { strictSitePlugin } from "./strictness";
@@ -21,7 +22,7 @@ const ENDINGS = [".ts", ".tsx", ".mts", ".cts", ".js", ".mjs", ".cjs"];
 
 /** The directory for compiled modules. jiti uses an entry only for the same source text. */
 function prepareCache(): string {
-  const directory = cacheDirectory("modules-2");
+  const directory = cacheDirectory("modules-3");
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   pruneCache(directory);
   return directory;
@@ -35,7 +36,7 @@ function createLoader(file: string): ReturnType<typeof createJiti> {
       tsconfigPaths: true,
       interopDefault: true,
       fsCache: unlessThrown(prepareCache) ?? false,
-      transformOptions: { babel: { plugins: [strictSitePlugin] } },
+      transformOptions: { babel: { plugins: [strictSitePlugin, linkImportsPlugin] } },
     });
   } catch (error) {
     const what = `its tsconfig.json cannot be read: ${errorText(error)}`;
@@ -45,6 +46,7 @@ function createLoader(file: string): ReturnType<typeof createJiti> {
 
 async function importSite(file: string): Promise<unknown> {
   Reflect.set(globalThis, RUN_CHECKS_GLOBAL, siteRunChecks);
+  Reflect.set(globalThis, LINK_IMPORTS_GLOBAL, linkSiteImports);
   const exported = await createLoader(file).import(file);
   runDeferredSiteChecks();
   const remedy = "write: export default defineSite({ ... })";

@@ -145,6 +145,37 @@ test.each([
   expect(siteFileDigest(file)).not.toBe(digest);
 });
 
+test("parallel imports wait for a module that they share, but not for a circle", () => {
+  put(
+    "guard.ts",
+    "await new Promise((end) => setTimeout(end));\nexport default { protect: true };",
+  );
+  for (const [name, other] of ["ab", "ba", "cc"]) {
+    const text = `import guard from "./guard"; import "./${other}";`;
+    put(`${name}.ts`, `${text} export const vm = { ...guard };`);
+  }
+  const file = put(
+    "stacks/prod.ts",
+    `const all = await Promise.all([import("../a"), import("../b.ts"), import("../c")]);
+    export default { vms: all.map(({ vm }) => vm) };`,
+  );
+  expect(JSON.parse(runSiteModule(file).json)).toEqual({ vms: Array(3).fill({ protect: true }) });
+});
+
+test("an exported let is live, however it is imported", () => {
+  put("count.ts", "export let last = 1; export const next = () => ++last;");
+  put("index.ts", 'export * from "./count";');
+  const file = put(
+    "stacks/prod.ts",
+    `import { last, next } from "../count";
+    import * as all from "../index";
+    const late = await import("../count");
+    const read = () => [last, all.last, late.last];
+    export default { values: [read(), next(), read()] };`,
+  );
+  expect(runSiteModule(file).json).toBe('{"values":[[1,1,1],2,[2,2,2]]}');
+});
+
 test("what a module prints is a warning, and its timers do not delay the result", () => {
   const head = 'console.log("hello"); setInterval(() => {}, 1000);';
   put("stacks/prod.ts", siteWith('"x-large": "x".repeat(1e6)', head));
