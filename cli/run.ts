@@ -39,7 +39,9 @@ async function main(): Promise<number> {
   } catch (error) {
     // Commander has already printed its message or the requested help.
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
-    const text = `pulumi-microvm: ${printableLines(withCliTarget(describe(error)))}`;
+    const { explainFullDisk } = await import("../base/fullDisk.js");
+    const message = explainFullDisk(error, program.opts<{ cwd?: string }>().cwd) ?? describe(error);
+    const text = `pulumi-microvm: ${printableLines(withCliTarget(message))}`;
     process.stderr.write(`${wrapForTerminal(text, process.stderr.columns)}\n`);
     if (!hasKnownCause(error)) await diagnose(exitCodeForError(error));
     return exitCodeForError(error);

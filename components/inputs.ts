@@ -1,5 +1,6 @@
 /** Connects the evaluation of the flake to Pulumi's engine. */
 import type * as localRun from "@pulumi/command/local/run";
+import { explainFullDisk } from "../base/fullDisk";
 import { InputError } from "../contract/errors";
 import * as evaluation from "../evaluation/evaluate";
 import { runDirectly } from "../evaluation/nix";
@@ -10,9 +11,11 @@ import { finishProgramMessage } from "./sdk/messages";
 import { loadPluginSdk } from "./sdk/pluginSdk";
 import * as pulumi from "./sdk/pulumi";
 
-/** Rethrows an InputError as a RunError, which has no stack. Finishes the text of others. */
+/** Rethrows an InputError or a full disk as a RunError, without a stack. Finishes other texts. */
 export function rethrowForPulumi(error: unknown): never {
   if (error instanceof InputError) throw new pulumi.RunError(error.message);
+  const fullDisk = explainFullDisk(error);
+  if (fullDisk !== undefined) throw new pulumi.RunError(fullDisk);
   if (error instanceof Error && error.stack !== undefined) {
     error.stack = finishProgramMessage(error.stack);
     Reflect.set(error, "message", finishProgramMessage(error.message));

@@ -64,7 +64,10 @@ export class SecretHidingReader {
   private learn(value: unknown): void {
     if (typeof value === "string") {
       // A text may be quoted line by line, or as JSON. Short lines are not worth hiding.
-      const lines = value.split("\n").map((line) => line.trim());
+      const lines = value
+        .split("\n")
+        .map((line) => line.trim())
+        .filter((line) => !BARE_YAML_KEY.test(line));
       for (const part of [value, JSON.stringify(value).slice(1, -1), ...lines]) {
         if (part.length >= MIN_SECRET_LENGTH) this.secrets.add(part);
       }
@@ -75,6 +78,9 @@ export class SecretHidingReader {
 }
 
 const MIN_SECRET_LENGTH = 6;
+
+/** Such a line has no value. `cluster:` is in each kubeconfig, and in messages about a site. */
+const BARE_YAML_KEY = /^(- )?[a-z]+:$/;
 
 export function isEngineValueMap(value: LogValue | undefined): value is EngineValueMap {
   return isJsonMap(value) && !(value instanceof HiddenSecret) && !(value instanceof PreviewUnknown);

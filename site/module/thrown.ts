@@ -1,6 +1,7 @@
 /** Explains in one line what a site's module has thrown. */
 import { fileURLToPath } from "node:url";
 import { inspect, types } from "node:util";
+import { findFullDiskFault } from "../../base/fullDisk";
 import { shownPath } from "../../base/project";
 import { nodeErrorCode } from "../../contract/errors";
 import type { FaultAndRemedy } from "../../contract/faults";
@@ -13,6 +14,8 @@ export function explainThrown(error: unknown): FaultAndRemedy {
     const what = `the module throws ${inspect(error, { breakLength: Infinity })}`;
     return { what, remedy: "correct its code" };
   }
+  const fullDisk = findFullDiskFault(error);
+  if (fullDisk !== undefined) return fullDisk;
   const message = error.message.trim().split("\n", 1).join("").trim();
   const place = findOwnFrame(error.stack ?? "");
   const at = place === undefined ? "" : ` at ${place}`;

@@ -82,6 +82,13 @@ describe("preview", () => {
     expect(forge().comments[0]?.body).toContain("could not decrypt");
   });
 
+  test("hides the lines of a kubeconfig, but not the site's key that equals one", async () => {
+    const kubeconfig = plain("clusters:\n- name: a\n  cluster:\n    token: s3cr3t\n");
+    const warning = said("warning", "prod.yaml:3:1 cluster: has token: s3cr3t");
+    pulumiPreviews([step("MicroVm", "kw1", { op: "same", new: { kubeconfig } }), warning, END]);
+    expect((await run("preview")).out).toContain("prod.yaml:3:1 cluster: has [secret]");
+  });
+
   test("without a pull request says what to pass", async () => {
     const { failure } = await run("preview", "--comment");
     expect(failure).toMatchObject({
