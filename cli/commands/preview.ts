@@ -1,6 +1,7 @@
 /** `pulumi-microvm preview`: runs a preview, and writes the report for a pull request. */
 import { appendFileSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { isSiteModule } from "../../base/project";
 import { ownCommand, withoutCommandMarks } from "../../contract/commands";
 import { unlessThrown } from "../../contract/errors";
 import { list } from "../../contract/plural";
@@ -11,7 +12,12 @@ import { openForge, readCiWorkflowRun } from "../forge/environment";
 import { formatCommentMarker } from "../forge/marker";
 import { buildPreview } from "../preview/build";
 import type { PreviewResult } from "../preview/build";
-import { offlineHostsAdvice, hostsToSkipBySite, skippedHostWarnings } from "../preview/offHosts";
+import {
+  offlineHostsAdvice,
+  hostsToSkipBySite,
+  tryFindStackSite,
+  skippedHostWarnings,
+} from "../preview/offHosts";
 import { hasContinueOnError, overridesSite } from "../preview/options";
 import { derivePlanSigningKey } from "../preview/planKey";
 import { runPulumiPreview } from "../preview/run";
@@ -50,6 +56,8 @@ export interface Reported extends PreviewResult {
   notices: string;
   /** The hypervisors that the plan has not contacted. Its `up` must leave them out too. */
   leftOut: string[];
+  /** The type errors of the site. The terminal has shown them already. */
+  typeWarnings?: string[];
 }
 
 /**
@@ -63,7 +71,10 @@ export async function makePreviewReport(
   command: string,
 ): Promise<Reported> {
   const closed = overridesSite(args) ? [] : hostsToSkipBySite(flags);
-  const first = await previewWithout(terminal, flags, args, command, closed);
+  const [first, typeWarnings] = await Promise.all([
+    previewWithout(terminal, flags, args, command, closed),
+    overridesSite(args) ? [] : showTypeErrors(terminal, flags),
+  ]);
   const skipped = hasContinueOnError(args) ? first.offHosts : [];
   if (skipped.length > 0) terminal.note(`Planning again without ${list(skipped)}.`);
   const plan =
@@ -71,7 +82,15 @@ export async function makePreviewReport(
       ? first
       : await previewWithout(terminal, flags, args, command, [...closed, ...skipped]);
   plan.model.warnings.push(...skippedHostWarnings(plan.model, plan.leftOut, skipped));
-  return plan;
+  return { ...plan, typeWarnings };
+}
+
+async function showTypeErrors(terminal: Terminal, flags: StackFlags): Promise<string[]> {
+  const site = tryFindStackSite(flags);
+  if (site === undefined || !isSiteModule(site.file)) return [];
+  const { checkSiteTypes, warnOfSiteTypes } = await import("../typeCheck/issues.js");
+  const { missingProperties, others } = await checkSiteTypes(terminal, site);
+  return warnOfSiteTypes(terminal, [...missingProperties, ...others]);
 }
 
 async function previewWithout(
@@ -128,8 +147,13 @@ export async function previewCommand(
 ): Promise<ExitCode> {
   const workflow = readCiWorkflowRun(process.env);
   const reported = await makePreviewReport(terminal, flags, args, ownCommand("preview"));
-  const { model, run, hash } = reported;
-  terminal.print(flags.json ? jsonOf(reported) : formatPlanSummary(model, run, terminal));
+  const { model, run, hash, typeWarnings = [] } = reported;
+  const summary = formatPlanSummary(model, run, terminal);
+  // The reader of a comment or of JSON has not seen the terminal.
+  model.warnings.unshift(
+    ...typeWarnings.map((text) => ({ resource: "", text, remedy: "", others: 0 })),
+  );
+  terminal.print(flags.json ? jsonOf(reported) : summary);
   if (flags.out !== undefined) writeFiles(terminal, flags.out, reported);
   if (workflow.summaryFile !== undefined) appendSummary(terminal, workflow.summaryFile, reported);
   if (flags.comment) await publish(terminal, flags, reported);

@@ -1,4 +1,6 @@
 /** `pulumi-microvm validate`: checks the site file, its GitOps tree and its flake. */
+import { explainFullDisk } from "../../base/fullDisk";
+import { isSiteModule } from "../../base/project";
 import { FORGOTTEN_HOST_REMEDY } from "../../base/remedies";
 import { plural } from "../../contract/plural";
 import { SiteError, formatSiteIssue } from "../../site/parse/issues";
@@ -7,7 +9,15 @@ import { CliError, EXIT, errorText, isFindingError, messageWithRemedy } from "..
 import type { ExitCode } from "../errors";
 import { printJson } from "../json";
 import type { JsonFlag } from "../json";
-import { deployedModels, evaluateFlake, siteFromArg, readWholeSite, siteFile } from "../state/site";
+import {
+  deployedModels,
+  evaluateFlake,
+  siteFromArg,
+  readWholeSite,
+  siteFile,
+  siteFindingsError,
+} from "../state/site";
+import { checkSiteTypes, warnOfSiteTypes } from "../typeCheck/issues";
 import { staleSiteJsonWarnings } from "../state/legacySiteJson";
 import { resolveStack } from "../state/selection";
 import type { StackPlace, StackFlags } from "../state/target";
@@ -60,6 +70,7 @@ function listErrors(error: unknown): Message[] {
 async function checkSite(terminal: Terminal, flags: ValidateFlags): Promise<ExitCode> {
   const { directory, flake, tree = true } = flags;
   const { found, ofStack } = await findSite(terminal, flags);
+  if (isSiteModule(found.file)) await checkTypes(terminal, found);
   const loaded = readWholeSite(terminal, found, { isStrict: true });
   const models = deployedModels(loaded);
   // Copies have the same modules, so one evaluation stands for all.
@@ -87,8 +98,16 @@ async function checkSite(terminal: Terminal, flags: ValidateFlags): Promise<Exit
     terminal.print(`${model.flake}: evaluates, ${plural(machines, "VM")}`);
     return EXIT.done;
   } catch (error) {
-    throw new CliError(errorText(error), EXIT.findings);
+    throw new CliError(explainFullDisk(error, directory) ?? errorText(error), EXIT.findings);
   }
+}
+
+async function checkTypes(terminal: Terminal, site: StackSite): Promise<void> {
+  const { missingProperties, others } = await terminal.during("checking the types", () =>
+    checkSiteTypes(terminal, site),
+  );
+  warnOfSiteTypes(terminal, others);
+  if (missingProperties.length > 0) throw siteFindingsError(new SiteError(missingProperties));
 }
 
 /** It needs no state. `--site` without `--stack` does not ask Pulumi at all. */

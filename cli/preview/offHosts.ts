@@ -5,17 +5,24 @@ import { unlessThrown } from "../../contract/errors";
 import { list } from "../../contract/plural";
 import type { SiteModel } from "../../site/model";
 import { loadStackSite, findStackSiteFile } from "../../site/stack";
+import type { StackSite } from "../../site/stack";
 import { bareStackName } from "../state/target";
 import type { StackFlags } from "../state/target";
 import type { PreviewModel, PlanProblem } from "./model";
 import { CONTINUE_ON_ERROR } from "./options";
 
-/** Reads the site file without Pulumi. Undefined if there is none, or if it has errors. */
-export function tryLoadSiteModel({ directory, stack }: StackFlags): SiteModel | undefined {
+/** Finds the site file without Pulumi. */
+export function tryFindStackSite({ directory, stack }: StackFlags): StackSite | undefined {
   const name = bareStackName(stack);
   return unlessThrown(() =>
-    loadStackSite(findStackSiteFile(directory, name, siteFilesByStack(directory).get(name))),
-  )?.model;
+    findStackSiteFile(directory, name, siteFilesByStack(directory).get(name)),
+  );
+}
+
+/** Reads the site file without Pulumi. Undefined if there is none, or if it has errors. */
+export function tryLoadSiteModel(flags: StackFlags): SiteModel | undefined {
+  const site = tryFindStackSite(flags);
+  return site && unlessThrown(() => loadStackSite(site))?.model;
 }
 
 /**

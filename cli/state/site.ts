@@ -91,10 +91,12 @@ export function readWholeSite(
     for (const warning of all) terminal.note(`warning: ${formatSiteIssue(warning)}`);
     return loaded;
   } catch (error) {
-    if (!(error instanceof SiteError)) throw error;
-    throw Object.assign(new CliError(error.message, EXIT.findings), { cause: error });
+    throw error instanceof SiteError ? siteFindingsError(error) : error;
   }
 }
+
+export const siteFindingsError = (cause: SiteError): CliError =>
+  Object.assign(new CliError(cause.message, EXIT.findings), { cause });
 
 /** Evaluates the site in its own directory, so that a faulty one replaces no stack's site.json. */
 export function evaluateFlake(

@@ -5,12 +5,22 @@ import { CliError } from "../../../cli/errors";
 import { makeProgram } from "../../../cli/program";
 import { makeStdioTerminal } from "../../../cli/terminal";
 import { listBackups } from "../../../provider/backup/backups";
+import { runDailyCheck } from "../../../provider/claims/check";
+import { listBackupsOfClaim } from "../../../provider/claims/plan";
 import { END, refresh, step } from "./eventLog";
 import { place, pulumiPreviews, useStandIns } from "./standIns";
 
 jest.mock("../../../provider/backup/backups");
 jest.mock("../../../cli/backup/archive");
+jest.mock("../../../provider/claims/check");
+jest.mock("../../../provider/claims/plan");
+jest.mock("../../../provider/resources/retention/released", () => ({
+  ...jest.requireActual<object>("../../../provider/resources/retention/released"),
+  withClusterApi: (_call: unknown, _what: string, use: (api: object) => unknown) => use({}),
+}));
 useStandIns();
+
+const cluster = JSON.stringify({ name: "production", drain: {}, members: {} });
 
 async function runWithJson(...words: string[]): Promise<{ code: number; json: unknown }> {
   let stdout = "";
@@ -70,7 +80,7 @@ test("drift", async () => {
 });
 
 test("backup list", async () => {
-  writeState({ cluster: JSON.stringify({ name: "production", drain: {}, members: {} }) });
+  writeState({ cluster });
   const backups = [{ name: "20261218T235800Z.tar.gz.age", bytes: 4, hosts: ["hv1"] }];
   jest.mocked(listBackups).mockResolvedValue({ backups, unread: new Map([["hv2", "no answer"]]) });
   expect(await runWithJson("backup", "list")).toEqual({
@@ -94,4 +104,34 @@ test("backup check", async () => {
   jest.mocked(verifyBackup).mockRejectedValue(new CliError("damaged", 5, "Take another."));
   const findings = [{ what: "damaged", remedy: "Take another." }];
   expect(await check()).toEqual({ code: 5, json: { file: "a.age", backup: null, findings } });
+});
+
+test("claims list", async () => {
+  writeState({ cluster });
+  const old = { id: "5f1c2b0a", time: "2026-12-18T02:15:00Z" };
+  const own = { ...old, id: "6e2d3c1b", content: { files: 3, bytes: 8 } };
+  jest
+    .mocked(listBackupsOfClaim)
+    .mockResolvedValue({ all: [old, own], own: [own], unrestored: [] });
+  const backups = [
+    { ...old, files: null, bytes: null, isComplete: null, isOfPresentVolume: false },
+    { id: own.id, files: 3, bytes: 8, isOfPresentVolume: true },
+  ];
+  expect(await runWithJson("claims", "list", "shop/data")).toMatchObject({
+    code: 0,
+    json: { claim: "shop/data", backups },
+  });
+});
+
+test("claims check", async () => {
+  writeState({ cluster });
+  const faults = [{ kind: "store" as const, cause: "no answer" }];
+  jest
+    .mocked(runDailyCheck)
+    .mockResolvedValue({ time: "2026-12-18T02:15:00Z", faults, isUrlCalled: false });
+  const findings = [{ what: containing("no answer"), remedy: containing("claims check") }];
+  expect(await runWithJson("claims", "check")).toEqual({
+    code: 5,
+    json: { findings, isUrlCalled: false },
+  });
 });
