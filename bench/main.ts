@@ -16,6 +16,7 @@ import { measureEvaluation } from "./evaluation/measure";
 import { figuresOf, startFiguresOf, startTable, table } from "./figures";
 import { forecastTable, measureForecast } from "./forecast";
 import { helpTable, measureHelp } from "./help";
+import { imagesTable, measureImages } from "./images";
 import { measureMove, moveTable } from "./move/measure";
 import { measureNoop } from "./noop";
 import { parseOptions, type Options } from "./options";
@@ -56,6 +57,8 @@ async function figures(options: Options): Promise<string> {
       return print(await measured(measureCopies, "k0s"), copiesTable);
     case "move":
       return print(await measured(measureMove), moveTable);
+    case "images":
+      return print(await measured(measureImages, "k0s"), imagesTable);
     case "bootstrap": {
       const times = await measured(measureBootstrap, "k0s", "flux", "gitea");
       return print(clusterFiguresOf(times), clusterTable);

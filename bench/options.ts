@@ -12,6 +12,7 @@ const NAMES = [
   "bootstrap",
   "copies",
   "move",
+  "images",
   "help",
   "forecast",
 ] as const;
@@ -35,6 +36,7 @@ export const USAGE =
   "                bootstrap: an up of 1+2 from nothing until Flux runs it, and passes over it;\n" +
   "                copies: copy up of 1+1, compared with a plain up;\n" +
   "                move: the copy of an image, compared with ssh tar -S | ssh tar -x;\n" +
+  "                images: images load of 1 GiB, compared with ssh ctr images import;\n" +
   "                help: pulumi-microvm --help, compared with node -e 0;\n" +
   "                forecast: what Flux does with one changed file (--sizes 100 Kustomizations);\n" +
   "                evaluation: Nix for real systems, cold and after edits (--sizes 30), with\n" +
@@ -63,6 +65,7 @@ const SUBJECTS: Readonly<Record<Subject, SubjectOptions>> = {
   bootstrap: { defaultSizes: "3", mostVms: 3 },
   copies: { defaultSizes: "2", mostVms: 2 },
   move: { defaultSizes: "1", mostVms: 1 },
+  images: { defaultSizes: "2", mostVms: 2 },
   help: { defaultSizes: "1", mostVms: 1 },
   forecast: { defaultSizes: "100", mostVms: 1000 },
 };
@@ -106,7 +109,8 @@ function subject(text: string): Subject {
   const known = NAMES.find((one) => one === text);
   if (known !== undefined) return known;
   const names =
-    "noop, starts, evaluation, cluster, bootstrap, copies, move, commands, help or forecast";
+    "noop, starts, evaluation, cluster, bootstrap, copies, move, images, commands, help " +
+    "or forecast";
   throw new Error(`--only: ${JSON.stringify(text)} is not ${names}\n${USAGE}`);
 }
 

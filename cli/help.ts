@@ -52,6 +52,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "copy down": ["pr-17 -s dev"],
   "copy sweep": ["-s dev"],
   "copy comment": ["success failure success -s dev"],
+  "images load": ["shop.tar db.tar.gz", "-s dev --holder pr-17 - < shop.tar"],
   reattach: ["shop/data", "pvc-0f6c2d9e-41b7-4c55-9a3e-7d18b2c4e6a1 --yes"],
   purge: ["kw2.var kw2.osd", "--erase kw2", "kw2 --host hv2 --confirm kw2", "shop/data"],
   destroy: ["", "--erase", "--stack staging --erase --confirm staging"],

@@ -10,6 +10,7 @@ import { addBackupCommands } from "./commandLine/backups";
 import { addClaimCommands } from "./commandLine/claims";
 import { addCopyCommands } from "./commandLine/copies";
 import { addDailyCommands } from "./commandLine/daily";
+import { addImageCommands } from "./commandLine/images";
 import type { CliContext } from "./commandLine/invocation";
 import { addMaintenanceCommands } from "./commandLine/maintenance";
 import { findMixUp } from "./commandLine/mixUps";
@@ -75,6 +76,7 @@ export function makeProgram(
   addDailyCommands(program.commandsGroup("Every day:"), invocation);
   addReviewCommands(program.commandsGroup("Review changes:"), invocation);
   addCopyCommands(program.commandsGroup("Temporary clusters:"), invocation);
+  addImageCommands(program, invocation);
   addMaintenanceCommands(program.commandsGroup("Maintain:"), invocation);
   addBackupCommands(program.commandsGroup("Back up and restore:"), invocation);
   addClaimCommands(program, invocation);

@@ -251,7 +251,8 @@ function registerHosts(
     for (const vm of model.vms.filter((one) => one.hypervisor === hypervisor.name)) {
       const formerHost = hosts.get(vm.movedFrom ?? "");
       const machine = requireSystem(built.machines, vm.name);
-      const args = { vm, hypervisor, host, machine, cluster, operatorKeys: model.operatorKeys };
+      const ofSite = { cluster, operatorKeys: model.operatorKeys, mirrors: model.cluster?.mirrors };
+      const args = { vm, hypervisor, host, machine, ...ofSite };
       const guestKey = Object.hasOwn(guestKeys, vm.name) ? guestKeys[vm.name] : undefined;
       machines.set(vm.name, new MicroVm(vm.name, { ...args, formerHost, guestKey }, options));
     }

@@ -2,6 +2,7 @@
  * What the site and the evaluation say about a VM. `MicroVm` applies it, and `K0sNode` does so for
  * a member that has joined. `Hypervisor` checks what the VM uses.
  */
+import { isWorker } from "../contract/names";
 import type { HostLinks } from "../contract/resources/hypervisor";
 import type { MemberVmInputs, VmWants } from "../contract/resources/vm";
 import type { AllKeysStated } from "./sdk/managed";
@@ -14,6 +15,8 @@ export interface VmInputSources {
   machine: Machine;
   /** `ssh.operatorKeys` of the site. Without them, a lock-out is not detected. */
   operatorKeys?: readonly string[] | undefined;
+  /** `cluster.mirrors` of the site, for the preview. */
+  mirrors?: Readonly<Record<string, readonly string[]>> | undefined;
 }
 
 export function buildVmInputs({
@@ -21,6 +24,7 @@ export function buildVmInputs({
   hypervisor,
   machine,
   operatorKeys,
+  mirrors,
 }: VmInputSources): AllKeysStated<Omit<MemberVmInputs, "startTimeoutSeconds">> {
   return {
     runner: machine.runner.outPath,
@@ -37,12 +41,16 @@ export function buildVmInputs({
     restart: vm.restart,
     hardware: machine.hardware,
     hardwareParts: hardwareParts(vm),
+    mirrors: mirrors && isWorker(vm.role) ? mirrorTexts(mirrors) : undefined,
     closureInfo: machine.closureInfo.outPath,
     liveSwitch: machine.liveSwitch,
     updatePolicy: vm.updatePolicy,
     switchTimeoutSeconds: vm.switchTimeoutSeconds,
   };
 }
+
+const mirrorTexts = (mirrors: Record<string, readonly string[]>): Record<string, string> =>
+  Object.fromEntries(Object.entries(mirrors).map(([name, urls]) => [name, urls.join(" or ")]));
 
 /**
  * The parts of the VMM's configuration that come from the site. Others, such as the kernel, come

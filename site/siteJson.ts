@@ -1,7 +1,7 @@
 /** The part of the site that Nix gets: the files of the input `site` of the user's flake. Pure. */
 import { ipFamily, isUsableIp } from "../contract/ip";
 import { sortJsonKeys } from "../contract/json";
-import { isController } from "../contract/names";
+import { isController, isWorker } from "../contract/names";
 import { vrrpRouterId, vrrpPassword } from "./cluster/virtualIp";
 import type { ClusterModel, HypervisorModel, SiteModel, VmModel, VolumeModel } from "./model";
 
@@ -60,9 +60,11 @@ export function renderSiteJson(site: SiteModel): string {
 /**
  * The flake pins our modules on its own. Those that know only version 1 would ignore these keys,
  * and put a VM of a named network into the LAN. They refuse another version. Those that know only
- * version 2 would build the VM of a copy without its entry of `modules.machines`.
+ * version 2 would build the VM of a copy without its entry of `modules.machines`. Version 4 has
+ * mirrors.
  */
-function versionOf({ vms, hypervisors, copy }: SiteModel): number {
+function versionOf({ vms, hypervisors, copy, cluster }: SiteModel): number {
+  if (cluster?.mirrors !== undefined) return 4;
   if (copy !== undefined) return 3;
   const newer = [
     ...vms.flatMap((vm) => [vm.card, vm.writableStore, vm.pciDevices, vm.vhost]),
@@ -142,20 +144,21 @@ function volumeSlice(
 
 /**
  * What k0s is configured with. A worker gets its configuration from the controllers, so it depends
- * only on the version and the address families. No slice names other members: who joins or leaves
- * restarts nobody.
+ * only on the version, the address families and the mirrors. No slice names other members: who
+ * joins or leaves restarts nobody.
  */
 function clusterSlice({ cluster }: SiteModel, vm: VmModel): object | undefined {
   const { role } = vm;
   if (cluster === undefined || role === undefined) return undefined;
   const { name, k0sVersion, dualStack } = cluster;
-  if (!isController(role)) return { name, k0sVersion, dualStack };
+  const mirrors = isWorker(role) ? cluster.mirrors : undefined;
+  if (!isController(role)) return { name, k0sVersion, dualStack, mirrors };
   const { endpoint, sans, nodeLocalLoadBalancing, podNetwork, serviceNetwork, backup } = cluster;
   const network = { nodeLocalLoadBalancing, podNetwork, serviceNetwork, dualStack };
   // Other backups are made from outside, and need nothing in the system.
   const isScheduled = backup !== undefined && backup.schedule !== "none";
   const api = { endpoint, sans, virtualIp: virtualIpSlice(cluster, vm) };
-  return { name, k0sVersion, ...api, ...network, ...(isScheduled && { backup }) };
+  return { name, k0sVersion, mirrors, ...api, ...network, ...(isScheduled && { backup }) };
 }
 
 function virtualIpSlice(cluster: ClusterModel, vm: VmModel): object | undefined {

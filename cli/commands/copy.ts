@@ -5,6 +5,7 @@ import { withPrivateDirectory } from "../../base/privateDirectory";
 import { shownPath } from "../../base/project";
 import { printableShellWord } from "../../base/shell";
 import { isOwnKubeconfig } from "../../clients/k0s/kubeconfig";
+import { ownCommand } from "../../contract/commands";
 import { unlessThrown } from "../../contract/errors";
 import type { SiteModel } from "../../site/model";
 import { findStackSiteFile } from "../../site/stack";
@@ -23,6 +24,7 @@ import { parseStackExport } from "../state/state";
 import type { StackFlags } from "../state/state";
 import { formatStackFinding } from "../report/findings";
 import { describeApps } from "../state/web";
+import { resolveStack } from "../state/selection";
 import type { Terminal } from "../terminal";
 import { isFileWrittenByUs } from "../userFile";
 import { kubeconfigInState, saveKubeconfig } from "./kubeconfig";
@@ -125,7 +127,19 @@ export async function copyListCommand(terminal: Terminal, flags: CopyFlags): Pro
   return EXIT.done;
 }
 
-async function copiesOf({ leases }: CopyRun, holder: string) {
+/** The stack of the holder's copy. All later advice names it. */
+export function selectHeldCopy(flags: StackFlags, holder: string): Promise<StackFlags> {
+  return withLeases(flags, async (leases) => {
+    const { own } = await copiesOf({ leases }, holder);
+    if (own === undefined) {
+      const remedy = `To see the holders, run: ${ownCommand("copy list")}`;
+      failUsage(`${printableShellWord(holder)} has no copy`, remedy);
+    }
+    return resolveStack({ ...flags, stack: leases.backend.qualified(own.stack) });
+  });
+}
+
+async function copiesOf({ leases }: Pick<CopyRun, "leases">, holder: string) {
   const all: CopyStack[] = await leases.all();
   const own = all.filter(isLeased).find(({ lease }) => lease.holder === holder);
   return { own, others: all.filter((one) => one !== own) };

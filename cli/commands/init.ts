@@ -18,6 +18,7 @@ import { hasGeneratedTree, unchanged, addGitOpsToDraft } from "../init/gitops/dr
 import { askWhetherGitOps, prepareGitOpsSetup } from "../init/gitops/prepare";
 import type { GitOpsSetup } from "../init/gitops/prepare";
 import type { NewHost } from "../init/hosts";
+import { imageCacheProposal } from "../init/imageCache";
 import { readImportedVms } from "../init/import";
 import { listInventoryVms } from "../init/inventory/machines";
 import { readInventory } from "../init/inventory/read";
@@ -242,7 +243,11 @@ async function finish(
       isAddition,
       passphraseFile: savedPassphraseFile(),
       ageKeyFile: gitOps !== undefined && existsSync(gitOps.keyFile) ? gitOps.keyFile : undefined,
-      copies: model.copies && { stack, keyFile: gitOps?.copiesKeyFile },
+      copies: model.copies && {
+        stack,
+        keyFile: gitOps?.copiesKeyFile,
+        imageCache: imageCacheProposal(model),
+      },
       hasCluster: model.cluster !== undefined,
       kubeconfig: other && `kubeconfig-${basename(stack)}`,
       firstVm: model.vms[0]?.name,

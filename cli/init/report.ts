@@ -66,7 +66,8 @@ export interface InitNextSteps {
   /** With --gitops. */
   ageKeyFile?: string | undefined;
   /** Of a site with copies. `keyFile`: with --gitops. */
-  copies?: { stack: string; keyFile: string | undefined } | undefined;
+  copies?:
+    { stack: string; keyFile: string | undefined; imageCache?: string | undefined } | undefined;
   hasCluster: boolean;
   /** The file for kubectl. Absent: the default, because the repository has no other stack. */
   kubeconfig?: string | undefined;
@@ -161,6 +162,7 @@ export function describeNextSteps(remaining: InitNextSteps): string {
           "For a cluster in each pull request with the label `cluster`, put your tests into the " +
             `workflow copy.yml, and set the forge's variable COPIES_STACK to ${copies.stack}.`,
         ]),
+    ...(copies?.imageCache === undefined ? [] : [copies.imageCache]),
     ...(steps?.before ?? []),
     `Next:\n${indentLines(commands)}`,
     ...(steps?.after ?? []),

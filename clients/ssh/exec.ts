@@ -2,7 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { finished } from "node:stream";
-import type { Readable, Writable } from "node:stream";
+import type { Duplex, Readable, Writable } from "node:stream";
 import { ProviderError, parseErrorReason, errorText } from "../../base/errors";
 import { printable } from "../../base/printable";
 import { BYTES_PER_MIB } from "../../contract/sizes";
@@ -44,6 +44,9 @@ export interface ScriptRun {
   freeText?: boolean;
   data?: ScriptData;
 }
+
+/** The input and the outputs of the script loader. */
+export type ScriptChannel = Duplex & Pick<SshChannel, "stderr" | "exitCode">;
 
 /** Data of any size that a script takes or gives, beside its parameters and its result. */
 export interface ScriptData {
@@ -87,7 +90,11 @@ export function openScriptChannel(name: string, client: Client, wait: Wait): Pro
  * Returns the lines that the script printed, without markers. Every marker line begins with a nonce
  * that only this run knows, so no other program on the host can forge a result.
  */
-export async function exec(name: string, channel: SshChannel, run: ScriptRun): Promise<string[]> {
+export async function exec(
+  name: string,
+  channel: ScriptChannel,
+  run: ScriptRun,
+): Promise<string[]> {
   const nonce = randomBytes(12).toString("hex");
   const script = withBeginMarker(run.script, nonce);
   const stdin = encodeScriptStdin(script, { ...run.parameters, nonce }, run.payload);
@@ -103,7 +110,7 @@ interface Collected {
 
 function collect(
   name: string,
-  channel: SshChannel,
+  channel: ScriptChannel,
   run: ScriptRun,
   nonce: string,
   stdin: string,
@@ -155,7 +162,7 @@ function collect(
 }
 
 function send(
-  channel: SshChannel,
+  channel: ScriptChannel,
   stdin: string,
   input: Readable | undefined,
   onBroken: (error: Error) => void,

@@ -67,6 +67,13 @@ export const CHANGE_KINDS = {
       "Cilium's pool changes, with a tree through the settings. No agent restarts. A Service " +
       "loses an address that leaves the range.",
   },
+  mirrors: {
+    what: "the mirrors of registries",
+    vms: effectInAllStates("varies"),
+    note:
+      "The system of each worker changes. In a live switch, containerd restarts, and k0s and the " +
+      "pods keep running. Other VMs are not affected.",
+  },
   retention: {
     what: "whether the volumes of claims are retained",
     vms: effectInAllStates("nothing"),

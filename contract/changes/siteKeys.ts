@@ -133,6 +133,7 @@ const CLUSTER: Rows = {
   "drain.timeout": "nextRun",
   "drain.localStorage": "nextRun",
   "drain.unmanagedPods": "nextRun",
+  "mirrors.*": "mirrors",
   retainVolumes: "retention",
   backup: "backup",
   "backup.recipients": "backup",

@@ -9,6 +9,7 @@ const OF_VM: Rules = [
   [/^(vm\.)?hardwareParts\./, ""],
   [/^(vm\.)?shareSources/, "shares"],
   [/^(vm\.)?vhost$/, "tap.vhost"],
+  [/^(vm\.)?mirrors/, "cluster.mirrors"],
   [/^imported$/, "import"],
   [/^vm\./, ""],
 ];

@@ -266,6 +266,8 @@ export interface InputDescriptions extends Record<string, unknown> {
     hardware?: unknown;
     /** Known parts of the hardware, for the preview: `memory` -> `192 MiB`. Default: none. */
     hardwareParts?: unknown;
+    /** Registry -> its mirrors in the guest's system, for the preview. Default: none. */
+    mirrors?: unknown;
     /** nixpkgs' closureInfo of the guest's system, with its `registration`. */
     closureInfo?: unknown;
     /**
@@ -820,9 +822,9 @@ export const PROPERTY_NAMES: Readonly<Record<string, readonly string[]>> = {
     "host", "renamedFrom", "machineId", "movedFrom", "name", "runner", "toplevel", "address",
     "hostName", "bridge", "mac", "card", "vsockCid", "addressCheck", "shareSources", "operatorKeys",
     "guestKey", "pciDevices", "vhost", "running", "restart", "memoryTargetMiB", "hardware",
-    "hardwareParts", "closureInfo", "liveSwitch", "switchTimeoutSeconds", "updatePolicy", "member",
-    "booted", "system", "bootedHardware", "taps", "stale", "autostart", "guestHostKey", "ownership",
-    "status", "memoryPending",
+    "hardwareParts", "mirrors", "closureInfo", "liveSwitch", "switchTimeoutSeconds", "updatePolicy",
+    "member", "booted", "system", "bootedHardware", "taps", "stale", "autostart", "guestHostKey",
+    "ownership", "status", "memoryPending",
   ],
   K0sCluster: [
     "name", "endpoint", "virtualIp", "serviceAddresses", "retainVolumes", "addressCheck", "sans",

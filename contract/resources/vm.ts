@@ -95,6 +95,10 @@ export const vmInputsSchema = z.object({
     .describe(
       "Known parts of the hardware, for the preview: `memory` -> `192 MiB`. Default: none.",
     ),
+  mirrors: z
+    .record(z.string(), z.string())
+    .optional()
+    .describe("Registry -> its mirrors in the guest's system, for the preview. Default: none."),
   closureInfo: storePathField
     .optional()
     .describe("nixpkgs' closureInfo of the guest's system, with its `registration`."),
@@ -162,6 +166,7 @@ export const VM_INPUTS_WITHOUT_DIFF = [
   "vhost",
   "hardware",
   "hardwareParts",
+  "mirrors",
   "closureInfo",
   "liveSwitch",
   "updatePolicy",

@@ -130,6 +130,12 @@
           fault = faults.${machine.name} or "";
         }
         // ifCard machine (card: { networkUnit = card.unit; })
+        // (
+          if hasModules && machine ? cluster.mirrors then
+            { generated = generatedOf rendered.machines.${machine.name}.containerd; }
+          else
+            { }
+        )
         // ifQemuWorker machine {
           inherit workerRoot;
           init = "qemu/worker-init.sh";

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"syscall"
 )
 
 // Real pods in a guest that is itself a container. The kubelet and containerd are real. This
@@ -18,6 +19,23 @@ func containerTools() string {
 		return tools
 	}
 	return ""
+}
+
+// runCtr is the real ctr, with the socket and the namespace of k0s (cmd/ctr/ctr.go).
+func runCtr(_ context.Context, args []string) error {
+	vars, err := commandVars(commonFlags{})
+	if err != nil {
+		return err
+	}
+	program, err := exec.LookPath("ctr")
+	if tools := containerTools(); tools != "" {
+		program = filepath.Join(tools, "bin", "ctr")
+	} else if err != nil {
+		return fmt.Errorf("this lab simulates its pods, and has no containerd: %w", err)
+	}
+	socket := filepath.Join(vars.RunDir, "containerd.sock")
+	words := append([]string{"ctr", "--address", socket, "--namespace", "k8s.io"}, args...)
+	return syscall.Exec(program, words, os.Environ())
 }
 
 // startContainers returns how to stop the kubelet. The other parts end with `background`.

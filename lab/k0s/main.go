@@ -64,6 +64,7 @@ var commands = []command{
 	{"backup", "Back-Up k0s configuration. Must be run as root", runBackup},
 	{"restore", "restore k0s state from given backup archive", runRestore},
 	{"kubectl", "kubectl controls the Kubernetes cluster manager", runKubectl},
+	{"ctr", "containerd CLI", runCtr},
 	{"version", "Print the k0s version", runVersion},
 	{provisionerCommand, "Not of k0s: provisions local volumes, in a pod", runProvisioner},
 	{rookCommand, "Not of k0s: makes the OSDs of a CephCluster, in a pod", runRook},

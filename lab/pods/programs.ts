@@ -4,7 +4,7 @@
  *   bin/, cni/                                   the kubelet, containerd, runc and the CNI plugins
  *   pod                                          the program of the small images, from program/
  */
-import { copyFileSync, cpSync, linkSync, mkdirSync } from "node:fs";
+import { copyFileSync, cpSync, linkSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { hashOf, hashOfFiles, makeOnce } from "../../support/cache";
 import { run } from "../../support/command";
@@ -16,6 +16,13 @@ import { KUBELETS, type Edition } from "../kubernetes/programs";
 import { labSource } from "../paths";
 
 const NODE_FILES = join(labSource, "pods", "node");
+
+/**
+ * The only registry for which containerd follows `cluster.mirrors`. After the mirrors of another
+ * one, it would ask the real registry.
+ */
+export const LAB_REGISTRY = "198.18.0.1:7443";
+const MIRROR_FILES = `/etc/k0s/containerd.d/certs.d/${LAB_REGISTRY}`;
 
 const PACKAGES = ["containerd", "runc", "containernetworking-plugins"];
 /** Directory of the result -> files of these packages. */
@@ -33,9 +40,10 @@ export async function ensurePodPrograms(edition: Edition = "required"): Promise<
     ensureRuntime(),
     podProgram(),
   ]);
-  const version = hashOf(kubelet, runtime, pod, hashOfFiles(NODE_FILES));
+  const version = hashOf(kubelet, runtime, pod, hashOfFiles(NODE_FILES), MIRROR_FILES);
   return makeOnce(join(kubernetesDirectory, `pods-${version}`), async (partial) => {
     cpSync(NODE_FILES, partial, { recursive: true });
+    symlinkSync(MIRROR_FILES, join(partial, "registries", LAB_REGISTRY));
     await run(["cp", "-al", `${runtime}/.`, partial]);
     linkSync(join(kubelet, "kubelet"), join(partial, "bin", "kubelet"));
     copyFileSync(pod, join(partial, "pod"));

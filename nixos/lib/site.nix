@@ -45,11 +45,11 @@ let
 
   # All faults are reported together, so that a user can fix them in one pass.
   faults =
-    if !(elem (site.version or null) [ 1 2 3 ]) then
+    if !(elem (site.version or null) [ 1 2 3 4 ]) then
       [
         (
           "site.json has version ${toString (site.version or "none")}; "
-          + "mkSite supports version 1 to 3"
+          + "mkSite supports version 1 to 4"
         )
       ]
     else
@@ -169,6 +169,7 @@ let
           // lib.optionalAttrs (machine ? cluster) {
             clusterName = machine.cluster.name;
             version = machine.cluster.k0sVersion;
+            mirrors = machine.cluster.mirrors or { };
           }
           // lib.optionalAttrs (machine ? cluster.dualStack) {
             dualStack = machine.cluster.dualStack // {

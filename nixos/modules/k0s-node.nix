@@ -138,6 +138,8 @@ let
   );
 in
 {
+  imports = [ ./mirrors.nix ];
+
   options.k0s-node = {
     enable = mkEnableOption "k0s on this machine";
 

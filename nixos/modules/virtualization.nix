@@ -28,6 +28,8 @@ let
   bootTrial = scriptOf "boot-trial";
 in
 {
+  imports = [ ./image-cache.nix ];
+
   options.microvm-virtualization = {
     enable = mkEnableOption "what pulumi-microvm requires of a hypervisor" // {
       default = true;

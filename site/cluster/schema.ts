@@ -8,6 +8,7 @@ import { enumKey, defaulted, durationKey, flag, key, section } from "../parse/ke
 import { isDnsName, patternString, nameSchema, validatedString } from "../parse/scalars";
 import { spelled } from "../parse/spelling";
 import { cleanKey, validateSshKey } from "../parse/sshKeys";
+import { mirrorsSchema, normalizeMirrors } from "./mirrors";
 import { MAX_SERVICE_IPS, expandIpRange, ipRangeSchema } from "./range";
 
 /** k0s takes a name of digits and dots for an address. */
@@ -218,6 +219,11 @@ export const CLUSTER_KEYS = {
       "How a node is drained. PodDisruptionBudgets are always respected; pods of DaemonSets stay.",
     )
     .optional(),
+  mirrors: key(
+    mirrorsSchema,
+    "For a registry such as docker.io, the URL of a mirror, or a list. The workers ask them in " +
+      "this order, and then the registry. Default: none.",
+  ).map(normalizeMirrors),
   retainVolumes: key(
     z.boolean(),
     "true: each up gives the PersistentVolume of every claim the reclaim policy Retain, so " +

@@ -803,6 +803,12 @@ export interface ClusterDefinition {
     unmanagedPods?: "refuse" | "delete" | undefined;
   } | undefined;
   /**
+   * For a registry such as docker.io, the URL of a mirror, or a list. The workers ask
+   * them in this order, and then the registry. Default: none.
+   */
+  mirrors?: Record<string, ReadonlyArray<string> | undefined>
+    | undefined;
+  /**
    * true: each up gives the PersistentVolume of every claim the reclaim policy
    * Retain, so that its data stays if the claim is deleted. Default: false.
    */

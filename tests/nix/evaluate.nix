@@ -9,6 +9,7 @@ rec {
   stubs = import ./options.nix { inherit lib; };
   ours = import ../../nixos/modules;
   pkgs = {
+    distribution = "distribution";
     e2fsprogs = "e2fsprogs";
     findutils = "findutils";
     iproute2 = "iproute2";

@@ -26,7 +26,8 @@ test("every option has a type, a description and an example, also in submodules"
           modules = [ { inherit (import module arguments) options; } ];
         }).options;
       modules = builtins.attrValues t.ours
-        ++ (import t.ours.microvm-guest arguments).imports;
+        ++ concatMap (name: (import t.ours.\${name} arguments).imports)
+          [ "microvm-guest" "k0s-node" "virtualization" ];
     in concatMap (module: walk [ ] (optionsOf module)) modules`),
   );
   const names = found.map(({ name }) => name);

@@ -30,7 +30,7 @@ let
   };
   systems = t.systems site {
     hypervisors = mapAttrs ofHost site.hypervisors;
-    machines = mapAttrs (_: _: guestModule) site.machines;
+    guests = guestModule;
   };
 
   linesOf =
@@ -194,6 +194,11 @@ let
     }
     // lib.optionalAttrs (config.systemd.services ? k0s) {
       files = workerFiles config;
+      containerd.files = removeAttrs (workerFiles config) (
+        builtins.filter (path: !(lib.hasPrefix "k0s/containerd.d/" path)) (
+          attrNames (workerFiles config)
+        )
+      );
       inherit (config.systemd) ctrlAltDelUnit;
       k0sArguments =
         builtins.match ".*K0S_TOKEN_ARGUMENT(.*)"

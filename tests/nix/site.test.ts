@@ -307,8 +307,8 @@ describe("mkSite rejects", () => {
   });
 
   test("a site of another version", () => {
-    expect(complaint("t.systems { version = 4; } { }")).toContain(
-      "site.json has version 4; mkSite supports version 1 to 3",
+    expect(complaint("t.systems { version = 5; } { }")).toContain(
+      "site.json has version 5; mkSite supports version 1 to 4",
     );
   });
 });

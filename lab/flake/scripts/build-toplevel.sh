@@ -89,11 +89,15 @@ if [ -n "${k0sPackage:-}" ]; then
   ln -s ../k0s.service "$out/etc/systemd/system/multi-user.target.wants/k0s.service"
 fi
 
-# A QEMU worker has devices and a kernel of its own, and gets the files of our modules.
+# A QEMU worker has devices and a kernel of its own.
 if [ -n "${workerRoot:-}" ]; then
   printf '%s\n' "$workerRoot" >"$out/worker-root"
   install -m 0755 "$scripts/init.sh" "$out/stage-2"
   rm "$out"/etc/systemd/system/systemd-{logind,udevd}.service
-  while read -r path file; do install -D -m 0644 "$file" "$out/etc/$path"; done <<<"$generated"
   ln -s "$ctrlAltDelUnit" "$out/etc/systemd/system/ctrl-alt-del.target"
+fi
+
+# The files of our modules.
+if [ -n "${generated:-}" ]; then
+  while read -r path file; do install -D -m 0644 "$file" "$out/etc/$path"; done <<<"$generated"
 fi

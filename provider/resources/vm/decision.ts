@@ -9,6 +9,7 @@ import { vmEffect, changeKind, applyUpdatePolicy } from "../../../contract/chang
 import type { VmEffect, LiveSwitchBlocker, VmState } from "../../../contract/changes/effects";
 import type { KindName } from "../../../contract/changes/kinds";
 import { printable } from "../../../base/printable";
+import { shortList } from "../../../contract/plural";
 import { formatHardwareValue } from "../../../contract/sizes";
 import { MOVING_STATUS, RENAMING_STATUS } from "./state";
 import type { VmSpec, State } from "./state";
@@ -212,9 +213,25 @@ function reasonOf(wanted: VmSpec, state: State | undefined, before: VmSpec | und
   // A restart for another reason also applies new sizes.
   const also = effect === "restart" && sizes !== "" ? `; ${hardware}${sizes}` : "";
   const detail = reason === hardware ? sizes : also;
-  const update = WORDS[effect] === "" ? "" : `${reason}${detail}`;
+  const update =
+    WORDS[effect] === "" ? "" : `${reason}${detail}${mirrorChanges(wanted, before, effect)}`;
   const parts = [update, ...explainAside(wanted, state), ...explainVhost(wanted, state, before)];
   return parts.filter((part) => part !== "").join("; ");
+}
+
+/** `; containerd pulls quay.io from the registry`. Empty if no mirror changes. */
+function mirrorChanges(
+  { mirrors = {} }: VmSpec,
+  before: VmSpec | undefined,
+  effect: VmEffect,
+): string {
+  if (before === undefined) return "";
+  const changes = Object.keys({ ...before.mirrors, ...mirrors })
+    .filter((registry) => before.mirrors?.[registry] !== mirrors[registry])
+    .map((registry) => `${registry} from ${mirrors[registry] ?? "the registry"}`);
+  if (changes.length === 0) return "";
+  const restart = effect === "live" ? "restarts, which stops no pod, and " : "";
+  return `; containerd ${restart}pulls ${printable(shortList(2, changes))}`;
 }
 
 /** vhost-net is in the runner but not in the hash of the hardware, so it causes no restart. */

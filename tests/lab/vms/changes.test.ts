@@ -40,6 +40,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "vms.*": "lab/vms/converge.test.ts",
   "vms.*.restart": "lab/vms/converge.test.ts",
   "cluster.running": "lab/clusters/stopped.test.ts",
+  "cluster.mirrors.*": "lab/pods/images.test.ts",
   "cluster.retainVolumes": "lab/gitops/bootstrap.test.ts",
   onDestroy: "lab/hosts/operators.test.ts",
   copies: "unit/site/copies/copies.test.ts",

@@ -93,6 +93,13 @@ jobs:
         env:
           # Only for this step. A backend may need more secrets.
           PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
+      # To test the image of this pull request without a registry:
+      # - run: docker build -t app:test . && docker save app:test -o "$RUNNER_TEMP/app.tar"
+      # - run: >-
+      #     exec node_modules/.bin/pulumi-microvm --stack "$STACK"
+      #     images load --holder "$HOLDER" "$RUNNER_TEMP/app.tar"
+      #   env:
+      #     PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
       - id: test
         # Replace this command with your tests. They get the kubeconfig, and no other secret.
         run: kubectl wait --for=condition=Ready nodes --all

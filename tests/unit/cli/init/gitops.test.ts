@@ -608,6 +608,7 @@ describe("--copies", () => {
     const ranges = copies(3).map(({ model }) => rangeOf(model));
     expect(ranges).toEqual(["214-217", "224-227", "234-237"]);
     expect(out).toContain("192.0.2.214-192.0.2.217 192.0.2.224-192.0.2.227 192.0.2.234-");
+    expect(out).toMatch(/imageCache\.address = "(192\.0\.2\.\d+)\/24";.*http:\/\/\1:5001/s);
     expect(copies(3)[2]?.model.gitOps?.settings).toMatchObject({ HELLO_IP: "192.0.2.237" });
     expect(all.reduce((mib, vm) => mib + vm.memoryMiB, 0)).toBe(23.5 * 1024);
     expect(site("dev").gitOps?.tree?.path).toBe("clusters/dev");

@@ -1,0 +1,23 @@
+/** The command for container images. */
+import type { Command } from "commander";
+import type { CliContext } from "./invocation";
+import { parseNonEmptyText } from "./values";
+
+export function addImageCommands(program: Command, { terminal, shared, end }: CliContext): void {
+  program
+    .command("images")
+    .description("put your own container images on the workers")
+    .command("load")
+    .description("load archives of docker save, Podman or dockerTools into each worker")
+    .argument("<files...>", "also compressed; - is stdin")
+    .option("--holder <holder>", "load them into the copy of this holder", parseNonEmptyText)
+    .action(async (files: string[], { holder }: { holder?: string }) => {
+      const { imagesLoadCommand } = await import("../commands/images.js");
+      let target = await shared();
+      if (holder !== undefined) {
+        const { selectHeldCopy } = await import("../commands/copy.js");
+        target = await selectHeldCopy(target, holder);
+      }
+      end(await imagesLoadCommand(terminal, files, target));
+    });
+}
