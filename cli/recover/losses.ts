@@ -145,7 +145,9 @@ export function requireReplaceableCluster(survey: SiteSurvey): void {
       `Set another hypervisor for ${names}, and run: ${ownCommand("recover")}`,
     );
   }
-  const stopped = members.filter(({ running, host }) => !running && !forgotten.includes(host));
+  const stopped = members.filter(
+    ({ running, host }) => running === false && !forgotten.includes(host),
+  );
   if (stopped.length > 0) {
     refuseRecovery(
       `the site stops ${list(stopped.map(({ name }) => name))}, but each member must take part`,

@@ -12,7 +12,6 @@ const controller = (name: string, more: Partial<SurveyedMember>): SurveyedMember
   address: name,
   host: "hv1",
   role: "controller",
-  running: true,
   data: "no",
   ...more,
 });
