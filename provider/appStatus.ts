@@ -149,7 +149,7 @@ function noteSilentWorkers(disks: WorkerDisks, failedReads: FailedRead[]): Worke
     ...disks,
     async findPaths(vm, member, paths) {
       const found = await disks.findPaths(vm, member, paths);
-      const shouldAnswer = member.running && disks.closed(member.host) === undefined;
+      const shouldAnswer = member.running !== false && disks.closed(member.host) === undefined;
       if (shouldAnswer && paths.some((path) => !found.has(path))) {
         const reason = `${vm} does not answer over SSH, or cannot read its disk`;
         failedReads.push({ part: `the claims on ${vm}`, reason, vm });

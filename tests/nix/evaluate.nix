@@ -244,6 +244,7 @@ rec {
       "age"
       "sops"
       "openssl"
+      "restic"
       "curl"
       "jq"
       "shellcheck"

@@ -133,6 +133,7 @@ describe("the template", () => {
       "age",
       "sops",
       "openssl",
+      "restic",
       "curl",
       "jq",
       "shellcheck",

@@ -45,7 +45,7 @@ async function read(
   };
   const missing = new Map(broken === "ssh" ? [] : names.map((name) => [name, false]));
   const findPaths = jest.fn(() => Promise.resolve(missing));
-  const members = { kw1: { ...MEMBERS.kw1, running: true } };
+  const members = { kw1: MEMBERS.kw1 };
   jest
     .mocked(openWorkerDisks)
     .mockReturnValue({ members, nodes: NODES, closed: () => undefined, findPaths });

@@ -11,7 +11,7 @@ async function warningWith(status: string, running = true, closed?: string): Pro
   const members = { kw1: { host: "hv1" }, kw2: { host: "hv2", hostName: "second", running } };
   const list = () => Promise.resolve([node("kw1", "True"), node("second", status)]);
   const cluster = { config: { members }, objects: () => ({ list }) };
-  const log = { warning: (_: string, text: string) => warnings.push(text) };
+  const log = { warning: (_: string, text: string) => warnings.push(text), notice: jest.fn() };
   const context = { urn: "", log, pool: { closed: () => closed, releases: () => ({ cluster }) } };
   await warnOfUnready(context, "gitea", [{ why: "0 of 1", about: [] }], "Replace its claim.");
   return warnings;
