@@ -7,7 +7,7 @@ import { tryReadFile } from "../../base/files";
 import { sha256 } from "../../base/hash";
 import { ancestorDirectories } from "../../base/project";
 import { unlessThrown } from "../../contract/errors";
-import { runSiteCompiler } from "./compiler";
+import { isDeclarationFile, runSiteCompiler } from "./compiler";
 import { parseCompilerOutput, siteTypeError } from "./output";
 import type { SiteTypeError } from "./output";
 
@@ -53,6 +53,8 @@ function listSettings(file: string): Set<string> {
     ),
   );
   const configs = new Set([...settings].filter((one) => one.endsWith("/tsconfig.json")));
+  const [nearest] = configs;
+  const declarations = nearest === undefined ? [] : listDeclarations(dirname(nearest));
   // The loop also visits what it adds.
   for (const config of configs) {
     const [bases = ""] =
@@ -61,7 +63,17 @@ function listSettings(file: string): Set<string> {
       configs.add(resolve(dirname(config), `${base}.json`));
     }
   }
-  return new Set([...settings, ...configs]);
+  return new Set([...settings, ...configs, ...declarations]);
+}
+
+/** A tsconfig.json includes a new one although no other file changes. */
+function listDeclarations(directory: string): string[] {
+  return (unlessThrown(() => readdirSync(directory, { withFileTypes: true })) ?? [])
+    .filter(({ name }) => name !== "node_modules" && !name.startsWith("."))
+    .flatMap((entry) => {
+      const path = join(directory, entry.name);
+      return entry.isDirectory() ? listDeclarations(path) : [path].filter(isDeclarationFile);
+    });
 }
 
 /** Unlike the time of modification, no program can set this one back. */

@@ -37,6 +37,8 @@ const ONLY_CHECK = {
 
 const shownConfig = z.object({ files: z.array(z.string()) });
 
+export const isDeclarationFile = (file: string): boolean => /\.d\.[cm]?ts$/.test(file);
+
 /** The nearest `path` in a directory above the file. */
 const findAbove = (file: string, path: string): string | undefined =>
   ancestorDirectories(dirname(file))
@@ -55,7 +57,7 @@ export async function runSiteCompiler(compiler: string, file: string): Promise<F
   if (base !== undefined) {
     // A declaration of the project can add properties to a type without being imported.
     const shown = fromJson(shownConfig, (await tsc("-p", base, "--showConfig")).stdout);
-    const declarations = shown?.files.filter((one) => /\.d\.[cm]?ts$/.test(one)) ?? [];
+    const declarations = shown?.files.filter(isDeclarationFile) ?? [];
     files.push(...declarations.map((one) => resolve(dirname(base), one)));
   }
   const compilerOptions = {

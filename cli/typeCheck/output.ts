@@ -51,17 +51,17 @@ function parseError(entry: string): SiteTypeError[] {
 const NO_SUCH_PROPERTY = /^Property '.*' does not exist on type /;
 /** `a.b`, the same with a suggestion or a static member, and `a["b"]`. */
 const ACCESS_CODES = [2339, 2551, 2576, 7053];
-/** From the place of the error: `b = 1`, `a["b"] = 1` or `"b"] = 1`. */
-const ASSIGNMENT = /^(?:[\w$]+|[^\]]*\])\s*=(?![=>])/;
-/** Up to that place, where the same text is a default: `const { a, b = 1 } = c`. */
-const IN_PATTERN = /(^|[{,])\s*$/;
+/** From the place of an error after a dot: `b = 1`. */
+const MEMBER_ASSIGNMENT = /^[\w$]+\s*=(?![=>])/;
+/** From any other place: `a["b"] = 1`, `a["b"]["c"] = 1` or `"b"] = 1`. */
+const ELEMENT_ASSIGNMENT = /^[^\]=;}]*\](\[[^\]]*\])*\s*=(?![=>])/;
 
 /** Such a read gives `undefined`, which drops a key of the site. An assignment does no harm. */
 export function readsMissingProperty({ file, position, code, lines }: SiteTypeError): boolean {
   if (!ACCESS_CODES.includes(code) || !lines.some((one) => NO_SUCH_PROPERTY.test(one)))
     return false;
   const source = tryReadFile(file)?.split("\n")[position.line - 1] ?? "";
-  const [target] = ASSIGNMENT.exec(source.slice(position.column - 1)) ?? [];
-  if (target === undefined) return true;
-  return !target.includes("]") && IN_PATTERN.test(source.slice(0, position.column - 1));
+  const start = position.column - 1;
+  const assignment = source[start - 1] === "." ? MEMBER_ASSIGNMENT : ELEMENT_ASSIGNMENT;
+  return !assignment.test(source.slice(start));
 }

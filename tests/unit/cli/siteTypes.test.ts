@@ -66,13 +66,25 @@ test("only reads fail, with the paths and declarations of a project in CommonJS"
   put("tsconfig.json", '{ "extends": "./base" }');
   put("types/own.d.ts", "interface Math { own?: number }");
   put("other.ts", "Math.notImported;");
-  const reads = ["shared.db;", 'shared["other"];', "const { a = 1 } = shared;", "shared?.b === 1;"];
-  const writes = ["shared.dbs.a = 1;", 'shared.dbs["b"] = 1;'];
+  const reads = [
+    "shared.db;",
+    'shared["other"];',
+    "const { a = 1 } = shared;",
+    "shared?.b === 1;",
+    "Object()[shared.name] = 1;",
+    "Math.later;",
+  ];
+  const writes = ["shared.dbs.a = 1;", 'shared.dbs["b"] = 1;', 'shared["dbs"]["c"] = 1;'];
   const valid = ['import * as shared from "@/shared";', "export default await [Math.own].at(0);"];
   put("stacks/prod.ts", [...reads, ...writes, ...valid].join("\n"));
   expect(JSON.parse((await validate("--json")).out)).toMatchObject({
     errors: reads.map((_, index) => ({ line: index + 1 })),
-    warnings: [5, 6].map((line) => ({ message: expect.stringContaining(`prod.ts:${line}:`) })),
+    warnings: [7, 8, 9].map((line) => ({ message: expect.stringContaining(`prod.ts:${line}:`) })),
+  });
+
+  put("types/later.d.ts", "interface Math { later?: number }");
+  expect(JSON.parse((await validate("--json")).out)).toMatchObject({
+    errors: reads.slice(0, -1).map((_, index) => ({ line: index + 1 })),
   });
 
   put("base.json", '{ "compilerOptions": { "strictly": true } }');
