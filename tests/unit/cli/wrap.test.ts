@@ -33,6 +33,9 @@ test.each([
   "wipefs --all /var/lib/microvms/kw1/osd.img /var/lib/microvms/kw2/osd.img && blkid -p osd.img",
   "export PULUMI_CONFIG_PASSPHRASE_FILE=/home/alice/.config/pulumi-microvm/passphrase",
   "kubectl -n k8up logs -l app.kubernetes.io/name=backup-check",
+  "docker save NAME:TAG -o FILE",
+  "ip link set enp1s0 master br0",
+  "truncate -s %1048576 IMAGE",
   ownCommand("claims restore shop/data shop/uploads shop/database --snapshot 5f1c2b0a --partial"),
 ])("nothing is put into a command, wherever it begins: %s", (command) => {
   const whole = withoutCommandMarks(command);
