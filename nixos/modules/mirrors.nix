@@ -26,7 +26,7 @@ let
   # Another directory would replace ours, and containerd refuses ours beside the old `mirrors`.
   isRivalLine =
     line:
-    match "[^#]*(config_path|registry[.]mirrors).*" line != null
+    match "([^#]*[^#_])?(config_path|registry[.]mirrors).*" line != null
     && match ".*/etc/${directory}.*" line == null;
   isRival =
     name:

@@ -32,6 +32,12 @@ describe("mirrors", () => {
     ]);
   });
 
+  test("accept the plugin_config_path of NRI", () => {
+    const line = 'plugin_config_path = "/etc/nri/conf.d"';
+    const module = `{ environment.etc."k0s/containerd.d/nri.toml".text = ''${line}''; }`;
+    expect(ofWorker("t.failing c", module)).toEqual([]);
+  });
+
   test.each(['config_path = "/etc/certs"', '[plugins.images.registry.mirrors."a.b"]'])(
     "refuse a file with %s",
     (line) => {
