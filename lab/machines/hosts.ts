@@ -15,7 +15,7 @@ import { forgetMachine, removeGroup } from "./leftovers";
 import { HOSTS, forgetHostLinks, namespaceOf, type LabHost } from "./network";
 import { directoryOf, labSource } from "../paths";
 import { say, step, waitFor } from "../../support/progress";
-import { onHost, operatorKey } from "./ssh";
+import { hostProcessName, onHost, operatorKey } from "./ssh";
 import { recordProcess, runningProcess, stopProcess } from "./state";
 
 const POWER_OFF_SECONDS = 90;
@@ -29,8 +29,6 @@ const UNIT_SCRIPTS = {
   "memory-at-start": assembleScript("memory-at-start"),
   "await-stop": assembleScript("await-stop"),
 };
-
-const processOf = (host: LabHost): string => `host ${host.name}`;
 
 /** Makes and boots the missing hosts, and waits until each one is up. */
 export async function ensureHosts(edition: Edition): Promise<void> {
@@ -92,7 +90,7 @@ export async function stopHosts(): Promise<void> {
   await Promise.all(HOSTS.map((host) => stop(host, 0)));
 }
 
-export const isUp = (host: LabHost): boolean => runningProcess(processOf(host)) !== undefined;
+export const isUp = (host: LabHost): boolean => runningProcess(hostProcessName(host)) !== undefined;
 
 async function ensureRoot(host: LabHost, debian: string): Promise<void> {
   const files = ["host", "flake/etc", "flake/hypervisor"].map((name) => join(labSource, name));
@@ -144,7 +142,7 @@ async function makeRoot(host: LabHost, debian: string, root: string): Promise<vo
 
 /** Killing systemd-nspawn does not end its machine. Killing the machine's cgroup does. */
 async function stop(host: LabHost, politeSeconds: number): Promise<void> {
-  await stopProcess(processOf(host), politeSeconds);
+  await stopProcess(hostProcessName(host), politeSeconds);
   await removeGroup(namespaceOf(host));
   await forgetHostLinks(host);
   forgetMachine(namespaceOf(host), join(directoryOf(host), "root"));
@@ -162,7 +160,7 @@ async function boot(host: LabHost, debian: string): Promise<void> {
   );
   closeSync(log);
   machine.unref();
-  recordProcess(processOf(host), machine.pid);
+  recordProcess(hostProcessName(host), machine.pid);
   await awaitReady(host);
 }
 

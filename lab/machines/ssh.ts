@@ -24,6 +24,8 @@ const knownHosts = join(stateDirectory, "known_hosts");
 /** One file per guest: commands that run at once write and read them. */
 const guestKnownHosts = (name: string): string => join(stateDirectory, `known_hosts.${name}`);
 
+export const hostProcessName = (host: LabHost): string => `host ${host.name}`;
+
 export const operatorKey = labKey("operator");
 export const hostKey = (host: LabHost): string => labKey(host.name).publicKey;
 
@@ -107,7 +109,10 @@ export async function guestsOf(host: LabHost): Promise<Guest[]> {
 /** The arguments of ssh that reach a host or a guest by its name. */
 export function sshTarget(name: string): string[] {
   if (HOSTS.some((host) => host.name === name)) return [name];
-  const [found] = HOSTS.flatMap((host) => endpointOn(host, name) ?? []);
+  const all = HOSTS.flatMap((host) => endpointOn(host, name) ?? []);
+  // A host that is off can have an old VM of the same name.
+  const found =
+    all.find(({ host }) => runningProcess(hostProcessName(host)) !== undefined) ?? all[0];
   if (found === undefined) throw new Error(`no host or guest ${name}; see npm run lab -- status`);
   const jump = found.address.startsWith(LAN) ? [] : ["-J", found.host.name];
   return [...pinHostKey(name, found.hostKey), ...jump, found.address];

@@ -1,5 +1,5 @@
 /** Loses parts of the lab's site, and recovers as a user does who reads only the screens. */
-import { cutPower, renewHost } from "../../lab/machines/hosts";
+import { cutPower, rebootHost, renewHost } from "../../lab/machines/hosts";
 import { HOSTS } from "../../lab/machines/network";
 import { STACK, STACK_NAME, execute, expectNoChanges, ok, program, pulumi } from "./lab";
 
@@ -10,6 +10,14 @@ export async function killHost(name: string) {
   for (const host of hostsNamed([name])) {
     await cutPower(host);
     await execute("ip", "route", "add", "unreachable", `${host.address}/32`);
+  }
+}
+
+/** With its old disk, so it starts its old VMs. */
+export async function reviveHost(name: string) {
+  for (const host of hostsNamed([name])) {
+    await execute("ip", "route", "del", "unreachable", `${host.address}/32`);
+    await rebootHost(host, true);
   }
 }
 

@@ -8,7 +8,7 @@ import { soakDescribe } from "../../selection";
 import { caFingerprint, clusterSite, each, expectMembers, kubectl, useCluster } from "../cluster";
 import { gone, processesBelow, send } from "../kill";
 import { STACK, execute, ok, on, program, pulumi, startCli, unreachableRoute, up } from "../lab";
-import { RECOVER, followScreen, killHost, loseState, reinstallHosts } from "../losses";
+import { RECOVER, followScreen, killHost, loseState, reinstallHosts, reviveHost } from "../losses";
 import { SiteCopy } from "../site";
 
 soakDescribe("recover", () => {
@@ -92,10 +92,15 @@ soakDescribe("recover", () => {
       await killRecoveryAt(/restarting the kubelets/);
       await killRecoveryAt(/removing the lost node[^]*\bc[23]\b/);
     });
-    // The lab would find the guests on the old disk.
-    await reinstallHosts("hv1");
     await expectWholeCluster();
     expect(await marks()).not.toContain("too-late");
+  });
+
+  test("the dead host returns with its old controllers, and status reports that", async () => {
+    await reviveHost("hv1");
+    const status = await program("status");
+    await reinstallHosts("hv1");
+    expect(status).toMatchObject({ code: 5, text: expect.stringContaining("hv1 is back") });
   });
 
   test("the last host has a new key and no backup: a new cluster is offered", async () => {
