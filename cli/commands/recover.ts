@@ -1,4 +1,4 @@
-/** `pulumi-microvm recover`: brings a site back after the loss of hosts, the cluster or the state. */
+/** `pulumi-microvm recover`: brings a site back after it has lost hosts, quorum or state. */
 import { isDeepStrictEqual } from "node:util";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import { ownCommand } from "../../contract/commands";

@@ -1,5 +1,6 @@
 /** Finds the backups on the hosts and in the store, and opens them. Changes nothing. */
-import { copyFileSync, createWriteStream, existsSync, writeFileSync } from "node:fs";
+import { createWriteStream, existsSync, writeFileSync } from "node:fs";
+import { copyFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { readClaimRecords } from "../../clients/k8up/receipts";
 import type { ClaimSnapshot, StoredSnapshot } from "../../clients/k8up/receipts";
@@ -88,7 +89,7 @@ export async function findClusterBackups(
 export const clusterBackupInFile = (file: string): ClusterBackupSource => ({
   name: basename(file),
   place: "on this machine",
-  fetch: (copy) => Promise.resolve(copyFileSync(file, copy)),
+  fetch: (copy) => copyFile(file, copy),
 });
 
 /** The files with the keys to try: the given one, the stack's own, and that of the manual. */

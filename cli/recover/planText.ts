@@ -77,7 +77,10 @@ function clusterRows({ survey, losses, backup }: RecoveryPlan): Row[] {
 function claimFate(claim: PlannedClaim, { areVolumesKnown }: RecoveryPlan): string {
   switch (claim.action) {
     case "restore":
-      return `from the backup of ${formatSnapshotTime(claim.time)}${areVolumesKnown ? "" : ", if it is lost"}`;
+      return (
+        `from the backup of ${formatSnapshotTime(claim.time)}` +
+        (areVolumesKnown ? "" : ", if it is lost")
+      );
     case "empty":
     case "new":
       return "has no backup, and starts empty";

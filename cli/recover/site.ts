@@ -82,7 +82,8 @@ export async function surveySite(
   if (open.length === 0) {
     refuseRecovery(
       "each hypervisor has forget: true or maintenance: true",
-      "Remove that key from a host that is installed again, and set its new hostKey. Or add a host.",
+      "Remove that key from a host that is installed again, and set its new hostKey. " +
+        "Or add a host.",
     );
   }
   const answers = await Promise.all(open.map(({ name }) => surveyHostForRecovery(context, name)));

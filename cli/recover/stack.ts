@@ -13,8 +13,8 @@ import type { StackFlags } from "../state/target";
 import { withChildVariable } from "./runs";
 
 /**
- * Runs the work with a stack, which it creates if the backend lacks it. Without a login, the backend
- * is this machine. Both are undone unless the work calls `keep`.
+ * Runs the work with a stack, which it creates if the backend lacks it. Without a login, the
+ * backend is this machine. Both are undone unless the work calls `keep`.
  */
 export function withStackForRecovery<T>(
   flags: StackFlags,

@@ -1,4 +1,4 @@
-/** Gives a claim another volume without a backup: an empty one, or a directory that has survived. */
+/** Gives a claim another volume without a backup: an empty one, or a surviving directory. */
 import { z } from "zod";
 import { ProviderError, UnconfirmedLoss } from "../../base/errors";
 import { PollAgain, poll, within } from "../../base/wait";
