@@ -87,7 +87,7 @@ export async function addClaimBackupsCommand(
       ? `No app of the tree has a claim yet. When one has, run: ${ownCommand("claims add-backups")}`
       : `The claims in ${list(namespaces)} get backups from the next up on.`,
     "A backup copies files while the apps run, so a database in it can be corrupt.\n" +
-      `Let each database write dumps:\n  ${DOCS}/databases.md`,
+      `Let each database write dumps:\n  ${DOCS}/backups.md#databases`,
   ];
   if (store !== undefined) {
     lines.push(

@@ -142,6 +142,13 @@ export async function execute(...words: string[]): Promise<string> {
 /** `pulumi-microvm` for the lab's stack. */
 export const program = (...words: string[]): Promise<Ended> => startCli(...words).ended;
 
+/** The stdout of `pulumi-microvm`, which has no progress. The command must succeed. */
+export async function resultOf(...words: string[]): Promise<string> {
+  const command = program(...words);
+  await ok(command);
+  return (await command).stdout;
+}
+
 export const startCli = (...words: string[]): Started =>
   startProgram(inOperator([process.execPath, MAIN, STACK, ...words]), labEnvironment());
 

@@ -1,7 +1,7 @@
 /** Loses parts of the lab's site, and recovers as a user does who reads only the screens. */
 import { cutPower, rebootHost, renewHost } from "../../lab/machines/hosts";
 import { HOSTS } from "../../lab/machines/network";
-import { STACK, STACK_NAME, execute, expectNoChanges, ok, program, pulumi } from "./lab";
+import { STACK, STACK_NAME, execute, expectNoChanges, ok, program, pulumi, resultOf } from "./lab";
 
 const hostsNamed = (names: string[]) => HOSTS.filter(({ name }) => names.includes(name));
 
@@ -38,14 +38,14 @@ export const RECOVER = ["recover", "--confirm", STACK_NAME];
 /**
  * Runs the command, and follows its screen: `edit` gets the text, and makes the edit that it asks
  * for. The screen must name `recover`, which must then succeed at once, with an empty preview. So
- * no message comes twice. Returns the text of `recover`.
+ * no message comes twice. Returns the stdout of `recover`.
  */
 export async function followScreen(first: string[], edit?: (screen: string) => Promise<void>) {
   const screen = await program(...first);
   expect(screen.code).not.toBe(0);
   expect(screen.text).toMatch(/pulumi-microvm .*recover/);
   await edit?.(screen.text);
-  const text = await ok(program(...RECOVER));
+  const stdout = await resultOf(...RECOVER);
   await expectNoChanges();
-  return text;
+  return stdout;
 }

@@ -8,6 +8,7 @@ import { parseProviderConfig } from "../../provider/protocol/configuration";
 import { hasLostClusterLock } from "../../provider/rollout/clusterLock";
 import { newLockHolder } from "../../provider/rollout/lockHolder";
 import { TwoHosts } from "./twoHosts";
+import { documented } from "../troubleshooting";
 
 const FILE = `run/locks/members.${sha256("urn:pulumi:prod::site::")}`;
 const hosts = new TwoHosts();
@@ -89,7 +90,7 @@ test("a cancelled run keeps it until its work has ended", async () => {
   const first = caller();
   await first.hold(async () => {
     await first.lock.release();
-    await expect(caller().hold()).rejects.toThrow("is locked");
+    await expect(caller().hold()).rejects.toThrow(documented("locked cluster"));
   });
   expect(await caller().hold()).toBe("ran");
 });
@@ -126,7 +127,7 @@ test("a reboot is no loss, but a holder that came and went is one", async () => 
   hv1.write("boot-id", "next\n");
   await lock.confirm();
   fs.rmSync(hv1.path(FILE));
-  await expect(lock.confirm()).rejects.toThrow("it lost the lock");
+  await expect(lock.confirm()).rejects.toThrow(documented("lost lock"));
   await expect(hold()).rejects.toThrow("it lost the lock");
 });
 

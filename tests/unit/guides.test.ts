@@ -43,7 +43,7 @@ const PLACES = ["", join(".github", "workflows")];
 const PLAYBOOK = /^(\w+-microvms|(bootstrap|git-push)-[\w-]+)\.yaml$|^(kubernetes|bootstrap)\//;
 
 /** An annotation of Cilium, or the claim of the examples. */
-const OF_CLUSTER = /^lbipam\.cilium\.io\/|^shop\/data$/;
+const OF_CLUSTER = /^lbipam\.cilium\.io\/|^shop\/(data|notes)$/;
 
 function exists(path: string): boolean {
   if (MADE.some((made) => path === made || (made.endsWith("/") && path.startsWith(made)))) {
@@ -148,7 +148,8 @@ describe.each(PAGES)("%s", (page) => {
   });
 
   test("has site files, and parts of them, without a fault", () => {
-    for (const yaml of blocks(text, "yaml")) expect(faults(yaml)).toEqual([]);
+    const sites = blocks(text, "yaml").filter((yaml) => !yaml.startsWith("# gitops/"));
+    for (const yaml of sites) expect(faults(yaml)).toEqual([]);
   });
 
   test("names keys of the site file that there are", () => {
@@ -182,6 +183,19 @@ test("the pages have the sites and modules that the NixOS contract suite evaluat
   const machines = guides().map(({ json }) => Object.keys(json.machines));
   expect(machines).toEqual([["vm1"], ["kc1", "kw1"]]);
   expect(variants().modules).toContain("i8042=off");
+});
+
+test("the sample program returns each stack output", () => {
+  const page = read(join("docs", "cli.md"));
+  const [table = ""] = /^\| stack output [^]*?\n\n/m.exec(page) ?? [];
+  const outputs = table.split("\n").flatMap((row) => inlineCode(row.split("|")[1] ?? ""));
+  const [, returned = ""] = /return \{ (.*) \}/.exec(blocks(page, "js").join()) ?? [];
+  expect(
+    returned
+      .replace(/:[^,]*/g, "")
+      .split(", ")
+      .sort(),
+  ).toEqual(outputs.sort());
 });
 
 test("the README has a complete site file", () => {

@@ -34,8 +34,8 @@ function fill(path: string): string {
 }
 
 /** Whether the block with this text succeeds. */
-function follow(text: string, cut: number | "" = ""): boolean {
-  const found = blocks(read("docs/volumes.md"), "").filter((block) => block.includes(text));
+function follow(text: string, cut: number | "" = "", page = "docs/volumes.md"): boolean {
+  const found = blocks(read(page), "").filter((block) => block.includes(text));
   expect(found).toHaveLength(1);
   const isLogin = /^ssh \S+\n/.test(found.join(""));
   const script = found.join("").replaceAll("/var/lib", isLogin ? at(HV1) : "\\$ROOT/var/lib");
@@ -65,6 +65,15 @@ describe.each([
     expect(hashOf(IMAGE)).toBe(saved);
     expect(statSync(at(IMAGE)).blocks * 512).toBeLessThan(IMAGE_MIB * 2 ** 20);
     expect(readdirSync(dirname(at(IMAGE)))).toEqual(["var.img"]);
+  });
+
+  test("leaves no half image on another hypervisor", () => {
+    const copy = (end: number | "") => follow("root@192.0.2.12", end, "docs/operations.md");
+    const target = IMAGE.replace(".11", ".12");
+    const source = fill(IMAGE);
+    const before = fill(target);
+    expect([copy(cut), hashOf(target)]).toEqual([false, before]);
+    expect([copy(""), hashOf(target)]).toEqual([true, source]);
   });
 });
 

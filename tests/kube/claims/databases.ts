@@ -1,4 +1,4 @@
-/** The recipes of docs/databases.md, with Debian's programs and a client that writes. */
+/** The recipes of docs/backups.md#databases, with Debian's programs and a client that writes. */
 import { chmodSync, existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
@@ -83,7 +83,7 @@ const podStatus = z.object({
 
 /** The manifests with the client, frequent dumps, no TCP port, and Debian's user and PATH. */
 async function readManifests({ title, connect }: Recipe): Promise<string> {
-  const [page = ""] = blocks(section("docs/databases.md", title), "yaml");
+  const [page = ""] = blocks(section("docs/backups.md", `Recipe for ${title}`), "yaml");
   const documents = parseAllDocuments(
     page
       .replace("sleep 3600", "sleep 2")

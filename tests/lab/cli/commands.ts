@@ -9,6 +9,7 @@ import { journalEnd, mutations } from "../journal";
 import { MAIN, STACK, lab, on, program, pulumi, start, unreachableRoute, until, up } from "../lab";
 import type { SiteCopy } from "../site";
 import { planHash } from "./planHash";
+import { expectScreen } from "../../screens";
 
 async function status(): Promise<{ code: number; found: Status }> {
   const { code, stdout } = await program("status", "--json");
@@ -147,6 +148,8 @@ export function commands(site: SiteCopy): void {
           text: `a retained volume, 64MiB: ${image}`,
         },
       ]);
+      const { stdout } = await program("status");
+      expectScreen("docs/volumes.md", "retained", stdout.slice(stdout.search(/^warning /m)));
       for (const [words, exit] of [
         [["kw1.var", "--confirm", "kw1.var"], 1],
         [["kw2.var", "--confirm", "kw2"], 2],
@@ -157,7 +160,7 @@ export function commands(site: SiteCopy): void {
       await on("hv2", `test -e ${image}`);
 
       const purged = await program("purge", "kw2.var", "--confirm", "kw2.var");
-      expect(purged.text).toContain("hv2: volume kw2.var was removed");
+      expectScreen("docs/volumes.md", "purge", purged.stdout);
       expect(purged.code).toBe(0);
       await on(
         "hv2",

@@ -5,10 +5,12 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { expectScreen } from "../../screens";
 import { soakTest } from "../../selection";
 import { caFingerprint, kubectl } from "../cluster";
-import { bootId, ok, on, program, up } from "../lab";
+import { bootId, ok, on, program, resultOf, until, up } from "../lab";
 import { RECOVER, followScreen, killHost, loseState, reinstallHosts } from "../losses";
+import { expectPodRunsLoadedImage } from "./loadedImage";
 import { PodSite, callApp, countPings } from "./podSite";
 
 const HELLO = "30080";
@@ -32,6 +34,16 @@ function describeFiles(): Promise<string> {
   return inApp("shop", script);
 }
 
+/** Runs a command up to its question, at which it ends without a terminal. */
+async function untilQuestion(...words: string[]) {
+  const { stdout, text } = await program(...words);
+  const end = text.search(/^.*there is no terminal to ask/m);
+  if (end < 0) throw new Error(`it has not asked:\n${text}`);
+  return { stdout, text: text.slice(0, end) };
+}
+
+const planOf = async (...words: string[]) => (await untilQuestion(...words)).stdout;
+
 let filesAtBackup: string;
 let ca: string;
 
@@ -53,32 +65,36 @@ test("one up leads to apps that answer, and that write to their claims", async (
   expect(await callApp(SHOP)).toBe(ITEMS.join(" "));
 });
 
+test("a pod runs an image that images load has brought", () => expectPodRunsLoadedImage());
+
 test("an up adds backups, changes an answer, and restarts the worker with its data", async () => {
   const boot = await bootId("kw2");
-  expect(await site.addBackups()).toContain("hello and shop");
+  const added = await site.addBackups();
   site.edit("apps/hello.yaml", "Hello from the lab!", "Good morning!");
   await site.set(MORE_MEMORY);
   await ok(program("up", "--yes"));
   expect(await bootId("kw2")).not.toBe(boot);
   expect(await callApp(HELLO)).toBe("Good morning! This is visit 2.\n");
   expect(await callApp(SHOP)).toBe(ITEMS.join(" "));
+  expectScreen("docs/backups.md", "add-backups", added.slice(added.indexOf("The claims in")));
 });
 
 test("claims backup saves each claim", async () => {
   filesAtBackup = await describeFiles();
   expect(new Set(filesAtBackup.match(/^\w{64}/gm)).size).toBe(2 * ITEMS.length);
   for (const app of ["notes", "cache"]) await inApp(app, "echo saved >/data/text");
-  const text = await ok(program("claims", "backup"));
+  const text = await resultOf("claims", "backup");
   for (const claim of CLAIMS) expect(text).toContain(`${claim} is backed up`);
   // If this row is there at the end, the data has not come from the backup.
   expect(await callApp(`${SHOP}/add/too-late`)).toContain("too-late");
   await inApp("notes", "echo newer >/data/text");
+  expectScreen("docs/backups.md", "claims-backup", text);
 });
 
 test("the timer sends the cluster's backup to the store, and the check calls the URL", async () => {
   await on("kc1", "systemctl start k0s-backup || { journalctl -u k0s-backup; false; }");
   expect(await countPings()).toBe(0);
-  await ok(program("claims", "check"));
+  expectScreen("docs/backups.md", "check", await resultOf("claims", "check"));
   expect(await countPings()).toBe(1);
 });
 
@@ -86,10 +102,58 @@ test("on a healthy site, recover changes nothing", async () => {
   expect(await ok(program(...RECOVER))).toContain("nothing was changed");
 });
 
+test("status shows a healthy site", async () => {
+  // Flux or a pod can be busy for a moment.
+  await until("the screen of the manual", 90, async () => {
+    expectScreen("docs/status.md", "healthy", await resultOf("status"));
+    return true;
+  });
+});
+
+soakTest("the plans are those of the manual", async () => {
+  expectScreen("docs/backups.md", "backup-list", await resultOf("backup", "list"));
+  expectScreen("docs/cli.md", "restart", await planOf("restart", "kw2"));
+  expectScreen("docs/cli.md", "destroy", await planOf("destroy"));
+  expectScreen("docs/operations.md", "erase", await planOf("destroy", "--erase"));
+  try {
+    await site.set({ ...MORE_MEMORY, "vms.kw2.memory": "320MiB" });
+    expectScreen("docs/cli.md", "up", await planOf("up"));
+    await site.set({ ...MORE_MEMORY, "vms.kw2.hypervisor": "hv1", "vms.kw2.movedFrom": "hv2" });
+    expectScreen("docs/operations.md", "move", await planOf("up"));
+  } finally {
+    await site.set(MORE_MEMORY);
+  }
+});
+
+soakTest("a claim gets the data of a chosen backup, and reattach undoes that", async () => {
+  const readNotes = () => until("the app", 120, () => inApp("notes", "cat /data/text"));
+  const snapshots = await resultOf("claims", "list", "shop/notes");
+  const [id = ""] = /\b[\da-f]{8}\b/.exec(snapshots) ?? [];
+  const restore = ["claims", "restore", "shop/notes", "--snapshot", id];
+  const { text: plan } = await untilQuestion(...restore);
+  const restored = await resultOf(...restore, "--yes");
+  expect(await readNotes()).toBe("saved");
+
+  const { stdout: status } = await program("status");
+  const [released = ""] = /^Volumes of deleted claims:[^]*?\n\n/m.exec(status) ?? [];
+  const [, volume = ""] = /Released: (\S+)/.exec(restored) ?? [];
+  const reattached = await resultOf("reattach", volume, "--yes");
+  expect(await readNotes()).toBe("newer");
+  await ok(program("purge", "shop/notes", "--confirm", "shop/notes"));
+
+  expectScreen("docs/backups.md", "snapshots", snapshots);
+  expectScreen("docs/backups.md", "restore-plan", plan.slice(plan.indexOf("shop/notes gets")));
+  expectScreen("docs/backups.md", "restore-result", restored);
+  expectScreen("docs/recovery.md", "released", released);
+  expectScreen("docs/recovery.md", "reattach", reattached);
+});
+
 test("the controller's host dies: one edit and one command bring all back", async () => {
   ca = await caFingerprint("kc1");
   await killHost("hv2");
+  let status = "";
   const text = await followScreen(["status"], async (screen) => {
+    status = screen;
     expect(screen).toContain("forget: true");
     await site.set({ "hypervisors.hv2.forget": true, "vms.kw2.hypervisor": "hv1" });
   });
@@ -101,6 +165,11 @@ test("the controller's host dies: one edit and one command bring all back", asyn
   await expectShopOfBackup();
   expect(await inApp("notes", "cat /data/text")).toBe("newer");
   expect(await inApp("cache", "ls /data")).toBe("");
+
+  const [plan = ""] = /^hv2 is gone.*\n( .*\n)+/m.exec(text) ?? [];
+  expectScreen("docs/status.md", "dead-host", status.slice(status.search(/^fault /m)));
+  expectScreen("docs/recovery.md", "recover-plan", plan);
+  expectScreen("docs/recovery.md", "recover-result", text.slice(text.search(/^\w+ is recovered/m)));
 });
 
 test("the upkeep of the backups succeeds in K8up's image", async () => {

@@ -68,6 +68,9 @@ export class PodSite {
       "gitops.tree": this.gitOps.tree,
       "gitops.seeds.rookCeph": undefined,
       "gitops.seeds.gitea.chart.repository": CHARTS,
+      // The screens of the manual must not depend on the machine.
+      "hypervisors.hv1.checks.kvm": "off",
+      "hypervisors.hv2.checks.kvm": "off",
       ...changes,
     });
   }

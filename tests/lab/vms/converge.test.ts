@@ -182,6 +182,28 @@ describe("a VM comes, is renamed, and goes", () => {
   });
 });
 
+// docs/operations.md#move-a-vm-to-another-network. A unit test runs the command of its third step.
+soakTest("a VM moves by hand to another host and address, with its data", async () => {
+  const directory = "/var/lib/microvms/vm1";
+  const arrived = { hypervisor: "hv2", profile: "worker", ip: "198.18.0.36" };
+  const apply = async (vm?: object) => {
+    await site.set(vm ? { "vms.vm1": vm } : {});
+    await up();
+  };
+  await apply({ ...arrived, hypervisor: "hv1", ip: "198.18.0.35" });
+  await ok(program("ssh", "vm1", "echo precious >/var/lib/data/written"));
+  await apply();
+  await apply({ ...arrived, running: false });
+  const archive = await on("hv1", `tar -C ${directory} -cSzf - var.img | base64`);
+  await ok(lab(["ssh", "hv2", `base64 -d | tar -C ${directory} -xzf -`], archive));
+  await apply(arrived);
+  await ok(program("purge", "vm1.var", "--host", "hv1", "--confirm", "vm1.var"));
+  expect((await program("ssh", "vm1", "cat /var/lib/data/written")).stdout).toBe("precious\n");
+  await expectNoChanges();
+  await apply();
+  await ok(program("purge", "vm1.var", "--confirm", "vm1.var"));
+});
+
 describe("the guards of hosts", () => hostGuards(site));
 
 soakTest("a closure can be built on the host, without a copy in the operator's store", async () => {

@@ -9,6 +9,7 @@ import { STACK, STACK_NAME, answers, bootId, destroy, ok, on, program, pulumi } 
 import { operatorOf } from "../operator";
 import type { Changes } from "../operator";
 import { SiteCopy } from "../site";
+import { documented } from "../../troubleshooting";
 
 const site = new SiteCopy();
 const WRITTEN = "/var/lib/data/written";
@@ -84,7 +85,7 @@ soakDescribe("a site of two VMs", () => {
   test("a VM moves to another hypervisor, and the first one is retired", async () => {
     await followRemedy(operator, {
       refused: only(moved),
-      says: ["also set movedFrom"],
+      says: [documented("move without its key")],
       steps: [
         only({ a: vm("hv1", 41, { movedFrom: "hv2" }), b }),
         () => ok(program("purge", "--erase", "a", "--host", "hv2", "--confirm", "a")),

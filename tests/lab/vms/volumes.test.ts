@@ -11,6 +11,7 @@ import {
 } from "../lab";
 import { soakTest } from "../../selection";
 import { SiteCopy, ONLY_KW2 } from "../site";
+import { documented } from "../../troubleshooting";
 
 const site = new SiteCopy(false, { ...ONLY_KW2, "vms.kw2.volumes.var.size": "96MiB" });
 const IMAGE = "/var/lib/microvms/kw2/var.img";
@@ -153,6 +154,7 @@ describe("the image of a running VM is replaced", () => {
   /** Runs a command of the refusal: 0 keeps the open file, 1 takes the file at the path. */
   async function choose(choice: 0 | 1, refusal: string): Promise<string> {
     expect(refusal).toMatch(/volume kw2\.var .* kw2 still writes to the previous file/);
+    expect(refusal).toMatch(documented("replaced image"));
     const commands = /Choose as root on hv2.*/.exec(refusal)?.[0].match(/(?<=: `)[^`]+/g) ?? [];
     await on("hv2", commands[choice] ?? "false");
     await up();

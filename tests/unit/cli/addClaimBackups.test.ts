@@ -226,7 +226,7 @@ test("it warns of databases, and of a claim that K8up cannot mount", async () =>
     block("disk") + block("swap", { "k8up.io/backup": "false" }),
   );
   const { out } = await add(S3);
-  expect(out).toMatch(/database in it can be corrupt[^]*databases\.md/);
+  expect(out).toMatch(/database in it can be corrupt[^]*backups\.md#databases/);
   expect(out).toMatch(/warning: shop\/disk makes the backups .*\n.*volumeMode: Block/);
   expect(out).not.toContain("swap");
 });

@@ -7,6 +7,7 @@ import type { ObservedStack } from "../../../cli/findings/observedStack";
 import type { BackupCheckFault } from "../../../clients/k8up/dailyCheck";
 import { hoursAgo } from "../clients/k8up/objects";
 import { statusOf } from "./statusOf";
+import { documented } from "../../troubleshooting";
 
 const GIB = 1024 * 1024;
 const OK = { condition: "ok" as const, drifted: [], reason: "" };
@@ -207,6 +208,18 @@ test.each(Object.entries(HARMS))("%s is one finding, and the last line counts it
   expect(findings).toMatchObject([{ severity, cause: expect.stringMatching(harm.says) }]);
   expect([isFine, failsDrift(stack)]).toEqual([severity === "note", severity === "fault"]);
   expect(text.split("\n").at(-1)).toContain(`1 ${severity}: `);
+});
+
+test.each([
+  ["data gone", documented("lost data")],
+  ["backup failed", documented("failed backup")],
+  ["backup overdue", documented("overdue backup")],
+  ["check stopped", documented("silent check")],
+  ["move", documented("unfinished move")],
+])("%s has the message that the manual quotes", (name, message) => {
+  const stack = healthyStack();
+  HARMS[name]?.add(stack);
+  expect(statusOf(stack).text).toMatch(message);
 });
 
 test("a further harm never improves the verdict, and hides no cause that can be observed", () => {

@@ -1,0 +1,55 @@
+/**
+ * The outputs that the manual shows. Each is a `text` block below a line `<!-- screen: NAME -->`.
+ * A scenario compares it with what the command prints. RECORD_SCREENS=1 writes the block instead.
+ */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { wrapForTerminal } from "../cli/wrap";
+import { checkout } from "../lab/paths";
+import { read } from "./documents";
+
+const COLUMNS = 100;
+const FULL_ROW = new RegExp(`.{${COLUMNS}}(?=.)`, "g");
+const SCREEN = /^<!-- screen: ([\w-]+) -->\n```text\n([^]*?)^```$/gm;
+const PROGRESS = /^.* \.\.\. \d+ s\n/gm;
+
+/** What differs between two runs, or two machines. */
+const VARYING: [RegExp, string][] = [
+  [/\s+/g, " "],
+  [/\bnpx /g, ""],
+  [/\d{4}-\d\d-\d\d[ T][\d:.]+(Z| UTC)|\d{8}T\d{6}Z|\b\d+(m ago| minutes?)/g, "TIME"],
+  [/\bpvc-[\da-f-]{36}|\bage1\w+|\b[\da-f]{8,}\b(?!-)/g, "ID"],
+  [/-[\da-z]{6,10}-[b-df-hj-np-tv-z\d]{5}\b/g, "-POD"],
+  [/\b\d[\d.,]* ?([KMGT]iB|bytes?)\b/g, "SIZE"],
+];
+
+export const withoutVaryingParts = (screen: string): string =>
+  VARYING.reduce((text, [part, name]) => text.replace(part, name), screen).trim();
+
+/** The screens of a page, by name. */
+export function readScreens(page: string): Map<string, string> {
+  return new Map([...read(page).matchAll(SCREEN)].map(([, name = "", text = ""]) => [name, text]));
+}
+
+/** The output as it stays on a terminal, and for the stack `lab`: other labs add a number. */
+export function asScreen(output: string): string {
+  const lasting = output.replace(PROGRESS, "").replace(/\blab\d+\b/g, "lab");
+  const rows = wrapForTerminal(lasting.trim(), COLUMNS).replace(FULL_ROW, "$&\n");
+  return `${rows.replace(/ +$/gm, "")}\n`;
+}
+
+/** Expects that the page shows this output, apart from times, IDs, sizes and white space. */
+export function expectScreen(page: string, name: string, output: string): void {
+  const shown = readScreens(page).get(name);
+  if (shown === undefined) throw new Error(`${page} has no screen ${name}`);
+  const screen = asScreen(output);
+  if (withoutVaryingParts(screen) === withoutVaryingParts(shown)) return;
+  if (process.env["RECORD_SCREENS"] === "1") recordScreen(page, name, screen);
+  else expect(screen).toBe(shown);
+}
+
+function recordScreen(page: string, name: string, screen: string): void {
+  const block = `<!-- screen: ${name} -->\n\`\`\`text\n${screen}\`\`\``;
+  const text = read(page).replace(SCREEN, (old, found) => (found === name ? block : old));
+  writeFileSync(join(checkout, page), text);
+}
