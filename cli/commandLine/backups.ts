@@ -67,7 +67,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
 function addRestoreCommand(parent: Command, { terminal, shared, end }: CliContext): void {
   parent
     .command("restore")
-    .description("restore a cluster that has lost its quorum or its data from a backup")
+    .description("take the cluster's objects back to a backup; after a loss, see recover")
     .argument("<file>", "a backup, as backup fetch writes it")
     .requiredOption("--identity <file>", "the key of a recipient, from age-keygen or SSH")
     .option("-y, --yes", "do not ask")

@@ -38,7 +38,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
   program
     .command("destroy")
     .description("show what goes and what stays, ask, and remove the VMs and the cluster")
-    .option("--erase", "also erase the volumes, each VM's /etc, and the backups")
+    .option("--erase", "also erase the volumes, each VM's /etc, and the backups on the hosts")
     .option("--confirm <stack>", "the name of the stack, to skip the question")
     .option("--recover-lock", "remove the lock that a killed job with this option has left")
     .action(async (flags: { erase?: boolean; confirm?: string; recoverLock?: boolean }) => {

@@ -96,12 +96,14 @@ function backupOf(
   return hasController ? "kept" : "copies";
 }
 
-/** Replaces what the settings promise of backups by what the hypervisors have. */
+/** Replaces what the settings promise of backups by what the hypervisors and the store have. */
 export function withObservedBackups(
   losses: readonly HostLoss[],
   { backups, unread }: ClusterBackupsSeen,
+  upload?: { name: string; fault: string },
 ): HostLoss[] {
   const outcome = (lost: string): HostLoss["backup"] => {
+    if (upload?.fault === "" && upload.name >= (backups.at(-1)?.name ?? "")) return "kept";
     if (backups.length === 0) return Object.keys(unread).length > 0 ? "unknown" : "none";
     const left = backups.findLast(({ hosts }) => hosts.some((host) => host !== lost));
     if (left === undefined) return "lost";

@@ -59,7 +59,9 @@ async function readStack(
     ...tables,
     returnedHosts,
     ...(silent.length > 0 && { pendingHostEdits: findPendingHostEdits(state, flags) }),
-    losses: clusterBackups ? withObservedBackups(losses, clusterBackups) : losses,
+    losses: clusterBackups
+      ? withObservedBackups(losses, clusterBackups, apps?.dailyCheck?.upload)
+      : losses,
     fluxRevisions,
     volumes,
     apps,

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { expectScreen } from "../../screens";
 import { soakTest } from "../../selection";
 import { caFingerprint, kubectl } from "../cluster";
-import { bootId, ok, on, program, resultOf, until, up } from "../lab";
+import { bootId, ok, on, prepareStack, program, resultOf, until, up } from "../lab";
 import { RECOVER, followScreen, killHost, loseState, reinstallHosts } from "../losses";
 import { expectPodRunsLoadedImage } from "./loadedImage";
 import { PodSite, callApp, countPings } from "./podSite";
@@ -181,8 +181,12 @@ test("the upkeep of the backups succeeds in K8up's image", async () => {
 soakTest("all hosts and the state are lost: the repository and the store are enough", async () => {
   await reinstallHosts("hv1", "hv2");
   await loseState();
+  await prepareStack();
   await site.set(AT_FIRST);
-  await followScreen(["up"]);
+  await followScreen(["up"], (screen) => {
+    expect(screen).toMatch(/creates a new, empty cluster, but the backup .* is in the store/);
+    return Promise.resolve();
+  });
   expect(await caFingerprint("kc1")).toBe(ca);
   await expectShopOfBackup();
   expect(await inApp("notes", "cat /data/text")).toBe("saved");
