@@ -75,6 +75,7 @@ export async function backUpNamespace(
     metadata: { generateName: "now-" },
     spec: scheduledBackupSpec(schedule, await readK8upOperator(objects)),
   });
+  const announced = new Set<string>();
   let workedAt = Date.now();
   return poll({ ...call, name: doing, pauseMs: 2000 }, async ({ count, waitedMs }) => {
     const backup = await objects.get(`${path}/${metadata.name}`);
@@ -86,9 +87,17 @@ export async function backUpNamespace(
     if (outcome === "succeeded") {
       return { began: created, explainClaim: (name) => findCauseInLogs(work, pods, name) };
     }
-    const hasWaited = pods.length === 0 && (await awaitExclusiveJobs(work));
+    const blockers = pods.length === 0 ? await listExclusiveJobs(work) : [];
+    for (const job of blockers) {
+      if (!announced.has(job)) call.status(`waiting for the job ${job}`);
+      announced.add(job);
+    }
+    if (blockers.length > 0 && outcome !== "failed") {
+      workedAt = Date.now();
+      return new PollAgain(failure(`timed out waiting for ${list(blockers)}`));
+    }
     const progress = pods.map(readPodProgress);
-    if (hasWaited || progress.some(({ phase }) => phase === "Running")) workedAt = Date.now();
+    if (progress.some(({ phase }) => phase === "Running")) workedAt = Date.now();
     const isFailing = outcome === "failed" || progress.some((one) => one.restarts >= MAX_RESTARTS);
     const isStuck = Date.now() - workedAt > work.podStartMs;
     if (isFailing || isStuck) {
@@ -105,17 +114,12 @@ export async function backUpNamespace(
 
 const runningJob = z.object({ ready: z.number().positive() });
 
-/** Waits while a prune or a check keeps K8up from starting a backup. Returns whether one did. */
-function awaitExclusiveJobs({ objects, call }: ClaimWork): Promise<boolean> {
+/** The running prunes and checks. K8up starts no backup into their repositories. */
+async function listExclusiveJobs({ objects }: ClaimWork): Promise<string[]> {
   const labelSelector = "k8upjob/exclusive=true";
-  return poll({ ...call, name: "the backup", pauseMs: 2000 }, async ({ count }) => {
-    const jobs = await objects.list("/apis/batch/v1/jobs", { labelSelector });
-    const running = jobs.find(({ status }) => runningJob.safeParse(status).success)?.metadata;
-    if (running === undefined) return count > 1;
-    const waiting = `waiting for the job ${running.namespace}/${running.name}`;
-    if (count === 1) call.status(waiting);
-    return new PollAgain(new ProviderError("deadline", `timed out ${waiting}`));
-  });
+  return (await objects.list("/apis/batch/v1/jobs", { labelSelector }))
+    .filter(({ status }) => runningJob.safeParse(status).success)
+    .map(({ metadata }) => `${metadata.namespace}/${metadata.name}`);
 }
 
 /**

@@ -94,7 +94,7 @@ export function testNeighbours() {
     expect(await countSnapshots("slow-line/small")).toBe(1);
   });
 
-  test.concurrent("claims backup waits for a prune", async () => {
+  test.concurrent("claims backup waits only for a prune of its repository", async () => {
     const space = await BackupNamespace.create("long-prune");
     const directory = await space.addClaim("data", { file: "rows" });
     await space.add("v1", "ServiceAccount", "pod-executor", {});
@@ -119,9 +119,15 @@ export function testNeighbours() {
     const work = { ...backups.work((text) => said.push(text)), podStartMs: -1 };
     const backup = backUpNamespace(work, await space.schedule());
     const waiting = "waiting for the job long-prune/prune-week";
-    await Promise.race([backup, soon(waiting, () => Promise.resolve(said.includes(waiting)))]);
-    work.podStartMs = 150_000;
-    await space.sh(`touch '${directory}/open'`);
+    try {
+      await Promise.race([backup, soon(waiting, () => Promise.resolve(said.includes(waiting)))]);
+      work.podStartMs = 150_000;
+      const other = await BackupNamespace.create("beside-prune");
+      await other.addClaim("data", { file: "rows" });
+      expect(await other.backUp()).toContain("beside-prune/data is backed up");
+    } finally {
+      await space.sh(`touch '${directory}/open'`);
+    }
     await backup;
     expect(await countSnapshots("long-prune/data")).toBe(1);
   });

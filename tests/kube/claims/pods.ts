@@ -80,7 +80,8 @@ export class ProcessPods {
   private readonly stopped = new AbortController();
 
   constructor(private readonly machine: PodMachine) {
-    const url = `https://127.0.0.1:${machine.apiPort}/api/v1/pods?watch=true`;
+    // Without a timeout, the API server ends a watch after 30 to 60 minutes.
+    const url = `https://127.0.0.1:${machine.apiPort}/api/v1/pods?watch=true&timeoutSeconds=86400`;
     const ignore = () => undefined;
     get(url, { ...testIdentity(), signal: this.stopped.signal }, (input) => {
       createInterface({ input })
