@@ -23,7 +23,7 @@ import {
   RESTORING_CLAIM,
 } from "../../contract/claimBackups";
 import { ownCommand } from "../../contract/commands";
-import { statesItsVolume } from "../resources/retention/reattach";
+import { statesItsVolume } from "../resources/retention/savedClaim";
 import { listPodsOfClaim, refusePodsOnSilentNodes } from "./placement";
 import type { ClaimWork } from "./pods";
 import { listResticSnapshots } from "./restic";

@@ -18,7 +18,8 @@ import type { KubePvc, PersistentVolume, PvcName } from "../../clients/kube/volu
 import { fromJson } from "../../contract/json";
 import { mountedClaims, podApiPath, podsApiPath } from "../claims/pods";
 import type { ClaimWork } from "../claims/pods";
-import { reattachVolume, savedClaimSchema, toSavedClaim } from "../resources/retention/reattach";
+import { reattachVolume } from "../resources/retention/reattach";
+import { savedClaimSchema, toSavedClaim } from "../resources/retention/savedClaim";
 import type { PodUsingPvc } from "../resources/retention/reattach";
 import { setRetainPolicy } from "../resources/retention/retain";
 import type { VolumeDirectory } from "./volumes";

@@ -19,7 +19,6 @@ import { z } from "zod";
 import { ProviderError, UnconfirmedLoss } from "../../../base/errors";
 import { PollAgain, poll } from "../../../base/wait";
 import type { RetryAttempt, Limits } from "../../../base/wait";
-import { EXCLUDED_AS_DELETED, K8UP_BACKUP } from "../../../clients/k8up/objects";
 import { isConflict, isNamespaceEnding, isNotFound } from "../../../clients/kube/failure";
 import { KubeRestClient } from "../../../clients/kube/objectClient";
 import type { KubeRequestSender } from "../../../clients/kube/objectClient";
@@ -39,18 +38,18 @@ import {
 import type { KubePvc, PvcName, PersistentVolume } from "../../../clients/kube/volumes";
 import { CLAIM_DATA_SINCE } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
-import { fromJson } from "../../../contract/json";
 import { OWN_FIELD_MANAGER } from "../../../contract/names";
 import { PV_REATTACHING, REPLACED_BY, isVolumeReattaching, isReservedByReattach } from "./released";
 import { requireOnePv, refuseVolumeWithoutNode, pvsNamed } from "./released";
 import { setRetainPolicy } from "./retain";
-
-/** Kubernetes sets it on a volume and a claim if it has chosen the one for the other. */
-const BOUND_BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller";
-/** The annotations of a claim that describe its binding and its provisioning. */
-const OF_BINDING = /^(pv|volume|volume\.beta)\.kubernetes\.io\/(?!storage-class$)/;
-/** Annotates a volume that was given back, and a claim whose `volumeName` we have set. */
-const REATTACHED = "pulumi-microvm/reattached";
+import {
+  BOUND_BY_CONTROLLER,
+  REATTACHED,
+  savedClaimOf,
+  statesItsVolume,
+  toSavedClaim,
+} from "./savedClaim";
+import type { SavedClaim } from "./savedClaim";
 
 const pauseMs = ({ count }: RetryAttempt): number => Math.min(20 * count, 2000);
 /** How long one step may take. A pod can have a long grace period. */
@@ -116,32 +115,6 @@ export function choosePvToAttach(all: readonly PersistentVolume[], name: string)
   const others = released.filter(({ metadata }) => metadata.annotations[REPLACED_BY] !== own);
   return others.length === 0 && REATTACHED in annotations ? current : requireOnePv(others, name);
 }
-
-const fields = z.record(z.string(), z.unknown());
-export const savedClaimSchema = z.object({
-  metadata: fields,
-  spec: fields,
-  managedFields: z.unknown().optional(),
-});
-/** What is needed to make a claim again. */
-type SavedClaim = z.infer<typeof savedClaimSchema>;
-
-export function toSavedClaim({ metadata, spec }: KubePvc): SavedClaim {
-  const { name, namespace, labels, ownerReferences } = metadata;
-  const kept = Object.entries(metadata.annotations).filter(
-    ([key, value]) =>
-      !OF_BINDING.test(key) && !(key === K8UP_BACKUP && value === EXCLUDED_AS_DELETED),
-  );
-  const annotations = { ...Object.fromEntries(kept), [REATTACHED]: "true" };
-  return {
-    metadata: { name, namespace, labels, annotations, ownerReferences },
-    spec,
-    managedFields: metadata.managedFields,
-  };
-}
-
-const savedClaimOf = ({ metadata }: PersistentVolume): SavedClaim | undefined =>
-  fromJson(savedClaimSchema, metadata.annotations[PV_REATTACHING] ?? "{}");
 
 const podSchema = z.object({
   metadata: z.object({
@@ -425,10 +398,6 @@ class Reattachment {
 
 const changed = (what: string): UnconfirmedLoss =>
   new UnconfirmedLoss(`${what} has changed since the question; no volume is lost`);
-
-/** Whether the manifest of the claim has `volumeName`. Flux would undo a change of it. */
-export const statesItsVolume = ({ metadata: { annotations }, spec }: KubePvc): boolean =>
-  spec.volumeName !== "" && !(BOUND_BY_CONTROLLER in annotations) && !(REATTACHED in annotations);
 
 /** Throws if the volume cannot become that of the claim. Pure. */
 function refuseUnfit({ volume, claim }: Found, claimName: PvcName): void {
