@@ -1,4 +1,5 @@
 /** What the loss of each hypervisor would cost: docs/cluster.md#the-loss-of-a-hypervisor. Pure. */
+import type { DailyCheck } from "../../clients/k8up/dailyCheck";
 import { isController, isWorker } from "../../contract/names";
 import type { ClusterBackupsSeen } from "../../provider/operations";
 import type { Layout, LayoutMember } from "./layout";
@@ -100,10 +101,14 @@ function backupOf(
 export function withObservedBackups(
   losses: readonly HostLoss[],
   { backups, unread }: ClusterBackupsSeen,
-  upload?: { name: string; fault: string },
+  { upload, result }: DailyCheck = {},
 ): HostLoss[] {
+  const isInStore =
+    upload?.fault === "" &&
+    upload.name >= (backups.at(-1)?.name ?? "") &&
+    !result?.faults.some(({ kind }) => ["store", "damaged", "wiped"].includes(kind));
   const outcome = (lost: string): HostLoss["backup"] => {
-    if (upload?.fault === "" && upload.name >= (backups.at(-1)?.name ?? "")) return "kept";
+    if (isInStore) return "kept";
     if (backups.length === 0) return Object.keys(unread).length > 0 ? "unknown" : "none";
     const left = backups.findLast(({ hosts }) => hosts.some((host) => host !== lost));
     if (left === undefined) return "lost";

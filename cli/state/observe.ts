@@ -59,9 +59,7 @@ async function readStack(
     ...tables,
     returnedHosts,
     ...(silent.length > 0 && { pendingHostEdits: findPendingHostEdits(state, flags) }),
-    losses: clusterBackups
-      ? withObservedBackups(losses, clusterBackups, apps?.dailyCheck?.upload)
-      : losses,
+    losses: clusterBackups ? withObservedBackups(losses, clusterBackups, apps?.dailyCheck) : losses,
     fluxRevisions,
     volumes,
     apps,

@@ -143,3 +143,17 @@ test.each([
   const found = withObservedBackups(promised, { backups, unread });
   expect(found.map(({ backup }) => backup)).toEqual(expected);
 });
+
+test.each([
+  ["ping", "kept"],
+  ["store", "lost"],
+  ["damaged", "lost"],
+  ["wiped", "lost"],
+] as const)("after a fault of the kind %s, an uploaded backup counts as %s", (kind, backup) => {
+  const seen = { backups: [{ name: "1", bytes: 1, hosts: ["hv1"] }], unread: {} };
+  const check = {
+    upload: { name: "1", time: "", fault: "" },
+    result: { time: "", isUrlCalled: false, faults: [{ kind, cause: "" }] },
+  };
+  expect(withObservedBackups([loss("hv1")], seen, check)).toMatchObject([{ backup }]);
+});
