@@ -19,9 +19,9 @@ const LEAD = /^ *(?:(?:[-+~|]|\d+\.) +)?/;
 
 /** The programs in our messages whose commands have no marks (contract/commands.ts). */
 const PROGRAMS = (
-  "age-keygen ansible-inventory cd chmod curl docker export flux git helm ip journalctl kubectl " +
-  "mv nix nix-collect-garbage nix-store nixos-rebuild npm npx openssl pulumi rm sops ssh ssh-add " +
-  "ssh-keygen ssh-keyscan sudo systemctl systemd-run tar truncate wipefs zfs"
+  "age-keygen ansible-inventory cd chmod curl docker export flux git helm ip journalctl k0s " +
+  "kubectl mv nix nix-collect-garbage nix-store nixos-rebuild npm npx openssl pulumi rm sops ssh " +
+  "ssh-add ssh-keygen ssh-keyscan sudo systemctl systemd-run tar truncate wipefs zfs"
 ).split(" ");
 
 const plain = (text: string): string => stripVTControlCharacters(withoutCommandMarks(text));

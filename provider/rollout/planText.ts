@@ -1,6 +1,6 @@
 /** Describes a plan in words, for the preview. Pure. */
-import { REMOVE_CLUSTER_REMEDY } from "../../base/remedies";
-import { ownCommand } from "../../contract/commands";
+import { LOST_CLUSTER_REMEDY, REMOVE_CLUSTER_REMEDY } from "../../base/remedies";
+import { COMMAND_MARK, ownCommand } from "../../contract/commands";
 import type { FaultAndRemedy } from "../../contract/faults";
 import type { ClusterAction, ClusterStep } from "../../contract/notices";
 import { quorumSize } from "../../clients/k0s/members";
@@ -84,8 +84,11 @@ const versions = (members: readonly { name: string; version: string }[]): string
   list(members.map(({ name, version }) => `${name} (${version})`));
 
 /** Turns a remedy into a sentence, as in errors. */
-export const asSentence = (remedy: string): string =>
-  `${remedy.charAt(0).toUpperCase()}${remedy.slice(1)}.`;
+export const asSentence = (remedy: string): string => {
+  // A full stop would be copied with a command.
+  const end = remedy.endsWith(COMMAND_MARK.end) ? "" : ".";
+  return remedy.charAt(0).toUpperCase() + remedy.slice(1) + end;
+};
 
 /**
  * Members in maintenance or on a drained hypervisor only count as down. They must not be repaired
@@ -175,11 +178,12 @@ export function blockerAndRemedy(reason: Blocker): FaultAndRemedy {
     case "no-quorum": {
       const { healthy, voters, needed, down } = reason;
       const who = down.length === 0 ? "" : ` (down: ${list(down)})`;
+      const ifBack = remedyFor(reason, "start or repair the controllers that are down");
       return {
         what:
           `etcd has no quorum: ${healthy} of ${voters} controllers healthy, ` +
           `${needed} needed${who}`,
-        remedy: remedyFor(reason, "start or repair the controllers that are down"),
+        remedy: `${ifBack}. ${LOST_CLUSTER_REMEDY}`,
       };
     }
     case "too-few-to-join": {

@@ -11,6 +11,7 @@ import type { ClusterConfig, ClusterMember } from "../../../contract/resources/c
 import type { ControllerToRestore } from "../../../clients/k0s/k0sGuest";
 import { kubeApiUrl } from "../../../clients/k0s/kubeconfig";
 import { ProviderError, asError, hasReason, errorText } from "../../../base/errors";
+import { LOST_CLUSTER_REMEDY } from "../../../base/remedies";
 import type { Context } from "../../lifecycle/resource";
 import { retryWhileLate } from "../shared/slots";
 import { RESTORE_REASON } from "../member/data";
@@ -170,7 +171,7 @@ function refuseUnseen({ name, absence, error, isForgotten }: Controller, isTarge
     `${name}: ${absence}; nothing was changed`,
     `Run ${ownCommand("up")} to start the VM. This run fails, because no controller answers yet. ` +
       "If the host is in maintenance, end the maintenance first. If it is gone, set forget: true " +
-      "for it.",
+      `for it.\n  ${LOST_CLUSTER_REMEDY}`,
   );
 }
 

@@ -5,6 +5,7 @@ import type { K0sFacts } from "../../../clients/k0s/k0sGuest";
 import type { ObservedMember } from "../../../clients/k0s/members";
 import { listedMembers } from "../../../clients/k0s/observed";
 import { ProviderError, hasReason, errorText } from "../../../base/errors";
+import { goneHostRemedy } from "../../../base/remedies";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { hostOfMember } from "../../../clients/host/vmPlace";
 import { parseRecord } from "../../../base/record";
@@ -228,7 +229,7 @@ async function founderOn(
     throw new ProviderError(
       "maintenance",
       `${host} is in maintenance, and may have the record of a controller that creates ${cluster}`,
-      `End the maintenance first. If ${host} is gone for good, set forget: true for it.`,
+      `End the maintenance first. ${goneHostRemedy(host)}`,
     );
   }
   const { records } = await context.pool.get(host).read(context);
