@@ -41,7 +41,8 @@ export const mayAwaitRestore = (row: ClaimRow): boolean =>
 export const claimsSubcommand = (name: string, words: readonly string[]): string =>
   ownCommand(["claims", name, ...words].join(" "));
 
+/** A restored cluster can also have such a claim, whose data has survived and is the newer one. */
 export const adviseRestoreFirst = (rows: readonly ClaimRow[]): string[] => [
-  "If this cluster replaces a lost one, first bring the data back:",
+  "Only if a claim is empty because its data was lost, first bring that back:",
   `  ${claimsSubcommand("restore", claimRowNames(rows))}`,
 ];
