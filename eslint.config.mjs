@@ -26,7 +26,7 @@ const up = (...names) => `^(\\.\\.?/)+(${names.join("|")})(/|$)`;
 
 /** The provider's folders. Each line imports only from itself and from the lines below it. */
 const LAYERS = [
-  ["main", "plugin", "operations"],
+  ["main", "plugin", "operations", "stackHosts", "stackObserver"],
   ["protocol", "claims"],
   ["resources"],
   ["lifecycle"],

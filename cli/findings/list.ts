@@ -16,6 +16,7 @@ import { findHostTroubles } from "./hosts";
 import { findLeftovers } from "./leftovers";
 import type { ObservedStack } from "./observedStack";
 import { findFailedReads } from "./reads";
+import { findOpenRecovery } from "./recovery";
 import { findPendingWork, findReportedTroubles, findResourceTroubles } from "./resources";
 import { findUnreachableServices } from "./services";
 
@@ -23,6 +24,7 @@ type Finder = (stack: ObservedStack, now: number) => StackFinding[];
 
 /** In the order in which the user should act: causes first, and a restore before a backup. */
 const FINDERS: readonly Finder[] = [
+  findOpenRecovery,
   findHostTroubles,
   findFullHostDisks,
   findResourceTroubles,

@@ -26,6 +26,8 @@ export interface ObservedStack {
   returnedHosts?: (FaultAndRemedy & { host: string })[];
   /** By hypervisor: the key for its loss that the site file has, and the state lacks. */
   pendingHostEdits?: Record<string, "forget" | "hostKey">;
+  /** A recovery runs, or was interrupted. */
+  isInRecovery?: boolean;
   vms: VmStatus[];
   members: ClusterMemberStatus[];
   /** Of the type LoadBalancer. Absent if there are none. */
@@ -144,6 +146,7 @@ export function tabulateStack(
     reports: resources.filter(({ resource }) => !OF_HOST.has(resource.type)).flatMap(listReports),
     ownership: ownershipIn(resources),
     losses: [],
+    isInRecovery: hosts.some((host) => host.isInRecovery),
     disks: hosts.flatMap(({ disks = [] }) => disks),
     others: resources
       .filter(({ resource: { type }, condition }) => !OWN_ROWS.has(type) && !isCalm(condition))

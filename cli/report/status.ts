@@ -7,6 +7,7 @@ import type { ObservedStack } from "../findings/observedStack";
 type Judged =
   | "returnedHosts"
   | "pendingHostEdits"
+  | "isInRecovery"
   | "reports"
   | "failedReads"
   | "hasServiceRange"

@@ -2,13 +2,19 @@
 import { sha256 } from "../../base/hash";
 import { refuseNewerRecord } from "../../base/record";
 import { urnStackPrefix } from "../../base/urn";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { recoveryRecord } from "../../contract/recovery";
 import type { RecoveryRecord } from "../../contract/recovery";
 import type { Context } from "../lifecycle/resource";
 import { contactableHosts } from "../resources/member/view";
 
+const stackDigest = (urn: string): string => sha256(urnStackPrefix(urn));
+
+export const hasRecoveryRecord = ({ recoveries = [] }: HostFacts, urn: string): boolean =>
+  recoveries.includes(stackDigest(urn));
+
 async function askHosts(context: Context, action: string, record = ""): Promise<string[]> {
-  const parameters = { stack: sha256(urnStackPrefix(context.urn)), action, record };
+  const parameters = { stack: stackDigest(context.urn), action, record };
   const answers = contactableHosts(context).map((host) =>
     context.pool.get(host).ask(context, "recovery-record", parameters),
   );

@@ -91,6 +91,8 @@ export interface HostFacts extends ProbeTimestamp {
   replacedImages?: readonly ReplacedDiskImage[];
   /** `KIND/NAME` -> the text of the record. KIND: the directory in /var/lib/pulumi-microvm. */
   records: ReadonlyMap<string, string>;
+  /** The digests of the stacks whose recovery has not ended. Absent if there are none. */
+  recoveries?: readonly string[];
   /**
    * Keys of volumes that prevent their VM from starting, because work on their images runs or was
    * interrupted.
@@ -119,6 +121,7 @@ const SHAPES: ReadonlyMap<string, readonly RegExp[]> = new Map([
     "record",
     [/^(hosts|vms|shares|volumes|closures|systems|clusters|moves|trash)$/, NAME_PATTERN, ANY_TEXT],
   ],
+  ["recovery", [ANY_TEXT]],
   ["held", [NAME_PATTERN]],
   ["image", [PATH_PATTERN, NUMBER_PATTERN, NUMBER_PATTERN]],
   ["image-space", [PATH_PATTERN, NUMBER_PATTERN, NUMBER_PATTERN, /^\//]],
@@ -204,6 +207,7 @@ export function parseHostFacts(host: string, lines: string[], readAtSeconds: num
     ...(of("identity").length > 0 && { identities: parseIdentities(of) }),
     ...(of("replaced-image").length > 0 && { replacedImages: parseReplacedImages(of) }),
     records: new Map(of("record").map(([kind, name, text = ""]) => [`${kind}/${name}`, text])),
+    ...(of("recovery").length > 0 && { recoveries: of("recovery").flat() }),
     held: new Set(of("held").map((row) => row[0] ?? "")),
     closures: unlessSilent("closures", () => parseClosures(of)),
   };

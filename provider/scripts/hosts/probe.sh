@@ -198,6 +198,9 @@ probe_records() {
     if [ "$kind" = trash ] && ! is_from_move "$first"; then continue; fi
     fact record "$kind" "$name" "$first"
   done
+  for record in "$STATE"/recovery.*; do
+    if [ -f "$record" ]; then fact recovery "${record##*/recovery.}"; fi
+  done
 }
 
 # The host's own NixOS system. readlink -m prints a line for each path, also for a missing one.

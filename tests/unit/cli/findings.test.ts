@@ -109,6 +109,10 @@ const foundByCheck = (fault: BackupCheckFault): Harm => ({
 const HARMS: Record<string, Harm> = {
   "hv1 dead": { says: /hv1: no route/, add: (stack) => killHost(stack, "hv1") },
   "hv2 dead": { says: /hv2: no route/, add: (stack) => killHost(stack, "hv2") },
+  "open recovery": {
+    says: /A recovery has not ended/,
+    add: (stack) => set(stack, { isInRecovery: true }),
+  },
   "disk full": { says: /99% full/, add: ({ disks }) => disks?.push(diskWith(99, 1, 0)) },
   "disk unread": {
     says: /free space .* not read/,
