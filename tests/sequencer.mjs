@@ -72,7 +72,8 @@ export default class {
       const open = tests.filter(({ path }) => !passed.has(entryOf(path)));
       return ordered(open, LONGEST_IN_SOAK);
     }
-    return ordered(tests, LONGEST);
+    // The file kube/claims is small, but includes many tests.
+    return ordered(tests, [...LONGEST, "kube/claims"]);
   }
 
   /** Without a record of earlier runs, `--onlyFailures` selects all tests. */
