@@ -16,6 +16,7 @@ import type { SiteModel } from "../../site/model";
 import { evaluateFlake } from "../state/site";
 import type { StackState } from "../state/state";
 import { readTreeOffline } from "../state/tree";
+import type { Terminal } from "../terminal";
 import {
   clusterBackupInFile,
   findBackupIdentities,
@@ -28,8 +29,9 @@ import { chooseSnapshotForRecovery, planClaimsForRecovery } from "./claimPlan";
 import type { PlannedClaim } from "./claimPlan";
 import { findSiteLosses, refuseRecovery, requireReplaceableCluster } from "./losses";
 import type { SiteLosses, SiteSurvey } from "./losses";
-import { refuseAnsweringVms, surveySite } from "./site";
+import { refuseCrowdedHosts, refuseUnpushableTree } from "./readiness";
 import { refuseClosedSite, refuseUnfitKeys, refuseWithoutLostCluster } from "./refusals";
+import { refuseAnsweringVms, surveySite } from "./site";
 import type { SiteToRecover } from "./site";
 
 /** After this time, a volume of an abandoned recovery may have new data that matters. */
@@ -87,8 +89,10 @@ export async function planRecovery(
   if (isIntact) return undefined;
   if (losses.isClusterLost) requireReplaceableCluster(survey);
   await refuseAnsweringVms(context, model, survey, losses);
+  await refuseCrowdedHosts(context, model, losses);
 
   const tree = model.gitOps?.tree && (await readTreeOffline(model.gitOps, model, flags));
+  await refuseUnpushableTree(model, tree?.paths);
   const search: BackupSearch = {
     objects: tree?.read.objects ?? [],
     scratch: options.scratch,
@@ -105,7 +109,9 @@ export async function planRecovery(
       : undefined;
   const isNew = losses.isClusterLost && backup === undefined;
   refuseUnfitKeys(model, losses, isNew);
-  await evaluateFlake({ ...site.terminal, during: (_, work) => work() }, flags.directory, model);
+  // Only for its errors. The caller shows the progress.
+  const quiet: Terminal = { ...site.terminal, note: () => undefined, during: (_, work) => work() };
+  await evaluateFlake(quiet, flags.directory, model);
   const saved = isNew ? [] : backup?.verified.volumes;
   const volumes =
     liveVolumes ?? (saved && (await surveyAppVolumes(context, model, survey, losses, saved)));

@@ -64,17 +64,24 @@ export async function checkGitTree(
   if (faults.length > 0) throw new CliError(faults.join("\n"), EXIT.findings);
 }
 
+interface OfflineTree {
+  read: FluxTree;
+  seeds: GitOpsReading["seeds"];
+  paths: GitOpsReading["paths"];
+  ageKey: string | undefined;
+}
+
 /** The objects of the tree. The next preview shows the warnings about it. */
 export async function readTreeOffline(
   gitOps: GitOpsModel,
   site: SiteModel,
   flags: StackFlags,
-): Promise<{ read: FluxTree; seeds: GitOpsReading["seeds"]; ageKey: string | undefined }> {
+): Promise<OfflineTree> {
   const stated = await readTreeSecrets(flags);
   const secrets = stated ?? { areUnknown: true };
   const disks = mapDisksByNode(site.vms, site.hypervisors);
   const reader = { warn: (): void => undefined, isOffline: true };
-  const { reading, seeds } = await loadGitOps(
+  const { reading, seeds, paths } = await loadGitOps(
     { ...gitOps, site },
     disks,
     secrets,
@@ -82,7 +89,7 @@ export async function readTreeOffline(
     reader,
   );
   if (reading === undefined) throw new Error("the GitOps tree was not read");
-  return { read: reading.tree, seeds, ageKey: stated?.ageKey };
+  return { read: reading.tree, seeds, paths, ageKey: stated?.ageKey };
 }
 
 /** Uncommitted changes and other branches are usual while a site is edited, and get no warning. */

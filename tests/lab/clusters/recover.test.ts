@@ -64,9 +64,24 @@ soakDescribe("recover", () => {
 
   test("a worker and one controller are lost: the cluster is not restored", async () => {
     await reinstallHosts("hv2");
+    await site.set({ ...shape, "hypervisors.hv2.memory": undefined, "vms.w2.memory": "900GiB" });
+    const crowded = await program(...RECOVER);
+    await site.set(shape);
+    expect(crowded.text).toMatch(/hv2: the VMs need .*; nothing was changed/);
     expect(await followScreen(["up"])).toMatch(/the cluster +stays as it is/);
     await expectWholeCluster();
     expect(await marks()).toContain("after-backup");
+  });
+
+  test("a host has lost only its disk: the printed command recovers it", async () => {
+    await on(
+      "hv2",
+      "systemctl stop 'microvm@*' && rm -r /var/lib/microvms/* /var/lib/pulumi-microvm",
+    );
+    expect((await program("status")).text).toContain("recover --lost-disk hv2");
+    expect((await program(...RECOVER)).code).toBe(3);
+    await ok(program(...RECOVER, "--lost-disk", "hv2"));
+    await expectWholeCluster();
   });
 
   test("only the state is lost", async () => {
@@ -89,6 +104,7 @@ soakDescribe("recover", () => {
       });
       await killRecoveryAt(/later changes are lost[^]*\bc1\b/);
       await killRecoveryAt(/restoring the backup/);
+      expect((await program("status")).text).toContain("A recovery has not ended");
       await killRecoveryAt(/restarting the kubelets/);
       await killRecoveryAt(/removing the lost node[^]*\bc[23]\b/);
     });

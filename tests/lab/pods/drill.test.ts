@@ -3,7 +3,7 @@
  * controller has died. The kubelet, containerd, K8up, restic and the S3 server are real. The tests
  * build on each other.
  */
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expectScreen } from "../../screens";
 import { soakTest } from "../../selection";
@@ -183,9 +183,12 @@ soakTest("all hosts and the state are lost: the repository and the store are eno
   await loseState();
   await prepareStack();
   await site.set(AT_FIRST);
-  await followScreen(["up"], (screen) => {
+  await followScreen(["up"], async (screen) => {
     expect(screen).toMatch(/creates a new, empty cluster, but the backup .* is in the store/);
-    return Promise.resolve();
+    const draft = join(site.gitOps.tree, "draft.txt");
+    writeFileSync(draft, "");
+    const refused = await program(...RECOVER).finally(() => rmSync(draft));
+    expect(refused.text).toMatch(/uncommitted changes .*; nothing was changed/);
   });
   expect(await caFingerprint("kc1")).toBe(ca);
   await expectShopOfBackup();
