@@ -60,6 +60,7 @@ test("one up leads to apps that answer, and that write to their claims", async (
   }
   await site.set(AT_FIRST);
   await up();
+  ca = await caFingerprint("kc1");
   expect(await callApp(HELLO)).toBe("Hello from the lab! This is visit 1.\n");
   for (const item of ITEMS) await callApp(`${SHOP}/add/${item}`);
   expect(await callApp(SHOP)).toBe(ITEMS.join(" "));
@@ -149,7 +150,6 @@ soakTest("a claim gets the data of a chosen backup, and reattach undoes that", a
 });
 
 test("the controller's host dies: one edit and one command bring all back", async () => {
-  ca = await caFingerprint("kc1");
   await killHost("hv2");
   let status = "";
   const text = await followScreen(["status"], async (screen) => {
