@@ -101,12 +101,9 @@ function backupOf(
 export function withObservedBackups(
   losses: readonly HostLoss[],
   { backups, unread }: ClusterBackupsSeen,
-  { upload, result }: DailyCheck = {},
+  check: DailyCheck = {},
 ): HostLoss[] {
-  const isInStore =
-    upload?.fault === "" &&
-    upload.name >= (backups.at(-1)?.name ?? "") &&
-    !result?.faults.some(({ kind }) => ["store", "damaged", "wiped"].includes(kind));
+  const isInStore = hasStoredBackup(check, backups.at(-1)?.name ?? "");
   const outcome = (lost: string): HostLoss["backup"] => {
     if (isInStore) return "kept";
     if (backups.length === 0) return Object.keys(unread).length > 0 ? "unknown" : "none";
@@ -115,6 +112,17 @@ export function withObservedBackups(
     return left === backups.at(-1) ? "kept" : "older";
   };
   return losses.map((loss) => ({ ...loss, backup: outcome(loss.hypervisor) }));
+}
+
+/** Whether this backup or a newer one was uploaded, and no check has cast doubt on it. */
+function hasStoredBackup({ upload, result }: DailyCheck, name: string): boolean {
+  if (upload?.fault !== "" || upload.name < name) return false;
+  const isCheckLater = Date.parse(result?.time ?? "") >= Date.parse(upload.time);
+  return !result?.faults.some(({ kind, cause }) =>
+    kind === "damaged"
+      ? cause.includes(".cluster: ")
+      : isCheckLater && ["store", "cluster"].includes(kind),
+  );
 }
 
 const keptIf = (isKept: boolean): Outcome => (isKept ? "kept" : "lost");
