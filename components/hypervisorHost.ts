@@ -2,7 +2,7 @@
  * A hypervisor of the site: its NixOS system if the site manages it, then its preflight checks. Its
  * reboot comes last if members of the cluster run there.
  */
-import { hostLinks, vmHostWants } from "./vmInputs";
+import { hostLinks, hostCapacityInputs } from "./vmInputs";
 import type { HostCheckResult } from "../contract/resources/hypervisor";
 import type { SystemAccess } from "../contract/resources/systemAccess";
 import * as pulumi from "./sdk/pulumi";
@@ -107,11 +107,8 @@ export class HypervisorHost extends pulumi.ComponentResource {
         renamedFrom: hypervisor.renamedFrom,
         endpoint: describeEndpoint(hypervisor.endpoint),
         ...hostLinks(hypervisor),
-        shared: hypervisor.shared,
-        wants: vms.map(vmHostWants),
+        ...hostCapacityInputs(hypervisor, vms),
         stoppedVms: stopped.length > 0 ? stopped : undefined,
-        memoryLimitMiB: hypervisor.memoryMiB,
-        reserveMiB: hypervisor.reserveMiB,
         erase: lifetime.erase,
         copyOf: lifetime.copyOf,
         lease: lifetime.lease,
@@ -119,11 +116,6 @@ export class HypervisorHost extends pulumi.ComponentResource {
         leaseExpires: lifetime.leaseExpires,
         cluster: hypervisor.shared ? cluster : undefined,
         ...(hypervisor.shared && { serviceAddresses, virtualIp }),
-        renamedVms: Object.fromEntries(
-          vms.flatMap(({ name, renamedFrom }) =>
-            renamedFrom === undefined ? [] : [[name, renamedFrom]],
-          ),
-        ),
         movedVms: moves.length > 0 ? Object.fromEntries(moves) : undefined,
         // The input of NixosSystem, not its output, since a preview knows it.
         system: system?.toplevel.outPath,

@@ -3,6 +3,7 @@
  * a member that has joined. `Hypervisor` checks what the VM uses.
  */
 import { isWorker } from "../contract/names";
+import type { Inputs as HypervisorInputs } from "../contract/resources/hypervisor";
 import type { HostLinks } from "../contract/resources/hypervisor";
 import type { MemberVmInputs, VmWants } from "../contract/resources/vm";
 import type { AllKeysStated } from "./sdk/managed";
@@ -96,5 +97,22 @@ export function hostLinks({ nic, bridge, lacksLan, bonds, networks }: Hypervisor
     nic,
     bonds: bonds && Object.fromEntries(bonds.map(({ name, nics }) => [name, nics])),
     networks,
+  };
+}
+
+/** The inputs from which the checks of a host's memory and disk are made. */
+export function hostCapacityInputs(
+  { shared, memoryMiB, reserveMiB }: HypervisorModel,
+  vms: readonly VmModel[],
+): Pick<HypervisorInputs, "shared" | "wants" | "memoryLimitMiB" | "reserveMiB" | "renamedVms"> {
+  const renames = vms.flatMap(({ name, renamedFrom }) =>
+    renamedFrom === undefined ? [] : [[name, renamedFrom] as const],
+  );
+  return {
+    shared,
+    wants: vms.map(vmHostWants),
+    memoryLimitMiB: memoryMiB,
+    reserveMiB,
+    renamedVms: Object.fromEntries(renames),
   };
 }

@@ -14,6 +14,7 @@ import { listBackups } from "./backup/backups";
 import type { ClusterBackup } from "./backup/backups";
 import type { Context } from "./lifecycle/resource";
 import { isApiStopped } from "./lifecycle/stoppedApi";
+import { hasRecoveryRecord } from "./resources/hypervisor/recoveryRecord";
 
 /** A file system of a hypervisor that has images. */
 export interface ImageFileSystem {
@@ -33,6 +34,7 @@ export interface ClusterBackupsSeen {
 
 export interface DataSurvey {
   disks?: ImageFileSystem[];
+  isInRecovery?: true;
   clusterBackups?: ClusterBackupsSeen;
   apps?: AppsStatus;
   /** Present in place of the others if the survey has failed. */
@@ -70,7 +72,9 @@ export async function surveyResourceData(
 ): Promise<DataSurvey | undefined> {
   const { pool } = context;
   if (type === "Hypervisor" && typeof host === "string" && pool.closed(host) === undefined) {
-    return { disks: listImageFileSystems(host, await pool.get(host).read(context)) };
+    const facts = await pool.get(host).read(context);
+    const isInRecovery = hasRecoveryRecord(facts, context.urn);
+    return { disks: listImageFileSystems(host, facts), ...(isInRecovery && { isInRecovery }) };
   }
   if (type !== "K0sCluster" || pool.config.cluster === undefined || isApiStopped(context)) {
     return undefined;

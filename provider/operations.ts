@@ -37,6 +37,7 @@ export type { SurveyedHost, SurveyedMember } from "./recovery/survey";
 export { findVolumeDirectories, surveyVolumes } from "./recovery/volumes";
 export type { SurveyedVolume, VolumeDirectory } from "./recovery/volumes";
 export { hostOrphans, lookAtForgottenHost };
+export { collectHostDemand } from "./resources/hypervisor/demand";
 export { describeStack } from "./resources/hypervisor/reservations";
 export { planClusterRestore, restoreCluster } from "./resources/k0sCluster/restore";
 export type { BackupOrigin, ClusterRestorePlan } from "./resources/k0sCluster/restore";

@@ -22,7 +22,7 @@ import type { ImageFileSystem } from "./dataSurvey";
 import { HostPool } from "./lifecycle/pool";
 import type { Context } from "./lifecycle/resource";
 import { isApiStopped } from "./lifecycle/stoppedApi";
-import { hasRecoveryRecord } from "./recovery/record";
+import { hasRecoveryRecord } from "./resources/hypervisor/recoveryRecord";
 import { RESOURCES_BY_TOKEN } from "./resources";
 import { freeHostCapacity } from "./resources/hypervisor/demand";
 import type { FreeHostCapacity } from "./resources/hypervisor/demand";

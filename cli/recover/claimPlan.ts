@@ -25,6 +25,10 @@ export interface ClaimFacts {
   directories: readonly VolumeDirectory[];
   /** The steps of an interrupted recovery. */
   begun: readonly ClaimRecovery[];
+  /** Those that are no longer valid, because of their age or of a further loss. */
+  abandoned: readonly ClaimRecovery[];
+  /** Whether a worker has its disk, and so may have volumes that the cluster does not know. */
+  hasSurvivingWorker: boolean;
 }
 
 /** A claim that needs no step, or for which only the user can choose one. */
@@ -76,10 +80,20 @@ function planClaim(claim: string, facts: ClaimFacts): PlannedClaim {
     return { claim, action: "adopt", ...directory };
   }
   if (!survives) return planLostClaim(claim, volume, snapshot, facts);
+  const isUnfilled =
+    !volume.isFilled &&
+    facts.abandoned.some((step) => step.claim === claim && isOpenStep(step, volume));
+  if (isUnfilled) {
+    const why = "an earlier recovery has left it empty, and it may have new data";
+    return { claim, action: "undecided", why };
+  }
   return volume.data === "present"
     ? { claim, action: "keep", node: volume.node }
     : { claim, action: "unchecked" };
 }
+
+const isOpenStep = (step: ClaimRecovery, { name }: SurveyedVolume): boolean =>
+  step.action === "adopt" ? step.volume !== name : step.action === "restore";
 
 /** `volume`: undefined if the cluster does not know the claim, or if its volumes are not known. */
 function planLostClaim(
@@ -97,6 +111,10 @@ function planLostClaim(
     const passesData = later.some((one) => !isSnapshotIncomplete(one) && one.content?.files !== 0);
     const isOfLostVolume = volume !== undefined && snapshot.receipt?.volume === volume.name;
     if (passesData && !isOfLostVolume) return undecided("two of its volumes have backups");
+    const isUnknownToCluster = volume === undefined && facts.volumes !== undefined;
+    if (isUnknownToCluster && facts.hasSurvivingWorker && !snapshot.receipt?.volume) {
+      return undecided("its backup names no volume, and a worker may have newer data");
+    }
     return { claim, action: "restore", snapshot: snapshot.id, time: snapshot.time, ...lost };
   }
   const [namespace = ""] = claim.split("/");

@@ -4,6 +4,7 @@ import { listBackupSchedules } from "../../clients/k8up/objects";
 import { listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { withFingerprintColons } from "../../components/providerInputs";
+import { isWorker } from "../../contract/names";
 import type { RecoveryRecord } from "../../contract/recovery";
 import {
   GITEA_CLAIM,
@@ -25,8 +26,9 @@ import {
   openNewestClusterBackup,
 } from "./backups";
 import type { BackupSearch, OpenedClusterBackup } from "./backups";
+import { listVolumeBasePaths } from "./basePaths";
 import { chooseSnapshotForRecovery, planClaimsForRecovery } from "./claimPlan";
-import type { PlannedClaim } from "./claimPlan";
+import type { ClaimFacts, PlannedClaim } from "./claimPlan";
 import { findSiteLosses, refuseRecovery, requireReplaceableCluster } from "./losses";
 import type { SiteLosses, SiteSurvey } from "./losses";
 import { refuseCrowdedHosts, refuseUnpushableTree } from "./readiness";
@@ -92,7 +94,7 @@ export async function planRecovery(
   await refuseCrowdedHosts(context, model, losses);
 
   const tree = model.gitOps?.tree && (await readTreeOffline(model.gitOps, model, flags));
-  await refuseUnpushableTree(model, tree?.paths);
+  await refuseUnpushableTree(model, tree);
   const search: BackupSearch = {
     objects: tree?.read.objects ?? [],
     scratch: options.scratch,
@@ -119,12 +121,22 @@ export async function planRecovery(
   // Until the machines are back, no claim has a new volume. So a fresh plan is the better one.
   const isRecent = Date.now() - Date.parse(record?.since ?? "") < RECORD_VALID_MS;
   const continues = isRecent && !hasLostMachines(survey, losses);
+  const steps = record?.claims ?? [];
+  const lostVms = vmsWithoutDisks(survey, losses);
+  const seedValues = tree?.seeds.flatMap(({ releases }) =>
+    releases.map(({ release }) => release.values),
+  );
   const claims = await planClaims(context, search, {
     volumes,
     knownUntil: hasApi ? Infinity : ((saved && backup?.verified.made.getTime()) ?? 0),
     scheduled: scheduled?.map(({ namespace }) => namespace) ?? [],
-    record: continues ? record : undefined,
-    lostVms: vmsWithoutDisks(survey, losses),
+    begun: continues ? steps : [],
+    abandoned: continues ? [] : steps,
+    lostVms,
+    hasSurvivingWorker: survey.members.some(
+      ({ name, role }) => isWorker(role) && !lostVms.includes(name),
+    ),
+    basePaths: await listVolumeBasePaths(seedValues ?? [], search.objects),
   });
   return {
     survey,
@@ -132,8 +144,9 @@ export async function planRecovery(
     backup,
     claims,
     areVolumesKnown: volumes !== undefined || model.cluster === undefined,
-    isCephLost: hasLostCeph(model, vmsWithoutDisks(survey, losses)),
-    record,
+    isCephLost: hasLostCeph(model, lostVms),
+    // The consent to Flux's deletions ends with the validity of the record.
+    record: record && { ...record, isClusterReplaced: isRecent && record.isClusterReplaced },
     continues,
     remarks: [...new Set(search.remarks)],
   };
@@ -206,19 +219,19 @@ async function chooseClusterBackup(
   );
 }
 
-interface KnownClaims {
+interface KnownClaims extends Pick<ClaimFacts, "begun" | "abandoned" | "hasSurvivingWorker"> {
   volumes: SurveyedVolume[] | undefined;
   knownUntil: number;
   /** The namespaces that have a schedule in the running cluster. */
   scheduled: string[];
   lostVms: string[];
-  record: RecoveryRecord | undefined;
+  basePaths: string[];
 }
 
 async function planClaims(
   context: Context,
   search: BackupSearch,
-  { volumes, knownUntil, scheduled, lostVms, record }: KnownClaims,
+  { volumes, knownUntil, scheduled, lostVms, basePaths, ...facts }: KnownClaims,
 ): Promise<PlannedClaim[]> {
   const needsBackups = knownUntil < Infinity || volumes?.some(({ data }) => data === "gone");
   const { snapshots, opened, unopened } = await listClaimBackupsInStores(
@@ -236,7 +249,13 @@ async function planClaims(
     snapshots,
     opened,
     unopened: [...unopened, ...scheduled.filter((namespace) => !opened.includes(namespace))],
-    directories: await findVolumeDirectories(context, unknownVolumes, volumes ?? [], lostVms),
-    begun: record?.claims ?? [],
+    directories: await findVolumeDirectories(
+      context,
+      unknownVolumes,
+      volumes ?? [],
+      lostVms,
+      basePaths,
+    ),
+    ...facts,
   });
 }

@@ -2,26 +2,28 @@
  * Refuses before the question what would stop a run of Pulumi halfway through a recovery. No
  * preview can tell that yet, because it needs the repaired state.
  */
-import { hostLinks, vmHostWants } from "../../components/vmInputs";
+import { readFluxSubmodules } from "../../components/gitops/checks";
+import { hostCapacityInputs, hostLinks } from "../../components/vmInputs";
+import type { GitOpsReading } from "../../gitops/readGitOps";
 import { inspectGitCheckout } from "../../gitops/repository";
-import { runHostCheck } from "../../provider/operations";
+import { collectHostDemand, runHostCheck } from "../../provider/operations";
 import type { Context } from "../../provider/operations";
 import type { SiteModel } from "../../site/model";
 import { refuseRecovery } from "./losses";
 import type { SiteLosses } from "./losses";
 
-/** Counts only the VMs of this site. The previews also count those of other stacks. */
 export async function refuseCrowdedHosts(
   context: Context,
   { hypervisors, vms }: SiteModel,
   { newVms }: SiteLosses,
 ): Promise<void> {
   for (const hypervisor of hypervisors) {
-    const { name: host, shared, checks } = hypervisor;
+    const { name: host, checks } = hypervisor;
     if (!newVms.some((vm) => vm.host === host)) continue;
     const facts = await context.pool.get(host).read(context);
-    const own = vms.filter((vm) => vm.hypervisor === host).map(vmHostWants);
-    const required = { ...hostLinks(hypervisor), host, shared, own, others: [] };
+    const own = vms.filter((vm) => vm.hypervisor === host);
+    const wanted = { ...hostLinks(hypervisor), ...hostCapacityInputs(hypervisor, own), host };
+    const required = { ...wanted, ...collectHostDemand(facts, wanted, context.urn) };
     for (const check of ["memory", "disk"] as const) {
       if (checks[check] !== "require") continue;
       const [shortage] = runHostCheck(check, facts, required, false);
@@ -30,14 +32,15 @@ export async function refuseCrowdedHosts(
   }
 }
 
-/** `paths`: those of the checkout that were read for the tree. */
 export async function refuseUnpushableTree(
   { gitOps }: SiteModel,
-  paths: readonly string[] | undefined,
+  tree: GitOpsReading | undefined,
 ): Promise<void> {
-  if (gitOps?.tree === undefined || gitOps.repository === undefined) return;
+  if (gitOps?.tree === undefined || gitOps.repository === undefined || tree === undefined) return;
   const { directory } = gitOps.tree;
-  const { faults } = await inspectGitCheckout(directory, paths, gitOps.branch);
+  const checkout = await inspectGitCheckout(directory, tree.paths, gitOps.branch);
+  const submodules = await readFluxSubmodules(gitOps, tree, checkout);
+  const faults = [...checkout.faults, ...(submodules?.faults ?? [])];
   if (faults.length === 0) return;
   refuseRecovery(
     `${directory} cannot be pushed to the cluster: ${faults.join("; ")}`,

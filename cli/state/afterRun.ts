@@ -62,6 +62,7 @@ export function tabulateRun(
     ...NOTHING_OBSERVED,
     ...surveys.find(({ apps }) => apps !== undefined),
     disks: surveys.flatMap(({ disks = [] }) => disks),
+    isInRecovery: surveys.some((one) => one.isInRecovery),
     reports: faults.map(({ urn, text }) => ({ resource: urnLabel(urn), text, isFault: true })),
     failedReads: [...failedReads, ...surveys.flatMap((one) => one.failedReads ?? [])],
     backupDuty: state && readClusterBackupDuty(state, flags),

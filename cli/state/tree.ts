@@ -64,10 +64,8 @@ export async function checkGitTree(
   if (faults.length > 0) throw new CliError(faults.join("\n"), EXIT.findings);
 }
 
-interface OfflineTree {
+interface OfflineTree extends GitOpsReading {
   read: FluxTree;
-  seeds: GitOpsReading["seeds"];
-  paths: GitOpsReading["paths"];
   ageKey: string | undefined;
 }
 
@@ -81,15 +79,9 @@ export async function readTreeOffline(
   const secrets = stated ?? { areUnknown: true };
   const disks = mapDisksByNode(site.vms, site.hypervisors);
   const reader = { warn: (): void => undefined, isOffline: true };
-  const { reading, seeds, paths } = await loadGitOps(
-    { ...gitOps, site },
-    disks,
-    secrets,
-    PROGRAMS,
-    reader,
-  );
-  if (reading === undefined) throw new Error("the GitOps tree was not read");
-  return { read: reading.tree, seeds, paths, ageKey: stated?.ageKey };
+  const all = await loadGitOps({ ...gitOps, site }, disks, secrets, PROGRAMS, reader);
+  if (all.reading === undefined) throw new Error("the GitOps tree was not read");
+  return { ...all, read: all.reading.tree, ageKey: stated?.ageKey };
 }
 
 /** Uncommitted changes and other branches are usual while a site is edited, and get no warning. */

@@ -1,22 +1,19 @@
 /** Keeps the record of a recovery on each hypervisor, so that any machine can continue it. */
-import { sha256 } from "../../base/hash";
 import { refuseNewerRecord } from "../../base/record";
-import { urnStackPrefix } from "../../base/urn";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { recoveryRecord } from "../../contract/recovery";
 import type { RecoveryRecord } from "../../contract/recovery";
 import type { Context } from "../lifecycle/resource";
+import { accessRecoveryRecord } from "../resources/hypervisor/recoveryRecord";
+import type { RecoveryRecordAction } from "../resources/hypervisor/recoveryRecord";
 import { contactableHosts } from "../resources/member/view";
 
-const stackDigest = (urn: string): string => sha256(urnStackPrefix(urn));
-
-export const hasRecoveryRecord = ({ recoveries = [] }: HostFacts, urn: string): boolean =>
-  recoveries.includes(stackDigest(urn));
-
-async function askHosts(context: Context, action: string, record = ""): Promise<string[]> {
-  const parameters = { stack: stackDigest(context.urn), action, record };
+async function askHosts(
+  context: Context,
+  action: RecoveryRecordAction,
+  record = "",
+): Promise<string[]> {
   const answers = contactableHosts(context).map((host) =>
-    context.pool.get(host).ask(context, "recovery-record", parameters),
+    accessRecoveryRecord(context, host, action, record),
   );
   return (await Promise.all(answers)).flat();
 }

@@ -6,6 +6,7 @@ import { localVolumeNode, observeLocalData } from "../../clients/apps/localData"
 import type { VolumeData } from "../../clients/apps/localData";
 import { pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
+import { CLAIM_DATA_SINCE } from "../../contract/claimBackups";
 import { ownCommand } from "../../contract/commands";
 import { isWorker } from "../../contract/names";
 import { isVolumeDataGone } from "../appStatus";
@@ -22,6 +23,8 @@ export interface SurveyedVolume {
   data: VolumeData["data"];
   /** Why only the user can replace the lost data. */
   doubt?: string | undefined;
+  /** A restore or the user has chosen its data. */
+  isFilled?: boolean;
   /** Only of a local volume. */
   node?: string | undefined;
   path?: string | undefined;
@@ -70,7 +73,13 @@ export async function surveyVolumes(
     const { metadata, spec } = volume;
     const node = localVolumeNode(volume, disks.nodes);
     const place = { name: metadata.name, node, path: spec.local?.path };
-    surveyed.push({ ...place, claim: pvcTitle(spec.claimRef), ...(await judge(volume, node)) });
+    const isFilled = CLAIM_DATA_SINCE in metadata.annotations;
+    surveyed.push({
+      ...place,
+      isFilled,
+      claim: pvcTitle(spec.claimRef),
+      ...(await judge(volume, node)),
+    });
   }
   return surveyed;
 }
@@ -81,16 +90,20 @@ export interface VolumeDirectory {
   path: string;
 }
 
-/** Looks on the workers for volumes that the cluster does not know, beside the `known` ones. */
+/**
+ * Looks on the workers for volumes that the cluster does not know: in `basePaths`, and beside the
+ * `known` ones.
+ */
 export async function findVolumeDirectories(
   context: Context,
   names: readonly string[],
   known: readonly SurveyedVolume[],
   lostVms: readonly string[],
+  basePaths: readonly string[],
 ): Promise<VolumeDirectory[]> {
   if (names.length === 0) return [];
   const beside = known.flatMap(({ path }) => (path ? posix.dirname(path) : []));
-  const paths = [...new Set([USUAL_DIRECTORY, ...beside])].flatMap((directory) =>
+  const paths = [...new Set([USUAL_DIRECTORY, ...basePaths, ...beside])].flatMap((directory) =>
     names.map((name) => posix.join(directory, name)),
   );
   const disks = openWorkerDisks(context, new Map());

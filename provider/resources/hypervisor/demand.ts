@@ -19,6 +19,7 @@ import { withCurrentImagePaths, withoutStoppedVmMemory } from "./reservations";
 import type { HostMemoryReserve, StackReservations } from "./reservations";
 
 export type MemoryReserveKeys = Pick<Inputs, "shared" | "reserveMiB" | "memoryLimitMiB" | "copyOf">;
+type DemandInputs = MemoryReserveKeys & Pick<Inputs, "host" | "wants" | "renamedVms">;
 
 /**
  * Collects the input of the capacity checks: this stack's VMs, those of other stacks, and the
@@ -27,7 +28,7 @@ export type MemoryReserveKeys = Pick<Inputs, "shared" | "reserveMiB" | "memoryLi
  * A copy must never make the checks of a lasting stack fail, so it counts as they do. It includes
  * its own VMs that are being removed. Beside an older release, it also includes stopped clusters.
  */
-export function collectHostDemand(facts: HostFacts, wanted: Inputs, urn: string): Demand {
+export function collectHostDemand(facts: HostFacts, wanted: DemandInputs, urn: string): Demand {
   const { host, shared, wants, renamedVms } = wanted;
   const claims = shared ? otherClaims(host, facts, urn) : [];
   const isCopy = wanted.copyOf !== undefined;
@@ -80,7 +81,7 @@ export function hostReserveMiB({ memoryKiB }: HostFacts, site: MemoryReserveKeys
  */
 function bindingReserve(
   facts: HostFacts,
-  wanted: Inputs,
+  wanted: DemandInputs,
   urn: string,
   others: readonly StackReservations[],
 ): HostMemoryReserve | undefined {
@@ -98,7 +99,7 @@ function bindingReserve(
  */
 function largestReserve(
   facts: HostFacts,
-  wanted: Inputs,
+  wanted: DemandInputs,
   others: readonly StackReservations[],
 ): HostMemoryReserve | undefined {
   const theirs = others.map((other) => ({ urn: other.urn, mib: other.reserveMiB ?? 0 }));

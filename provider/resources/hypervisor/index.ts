@@ -39,6 +39,7 @@ import { hostNetworksToCheck, restoreHostNetworks } from "./restoreNetworks";
 import { describeStack } from "./reservations";
 import { refuseRemovalOfOpenImage } from "../shared/replacedImages";
 import { refusePciDevices } from "../shared/pciDevices";
+import { accessRecoveryRecord, hasRecoveryRecord } from "./recoveryRecord";
 import { refuseOldTwins } from "./returned";
 
 /** The input of the checks. `urn` distinguishes the claims of other stacks on a shared host. */
@@ -339,7 +340,13 @@ export const hypervisorResource: ResourceDefinition<Inputs, State> = {
     return stateOf(await restoreHostNetworks(context, wanted, claimed), wanted, context, recorded);
   },
 
-  remove: releaseOrEraseHost,
+  async remove(context, wanted, recorded) {
+    const facts = await context.pool.get(wanted.host).read(context);
+    await releaseOrEraseHost(context, wanted, recorded);
+    // The steps of an abandoned recovery must not act on the next cluster of this stack.
+    if (hasRecoveryRecord(facts, context.urn))
+      await accessRecoveryRecord(context, wanted.host, "remove");
+  },
 
   async find(context, id) {
     if (!hypervisorNameField.safeParse(id).success) throw notAnId(id, "the hypervisor's name");

@@ -11,7 +11,7 @@ import type { ClusterConfig, ClusterMember } from "../../../contract/resources/c
 import type { ControllerToRestore } from "../../../clients/k0s/k0sGuest";
 import { kubeApiUrl } from "../../../clients/k0s/kubeconfig";
 import { ProviderError, asError, hasReason, errorText } from "../../../base/errors";
-import { LOST_CLUSTER_REMEDY } from "../../../base/remedies";
+import { FORGOTTEN_HOST_REMEDY, LOST_CLUSTER_REMEDY } from "../../../base/remedies";
 import type { Context } from "../../lifecycle/resource";
 import { retryWhileLate } from "../shared/slots";
 import { RESTORE_REASON } from "../member/data";
@@ -119,7 +119,8 @@ function replacementOf({ name, host }: Controller, controllers: readonly Control
     "input",
     `the backup is of ${name}, and ${host} has forget: true; the site has no other controller`,
     `Add a controller on another hypervisor, and run ${ownCommand("up")}. ` +
-      "This run fails, because no controller answers yet. Then run the restore again.",
+      "This run fails, because no controller answers yet. Then run the restore again.\n  " +
+      FORGOTTEN_HOST_REMEDY,
   );
 }
 

@@ -3,11 +3,25 @@
  * of claims is in pods/drill.
  */
 import { dirname, join } from "node:path";
+import { sha256 } from "../../../base/hash";
+import { urnPrefixForStack } from "../../../base/urn";
 import { labKey } from "../../../lab/machines/keys";
 import { soakDescribe } from "../../selection";
 import { caFingerprint, clusterSite, each, expectMembers, kubectl, useCluster } from "../cluster";
 import { gone, processesBelow, send } from "../kill";
-import { STACK, execute, ok, on, program, pulumi, startCli, unreachableRoute, up } from "../lab";
+import {
+  STACK,
+  STACK_NAME,
+  execute,
+  ok,
+  on,
+  prepareStack,
+  program,
+  pulumi,
+  startCli,
+  unreachableRoute,
+  up,
+} from "../lab";
 import { RECOVER, followScreen, killHost, loseState, reinstallHosts, reviveHost } from "../losses";
 import { SiteCopy } from "../site";
 
@@ -136,5 +150,18 @@ soakDescribe("recover", () => {
     expect(text).toContain("new, from Git");
     await expectMembers("c1", { ...MEMBERS, ca: await caFingerprint("c1") });
     expect(await caFingerprint("c1")).not.toBe(ca);
+  });
+
+  test("up names an abandoned recovery, and a destroy ends it", async () => {
+    await reinstallHosts("hv2");
+    await loseState();
+    await prepareStack();
+    await site.set({ vms: {} });
+    await up();
+    const stack = sha256(urnPrefixForStack({ project: "pulumi-microvm", stack: STACK_NAME }));
+    await on("hv2", `touch /var/lib/pulumi-microvm/recovery.${stack}`);
+    expect(await ok(program("up", "--yes"))).toContain("A recovery has not ended");
+    await ok(pulumi("destroy", "--yes", "--skip-preview", STACK));
+    expect(await on("hv2", "ls /var/lib/pulumi-microvm")).not.toContain("recovery");
   });
 });

@@ -21,6 +21,11 @@ const withoutReceipt = (day: number, files: number) => ({
   content: { files, bytes: files },
 });
 
+const ABANDONED = {
+  abandoned: [{ claim, action: "restore" as const, snapshot: "day-2", time: "" }],
+};
+const UNNAMED = { volumes: [], ...backups(withoutReceipt(2, 5)) };
+
 const plan = (facts: Partial<ClaimFacts>) =>
   planClaimsForRecovery({
     ...volume("gone"),
@@ -31,12 +36,30 @@ const plan = (facts: Partial<ClaimFacts>) =>
     unopened: [],
     directories: [],
     begun: [],
+    abandoned: [],
+    hasSurvivingWorker: false,
     ...facts,
   });
 
 test.each<[string, Partial<ClaimFacts>, object]>([
   ["is lost", {}, { action: "restore", snapshot: "day-2", lostVolume: "pvc-a" }],
   ["has survived", volume("present"), { action: "keep", node: "kw1" }],
+  [
+    "an abandoned recovery has left empty",
+    { ...ABANDONED, ...volume("present") },
+    { action: "undecided" },
+  ],
+  [
+    "an abandoned recovery has filled",
+    { ...ABANDONED, volumes: [{ name: "pvc-b", claim, data: "present", isFilled: true }] },
+    { action: "keep" },
+  ],
+  [
+    "a worker may have, under an unknown name",
+    { ...UNNAMED, hasSurvivingWorker: true },
+    { action: "undecided" },
+  ],
+  ["no worker can have", UNNAMED, { action: "restore" }],
   ["was not read", volume("unknown"), { action: "unchecked" }],
   [
     "is lost again",

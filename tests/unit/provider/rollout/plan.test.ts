@@ -77,8 +77,7 @@ describe("founding", () => {
     expect(lines(wish("kc1 kw1"), observed("kw1"))).toEqual([
       "1. blocked: kc1 joins: healthy controllers 0 -> 1 of 1, quorum 0 -> 1",
       "   etcd has no quorum: 0 of 0 controllers healthy, 1 needed; start or repair the " +
-        "controllers that are down. " +
-        "If the controllers have lost their data, run: pulumi-microvm recover",
+        "controllers that are down",
     ]);
     expect(moves(wish("kc1"), [])).toEqual([]);
   });
@@ -205,7 +204,8 @@ describe("members that go", () => {
     expect(plan[1]).toMatch(documented("lost quorum"));
     expect(plan.slice(1)).toEqual([
       "   etcd has no quorum: 1 of 3 controllers healthy, 2 needed (down: kc2 and kc3); " +
-        "start or repair the controllers that are down",
+        "start or repair the controllers that are down. " +
+        "If the controllers have lost their data, run: pulumi-microvm recover",
     ]);
   });
 });
