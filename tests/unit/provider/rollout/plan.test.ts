@@ -77,7 +77,8 @@ describe("founding", () => {
     expect(lines(wish("kc1 kw1"), observed("kw1"))).toEqual([
       "1. blocked: kc1 joins: healthy controllers 0 -> 1 of 1, quorum 0 -> 1",
       "   etcd has no quorum: 0 of 0 controllers healthy, 1 needed; start or repair the " +
-        "controllers that are down",
+        "controllers that are down. " +
+        "If the controllers have lost their data, run: pulumi-microvm recover",
     ]);
     expect(moves(wish("kc1"), [])).toEqual([]);
   });
