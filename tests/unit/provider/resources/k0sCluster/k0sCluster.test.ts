@@ -160,7 +160,7 @@ describe("data that is there already", () => {
     expect(() => refuse(site, absent)).not.toThrow();
     expect(describeRolloutPlan(planClusterSteps(site, absent, undefined))).toEqual([
       "1. blocked: kc1 joins: healthy controllers 0 -> 1 of 1, quorum 0 -> 1",
-      expect.stringMatching(/etcd has no quorum.* that are down$/),
+      expect.stringMatching(/etcd has no quorum.* are down\..* recover$/),
     ]);
     expect(k0sClusterResource.predict(site, undefined)).toMatchObject({
       caFingerprint: UNKNOWN_VALUE,
@@ -281,7 +281,9 @@ describe("a cluster that was recorded", () => {
     expect(check(left, without([1, 2], true))).toThrow("kc1 and kc2 would leave in one change");
     expect(describeRolloutPlan(planClusterSteps(left, without([1, 2], false), before))).toEqual([
       expect.stringMatching(/^1\. blocked: kc1 is dead and is removed/),
-      expect.stringMatching(/etcd has no quorum: 0 of 3 controllers healthy.* that are down$/),
+      expect.stringMatching(
+        /etcd has no quorum: 0 of 3 controllers healthy.* are down\..* recover$/,
+      ),
     ]);
   });
 

@@ -1,4 +1,5 @@
 /** What a preview reports of the cluster: to people as text, and to programs as a notice. */
+import { deepStrictEqual } from "node:assert";
 import type { ProviderNotice } from "../../../../../contract/notices";
 import type {
   ClusterView,
@@ -115,8 +116,9 @@ test("a preview tells programs and people; hosts in maintenance are not contacte
     { controllers: [awayKc1(next)], founder: undefined },
     before,
   );
-  expect(notices).toEqual([{ kind: "cluster", urn: "urn", ...report?.plan }]);
-  expect(report?.text).toBe(text);
+  // `expect` would remove the marks of commands from only one side.
+  deepStrictEqual(notices, [{ kind: "cluster", urn: "urn", ...report?.plan }]);
+  deepStrictEqual(report?.text, text);
 });
 
 function awayKc1({ members: { kc1 } }: Inputs): ControllerState {
