@@ -72,8 +72,7 @@ export default class {
       const open = tests.filter(({ path }) => !passed.has(entryOf(path)));
       return ordered(open, LONGEST_IN_SOAK);
     }
-    // The file kube/claims is small, but includes many tests.
-    return ordered(tests, [...LONGEST, "kube/claims"]);
+    return ordered(tests, LONGEST);
   }
 
   /** Without a record of earlier runs, `--onlyFailures` selects all tests. */

@@ -64,8 +64,7 @@ test("the sequencer names only files that exist", () => {
   const text = readFileSync(join(checkout, "tests", "sequencer.mjs"), "utf8");
   const names = text.match(/(?<=")(?!unit\/)\w+\/\w+(?=")/g) ?? [];
   expect(names.length).toBeGreaterThan(10);
-  const exists = (name: string): boolean =>
-    ["tests/lab", "tests"].some((folder) => existsSync(join(checkout, folder, `${name}.test.ts`)));
+  const exists = (name: string): boolean => existsSync(join(checkout, `tests/lab/${name}.test.ts`));
   expect(names.filter((name) => !exists(name))).toEqual([]);
 });
 
