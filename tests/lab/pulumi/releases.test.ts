@@ -42,7 +42,7 @@ function asInReplay(key: string, value: unknown): unknown {
 }
 
 /** `test:lab` replays only the last release. tests/unit/releases opens the state of each one. */
-const RELEASES = byName(releasesWith("state.json"), ([release]) => release, ["ce3aa924"]);
+const RELEASES = byName(releasesWith("state.json"), ([release]) => release, ["f29f3894"]);
 
 describe.each(RELEASES)("the site of %s", (release, recording) => {
   let project: Project;
