@@ -40,3 +40,8 @@ export const LOST_STATE_REMEDY = `If the state is lost, run: ${RECOVER}`;
 
 /** How a second operator gets the state and its secrets. */
 export const COLLEAGUE_DOCS_LINK = `${DOCS}/everyday.md#let-a-colleague-join`;
+
+/** For a host that was given up. A recovery has only what the backups had. */
+export const LAST_WRITES_REMEDY =
+  "Its disks may have the only copy of the last writes. To get those files while its VMs stay " +
+  `off, see ${DOCS}/returned-host.md`;

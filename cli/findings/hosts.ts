@@ -1,5 +1,5 @@
 /** The findings about hypervisors. An unreachable one is said once, with what follows. Pure. */
-import { NEW_HOST_KEY_REMEDY, goneHostRemedy } from "../../base/remedies";
+import { LAST_WRITES_REMEDY, NEW_HOST_KEY_REMEDY, goneHostRemedy } from "../../base/remedies";
 import { formatSnapshotTime } from "../../clients/k8up/history";
 import { ownCommand } from "../../contract/commands";
 import { DOCS } from "../../contract/manual";
@@ -31,7 +31,8 @@ function judgeHost(stack: ObservedStack, host: HypervisorStatus): StackFinding[]
   } else if (returned !== undefined) {
     found.push(asFault("host", name, returned.what, returned.remedy));
   } else if (state === "forgotten") {
-    found.push(asNote("host", name, `${name} is forgotten. Keep it switched off.`));
+    const what = `${name} is forgotten. Keep it switched off.`;
+    found.push(asNote("host", name, what, LAST_WRITES_REMEDY));
   } else if (state === "in maintenance") {
     const what = `${name} is in maintenance, and was not read.`;
     const ifBack = "When it is back, remove maintenance: true, and run up.";

@@ -8,7 +8,7 @@ import { expectNewestData, hosts, hv1, runningOn, siteWith, stack, useMovedVm } 
 
 useMovedVm();
 
-async function listFaults() {
+async function listFindings(severity: string) {
   const prefix = "urn:pulumi:lab::model::";
   const resources = [...stack.state].map(([key, recorded]) => {
     const type = `microvm:index:${key.split(" ")[0]}`;
@@ -18,8 +18,12 @@ async function listFaults() {
   const flags = { directory: hv1.path("."), stack: "lab" };
   const observed = await observeStack(state, flags, new AbortController().signal);
   const { text } = statusOf(observed ?? {});
-  return text.split("\n\n").filter((part) => part.startsWith("fault "));
+  return text.split("\n\n").filter((part) => part.startsWith(`${severity} `));
 }
+
+const listFaults = () => listFindings("fault");
+
+const LAST_WRITES = /only\s+copy[^]*returned-host\.md/;
 
 test.each([
   [/another machine[^]* recover$/, () => hv1.write("machine-id", `${"f".repeat(32)}\n`)],
@@ -52,6 +56,7 @@ test("a returned host is a fault, and is refused, until its old VM stays off", a
 
   hosts.off.clear();
   const commands = [...(await listFaults()).join().matchAll(/ ssh hv1 (.*)/g)];
+  expect((await listFaults()).join()).toMatch(LAST_WRITES);
   expect(commands).toHaveLength(2);
   // The stop alone would last only until the next boot.
   for (const [, command = ""] of commands.reverse()) {
@@ -61,9 +66,11 @@ test("a returned host is a fault, and is refused, until its old VM stays off", a
   }
   hosts.forgetsHv1 = true;
   expect(await listFaults()).toEqual([]);
+  expect((await listFindings("note")).join()).toMatch(LAST_WRITES);
 
   hosts.forgetsHv1 = false;
   await stack.up(withBoth);
   expect([await stack.preview(withBoth), runningOn()]).toEqual([[], ["hv2"]]);
   expectNewestData("hv1");
+  expect((await listFindings("warning")).join()).toMatch(LAST_WRITES);
 });

@@ -108,6 +108,7 @@ const COMMON = [
   "sops",
   "ssh",
   "ssh-keygen",
+  "sudo",
   "ssh-keyscan",
   "test",
   "umount",

@@ -9,6 +9,7 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { vmMoveRecord } from "../../../clients/host/vmPlace";
 import { NOTHING_CONFIRMED, NO_IMAGE_IDENTITY } from "../../../contract/confirmation";
 import type { ConfirmedLosses } from "../../../contract/confirmation";
+import { DOCS } from "../../../contract/manual";
 import { HOST_STATE_DIRECTORY } from "../../../contract/names";
 import { BYTES_PER_MIB, formatSize } from "../../../contract/sizes";
 import { listOutdatedImages } from "../move/outdated";
@@ -45,6 +46,8 @@ export interface Orphan {
   outdatedCopyOf?: string;
 }
 
+const LAST_WRITES = ` (may have the only copy of its last writes: ${DOCS}/returned-host.md)`;
+
 /** Records of this stack that the state does not know. Pure. */
 export function hostOrphans(
   host: string,
@@ -70,6 +73,7 @@ export function hostOrphans(
     typeof vm === "string" && moving.has(vm) && vmMoveRecord({ records }, vm)?.phase !== "left";
   const here = resources.filter((one) => !isElsewhere(one) || mayBeHere(vmName(one)));
   const known = new Set(here.map(({ urn }) => urnWithoutParents(urn)));
+  const inState = new Set(resources.map(({ urn }) => urnWithoutParents(urn)));
   return [...records]
     .flatMap(([key, text]): Orphan[] => {
       const [directory = "", name = ""] = key.split("/");
@@ -89,7 +93,10 @@ export function hostOrphans(
       const what = record.phase === "retained" ? "a retained volume" : "a volume";
       const move = vmMoveRecord({ records }, name.slice(0, name.indexOf(".")));
       const age = move?.phase === "left" ? ` from before its move to ${move.peer}` : "";
-      return [{ host, kind: "volume", name, urn, text: `${what}${age}, ${size}: ${image}` }];
+      // Without a move, the volume on the other host has not got its data from this one.
+      const isReplaced = move === undefined && inState.has(urnWithoutParents(urn));
+      const risk = isReplaced && bytes !== undefined ? LAST_WRITES : "";
+      return [{ host, kind: "volume", name, urn, text: `${what}${age}, ${size}: ${image}${risk}` }];
     })
     .concat(outdatedOrphans(host, { records, images }, prefix))
     .sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -4,6 +4,7 @@
  * cluster back.
  */
 import { ProviderError } from "../../../base/errors";
+import { LAST_WRITES_REMEDY } from "../../../base/remedies";
 import { within } from "../../../base/wait";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
@@ -32,12 +33,13 @@ function describeOldVms(host: string, found: readonly string[]): FaultAndRemedy 
   const marks = vms.map((vm) => `${HOST_STATE_DIRECTORY}/autostart/${vm}`).join(" ");
   const units = vms.map((vm) => `microvm@${vm}.service`).join(" ");
   return {
-    what: `${host} is back, and runs or will start the old ${list(vms)}, with outdated data`,
-    remedy: [
-      "Keep these VMs off. Their data stays:",
-      ownCommand(`ssh ${host} rm -f ${marks}`),
-      ownCommand(`ssh ${host} systemctl stop ${units}`),
-    ].join("\n  "),
+    what: `${host} is back, and runs or will start the old ${list(vms)}`,
+    remedy:
+      [
+        "Keep these VMs off. Their data stays:",
+        ownCommand(`ssh ${host} rm -f ${marks}`),
+        ownCommand(`ssh ${host} systemctl stop ${units}`),
+      ].join("\n  ") + `\n${LAST_WRITES_REMEDY}`,
   };
 }
 

@@ -140,7 +140,9 @@ async function refuseNamesake(
   const facts = await context.pool.get(from).read(context);
   const phase = vmMoveRecord(facts, vm)?.phase;
   if (phase === "left" || phase === "arriving" || !hasVmInService(facts, vm, context)) return;
-  const remedy = `If nobody needs the one on ${to}, remove it: ${ownCommand("status")} lists it.`;
+  const remedy =
+    `The one on ${to} may have the only copy of its last writes: ${DOCS}/returned-host.md. ` +
+    `If nobody needs it, remove it: ${ownCommand("status")} lists it.`;
   throw refusal(vm, `both ${from} and ${to} have a VM of that name`, remedy);
 }
 
