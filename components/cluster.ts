@@ -178,6 +178,7 @@ function registerNode(args: NodesArgs, vm: VmModel, after: Dependencies): K0sNod
       k0sUnit,
       k0sVersion,
       nameservers: isWorker(role) ? vm.nameservers : undefined,
+      mounts: isWorker(role) ? mountSources(vm) : undefined,
       renamedFrom: vm.renamedFrom,
       movedFrom: vm.movedFrom,
       machineId: host.machineId,
@@ -196,6 +197,14 @@ function registerNode(args: NodesArgs, vm: VmModel, after: Dependencies): K0sNod
       ...renameAliases(vm.renamedFrom),
     },
   );
+}
+
+function mountSources({ volumes, shares }: VmModel): Record<string, string> {
+  const mounts = Object.fromEntries(shares.map(({ mountPoint, source }) => [mountPoint, source]));
+  for (const { mountPoint, image } of volumes) {
+    if (mountPoint !== undefined) mounts[mountPoint] = image;
+  }
+  return mounts;
 }
 
 /**

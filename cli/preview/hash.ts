@@ -30,7 +30,7 @@ const VERSION = "2";
 const WARNING_INPUTS: Readonly<Record<string, readonly string[]>> = {
   "microvm:index:Hypervisor": ["memoryLimitMiB", "stoppedVms", "virtualIp"],
   "microvm:index:K0sCluster": ["dataVolumes"],
-  "microvm:index:K0sNode": ["nameservers"],
+  "microvm:index:K0sNode": ["nameservers", "mounts"],
 };
 
 export interface PlanHash {

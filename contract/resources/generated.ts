@@ -360,6 +360,11 @@ export interface InputDescriptions extends Record<string, unknown> {
     k0sVersion?: unknown;
     /** The nameservers in that system, so that a preview can name the pods that use them. */
     nameservers?: unknown;
+    /**
+     * Mount point -> its image or shared directory on the host, so that a preview can name the
+     * claims that a change cuts off from their data.
+     */
+    mounts?: unknown;
     /** The rest of its VM, which this resource changes. Default: MicroVm changes it. */
     vm?: unknown;
     /**
@@ -834,8 +839,8 @@ export const PROPERTY_NAMES: Readonly<Record<string, readonly string[]>> = {
   ],
   K0sNode: [
     "host", "renamedFrom", "machineId", "movedFrom", "name", "hostName", "address", "role",
-    "cluster", "labels", "taints", "closure", "k0sUnit", "k0sVersion", "nameservers", "vm",
-    "imported", "status", "memberId", "pending", "running", "runner", "stale",
+    "cluster", "labels", "taints", "closure", "k0sUnit", "k0sVersion", "nameservers", "mounts",
+    "vm", "imported", "status", "memberId", "pending", "running", "runner", "stale",
   ],
   ClusterApi: [
     "cluster", "endpoint", "caFingerprint", "stopped", "digests", "retainsVolumes", "status",

@@ -29,6 +29,13 @@ export const inputs = z.object({
     .array(z.string())
     .optional()
     .describe("The nameservers in that system, so that a preview can name the pods that use them."),
+  mounts: z
+    .record(z.string(), z.string())
+    .optional()
+    .describe(
+      "Mount point -> its image or shared directory on the host, so that a preview can name the " +
+        "claims that a change cuts off from their data.",
+    ),
   vm: memberVmSchema
     .optional()
     .describe("The rest of its VM, which this resource changes. Default: MicroVm changes it."),

@@ -34,6 +34,7 @@ export class Api {
   readonly nodes = new Map<string, { address: string; version: string; patched?: unknown }>();
   /** Nodes with the condition DiskPressure. */
   readonly pressed = new Set<string>();
+  readonly persistentVolumes: object[] = [];
   /** No API answers until an operation has waited for it. */
   isStarting = false;
   private count = 0;
@@ -82,6 +83,7 @@ export class Api {
   /** The body of the answer. */
   answer(address: string, { method, path, body }: Request): unknown {
     if (!this.answersAt(address)) throw new ProviderError("unreachable", "connection refused");
+    if (path.includes("/persistentvolumes")) return { items: this.persistentVolumes, metadata: {} };
     const [, kind, name = ""] = /\/(nodes|etcdmembers|leases)(?:\/([^/?]+))?/.exec(path) ?? [];
     if (kind === "leases") return { metadata: { name }, spec: { renewTime: `${this.count++}` } };
     if (method === "GET") {
@@ -116,6 +118,7 @@ export class Api {
       { type: "DiskPressure", status: this.pressed.has(name) ? "True" : "False" },
     ];
     const status = { conditions, addresses: [{ address }], nodeInfo: { kubeletVersion } };
-    return merged(patched, { metadata: { name, resourceVersion: "1" }, status });
+    const labels = { "kubernetes.io/hostname": name };
+    return merged(patched, { metadata: { name, labels, resourceVersion: "1" }, status });
   }
 }

@@ -83,6 +83,8 @@ const [OWN, WITH_BALANCER] = [certificate("server"), certificate("elsewhere")];
 export const FOREIGN_CA = certificate("foreign");
 
 export class Machines {
+  /** The directory of a local volume -> the VM that has it. */
+  readonly directories = new Map<string, string>();
   readonly vms = new Map<string, Vm>();
   readonly api = new Api(this);
   /** Hypervisors that do not answer. */
@@ -158,7 +160,11 @@ export class Machines {
     return isHost ? this.hostFacts(name) : this.guestFacts(name);
   }
 
-  private ask(name: string, script: string, { role, image = "" }: Parameters): string[] {
+  private ask(
+    name: string,
+    script: string,
+    { role, image = "", paths = "" }: Parameters,
+  ): string[] {
     const { podCIDR, serviceCIDR } = this.system(name)?.k0s ?? {};
     const ours = { kubeProxy: { disabled: true }, nodeLocalLoadBalancing: { enabled: true } };
     const network = { provider: "custom", podCIDR, serviceCIDR, ...ours };
@@ -170,6 +176,13 @@ export class Machines {
         if (!this.disk(name).hasData) return [];
         if (this.disk(name).lacksIdentity === true) return ["data\tyes"];
         return ["data\tyes", ...pems.map(([field, text]) => `${field}\t${base64(text)}`)];
+      case "guest-paths":
+        return paths
+          .split(" ")
+          .map(
+            (path) =>
+              `${this.directories.get(atob(path)) === name ? "exists" : "missing"}\t${path}`,
+          );
       case "cluster-lock":
         return ["taken\tboot"];
       case "image-k0s":

@@ -37,6 +37,7 @@ import {
 import type { ClusterView } from "../member/view";
 import { removeDeadMembers } from "./deadMembers";
 import { checkApiEndpoint, refuseUsedVirtualIp } from "./endpoint";
+import { warnOfEndingNodes } from "./endingNodes";
 import { checkLeavingMembers } from "./leaves";
 import { createK0sCluster, resumeCluster, warnOfLostQuorum } from "./founding";
 import {
@@ -313,6 +314,7 @@ export const k0sClusterResource: ResourceDefinition<Inputs, State> = {
     refuseRejectedLogins(view);
     refuseMoveInUpgrade(view, pendingK0sUpgrades(wanted, view, before));
     refuseChangesWhileStopped(context, wanted, view, before);
+    if (view.workers !== undefined) await warnOfEndingNodes(context, wanted, before);
     const onLoss = lossWarning(context, wanted, view, recorded);
     refuseClusterChange(context, wanted, view, recorded, before, onLoss);
     await refuseUnremovableMembers(context, wanted, before);

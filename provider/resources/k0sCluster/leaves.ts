@@ -2,7 +2,6 @@
  * Checks the members that leave the site: their drains, and what else refers to them. A preview
  * does not call their `K0sNode`s for a deletion. Only reads.
  */
-import { z } from "zod";
 import { ownCommand } from "../../../contract/commands";
 import { isController, isWorker } from "../../../contract/names";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
@@ -18,13 +17,20 @@ import type { Context } from "../../lifecycle/resource";
 import { CORDON_ANNOTATION } from "../../rollout/drain";
 import { forecastDrain } from "../../rollout/drainForecast";
 import { podName } from "../../rollout/podRules";
-import { FORMER_RECLAIM_LABEL, allowsNode, nodeAffinity } from "../../../clients/kube/volumes";
+import { FORMER_RECLAIM_LABEL } from "../../../clients/kube/volumes";
 import { DOCS } from "../../../contract/manual";
 import type { TargetNode } from "../../rollout/podRules";
 import { finalizerText, objectsWithFinalizers } from "../k0sNode/finalizers";
 import { isMemberWorking } from "../k0sNode/state";
 import { refuseEtcdAlarm } from "../member/alarms";
 import { ifClusterAnswers, reportDrainForecast } from "../member/drainCheck";
+import {
+  REATTACH_EACH_CLAIM,
+  fitsNodeLabels,
+  hasBoundClaim,
+  listPinnedVolumes,
+  canVolumeMove,
+} from "../member/pinnedVolumes";
 import { readK0sMember, membersOfLastUpdate } from "../member/view";
 import type { Named } from "./stop";
 
@@ -89,38 +95,20 @@ function warnOfMember({ log, urn, pool }: Context, leaver: Named, observed: K0sS
   );
 }
 
-/** A PersistentVolume that has or had a claim, and that only some nodes can use. */
-const localVolume = z.object({
-  metadata: z.object({ labels: z.record(z.string(), z.string()) }),
-  spec: z.object({
-    claimRef: z.object({ namespace: z.string(), name: z.string() }),
-    nodeAffinity,
-  }),
-  status: z.object({ phase: z.enum(["Bound", "Released"]) }),
-});
-
-const isBound = ({ status }: z.infer<typeof localVolume>): boolean => status.phase === "Bound";
-
-function isOn({ spec }: z.infer<typeof localVolume>, { labels }: KubeNode): boolean {
-  return allowsNode(spec.nodeAffinity, labels);
-}
-
 /** These are warnings, because a member that joins again has its data again. */
 async function warnOfData({ context, call, observed, nodes }: Leaves): Promise<void> {
   const { log, urn, pool } = context;
-  const listed = await pool.cluster().objects(call).list("/api/v1/persistentvolumes");
+  const listed = await listPinnedVolumes(context, call);
   const staying = [...observed.nodes.values()].filter(
     ({ name }) => !nodes.some(({ hostName }) => hostName === name),
   );
-  const stranded = listed
-    .flatMap((one) => localVolume.safeParse(one).data ?? [])
-    .filter((volume) => !staying.some((node) => isOn(volume, node)));
+  const stranded = listed.filter((volume) => !canVolumeMove(volume, staying));
   for (const leaver of nodes) {
-    const own = stranded.filter((one) => isOn(one, leaver.node));
+    const own = stranded.filter((one) => fitsNodeLabels(one, leaver.node.labels));
     const data = {
-      claims: own.filter(isBound).map(({ spec }) => podName(spec.claimRef)),
+      claims: own.filter(hasBoundClaim).map(({ spec }) => podName(spec.claimRef)),
       former: own
-        .filter((one) => !isBound(one) && FORMER_RECLAIM_LABEL in one.metadata.labels)
+        .filter((one) => !hasBoundClaim(one) && FORMER_RECLAIM_LABEL in one.metadata.labels)
         .map(({ spec }) => podName(spec.claimRef)),
       osds: leaver.pods.filter(({ labels }) => labels["app"] === "rook-ceph-osd").map(podName),
     };
@@ -146,7 +134,10 @@ function describeLoss({ name, host }: Named, { claims, former, osds }: NodeData)
   ];
 }
 
-function describeLeave({ name, host }: Named, { claims, former, osds }: NodeData): string[] {
+function describeLeave(
+  { name, host, hostName }: Named,
+  { claims, former, osds }: NodeData,
+): string[] {
   const texts: string[] = [];
   if (former.length > 0) {
     texts.push(
@@ -160,7 +151,9 @@ function describeLeave({ name, host }: Named, { claims, former, osds }: NodeData
       `${name} leaves with the local volumes of the claims ${list(claims)}: ` +
         "their pods cannot start on another node\n" +
         `  If you need their data, keep ${name} in the site. To take it to another host, set ` +
-        `its hypervisor, and movedFrom: ${host}. See ${DOCS}/operations.md#move-a-vm`,
+        `its hypervisor, and movedFrom: ${host}. See ${DOCS}/operations.md#move-a-vm\n` +
+        `  The claims have their data again if it joins with the host name ${hostName} and the ` +
+        `same volumes. After a join with another name, ${REATTACH_EACH_CLAIM}`,
     );
   }
   if (osds.length > 0) {

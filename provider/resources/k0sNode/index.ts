@@ -16,6 +16,7 @@ import type { WireMap } from "../../../base/wire";
 import { refuseNodeBeingDeleted, warnOfStuckFinalizers } from "./finalizers";
 import { areAllStopped, apiStoppedError, isApiStopped } from "../../lifecycle/stoppedApi";
 import { nodeSlotWait } from "./change";
+import { warnOfCutOffClaims } from "./cutOffClaims";
 import { probeAndLeaveCluster } from "./leave";
 import { warnOfReplacedLabels } from "./nodeObject";
 import {
@@ -90,6 +91,7 @@ export const k0sNodeResource: ResourceDefinition<Inputs, State> = {
     "renamedFrom",
     "movedFrom",
     "nameservers",
+    "mounts",
     "vm.startTimeoutSeconds",
     ...VM_INPUTS_WITHOUT_DIFF.map((key) => `vm.${key}` as const),
   ],
@@ -187,7 +189,10 @@ export const k0sNodeResource: ResourceDefinition<Inputs, State> = {
     }
   },
 
-  foresee: (context, { inputs }) => warnOfClusterLock(context, inputs.host),
+  async foresee(context, { inputs, before }) {
+    await warnOfClusterLock(context, inputs.host);
+    await warnOfCutOffClaims(context, inputs, before);
+  },
 
   converge: (context, wanted, _observed, recorded, before) =>
     context.pool.clusterLock.hold(context, (locked) =>

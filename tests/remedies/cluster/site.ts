@@ -81,7 +81,8 @@ function build({ cluster }: SiteModel, vm: VmModel, { flakeK0s, flakeLock }: Sit
       podCIDR: cluster.podNetwork,
       serviceCIDR: cluster.serviceNetwork,
     };
-  const hardware = hashOf(vm.memoryMiB);
+  const mounts = [...vm.volumes.map((one) => [one.name, one.mountPoint]), ...vm.shares];
+  const hardware = hashOf([vm.memoryMiB, mounts]);
   const system = { hardware, address, hostName, nameservers, ...(k0s && { k0s }) };
   const derivation = (what: string) => {
     const outPath = `/nix/store/${hashOf([system, flakeLock])}-${name}-${what}`;
