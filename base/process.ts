@@ -1,5 +1,5 @@
 /** How the product starts a program on this machine. No shell parses its words. */
-import { spawn, spawnSync } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import type { ChildProcess, StdioOptions } from "node:child_process";
 import { nodeErrorCode } from "../contract/errors";
 import { findProgram } from "./programs";
@@ -130,4 +130,14 @@ export function runProgramBlocking(
   const [, stdout, stderr, answer] = Array.isArray(output) ? output : [];
   const printed = (stdout ?? "") + (stderr ?? "");
   return { error, code: status ?? -1, signal, printed, answer: answer ?? "" };
+}
+
+/** The bytes that a program prints. Throws if it fails, with the code ENOBUFS beyond `maxBytes`. */
+export function bytesOfBlocking(
+  program: string,
+  args: readonly string[],
+  options: Parameters<typeof runProgramBlocking>[2] & Pick<ProgramOptions, "input">,
+): Buffer {
+  const { cwd, env, input, timeoutMs: timeout, maxBytes: maxBuffer } = options;
+  return execFileSync(program, args, { cwd, env, input, timeout, maxBuffer, stdio: "pipe" });
 }

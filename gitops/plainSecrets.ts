@@ -1,13 +1,12 @@
 /** Warns of Secrets that the user has forgotten to encrypt. `GitSeed` refuses to push new ones. */
-import { statSync } from "node:fs";
 import { resolve } from "node:path";
 import { decodeUtfText } from "../base/utfText";
 import { SopsCoverage, decidesSopsCoverage, isSopsConfig } from "../clients/sops/plainSecrets";
 import type { FileWithText } from "../clients/sops/plainSecrets";
+import { unlessThrown } from "../contract/errors";
 import { withRemedyBelow } from "../contract/faults";
 import type { ArtifactFile } from "./tree/artifact";
 import type { GitCheckout } from "./tree/checkout";
-import { TREE_LIMITS } from "./tree/limits";
 
 /** Looks at the whole checkout, because a push also sends the files that Flux does not read. */
 export function plainSecretWarnings(checkout: GitCheckout): string[] {
@@ -17,7 +16,7 @@ export function plainSecretWarnings(checkout: GitCheckout): string[] {
     checkout
       .list()
       .filter((file) => isWanted(absolute(file)))
-      .filter((file) => statSync(absolute(file)).size <= TREE_LIMITS.fileBytes)
+      .filter((file) => unlessThrown(file.read) !== undefined)
       .map((file) => ({ path: absolute(file), text: decodeUtfText(file.read()) }));
   const coverage = new SopsCoverage(read(decidesSopsCoverage));
   return read((path) => coverage.covers(path))

@@ -7,6 +7,7 @@ import type { Webhook } from "../contract/resources/gitSeed";
 import { readFluxBootstrap } from "./bootstrap/bootstrap";
 import type { FluxSetup } from "./bootstrap/bootstrap";
 import { findFluxWebhook, withGiteaValues } from "./bootstrap/gitServer";
+import { refuseHiddenBootstrapEdits } from "./bootstrap/hiddenEdits";
 import { checkFluxCanDecrypt } from "./decryption";
 import { publicGiteaWarning } from "./bootstrap/publicGitea";
 import { fluxStartWarnings } from "./bootstrap/needs";
@@ -16,11 +17,15 @@ import { brokenRefWarnings, alreadyReportedRefs, sourceRefLocator } from "./refe
 import type { Disks } from "./releases/cephDisks";
 import { settingLocator } from "./releases/fault";
 import { valueLineLocator } from "./releases/valuePlace";
+import { readChartPaths } from "./releases/chartFiles";
+import { readCommitOrEdits } from "./repository";
+import type { CheckoutReading } from "./repository";
 import { readSeedReleases } from "./seeds";
 import type { ResolvedSeed, SeedsWithFaults } from "./seeds";
 import type { FluxTreeContext } from "./releases/context";
 import { pulumiFluxConflicts } from "./conflicts";
 import { findGitRoot } from "./tree/artifact";
+import { GitCheckout } from "./tree/checkout";
 import { CommandError } from "./tree/commands";
 import type { TreePrograms } from "./tree/commands";
 import { isOfflineOrNoTool } from "./tree/inputs";
@@ -71,8 +76,8 @@ export interface GitOpsReading {
   seeds: ResolvedSeed[];
   /** Absent: the site has no tree. */
   repository?: TreeRepository;
-  /** Paths of the repository that were read. */
-  paths?: string[];
+  /** What the tree was read from. Present with `repository`. */
+  source?: CheckoutReading;
   /** As in the inputs of `GitSeed`. */
   notApplied?: string[] | undefined;
   bootstrap?: (FluxSetup & { isRootInTree: boolean }) | undefined;
@@ -92,13 +97,48 @@ export async function loadGitOps(
   programs: TreePrograms,
   reader: GitOpsReadOptions,
 ): Promise<GitOpsReading> {
-  const { warn, isOffline } = reader;
-  const { tree, settings, siteFile } = gitOps;
+  const { tree, siteFile } = gitOps;
   if (tree === undefined) {
     const read = await readSeedReleases(gitOps.seeds, undefined, disks, siteFile, gitOps.site);
     return { seeds: await required(read, reader) };
   }
   const repository = locateTreeRepository(tree);
+  // Only the warnings of the last read count.
+  let warnings: string[] = [];
+  const quiet = { ...reader, warn: (text: string): void => void warnings.push(text) };
+  const read = (files: GitCheckout): Promise<GitOpsReading & CheckoutReading> => {
+    warnings = [];
+    return readTree(files, repository, gitOps, disks, secrets, programs, quiet);
+  };
+  try {
+    const edited = await GitCheckout.of(programs.command, repository.directory);
+    for (const text of plainSecretWarnings(edited)) reader.warn(text);
+    const { checkout, paths, ...all } = await (gitOps.repository === undefined
+      ? read(edited)
+      : readCommitOrEdits(edited, tree.directory, read));
+    return { ...all, source: { checkout, paths } };
+  } catch (error) {
+    if (reader.isOffline && isOfflineOrNoTool(error)) throw error;
+    if (!(error instanceof CommandError || error instanceof TreeLimitError)) throw error;
+    throw new InputError(
+      `the GitOps tree ${repository.directory} cannot be read: ${error.message}`,
+    );
+  } finally {
+    for (const text of warnings) reader.warn(text);
+  }
+}
+
+async function readTree(
+  checkout: GitCheckout,
+  repository: TreeRepository,
+  gitOps: GitOpsInput,
+  disks: Disks,
+  secrets: GitOpsSecrets,
+  programs: TreePrograms,
+  reader: GitOpsReadOptions,
+): Promise<GitOpsReading & CheckoutReading> {
+  const { warn, isOffline } = reader;
+  const { settings, siteFile } = gitOps;
   const { directory, path } = repository;
   const kustomize = withinLimits(programs.kustomize, isOffline);
   const guessed = isOffline ? new Set<string>() : undefined;
@@ -107,7 +147,7 @@ export async function loadGitOps(
   const sync = bootstrap?.sync;
   const ageKey = bootstrap?.ageKey ?? secrets.ageKey;
   const wanted = bootstrap ? withGiteaValues(gitOps, sync?.source) : gitOps;
-  const kept: FluxTreeOptions["kept"] = { builds: new Map() };
+  const kept: FluxTreeOptions["kept"] = { checkout, builds: new Map() };
   const beside = {
     settings,
     isOffline,
@@ -123,12 +163,12 @@ export async function loadGitOps(
     ...(sync && { root: sync.root.object }),
   };
   const use = async (read: FluxTree) => {
-    const { checkout } = kept;
-    if (checkout) for (const text of plainSecretWarnings(checkout)) warn(text);
     // A preview names only the new ones: forecast/forecast.ts.
-    if (checkout && isOffline) for (const text of unlistedManifestHints(read, checkout)) warn(text);
-    const broken = awaitsBootstrap(gitOps, repository) ? undefined : brokenBuildsText(read);
+    if (isOffline) for (const text of unlistedManifestHints(read, checkout)) warn(text);
+    const broken = awaitsBootstrap(gitOps, checkout, path) ? undefined : brokenBuildsText(read);
     if (broken !== undefined) throw new InputError(broken);
+    refuseHiddenBootstrapEdits(gitOps, checkout, read.files ?? []);
+    const charts = await readChartPaths(read, checkout);
     const { objects } = read;
     const source = sync?.source.name ?? FLUX_SYNC;
     const others = read.repositories;
@@ -139,6 +179,7 @@ export async function loadGitOps(
       others,
       isSourceUnknown: gitOps.flux === undefined && read.unread.length === 0,
       root: directory,
+      checkout,
       locate: valueLineLocator(directory, objects, settingLocator(siteFile)),
     };
     const seeds = await seedsIn(context, { ...gitOps, ...wanted }, disks);
@@ -163,29 +204,24 @@ export async function loadGitOps(
       faults.push(...sealed.faults);
       for (const text of sealed.warnings) warn(text);
     }
-    const paths = await pathsRead(context, path, seeds.seeds);
+    const paths = await pathsRead(context, path, seeds.seeds, charts);
     const notApplied = fluxObjectsNotApplied(read, read.root && kubeKey(read.root).name);
     const webhook = bootstrap && (await findFluxWebhook(objects, source));
     const isRootInTree = objects.some((one) => sync && one !== sync.root && isSame(one, sync.root));
     return { ...seeds, faults, paths, notApplied, webhook, isRootInTree, tree: read, reported };
   };
-  const read = await withTree(directory, path, beside, use, programs).catch((error: unknown) => {
-    if (isOffline && isOfflineOrNoTool(error)) throw error;
-    if (!(error instanceof CommandError || error instanceof TreeLimitError)) throw error;
-    throw new InputError(`the GitOps tree ${directory} cannot be read: ${error.message}`);
-  });
+  const read = await withTree(directory, path, beside, use, programs);
   const { paths, notApplied, webhook, isRootInTree, reported } = read;
   const stated = bootstrap && { bootstrap: { ...bootstrap, isRootInTree }, webhook };
   const reading = { ...repository, settings: beside, programs, tree: read.tree, reported };
-  return { seeds: await required(read, reader), repository, paths, notApplied, reading, ...stated };
+  const seeds = await required(read, reader);
+  return { seeds, repository, checkout, paths, notApplied, reading, ...stated };
 }
 
 /** Whether the user installs Flux later, whose `flux bootstrap` writes the root directory. */
-function awaitsBootstrap({ flux }: GitOpsModel, { directory, path }: TreeRepository): boolean {
-  return (
-    flux === undefined &&
-    (unlessThrown(() => readdirSync(join(directory, path))) ?? []).length === 0
-  );
+function awaitsBootstrap({ flux }: GitOpsModel, checkout: GitCheckout, path: string): boolean {
+  if (flux !== undefined || checkout.below(path).length > 0) return false;
+  return (unlessThrown(() => readdirSync(join(checkout.root, path))) ?? []).length === 0;
 }
 
 /** Reads the seeds, and names the unread parts of the tree: in the last fault, or as warnings. */
@@ -244,14 +280,15 @@ async function required(read: SeedsWithFaults, reader: GitOpsReadOptions): Promi
   throw new InputError(`the GitOps tree cannot be seeded:\n${all.join("\n")}`);
 }
 
-// Which paths of the repository are read for a site. An `up` installs what is there, but pushes the
-// commit, so they must be committed.
+// Which paths of the repository are read for a site. A preview shows their edits, and an `up`
+// refuses them.
 
 /** Relative to the root. `path`: the root Kustomization's path. */
 async function pathsRead(
   { tree: { objects, unread, copied = [] } }: FluxTreeContext,
   path: string,
   seeds: readonly ResolvedSeed[],
+  charts: readonly string[],
 ): Promise<string[]> {
   const skipped = unread.filter(({ isFault }) => !isFault).map((one) => one.kustomization);
   const followed = objects.filter(
@@ -263,8 +300,10 @@ async function pathsRead(
     const directory = specPath(object);
     return [directory, ...textsAt(object, "spec", "components").map((one) => join(directory, one))];
   });
-  const ofCharts = seeds.flatMap(({ releases }) => releases.flatMap(({ paths }) => paths ?? []));
-  return [...new Set([path, ...(await Promise.all(built)).flat(), ...copied, ...ofCharts])];
+  const ofSeeds = seeds.flatMap(({ releases }) => releases.flatMap(({ paths }) => paths ?? []));
+  return [
+    ...new Set([path, ...(await Promise.all(built)).flat(), ...copied, ...ofSeeds, ...charts]),
+  ];
 }
 
 // Finds out which of Flux's own objects the root Kustomization applies. If one of them leaves the

@@ -1,11 +1,22 @@
 /** Checks the Git repository with the GitOps tree before it is pushed to the cluster. */
-import { existsSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
-import { InputError } from "../contract/errors";
-import { gitCommand } from "../base/git";
+import { basename, dirname, join, relative } from "node:path";
+import { InputError, unlessThrown } from "../contract/errors";
+import { gitObjectCommand } from "../base/git";
+import { printable } from "../base/printable";
 import { ancestorDirectories } from "../base/project";
-import { KUSTOMIZATION_FILES, findGitRoot } from "./tree/artifact";
+import { KUSTOMIZATION_FILES } from "./tree/artifact";
+import { isPathWithin } from "./tree/checkout";
+import type { GitCheckout } from "./tree/checkout";
 import { runCommand } from "./tree/commands";
+import type { GitEdit } from "./tree/gitFiles";
+import { SOURCE_IGNORE_FILE } from "./tree/ignore";
+
+/** What a tree was read from. */
+export interface CheckoutReading {
+  checkout: GitCheckout;
+  /** The directories and files of it that were read, relative to its root. */
+  paths: readonly string[];
+}
 
 export interface GitCheckoutState {
   commit: string;
@@ -19,48 +30,52 @@ export interface GitCheckoutState {
 
 export const DETACHED_HEAD_TEXT = "its HEAD is detached: check out a branch";
 
-/** Reads the commit of a checkout, and why it cannot be pushed to the branch `followed`. */
+/**
+ * Reads the tree in `directory` from the commit alone, unless an edit concerns the tree. Only such
+ * a reading can be pushed. So an edit that is overlooked is in neither the plan nor the push.
+ */
+export async function readCommitOrEdits<T extends CheckoutReading>(
+  edited: GitCheckout,
+  directory: string,
+  read: (checkout: GitCheckout) => Promise<T>,
+): Promise<T> {
+  const { edits, commit } = edited;
+  const isInTree = findEdit(edits, directory, { checkout: edited, paths: [] }) !== undefined;
+  if (edits.length === 0 || commit === undefined || isInTree) return read(edited);
+  // An edit may repair the commit.
+  const committed = await read(await edited.withoutEdits()).catch(() => undefined);
+  return committed && !findEdit(edits, directory, committed) ? committed : read(edited);
+}
+
+/** Names the commit that was read, and why it cannot be pushed to the branch `followed`. */
 export async function inspectGitCheckout(
   directory: string,
-  paths: readonly string[] = [],
+  reading: CheckoutReading,
   followed?: string,
 ): Promise<GitCheckoutState> {
-  const git = gitRunner(directory);
-  const [named, links] = await Promise.all([
-    withNamed(git, paths),
-    // The next commands report a repository without a commit.
-    listSubmoduleLinks(directory, "HEAD").catch(() => []),
-  ]);
-  const submodules = links
-    .map(({ path }) => path)
-    .filter(
-      (path) =>
-        named.some((one) => !isAbove(relative(path, one))) ||
-        isScannedButEmpty(findGitRoot(directory) ?? directory, path, paths),
+  const { root, commit, branch, edits } = reading.checkout;
+  if (commit === undefined) {
+    throw new InputError(
+      `${directory} is in no Git repository with a commit, so it cannot be pushed to the ` +
+        "cluster. Commit the GitOps tree",
     );
-  // Git reports a change in a submodule only for the submodule's own path.
-  const read = [...named, ...submodules].map((path) => `:(top,literal)${path}`);
-  const [readSubmodule] = submodules;
-  // `ignore` in .gitmodules would hide changes that the preview has read.
-  const status = ["status", "--porcelain", "--untracked-files=normal"];
-  if (readSubmodule !== undefined) status.push("--ignore-submodules=none");
-  const [commit, content, shallow, branch, changed, partial] = await Promise.all([
-    git("rev-parse", "--verify", "HEAD^{commit}"),
-    git("rev-parse", "--verify", "HEAD^{tree}"),
-    git("rev-parse", "--is-shallow-repository"),
-    git("branch", "--show-current"),
-    git(...status, "--", ".", ...read),
+  }
+  const git = gitRunner(root);
+  const [answers, partial] = await Promise.all([
+    git("rev-parse", `${commit}^{tree}`, "--is-shallow-repository"),
     git("config", "--get-regexp", String.raw`^remote\..*\.promisor$`).catch(() => ""),
-  ]).catch((error: unknown) => {
-    throw new InputError(noRepository(directory, error));
-  });
-  const first = changed.split("\n")[0] ?? "";
+  ]);
+  const [content = "", shallow] = answers.split("\n");
+  const [readSubmodule] = submodulesInUse(reading);
+  const edit = findEdit(edits, directory, reading) ?? edits[0];
   return {
     commit,
     content,
     ...(readSubmodule !== undefined && { readSubmodule }),
     faults: [
-      ...(changed === "" ? [] : [`it has uncommitted changes (${first.trim()}): commit them`]),
+      ...(edit
+        ? [`it has uncommitted changes (${edit.code} ${printable(edit.path)}): commit them`]
+        : []),
       ...(branch === "" ? [DETACHED_HEAD_TEXT] : []),
       ...otherBranch(branch, followed),
       ...(shallow === "true"
@@ -71,16 +86,45 @@ export async function inspectGitCheckout(
   };
 }
 
+/** The first edit in the tree's directory or in what was read. Unused submodules do not count. */
+function findEdit(
+  edits: readonly GitEdit[],
+  directory: string,
+  reading: CheckoutReading,
+): GitEdit | undefined {
+  if (edits.length === 0) return undefined;
+  const { root, submodules } = reading.checkout;
+  const used = submodulesInUse(reading);
+  const unused = [...submodules.keys()].filter((one) => !used.includes(one));
+  const read = new Set([relative(root, directory) || ".", ...withNamed(reading), ...used]);
+  return edits.find(({ path, code }) => {
+    const isNewSubmodule = code.startsWith("A") && submodules.has(path);
+    if (!isNewSubmodule && unused.some((one) => isPathWithin(path, one))) return false;
+    if (ancestorDirectories(path).some((one) => read.has(one))) return true;
+    const isPatterns = basename(path) === SOURCE_IGNORE_FILE;
+    return isPatterns && [...read].some((one) => isPathWithin(one, dirname(path)));
+  });
+}
+
+/** The submodules that Flux needs for the tree. Parents come first. */
+export function submodulesInUse(reading: CheckoutReading): string[] {
+  const { submodules, missedSubmodules } = reading.checkout;
+  if (submodules.size === 0) return [];
+  const all = [...submodules.keys()];
+  const scanned = all.filter((one) => isScannedButEmpty(one, reading));
+  const needed = [...withNamed(reading), ...missedSubmodules, ...scanned];
+  return all.filter((one) => needed.some((path) => isPathWithin(path, one)));
+}
+
 /**
  * Whether a submodule is not checked out, although Flux applies all files below it for lack of a
  * kustomization file. Nothing would read it, so Flux would stop cloning it and delete its objects.
  */
-function isScannedButEmpty(root: string, submodule: string, paths: readonly string[]): boolean {
-  const has = (...parts: string[]): boolean => existsSync(join(root, ...parts));
-  if (has(submodule, ".git")) return false;
+function isScannedButEmpty(submodule: string, { checkout, paths }: CheckoutReading): boolean {
+  if (checkout.submodules.get(submodule)?.isAvailable === true) return false;
   for (const directory of ancestorDirectories(dirname(submodule))) {
-    if (KUSTOMIZATION_FILES.some((name) => has(directory, name))) return false;
-    if (paths.some((one) => relative(one, directory) === "")) return true;
+    if (KUSTOMIZATION_FILES.some((name) => checkout.get(join(directory, name)))) return false;
+    if (paths.some((one) => join(one, ".") === directory)) return true;
   }
   return false;
 }
@@ -95,66 +139,29 @@ function otherBranch(branch: string, followed = branch): string[] {
   return [`its branch ${branch} is checked out, but Flux follows ${followed}: ${remedy}`];
 }
 
-type Git = (...args: string[]) => Promise<string>;
-
-/** Adds the bases, components and patches that kustomization files name outside of these paths. */
-async function withNamed(git: Git, paths: readonly string[]): Promise<string[]> {
-  const plain = ["--no-color", "--no-column", "--no-line-number", "--full-name", "--null"];
-  const files = KUSTOMIZATION_FILES.map((name) => `:(top,glob)**/${name}`);
-  const above = String.raw`\.\./[^][:space:]"',}]*`;
-  // Git fails if nothing matches.
-  const found = await git(
-    "grep",
-    "--untracked",
-    ...plain,
-    "--only-matching",
-    "-E",
-    "-e",
-    above,
-    "--",
-    ...files,
-  ).catch(() => "");
-  const names = [...found.matchAll(/^(.*)\0(.*)$/gm)].map(([, file = "", path = ""]) => {
-    return { file, target: join(dirname(file), path) };
-  });
-  const all = new Set(paths);
+/** Adds the bases, components and patches that kustomization files name outside of the paths. */
+function withNamed({ checkout, paths }: CheckoutReading): Set<string> {
+  const all = new Set(paths.map((path) => join(path, ".")));
+  const waiting = new Set(
+    checkout.list().filter(({ origin }) => KUSTOMIZATION_FILES.includes(basename(origin))),
+  );
   // The loop also visits paths that it adds.
   for (const path of all) {
-    for (const { file, target } of names) {
-      if (!isAbove(relative(path, file)) && !isAbove(target)) all.add(target);
+    for (const file of waiting) {
+      if (!isPathWithin(file.origin, path)) continue;
+      waiting.delete(file);
+      const text = unlessThrown(file.read)?.toString() ?? "";
+      for (const [name] of text.matchAll(/\.\.\/[^[\]\s"',}]*/g)) {
+        all.add(join(dirname(file.origin), name, "."));
+      }
     }
   }
-  return [...all];
+  return all;
 }
 
-const isAbove = (path: string): boolean => path.split("/")[0] === "..";
-
-export function gitRunner(directory: string): Git {
+export function gitRunner(directory: string): (...args: string[]) => Promise<string> {
   return async (...args) => {
-    const command = gitCommand(directory, args);
+    const command = gitObjectCommand(directory, args);
     return (await runCommand(...command, { environment: { LC_ALL: "C" } })).trimEnd();
   };
-}
-
-function noRepository(directory: string, error: unknown): string {
-  const said = error instanceof Error ? ` (${error.message})` : "";
-  return (
-    `${directory} is in no Git repository with a commit, so it cannot be pushed to the cluster` +
-    `${said}. Install Git, and commit the GitOps tree`
-  );
-}
-
-interface Link {
-  /** Relative to its parent. */
-  path: string;
-  commit: string;
-}
-
-/** The submodules of a commit, without theirs. `checkout`: a directory of its repository. */
-export async function listSubmoduleLinks(checkout: string, commit: string): Promise<Link[]> {
-  const listed = await gitRunner(checkout)("ls-tree", "-r", "-z", "--full-tree", commit);
-  return listed.split("\0").flatMap((entry) => {
-    const [, id, path] = /^160000 commit (\S+)\t(.+)$/s.exec(entry) ?? [];
-    return id === undefined || path === undefined ? [] : [{ path, commit: id }];
-  });
 }

@@ -8,7 +8,9 @@ import { join, posix } from "node:path";
 import { REPO_PATTERN } from "../contract/gitops";
 import type { PushedSubmodule } from "../contract/resources/gitSeed";
 import { shownPath } from "../base/project";
-import { listSubmoduleLinks, gitRunner } from "./repository";
+import { gitRunner } from "./repository";
+import { runCommand } from "./tree/commands";
+import { hasCommit, listCommit } from "./tree/gitFiles";
 
 /** How Flux reads the repository. */
 export interface FluxGiteaAccess {
@@ -37,28 +39,37 @@ async function urlsOf(checkout: string, commit: string): Promise<Map<string, str
   return new Map(paths.map(([key, path]) => [path, values.get(key.replace(/path$/, "url")) ?? ""]));
 }
 
-/** Lists the submodules of a commit, and checks that each can be pushed and Flux can fetch it. */
+/**
+ * Lists the submodules of a commit, and checks that each can be pushed and Flux can fetch it.
+ * `used`: those that the tree needs.
+ */
 export async function readSubmodules(
   root: string,
   commit: string,
   reading: FluxGiteaAccess,
+  used: readonly string[] = [],
 ): Promise<CheckedSubmodules> {
   const all: CheckedSubmodules = { submodules: [], faults: [], warnings: [] };
   const visit = async (parent: PushedSubmodule): Promise<void> => {
     const checkout = join(root, parent.path);
     const urls = await urlsOf(checkout, parent.commit);
-    for (const link of await listSubmoduleLinks(checkout, parent.commit)) {
+    const file = shownPath(join(checkout, ".gitmodules"));
+    for (const link of await listCommit(runCommand, checkout, parent.commit)) {
+      if (!link.isSubmodule) continue;
       const url = urls.get(link.path);
-      // Flux skips a link that .gitmodules does not name.
-      if (url === undefined) continue;
       const path = join(parent.path, link.path);
+      if (url === undefined) {
+        const remedy = `add its path and its url to ${file}`;
+        if (used.includes(path))
+          all.faults.push(`Flux would skip the submodule ${path}: ${remedy}`);
+        continue;
+      }
       const { repository, fault, warning } = mapSubmoduleToGitea(url, parent.repository, reading);
-      const file = shownPath(join(checkout, ".gitmodules"));
       const edit = `set its url in ${file} to ../${nameIn(url)}.git`;
       if (fault !== undefined) all.faults.push(`the submodule ${path} ${fault}: ${edit}`);
       if (warning !== undefined) all.warnings.push(`the submodule ${path} ${warning}, ${edit}`);
-      const submodule = { path, commit: link.commit, repository };
-      const lack = await lackOf(join(root, path), link.commit);
+      const submodule = { path, commit: link.id, repository };
+      const lack = await lackOf(join(root, path), link.id);
       if (lack !== undefined) all.faults.push(`the submodule ${path} ${lack}`);
       else {
         all.submodules.push(submodule);
@@ -73,12 +84,7 @@ export async function readSubmodules(
 /** Why the commit cannot be pushed from this checkout. */
 async function lackOf(checkout: string, commit: string): Promise<string | undefined> {
   const git = gitRunner(checkout);
-  const has = (): Promise<boolean> =>
-    git("cat-file", "-e", `${commit}^{commit}`).then(
-      () => true,
-      () => false,
-    );
-  if (!existsSync(join(checkout, ".git")) || !(await has())) {
+  if (!existsSync(join(checkout, ".git")) || !(await hasCommit(runCommand, checkout, commit))) {
     return "is not checked out: git submodule update --init --recursive";
   }
   const isShallow = (await git("rev-parse", "--is-shallow-repository")) === "true";

@@ -36,9 +36,9 @@ export async function refuseUnpushableTree(
   { gitOps }: SiteModel,
   tree: GitOpsReading | undefined,
 ): Promise<void> {
-  if (gitOps?.tree === undefined || gitOps.repository === undefined || tree === undefined) return;
+  if (gitOps?.tree === undefined || gitOps.repository === undefined || !tree?.source) return;
   const { directory } = gitOps.tree;
-  const checkout = await inspectGitCheckout(directory, tree.paths, gitOps.branch);
+  const checkout = await inspectGitCheckout(directory, tree.source, gitOps.branch);
   const submodules = await readFluxSubmodules(gitOps, tree, checkout);
   const faults = [...checkout.faults, ...(submodules?.faults ?? [])];
   if (faults.length === 0) return;

@@ -87,12 +87,12 @@ export async function readTreeOffline(
 /** Uncommitted changes and other branches are usual while a site is edited, and get no warning. */
 async function checkPush(gitOps: GitOpsModel, read: GitOpsReading, warn: Warn): Promise<void> {
   const { tree, repository } = gitOps;
-  if (tree === undefined || repository === undefined) return;
+  if (tree === undefined || repository === undefined || read.source === undefined) return;
   if (findGitRoot(tree.directory) === undefined) {
     warn(`${tree.directory} is in no Git repository, so it cannot be pushed; commit it`);
     return;
   }
-  const pushed = await inspectGitCheckout(tree.directory, read.paths).catch((error: unknown) => {
+  const pushed = await inspectGitCheckout(tree.directory, read.source).catch((error: unknown) => {
     warn(`the repository is not checked: ${errorText(error)}`);
     return undefined;
   });

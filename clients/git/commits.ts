@@ -5,7 +5,7 @@
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { gitOutput } from "../../base/git";
+import { AS_PUSHED, gitOutput } from "../../base/git";
 import { ProviderError, errorText } from "../../base/errors";
 import type { Call } from "../host/operation";
 import { withPrivateDirectory } from "../../base/privateDirectory";
@@ -176,23 +176,15 @@ export class ScratchRepo {
     });
   }
 
-  /** Files that a push does not include: objects of LFS, and submodules that Flux does not read. */
+  /** What a push does not include: the submodules that Flux does not read. */
   async leftOut(call: Call, pushesSubmodules = false): Promise<string[]> {
-    const doing = "looking for submodules and LFS";
+    if (pushesSubmodules) return [];
+    const doing = "looking for submodules";
     const listed = await this.git.require(call, doing, this.in("ls-tree", "-r", this.commit));
-    const submodules = (pushesSubmodules ? "" : listed)
+    return listed
       .split("\n")
-      .flatMap((line) => /^160000 commit \S+\t(.+)$/.exec(line)?.[1] ?? []);
-    const search = ["grep", "-l", "-E", "[[:space:]]filter=lfs", this.commit];
-    const { stdout } = await this.run(call, doing, [...search, "--", "*.gitattributes"]);
-    const lfs = stdout.trim() === "" ? [] : stdout.trim().split("\n");
-    return [
-      ...submodules.map((path) => `the submodule ${printable(path)}: only its commit is pushed`),
-      ...lfs.map((file) => {
-        const [, path = file] = file.split(/:(.*)/s);
-        return `the files that ${printable(path)} keeps in LFS: only their pointers are pushed`;
-      }),
-    ];
+      .flatMap((line) => /^160000 commit \S+\t(.+)$/.exec(line)?.[1] ?? [])
+      .map((path) => `the submodule ${printable(path)}: only its commit is pushed`);
   }
 
   private run(call: Call, doing: string, args: readonly string[]) {
@@ -206,7 +198,7 @@ export class ScratchRepo {
 
 /** Uses the user's Git configuration, because it may declare that the repository is safe. */
 async function fromRepository(directory: string, question: readonly string[]): Promise<string> {
-  const args = ["rev-parse", "--path-format=absolute", ...question];
+  const args = [...AS_PUSHED, "rev-parse", "--path-format=absolute", ...question];
   try {
     return (await gitOutput(directory, args)).trimEnd();
   } catch (error) {
@@ -231,7 +223,7 @@ export async function hasRevertedCommit(
     const trees = await fromRepository(directory, ["HEAD^{tree}", `${head}^{tree}`]);
     const [ours, theirs] = trees.split("\n");
     if (ours !== content || theirs === content) return false;
-    await gitOutput(directory, ["merge-base", "--is-ancestor", head, "HEAD"]);
+    await gitOutput(directory, [...AS_PUSHED, "merge-base", "--is-ancestor", head, "HEAD"]);
     return true;
   } catch {
     // This machine lacks the checkout, or its history lacks the commit.

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { ProviderError } from "../../base/errors";
-import { gitCommand, gitEnvironment } from "../../base/git";
+import { gitObjectCommand, gitEnvironment } from "../../base/git";
 import { printable } from "../../base/printable";
 import { startProgram } from "../../base/process";
 import { decodeUtfText } from "../../base/utfText";
@@ -98,9 +98,9 @@ export class GitHistory {
   }
 
   private async git(args: readonly string[], lines: readonly string[] = []): Promise<Buffer> {
-    const env = gitEnvironment({ GIT_NO_REPLACE_OBJECTS: "1", GIT_LITERAL_PATHSPECS: "1" });
+    const env = gitEnvironment({ GIT_LITERAL_PATHSPECS: "1" });
     const options = { env, signal: this.signal, output: "duplex" } as const;
-    const { child, finished } = startProgram(...gitCommand(this.root, args), options);
+    const { child, finished } = startProgram(...gitObjectCommand(this.root, args), options);
     child.stdin?.end(lines.map((line) => `${line}\n`).join(""));
     const [output, result] = await Promise.all([child.stdout && buffer(child.stdout), finished]);
     if (result.code !== 0 || output === null) throw this.unreadable(result.stderr.trim());

@@ -10,6 +10,7 @@ import { refuseBootstrapFaults } from "../../gitops/bootstrap/bootstrap";
 import type { BootstrapObject } from "../../gitops/bootstrap/files";
 import { giteaRelease } from "../../gitops/bootstrap/gitServer";
 import type { GitOpsReading } from "../../gitops/readGitOps";
+import { submodulesInUse } from "../../gitops/repository";
 import type { GitCheckoutState } from "../../gitops/repository";
 import { readSubmodules } from "../../gitops/submodules";
 import type { CheckedSubmodules } from "../../gitops/submodules";
@@ -39,19 +40,21 @@ export const needsGiteaPassword = ({ seeds, flux }: GitOpsModel): boolean =>
 /** Reads the submodules that Flux clones. Undefined if it clones none. */
 export async function readFluxSubmodules(
   gitOps: GitOpsModel,
-  { repository: root, bootstrap }: GitOpsReading,
+  { source: read, bootstrap }: GitOpsReading,
   { commit, readSubmodule }: GitCheckoutState,
 ): Promise<CheckedSubmodules | undefined> {
   const { flux, repository } = gitOps;
-  if (flux === undefined || repository === undefined || root === undefined) return undefined;
+  if (flux === undefined || repository === undefined || read === undefined) return undefined;
+  const { root } = read.checkout;
   const source = bootstrap?.sync?.source;
-  if (!recurses(root.directory, source, readSubmodule)) return undefined;
+  if (!recurses(root, source, readSubmodule)) return undefined;
   const { releaseName, namespace } = giteaRelease(gitOps);
-  return readSubmodules(root.directory, commit, {
+  const access = {
     repository: `${repository.owner}/${repository.name}`,
     service: `${releaseName}-http.${namespace}`,
     hasLogin: source === undefined || dig(source.object, "spec", "secretRef") !== undefined,
-  });
+  };
+  return readSubmodules(root, commit, access, submodulesInUse(read));
 }
 
 /** Whether Flux clones submodules. Pulumi's GitRepository does so only if the tree needs one. */

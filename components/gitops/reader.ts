@@ -2,7 +2,7 @@
 import * as tree from "../../gitops/readGitOps";
 import type { Disks } from "../../gitops/releases/cephDisks";
 import { DETACHED_HEAD_TEXT, inspectGitCheckout } from "../../gitops/repository";
-import type { GitCheckoutState } from "../../gitops/repository";
+import type { CheckoutReading, GitCheckoutState } from "../../gitops/repository";
 import { PROGRAMS } from "../../gitops/tree/commands";
 import type { TreePrograms } from "../../gitops/tree/commands";
 import { writeCliNotice } from "../confirmed";
@@ -20,17 +20,16 @@ export function readGitOpsInProgram(
 }
 
 /**
- * Reads the checkout that the GitOps tree in `directory` is in. `paths` of the checkout were read
- * for the site, in the tree and outside of it. Its faults are warnings in a preview, and an error
- * in an `up`. A copy of a site tests any commit, so it needs no branch.
+ * Checks what the GitOps tree in `directory` was read from. Its faults are warnings in a preview,
+ * and an error in an `up`. A copy of a site tests any commit, so it needs no branch.
  */
 export async function readCheckoutToPush(
   directory: string,
-  paths?: readonly string[],
+  source: CheckoutReading,
   followed?: string,
   isCopy = false,
 ): Promise<GitCheckoutState> {
-  const repository = await inspectGitCheckout(directory, paths, isCopy ? undefined : followed);
+  const repository = await inspectGitCheckout(directory, source, isCopy ? undefined : followed);
   if (isCopy) repository.faults = repository.faults.filter((fault) => fault !== DETACHED_HEAD_TEXT);
   refusePush(
     directory,

@@ -149,11 +149,11 @@ async function pushedTree(
   { copy }: SiteMachines,
 ): Promise<PushedGitOpsTree | undefined> {
   const { tree, repository, branch } = gitOps;
-  const { repository: root, paths, notApplied, webhook } = read;
-  if (tree === undefined || root === undefined || repository === undefined) return undefined;
+  const { repository: root, source, notApplied, webhook } = read;
+  if (!tree || !root || !source || !repository) return undefined;
   const { directory } = tree;
   const name = `${repository.owner}/${repository.name}`;
-  const pushed = await readCheckoutToPush(directory, paths, branch, copy !== undefined);
+  const pushed = await readCheckoutToPush(directory, source, branch, copy !== undefined);
   const all = { ...pushed, directory, path: root.path, branch, repository: name, notApplied };
   const found = await readFluxSubmodules(gitOps, read, pushed);
   if (found === undefined) return { ...all, webhook };

@@ -132,7 +132,7 @@ export async function buildTreeVersions(
       (ownerOf(one) === "" || isSuspended(running.get(ownerOf(one)))),
   );
   const hasSameRoot = !outside.some((one) => labelOf(one) === root);
-  const base = await baseOf(reading.directory, top, delivery);
+  const base = await baseOf(reading, top, delivery);
   const read = async (commit: string): Promise<TreeVersion> => {
     const checkout = await reading.settings.kept?.checkout?.at(commit);
     if (checkout === undefined) throw new Error("the files of the tree were not kept");
@@ -361,26 +361,27 @@ function commitOf(kustomization: JsonMap): string {
  * replaces it, or a shallow clone cannot tell.
  */
 async function baseOf(
-  directory: string,
+  { directory, settings }: FluxTreeReading,
   root: JsonMap,
   { isPushed, isFirstPush }: GitDelivery,
 ): Promise<string | undefined> {
   const git = (...args: string[]): Promise<string> => gitRunner(directory)(...args).catch(() => "");
   const commit = commitOf(root);
-  if (commit === "") return undefined;
-  const common = await git("merge-base", "HEAD", commit);
+  const head = settings.kept?.checkout?.commit;
+  if (commit === "" || head === undefined) return undefined;
+  const common = await git("merge-base", head, commit);
   if (common === commit) return undefined;
-  if (isFirstPush && common !== (await git("rev-parse", "HEAD"))) return undefined;
+  if (isFirstPush && common !== head) return undefined;
   if (common !== "") return common;
   if ((await git("rev-parse", "--is-shallow-repository")) !== "false") return undefined;
   // The clone lacks the commit. The branch of Flux, as it was last fetched, is the best estimate.
-  if (isPushed) return "HEAD";
+  if (isPushed) return head;
   const revision = textAt(root, "status", "lastAppliedRevision");
   const branch = revision.replace(/^refs\/heads\/|@[^@]*$/g, "");
   const fetched = await git("for-each-ref", "--format=%(refname)", `refs/remotes/*/${branch}`);
   for (const known of [...fetched.split("\n"), "origin/HEAD", `refs/heads/${branch}`]) {
-    const base = await git("merge-base", "HEAD", known);
+    const base = await git("merge-base", head, known);
     if (base !== "") return base;
   }
-  return "HEAD";
+  return head;
 }

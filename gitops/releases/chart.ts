@@ -1,17 +1,20 @@
 /** The chart of a HelmRelease, from its source in the tree, with the login and the CA for it. */
 import { existsSync } from "node:fs";
-import { join, normalize, relative } from "node:path";
+import { join } from "node:path";
 import { unlessThrown, errorText } from "../../contract/errors";
 import { isExactSemver } from "../../contract/gitops";
 import { parseValues } from "../../contract/json";
 import type { ChartLogin } from "../../contract/resources/seed";
 import type { SeedChart } from "../../contract/gitops";
 import { FLUX_NAMESPACE, FLUX_SYNC } from "../tree/pulumiObjects";
-import { readYamlFile } from "../tree/artifact";
+import { clampPath } from "../tree/artifact";
+import type { GitCheckout } from "../tree/checkout";
+import { readYamlDocuments } from "../tree/inputs";
 import { dig, isJsonMap, isTrueAt, listAt, mapAt, helmMerge, textAt, textsAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import { FLUX_GROUPS, dataTexts, apiGroup, isSame, isSecretAt, objectLabel } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
+import { chartDirectoryForHelm } from "./chartFiles";
 import { NOT_IN_TREE_TEXT } from "./fault";
 import type { TreeFault } from "./fault";
 
@@ -20,6 +23,7 @@ export interface ChartSources {
   objects: readonly TreeObject[];
   /** Directory of the repository that the tree is in. */
   root: string;
+  checkout: GitCheckout;
   /** The user makes its GitRepository, so it can be any that the tree does not define. */
   isSourceUnknown?: boolean;
   /** The name of its GitRepository. Default: flux-system. */
@@ -144,7 +148,13 @@ async function fromOciRepository(
 }
 
 function fromPath(
-  { root, objects, source: own = FLUX_SYNC, others = [], isSourceUnknown = false }: ChartSources,
+  {
+    checkout,
+    objects,
+    source: own = FLUX_SYNC,
+    others = [],
+    isSourceUnknown = false,
+  }: ChartSources,
   namespace: string,
   spec: JsonMap,
   path: string[],
@@ -152,32 +162,35 @@ function fromPath(
 ): ChartResult {
   const reference = mapAt(spec, "sourceRef");
   const source = `${textAt(reference, "namespace") || namespace}/${textAt(reference, "name")}`;
-  const directory = join(root, normalize(`/${textAt(spec, "chart")}`));
-  const file = join(directory, "Chart.yaml");
+  const chartPath = clampPath(textAt(spec, "chart"));
+  const directory = join(checkout.root, chartPath);
+  const file = checkout.get(join(chartPath, "Chart.yaml"));
   const isDefined = objects.some((one) => objectLabel(one) === `GitRepository ${source}`);
-  const isAssumed = isSourceUnknown && !isDefined && existsSync(file);
+  const isAssumed = isSourceUnknown && !isDefined && file !== undefined;
   if (source !== `${FLUX_NAMESPACE}/${own}` && !others.includes(source) && !isAssumed) {
     const what = `its chart is in another Git repository: ${source}`;
     return refuse([...path, "sourceRef"], what, OTHER_SOURCE);
   }
-  if (!existsSync(file)) {
+  if (file === undefined) {
     const remedy = "correct the path; it starts at the root of the repository";
     return refuse([...path, "chart"], `${directory} has no Chart.yaml`, remedy);
   }
-  const chart = readYamlFile(file);
-  if (listAt(chart, "dependencies").length > 0 && !existsSync(join(directory, "charts"))) {
+  const [chart] = readYamlDocuments(file);
+  const forHelm = chartDirectoryForHelm(checkout, chartPath);
+  if (listAt(chart, "dependencies").length > 0 && !existsSync(join(forHelm, "charts"))) {
     const remedy = `commit what \`helm dependency build ${directory}\` writes`;
     return refuse([...path, "chart"], "the chart's dependencies are not beside it", remedy);
   }
   const version = textAt(chart, "version");
-  const found = { kind: "path", path: directory, name: textAt(chart, "name"), version } as const;
+  const found = { kind: "path", path: forHelm, name: textAt(chart, "name"), version } as const;
   // source-controller appends the commit, and a number for valuesFiles (helmchart_controller.go,
   // buildFromTarballArtifact).
   const extendsVersion =
     textAt(spec, "reconcileStrategy") === "Revision" || listAt(spec, "valuesFiles").length > 0;
-  const paths = [directory, ...valuesFiles(root, spec)].map((one) => relative(root, one));
+  const paths = [chartPath, ...valuesFiles(spec)];
   try {
-    return { chart: found, extendsVersion, defaults: valuesInFiles(root, directory, spec), paths };
+    const defaults = valuesInFiles(checkout, chartPath, spec);
+    return { chart: found, extendsVersion, defaults, paths };
   } catch (error) {
     const what = errorText(error);
     return refuse([...path, "valuesFiles"], what, "correct valuesFiles");
@@ -248,31 +261,32 @@ async function accessTo(
 // `valuesFiles` of a chart in a path of the repository: mergeFileValues of source-controller
 // (internal/helm/chart/builder_local.go).
 
-const valuesFiles = (root: string, spec: JsonMap): string[] =>
-  textsAt(spec, "valuesFiles").map((file) => join(root, normalize(`/${file}`)));
+const valuesFiles = (spec: JsonMap): string[] => textsAt(spec, "valuesFiles").map(clampPath);
 
 /**
  * What the files add to the chart's own values.yaml. They start at the root of the repository, and
  * the last one wins. Flux puts all of them in the place of values.yaml, which Helm always reads:
  * so they must begin with it. Throws an error that says what is wrong.
  */
-function valuesInFiles(root: string, chart: string, spec: JsonMap): JsonMap {
+function valuesInFiles(checkout: GitCheckout, chart: string, spec: JsonMap): JsonMap {
   const own = join(chart, "values.yaml");
-  const files = valuesFiles(root, spec);
-  if (files.length > 0 && files[0] !== own && existsSync(own)) {
-    throw new Error(`valuesFiles does not begin with ${relative(root, own)}`);
+  const files = valuesFiles(spec);
+  if (files.length > 0 && files[0] !== own && checkout.get(own)) {
+    throw new Error(`valuesFiles does not begin with ${own}`);
   }
   const canMiss = isTrueAt(spec, "ignoreMissingValuesFiles");
   return files
-    .filter((file) => file !== own && !(canMiss && !existsSync(file)))
-    .map(read)
+    .filter((file) => file !== own && !(canMiss && !checkout.get(file)))
+    .map((file) => read(checkout, file))
     .reduce(helmMerge, {});
 }
 
-function read(file: string): JsonMap {
-  const values = readYamlFile(file);
+function read(checkout: GitCheckout, path: string): JsonMap {
+  const file = checkout.get(path);
+  if (file === undefined) throw new Error(`the repository has no file ${path}`);
+  const [values = null] = readYamlDocuments(file);
   if (values === null) return {};
-  if (!isJsonMap(values)) throw new Error(`${file} is not a map of values`);
+  if (!isJsonMap(values)) throw new Error(`${file.shown} is not a map of values`);
   return values;
 }
 

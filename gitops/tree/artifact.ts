@@ -2,16 +2,15 @@
 import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { shownPath, ancestorDirectories } from "../../base/project";
-import { decodeUtfText } from "../../base/utfText";
-import { parseGoYaml } from "./goYaml";
-import type { Json } from "./json";
-import { withLimitPlace, enforceTreeLimit } from "./limits";
+import { enforceTreeLimit } from "./limits";
 
 export interface ArtifactFile {
   /** Where it is in the repository, relative to the root. */
   origin: string;
   /** The innermost submodule that it is in. */
   submodule?: string;
+  /** Its object in Git. Absent if it is not from a commit. */
+  blob?: string;
   /** For messages. */
   shown: string;
   /** Always the same content. Throws a TreeLimitError. */
@@ -81,25 +80,24 @@ export class SourceFiles {
 export const clampPath = (path: string): string => relative("/", join("/", path)) || ".";
 
 /** Describes a file of the checkout. It is read on first use, and only once. */
-export function lazyArtifactFile(root: string, origin: string): ArtifactFile {
+export function lazyArtifactFile(
+  root: string,
+  origin: string,
+  load: (file: string) => Buffer = readLimited,
+): ArtifactFile {
   let content: Buffer | undefined;
   return {
     origin,
     get shown() {
       return shownPath(join(root, origin));
     },
-    read: () => (content ??= readLimited(join(root, origin))),
+    read: () => (content ??= load(join(root, origin))),
   };
 }
 
 export function readLimited(file: string): Buffer {
   enforceTreeLimit("fileBytes", statSync(file).size, shownPath(file));
   return readFileSync(file);
-}
-
-/** The only document of a file on the disk. A TreeLimitError names the file. */
-export function readYamlFile(file: string): Json {
-  return withLimitPlace(shownPath(file), () => parseGoYaml(decodeUtfText(readLimited(file))));
 }
 
 export function findGitRoot(directory: string): string | undefined {

@@ -14,6 +14,7 @@ import type { YamlAliasExpansion } from "./goYaml";
 import { isJsonMap } from "./json";
 import type { Json } from "./json";
 import { withLimitPlace, enforceTreeLimit } from "./limits";
+import { readForFlux } from "./unusable";
 
 /** Keys with files or directories of objects, and with those that configure plugins. */
 const OBJECTS = ["resources", "bases", "components"];
@@ -64,7 +65,7 @@ const checked = new WeakMap<ArtifactFile, YamlAliasExpansion>();
 /** Parses a file once. Throws a FluxBuildError with its name if it is not YAML. */
 export function readYamlDocuments(file: ArtifactFile): Json[] {
   try {
-    const parse = (): Json[] => parseGoYamlDocuments(decodeUtfText(file.read()));
+    const parse = (): Json[] => parseGoYamlDocuments(decodeUtfText(readForFlux(file)));
     return getOrCreate(parsed, file, () => withLimitPlace(file.shown, parse));
   } catch (error) {
     if (!(error instanceof YamlError)) throw error;
@@ -177,7 +178,7 @@ export class KustomizeInputs {
   private add(path: string, file: ArtifactFile): void {
     this.files.set(path, file);
     enforceTreeLimit("buildFiles", ++this.count, this.top.shown);
-    enforceTreeLimit("buildBytes", (this.bytes += file.read().length), this.top.shown);
+    enforceTreeLimit("buildBytes", (this.bytes += readForFlux(file).length), this.top.shown);
   }
 
   private has({ directory }: Naming, entry: string): boolean {

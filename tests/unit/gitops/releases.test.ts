@@ -186,7 +186,7 @@ describe("charts", () => {
     });
     expect(release.adopter?.extendsVersion).toBe(true);
     // They must be committed too.
-    expect((await reading(files)).paths).toEqual(
+    expect((await reading(files)).source?.paths).toEqual(
       expect.arrayContaining(["charts/prod.yaml", "charts/last.yaml"]),
     );
   });
@@ -196,7 +196,7 @@ describe("charts", () => {
       /release\.yaml:11 .*valuesFiles does not begin with charts\/cilium\/values\.yaml/,
     );
     const missing = "valuesFiles: [charts/cilium/values.yaml, charts/no.yaml]";
-    expect(await refusalOf(reading(pathWith(missing)))).toMatch(/no such file .*charts\/no\.yaml/);
+    expect(await refusalOf(reading(pathWith(missing)))).toMatch(/has no file charts\/no\.yaml/);
     const optional = `${missing}\n      ignoreMissingValuesFiles: true`;
     expect((await onlyRelease(pathWith(optional))).release.values).toContain("operator");
   });
@@ -206,7 +206,7 @@ describe("charts", () => {
       "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\n" +
       `metadata: { name: ${name}, namespace: flux-system }\n` +
       `spec: { path: ./${name}, sourceRef: { kind: GitRepository, name: flux-system }, ${more} }\n`;
-    const { paths } = await reading({
+    const { source } = await reading({
       ...path,
       "charts/cilium/Chart.yaml": "name: cilium\nversion: 0.1.0\n",
       "cluster/apps.yaml": kustomization("apps", "components: [../parts]"),
@@ -214,7 +214,7 @@ describe("charts", () => {
       "apps/a.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: { name: a }\n",
       "parts/kustomization.yaml": "kind: Component\n",
     });
-    expect(paths).toEqual(["cluster", "apps", "parts", "charts/cilium"]);
+    expect(source?.paths).toEqual(["cluster", "apps", "parts", "charts/cilium"]);
   });
 
   test("a path without a chart, and one without its dependencies", async () => {

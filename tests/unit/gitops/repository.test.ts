@@ -2,15 +2,17 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { RunError } from "@pulumi/pulumi/errors";
 import * as log from "@pulumi/pulumi/log";
 import * as settings from "@pulumi/pulumi/runtime/settings";
 import { parseProviderNotices } from "../../../cli/preview/notices";
 import { SecretHidingReader } from "../../../cli/preview/values";
-import { readCheckoutToPush } from "../../../components/gitops/reader";
+import * as reader from "../../../components/gitops/reader";
 import { NOTICES_FILE_ENV } from "../../../contract/notices";
-import { inspectGitCheckout } from "../../../gitops/repository";
+import * as repository from "../../../gitops/repository";
+import { GitCheckout } from "../../../gitops/tree/checkout";
+import { runCommand } from "../../../gitops/tree/commands";
 
 const before = process.env;
 let directory: string;
@@ -22,6 +24,21 @@ const git = (...args: string[]): string => {
   return execFileSync("git", [...identity, ...args], options).trim();
 };
 const write = (file: string, text: string): void => writeFileSync(join(directory, file), text);
+
+async function readingOf(tree: string, paths: string[] = []) {
+  const edited = await GitCheckout.of(runCommand, dirname(tree));
+  return repository.readCommitOrEdits(edited, tree, (checkout) =>
+    Promise.resolve({ checkout, paths }),
+  );
+}
+const inspectGitCheckout = async (tree: string, paths?: string[], branch?: string) =>
+  repository.inspectGitCheckout(tree, await readingOf(tree, paths), branch);
+const readCheckoutToPush = async (
+  tree: string,
+  paths?: string[],
+  branch?: string,
+  isCopy = false,
+) => reader.readCheckoutToPush(tree, await readingOf(tree, paths), branch, isCopy);
 
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-repository-"));
@@ -107,6 +124,7 @@ describe("of the other paths that were read, outside of the tree", () => {
     "component/new.yaml",
     "files/b",
     "p/p.yaml",
+    ".sourceignore",
   ])("a change of %s is a fault", async (file) => {
     write(file, "changed: 1\n");
     const { faults } = await inspectGitCheckout(tree, READ);

@@ -29,8 +29,9 @@ function repositoryWith(resources: string): string {
 
 async function inspected(directory: string) {
   const site = { tree: { directory, path: "cluster" }, branch: "main", settings: {}, seeds: [] };
-  const { paths } = await readGitOpsInProgram(site, new Map(), {}, simplePrograms());
-  return inspectGitCheckout(directory, paths);
+  const { source } = await readGitOpsInProgram(site, new Map(), {}, simplePrograms());
+  if (source === undefined) throw new Error("the tree was not read");
+  return inspectGitCheckout(directory, source);
 }
 
 test("a submodule is cloned if a build reads it, and its changes must be committed", async () => {

@@ -357,15 +357,12 @@ test("a shallow clone is refused, with the remedy", async () => {
 
 test("says what a push leaves out", async () => {
   bench.user.commit("one");
-  bench.user.commit("*.bin filter=lfs diff=lfs merge=lfs", "gitops/.gitattributes");
   const head = bench.user.head();
   bench.user.git("update-index", "--add", "--cacheinfo", `160000,${head},gitops/module`);
   bench.user.git("commit", "--quiet", "--message", "module");
   await explained(bench.user.inputs());
   expect(said.filter((line) => line.startsWith("warning"))).toEqual([
     "warning: platform/cluster: the submodule gitops/module: only its commit is pushed",
-    "warning: platform/cluster: the files that gitops/.gitattributes keeps in LFS: only their " +
-      "pointers are pushed",
   ]);
 });
 
