@@ -23,6 +23,7 @@ import { parseOptions, type Options } from "./options";
 import { Ours } from "./ours";
 import { Stack } from "./stack";
 import { measureStarts } from "./starts";
+import { measureTree, treeTable } from "./tree";
 
 async function main(): Promise<void> {
   const options = parseOptions(process.argv.slice(2));
@@ -49,6 +50,8 @@ async function figures(options: Options): Promise<string> {
       return print(evaluationFiguresOf(await measureEvaluation(options)), evaluationTable);
     case "forecast":
       return print(await measureForecast(options), forecastTable);
+    case "tree":
+      return print(await measureTree(options), treeTable);
     case "help":
       return print(await measureHelp(options), helpTable);
     case "cluster":

@@ -14,6 +14,7 @@ const NAMES = [
   "move",
   "images",
   "help",
+  "tree",
   "forecast",
 ] as const;
 export type Subject = (typeof NAMES)[number];
@@ -26,6 +27,8 @@ export interface Options {
   json: boolean;
   /** Only for `evaluation`, which requires them. */
   inputs?: Inputs;
+  /** Only for `tree`: a built checkout of another release. */
+  baseline?: string;
 }
 
 export const USAGE =
@@ -38,6 +41,8 @@ export const USAGE =
   "                move: the copy of an image, compared with ssh tar -S | ssh tar -x;\n" +
   "                images: images load of 1 GiB, compared with ssh ctr images import;\n" +
   "                help: pulumi-microvm --help, compared with node -e 0;\n" +
+  "                tree: the read of an unchanged commit (--sizes 100), compared with plain\n" +
+  "                files, or with --baseline DIR, a built checkout of another release;\n" +
   "                forecast: what Flux does with one changed file (--sizes 100 Kustomizations);\n" +
   "                evaluation: Nix for real systems, cold and after edits (--sizes 30), with\n" +
   "                --nixpkgs DIR --microvm DIR --k0s-nix DIR, checkouts of the inputs\n" +
@@ -67,6 +72,7 @@ const SUBJECTS: Readonly<Record<Subject, SubjectOptions>> = {
   move: { defaultSizes: "1", mostVms: 1 },
   images: { defaultSizes: "2", mostVms: 2 },
   help: { defaultSizes: "1", mostVms: 1 },
+  tree: { defaultSizes: "100", mostVms: 1000 },
   forecast: { defaultSizes: "100", mostVms: 1000 },
 };
 export const MOST_VMS = SUBJECTS.noop.mostVms;
@@ -79,6 +85,7 @@ export function parseOptions(words: string[]): Options {
       sizes: { type: "string" },
       rounds: { type: "string", default: "3" },
       json: { type: "boolean", default: false },
+      baseline: { type: "string" },
       nixpkgs: { type: "string" },
       microvm: { type: "string" },
       "k0s-nix": { type: "string" },
@@ -93,6 +100,7 @@ export function parseOptions(words: string[]): Options {
     sizes: [...new Set(sizes)].sort((a, b) => a - b),
     rounds: wholeNumber("--rounds", values.rounds, 100),
     json: values.json,
+    ...(values.baseline !== undefined && { baseline: values.baseline }),
   };
   if (only !== "evaluation") return options;
   const { nixpkgs, microvm, "k0s-nix": k0sNix } = values;
@@ -109,7 +117,7 @@ function subject(text: string): Subject {
   const known = NAMES.find((one) => one === text);
   if (known !== undefined) return known;
   const names =
-    "noop, starts, evaluation, cluster, bootstrap, copies, move, images, commands, help " +
+    "noop, starts, evaluation, cluster, bootstrap, copies, move, images, commands, help, tree " +
     "or forecast";
   throw new Error(`--only: ${JSON.stringify(text)} is not ${names}\n${USAGE}`);
 }
