@@ -24,7 +24,10 @@ export const RESTORED_SNAPSHOT = "pulumi-microvm/restored-snapshot";
  * claim, in RFC 3339.
  */
 export const CLAIM_DATA_SINCE = "pulumi-microvm/data-since";
-/** Annotates a claim whose volume was restored or accepted. Its receipts record that. */
+/**
+ * Annotates a claim whose volume was restored or accepted. Its receipts record that. After
+ * `claims accept`, the value is its time, and the volume has it too.
+ */
 export const CLAIM_ACCEPTED = "pulumi-microvm/accepted";
 /** Annotates a restored volume with the number of items that its backup had lost. */
 export const RESTORED_WITHOUT = "pulumi-microvm/restored-without";

@@ -4,6 +4,9 @@ import { z } from "zod";
 /** If this variable is set, the program ends when the VMs run, before it registers the cluster. */
 export const MACHINES_ONLY_ENV = "PULUMI_MICROVM_MACHINES_ONLY";
 
+/** If this variable is set, claims still lack their data, so Flux's health checks cannot pass. */
+export const CLAIMS_PENDING_ENV = "PULUMI_MICROVM_CLAIMS_PENDING";
+
 /** The holder of the cluster's lock, if the command that has started Pulumi holds it. */
 export const LOCK_HOLDER_ENV = "PULUMI_MICROVM_LOCK_HOLDER";
 

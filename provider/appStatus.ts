@@ -5,8 +5,9 @@ import type { FailedRead } from "../base/partialReads";
 import { within } from "../base/wait";
 import { isOnRbd, locateClaims } from "../clients/apps/claims";
 import type { ClaimStatus } from "../clients/apps/claims";
-import { observeLocalData } from "../clients/apps/localData";
-import type { WorkerDisks } from "../clients/apps/localData";
+import type { VolumeDirectory } from "../clients/apps/directories";
+import { UNKNOWN_VOLUME_DATA, observeLocalData } from "../clients/apps/localData";
+import type { VolumeData, WorkerDisks } from "../clients/apps/localData";
 import { findUnreadyWorkloads, listAllWorkloads } from "../clients/apps/unready";
 import type { UnreadyWorkload } from "../clients/apps/unready";
 import { ANSWER_SECONDS } from "../clients/host/guest";
@@ -18,6 +19,7 @@ import { ONE_PAGE } from "../clients/kube/objectClient";
 import type { ObjectApi } from "../clients/kube/objectClient";
 import { isVolumeReleased, listPersistentVolumes, pvcTitle } from "../clients/kube/volumes";
 import type { PersistentVolume } from "../clients/kube/volumes";
+import { findStrayDirectories } from "./claims/directories";
 import type { Context } from "./lifecycle/resource";
 import { pendingMemberMoves } from "./resources/member/view";
 import { openWorkerDisks } from "./resources/member/workerDisks";
@@ -32,6 +34,8 @@ export interface AppsStatus {
   dailyCheck?: DailyCheck;
   /** The released volumes whose data is gone. Absent if there are none. */
   lostVolumes?: string[];
+  /** The directories that no volume refers to. Absent if there are none. */
+  strayDirectories?: VolumeDirectory[];
   /** Why one of the two lists is unknown. Absent if both were read. */
   unread?: string;
   /** Present with `unread` if no read was tried, because there is no API to ask. */
@@ -106,6 +110,27 @@ export async function readAppsStatus(
   };
 }
 
+/** Adds the directories without a volume. That takes one script on each member. */
+export async function withStrayDirectories(
+  context: Context,
+  apps: AppsStatus,
+): Promise<AppsStatus> {
+  const failedReads = [...(apps.failedReads ?? [])];
+  const search = await collectFailedReads(failedReads)(
+    "the claims",
+    findStrayDirectories(within(context, ANSWER_SECONDS), "quick"),
+  );
+  // A member that does not answer has a finding of its own.
+  for (const { vm, failure: reason } of search?.unread ?? []) {
+    if (reason !== undefined) failedReads.push({ part: `the disks of ${vm}`, reason, vm });
+  }
+  return {
+    ...apps,
+    ...(search?.directories.length && { strayDirectories: search.directories }),
+    ...(failedReads.length > 0 && { failedReads }),
+  };
+}
+
 /** Also takes `hasReleased` from the claims that have only such volumes. */
 async function findLostReleasedVolumes(
   context: Context,
@@ -172,21 +197,32 @@ async function openDisksWhereTheyAre(
   return { ...disks, members: Object.fromEntries(members) };
 }
 
-/** Whether `status` would say so. False if the worker does not answer. */
-export async function isVolumeDataGone(
+/** What `status` would say of the data of this volume. */
+export async function observeVolumeData(
   context: Context,
   volume: PersistentVolume,
-): Promise<boolean> {
+): Promise<VolumeData> {
   const cluster = context.pool.cluster();
   const limits = within(context, ANSWER_SECONDS);
   const disks = await openDisksWhereTheyAre(context, (await cluster.observe(limits)).nodes);
-  if (!isOnRbd(volume))
-    return (await observeLocalData([volume], disks)).get(volume)?.data === "gone";
-  if (volume.status.phase !== "Bound") return false;
+  if (!isOnRbd(volume)) {
+    return (await observeLocalData([volume], disks)).get(volume) ?? UNKNOWN_VOLUME_DATA;
+  }
+  if (volume.status.phase !== "Bound") return UNKNOWN_VOLUME_DATA;
   const objects = cluster.objects(limits);
   const claims = await locateClaims(objects, {
     ...disks,
     workloads: await listAllWorkloads(objects),
   });
-  return claims.find(({ claim }) => claim === pvcTitle(volume.spec.claimRef))?.data === "gone";
+  return (
+    claims.find(({ claim }) => claim === pvcTitle(volume.spec.claimRef)) ?? UNKNOWN_VOLUME_DATA
+  );
+}
+
+/** False if its worker does not answer, or if another member has the data. */
+export async function isVolumeDataGone(
+  context: Context,
+  volume: PersistentVolume,
+): Promise<boolean> {
+  return (await observeVolumeData(context, volume)).data === "gone";
 }

@@ -18,8 +18,15 @@ import type { StackObjects } from "./resources/hypervisor/stackObjects";
 export { backUpCluster, fetchBackup, listBackups } from "./backup/backups";
 export type { ClusterBackup, BackupListing } from "./backup/backups";
 export { isVolumeDataGone } from "./appStatus";
+export { adoptVolumeDirectory, findAdoption } from "./claims/adoption";
 export { backUpNamespace, selectBackupSchedules } from "./claims/backup";
 export { runDailyCheck } from "./claims/check";
+export {
+  eraseStrayDirectory,
+  findErasableDirectory,
+  findStrayDirectories,
+  searchMemberDisks,
+} from "./claims/directories";
 export { acceptClaimVolume, listBackupsOfClaim, planClaimRestore } from "./claims/plan";
 export type { ClaimRestorePlan } from "./claims/plan";
 export type { ClaimWork } from "./claims/pods";
@@ -34,8 +41,8 @@ export { removeLostMembers, setLostClusterAside } from "./recovery/members";
 export { readRecoveryRecord, removeRecoveryRecord, writeRecoveryRecord } from "./recovery/record";
 export { findAnsweringAddresses, surveyHostForRecovery, surveyMembers } from "./recovery/survey";
 export type { SurveyedHost, SurveyedMember } from "./recovery/survey";
-export { findVolumeDirectories, surveyVolumes } from "./recovery/volumes";
-export type { SurveyedVolume, VolumeDirectory } from "./recovery/volumes";
+export { surveyVolumes } from "./recovery/volumes";
+export type { SurveyedVolume } from "./recovery/volumes";
 export { hostOrphans, lookAtForgottenHost };
 export { collectHostDemand } from "./resources/hypervisor/demand";
 export { describeStack } from "./resources/hypervisor/reservations";

@@ -15,7 +15,7 @@ import { silentLog } from "../base/log";
 import type { WireMap } from "../base/wire";
 import { readFlux } from "../clients/flux/view";
 import { inputs as hypervisorInputs } from "../contract/resources/hypervisor";
-import { appsNotRead, readAppsStatus } from "./appStatus";
+import { appsNotRead, readAppsStatus, withStrayDirectories } from "./appStatus";
 import type { AppsStatus } from "./appStatus";
 import { listImageFileSystems } from "./dataSurvey";
 import type { ImageFileSystem } from "./dataSurvey";
@@ -201,7 +201,8 @@ export class StackObserver {
     if (isApiStopped(this)) return appsNotRead("the cluster is stopped");
     const ready = answeringMember(resources);
     if (ready === undefined) return appsNotRead("no member of the cluster is ready");
-    return readAppsStatus(this.context(ready.resource.urn));
+    const context = this.context(ready.resource.urn);
+    return withStrayDirectories(context, await readAppsStatus(context));
   }
 
   /** The revisions that Flux's Kustomizations have applied. Undefined for a stack without Flux. */

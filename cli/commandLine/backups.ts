@@ -51,7 +51,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     .command("recover")
     .description("bring the site back after the loss of hosts, the cluster or the state")
     .option("--confirm <stack>", "the name of the stack, instead of typing it")
-    .option("--backup <file>", "a backup of the cluster; default: the newest that is found")
+    .option("--backup <file>", "a backup of the cluster, or its name; default: the newest")
     .option("--identity <file>", "a further key for the backups of the cluster")
     .option("--new-cluster", "replace a lost cluster from Git, also if it has a backup")
     .option("--skip-unreadable", "go on without the backups that cannot be opened")

@@ -4,7 +4,7 @@ import type { Command } from "commander";
 import type { PvcName } from "../../clients/kube/volumes";
 import type { JsonFlag } from "../json";
 import type { CliContext } from "./invocation";
-import { addReattachCommand } from "./maintenance";
+import { parseNonEmptyText } from "./values";
 
 const NAMESPACE = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const CLAIM = /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/;
@@ -73,13 +73,27 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     );
   claims
     .command("accept")
-    .description("keep the present data of claims whose earlier volume has backups")
+    .description("keep the present data of claims that have backups of another volume")
     .argument("<claims...>", "NAMESPACE/NAME", collectClaim)
     .action(async (names: PvcName[]) => {
       const { claimsAcceptCommand } = await import("../commands/claims.js");
       end(await claimsAcceptCommand(terminal, names, await shared()));
     });
   addReattachCommand(claims, context);
+}
+
+/** Adds `reattach` or `claims reattach`. */
+export function addReattachCommand(parent: Command, { terminal, shared, end }: CliContext): void {
+  parent
+    .command("reattach")
+    .description("give a released volume, or a directory on a worker, back to its claim")
+    .argument("<name>", "NAMESPACE/CLAIM, the volume, or a directory pvc-ID", parseNonEmptyText)
+    .option("--claim <claim>", "NAMESPACE/NAME, for a directory that has no volume", parseClaim)
+    .option("-y, --yes", "do not ask before pods restart")
+    .action(async (name: string, flags: { yes?: boolean; claim?: PvcName }) => {
+      const { reattachCommand } = await import("../commands/reattach.js");
+      end(await reattachCommand(terminal, name, { yes: false, ...flags, ...(await shared()) }));
+    });
 }
 
 function collectNamespace(text: string, earlier: string[] = []): string[] {

@@ -1,8 +1,9 @@
 /** The commands that maintain hosts and volumes. */
 import type { Command } from "commander";
 import type { PurgeOptions } from "../commands/purge";
+import { addReattachCommand } from "./claims";
 import type { CliContext } from "./invocation";
-import { collectOption, parseNonEmptyText } from "./values";
+import { collectOption } from "./values";
 
 export function addMaintenanceCommands(program: Command, context: CliContext): void {
   const { terminal, shared, end } = context;
@@ -21,7 +22,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
   program
     .command("purge")
     .description("remove retained or released volumes, or orphans, of this stack for good")
-    .argument("<name>", "VM, VM.VOLUME, or a released volume or its claim, as status lists it")
+    .argument("<name>", "VM, VM.VOLUME, a released volume, its claim, or a directory pvc-ID")
     .argument("[more...]", "further names")
     .option("--erase", "erase all data of a VM that has left the site: its volumes and its /etc")
     .option("--host <name>", "the hypervisor, if several have an object of this name")
@@ -70,18 +71,5 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
     .action(async () => {
       const { runAuthorizeKeys } = await import("../commands/authorizeKeys.js");
       end(await runAuthorizeKeys(terminal, await shared()));
-    });
-}
-
-/** Adds `reattach` or `claims reattach`. */
-export function addReattachCommand(parent: Command, { terminal, shared, end }: CliContext): void {
-  parent
-    .command("reattach")
-    .description("give a released volume of the cluster back to its claim")
-    .argument("<name>", "NAMESPACE/CLAIM, or the volume, as status lists it", parseNonEmptyText)
-    .option("-y, --yes", "do not ask before pods restart")
-    .action(async (name: string, { yes = false }: { yes?: boolean }) => {
-      const { reattachCommand } = await import("../commands/reattach.js");
-      end(await reattachCommand(terminal, name, { yes, ...(await shared()) }));
     });
 }

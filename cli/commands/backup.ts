@@ -25,14 +25,22 @@ const AGE_HEADER = "age-encryption.org/v1\n";
 export function backupCommand(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {
   return withStackCluster(terminal, flags, async ({ context, caFingerprint }) => {
     if (caFingerprint === undefined) throw noClusterError();
-    const made = await backUpCluster(context.pool, context);
-    terminal.print(`${made.name} (${mebibytes(made.bytes)}) is on ${made.hosts.join(" and ")}`);
-    for (const [host, reason] of made.uncopied) {
-      terminal.note(`nothing was copied from or to ${host}: ${reason}`);
-    }
-    const isStored = await reportUpload(terminal, context, made.name);
-    return made.uncopied.size === 0 && isStored ? EXIT.done : EXIT.findings;
+    return (await backUpClusterAndReport(terminal, context)) ? EXIT.done : EXIT.findings;
   });
+}
+
+/** Returns whether the backup has reached each place that should have it. */
+export async function backUpClusterAndReport(
+  terminal: Terminal,
+  context: Context,
+): Promise<boolean> {
+  const made = await backUpCluster(context.pool, context);
+  terminal.print(`${made.name} (${mebibytes(made.bytes)}) is on ${made.hosts.join(" and ")}`);
+  for (const [host, reason] of made.uncopied) {
+    terminal.note(`nothing was copied from or to ${host}: ${reason}`);
+  }
+  const isStored = await reportUpload(terminal, context, made.name);
+  return made.uncopied.size === 0 && isStored;
 }
 
 /** Returns false if the controller has failed to send the backup to the store, or to prune. */

@@ -76,7 +76,7 @@ export function claimsBackupCommand(
     // One at a time: without the wrapper, two first backups would both create the repository.
     for (const schedule of await selectBackupSchedules(work, namespaces)) {
       try {
-        if (!(await backUpAndReport(terminal, work, schedule))) code = EXIT.failed;
+        if (!(await backUpClaimsAndReport(terminal, work, schedule))) code = EXIT.failed;
       } catch (error) {
         if (!hasReason(error, "operation")) throw error;
         terminal.note(`error: ${errorText(error)}`);
@@ -88,7 +88,7 @@ export function claimsBackupCommand(
 }
 
 /** Returns whether each claim has a new, complete snapshot. K8up also succeeds without one. */
-async function backUpAndReport(
+export async function backUpClaimsAndReport(
   terminal: Terminal,
   work: ClaimWork,
   schedule: BackupSchedule,

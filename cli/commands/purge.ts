@@ -7,13 +7,16 @@ import { parseRecord } from "../../base/record";
 import { REMOVE_CLUSTER_REMEDY } from "../../base/remedies";
 import { parseUrn } from "../../base/urn";
 import { parseCopyStackName } from "../../contract/copies";
+import { describeDirectory, isProvisionedName } from "../../clients/apps/directories";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import type { Context, Orphan, Stack, StackHosts, StackResource } from "../../provider/operations";
 import {
   JOINED_STATES,
   toReleasedVolume,
   eraseReleasedVolume,
+  eraseStrayDirectory,
   findErasableVolume,
+  findErasableDirectory,
   isApiStopped,
   mayBeClusterMember,
   hostOrphans,
@@ -86,6 +89,7 @@ async function purgeOne(
   const isOfHost = flags.host !== undefined || orphans.some((one) => one.name === name);
   if (!isOfHost && resources.some(({ type }) => type === K0S_CLUSTER_TYPE)) {
     if (await purgeReleasedVolume(terminal, ofCluster(), name, flags, unread)) return;
+    if (isProvisionedName(name)) return purgeDirectory(terminal, ofCluster(), name, flags);
   }
   const orphan = selectOrphan(orphans, name, flags.host, unread);
   await purgeOrphan(terminal, stackHosts, state, orphan, flags);
@@ -167,6 +171,25 @@ export async function purgeReleasedVolume(
   );
   terminal.print(`volume ${own} was erased (stack ${stack})`);
   return true;
+}
+
+/** Erases the directory of a local volume that the cluster does not know. */
+export async function purgeDirectory(
+  terminal: Terminal,
+  context: Context,
+  name: string,
+  flags: Pick<PurgeTargetFlags, "confirm">,
+): Promise<void> {
+  const directory = await terminal.during("looking at the disks", () =>
+    withClusterApi(context, name, () => findErasableDirectory(context, name)),
+  );
+  terminal.note(describeDirectory(directory));
+  const { stack } = parseUrn(context.urn);
+  await confirm(terminal, { kind: "volume", name, stack }, flags.confirm, context.signal);
+  await terminal.during(`erasing ${name}`, () =>
+    withClusterApi(context, name, () => eraseStrayDirectory(context, directory)),
+  );
+  terminal.print(`${directory.vm}: the directory ${name} was erased (stack ${stack})`);
 }
 
 /** Erases a copy on the hosts that are not in the state. False if they have nothing of a copy. */

@@ -1,9 +1,15 @@
-/** `pulumi-microvm reattach NAME`: gives a released volume back to its claim. */
+/** `pulumi-microvm reattach NAME`: gives a released volume or a directory back to its claim. */
 import { parseUrn } from "../../base/urn";
-import type { PersistentVolume } from "../../clients/kube/volumes";
+import type { PersistentVolume, PvcName } from "../../clients/kube/volumes";
 import { ownCommand } from "../../contract/commands";
 import { list } from "../../contract/plural";
-import { isVolumeDataGone, reattachVolume, withClusterApi } from "../../provider/operations";
+import {
+  adoptVolumeDirectory,
+  findAdoption,
+  isVolumeDataGone,
+  reattachVolume,
+  withClusterApi,
+} from "../../provider/operations";
 import type { PodUsingPvc, ReattachResult } from "../../provider/operations";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
@@ -15,6 +21,8 @@ import type { Terminal } from "../terminal";
 export interface ReattachFlags extends StackFlags {
   /** Do not ask before pods are restarted. */
   yes: boolean;
+  /** For a directory that has no volume. */
+  claim?: PvcName;
 }
 
 export function reattachCommand(
@@ -33,9 +41,12 @@ export function reattachCommand(
     const isDataGone = (volume: PersistentVolume): Promise<boolean> =>
       isVolumeDataGone(context, volume);
     const request = { name, confirm, isDataGone, status: context.status };
-    const done = await withClusterApi(context, name, (api) =>
-      reattachVolume(api, context, request),
-    );
+    const done = await withClusterApi(context, name, async (api) => {
+      const adoption = await findAdoption(context, name, flags.claim);
+      return adoption
+        ? adoptVolumeDirectory(api, context, adoption, request)
+        : reattachVolume(api, context, request);
+    });
     terminal.print(resultText(stack, done));
     return EXIT.done;
   });

@@ -4,7 +4,7 @@ import { withPrivateDirectory } from "../../base/privateDirectory";
 import { ownCommand } from "../../contract/commands";
 import { LOCK_HOLDER_ENV } from "../../contract/recovery";
 import { withJobLock } from "../copy/jobLock";
-import { EXIT, failUsage } from "../errors";
+import { CliError, EXIT, failUsage } from "../errors";
 import type { ExitCode } from "../errors";
 import { runInterruptibly } from "../interrupt";
 import { confirmByTypingName } from "../question";
@@ -79,7 +79,11 @@ async function recover(
       await requireSameLosses(locked, state, plan, options);
       return carryOutRecovery(locked, plan, onStart);
     }),
-  );
+  ).catch((error: unknown) => {
+    if (!signal.aborted) throw error;
+    const remedy = `Continue it before anything else: ${ownCommand("recover")}`;
+    throw new CliError("the recovery was cancelled before its end", EXIT.failed, remedy);
+  });
   return reportResult(terminal, name, plan, faults);
 }
 

@@ -28,6 +28,11 @@ export function findClaimBackupFaults({ apps }: ObservedStack, now: number): Sta
   const namespaces = new Set([...backups.failed, ...overdue.map(claimRowNamespace)]);
   return [
     ...(backups.unbound ?? []).map(explainUnboundClaim),
+    ...rows.flatMap(({ claim, foreign }) =>
+      foreign
+        ? explainSecondWriter(claim, `its last backup is of ${formatSnapshotTime(foreign)}`)
+        : [],
+    ),
     ...rows.flatMap((row) => judgeClaim(row, now) ?? []),
     ...Object.entries(backups.neverRunning ?? {}).map(([name, when]) =>
       backupFault(
@@ -66,6 +71,16 @@ export const explainUnboundClaim = (claim: string): StackFinding =>
     `${claim} has backups, but no volume.`,
     `To get its data back:\n${claimsSubcommand("restore", [claim])}`,
     "If you no longer need it, delete the claim.",
+  );
+
+export const explainSecondWriter = (claim: string, cause: string): StackFinding =>
+  backupFault(
+    claim,
+    `A second cluster backs up another volume as ${claim}: ${cause}\n` +
+      "These backups do not count here, but may have writes that this cluster lacks.",
+    "Switch that cluster off. It may run on a host that a recovery has given up.",
+    `To see its backups: ${claimsSubcommand("list", [claim])}`,
+    `Then, to keep the present data: ${claimsSubcommand("accept", [claim])}`,
   );
 
 /** The trouble of one claim, which can also stop the backups of its neighbours. */

@@ -1,8 +1,8 @@
 /** Finds the claims whose data is gone, replaced by an empty volume, or short of copies. Pure. */
-import { describeVolumeLoss } from "../../clients/apps/localData";
+import { describeVolumeLoss, isSeenToBeGone } from "../../clients/apps/localData";
 import { formatSnapshotTime } from "../../clients/k8up/history";
 import { ownCommand } from "../../contract/commands";
-import { plural, shortList } from "../../contract/plural";
+import { list, plural, shortList } from "../../contract/plural";
 import { GITEA_CLAIM } from "../../provider/operations";
 import { claimRowNames, claimRowNamespace, claimsSubcommand } from "./claimRows";
 import { hasBackupSchedule, isRefilledByUp, joinClaimRows } from "./claimRows";
@@ -26,6 +26,7 @@ export function findClaimDataFaults(stack: ObservedStack, now: number): StackFin
     ({ claim, unrestored, data }) => unrestored && data !== "gone" && !restoring.includes(claim),
   );
   return [
+    ...rows.flatMap(judgeCutOffData),
     ...judgeGoneData(rows, apps.failedReads !== undefined),
     ...judgeReplacedVolumes(replaced, now),
     ...restoring.map((claim) => {
@@ -44,12 +45,44 @@ export function listBlockedByLostVolume(rows: readonly ClaimRow[]): ClaimRow[] {
   return local.filter((row) => row.data !== "gone" && stopped.has(pod(row)));
 }
 
+function judgeCutOffData(row: ClaimRow): StackFinding[] {
+  const { claim, loss, foundOn } = row;
+  if (loss === undefined || foundOn === undefined) return [];
+  const what =
+    `The data of ${claim} is on the VM ${foundOn}, but its volume asks for a node with the name ` +
+    `${loss.node}, so no pod can use it.`;
+  const remedy = `To use it where it is: ${ownCommand(`reattach ${claim}`)}`;
+  return [asFault("data", nameData([row]), what, remedy)];
+}
+
+/** Says where the data may still be, and what brings it back from there. */
+function listUnreadPlaces({ loss, unread = [] }: ClaimRow): string[] {
+  const lines: string[] = [];
+  if (loss?.cause === "node left") {
+    lines.push(
+      `The former worker ${loss.node} or its retained image may have the data.`,
+      "To get it back, make that VM a worker again, with its volumes, and run up.",
+    );
+  }
+  if (loss?.cause === "host forgotten") {
+    lines.push(
+      `The hypervisor of ${loss.node} may have the data.`,
+      "If it returns, remove forget: true, and run up.",
+    );
+  }
+  if (unread.length > 0) {
+    lines.push(`No disk of ${list(unread)} was read. Bring that up, and repeat this command.`);
+  }
+  return lines;
+}
+
 /** `isPartial`: a read has failed, so any claim may have backups. */
 function judgeGoneData(rows: readonly ClaimRow[], isPartial: boolean): StackFinding[] {
   const gone = rows.filter(({ data }) => data === "gone");
   if (gone.length === 0) return [];
+  const verdict = gone.every(isSeenToBeGone) ? "gone" : "out of reach";
   const what = [
-    `The data of ${plural(gone.length, "claim")} is gone:`,
+    `The data of ${plural(gone.length, "claim")} is ${verdict}:`,
     ...gone.map(({ claim, loss }) => (loss ? `${claim}: ${describeVolumeLoss(loss)}` : claim)),
   ];
   const blocked = listBlockedByLostVolume(rows);
@@ -61,7 +94,7 @@ function judgeGoneData(rows: readonly ClaimRow[], isPartial: boolean): StackFind
   // The repository can have backups that the cluster does not list.
   const saved = ofApps.filter((row) => isPartial || hasBackupSchedule(row) || row.newest);
   const unsaved = ofApps.filter((row) => !saved.includes(row));
-  const remedy: string[] = [];
+  const remedy = [...new Set(ofApps.flatMap(listUnreadPlaces))];
   if (gone.some(({ claim }) => claim.endsWith(`/${GITEA_CLAIM}`))) {
     remedy.push("To bring Gitea back, set gitops.seeds.gitea.node to a worker that runs. Then:");
     remedy.push(ownCommand("up"));
@@ -72,7 +105,7 @@ function judgeGoneData(rows: readonly ClaimRow[], isPartial: boolean): StackFind
   }
   if (unsaved.length > 0) {
     remedy.push(`This cluster knows of no backup of ${listNames(unsaved)}.`);
-    remedy.push(`Bring the disk back, or start empty: ${ownCommand("recover")}`);
+    remedy.push(`Bring the disk back, or go on without the data: ${ownCommand("recover")}`);
   }
   return [asFault("data", nameData(gone), what.join("\n"), ...remedy)];
 }

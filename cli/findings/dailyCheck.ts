@@ -4,7 +4,7 @@ import type { BackupCheckFault, BackupCronJob } from "../../clients/k8up/dailyCh
 import { formatSnapshotTime, isBackupFromFuture } from "../../clients/k8up/history";
 import { CLAIM_BACKUPS_PAGE } from "../../contract/claimBackups";
 import { ownCommand } from "../../contract/commands";
-import { explainUnboundClaim } from "./claimBackups";
+import { explainSecondWriter, explainUnboundClaim } from "./claimBackups";
 import { findClusterBackupFaults } from "./clusterBackups";
 import { asFault, asNote } from "./finding";
 import type { StackFinding } from "./finding";
@@ -77,6 +77,7 @@ function isSuperseded(fault: BackupCheckFault, stack: ObservedStack, now: number
   if (backups?.unbound?.includes(fault.claim ?? "")) return true;
   const claim = backups?.claims[fault.claim ?? ""];
   if (claim === undefined) return false;
+  if (fault.kind === "writer") return claim.foreign !== undefined || isLater(claim.accepted);
   if (claim.state === "excluded") return true;
   if (fault.kind === "unscheduled") return claim.state !== "unscheduled";
   if (fault.kind === "replaced" || fault.kind === "unbound") {
@@ -123,6 +124,15 @@ export function explainCheckFault(fault: BackupCheckFault): StackFinding {
       );
     case "unbound":
       return explainUnboundClaim(claim);
+    case "writer":
+      if (claim !== "") return explainSecondWriter(claim, cause);
+      return asFault(
+        "backup",
+        "backup of the cluster",
+        `A second cluster sends its backups to the store of this one: ${cause}`,
+        "Switch it off. It may run on a host that a recovery has given up.",
+        AGAIN,
+      );
     case "unscheduled":
       return asFault(
         "backup",

@@ -1,5 +1,6 @@
-/** Finds what the hosts have of this stack, and the state lacks. Pure. */
+/** Finds what the disks have of this stack, and the state or the cluster lacks. Pure. */
 import type { ClaimStatus } from "../../clients/apps/claims";
+import { adviseOnDirectories, describeDirectory } from "../../clients/apps/directories";
 import { ownCommand } from "../../contract/commands";
 import { shortList } from "../../contract/plural";
 import { claimRowNames } from "./claimRows";
@@ -14,6 +15,17 @@ export function findLeftovers(stack: ObservedStack): StackFinding[] {
     ...stack.orphans.map(({ host, kind, name, text }) => `${host}: ${kind} ${name}: ${text}`),
   ];
   return [asWarning("leftover", "leftovers", what.join("\n"), adviseOnOrphans(stack))];
+}
+
+export function findStrayData({ apps }: ObservedStack): StackFinding[] {
+  const directories = apps?.strayDirectories ?? [];
+  if (directories.length === 0) return [];
+  const what = [
+    "No volume refers to these directories. They may have the only copy of an app's data:",
+    ...directories.map(describeDirectory),
+  ];
+  const remedy = adviseOnDirectories(directories);
+  return [asWarning("data", "directories without a volume", what.join("\n"), ...remedy)];
 }
 
 type Orphan = ObservedStack["orphans"][number];

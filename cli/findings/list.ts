@@ -13,10 +13,10 @@ import { findFullHostDisks } from "./disks";
 import { FINDING_SEVERITIES } from "./finding";
 import type { StackFinding } from "./finding";
 import { findHostTroubles } from "./hosts";
-import { findLeftovers } from "./leftovers";
+import { findLeftovers, findStrayData } from "./leftovers";
 import type { ObservedStack } from "./observedStack";
 import { findFailedReads } from "./reads";
-import { findOpenRecovery } from "./recovery";
+import { deferRemedies, findOpenRecovery } from "./recovery";
 import { findPendingWork, findReportedTroubles, findResourceTroubles } from "./resources";
 import { findUnreachableServices } from "./services";
 
@@ -36,12 +36,16 @@ const FINDERS: readonly Finder[] = [
   findDailyCheckFaults,
   findUnreachableServices,
   findAppTroubles,
+  findStrayData,
   findLeftovers,
   findPendingWork,
 ];
 
 /** The worst findings come first. */
 export function listStackFindings(stack: ObservedStack, now: number): StackFinding[] {
-  const all = FINDERS.flatMap((find) => find(stack, now));
+  const all = deferRemedies(
+    stack,
+    FINDERS.flatMap((find) => find(stack, now)),
+  );
   return FINDING_SEVERITIES.flatMap((severity) => all.filter((one) => one.severity === severity));
 }

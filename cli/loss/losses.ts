@@ -118,9 +118,9 @@ export function withObservedBackups(
 function hasStoredBackup({ upload, result }: DailyCheck, name: string): boolean {
   if (upload?.fault !== "" || upload.name < name) return false;
   const isCheckLater = Date.parse(result?.time ?? "") >= Date.parse(upload.time);
-  return !result?.faults.some(({ kind, cause }) =>
+  return !result?.faults.some(({ kind, repository }) =>
     kind === "damaged"
-      ? cause.includes(".cluster: ")
+      ? repository !== "claims"
       : isCheckLater && ["store", "cluster"].includes(kind),
   );
 }

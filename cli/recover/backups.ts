@@ -12,12 +12,16 @@ import { BackupKeyError, verifyBackup } from "../backup/archive";
 import type { Sealed, VerifiedBackup } from "../backup/archive";
 import { CliError, EXIT, errorText } from "../errors";
 import { xdgConfigHome } from "../state/passphrase";
+import { chooseClusterLine } from "./clusterLines";
+import type { ClusterBackupName } from "./clusterLines";
 import { refuseRecovery } from "./losses";
 import { ResticReader, findClaimStores, findClusterStore } from "./store";
 
 export interface BackupSearch {
   /** Those of the GitOps tree. */
   objects: readonly TreeObject[];
+  /** The stack's key. */
+  ageKey?: string | undefined;
   scratch: string;
   signal: AbortSignal;
   /** Goes on without what cannot be opened. */
@@ -26,9 +30,7 @@ export interface BackupSearch {
   remarks: string[];
 }
 
-export interface ClusterBackupSource {
-  /** `20270102T030500Z.tar.gz.age`. Names sort by time. */
-  name: string;
+export interface ClusterBackupSource extends ClusterBackupName {
   /** `on hv1` */
   place: string;
   fetch: (file: string) => Promise<void>;
@@ -63,7 +65,7 @@ export async function findClusterBackups(
   const { backups, unread } = await listBackups(context.pool, context);
   for (const [host, why] of unread)
     passOver(search, `the backups on ${host} are not listed: ${why}`);
-  const sources = backups.flatMap((backup) =>
+  const sources: ClusterBackupSource[] = backups.flatMap((backup) =>
     backup.hosts.map((host) => ({
       name: backup.name,
       place: `on ${host}`,
@@ -77,7 +79,12 @@ export async function findClusterBackups(
       const reader = await ResticReader.open(search.objects, store, search);
       for (const snapshot of await reader.listSnapshots()) {
         const name = basename(snapshot.paths[0] ?? "");
-        sources.push({ name, place: "in the store", fetch: (to) => reader.download(snapshot, to) });
+        sources.push({
+          name,
+          identity: snapshot.hostname,
+          place: "in the store",
+          fetch: (to) => reader.download(snapshot, to),
+        });
       }
     }
   } catch (error) {
@@ -86,11 +93,23 @@ export async function findClusterBackups(
   return sources.sort((a, b) => b.name.localeCompare(a.name));
 }
 
-export const clusterBackupInFile = (file: string): ClusterBackupSource => ({
-  name: basename(file),
-  place: "on this machine",
-  fetch: (copy) => copyFile(file, copy),
-});
+/** The backups to try, the best first. `given`: the user's choice, as a file or a name. */
+export async function listClusterBackupsToTry(
+  context: Context,
+  search: BackupSearch,
+  given: string | undefined,
+): Promise<ClusterBackupSource[]> {
+  const isFile = given !== undefined && existsSync(given);
+  const all = isFile ? [] : await findClusterBackups(context, search);
+  if (given !== undefined) {
+    const named = all.filter(({ name }) => name === given);
+    const fetch = (copy: string): Promise<void> => copyFile(given, copy);
+    return named.length > 0 ? named : [{ name: basename(given), place: "on this machine", fetch }];
+  }
+  const { own, remark } = chooseClusterLine(all);
+  if (remark !== undefined) search.remarks.push(remark);
+  return own;
+}
 
 /** The files with the keys to try: the given one, the stack's own, and that of the manual. */
 export function findBackupIdentities(scratch: string, ageKey?: string, given?: string): string[] {

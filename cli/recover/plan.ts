@@ -1,46 +1,36 @@
 /** Observes a site and its backups, and lets the planners decide. Changes nothing. */
-import { DAY_MS } from "../../base/wait";
-import { listBackupSchedules } from "../../clients/k8up/objects";
-import { listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
+import { listPersistentVolumes } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { withFingerprintColons } from "../../components/providerInputs";
-import { isWorker } from "../../contract/names";
 import type { RecoveryRecord } from "../../contract/recovery";
-import {
-  GITEA_CLAIM,
-  findVolumeDirectories,
-  readRecoveryRecord,
-  surveyVolumes,
-} from "../../provider/operations";
+import { GITEA_CLAIM, readRecoveryRecord, surveyVolumes } from "../../provider/operations";
 import type { Context, SurveyedVolume } from "../../provider/operations";
 import type { SiteModel } from "../../site/model";
 import { evaluateFlake } from "../state/site";
 import type { StackState } from "../state/state";
 import { readTreeOffline } from "../state/tree";
 import type { Terminal } from "../terminal";
-import {
-  clusterBackupInFile,
-  findBackupIdentities,
-  findClusterBackups,
-  listClaimBackupsInStores,
-  openNewestClusterBackup,
-} from "./backups";
+import { findBackupIdentities, listClusterBackupsToTry, openNewestClusterBackup } from "./backups";
 import type { BackupSearch, OpenedClusterBackup } from "./backups";
-import { listVolumeBasePaths } from "./basePaths";
-import { chooseSnapshotForRecovery, planClaimsForRecovery } from "./claimPlan";
-import type { ClaimFacts, PlannedClaim } from "./claimPlan";
+import type { ClaimFacts, PlannedClaim } from "./claimFacts";
+import { planClaimsForRecovery } from "./claimPlan";
 import { findSiteLosses, refuseRecovery, requireReplaceableCluster } from "./losses";
 import type { SiteLosses, SiteSurvey } from "./losses";
+import { observeClaimFacts } from "./observeClaims";
+import type { KnownVolumes } from "./observeClaims";
 import { refuseCrowdedHosts, refuseUnpushableTree } from "./readiness";
-import { refuseClosedSite, refuseUnfitKeys, refuseWithoutLostCluster } from "./refusals";
+import { judgeOpenRecovery } from "./record";
+import {
+  refuseClosedSite,
+  refuseUnfitKeys,
+  refuseUnreadWorkers,
+  refuseWithoutLostCluster,
+} from "./refusals";
 import { refuseAnsweringVms, surveySite } from "./site";
 import type { SiteToRecover } from "./site";
 
-/** After this time, a volume of an abandoned recovery may have new data that matters. */
-const RECORD_VALID_MS = 3 * DAY_MS;
-
 export interface RecoveryOptions {
-  /** The file of a backup of the cluster. Default: the newest one that is found. */
+  /** The file or the name of a backup of the cluster. Default: the newest one that is found. */
   backup?: string;
   identity?: string;
   lostDisk?: string[];
@@ -53,15 +43,18 @@ export interface RecoveryPlan {
   losses: SiteLosses;
   /** Only for a lost cluster. Without it, the cluster is made anew. */
   backup: OpenedClusterBackup | undefined;
+  facts: ClaimFacts;
   claims: PlannedClaim[];
-  /** False if only the recovered cluster can tell where its volumes are. */
-  areVolumesKnown: boolean;
   isCephLost: boolean;
   /** That of an interrupted recovery. */
   record: RecoveryRecord | undefined;
-  /** The steps for the claims are those of the record. */
-  continues: boolean;
   remarks: string[];
+}
+
+/** What the hosts and the running cluster tell. */
+interface Damage extends Pick<RecoveryPlan, "survey" | "losses" | "record"> {
+  /** Undefined if no API answers. */
+  live: KnownVolumes | undefined;
 }
 
 /** Undefined if nothing is lost. `scratch`: a private directory, which gets the backup. */
@@ -71,85 +64,98 @@ export async function planRecovery(
   state: StackState | undefined,
   options: RecoveryOptions & { scratch: string },
 ): Promise<RecoveryPlan | undefined> {
-  const { model, flags, signal } = site;
-  const survey = await surveySite(context, site, state);
-  const losses = findSiteLosses(survey, options.lostDisk ?? []);
-  const record = await readRecoveryRecord(context);
-  const hasApi = survey.members.some(({ answers }) => answers);
-  const objects = hasApi ? context.pool.cluster().objects(context) : undefined;
-  const live = objects && (await listPersistentVolumes(objects));
-  const liveVolumes = live && (await surveyAppVolumes(context, model, survey, losses, live));
-  const isIntact =
-    record === undefined &&
-    !hasLostMachines(survey, losses) &&
-    survey.recorded !== undefined &&
-    !liveVolumes?.some(({ data }) => data === "gone");
-  refuseClosedSite(model, isIntact);
-  if (!losses.isClusterLost && record === undefined) {
-    refuseWithoutLostCluster(model, options, isIntact && !hasApi);
-  }
-  if (isIntact) return undefined;
-  if (losses.isClusterLost) requireReplaceableCluster(survey);
+  const { model } = site;
+  const damage = await observeDamage(context, site, state, options);
+  const { survey, losses, record, live } = damage;
+  refuseUnfitRequest(model, damage, options);
+  if (isIntact(damage)) return undefined;
   await refuseAnsweringVms(context, model, survey, losses);
   await refuseCrowdedHosts(context, model, losses);
 
+  const search = await prepareBackupSearch(site, options);
+  const needsBackup = losses.isClusterLost && options.newCluster !== true;
+  const backup = needsBackup
+    ? await chooseClusterBackup(context, model, survey, search, options)
+    : undefined;
+  refuseUnfitKeys(model, losses, losses.isClusterLost && backup === undefined);
+  await refuseBrokenFlake(site);
+
+  const lostVms = vmsWithoutDisks(survey, losses);
+  const known = live ?? (await readVolumesOfBackup(context, model, damage, backup));
+  const recovery = record && judgeOpenRecovery(record, hasLostMachines(survey, losses), Date.now());
+  const facts = await observeClaimFacts(context, search, known, { recovery, lostVms });
+  const claims = planClaimsForRecovery(facts);
+  refuseUnreadWorkers(survey, facts, claims);
+  const isCephLost = hasLostCeph(model, lostVms);
+  const remarks = [...new Set(search.remarks)];
+  return { survey, losses, backup, facts, claims, isCephLost, record, remarks };
+}
+
+async function observeDamage(
+  context: Context,
+  site: SiteToRecover,
+  state: StackState | undefined,
+  { lostDisk = [] }: RecoveryOptions,
+): Promise<Damage> {
+  const survey = await surveySite(context, site, state);
+  const losses = findSiteLosses(survey, lostDisk);
+  const damage = { survey, losses, record: await readRecoveryRecord(context), live: undefined };
+  if (!survey.members.some(({ answers }) => answers)) return damage;
+  const all = await listPersistentVolumes(context.pool.cluster().objects(context));
+  const surveyed = await surveyAppVolumes(context, site.model, damage, all);
+  return { ...damage, live: { cluster: { state: "running" }, all, surveyed } };
+}
+
+const isIntact = ({ survey, losses, record, live }: Damage): boolean =>
+  record === undefined &&
+  !hasLostMachines(survey, losses) &&
+  survey.recorded !== undefined &&
+  !live?.surveyed.some(({ data }) => data === "gone");
+
+function refuseUnfitRequest(model: SiteModel, damage: Damage, options: RecoveryOptions): void {
+  refuseClosedSite(model, isIntact(damage));
+  if (damage.losses.isClusterLost) requireReplaceableCluster(damage.survey);
+  else if (damage.record === undefined) {
+    refuseWithoutLostCluster(model, options, isIntact(damage) && damage.live === undefined);
+  }
+}
+
+/** The GitOps tree has the addresses of the stores, and their keys. */
+async function prepareBackupSearch(
+  { model, flags, signal }: SiteToRecover,
+  { scratch, skipUnreadable }: RecoveryOptions & { scratch: string },
+): Promise<BackupSearch> {
   const tree = model.gitOps?.tree && (await readTreeOffline(model.gitOps, model, flags));
   await refuseUnpushableTree(model, tree);
-  const search: BackupSearch = {
+  return {
     objects: tree?.read.objects ?? [],
-    scratch: options.scratch,
+    ageKey: tree?.ageKey,
+    scratch,
     signal,
-    skipsUnreadable: options.skipUnreadable === true,
+    skipsUnreadable: skipUnreadable === true,
     remarks: [],
   };
-  const backup =
-    losses.isClusterLost && options.newCluster !== true
-      ? await chooseClusterBackup(context, model, survey, search, {
-          ...options,
-          ageKey: tree?.ageKey,
-        })
-      : undefined;
-  const isNew = losses.isClusterLost && backup === undefined;
-  refuseUnfitKeys(model, losses, isNew);
-  // Only for its errors. The caller shows the progress.
-  const quiet: Terminal = { ...site.terminal, note: () => undefined, during: (_, work) => work() };
+}
+
+/** The caller shows the progress, and the previews show the warnings. */
+async function refuseBrokenFlake({ terminal, flags, model }: SiteToRecover): Promise<void> {
+  const quiet: Terminal = { ...terminal, note: () => undefined, during: (_, work) => work() };
   await evaluateFlake(quiet, flags.directory, model);
-  const saved = isNew ? [] : backup?.verified.volumes;
-  const volumes =
-    liveVolumes ?? (saved && (await surveyAppVolumes(context, model, survey, losses, saved)));
-  const scheduled = objects && (await listBackupSchedules(objects));
-  // Until the machines are back, no claim has a new volume. So a fresh plan is the better one.
-  const isRecent = Date.now() - Date.parse(record?.since ?? "") < RECORD_VALID_MS;
-  const continues = isRecent && !hasLostMachines(survey, losses);
-  const steps = record?.claims ?? [];
-  const lostVms = vmsWithoutDisks(survey, losses);
-  const seedValues = tree?.seeds.flatMap(({ releases }) =>
-    releases.map(({ release }) => release.values),
-  );
-  const claims = await planClaims(context, search, {
-    volumes,
-    knownUntil: hasApi ? Infinity : ((saved && backup?.verified.made.getTime()) ?? 0),
-    scheduled: scheduled?.map(({ namespace }) => namespace) ?? [],
-    begun: continues ? steps : [],
-    abandoned: continues ? [] : steps,
-    lostVms,
-    hasSurvivingWorker: survey.members.some(
-      ({ name, role }) => isWorker(role) && !lostVms.includes(name),
-    ),
-    basePaths: await listVolumeBasePaths(seedValues ?? [], search.objects),
-  });
-  return {
-    survey,
-    losses,
-    backup,
-    claims,
-    areVolumesKnown: volumes !== undefined || model.cluster === undefined,
-    isCephLost: hasLostCeph(model, lostVms),
-    // The consent to Flux's deletions ends with the validity of the record.
-    record: record && { ...record, isClusterReplaced: isRecent && record.isClusterReplaced },
-    continues,
-    remarks: [...new Set(search.remarks)],
-  };
+}
+
+async function readVolumesOfBackup(
+  context: Context,
+  model: SiteModel,
+  damage: Damage,
+  backup: OpenedClusterBackup | undefined,
+): Promise<KnownVolumes> {
+  if (backup?.verified.volumes === undefined) {
+    const isNew = model.cluster === undefined || (damage.losses.isClusterLost && !backup);
+    return { cluster: { state: isNew ? "new" : "not read" }, all: [], surveyed: [] };
+  }
+  const { volumes: all, made } = backup.verified;
+  const surveyed = await surveyAppVolumes(context, model, damage, all);
+  return { cluster: { state: "from backup", made: made.getTime() }, all, surveyed };
 }
 
 function hasLostMachines({ recorded }: SiteSurvey, losses: SiteLosses): boolean {
@@ -182,8 +188,7 @@ function hasLostCeph({ gitOps, vms }: SiteModel, lost: readonly string[]): boole
 async function surveyAppVolumes(
   context: Context,
   model: SiteModel,
-  survey: SiteSurvey,
-  losses: SiteLosses,
+  { survey, losses }: Damage,
   volumes: readonly PersistentVolume[],
 ): Promise<SurveyedVolume[]> {
   const vms = vmsWithoutDisks(survey, losses);
@@ -198,17 +203,16 @@ async function chooseClusterBackup(
   { cluster }: SiteModel,
   { members, recorded }: SiteSurvey,
   search: BackupSearch,
-  options: RecoveryOptions & { ageKey: string | undefined },
+  { backup: given, identity }: RecoveryOptions,
 ): Promise<OpenedClusterBackup | undefined> {
-  const { backup: file, ageKey, identity } = options;
   const stated = cluster?.caFingerprint && withFingerprintColons(cluster.caFingerprint);
   const ofSurvivor = members.find(({ caFingerprint }) => caFingerprint)?.caFingerprint;
   const wanted = {
     name: cluster?.name ?? "",
     caFingerprint: ofSurvivor ?? stated ?? recorded?.caFingerprint,
-    identities: findBackupIdentities(search.scratch, ageKey, identity),
+    identities: findBackupIdentities(search.scratch, search.ageKey, identity),
   };
-  const sources = file ? [clusterBackupInFile(file)] : await findClusterBackups(context, search);
+  const sources = await listClusterBackupsToTry(context, search, given);
   const found = await openNewestClusterBackup(sources, wanted, search);
   if (found !== undefined || sources.length === 0) return found;
   refuseRecovery(
@@ -217,45 +221,4 @@ async function chooseClusterBackup(
       (ofSurvivor ? "" : "To restore a cluster with another CA, set cluster.caFingerprint.\n  ") +
       "For a new cluster from Git, add: --new-cluster",
   );
-}
-
-interface KnownClaims extends Pick<ClaimFacts, "begun" | "abandoned" | "hasSurvivingWorker"> {
-  volumes: SurveyedVolume[] | undefined;
-  knownUntil: number;
-  /** The namespaces that have a schedule in the running cluster. */
-  scheduled: string[];
-  lostVms: string[];
-  basePaths: string[];
-}
-
-async function planClaims(
-  context: Context,
-  search: BackupSearch,
-  { volumes, knownUntil, scheduled, lostVms, basePaths, ...facts }: KnownClaims,
-): Promise<PlannedClaim[]> {
-  const needsBackups = knownUntil < Infinity || volumes?.some(({ data }) => data === "gone");
-  const { snapshots, opened, unopened } = await listClaimBackupsInStores(
-    needsBackups ? search : { ...search, objects: [] },
-  );
-  const unknownVolumes = [...snapshots.values()]
-    .flatMap((all) => chooseSnapshotForRecovery(all)?.receipt?.volume ?? [])
-    .filter(
-      (volume) => /^pvc-[\w-]+$/.test(volume) && !volumes?.some(({ name }) => name === volume),
-    );
-  return planClaimsForRecovery({
-    volumes,
-    knownUntil,
-    stated: search.objects.filter(({ kind }) => kind === "PersistentVolumeClaim").map(pvcTitle),
-    snapshots,
-    opened,
-    unopened: [...unopened, ...scheduled.filter((namespace) => !opened.includes(namespace))],
-    directories: await findVolumeDirectories(
-      context,
-      unknownVolumes,
-      volumes ?? [],
-      lostVms,
-      basePaths,
-    ),
-    ...facts,
-  });
 }

@@ -2,22 +2,27 @@
 import { formatSnapshotTime } from "../../clients/k8up/history";
 import { ownCommand } from "../../contract/commands";
 import { list } from "../../contract/plural";
-import type { PlannedClaim } from "./claimPlan";
+import { describeClaimFate, describeUnusedData } from "./claimText";
 import type { RecoveryPlan } from "./plan";
 
 type Row = [subject: string, fate: string];
 
 const NEW_CLUSTER_COSTS =
   "A new cluster has only what is in Git and in your program. It lacks all other objects, such " +
-  "as Secrets that a chart or a person has made. Each kubeconfig must be written again. Volumes " +
-  "that are not listed stay on the workers' disks, but no claim has them. It cannot use the " +
-  "data of Ceph.";
+  "as Secrets that a chart or a person has made. Each kubeconfig must be written again. It " +
+  "cannot use the data of Ceph.";
+
+const describeForgottenHost = (host: string): string[] => [
+  `${host} counts as lost, because the site has forget: true. Its disks were not read.`,
+  "Switch it off. If it still runs, its old VMs take writes that the recovered site lacks,",
+  "use the addresses of the new ones, and add their backups to the same store.",
+];
 
 export function formatRecoveryPlan(plan: RecoveryPlan): string {
   const rows = [
     ...vmRows(plan),
     ...clusterRows(plan),
-    ...plan.claims.map((one): Row => [one.claim, claimFate(one, plan)]),
+    ...plan.claims.map((one): Row => [one.claim, describeClaimFate(one, plan.facts)]),
   ];
   const width = Math.min(24, Math.max(...rows.map(([subject]) => subject.length)));
   return [
@@ -29,7 +34,7 @@ export function formatRecoveryPlan(plan: RecoveryPlan): string {
 
 function headLines({ survey, losses, record }: RecoveryPlan): string[] {
   const lines = [
-    ...survey.forgotten.map((host) => `${host} is gone. Keep it switched off.`),
+    ...survey.forgotten.flatMap(describeForgottenHost),
     ...survey.hosts
       .filter(({ name, hasRecords }) => hasRecords && losses.reinstalled.includes(name))
       .map(({ name }) => `${name} is not the machine of the state. Its VMs are taken over.`),
@@ -74,33 +79,10 @@ function clusterRows({ survey, losses, backup }: RecoveryPlan): Row[] {
   ];
 }
 
-function claimFate(claim: PlannedClaim, { areVolumesKnown }: RecoveryPlan): string {
-  switch (claim.action) {
-    case "restore":
-      return (
-        `from the backup of ${formatSnapshotTime(claim.time)}` +
-        (areVolumesKnown ? "" : ", if it is lost")
-      );
-    case "empty":
-    case "new":
-      return "has no backup, and starts empty";
-    case "adopt":
-    case "keep":
-      return `stays as it is${claim.node === undefined ? "" : `, on ${claim.node}`}`;
-    case "unchecked":
-      return "is left as it is; its data was not checked";
-    case "undecided":
-      return `is not restored: ${claim.why}`;
-  }
-}
-
 function closingLines(plan: RecoveryPlan): string[] {
-  const { losses, backup, areVolumesKnown, isCephLost, remarks } = plan;
-  const lines = [...remarks];
+  const { losses, backup, claims, facts, isCephLost, remarks } = plan;
+  const lines = [...describeUnusedData(claims, facts), ...remarks];
   if (losses.isClusterLost && backup === undefined) lines.push(NEW_CLUSTER_COSTS);
-  if (!areVolumesKnown) {
-    lines.push("Only the running cluster can tell whether further claims are lost.");
-  }
   if (isCephLost && (backup !== undefined || !losses.isClusterLost)) {
     lines.push(
       "Ceph has lost all its disks, and Rook does not create it again by itself." +

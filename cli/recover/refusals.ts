@@ -2,8 +2,10 @@
 import { ownCommand } from "../../contract/commands";
 import { stopsApi } from "../../contract/stoppedCluster";
 import type { SiteModel } from "../../site/model";
+import { CliError, EXIT } from "../errors";
+import type { ClaimFacts, PlannedClaim } from "./claimFacts";
 import { refuseRecovery } from "./losses";
-import type { SiteLosses } from "./losses";
+import type { SiteLosses, SiteSurvey } from "./losses";
 import { unreadHostRemedy } from "./site";
 
 const REPEAT = "and repeat this command.";
@@ -60,4 +62,25 @@ export function refuseUnfitKeys(
     const key = vm.import ? "import" : vm.movedFrom && "movedFrom";
     if (key) refuseRecovery(`${vm.name} is lost, but has the key ${key}`, `Remove it, ${REPEAT}`);
   }
+}
+
+/** A backup must not take the place of a directory that a stopped worker may have. */
+export function refuseUnreadWorkers(
+  { members }: SiteSurvey,
+  { unreadVms, snapshots }: ClaimFacts,
+  claims: readonly PlannedClaim[],
+): void {
+  const worker = members.find(({ name }) => unreadVms.includes(name));
+  const isNeeded = claims.some(
+    (one) =>
+      one.action === "undecided" && one.doubt === "disk not read" && snapshots.has(one.claim),
+  );
+  if (worker === undefined || !isNeeded) return;
+  const { name, host } = worker;
+  throw new CliError(
+    `${name} may have the data of claims, but its disk cannot be read; nothing was changed`,
+    EXIT.failed,
+    "Start it, and repeat the command: " +
+      ownCommand(`ssh ${host} systemctl start microvm@${name}.service`),
+  );
 }

@@ -13,9 +13,10 @@ import { ownCommand } from "../../contract/commands";
 import { ADOPT_OBJECTS_ENV } from "../../contract/components";
 import { isController } from "../../contract/names";
 import { list, plural } from "../../contract/plural";
-import { MACHINES_ONLY_ENV } from "../../contract/recovery";
+import { CLAIMS_PENDING_ENV, MACHINES_ONLY_ENV, recoveryRecord } from "../../contract/recovery";
 import type { RecoveryRecord } from "../../contract/recovery";
 import {
+  findStrayDirectories,
   isVolumeDataGone,
   planClusterRestore,
   recoverClaims,
@@ -32,10 +33,14 @@ import { openBackup } from "../backup/archive";
 import type { OnEngineStart } from "../copy/jobLock";
 import { CliError, EXIT, errorText } from "../errors";
 import { pulumiStdout, stackOption } from "../state/pulumi";
-import { isClaimStep } from "./claimPlan";
+import { isClaimStep } from "./claimFacts";
+import type { ClaimFate } from "./claimFacts";
+import { describeClaimFate, describeOtherData, describeStrayDirectories } from "./claimText";
+import { makeFinalBackups } from "./finalBackups";
 import { hasLostCluster } from "./losses";
 import { vmsWithoutDisks } from "./plan";
 import type { RecoveryPlan } from "./plan";
+import { isRecordRecent } from "./record";
 import { CONTINUE_RECOVERY, changedSincePlan, runRecoveryUp, withChildVariable } from "./runs";
 import type { RecoveryRun } from "./runs";
 import { surveySiteMembers, withSiteHosts } from "./site";
@@ -44,6 +49,12 @@ import { listUrnsBesideVms, withoutLostResources } from "./state";
 
 const POD_START_MS = 600_000;
 const APPS_SECONDS = 300;
+
+/** The claims that lack their data, and what the user can do about it. */
+interface MissingData {
+  claims: string[];
+  lines: string[];
+}
 
 /** Returns what is still wrong. */
 export async function carryOutRecovery(
@@ -60,26 +71,47 @@ export async function carryOutRecovery(
     await withSiteHosts(site, (context) => replaceCluster(context, site, plan));
   }
   await withSiteHosts(site, (context) => clearLostMembers(context, site, record));
-  // The cluster has objects of the user's program that an older state lacks.
-  await withChildVariable(ADOPT_OBJECTS_ENV, "1", () => runRecoveryUp(site, run));
-  const left = await withSiteHosts(site, (context) => giveClaimsTheirData(context, site, record));
-  left.push(...(await withSiteHosts(site, (context) => findClaimsStillLost(context, plan))));
-  if (left.length === 0) left.push(...(await withSiteHosts(site, awaitApps)));
-  // The first run ends the adoption of objects, and the second must find nothing.
-  const isUnsettled = (await runRecoveryUp(site, run)) && (await runRecoveryUp(site, run));
+  await deployWithoutData(site, plan, run);
+  const open = await withSiteHosts(site, (context) => giveClaimsTheirData(context, site, record));
+  await withSiteHosts(site, (context) => addDataStillMissing(context, site, plan, open));
+  const left = open.lines;
+  if (open.claims.length === 0) left.push(...(await withSiteHosts(site, awaitApps)));
+  const backUp = (context: Context) => makeFinalBackups(context, site.terminal, open.claims);
+  left.push(...(await withSiteHosts(site, backUp)));
+  if (!(await deployUntilSettled(site, run))) left.push("The preview still has changes.");
   await withSiteHosts(site, removeRecoveryRecord);
-  return isUnsettled ? [...left, "The preview still has changes."] : left;
+  return left;
 }
 
-function buildRecord({ survey, losses, claims, record, continues }: RecoveryPlan): RecoveryRecord {
+function buildRecord({ survey, losses, claims, record, facts }: RecoveryPlan): RecoveryRecord {
   const seconds = Math.min(...survey.hosts.map(({ clockSeconds }) => clockSeconds));
-  return {
+  const continues = facts.recovery?.state === "continued";
+  // The consent to Flux's deletions ends with the validity of the record.
+  const wasReplaced = record?.isClusterReplaced === true && isRecordRecent(record, Date.now());
+  return recoveryRecord.parse({
     version: 1,
     since: continues && record ? record.since : new Date(seconds * 1000).toISOString(),
-    isClusterReplaced: losses.isClusterLost || record?.isClusterReplaced === true,
+    isClusterReplaced: losses.isClusterLost || wasReplaced,
     lostVms: [...new Set([...(record?.lostVms ?? []), ...vmsWithoutDisks(survey, losses)])],
-    claims: claims.filter(isClaimStep),
-  };
+    claims: claims.flatMap((one: ClaimFate) => (isClaimStep(one) ? one : [])),
+  } satisfies RecoveryRecord);
+}
+
+/** It adopts the objects of the user's program that an older state lacks. */
+function deployWithoutData(
+  site: SiteToRecover,
+  { facts }: RecoveryPlan,
+  run: RecoveryRun,
+): Promise<boolean> {
+  const deploy = () => withChildVariable(ADOPT_OBJECTS_ENV, "1", () => runRecoveryUp(site, run));
+  const hasLostVolumes = facts.volumes.some(({ data }) => data === "gone");
+  return hasLostVolumes ? withChildVariable(CLAIMS_PENDING_ENV, "1", deploy) : deploy();
+}
+
+/** The first run ends the adoption of objects. Returns false if a second one still has changes. */
+async function deployUntilSettled(site: SiteToRecover, run: RecoveryRun): Promise<boolean> {
+  const hadChanges = await runRecoveryUp(site, run);
+  return !hadChanges || !(await runRecoveryUp(site, run));
 }
 
 /** Returns the new state, as `pulumi stack export` prints it. */
@@ -176,8 +208,9 @@ async function giveClaimsTheirData(
   context: Context,
   { terminal }: SiteToRecover,
   record: RecoveryRecord,
-): Promise<string[]> {
-  if (record.claims.length === 0) return [];
+): Promise<MissingData> {
+  if (record.claims.length === 0) return { claims: [], lines: [] };
+  const open = new Set(record.claims.map(({ claim }) => claim));
   const failures: ProviderError[] = [];
   await withClusterApi(context, "claims", (api) =>
     recoverClaims(
@@ -187,7 +220,10 @@ async function giveClaimsTheirData(
         call: context,
         podStartMs: POD_START_MS,
         isDataGone: (volume) => isVolumeDataGone(context, volume),
-        onDone: (text) => terminal.print(text),
+        onDone(claim, text) {
+          open.delete(claim);
+          terminal.print(`${claim} ${text}.`);
+        },
         onFailure: (error) => void failures.push(error),
         confirmLosses(name, { lost, cause }) {
           throw new ProviderError(
@@ -201,27 +237,47 @@ async function giveClaimsTheirData(
     ),
   );
   const needsUser = ({ reason }: ProviderError): boolean => ["input", "data-loss"].includes(reason);
-  if (failures.every(needsUser)) return failures.map((error) => errorText(error));
+  if (failures.every(needsUser)) {
+    return { claims: [...open], lines: failures.map((error) => errorText(error)) };
+  }
   for (const error of failures) terminal.note(`error: ${errorText(error)}`);
   const what = `the cluster runs, but ${plural(failures.length, "claim")} did not get the data`;
   throw new CliError(what, EXIT.failed, CONTINUE_RECOVERY);
 }
 
-async function findClaimsStillLost(context: Context, plan: RecoveryPlan): Promise<string[]> {
-  const undecided = plan.claims
-    .filter(({ action }) => action === "undecided")
-    .map(({ claim }) => claim);
-  const lines = undecided.map(
-    (claim) =>
-      `${claim} is not restored. Choose its backup: ${ownCommand(`claims restore ${claim}`)}`,
+/** Adds the claims that the plan has left to the user, and what only the cluster could tell. */
+async function addDataStillMissing(
+  context: Context,
+  { model }: SiteToRecover,
+  { claims, facts }: RecoveryPlan,
+  open: MissingData,
+): Promise<void> {
+  if (model.cluster === undefined) return;
+  for (const one of claims.filter(({ action }) => action === "undecided")) {
+    open.claims.push(one.claim);
+    open.lines.push(`${one.claim} ${describeClaimFate(one, facts)}.`, ...describeOtherData(one));
+  }
+  if (facts.cluster.state === "not read") {
+    const all = await listPersistentVolumes(context.pool.cluster().objects(context));
+    const gone = (await surveyVolumes(context, all, { vms: [], isCephLost: false, hasApi: true }))
+      .filter(({ claim, data }) => data === "gone" && !open.claims.includes(claim))
+      .map(({ claim }) => claim);
+    open.claims.push(...gone);
+    if (gone.length > 0) {
+      open.lines.push(
+        `The data of ${list(gone)} is lost too. For a plan: ${ownCommand("recover")}`,
+      );
+    }
+  }
+  // `up` has filled a new volume for Gitea.
+  const gitea = model.gitOps?.seeds.find(({ name }) => name === "gitea");
+  const ofGitea = facts.directories.filter(({ pod }) =>
+    pod?.startsWith(`${gitea?.releases[0]?.namespace ?? ""}/`),
   );
-  if (plan.areVolumesKnown) return lines;
-  const volumes = await listPersistentVolumes(context.pool.cluster().objects(context));
-  const gone = (await surveyVolumes(context, volumes, { vms: [], isCephLost: false, hasApi: true }))
-    .filter(({ claim, data }) => data === "gone" && !undecided.includes(claim))
-    .map(({ claim }) => claim);
-  if (gone.length === 0) return lines;
-  return [...lines, `The data of ${list(gone)} is lost too. For a plan: ${ownCommand("recover")}`];
+  const strays = (await findStrayDirectories(context, "whole")).directories.filter(
+    ({ volume, isEmpty }) => !isEmpty && !ofGitea.some((one) => one.volume === volume),
+  );
+  open.lines.push(...describeStrayDirectories(strays));
 }
 
 /** Returns a line for each app that does not become ready in time. */

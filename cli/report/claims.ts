@@ -1,5 +1,6 @@
 /** The claims of a status in words. Pure. */
 import type { ClaimStatus } from "../../clients/apps/claims";
+import { isSeenToBeGone } from "../../clients/apps/localData";
 import type { DailyCheck } from "../../clients/k8up/dailyCheck";
 import type { ClaimBackup } from "../../clients/k8up/health";
 import { CLAIM_BACKUPS_PAGE } from "../../contract/claimBackups";
@@ -23,7 +24,9 @@ export function claimTableRow({ claim, size, storage, place, ...data }: ClaimSta
     ceph: `pool ${place}`,
     other: place || "unknown",
   };
-  return [claim, size, data.data === "gone" ? "gone" : places[storage], COPY[data.copy]];
+  const absence = isSeenToBeGone(data) ? "gone" : "out of reach";
+  const where = data.foundOn ? `${data.foundOn}, cut off` : places[storage];
+  return [claim, size, data.data === "gone" ? absence : where, COPY[data.copy]];
 }
 
 const namesOf = (claims: readonly { claim: string }[]): string =>
@@ -42,11 +45,13 @@ export function describeLostClaims(all: readonly ClaimStatus[]): string {
 
 /** The cell of the table: `3h ago`. */
 export function backupAgeCell(
-  { state, newest }: ClaimBackup = { state: "unscheduled" },
+  { state, newest, isRestored }: ClaimBackup = { state: "unscheduled" },
   now = Date.now(),
 ): string {
-  if (newest === undefined) return state === "excluded" ? "excluded" : "none";
-  return formatAge(newest, now);
+  if (newest !== undefined) return formatAge(newest, now);
+  if (state === "excluded") return "excluded";
+  // K8up lists the backup that has filled it only after its next one.
+  return isRestored ? "restored" : "none";
 }
 
 /** The last result and its age. Its faults are findings. */
@@ -110,7 +115,9 @@ export function adviseOnMissingBackups(apps: AppsStatus): string[] {
   if (fresh.length > 0) {
     lines.push(
       `This cluster knows of no backup of ${namesOf(fresh)} yet.`,
-      ...adviseRestoreFirst(fresh),
+      ...(apps.strayDirectories
+        ? ["If a claim is empty, its data may be in a directory below. Bring that back first."]
+        : adviseRestoreFirst(fresh)),
       "Otherwise, to make one now:",
       `  ${claimsSubcommand("backup", listNamespaces(fresh))}`,
     );

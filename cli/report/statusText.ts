@@ -6,6 +6,7 @@ import type { StackFinding } from "../findings/finding";
 import { isOnSkippedHost, unreadHypervisors } from "../findings/observedStack";
 import type { ClusterMemberStatus, HypervisorStatus } from "../findings/observedStack";
 import type { ObservedStack, VmStatus } from "../findings/observedStack";
+import { hasOneNextStep } from "../findings/recovery";
 import { driftedSiteKeys } from "../findings/resources";
 import type { ServiceStatus } from "../findings/services";
 import type { HostLoss } from "../loss/losses";
@@ -16,7 +17,12 @@ import { claimTableRow, describeDailyCheck, describeLostClaims } from "./claims"
 import { safeLine } from "./escape";
 import { formatFindingsAndVerdict } from "./findings";
 import { formatTable } from "./table";
-import { RELEASED_PV_COLUMNS, releasedVolumeRow, pvRetentionText } from "./volumes";
+import {
+  RELEASED_PV_COLUMNS,
+  lostVolumesText,
+  releasedVolumeRow,
+  pvRetentionText,
+} from "./volumes";
 
 export function statusText(
   stack: ObservedStack,
@@ -31,15 +37,16 @@ export function statusText(
       ? ""
       : `${title}:\n${formatTable(head, safe, terminal.screen?.columns)}`;
   };
+  const advises = !hasOneNextStep(stack);
   const sections = [
     clusterText(stack),
     titled("Hypervisors", HOST_COLUMNS, hypervisors.map(hostRow)),
     titled("VMs", VM_COLUMNS, vms.map(vmRow)),
     titled("Members of the cluster", MEMBER_COLUMNS, members.map(memberRow)),
     titled("Services of the type LoadBalancer", SERVICE_COLUMNS, services.map(serviceRow)),
-    apps ? claimSection(apps, titled) : "",
+    apps ? claimSection(apps, titled, advises) : "",
     describeDailyCheck(apps?.dailyCheck),
-    ...(volumes ? volumeSections(volumes, apps?.lostVolumes ?? [], titled) : []),
+    ...(volumes ? volumeSections(volumes, apps?.lostVolumes ?? [], titled, advises) : []),
     showsOwnership ? titled("Ownership", OWNERSHIP_COLUMNS, Object.entries(ownership)) : "",
     lossTable(losses, unreadHypervisors(stack), titled),
     ...describeLostServices(losses),
@@ -64,7 +71,7 @@ function clusterText({ cluster, fluxRevisions }: ObservedStack): string {
   return lines.join("\n");
 }
 
-function claimSection(apps: AppsStatus, titled: Titled): string {
+function claimSection(apps: AppsStatus, titled: Titled, advises: boolean): string {
   const { claims, backups, failedReads } = apps;
   if (claims.length === 0) return "";
   const rows = claims.map((one) => {
@@ -72,18 +79,23 @@ function claimSection(apps: AppsStatus, titled: Titled): string {
     return [...claimTableRow(one), age === "none" && failedReads ? "unknown" : age];
   });
   const table = titled("Claims", [...CLAIM_COLUMNS, "BACKUP"], rows);
-  return [table, ...adviseOnMissingBackups(apps)].join("\n");
+  return advises ? [table, ...adviseOnMissingBackups(apps)].join("\n") : table;
 }
 
 function volumeSections(
   volumes: RetentionStatus,
   lost: readonly string[],
   titled: Titled,
+  advises: boolean,
 ): string[] {
-  const rows = volumes.released.map((one) => releasedVolumeRow(one, lost.includes(one.name)));
+  const usable = volumes.released.filter(({ name }) => !lost.includes(name));
+  const rows = usable.map((one) => releasedVolumeRow(one));
+  const table = titled("Volumes of deleted claims", RELEASED_PV_COLUMNS, rows);
+  if (!advises) return [table];
   return [
-    titled("Volumes of deleted claims", RELEASED_PV_COLUMNS, rows),
-    pvRetentionText(volumes, lost),
+    table,
+    pvRetentionText({ ...volumes, released: usable }),
+    lostVolumesText(volumes.released.filter(({ name }) => lost.includes(name))),
   ];
 }
 

@@ -7,14 +7,9 @@ const MAX_NAMES = 20;
 
 export const RELEASED_PV_COLUMNS = ["RELEASED VOLUME", "FORMER CLAIM", "SIZE", "AGE", "SINCE", ""];
 
-export function releasedVolumeRow(
-  volume: ReleasedVolume,
-  isLost: boolean,
-  now = Date.now(),
-): string[] {
+export function releasedVolumeRow(volume: ReleasedVolume, now = Date.now()): string[] {
   const { name, claim, size, created, since } = volume;
-  const note = isLost ? "its data is gone" : noteOf(volume);
-  return [name, claim, size, ageOf(created, now), `${ageOf(since, now)} ago`, note];
+  return [name, claim, size, ageOf(created, now), `${ageOf(since, now)} ago`, noteOf(volume)];
 }
 
 function noteOf({ state, replacedBy }: ReleasedVolume): string {
@@ -35,18 +30,25 @@ export const unretainedText = (claims: readonly string[]): string =>
   `Claims whose volume the next up retains: ${shortList(MAX_NAMES, claims)}`;
 
 /** The lines below the table. Empty if there is nothing to say. */
-export function pvRetentionText(
-  { released, uncovered, unbound }: RetentionStatus,
-  lost: readonly string[],
-): string {
+export function pvRetentionText({ released, uncovered, unbound }: RetentionStatus): string {
   const lines: string[] = [];
-  if (released.some(({ name }) => !lost.includes(name))) {
+  if (released.length > 0) {
     lines.push(`Give one back to its claim: ${ownCommand("reattach NAMESPACE/CLAIM")}`);
+    lines.push(`Erase one for good: ${ownCommand("purge VOLUME")}`);
   }
-  if (released.length > 0) lines.push(`Erase one for good: ${ownCommand("purge VOLUME")}`);
   if (uncovered.length > 0) lines.push(unretainedText(uncovered));
   if (unbound.length > 0) {
     lines.push(`Claims without a volume to retain yet: ${shortList(MAX_NAMES, unbound)}`);
   }
   return lines.join("\n");
+}
+
+/** Released volumes that cannot be reattached. Their names are those of their directories. */
+export function lostVolumesText(lost: readonly ReleasedVolume[]): string {
+  if (lost.length === 0) return "";
+  return [
+    "Former volumes that no worker has. A lost host or a retained image may still have them:",
+    ...lost.map(({ name, claim }) => `  ${name}  ${claim}`),
+    `Remove one from this list: ${ownCommand("purge VOLUME")}`,
+  ].join("\n");
 }

@@ -81,6 +81,8 @@ export async function locateClaims(
       const data = isOnRbd(volume)
         ? cephData(place)
         : (localData.get(volume) ?? UNKNOWN_VOLUME_DATA);
+      const holder = members[data.foundOn ?? ""];
+      if (holder !== undefined) place.lostWith = [holder.host];
       return { claim: pvcTitle(claimRef), size: capacity.storage, ...place, ...data };
     })
     .sort((a, b) => (a.claim < b.claim ? -1 : 1));

@@ -14,12 +14,16 @@ const PROVISIONED_BY = "pv.kubernetes.io/provisioned-by";
 
 export interface VolumeData {
   /**
-   * `gone`: no worker of the site has it, though a retained image may. `unknown`: its worker was
-   * not read, or the volume is not local.
+   * `gone`: no member that was read has it, though another disk may. `unknown`: its worker was not
+   * read, or the volume is not local.
    */
   data: "present" | "gone" | "unknown";
-  /** Only if the data is gone. */
+  /** Present if its own node does not have the data. */
   loss?: VolumeLoss;
+  /** With `loss`: the VM that has the data instead, for example under a new host name. */
+  foundOn?: string;
+  /** With `loss`: the VMs that may have the data, and were not read. */
+  unread?: string[];
 }
 
 export interface VolumeLoss {
@@ -56,7 +60,10 @@ export function localVolumeNode(
   return names.length === 1 ? names[0] : undefined;
 }
 
-/** Asks each worker that has some of the volumes once. The result omits other storage. */
+/**
+ * Asks each worker that has some of the volumes once. What they lack is then looked for on the
+ * other members. The result omits other storage.
+ */
 export async function observeLocalData(
   volumes: readonly PersistentVolume[],
   disks: WorkerDisks,
@@ -67,8 +74,38 @@ export async function observeLocalData(
     if (node !== undefined) getOrCreate(byNode, node, () => []).push(volume);
   }
   const found = await Promise.all([...byNode].map(([node, own]) => observeNode(node, own, disks)));
-  return new Map(found.flat());
+  return lookOnOtherMembers(new Map(found.flat()), disks);
 }
+
+async function lookOnOtherMembers(
+  seen: Map<PersistentVolume, VolumeData>,
+  disks: WorkerDisks,
+): Promise<Map<PersistentVolume, VolumeData>> {
+  // Only a provisioner's path is unique. Each worker can have a /mnt/data.
+  const missing = [...seen].flatMap(([{ metadata, spec }, state]) =>
+    state.loss && spec.local && PROVISIONED_BY in metadata.annotations
+      ? { path: spec.local.path, state }
+      : [],
+  );
+  const looks = Object.entries(disks.members).map(async ([vm, member]) => {
+    const wanted = missing.filter(({ state }) => state.loss?.node !== (member.hostName ?? vm));
+    if (wanted.length === 0 || disks.closed(member.host) === "forgotten") return;
+    const paths = wanted.map(({ path }) => path);
+    const existing = await disks.findPaths(vm, member, paths);
+    for (const { path, state } of wanted) {
+      if (!existing.has(path)) state.unread = [...(state.unread ?? []), vm].sort();
+      if (existing.get(path) !== true) continue;
+      state.data = "present";
+      state.foundOn = vm;
+    }
+  });
+  await Promise.all(looks);
+  return seen;
+}
+
+/** Whether the disk of its node, and that of each other member, was read and lacks the data. */
+export const isSeenToBeGone = ({ data, loss, unread }: Partial<VolumeData>): boolean =>
+  data === "gone" && unread === undefined && (!loss || loss.cause === "directory missing");
 
 async function observeNode(
   node: string,

@@ -84,6 +84,12 @@ const targetOf = (part: Part, view: FluxView): string | undefined =>
     ? view.get(sourceTitle(part))?.status.artifact?.revision
     : undefined;
 
+/** Whether a Kustomization has applied its revision, and only its objects are not ready. */
+export const isAtHealthCheck = (part: Part, view: FluxView): boolean =>
+  part.status.lastAttemptedRevision === targetOf(part, view) &&
+  (conditionOf(part, "Healthy")?.status === "Unknown" ||
+    conditionOf(part, "Ready")?.reason === "HealthCheckFailed");
+
 function failureOf(part: Part, view: FluxView): Verdict | undefined {
   const failure = currentFailure(part, view) ?? retriedFailure(part, view);
   if (failure === undefined) return undefined;

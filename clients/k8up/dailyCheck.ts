@@ -13,7 +13,7 @@ const checkFault = z.object({
    * its volume. `damaged`: data cannot be read back. `ping`: the URL has failed. `broken`: the
    * check itself has. `unscheduled`: nothing backs up a claim. `unbound`: a claim has backups, but
    * no volume. `wiped`: a repository is gone, or is another one. `prune`: that of the cluster's
-   * backups has failed. `member`: it is down.
+   * backups has failed. `member`: it is down. `writer`: a second cluster makes backups.
    */
   kind: z
     .enum([
@@ -29,11 +29,14 @@ const checkFault = z.object({
       "wiped",
       "prune",
       "member",
+      "writer",
     ])
     .catch("broken"),
   /** NAMESPACE/NAME. */
   claim: z.string().optional(),
   member: z.string().optional(),
+  /** The one that is damaged. Absent in a result of 0.12.0. */
+  repository: z.enum(["cluster", "claims"]).optional(),
   cause: z.string(),
 });
 export type BackupCheckFault = z.infer<typeof checkFault>;

@@ -1,6 +1,6 @@
 /** Observes the backups of all claims, for `status`. */
 import { requireRead } from "../../base/partialReads";
-import { RESTORED_SNAPSHOT, RESTORING_CLAIM } from "../../contract/claimBackups";
+import { CLAIM_ACCEPTED, RESTORED_SNAPSHOT, RESTORING_CLAIM } from "../../contract/claimBackups";
 import { getOrCreate } from "../../contract/collections";
 import { ONE_PAGE } from "../kube/objectClient";
 import type { ObjectApi } from "../kube/objectClient";
@@ -18,6 +18,8 @@ import {
   divideClaimHistory,
   findUnrestoredSnapshot,
   isBackupFromFuture,
+  isSnapshotAfter,
+  volumeChosenAt,
   volumeDataSince,
 } from "./history";
 import {
@@ -42,6 +44,10 @@ export interface ClaimBackup {
   newest?: string;
   /** The time of the last backup of an earlier volume, which nobody has restored or declined. */
   unrestored?: string;
+  /** The time of the last backup by a second writer, unless the user has declined that. */
+  foreign?: string;
+  /** When the user has last accepted its volume. */
+  accepted?: string;
   /** Until when pruning spares that backup, or else `newest` if incomplete ones follow it. */
   keptUntil?: string;
   /** Present with `unrestored` if the claim has a released volume. */
@@ -167,7 +173,7 @@ function assessClaim(
   const { name, annotations, deletionTimestamp } = claim.metadata;
   const isPast = ({ time }: { time: string }): boolean => !isBackupFromFuture(time, now);
   const { snapshots } = readClaimRecords(listed, name);
-  const { lastReceipt } = readClaimRecords(listed.filter(isPast), name);
+  const { lastReceipt } = readClaimRecords(listed.filter(isPast), name, volume.metadata.name);
   const history = divideClaimHistory(snapshots, volume);
   const lastGood = history.own.findLast((one) => isPast(one) && !isSnapshotIncomplete(one));
   const newest = lastGood?.time;
@@ -180,8 +186,14 @@ function assessClaim(
       schedules.flatMap((one) => one.volumeNames),
     );
   const wasMounted = isMounted || annotations[K8UP_BACKUP] === EXCLUDED_AS_DELETED;
+  const foreign = history.foreign.findLast(
+    (one) => isPast(one) && isSnapshotAfter(one, volumeChosenAt(volume)),
+  )?.time;
+  const accepted = volume.metadata.annotations[CLAIM_ACCEPTED];
   const common: Omit<ClaimBackup, "state"> = {
     ...(newest && { newest }),
+    ...(foreign && { foreign }),
+    ...(accepted && { accepted }),
     ...(RESTORED_SNAPSHOT in volume.metadata.annotations && { isRestored: true }),
     ...(obstacle && { obstacle }),
     ...(wasMounted && deletionTimestamp && { isDeleted: true }),
@@ -192,10 +204,8 @@ function assessClaim(
 
   const since = Math.max(volumeDataSince(volume), newest ? Date.parse(newest) : 0);
   const backup: ClaimBackup = { state: judgeSchedules(schedules, since, now), ...common };
-  const { result = "complete", volume: read = volume.metadata.name } = lastReceipt ?? {};
-  if (isMounted && result !== "complete" && read === volume.metadata.name) {
-    backup.lastFailure = result;
-  }
+  const { result = "complete" } = lastReceipt ?? {};
+  if (isMounted && result !== "complete") backup.lastFailure = result;
   const unrestored = findUnrestoredSnapshot(history.unrestored);
   if (unrestored !== undefined) backup.unrestored = unrestored.time;
   const atRisk = unrestored ?? (backup.lastFailure === "incomplete" ? lastGood : undefined);

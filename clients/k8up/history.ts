@@ -9,8 +9,11 @@
  * The receipts name the volumes, so Monday is the one to restore. The restored volume then owns
  * Monday and its own backups, but not Wed and Thu. Without a receipt, the time only tells whether a
  * snapshot is of the present volume, and the user chooses.
+ *
+ * If the disk was only cut off, its old cluster can return, and back it up on Saturday. That is a
+ * second writer: its snapshot is the newest, but lacks all that the app has written since Friday.
  */
-import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT } from "../../contract/claimBackups";
+import { CLAIM_ACCEPTED, CLAIM_DATA_SINCE, RESTORED_SNAPSHOT } from "../../contract/claimBackups";
 import { plural } from "../../contract/plural";
 import type { PersistentVolume } from "../kube/volumes";
 import { isSnapshotIncomplete } from "./receipts";
@@ -23,11 +26,40 @@ export interface ClaimHistory {
   own: ClaimSnapshot[];
   /** Those of an earlier volume, unless the user has restored or accepted the present one. */
   unrestored: ClaimSnapshot[];
+  /** Those that another cluster has made of another volume, while the claim had this one. */
+  foreign: ClaimSnapshot[];
 }
 
 /** When the volume became that of its claim, in milliseconds since the epoch. */
 export const volumeDataSince = ({ metadata }: PersistentVolume): number =>
   Date.parse(metadata.annotations[CLAIM_DATA_SINCE] ?? metadata.creationTimestamp);
+
+/** When the volume became that of its claim, or when the user has last accepted it. */
+export const volumeChosenAt = (volume: PersistentVolume): number =>
+  Math.max(
+    volumeDataSince(volume),
+    Date.parse(volume.metadata.annotations[CLAIM_ACCEPTED] ?? "") || 0,
+  );
+
+/** Kubernetes states its times in whole seconds. */
+export const isSnapshotAfter = ({ time }: ClaimSnapshot, moment: number): boolean =>
+  Date.parse(time) >= moment + 1000;
+
+/** When the claim of a snapshot was made. NaN if that was not recorded. */
+export const snapshotClaimSince = ({ receipt }: ClaimSnapshot): number =>
+  Date.parse(receipt?.since ?? "");
+
+/**
+ * Whether the claim had a later volume when the snapshot was made. One cluster cannot do that.
+ * templates/claim-backups/restic-wrapper.sh has the same rule.
+ */
+const isOfReplacedVolume = (snapshot: ClaimSnapshot, all: readonly ClaimSnapshot[]): boolean =>
+  all.some(
+    (other) =>
+      other.receipt?.volume !== snapshot.receipt?.volume &&
+      snapshotClaimSince(other) > snapshotClaimSince(snapshot) &&
+      isSnapshotAfter(snapshot, snapshotClaimSince(other)),
+  );
 
 /** `volume`: undefined for a claim that has none yet. */
 export function divideClaimHistory(
@@ -35,17 +67,28 @@ export function divideClaimHistory(
   volume: PersistentVolume | undefined,
 ): ClaimHistory {
   const all = snapshots.toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time));
-  if (volume === undefined) return { all, own: [], unrestored: all };
+  if (volume === undefined) return { all, own: [], unrestored: all, foreign: [] };
   const { name, annotations } = volume.metadata;
+  const since = volumeDataSince(volume);
+  const isAccepted = CLAIM_DATA_SINCE in annotations;
+  const foreign = all.filter(
+    (one) =>
+      (one.receipt?.volume ?? name) !== name &&
+      one.id !== annotations[RESTORED_SNAPSHOT] &&
+      isSnapshotAfter(one, since) &&
+      (isAccepted || snapshotClaimSince(one) > since),
+  );
   const isOwn = ({ id, time, receipt }: ClaimSnapshot): boolean => {
     if (id === annotations[RESTORED_SNAPSHOT]) return true;
     if (receipt?.volume !== undefined && receipt.volume !== name) return false;
     // A provisioned volume has a UID in its name. Another cluster can have had any other name too.
     if (receipt?.volume?.startsWith("pvc-")) return true;
-    return Date.parse(time) >= volumeDataSince(volume);
+    // With a second writer, a snapshot that names no volume can be of either.
+    if (receipt?.volume === undefined && foreign.length > 0) return false;
+    return Date.parse(time) >= since;
   };
-  const unrestored = CLAIM_DATA_SINCE in annotations ? [] : all.filter((one) => !isOwn(one));
-  return { all, own: all.filter(isOwn), unrestored };
+  const unrestored = isAccepted ? [] : all.filter((one) => !isOwn(one) && !foreign.includes(one));
+  return { all, own: all.filter(isOwn), unrestored, foreign };
 }
 
 /** The snapshot to restore, or why only the user can choose one. */
@@ -55,6 +98,9 @@ export function chooseClaimSnapshot(
 ): { snapshot: ClaimSnapshot } | { doubt: string } {
   if (isDataGone && own.length > 0 && unrestored.length > 0) {
     return { doubt: "its lost volume had replaced another one, and both have backups" };
+  }
+  if (unrestored.some((one) => isOfReplacedVolume(one, all))) {
+    return { doubt: "two clusters have backed it up, each with its own volume" };
   }
   const snapshot = unrestored.at(-1) ?? (isDataGone ? own.at(-1) : undefined);
   if (snapshot === undefined) {
@@ -118,18 +164,21 @@ function describeClaimSnapshot(snapshot: ClaimSnapshot): string {
 const NEIGHBOURS = 2;
 
 /** One line for each snapshot. With `chosen`, only that one, marked, and its neighbours. */
-export function describeClaimHistory({ all, own }: ClaimHistory, chosen?: ClaimSnapshot): string[] {
+export function describeClaimHistory(history: ClaimHistory, chosen?: ClaimSnapshot): string[] {
+  const { all, own, foreign } = history;
   const others = all.filter((one) => !own.includes(one));
   const volumes = [...new Set(others.flatMap(({ receipt }) => receipt?.volume ?? []))];
   const volumeNote = ({ receipt }: ClaimSnapshot): string =>
     volumes.length > 1 && receipt?.volume !== undefined
       ? ` (other volume ${volumes.indexOf(receipt.volume) + 1})`
       : " (other volume)";
+  const writerNote = (one: ClaimSnapshot): string =>
+    foreign.includes(one) || isOfReplacedVolume(one, all) ? " (second writer)" : "";
   return all
     .filter((_, index) => !chosen || Math.abs(index - all.indexOf(chosen)) <= NEIGHBOURS)
     .map(
       (one) =>
         `${one === chosen ? ">" : " "} ${describeClaimSnapshot(one)}` +
-        (own.includes(one) ? "" : volumeNote(one)),
+        (own.includes(one) ? "" : volumeNote(one) + writerNote(one)),
     );
 }

@@ -11,6 +11,7 @@
  * not say `complete` either: to add one afterwards, restic must lock out all other backups.
  */
 import { z } from "zod";
+import { getOrCreate } from "../../contract/collections";
 import { claimPathInSnapshot } from "./objects";
 
 const PREFIX = "/receipt?";
@@ -70,20 +71,40 @@ export interface ClaimRecords {
   lastReceipt: BackupReceipt | undefined;
 }
 
-/** `listed`: snapshots of the claim's namespace. */
-export function readClaimRecords(listed: readonly ListedSnapshot[], claim: string): ClaimRecords {
-  const receipts = new Map<number, BackupReceipt>();
+/** `listed`: snapshots of the claim's namespace. `volume`: the one whose last attempt is wanted. */
+export function readClaimRecords(
+  listed: readonly ListedSnapshot[],
+  claim: string,
+  volume?: string,
+): ClaimRecords {
+  const receipts = new Map<number, BackupReceipt[]>();
   for (const one of listed) {
     const found = parseReceipt(one, claim);
-    // Of two backups in one second, the worse one counts.
-    const isWorst = found?.result !== "complete" || !receipts.has(toSeconds(one));
-    if (found && isWorst) receipts.set(toSeconds(one), found);
+    if (found) getOrCreate(receipts, toSeconds(one), () => []).push(found);
   }
+  const isOfVolume = (one: BackupReceipt): boolean => (one.volume ?? volume) === volume;
   const ofData = listed.filter(({ paths }) => paths.includes(claimPathInSnapshot(claim)));
+  const attempts = [...receipts.keys(), ...ofData.map(toSeconds)].filter(
+    (second) => receipts.get(second)?.some(isOfVolume) ?? true,
+  );
   return {
-    snapshots: ofData.map((one) => ({ ...one, receipt: receipts.get(toSeconds(one)) })),
-    lastReceipt: receipts.get(Math.max(...receipts.keys(), ...ofData.map(toSeconds))),
+    snapshots: ofData.map((one) => ({
+      ...one,
+      receipt: mergeReceipts(receipts.get(toSeconds(one)) ?? []),
+    })),
+    lastReceipt: worstReceipt(receipts.get(Math.max(...attempts))?.filter(isOfVolume) ?? []),
   };
+}
+
+/** Of two backups in one second, the worse one counts. */
+const worstReceipt = (all: readonly BackupReceipt[]): BackupReceipt | undefined =>
+  all.findLast(({ result }) => result !== "complete") ?? all[0];
+
+/** Two clusters with one schedule can begin in the same second. Neither backup then counts. */
+function mergeReceipts(ofSecond: readonly BackupReceipt[]): BackupReceipt | undefined {
+  const found = worstReceipt(ofSecond);
+  if (found === undefined || ofSecond.every(({ volume }) => volume === found.volume)) return found;
+  return { claim: found.claim, result: found.result, volume: "one of two" };
 }
 
 function parseReceipt({ paths }: ListedSnapshot, claim: string): BackupReceipt | undefined {

@@ -54,6 +54,7 @@ const volume = z.object({
     csi: z
       .object({ driver: text, volumeAttributes: z.record(z.string(), z.string()).optional() })
       .optional(),
+    hostPath: z.object({ path: text }).optional(),
     local: z.object({ path: text }).optional(),
     nodeAffinity: nodeAffinity.optional().catch(undefined),
     persistentVolumeReclaimPolicy: text,

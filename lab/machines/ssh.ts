@@ -107,9 +107,9 @@ export async function guestsOf(host: LabHost): Promise<Guest[]> {
 }
 
 /** The arguments of ssh that reach a host or a guest by its name. */
-export function sshTarget(name: string): string[] {
+export function sshTarget(name: string, hosts: readonly LabHost[] = HOSTS): string[] {
   if (HOSTS.some((host) => host.name === name)) return [name];
-  const all = HOSTS.flatMap((host) => endpointOn(host, name) ?? []);
+  const all = hosts.flatMap((host) => endpointOn(host, name) ?? []);
   // A host that is off can have an old VM of the same name.
   const found =
     all.find(({ host }) => runningProcess(hostProcessName(host)) !== undefined) ?? all[0];

@@ -119,22 +119,30 @@ export async function listBackupsOfClaim(work: ClaimWork, name: PvcName): Promis
   return readHistory(work, access, name, volume);
 }
 
-/** Records that the present volume is the right one, though an earlier one has backups. */
+/** Records that the present volume is the right one, though another one has backups. */
 export async function acceptClaimVolume(work: ClaimWork, name: PvcName): Promise<void> {
   const { volume } = await readClaim(work, name);
   if (volume === undefined) {
     const what = `the cluster has no bound claim ${pvcTitle(name)}`;
     throw new ProviderError("input", what, `To list the claims, run: ${ownCommand("status")}`);
   }
-  await markClaimAccepted(work, name);
-  if (CLAIM_DATA_SINCE in volume.metadata.annotations) return;
-  const annotations = { [CLAIM_DATA_SINCE]: volume.metadata.creationTimestamp };
+  const now = new Date().toISOString();
+  await markClaimAccepted(work, name, now);
+  const { metadata } = volume;
+  const annotations = {
+    [CLAIM_DATA_SINCE]: metadata.annotations[CLAIM_DATA_SINCE] ?? metadata.creationTimestamp,
+    [CLAIM_ACCEPTED]: now,
+  };
   await patchObject(work.objects, pvApiPath(volume), { metadata: { annotations } });
 }
 
 /** Lets the next receipts say that the user has chosen the present volume. */
-export async function markClaimAccepted({ objects }: ClaimWork, name: PvcName): Promise<void> {
-  const annotations = { [CLAIM_ACCEPTED]: "true" };
+export async function markClaimAccepted(
+  { objects }: ClaimWork,
+  name: PvcName,
+  value = "true",
+): Promise<void> {
+  const annotations = { [CLAIM_ACCEPTED]: value };
   await patchObject(objects, pvcApiPath(name), { metadata: { annotations } });
 }
 

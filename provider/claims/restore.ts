@@ -110,6 +110,8 @@ const interimName = ({ namespace, name }: PvcName): PvcName => ({
   name: `restore-${sha256(name).slice(0, 10)}`,
 });
 
+export const isInterimClaim = ({ name }: PvcName): boolean => /^restore-[\da-f]{10}$/.test(name);
+
 /** Steps 1 and 2. Returns the name of the volume. */
 async function fillVolume(
   work: ClaimWork,

@@ -1,5 +1,5 @@
 /** The steps of a recovery for claims. Each looks at its claim again, and can be repeated. */
-import { ProviderError, hasReason } from "../../base/errors";
+import { ProviderError, UnconfirmedLoss, hasReason } from "../../base/errors";
 import { PollAgain, endsInTime, poll, within } from "../../base/wait";
 import { listBackupSchedules } from "../../clients/k8up/objects";
 import { getPersistentVolume, getPvc, listPersistentVolumes } from "../../clients/kube/volumes";
@@ -8,12 +8,14 @@ import type { KubeRequestSender } from "../../clients/kube/objectClient";
 import { CLAIM_DATA_SINCE, RESTORING_CLAIM } from "../../contract/claimBackups";
 import { ownCommand } from "../../contract/commands";
 import type { ClaimRecovery, RecoveryRecord } from "../../contract/recovery";
+import { adoptVolumeDirectory } from "../claims/adoption";
 import { planClaimRestore } from "../claims/plan";
 import type { ClaimRestorePlan } from "../claims/plan";
 import type { ClaimWork } from "../claims/pods";
 import { restoreClaims } from "../claims/restore";
 import type { ClaimRestoreDialog } from "../claims/restore";
-import { adoptVolumeDirectory, startClaimEmpty } from "./newVolumes";
+import type { PodUsingPvc } from "../resources/retention/reattach";
+import { startClaimEmpty } from "./emptyClaim";
 
 /** How long Flux may take to apply a claim and its schedule in a new cluster. */
 const APPLY_SECONDS = 600;
@@ -21,8 +23,8 @@ const APPLY_SECONDS = 600;
 export interface ClaimRecoveryWork extends ClaimWork, ClaimRestoreDialog {
   api: KubeRequestSender;
   isDataGone: (volume: PersistentVolume) => Promise<boolean>;
-  /** Gets a line for each claim that has its data. */
-  onDone: (text: string) => void;
+  /** Gets a line for each claim whose step has ended. */
+  onDone: (claim: string, text: string) => void;
 }
 
 function splitClaimTitle(title: string): PvcName {
@@ -47,7 +49,7 @@ export async function recoverClaims(
     }
   }
   for (const { claim } of await restoreClaims(work.api, work, plans, work)) {
-    work.onDone(`${claim} has the data of its backup, and restic has verified it.`);
+    work.onDone(claim, "has the data of its backup, and restic has verified it");
   }
 }
 
@@ -59,24 +61,34 @@ async function beginStep(
 ): Promise<ClaimRestorePlan | undefined> {
   const name = splitClaimTitle(step.claim);
   if (step.action === "adopt") {
-    await adoptVolumeDirectory(work.api, work, name, step);
-    work.onDone(`${step.claim} has its volume on ${step.node} again.`);
+    const dialog = { confirm: refuseBarePods, status: work.call.status };
+    await adoptVolumeDirectory(work.api, work.call, { ...step, claim: name }, dialog);
+    work.onDone(step.claim, `has its volume on ${step.node} again`);
     return undefined;
   }
   if (step.action === "empty") {
     const volume = step.lostVolume && (await getPersistentVolume(work.objects, step.lostVolume));
-    if (!volume || !(await work.isDataGone(volume))) return undefined;
+    if (!volume || !(await work.isDataGone(volume))) {
+      work.onDone(step.claim, "keeps the data that it has");
+      return undefined;
+    }
     if (!step.isSearched) await refuseEmptyIfScheduled(work, step.claim);
     await startClaimEmpty(work, name, volume);
-    work.onDone(`${step.claim} starts empty.`);
+    work.onDone(step.claim, "starts empty");
     return undefined;
   }
   const reason = await findReasonNotToRestore(work, step, since);
   if (reason === undefined) {
     return planClaimRestore(work, { name, snapshot: step.snapshot, isDataGone: work.isDataGone });
   }
-  work.onDone(`${step.claim} ${reason}.`);
+  work.onDone(step.claim, reason);
   return undefined;
+}
+
+function refuseBarePods(claim: string, pods: readonly PodUsingPvc[]): Promise<void> {
+  const bare = pods.find(({ controller }) => controller === undefined);
+  if (bare === undefined) return Promise.resolve();
+  throw new UnconfirmedLoss(`the pod ${bare.name} uses ${claim}, and nothing would make it again`);
 }
 
 /** A chart or a program can have made a schedule that the tree does not show. */
@@ -119,7 +131,8 @@ async function awaitClaimsAndSchedules(
     for (const { claim, action, lostVolume } of steps) {
       const name = splitClaimTitle(claim);
       const hasSchedule = action !== "restore" || scheduled.includes(name.namespace);
-      if (hasSchedule && (lostVolume !== undefined || (await getPvc(objects, name)))) continue;
+      // If the cluster had the claim and now lacks it, Flux has deleted it.
+      if ((await getPvc(objects, name)) ? hasSchedule : lostVolume !== undefined) continue;
       const waiting = `waiting until Flux has applied ${claim} and its schedule`;
       return new PollAgain(new ProviderError("deadline", waiting), () => call.status(waiting));
     }

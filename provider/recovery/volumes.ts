@@ -1,33 +1,35 @@
 /** Finds out which volumes have survived, with or without the cluster's API. Changes nothing. */
-import { posix } from "node:path";
 import { vmHostName } from "../../base/clusterConfig";
-import { ProviderError } from "../../base/errors";
 import { localVolumeNode, observeLocalData } from "../../clients/apps/localData";
 import type { VolumeData } from "../../clients/apps/localData";
+import { volumeChosenAt } from "../../clients/k8up/history";
 import { pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
-import { CLAIM_DATA_SINCE } from "../../contract/claimBackups";
-import { ownCommand } from "../../contract/commands";
-import { isWorker } from "../../contract/names";
+import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT, RESTORING_CLAIM } from "../../contract/claimBackups";
 import { isVolumeDataGone } from "../appStatus";
+import { isInterimClaim } from "../claims/restore";
 import type { Context } from "../lifecycle/resource";
 import { openWorkerDisks } from "../resources/member/workerDisks";
-
-/** Where OpenEBS makes its volumes by default. */
-const USUAL_DIRECTORY = "/var/openebs/local";
+import { isVolumeReattaching } from "../resources/retention/released";
 
 export interface SurveyedVolume {
   name: string;
   /** NAMESPACE/NAME. */
   claim: string;
+  /** `gone`: its own node does not have it. */
   data: VolumeData["data"];
   /** Why only the user can replace the lost data. */
-  doubt?: string | undefined;
+  doubt?: "Ceph lost" | "worker left" | undefined;
+  /** When it became the claim's volume, or was last accepted, in milliseconds since the epoch. */
+  since: number;
   /** A restore or the user has chosen its data. */
-  isFilled?: boolean;
+  isChosen: boolean;
+  /** A restore or a reattach has bound it, and has not ended. */
+  isBeingAttached?: boolean;
+  /** The ID of the snapshot that has filled it. */
+  restoredFrom?: string | undefined;
   /** Only of a local volume. */
   node?: string | undefined;
-  path?: string | undefined;
 }
 
 export interface LostStorage {
@@ -50,7 +52,9 @@ export async function surveyVolumes(
     context,
     lost.hasApi ? (await cluster.observe(context)).nodes : new Map(),
   );
-  const bound = volumes.filter(({ status }) => status.phase === "Bound");
+  const bound = volumes.filter(
+    ({ spec, status }) => status.phase === "Bound" && !isInterimClaim(spec.claimRef),
+  );
   const seen = await observeLocalData(bound, disks);
   const lostNodes = lost.vms.map((vm) => vmHostName(cluster.config, vm));
   const asksCeph = lost.hasApi && pool.names().some((host) => pool.closed(host) === "forgotten");
@@ -61,68 +65,27 @@ export async function surveyVolumes(
   ): Promise<Pick<SurveyedVolume, "data" | "doubt">> => {
     if (volume.spec.csi?.driver.endsWith(".csi.ceph.com")) {
       const isGone = lost.isCephLost || (asksCeph && (await isVolumeDataGone(context, volume)));
-      return isGone ? { data: "gone", doubt: "Ceph must be repaired first" } : { data: "unknown" };
+      return isGone ? { data: "gone", doubt: "Ceph lost" } : { data: "unknown" };
     }
     if (lostNodes.includes(node)) return { data: "gone" };
     const { data = "unknown", loss } = seen.get(volume) ?? {};
-    if (loss?.cause !== "node left") return { data };
-    return { data, doubt: `${node} has left the site, and may still have its data` };
+    if (loss?.cause === "node left") return { data: "gone", doubt: "worker left" };
+    return { data: loss ? "gone" : data };
   };
   const surveyed: SurveyedVolume[] = [];
   for (const volume of bound) {
     const { metadata, spec } = volume;
     const node = localVolumeNode(volume, disks.nodes);
-    const place = { name: metadata.name, node, path: spec.local?.path };
-    const isFilled = CLAIM_DATA_SINCE in metadata.annotations;
     surveyed.push({
-      ...place,
-      isFilled,
+      name: metadata.name,
+      node,
+      since: volumeChosenAt(volume),
+      isChosen: CLAIM_DATA_SINCE in metadata.annotations,
+      isBeingAttached: RESTORING_CLAIM in metadata.annotations || isVolumeReattaching(volume),
+      restoredFrom: metadata.annotations[RESTORED_SNAPSHOT],
       claim: pvcTitle(spec.claimRef),
       ...(await judge(volume, node)),
     });
   }
   return surveyed;
-}
-
-export interface VolumeDirectory {
-  volume: string;
-  node: string;
-  path: string;
-}
-
-/**
- * Looks on the workers for volumes that the cluster does not know: in `basePaths`, and beside the
- * `known` ones.
- */
-export async function findVolumeDirectories(
-  context: Context,
-  names: readonly string[],
-  known: readonly SurveyedVolume[],
-  lostVms: readonly string[],
-  basePaths: readonly string[],
-): Promise<VolumeDirectory[]> {
-  if (names.length === 0) return [];
-  const beside = known.flatMap(({ path }) => (path ? posix.dirname(path) : []));
-  const paths = [...new Set([USUAL_DIRECTORY, ...basePaths, ...beside])].flatMap((directory) =>
-    names.map((name) => posix.join(directory, name)),
-  );
-  const disks = openWorkerDisks(context, new Map());
-  const workers = Object.entries(disks.members).filter(
-    ([vm, { role }]) => isWorker(role) && !lostVms.includes(vm),
-  );
-  const found = workers.map(async ([vm, member]) => {
-    const answers = await disks.findPaths(vm, member, paths);
-    if (!paths.every((path) => answers.has(path))) {
-      throw new ProviderError(
-        "guest",
-        `${vm} may have the data of claims, but its disk cannot be read; nothing was changed`,
-        "Start it, and repeat the command: " +
-          ownCommand(`ssh ${member.host} systemctl start microvm@${vm}.service`),
-      );
-    }
-    return paths
-      .filter((path) => answers.get(path))
-      .map((path) => ({ volume: posix.basename(path), node: member.hostName ?? vm, path }));
-  });
-  return (await Promise.all(found)).flat();
 }

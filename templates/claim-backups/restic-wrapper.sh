@@ -4,6 +4,7 @@
 # - Each backup of a claim gets a receipt: a tiny snapshot of the same second, whose path says which
 #   volume was read, and whether all of its files were.
 # - A claim that is slow or cannot be read does not hold up the other claims of its pod.
+# - The backups of a second cluster with the same claim displace no others in a prune.
 # Without access to the Kubernetes API, backups go on, but their receipts name no volume.
 set -uo pipefail
 
@@ -12,6 +13,8 @@ INIT_LEASE=(--namespace=k8up lease claim-backups-init)
 INIT_SECONDS=100
 # Annotates a pod with the claim that it reads now.
 READING=pulumi-microvm/backing-up
+# Tags the snapshots of the earlier of two volumes that were in use at once. Either can be right.
+OWN_RETENTION=own-retention
 
 kube() { timeout 20 kubectl "$@"; }
 
@@ -95,8 +98,10 @@ back_up() {
   kube annotate --overwrite pod "$(uname -n)" "$READING=$claim" >/dev/null
   volume=$(describe_volume "$claim")
   time=$(date '+%Y-%m-%d %H:%M:%S')
-  # Half a second makes the data, and not its receipt, the snapshot `latest`.
-  { "$RESTIC" "$@" --time="$time.5" --retry-lock=1h 2>&1 >&3 | tee "$errors" >&2; } 3>&1
+  # Half a second makes the data, and not its receipt, the snapshot `latest`. The further digits
+  # pair the two, because another cluster can begin in the same second.
+  local pair=${RANDOM}1
+  { "$RESTIC" "$@" --time="$time.5$pair" --retry-lock=1h 2>&1 >&3 | tee "$errors" >&2; } 3>&1
   case ${PIPESTATUS[0]} in
     0) result=complete ;;
     3) result=incomplete ;;
@@ -109,12 +114,57 @@ back_up() {
   fi
   # If the store takes the receipt, the trouble is that of this claim, and K8up goes on.
   printf '%s\n' "$result" "$(head -n 1000 "$errors")" |
-    "$RESTIC" backup "${shared[@]}" --quiet --retry-lock=1h --time="$time" --tag="receipt=$claim" \
-      --stdin --stdin-filename="receipt?claim=$claim$volume&result=$result" || return 1
+    "$RESTIC" backup "${shared[@]}" --quiet --retry-lock=1h --time="$time.0$pair" --stdin \
+      --tag="receipt=$claim" --stdin-filename="receipt?claim=$claim$volume&result=$result" ||
+    return 1
+}
+
+# Reads a list of snapshots. Prints the IDs of those that were made of a volume while its claim
+# had a later one, with their receipts. One cluster cannot do that.
+find_second_writer() {
+  jq --raw-output '
+    def seconds: (.[:19] + "Z" | fromdate) - (
+      if endswith("Z") then 0
+      else (.[-6:-5] + "60" | ltrimstr("+") | tonumber)
+        * ((.[-5:-3] | tonumber) * 60 + (.[-2:] | tonumber)) end);
+    def fields: ltrimstr("/receipt?") | split("&") | map(split("=") | {(.[0]): .[1]}) | add;
+    def pair: [scan("[.][05]([0-9]+)")];
+
+    map({id, hostname, path: .paths[0], pair: (.time | pair), time: (.time | seconds)})
+    | . as $snapshots
+    | [$snapshots[] | select(.path | startswith("/receipt?")) | . + (.path | fields)]
+    | map(select(.since) | .since |= seconds)
+    | group_by([.hostname, .claim])[] as $receipts
+    | $receipts[] as $late
+    | select(any($receipts[];
+        .volume != $late.volume and .since > $late.since and .since < $late.time))
+    | $snapshots[]
+    | select(.hostname == $late.hostname and .time == $late.time and .pair == $late.pair)
+    | select(.path | IN($late.path, "/data/\($late.claim)"))
+    | .id'
+}
+
+# restic applies the retention to each group of snapshots. A second writer gets its own groups.
+forget_by_writer() {
+  local word previous='' access=() host=() snapshots late
+  for word in "$@"; do
+    case $previous in --option | --cacert | --tls-client-cert) access+=("$previous" "$word") ;; esac
+    [[ $word != --host=* ]] || host=("$word")
+    previous=$word
+  done
+  snapshots=$("$RESTIC" snapshots --json --no-lock "${access[@]}" "${host[@]}") || return
+  late=$(find_second_writer <<<"$snapshots") || return
+  if [[ -n $late ]]; then
+    xargs "$RESTIC" tag "${access[@]}" --add="$OWN_RETENTION" <<<"$late" || return
+  elif [[ $snapshots != *"\"$OWN_RETENTION\""* ]]; then
+    exec "$RESTIC" "$@"
+  fi
+  exec "$RESTIC" "$@" --group-by=host,paths,tags
 }
 
 case ${1:-} in
   init) init_alone "$@" ;;
   backup) back_up "$@" ;;
+  forget) forget_by_writer "$@" ;;
   *) exec "$RESTIC" "$@" ;;
 esac

@@ -10,6 +10,7 @@ import { FORMER_RECLAIM_LABEL, PV_API, pvcApiPath, pvcTitle } from "../../client
 import { getPvc, getPersistentVolume } from "../../clients/kube/volumes";
 import type { PvcName } from "../../clients/kube/volumes";
 import { helmMerge } from "../../gitops/tree/json";
+import { adoptVolumeDirectory } from "../../provider/claims/adoption";
 import { HostPool } from "../../provider/lifecycle/pool";
 import type { Context } from "../../provider/lifecycle/resource";
 import { parseProviderConfig } from "../../provider/protocol/configuration";
@@ -435,4 +436,48 @@ test("without the key volumes stay, until the guide's command resets the bound o
   await storage.sh(commandsOf("volumes", "Stop retaining volumes").join("\n"));
   const policies = await Promise.all([ours, theirs, kept].map(policyOf));
   expect(policies).toEqual(["Delete", "Retain", "Retain"]);
+});
+
+describe("a directory", () => {
+  function adopt(claim: PvcName, volume: string, node: string) {
+    const adoption = { claim, volume, node, path: storage.directoryOf(volume) };
+    const dialog = { confirm: () => Promise.resolve(), status: () => undefined };
+    return adoptVolumeDirectory(cluster.access, contextOf(), adoption, dialog);
+  }
+  beforeAll(() => storage.addNode("attic"));
+
+  test("without a volume goes to its claim, whose empty volume is kept", async () => {
+    const claim = inShop("young");
+    const volume = await released(claim, "only copy");
+    await storage.sh(`kubectl delete pv ${volume}`);
+    await expect(adopt(claim, volume, "attic")).rejects.toThrow("no app has made the claim");
+    const empty = await made(claim, "");
+    await adopt(claim, volume, "attic");
+    expect(await adopt(claim, volume, "attic")).toMatchObject({ replaced: [empty] });
+    expect([await storage.read(claim), await policyOf(empty)]).toEqual(["only copy", "Retain"]);
+  });
+
+  test("on a worker with a new name keeps its files and the name of its volume", async () => {
+    const claim = inShop("renamed");
+    const volume = await made(claim, "rows");
+    await expect(adopt(claim, volume, "controller")).rejects.toThrow("runs no pods");
+    await adopt(claim, volume, "attic");
+    expect([await storage.volumeOf(claim), await storage.read(claim)]).toEqual([volume, "rows"]);
+    expect(JSON.stringify(await getPersistentVolume(storage.objects, volume))).toContain("attic");
+  });
+});
+
+test("after a restore, the name of the claim undoes it, also if it is repeated", async () => {
+  const claim = inShop("undone");
+  const today = await released(claim, "today");
+  const restored = await released(claim, "backup");
+  await reattach(today);
+  await storage.apply(claimOf(claim));
+  await storage.volumeOf(claim);
+  await storage.sh(`kubectl annotate pv ${restored} pulumi-microvm/restored-snapshot=1`);
+  await reattach(restored);
+  for (const attempt of [1, 2]) {
+    await reattach(pvcTitle(claim));
+    expect([attempt, await storage.read(claim)]).toEqual([attempt, "today"]);
+  }
 });

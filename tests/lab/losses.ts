@@ -21,6 +21,21 @@ export async function reviveHost(name: string) {
   }
 }
 
+/** The host and its VMs run on, but reach nothing else. */
+export async function cutLink(name: string) {
+  for (const host of hostsNamed([name])) {
+    await execute("ip", "link", "set", host.name, "down");
+    await execute("ip", "route", "add", "unreachable", `${host.address}/32`);
+  }
+}
+
+export async function joinLink(name: string) {
+  for (const host of hostsNamed([name])) {
+    await execute("ip", "route", "del", "unreachable", `${host.address}/32`);
+    await execute("ip", "link", "set", host.name, "up");
+  }
+}
+
 /** With empty disks. Also for a host that `killHost` has ended. */
 export async function reinstallHosts(...names: string[]) {
   for (const host of hostsNamed(names)) {

@@ -206,6 +206,7 @@ describe("in a guest", () => {
       expect(start()).toMatchObject({ code: 0 });
       expect(deleted()).toEqual(OLD);
       expect(erasable()).toEqual(["scratch"]);
+      expect(fs.readFileSync(box.path("k0s/annotated"), "utf8")).toMatch(/\/restored=\d{10}\n/);
       // Workers that restart now get the address of this controller.
       const patch = /^kubectl patch configmap worker-config-default-1\.36 .* --patch=(.*)$/m;
       const [, patched = ""] = patch.exec(fs.readFileSync(box.path("k0s/patched"), "utf8")) ?? [];

@@ -82,6 +82,7 @@ case "$1 $2" in
     running || exit 1
     case $3 in
       configmap) cat "$BOX/k0s/owner" 2>/dev/null; exit 0 ;;
+      namespace) exit 0 ;;
       etcdmembers)
         kinds=$(cat "$BOX/k0s/no-kind" 2>/dev/null || echo 0)
         [ "$kinds" -eq 0 ] || { echo $((kinds - 1)) >"$BOX/k0s/no-kind"; exit 1; }

@@ -4,7 +4,6 @@
  * so the wait never fails.
  */
 import { endsInTime, within } from "../../../base/wait";
-import { fluxTroubles } from "../../../clients/flux/health";
 import { readFlux, sourceTitle, fluxObjectTitle } from "../../../clients/flux/view";
 import type { FluxView, Part } from "../../../clients/flux/view";
 import { PodWaitLimit } from "../../../clients/kube/podWaitLimit";
@@ -12,6 +11,7 @@ import { awaitGates } from "../../../clients/readiness/gate";
 import type { Gate } from "../../../clients/readiness/gate";
 import { capList } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
+import { fluxTroublesOfRun } from "./report";
 
 const GROUP = "kustomize.toolkit.fluxcd.io";
 /** How many Kustomizations the status line names. */
@@ -51,7 +51,7 @@ export async function awaitFluxChildren(
 /** Empty also if waiting is useless: one has failed, or Flux works on none. Pure. */
 function unfinished(view: FluxView, root: string, isAwaited: (part: Part) => boolean): string[] {
   const top = view.get(root);
-  const troubles = fluxTroubles(view);
+  const troubles = fluxTroublesOfRun(view);
   if (top === undefined || !troubles.some(({ state }) => state === "pending")) return [];
   const awaited = [...view.values()]
     .filter((one) => !one.spec.suspend && sourceTitle(one) === sourceTitle(top) && isAwaited(one))

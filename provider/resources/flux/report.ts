@@ -6,13 +6,14 @@ import { within } from "../../../base/wait";
 import { compareCheckoutToFlux } from "../../../clients/flux/checkout";
 import type { CheckoutVersusFlux } from "../../../clients/flux/checkout";
 import { commitIn } from "../../../clients/flux/fluxObjects";
-import { fluxTroubles } from "../../../clients/flux/health";
+import { fluxTroubles, isAtHealthCheck } from "../../../clients/flux/health";
 import type { Trouble } from "../../../clients/flux/health";
 import { bareRepoPath, readFlux, sourceTitle } from "../../../clients/flux/view";
 import type { FluxView } from "../../../clients/flux/view";
 import { ownCommand } from "../../../contract/commands";
 import { withRemedyBelow } from "../../../contract/faults";
 import { plural, shortList } from "../../../contract/plural";
+import { CLAIMS_PENDING_ENV } from "../../../contract/recovery";
 import type { HostPool } from "../../lifecycle/pool";
 import type { Context } from "../../lifecycle/resource";
 
@@ -34,6 +35,16 @@ const warned = new WeakMap<HostPool, string[]>();
 
 export const fluxKubeApi = (context: Context) =>
   context.pool.cluster().objects(within(context, LOOK_SECONDS));
+
+/** Leaves out the health checks while `recover` has yet to restore claims. It awaits the apps. */
+export function fluxTroublesOfRun(view: FluxView, equal?: ReadonlySet<string>): Trouble[] {
+  const troubles = fluxTroubles(view, equal);
+  if (!process.env[CLAIMS_PENDING_ENV]) return troubles;
+  return troubles.filter(({ title }) => {
+    const part = view.get(title);
+    return part === undefined || !isAtHealthCheck(part, view);
+  });
+}
 
 /** What ends by itself, or what the tree asks for, is no fault. */
 const isFault = ({ state }: Trouble): boolean => state === "failing" || state === "suspended";
@@ -63,7 +74,7 @@ export async function reportFlux(
 ): Promise<void> {
   const fetched = commitIn(view.get(watched.source)?.status.artifact?.revision ?? "");
   const standing = await compare(context, view, watched, fetched);
-  warnOfTroubles(context, fluxTroubles(view, standing?.equal));
+  warnOfTroubles(context, fluxTroublesOfRun(view, standing?.equal));
   const difference = standing && differenceOf(context, watched, standing, fetched);
   if (difference !== undefined) context.log.warning(context.urn, difference);
 }
@@ -113,7 +124,7 @@ function differenceOf(
 /** Reports at the end of an `up` what is solved, what fails, and which Helm releases go on. */
 export async function reportFluxAfterUp(context: Context): Promise<void> {
   const { log, urn, pool } = context;
-  const all = fluxTroubles(await readFlux(fluxKubeApi(context)));
+  const all = fluxTroublesOfRun(await readFlux(fluxKubeApi(context)));
   const busy = all.filter(
     ({ title, state }) => title.startsWith("HelmRelease ") && /pending|blocked/.test(state),
   );

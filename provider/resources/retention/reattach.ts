@@ -36,7 +36,7 @@ import {
   pvApiPath,
 } from "../../../clients/kube/volumes";
 import type { KubePvc, PvcName, PersistentVolume } from "../../../clients/kube/volumes";
-import { CLAIM_DATA_SINCE } from "../../../contract/claimBackups";
+import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
 import { OWN_FIELD_MANAGER } from "../../../contract/names";
 import { PV_REATTACHING, REPLACED_BY, isVolumeReattaching, isReservedByReattach } from "./released";
@@ -111,8 +111,15 @@ export function choosePvToAttach(all: readonly PersistentVolume[], name: string)
   const current = named.find((one) => !isVolumeReleased(one));
   const released = named.filter(isVolumeReleased);
   if (current === undefined) return requireOnePv(released, name);
-  const { name: own, annotations } = current.metadata;
-  const others = released.filter(({ metadata }) => metadata.annotations[REPLACED_BY] !== own);
+  const { name: own, annotations, creationTimestamp } = current.metadata;
+  const replaced = released.filter(({ metadata }) => metadata.annotations[REPLACED_BY] === own);
+  // A restore makes the newest volume. The command then undoes that restore.
+  const undoesRestore =
+    RESTORED_SNAPSHOT in annotations &&
+    replaced.length > 0 &&
+    replaced.every(({ metadata }) => metadata.creationTimestamp <= creationTimestamp);
+  if (undoesRestore) return requireOnePv(replaced, name);
+  const others = released.filter((one) => !replaced.includes(one));
   return others.length === 0 && REATTACHED in annotations ? current : requireOnePv(others, name);
 }
 

@@ -9,6 +9,7 @@ import type { HelmState } from "../../../clients/helm/release";
 import { withKubeErrors } from "../../../clients/kube/failure";
 import { DOCS } from "../../../contract/manual";
 import type { Context } from "../../lifecycle/resource";
+import { inheritedLockHolder } from "../../rollout/lockHolder";
 import { mayGitNodeBeDown } from "../gitSeed/server";
 import { unreadyWorkloads, warnLines } from "../shared/addOns";
 import { findGiteaVolumeFault, mayNodeLackDisk, nodePinnedInValues } from "../member/giteaVolume";
@@ -50,7 +51,9 @@ export async function observeGiteaVolume(
 ): Promise<GiteaVolumeFault | undefined> {
   const node = giteaVolumeNode(wanted);
   if (node === undefined) return undefined;
-  const isReady = unreadyWorkloads(workloads).length === 0;
+  // Just after a restore, a workload still has the status that it had in the backup.
+  const isInRecovery = inheritedLockHolder() !== "";
+  const isReady = !isInRecovery && unreadyWorkloads(workloads).length === 0;
   if (isReady && !(await mayNodeLackDisk(context, node))) return undefined;
   return findSeedVolumeFault(context, wanted, release);
 }

@@ -42,6 +42,17 @@ retain_volumes() {
   run_k0s 60 kubectl patch pv $volumes --type=merge --patch="$K0S_RETAIN"
 }
 
+# Gives the restored cluster an identity of its own, because the former one may still run and make
+# backups. The number grows with each restore, also if a clock was wrong.
+mark_restored() {
+  former_mark=$(run_k0s 60 kubectl get namespace kube-system \
+    '--output=jsonpath={.metadata.annotations.pulumi-microvm/restored}') || return 1
+  case $former_mark in '' | *[!0-9]*) former_mark=0 ;; esac
+  new_mark=$(date +%s)
+  [ "$new_mark" -gt "$former_mark" ] || new_mark=$((former_mark + 1))
+  run_k0s 60 kubectl annotate namespace kube-system "pulumi-microvm/restored=$new_mark" --overwrite
+}
+
 # retain_restored_volumes: must come before each `allow_start`. p_seconds
 retain_restored_volumes() {
   if ! is_restored || [ ! -e "$k0s_own/stopped" ]; then return 0; fi
@@ -53,7 +64,7 @@ retain_restored_volumes() {
   first_k0s=$!
   until_seconds=$(($(date +%s) + p_seconds))
   is_retained=yes
-  until api_answers && retain_volumes >>"$says" 2>"$says.api"; do
+  until api_answers && { retain_volumes && mark_restored; } >>"$says" 2>"$says.api"; do
     if [ "$(date +%s)" -ge "$until_seconds" ] || ! kill -0 "$first_k0s" 2>/dev/null; then
       is_retained=no
       break

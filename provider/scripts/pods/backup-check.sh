@@ -4,6 +4,7 @@
 # The daily check of the backups, in a pod with K8up's image. It asks the store itself:
 # 1. Does the cluster, and each claim that should have one, have a fresh and complete backup?
 # 2. Is today's share of the data intact? The share advances only then, so damage stays reported.
+# 3. Does a second cluster write to the same repositories?
 # It also asks the cluster whether a member is down, because a dead host may miss no backup.
 # It calls the owner's URL only if it has found no fault, and records the result for `status`.
 set -euo pipefail
@@ -17,10 +18,11 @@ export RESTIC_CACHE_DIR=$work/cache
 
 kube() { timeout 120 kubectl --namespace=k8up "$@"; }
 
-# fault KIND CAUSE. clients/k8up/dailyCheck.ts has the kinds.
+# fault KIND CAUSE [REPOSITORY]. clients/k8up/dailyCheck.ts has the kinds.
 fault() {
-  jq --null-input --compact-output --arg kind "$1" --arg cause "$2" \
-    '{kind: $kind, cause: $cause[:400]}' >>"$work/faults"
+  jq --null-input --compact-output --arg kind "$1" --arg cause "$2" --arg of "${3:-}" \
+    '{kind: $kind, cause: $cause[:400], repository: $of} | del(.repository | select(. == ""))' \
+    >>"$work/faults"
 }
 
 first_error() { grep -m 1 . "$work/errors" || echo "it has ended without a message"; }
@@ -61,7 +63,7 @@ read_back() {
     cat "$work/errors" >&2
     [[ $(restic list index --no-lock | sort) != "$before" ]] || break
   done
-  fault damaged "$RESTIC_REPOSITORY: $(first_error)"
+  fault damaged "$RESTIC_REPOSITORY: $(first_error)" "$repository"
 }
 
 # The time of a snapshot has fractions of a second, and the zone of its maker. One from a clock
@@ -103,14 +105,29 @@ check_members() {
   done <"$work/down"
 }
 
+# check_other_clusters IDENTITY: looks for backups that another cluster has made since this one
+# began, and since the previous check.
+check_other_clusters() {
+  kube get namespace kube-system --output=json >"$work/namespace"
+  jq --compact-output --slurp --arg host "$1" --arg checked "$last_check" "$TIMES"'
+    . as [{$metadata}, $snapshots]
+    | ( [ ($metadata.creationTimestamp, $checked | fromdate),
+          ($metadata.annotations["pulumi-microvm/restored"] // 0 | tonumber) ] | max ) as $since
+    | [$snapshots[] | select(.hostname != $host).time | seconds | select(is_future | not)]
+    | max | select(. > $since)
+    | {kind: "writer", cause: "its last backup is of \(shown)"}
+  ' "$work/namespace" "$work/snapshots" >>"$work/faults"
+}
+
 check_cluster() {
-  local schedule hours=30 identity newest failure
+  local repository=cluster schedule hours=30 identity newest failure
   schedule=$(jq --raw-output .data.clusterSchedule "$work/settings")
   [[ $schedule != none ]] || return 0
   [[ $schedule != weekly ]] || hours=174
   export RESTIC_REPOSITORY=$store.cluster
   list_snapshots "$work/snapshots" || return 0
   identity=$(cluster_identity)
+  check_other_clusters "$identity"
   failure=$(read_entry configmap cluster-backup-result pruneFault)
   [[ -z $failure ]] || fault prune "$failure"
   failure=$(read_entry configmap cluster-backup-result fault)
@@ -130,6 +147,7 @@ check_cluster() {
 
 # K8up calls a backup a success also if a claim has failed, so the receipts decide.
 check_claims() {
+  local repository=claims
   export RESTIC_REPOSITORY=$store
   kube get schedules.k8up.io,persistentvolumeclaims --all-namespaces --output=json >"$work/objects"
   list_snapshots "$work/snapshots" || return 0
@@ -157,22 +175,32 @@ check_claims() {
     | select(any(.ownerReferences[]?; .kind == "Pod" and .controller) | not)
     | "\(.namespace)/\(.name)" as $claim
     | ($receipts[$claim] // [] | sort_by(.time)) as $all
-    | ($all | map(select((.volume // $volume) == $volume))) as $own
+    | ($marks | has("pulumi-microvm/accepted") or has("pulumi-microvm/reattached")) as $accepted
+    | (.creationTimestamp | fromdate) as $made
+    | ($all | map(select((.volume // $volume) != $volume))) as $others
+    # Those of a second writer, as in clients/k8up/history.ts.
+    | ( $others
+        | map(select(.time > $made and ($accepted or (.since | values | seconds) > $made)))
+      ) as $foreign
+    | ([$marks["pulumi-microvm/accepted"] | values | select(endswith("Z")) | seconds] | max)
+        as $declined_until
+    | ($all - $others | map(select(.volume or $foreign == []))) as $own
     | ($own | map(select(.time | is_future | not))) as $past
     | ( $past
         | map(select(.result == "complete" and $data["\(.hostname) /data/\(.claim) \(.time)"]))
         | last.time ) as $newest
     | ([., $schedules[.namespace], $settings.metadata | .creationTimestamp // empty | fromdate]
         | max) as $expected_since
-    | ($marks | has("pulumi-microvm/accepted") or has("pulumi-microvm/reattached")) as $accepted
-    | if $volume == null then
+    | ( [$foreign[].time | select($volume and . > $declined_until and (is_future | not))]
+        | max | values | {kind: "writer", cause: "its last backup is of \(shown)"} ),
+      if $volume == null then
         select($all != []) | {kind: "unbound", cause: "it has backups, but no volume"}
       elif .namespace | IN($namespaces[]) | not then
         # A Schedule of the user can have another store. The claim of Gitea is filled by up.
         select($schedules[.namespace] == null and .name != "gitea-shared-storage")
         | select($expected_since | is_older($hours))
         | {kind: "unscheduled", cause: "its namespace has no schedule"}
-      elif ($all | length) > ($own | length) and ($accepted | not) then
+      elif $others != $foreign and ($accepted | not) then
         {kind: "replaced", cause: "it has a new volume, and its backup was not restored"}
       elif $schedules[.namespace] == null then {cause: "its namespace has no schedule"}
       elif ($past | last.result // "complete") != "complete" then
@@ -217,7 +245,8 @@ record_result() {
       isUrlCalled: $called,
       nextShare: ($share + if any(.kind | IN("store", "damaged", "broken")) then 0 else 1 end),
       repositories: $ids,
-      faults: unique_by([.kind, .claim, .member, select(.kind == "wiped").cause])[:1000] }
+      faults: unique_by([.kind, .claim, .member, .repository, select(.kind == "wiped").cause])
+        [:1000] }
   ' "$work/faults" | tee "$work/result"
   write_result backup-check-result --from-file="result=$work/result"
   [[ ! -s $work/faults ]] || exit 1
@@ -227,6 +256,7 @@ is_called=false
 is_finished=false
 previous=$(read_entry configmap backup-check-result result)
 share=$(jq --slurp '.[0].nextShare // 1' <<<"$previous")
+last_check=$(jq --slurp --raw-output '.[0].time // (0 | todate)' <<<"$previous")
 repositories=$(jq --slurp '.[0].repositories // {}' <<<"$previous")
 trap record_result EXIT
 if [[ ! ${READ_DAYS:-} =~ ^[1-9][0-9]{0,2}$ ]] || ((READ_DAYS > 256)); then

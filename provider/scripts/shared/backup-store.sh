@@ -53,10 +53,12 @@ probe_repository() {
   return "$probe_code"
 }
 
-# Prints the identity of the cluster, which a restore keeps. It is the host name of its snapshots,
-# so the backups of a new cluster never displace those of a lost one.
+# Prints the identity of the cluster: UID, or UID.SECONDS after a restore (guests/k0s-retain.sh).
+# It is the host name of its snapshots, so the backups of one cluster never displace another's.
 cluster_identity() {
-  kube get namespace kube-system '--output=jsonpath={.metadata.uid}'
+  identity_text=$(kube get namespace kube-system \
+    '--output=jsonpath={.metadata.uid}.{.metadata.annotations.pulumi-microvm/restored}') || return
+  printf '%s' "${identity_text%.}"
 }
 
 # write_result NAME OPTION...: replaces a ConfigMap that `status` reads.

@@ -75,6 +75,33 @@ export function testChoiceOfSnapshot() {
     expect(await prune("second")).not.toContain("other volume");
   });
 
+  test.concurrent(
+    "a second writer is a fault, is not restored, and displaces nothing",
+    async () => {
+      const space = await BackupNamespace.create("two-writers");
+      await space.addClaim("data", { db: "monday" });
+      await space.backUp();
+      await space.lose("data");
+      await space.restore("data");
+      await space.write("data", { db: "tuesday" });
+      await space.backUp();
+      await space.backUpAsOldCluster("data");
+      await space.backUpAsOldCluster("data");
+
+      await space.startJob("Prune", "prune", { retention: { keepLast: 2, keepDaily: 1 } });
+      expect(await space.outcome("prunes", "prune")).toBe("succeeded");
+      expect(await expectClaims("list two-writers/data")).toMatch(
+        /6 bytes {2}complete\n.*7 bytes {2}complete\n(.*\(second writer\)\n){2}$/,
+      );
+      expect((await space.status()).findings).toMatch(/^A second cluster[^]*claims accept/);
+      await expectClaims("accept two-writers/data");
+      expect((await space.status()).findings).toBe("");
+      await space.lose("data");
+      await space.restore("data");
+      expect(await space.read("data")).toEqual({ db: "tuesday" });
+    },
+  );
+
   test.concurrent("unread files fail the backup of their claim, and of no other", async () => {
     const space = await BackupNamespace.create("dying-disk");
     await space.addClaim("a", TEN_FILES);

@@ -177,7 +177,7 @@ export function testDailyCheck() {
   test("the backup of an earlier cluster does not count, and is never pruned", async () => {
     const restic = `restic -r ${shop.repository}.cluster`;
     await shop.sh(`echo old | ${restic} backup --stdin --host=earlier`);
-    await expectAlarm(/cluster.*the store has none/);
+    await expectAlarm(/cluster.*the store has none[^]*A second cluster sends/);
 
     const own = await onController("cluster_identity");
     await shop.sh(`for hour in 1 2 3 4 5 6 7 8; do
@@ -228,6 +228,7 @@ export function testDailyCheck() {
     await applyCronJob(256);
     await flipBit(`${shop.repository}.cluster`);
     await expectAlarm(/damaged.*checked\.cluster:/);
+    expect((await readResult())["faults"]).toMatchObject([{ repository: "cluster" }]);
     await flipBit(`${shop.repository}.cluster`);
   });
 
@@ -321,6 +322,17 @@ export function testDailyCheck() {
     expect((await shop.status()).findings).toContain("checked/new has backups, but no volume");
   });
 
+  test("a second writer's backup is not fresh, and is an alarm until it is declined", async () => {
+    await expectClaims("accept checked/data");
+    await setSettings({ claimHours: "0" });
+    // A backup in the second of the acceptance counts as declined.
+    await expectAlarm(/checked\/data has no fresh backup: the store has none/);
+    await shop.backUpAsOldCluster("data");
+    await expectAlarm(/checked\/data has no fresh[^]*another volume as checked\/data/);
+    await expectClaims("accept checked/data");
+    expect(await expectClaims("check", 5)).not.toContain("second cluster");
+  });
+
   test("the faults outlast the CronJob, but not the removal of the backups", async () => {
     const statusWithout = async (object: string) => {
       await backups.storage.sh(`kubectl -n k8up delete ${object}`);
@@ -328,7 +340,7 @@ export function testDailyCheck() {
       return statusOf({ apps: { unready: [], claims: [], dailyCheck } });
     };
     const { text } = await statusWithout("cronjob/backup-check");
-    expect(text).toMatch(/restore checked\/data[^]*fault The CronJob .* is missing/);
+    expect(text).toMatch(/restore checked\/new[^]*fault The CronJob .* is missing/);
     expect((await statusWithout("configmap/backup-store")).isFine).toBe(true);
   });
 }

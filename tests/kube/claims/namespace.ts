@@ -155,6 +155,15 @@ export class BackupNamespace {
     return expectClaims(`backup ${this.name}`, exitCode);
   }
 
+  /** Writes what a cluster would that still has the claim's first volume. */
+  backUpAsOldCluster(claim: string) {
+    return this.sh(`time=$(date '+%F %T')
+      save() { echo old | restic backup --host=${this.name} --stdin "$@"; }
+      receipt=$(restic snapshots --json --tag=receipt=${claim} | jq -r '.[0].paths[0]')
+      save --time="$time.5" --stdin-filename=/data/${claim}
+      save --time="$time" --stdin-filename="$receipt" --tag=receipt=${claim}`);
+  }
+
   /** `words`: the name of the claim, and options. */
   restore(words: string, exitCode = 0): Promise<string> {
     return expectClaims(`restore --yes ${this.name}/${words}`, exitCode);

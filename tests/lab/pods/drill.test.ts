@@ -137,8 +137,7 @@ soakTest("a claim gets the data of a chosen backup, and reattach undoes that", a
 
   const { stdout: status } = await program("status");
   const [released = ""] = /^Volumes of deleted claims:[^]*?\n\n/m.exec(status) ?? [];
-  const [, volume = ""] = /Released: (\S+)/.exec(restored) ?? [];
-  const reattached = await resultOf("reattach", volume, "--yes");
+  const reattached = await resultOf("reattach", "shop/notes", "--yes");
   expect(await readNotes()).toBe("newer");
   await ok(program("purge", "shop/notes", "--confirm", "shop/notes"));
 
@@ -161,12 +160,14 @@ test("the controller's host dies: one edit and one command bring all back", asyn
   expect(text).toMatch(/shop\/cache +has no backup, and starts empty/);
   expect(text).toMatch(/shop\/notes +stays as it is, on kw1/);
 
+  expect(text).toMatch(/The store has it too[^]*shop\/data is backed up/);
+
   expect(await caFingerprint("kc1")).toBe(ca);
   await expectShopOfBackup();
   expect(await inApp("notes", "cat /data/text")).toBe("newer");
   expect(await inApp("cache", "ls /data")).toBe("");
 
-  const [plan = ""] = /^hv2 is gone.*\n( .*\n)+/m.exec(text) ?? [];
+  const [plan = ""] = /^hv2 counts as lost[^]*?\n( .*\n)+/m.exec(text) ?? [];
   expectScreen("docs/status.md", "dead-host", status.slice(status.search(/^fault /m)));
   expectScreen("docs/recovery.md", "recover-plan", plan);
   expectScreen("docs/recovery.md", "recover-result", text.slice(text.search(/^\w+ is recovered/m)));
@@ -192,7 +193,8 @@ soakTest("all hosts and the state are lost: the repository and the store are eno
   });
   expect(await caFingerprint("kc1")).toBe(ca);
   await expectShopOfBackup();
-  expect(await inApp("notes", "cat /data/text")).toBe("saved");
+  // The previous recovery has ended with a backup.
+  expect(await inApp("notes", "cat /data/text")).toBe("newer");
 });
 
 soakTest("without a backup of the cluster, a new one gets the data of the claims", async () => {
@@ -202,6 +204,7 @@ soakTest("without a backup of the cluster, a new one gets the data of the claims
   await inApp("notes", "echo newest >/data/text");
   await reinstallHosts("hv2");
   site.loseClusterBackups();
+  await on("hv1", "rm -r /var/lib/pulumi-microvm/backups");
   expect(await followScreen(["up"])).toContain("new, from Git");
   expect(await caFingerprint("kc1")).not.toBe(ca);
   await expectShopOfBackup();

@@ -154,6 +154,21 @@ const HARMS: Record<string, Harm> = {
   "changed pack": foundByCheck({ kind: "damaged", cause: "pack 5f1c contains 2 errors" }),
   "wrong keys": foundByCheck({ kind: "store", cause: "the signature does not match" }),
   "not in the store": foundByCheck({ kind: "claim", claim: "wiki/db", cause: "has none" }),
+  "second cluster": foundByCheck({ kind: "writer", cause: "its last backup is of Friday" }),
+  "second writer": {
+    says: /another volume as shop\/data/,
+    needsNone: IN_API,
+    add: ({ apps }) => set(apps?.backups?.claims["shop/data"], { foreign: hoursAgo(1) }),
+  },
+  "stray directory": {
+    says: /kw1: \/var\/pvc-1, 2MiB, last write 2027-01-01 00:00/,
+    severity: "warning",
+    needsNone: IN_API,
+    add: ({ apps }) => {
+      const found = { vm: "kw1", path: "/var/pvc-1", sizeKiB: 2048, lastWrite: "2027-01-01" };
+      set(apps, { strayDirectories: [found] });
+    },
+  },
   wiped: foundByCheck({ kind: "wiped", cause: "s3:nas/prod" }),
   "foreign node down": foundByCheck({ kind: "member", member: "pi", cause: "is down since" }),
   "upload failed": {
@@ -243,6 +258,22 @@ test("a further harm never improves the verdict, and hides no cause that can be 
     }
   });
   fc.assert(property);
+});
+
+test.each([
+  ["a recovery is open", {}, /recover$/],
+  [
+    "old VMs run",
+    { returnedHosts: [{ host: "hv3", what: "", remedy: "pulumi-microvm ssh" }] },
+    /ssh$/,
+  ],
+])("while %s, one command is advised", (_, more, command) => {
+  const stack = { ...healthyStack(), ...more };
+  for (const name of ["open recovery", "data gone", "backup overdue", "move"])
+    HARMS[name]?.add(stack);
+  expect(statusOf(stack).text.match(/pulumi-microvm .*/g)).toEqual([
+    expect.stringMatching(command),
+  ]);
 });
 
 test("a member that the check has missed counts as it is now", () => {

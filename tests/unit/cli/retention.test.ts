@@ -63,6 +63,8 @@ describe("status", () => {
     expect(text).toMatch(/reattach NAMESPACE\/CLAIM\n.*purge VOLUME\n.*a\/new\n.*a\/pending/);
 
     const apps = { unready: [], claims: [], lostVolumes: ["pvc-1", "pvc-2"] };
-    expect(statusOf({ volumes, apps }).text).toMatch(/its data is gone\n\nErase one/);
+    const lost = statusOf({ volumes, apps }).text;
+    expect(lost).toMatch(/no worker has.*\n {2}pvc-1 {2}shop\/data\n.*\n.*purge/);
+    expect(lost).not.toContain("reattach");
   });
 });

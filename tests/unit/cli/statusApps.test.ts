@@ -145,17 +145,21 @@ test.each([
 });
 
 test.each([
-  ["ping", "status 404", 3, "kept"],
-  ["store", "wrong keys", 3, "lost"],
-  ["store", "wrong keys", 1, "kept"],
-  ["cluster", "the store has none", 3, "lost"],
-  ["damaged", "s3:store/site.prod.cluster: a pack", 1, "lost"],
-  ["damaged", "s3:store/site.prod: a pack", 3, "kept"],
-] as const)("with %s (%s) on day %i, the upload of day 2 is %s", (kind, cause, day, backup) => {
-  const seen = { backups: [{ name: "1", bytes: 1, hosts: ["hv1"] }], unread: {} };
-  const check = {
-    upload: { name: "1", time: "2027-01-02", fault: "" },
-    result: { time: `2027-01-0${day}`, isUrlCalled: false, faults: [{ kind, cause }] },
-  };
-  expect(withObservedBackups([loss("hv1")], seen, check)).toMatchObject([{ backup }]);
-});
+  ["ping", undefined, 3, "kept"],
+  ["store", undefined, 3, "lost"],
+  ["store", undefined, 1, "kept"],
+  ["cluster", undefined, 3, "lost"],
+  ["damaged", "cluster", 1, "lost"],
+  ["damaged", undefined, 1, "lost"],
+  ["damaged", "claims", 3, "kept"],
+] as const)(
+  "with %s (%s) on day %i, the upload of day 2 is %s",
+  (kind, repository, day, backup) => {
+    const seen = { backups: [{ name: "1", bytes: 1, hosts: ["hv1"] }], unread: {} };
+    const check = {
+      upload: { name: "1", time: "2027-01-02", fault: "" },
+      result: { time: `2027-01-0${day}`, isUrlCalled: false, faults: [{ kind, repository }] },
+    };
+    expect(withObservedBackups([loss("hv1")], seen, check)).toMatchObject([{ backup }]);
+  },
+);

@@ -85,7 +85,11 @@ test.each<[string, Case, RegExp]>([
 ])("no finding: %s", (_, given, says) => expectStatus(given, says, true));
 
 test.each<[string, Case, RegExp]>([
-  ["lost data", { claim: GONE }, /is gone:\n.*\n.*\n.* claims restore shop\/data/],
+  [
+    "lost data",
+    { claim: GONE },
+    /is out of reach:\n.*\n.*may have the data.\n.*\n.*\n.* claims restore shop\/data/,
+  ],
   ["lost data with unlisted backups", { claim: GONE, snapshots: [] }, /claims restore/],
   [
     "lost data without a backup",

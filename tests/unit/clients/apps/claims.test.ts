@@ -1,4 +1,5 @@
 /** Where the data of a claim is, and whether it outlives a hypervisor. */
+import { statusOf } from "../../cli/statusOf";
 import { locateClaims } from "../../../../clients/apps/claims";
 import type { WorkerDisks } from "../../../../clients/apps/localData";
 import { listAllWorkloads } from "../../../../clients/apps/unready";
@@ -54,6 +55,18 @@ describe("the data of a local volume", () => {
   ])("with %s", async (_, disks, data, cause) => {
     const [found] = await claimsIn({ [VOLUMES]: [local("third")] }, disks);
     expect([found?.data, found?.loss]).toEqual([data, cause && { node: "third", cause }]);
+  });
+
+  test.each([
+    ["under a new name", true, /hv2 has the only copy[^]*is on the VM kw3[^]*reattach shop\/data/],
+    ["that has left", false, /out of reach[^]*former worker old or its retained image may have/],
+    ["that has left, beside a silent one", undefined, /out of reach[^]*No disk of kw3 was read/],
+  ])("is not called gone with a worker %s", async (_, exists, says) => {
+    const disks = { members: { kw3: MEMBERS.kw3 }, ...(exists !== undefined && disk(exists)) };
+    const claims = await claimsIn({ [VOLUMES]: [local("old")] }, disks);
+    const { text, isFine } = statusOf({ apps: { unready: [], claims } });
+    expect({ text, isFine }).toEqual({ text: expect.stringMatching(says), isFine: false });
+    expect(text).not.toMatch(/gone|start empty/);
   });
 
   test("is not proved by a directory that no provisioner has made", async () => {

@@ -4,6 +4,8 @@ import { downFluxControllers, fluxTroubles } from "../../../../clients/flux/heal
 import { indexFluxObjects } from "../../../../clients/flux/view";
 import type { FluxKind, Part } from "../../../../clients/flux/view";
 import { parseKubeObject } from "../../../../clients/kube/objectClient";
+import { CLAIMS_PENDING_ENV } from "../../../../contract/recovery";
+import { fluxTroublesOfRun } from "../../../../provider/resources/flux/report";
 
 const [OLD, NEW] = ["main@sha1:old", "main@sha1:new"];
 
@@ -78,4 +80,22 @@ test("a controller counts only if it has objects, and a rollout is no outage", (
     expect.stringMatching("^helm-controller has no ready pod"),
     expect.stringMatching("^kustomize-controller does not exist"),
   ]);
+});
+
+test("while claims await their data, a health check is no trouble, but a failed build is", () => {
+  const checking = {
+    conditions: [{ type: "Healthy", status: "Unknown" }],
+    lastAppliedRevision: OLD,
+  };
+  const view = indexFluxObjects([
+    source,
+    part("Kustomization", "checking", checking),
+    part("Kustomization", "unhealthy", ready("False", "HealthCheckFailed")),
+    part("Kustomization", "broken", ready("False", "BuildFailed")),
+  ]);
+  expect(fluxTroublesOfRun(view)).toHaveLength(3);
+  const env = jest.replaceProperty(process, "env", { [CLAIMS_PENDING_ENV]: "1" });
+  const troubles = fluxTroublesOfRun(view);
+  env.restore();
+  expect(troubles).toMatchObject([{ title: "Kustomization n/broken" }]);
 });

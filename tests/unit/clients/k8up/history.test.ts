@@ -5,6 +5,7 @@ import {
   divideClaimHistory,
   findUnrestoredSnapshot,
 } from "../../../../clients/k8up/history";
+import { readClaimRecords } from "../../../../clients/k8up/receipts";
 import type { ClaimSnapshot } from "../../../../clients/k8up/receipts";
 import { snapshotKeptUntil } from "../../../../clients/k8up/retention";
 import { listPersistentVolumes } from "../../../../clients/kube/volumes";
@@ -31,6 +32,14 @@ test.each<[string, ClaimSnapshot[], object | undefined, boolean, string]>([
   ["a claim without a volume", [on(1, "a"), on(2, "a")], undefined, false, "day 2"],
   ["a restored volume, lost at once", [on(2, "a"), on(5, "b")], RESTORED, true, "day 2"],
   ["a restored volume, lost later", [on(2, "a"), on(5, "b"), on(7)], RESTORED, true, "day 7"],
+  ["a second writer", [on(2, "a"), on(7), on(8, "a"), bare(9)], RESTORED, true, "day 7"],
+  [
+    "a second writer, and a new cluster",
+    [on(4, "b", { since: day(3), accepted: true }), on(5, "a")],
+    made(6),
+    false,
+    "two clusters",
+  ],
   ["a worker whose clock is behind", [on(1, "a"), on(2)], made(3), false, "day 1"],
   ["a worker whose clock was ahead", [on(1, "a"), on(4, "a")], made(3), false, "day 4"],
   [
@@ -82,4 +91,12 @@ test.each([
   const now = Date.parse(day(4));
   const schedule = { when, retention: keep && { ...NOTHING, ...keep } };
   expect(snapshotKeptUntil(bare(1), [1, 2, 3].map(bare), schedule, now) - now).toBe(days * DAY_MS);
+});
+
+test("a backup counts for neither of two volumes that have a receipt of its second", () => {
+  const receipts = ["a", "b"].map((name) => `/receipt?claim=db&volume=pvc-${name}&result=complete`);
+  const listed = ["/data/db", ...receipts].map((path) => ({ ...bare(1), paths: [path] }));
+  expect(readClaimRecords(listed, "db").snapshots).toMatchObject([
+    { receipt: { volume: "one of two" } },
+  ]);
 });

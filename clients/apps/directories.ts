@@ -1,0 +1,126 @@
+/**
+ * The directories of local volumes, as a guest has them. A directory outlives its volume if the
+ * cluster goes back to a backup, or is made anew.
+ */
+import { posix } from "node:path";
+import { printable } from "../../base/printable";
+import { ownCommand } from "../../contract/commands";
+import { formatRoundedSize } from "../../contract/sizes";
+import type { HostClient } from "../host/host";
+import type { Call } from "../host/operation";
+import { formatSnapshotTime } from "../k8up/history";
+import type { PersistentVolume } from "../kube/volumes";
+import { localVolumeNode } from "./localData";
+
+/** Where OpenEBS makes its volumes by default. */
+const USUAL_PLACE = "/var/openebs/local";
+
+/**
+ * `quick` looks beside the known volumes, and near the top of each disk. `whole` searches the
+ * disks and shares, which takes long if an app has many directories outside of volumes.
+ */
+const EFFORTS = {
+  quick: { depth: "3", seconds: "15", shares: "no" },
+  whole: { depth: "64", seconds: "600", shares: "yes" },
+};
+export type SearchEffort = keyof typeof EFFORTS;
+
+export interface VolumeDirectory {
+  /** Its last part, which is the name that its volume has or had. */
+  volume: string;
+  path: string;
+  vm: string;
+  /** The name of the VM in the cluster. */
+  node: string;
+  isEmpty: boolean;
+  /** Absent, like `lastWrite`, if there were too many files to count in time. */
+  sizeKiB?: number;
+  /** RFC 3339. */
+  lastWrite?: string;
+  /** NAMESPACE/NAME of a pod that has used it, while the kubelet remembers that. */
+  pod?: string;
+}
+
+export const isProvisionedName = (name: string): boolean =>
+  /^pvc-[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(name);
+
+const encodePath = (path: string): string => Buffer.from(path).toString("base64");
+const isWithin = (path: string, top: string): boolean =>
+  posix.join(path, "/").startsWith(posix.join(top, "/"));
+
+const pathOf = ({ spec }: PersistentVolume): string | [] =>
+  (spec.local ?? spec.hostPath)?.path || [];
+
+/** Lists the directories of a guest that none of the `known` volumes refers to. */
+export async function listUnknownDirectories(
+  guest: Pick<HostClient, "transfer">,
+  call: Call,
+  place: Pick<VolumeDirectory, "vm" | "node">,
+  { known, effort }: { known: readonly PersistentVolume[]; effort: SearchEffort },
+): Promise<VolumeDirectory[]> {
+  const paths = known.flatMap(pathOf);
+  const provisioned = paths.filter((path) => isProvisionedName(posix.basename(path)));
+  const beside = new Set([USUAL_PLACE, ...provisioned.map((path) => posix.dirname(path))]);
+  // A volume for all of /var does not own what the provisioner has there.
+  const inUse = known
+    .filter((one) => (localVolumeNode(one, new Map()) ?? place.node) === place.node)
+    .flatMap(pathOf)
+    .filter((path) => ![...beside].some((top) => isWithin(top, path)));
+  const parameters = {
+    ...EFFORTS[effort],
+    known: known.map(({ metadata }) => metadata.name).join(" "),
+    beside: [...beside].map(encodePath).join(" "),
+  };
+  const lines = await guest.transfer(call, "volume-directories", parameters, {});
+  return lines
+    .filter((line) => line.startsWith("directory\t"))
+    .map((line) => ({ ...parseDirectory(line), ...place }))
+    .filter(({ volume }) => isProvisionedName(volume))
+    .filter(({ path }) => !inUse.some((used) => isWithin(path, used) || isWithin(used, path)));
+}
+
+function parseDirectory(line: string): Omit<VolumeDirectory, "vm" | "node"> {
+  const [, encoded = "", content, pod, size, seconds] = line.split("\t");
+  const path = Buffer.from(encoded, "base64").toString();
+  return {
+    volume: posix.basename(path),
+    path,
+    isEmpty: content === "empty",
+    ...(pod && { pod }),
+    ...(seconds && {
+      sizeKiB: Number(size),
+      lastWrite: new Date(Number(seconds) * 1000).toISOString(),
+    }),
+  };
+}
+
+/** Refuses if a file has changed since the listing, or if a container has mounted the directory. */
+export async function eraseGuestDirectory(
+  guest: Pick<HostClient, "transfer">,
+  call: Call,
+  { path, lastWrite = "" }: VolumeDirectory,
+): Promise<void> {
+  const parameters = { path: encodePath(path), last_write: String(Date.parse(lastWrite) / 1000) };
+  await guest.transfer(call, "volume-directory-erase", parameters, {});
+}
+
+/** `kw1: /var/openebs/local/pvc-1a2b, 12MiB, last write 2027-01-31 02:15 UTC` */
+export function describeDirectory(directory: VolumeDirectory): string {
+  const { vm, path, isEmpty, sizeKiB = 0, lastWrite, pod } = directory;
+  const size = sizeKiB < 1024 ? `${sizeKiB}KiB` : formatRoundedSize(Math.floor(sizeKiB / 1024));
+  const content = lastWrite
+    ? `${isEmpty ? "empty" : size}, last write ${formatSnapshotTime(lastWrite)}`
+    : "not measured in time";
+  return printable(`${vm}: ${path}, ${content}${pod ? `, used by the pod ${pod}` : ""}`);
+}
+
+/** The commands for directories without a volume. For a single one, they have its name. */
+export function adviseOnDirectories(directories: readonly VolumeDirectory[]): string[] {
+  const [first, second] = directories;
+  const { vm, volume } = first && !second ? first : { vm: "VM", volume: "pvc-ID" };
+  return [
+    `To see the files: ${ownCommand(`ssh ${vm} ls -l PATH`)}`,
+    `To give them to a claim: ${ownCommand(`reattach ${volume} --claim NAMESPACE/NAME`)}`,
+    `To erase them: ${ownCommand(`purge ${volume}`)}`,
+  ];
+}

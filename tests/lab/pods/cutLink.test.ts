@@ -1,0 +1,148 @@
+/**
+ * A host is given up although only its link is cut. Its old cluster returns, and writes to the same
+ * store. Then the new host is lost too. The tests build on each other.
+ */
+import { readFileSync, readdirSync, rmSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { HOSTS } from "../../../lab/machines/network";
+import { sshCommand, sshTarget } from "../../../lab/machines/ssh";
+import { run } from "../../../support/command";
+import { expectScreen } from "../../screens";
+import { soakDescribe } from "../../selection";
+import { each, kubectl } from "../cluster";
+import { execute, expectNoChanges, ok, on, program, resultOf, startCli, until, up } from "../lab";
+import { RECOVER, cutLink, joinLink, killHost, reinstallHosts } from "../losses";
+import { rescueFiles } from "../returnedHost";
+import { PodSite, callApp } from "./podSite";
+
+const SHOP = "30081";
+const manifests = (app: string) => readFileSync(join(__dirname, `${app}.yaml`), "utf8");
+const inNotes = (script: string) =>
+  until("the app", 180, () => kubectl("kc1", `-n shop exec deployment/notes -- sh -c '${script}'`));
+
+/** The VMs on hv2 have the names and the addresses of their successors. */
+const onOld = (vm: string, command: string) =>
+  run(sshCommand(...sshTarget(vm, HOSTS.slice(1)), command));
+
+/** Each side has learned the other's hardware addresses. */
+const forgetNeighbours = () => execute("ip", "neighbour", "flush", "all");
+
+soakDescribe("a cut link", () => {
+  const site = new PodSite();
+  site.use();
+  afterAll(() => reinstallHosts("hv1", "hv2"));
+  let oldVolume: string;
+
+  test("the shop has backups, and an app is younger than all of them", async () => {
+    site.addApp("shop", manifests("shop"));
+    await site.set({ "vms.kc1.hypervisor": "hv2" });
+    await up();
+    // The old cluster will need K8up's operator on its side of the cut.
+    await kubectl("kc1", "cordon kw1");
+    await site.addBackups();
+    await up();
+    await kubectl("kc1", "uncordon kw1");
+    await callApp(`${SHOP}/add/apples`);
+    await ok(program("claims", "backup"));
+    await ok(program("backup"));
+    await callApp(`${SHOP}/add/unsaved`);
+    oldVolume = await kubectl("kc1", "-n shop get pvc data -o jsonpath={.spec.volumeName}");
+    site.addApp(
+      "notes",
+      manifests("notes")
+        .split("---\n")
+        .filter((_, at) => at % 2 === 0)
+        .join("---\n"),
+    );
+    await up();
+    await inNotes("echo only copy >/data/text");
+  });
+
+  test("Ctrl-C ends a recovery with its next step, and status has no other", async () => {
+    await cutLink("hv2");
+    await site.set({ "hypervisors.hv2.forget": true, "vms.kw2.hypervisor": "hv1" });
+    const running = startCli(...RECOVER);
+    await running.printed(/restoring .*shop\/data/);
+    process.kill(running.pid, "SIGINT");
+    const { stdout, text } = await running.ended;
+    expect(text).toMatch(/cancelled before its end\n.*recover/);
+    expect(text).not.toContain("Repair the objects");
+    expect(stdout).toMatch(/shop\/notes +is not restored: a directory without a volume/);
+    const [directories = ""] = /^After the recovery[^]*?To erase.*\n/m.exec(stdout) ?? [];
+    expectScreen("docs/recovery.md", "recover-directory", directories);
+    const status = (await program("status")).stdout;
+    expect(status.match(/pulumi-microvm .*/g)).toEqual([expect.stringMatching(/recover$/)]);
+  });
+
+  test("the recovery names the directory of the young app, which reattach gives back", async () => {
+    const { code, stdout } = await program(...RECOVER);
+    expect({ code, stdout }).toMatchObject({ code: 5, stdout: expect.stringMatching(/not whole/) });
+    expect(stdout).not.toContain("shop/restore-");
+    const [remedy = "", volume = ""] = /reattach (\S+) --claim shop\/notes/.exec(stdout) ?? [];
+    expect((await program("status")).stdout).toMatch(RegExp(`kw1: \\S+${volume}, .*last write`));
+    await ok(program(...remedy.split(" "), "--yes"));
+    expect(await inNotes("cat /data/text")).toBe("only copy");
+    expect(await callApp(`${SHOP}/add/figs`)).toBe("apples figs");
+    await ok(program("claims", "backup"));
+  });
+
+  test("purge erases a directory without a volume", async () => {
+    const name = "pvc-00000000-0000-0000-0000-000000000001";
+    await on("kw1", `mkdir -p /var/a/b/c/${name}/files`);
+    await ok(program("purge", name, "--confirm", name));
+    expect(await on("kw1", "ls /var/a/b/c")).toBe("");
+  });
+
+  test("the old cluster returns, and makes the newest backups", async () => {
+    // Otherwise, chance would decide which of two VMs gets a packet.
+    await cutLink("hv1");
+    await joinLink("hv2");
+    await forgetNeighbours();
+    const inShop = (words: string) => onOld("kc1", `k0s kubectl -n shop ${words}`);
+    const spec = await inShop("get backups.k8up.io -o jsonpath={.items[0].spec}");
+    await inShop("annotate pvc notes k8up.io/backup=false");
+    await inShop(`create -f - <<'END'
+{"apiVersion": "k8up.io/v1", "kind": "Backup", "metadata": {"name": "old"}, "spec": ${spec}}\nEND`);
+    await inShop("wait backups.k8up.io/old --for=condition=Completed --timeout=4m");
+    await onOld("kc1", "systemctl start k0s-backup");
+    await joinLink("hv1");
+
+    const { stdout } = await program("status");
+    expect(stdout).toContain("hv2 is back");
+    expect(stdout).not.toMatch(/pulumi-microvm .*\b(up|recover)\b/);
+    for (const [words] of stdout.matchAll(/ssh hv2 .*/g)) await ok(program(...words.split(" ")));
+    await forgetNeighbours();
+    await until("the shop", 300, () => callApp(SHOP));
+  });
+
+  test("the daily check and status report the second writer", async () => {
+    const check = await program("claims", "check");
+    const status = await program("status");
+    for (const { code, text } of [check, status]) {
+      expect(text).toContain("A second cluster backs up another volume as shop/data:");
+      expect(text).toContain("A second cluster sends its backups");
+      expect(code).toBe(5);
+    }
+    const [finding = ""] = /^fault A second .* shop\/data:[^]*?\n\n/m.exec(status.stdout) ?? [];
+    expectScreen("docs/backups.md", "second-writer", finding);
+  });
+
+  test("the last writes come out of the old host while its VMs stay off", async () => {
+    const files = await rescueFiles("hv2", "kw2", oldVolume);
+    expect(readdirSync(join(files, "files"))).toEqual(["apples", "unsaved"]);
+    rmSync(dirname(files), { recursive: true });
+  });
+
+  test("the new host is lost: each row that the real line had backed up returns", async () => {
+    await killHost("hv1");
+    await reinstallHosts("hv2");
+    const vms = each(["kc1", "kw1", "kw2"], "hypervisor", "hv2");
+    await site.set({ "hypervisors.hv1.forget": true, ...vms });
+    const text = await resultOf(...RECOVER);
+    expect(text).toContain("Passed over: newer backups of a cluster that a restore had replaced");
+    expect(text).toMatch(/claims restore shop\/data --snapshot \w{8}/);
+    expect(await callApp(SHOP)).toBe("apples figs");
+    expect(await inNotes("cat /data/text")).toBe("only copy");
+    await expectNoChanges();
+  });
+});
