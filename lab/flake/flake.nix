@@ -97,8 +97,12 @@
         machine:
         let
           real = ifQemuWorker machine { inherit (rendered.machines.${machine.name}) k0sArguments; };
+          generated = rendered.machines.${machine.name}.k0sConfiguration;
         in
-        if machine ? cluster then import ./k0s.nix ({ inherit build machine; } // real) else null;
+        if machine ? cluster then
+          import ./k0s.nix ({ inherit build machine generated; } // real)
+        else
+          null;
 
       toplevelOf =
         machine: k0s:

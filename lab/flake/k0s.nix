@@ -2,15 +2,17 @@
 # docs/design.md#when-k0s-starts. What differs from them:
 # - The program is the lab's stand-in (lab/k0s). A package is only a script that starts it, so a
 #   version that changes restarts k0s as a real one does. If the flake has real-k0s.json, the
-#   script starts a real k0s with the lab's images: lab/realK0s.
+#   script starts a real k0s with the module's configuration and the lab's images: lab/realK0s.
 # - k0s's waits are short, etcd does not wait for the disk, and k0s stops its API server sooner.
 # - A start that fails is repeated after 3 s, not 10 s.
 # - The API servers have an audit log, for tests.
 #
+# generated     for a real k0s: the configuration that the module generates
 # k0sArguments  for a real kubelet: what the module puts at the end of the command
 {
   build,
   machine,
+  generated,
   k0sArguments ? [ ],
 }:
 let
@@ -81,8 +83,33 @@ let
     certificatesExpireAfter = "87600h";
   };
 
+  auditArguments = {
+    audit-log-path = "/var/log/k0s-audit.log";
+    audit-policy-file = "/etc/k0s/audit.yaml";
+  };
+
+  merge =
+    old: new:
+    old
+    // builtins.mapAttrs (
+      name: value: if builtins.isAttrs value then merge (old.${name} or { }) value else value
+    ) new;
+
+  realConfiguration = merge generated {
+    spec = {
+      inherit (real) images;
+      api.extraArgs = auditArguments;
+      network.nodeLocalLoadBalancing = { inherit (real) envoyProxy; };
+      storage.etcd.extraArgs.unsafe-no-fsync = "true";
+      # A default of k0s-nix, which its stand-in lacks.
+      telemetry.enabled = false;
+    };
+  };
+
   configuration =
-    if isController then
+    if isController && real != null then
+      toJSON realConfiguration
+    else if isController then
       toJSON {
         apiVersion = "k0s.k0sproject.io/v1beta1";
         kind = "ClusterConfig";
@@ -95,10 +122,7 @@ let
               [ machine.network.ip ]
               ++ (if cluster ? endpoint then [ cluster.endpoint ] else [ ])
               ++ cluster.sans or [ ];
-            extraArgs = {
-              audit-log-path = "/var/log/k0s-audit.log";
-              audit-policy-file = "/etc/k0s/audit.yaml";
-            };
+            extraArgs = auditArguments;
           }
           // externalAddress;
           network = {
@@ -106,10 +130,7 @@ let
             kubeProxy.disabled = true;
             podCIDR = cluster.podNetwork;
             serviceCIDR = cluster.serviceNetwork;
-            nodeLocalLoadBalancing = {
-              enabled = cluster.nodeLocalLoadBalancing;
-            }
-            // (if real == null then { } else { inherit (real) envoyProxy; });
+            nodeLocalLoadBalancing.enabled = cluster.nodeLocalLoadBalancing;
           }
           // virtualIp
           // ifDualStack {
@@ -131,8 +152,7 @@ let
         }
         // ifDualStack {
           controllerManager.extraArgs.node-cidr-mask-size-ipv6 = toString (podPrefix + 8);
-        }
-        // (if real == null then { } else { inherit (real) images; });
+        };
       }
     else
       "";

@@ -3,8 +3,8 @@ import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs
 import { join } from "node:path";
 import { isMap, parseDocument, visit, type Document } from "yaml";
 import { minorOf } from "../../clients/k0s/members";
-import { labSource } from "../paths";
-import { siteWithoutAddOns } from "../stack/site";
+import { labSource, stateDirectory } from "../paths";
+import { addModulesToFlake, siteWithoutAddOns } from "../stack/site";
 import { IMAGE_SETTINGS } from "./images";
 
 /** In the lab's own range of addresses, as in stacks/lab.yaml. */
@@ -12,6 +12,8 @@ export const NETWORKS = { pods: "198.19.0.0/17", services: "198.19.128.0/17" };
 
 /** A release of k0s unpacks its programs there. A volume uses only the space that is written. */
 const VAR_SIZE = "2GiB";
+
+export const realK0sDirectory = join(stateDirectory, "real-k0s");
 
 export const siteFileIn = (directory: string): string => join(directory, "site.yaml");
 
@@ -23,6 +25,7 @@ export function writeSite(directory: string, k0s: { version: string; program: st
   const flake = join(directory, "flake");
   rmSync(flake, { recursive: true, force: true });
   cpSync(join(labSource, "flake"), flake, { recursive: true });
+  addModulesToFlake(flake);
   writeFileSync(join(flake, "real-k0s.json"), JSON.stringify({ ...k0s, ...IMAGE_SETTINGS }));
 
   const file = siteFileIn(directory);

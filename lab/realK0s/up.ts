@@ -1,21 +1,20 @@
 /** `npm run lab -- --k0s PATH`: the lab's cluster with a real k0s, up to a running pod. */
 import { existsSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { attempt, failure } from "../../support/command";
 import { labEnvironment } from "../stack/environment";
 import { writeKubeconfig } from "../stack/kubeconfig";
 import { awaitK0s } from "../install/background";
 import { inOperator } from "../machines/network";
-import { labStack, stateDirectory } from "../paths";
+import { labStack } from "../paths";
 import { say, step, waitFor } from "../../support/progress";
 import { configure, show } from "../stack/up";
 import { inspectBinary } from "./binary";
 import { ensureRealK0s } from "./ensure";
 import { imageOf } from "./images";
-import { siteFileIn, writeSite } from "./site";
+import { realK0sDirectory, siteFileIn, writeSite } from "./site";
 
-const directory = join(stateDirectory, "real-k0s");
-const site = siteFileIn(directory);
+const site = siteFileIn(realK0sDirectory);
 const POD_SECONDS = 300;
 const ANEW = "To start anew: npm run lab -- down";
 
@@ -28,7 +27,7 @@ export async function upWithRealK0s(path: string, hostsUp: () => Promise<void>):
     throw new Error(`the cluster of this lab runs the stand-in for k0s. ${ANEW}`);
   }
   await awaitK0s();
-  writeSite(directory, { version: binary.version, program: await ensureRealK0s(binary) });
+  writeSite(realK0sDirectory, { version: binary.version, program: await ensureRealK0s(binary) });
 
   say(`Bringing up stack ${labStack} with k0s ${binary.version}`);
   await show("pulumi", "stack", "select", "--create", labStack);

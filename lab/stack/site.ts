@@ -1,5 +1,5 @@
-/** The lab's site, stacks/lab.yaml. */
-import { readFileSync } from "node:fs";
+/** The lab's site, stacks/lab.yaml, and its flake. */
+import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument, type Document } from "yaml";
 import { checkout } from "../paths";
@@ -13,4 +13,11 @@ export function siteWithoutAddOns(): Document {
   const site = readLabSite();
   site.set("gitops", site.createNode({ seeds: { cilium: { skip: true } } }));
   return site;
+}
+
+/** Puts our NixOS modules into a copy of the lab's flake, which cannot read outside of itself. */
+export function addModulesToFlake(flake: string): void {
+  for (const part of ["nixos", "provider/scripts", "tests/nix"]) {
+    cpSync(join(checkout, part), join(flake, "modules", part), { recursive: true });
+  }
 }

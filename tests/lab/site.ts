@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { isMap, type Document } from "yaml";
 import { z } from "zod";
 import { checkout } from "../../lab/paths";
+import { addModulesToFlake } from "../../lab/stack/site";
 import { plainLabSite } from "../siteFiles";
 import { STACK, ok, prepareStack, pulumi, up } from "./lab";
 
@@ -27,9 +28,7 @@ export class FlakeCopy {
 
   /** Hypervisors, and VMs with IPv6 or in a named network, get what our modules generate. */
   addModules(): void {
-    for (const part of ["nixos", "provider/scripts", "tests/nix"]) {
-      cpSync(join(checkout, part), join(this.directory, "modules", part), { recursive: true });
-    }
+    addModulesToFlake(this.directory);
   }
 
   /** Inserts text into a file after the first occurrence of `after`. */

@@ -1,4 +1,4 @@
-# The files that our modules generate for the networks and the workers of a site, as NixOS writes
+# The files that our modules generate for the networks and the members of a site, as NixOS writes
 # them. The lab runs them with the real systemd.
 #
 # site, hosts  the parsed site.json and hosts.json
@@ -200,6 +200,7 @@ let
         )
       );
       inherit (config.systemd) ctrlAltDelUnit;
+      k0sConfiguration = config.environment.etc."k0s/k0s.yaml".source.value;
       k0sArguments =
         builtins.match ".*K0S_TOKEN_ARGUMENT(.*)"
           config.systemd.services.k0s.serviceConfig.ExecStart;
