@@ -82,6 +82,7 @@ module.exports = {
     project("nix"),
     project("ssh"),
     project("lab", { setupFilesAfterEnv: ["<rootDir>/tests/lab/setup.ts"] }),
+    project("realK0s", { setupFilesAfterEnv: ["<rootDir>/tests/lab/setup.ts"] }),
     project("vms", { setupFilesAfterEnv: ["<rootDir>/tests/lab/setup.ts"] }),
   ],
 };

@@ -19,6 +19,7 @@ import { cacheDirectory, labStack, stackOfLab, stateDirectory } from "./paths";
 import { ensurePlugins } from "./install/plugins";
 import { ensureDebianPackages, requireMachine } from "./install/prerequisites";
 import { say, step } from "../support/progress";
+import { testRealK0s } from "./realK0s/suite";
 import { refuseRealK0s, upWithRealK0s } from "./realK0s/up";
 import { generateSdks } from "./install/sdk";
 import { ensureAgent, sshCommand, sshTarget, writeSshConfig } from "./machines/ssh";
@@ -186,6 +187,7 @@ const COMMANDS = new Map(
     soak: testSoak,
     newest: testNewest,
     vms: testVms,
+    "real-k0s": testRealK0s,
   }),
 );
 

@@ -1,5 +1,6 @@
 /** The k0s that the user passes to the lab. */
 import { statSync } from "node:fs";
+import { resolve } from "node:path";
 import { minorOf } from "../../clients/k0s/members";
 import { attempt, failure } from "../../support/command";
 
@@ -12,7 +13,9 @@ export interface K0sBinary {
 }
 
 /** Fails unless the file is a k0s that the product supports. */
-export async function inspectBinary(path: string): Promise<K0sBinary> {
+export async function inspectBinary(given: string): Promise<K0sBinary> {
+  // npm runs its scripts in the checkout.
+  const path = resolve(process.env["INIT_CWD"] ?? ".", given);
   const refusal = (why: string, remedy: string): Error => new Error(`${path} ${why}. ${remedy}`);
   const release = `Pass the binary of k0s 1.${OLDEST_MINOR} or newer for amd64.`;
   const file = statSync(path, { throwIfNoEntry: false });

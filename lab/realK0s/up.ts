@@ -1,6 +1,5 @@
 /** `npm run lab -- --k0s PATH`: the lab's cluster with a real k0s, up to a running pod. */
 import { existsSync } from "node:fs";
-import { resolve } from "node:path";
 import { attempt, failure } from "../../support/command";
 import { labEnvironment } from "../stack/environment";
 import { writeKubeconfig } from "../stack/kubeconfig";
@@ -20,8 +19,7 @@ const ANEW = "To start anew: npm run lab -- down";
 
 /** With another k0s than before, this upgrades the cluster. */
 export async function upWithRealK0s(path: string, hostsUp: () => Promise<void>): Promise<void> {
-  // npm runs its scripts in the checkout.
-  const binary = await inspectBinary(resolve(process.env["INIT_CWD"] ?? ".", path));
+  const binary = await inspectBinary(path);
   await hostsUp();
   if (!existsSync(site) && (await writeKubeconfig())) {
     throw new Error(`the cluster of this lab runs the stand-in for k0s. ${ANEW}`);
