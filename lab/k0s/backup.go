@@ -121,10 +121,18 @@ func (e *etcdClient) snapshot(ctx context.Context, target io.Writer) error {
 	}
 }
 
+// archivedDirectories leaves out Helm's, because the stand-in installs no charts.
+func archivedDirectories(vars *k0sVars) []string {
+	return []string{vars.CertRootDir, vars.ManifestsDir, vars.OCIBundleDir}
+}
+
 // backupPaths has the configuration under its own name, although a restore requires k0s.yaml.
 func backupPaths(vars *k0sVars, snapshot string) ([]string, error) {
 	paths := []string{snapshot}
-	for _, directory := range []string{vars.CertRootDir, vars.ManifestsDir} {
+	for _, directory := range archivedDirectories(vars) {
+		if !exists(directory) {
+			continue
+		}
 		err := filepath.WalkDir(directory, func(path string, _ fs.DirEntry, err error) error {
 			paths = append(paths, path)
 			return err

@@ -61,8 +61,11 @@ func runRestore(ctx context.Context, args []string) error {
 	if err := restoreEtcd(ctx, vars, config, filepath.Join(temporary, snapshotName)); err != nil {
 		return fmt.Errorf("failed to restore on step `etcd`: %w", err)
 	}
-	for _, directory := range []string{vars.CertRootDir, vars.ManifestsDir} {
+	for _, directory := range archivedDirectories(vars) {
 		from := filepath.Join(temporary, filepath.Base(directory))
+		if !exists(from) {
+			continue
+		}
 		if err := exec.CommandContext(ctx, "cp", "-a", from, vars.DataDir).Run(); err != nil {
 			return fmt.Errorf("failed to restore on step `%s`: %w", directory, err)
 		}
@@ -118,11 +121,9 @@ func unpackEntry(archive io.Reader, header *tar.Header, target string) error {
 		return fmt.Errorf("illegal file path: %s", header.Name)
 	}
 	mode := header.FileInfo().Mode()
+	// k0s makes only the directories that have an entry.
 	if mode.IsDir() {
-		return os.MkdirAll(path, mode.Perm())
-	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
+		return os.Mkdir(path, mode.Perm())
 	}
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, mode.Perm())
 	if err != nil {

@@ -219,7 +219,8 @@ export const caOf = (machine: Machine): string =>
 export const configOf = ({ address }: Machine): string =>
   JSON.stringify({
     apiVersion: "k0s.k0sproject.io/v1beta1",
-    kind: "ClusterConfig",
+    // As k0s-nix and our module write it. k0s itself says ClusterConfig.
+    kind: "Cluster",
     metadata: { name: "contract" },
     spec: {
       api: { address, sans: [address, "k0s.example.com"], ca: LIFETIMES },

@@ -18,6 +18,7 @@ import {
   unpackToken,
   type Cluster,
 } from "./cluster";
+import type { Machine } from "./machine";
 
 export async function tokens(report: Report, { k1 }: Cluster): Promise<void> {
   for (const [role, user, port] of [
@@ -91,14 +92,18 @@ export async function tokenInvalidation(report: Report, { k1 }: Cluster): Promis
   });
 }
 
+export async function expectLastingCertificates({ data }: Machine): Promise<void> {
+  for (const name of ["server", "admin", "front-proxy-client", "etcd/server", "etcd/peer"]) {
+    const { validTo } = new X509Certificate(await readFile(join(data, "pki", `${name}.crt`)));
+    holds(new Date(validTo).getFullYear() >= new Date().getFullYear() + 9, `${name}: ${validTo}`);
+  }
+}
+
 export async function kubeconfigs(report: Report, { k1 }: Cluster): Promise<void> {
   const server = `https://${k1.address}:6443`;
-  await report.check("certificatesExpireAfter applies to what each CA signs", async () => {
-    for (const name of ["server", "admin", "front-proxy-client", "etcd/server", "etcd/peer"]) {
-      const { validTo } = new X509Certificate(await readFile(join(k1.data, "pki", `${name}.crt`)));
-      holds(new Date(validTo).getFullYear() >= new Date().getFullYear() + 9, `${name}: ${validTo}`);
-    }
-  });
+  await report.check("certificatesExpireAfter applies to what each CA signs", () =>
+    expectLastingCertificates(k1),
+  );
   await report.check("kubeconfig admin", async () => {
     const file = parseKubeconfig(output(await k1.k0s("kubeconfig", "admin")));
     same(namesOf(file), { cluster: "local", context: "Default", user: "user", server });

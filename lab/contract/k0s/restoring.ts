@@ -1,6 +1,6 @@
 /** Backup, and the way back from it after all controllers were lost. */
-import { mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { holds, matches, same, type Report } from "../report";
 import {
   DATA_DIR,
@@ -18,6 +18,7 @@ import {
   token,
   type Cluster,
 } from "./cluster";
+import { expectLastingCertificates } from "./credentials";
 import type { Machine } from "./machine";
 
 /** `$1` is repacked as `$2`, with the configuration under the name that a restore requires. */
@@ -37,6 +38,12 @@ cd "$1.files"
 sed -i "s/$3/$4/g" k0s.yaml
 tar -czf "$2" *`;
 
+/** The same archive without the entries of its directories: `$1` as `$2`. */
+const ONLY_FILES = `cd "$1.files" && find * -type f | tar -czf "$2" -T -`;
+
+/** Files that k0s has not made. `recover` plans with the first: scripts/guests/k0s-archive.sh. */
+const ADDED_FILES = ["pki/pulumi-microvm-volumes.json", "images/added.tar"];
+
 /** The suite's last checks: the two controllers are members of one cluster. */
 export async function restoring(
   report: Report,
@@ -48,6 +55,10 @@ export async function restoring(
   mkdirSync(directory, { recursive: true });
   const ca = caOf(a);
   await kubectl(a, "create", "configmap", "kept", "--from-literal=a=b");
+  for (const file of ADDED_FILES.map((name) => join(a.data, name))) {
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, "");
+  }
 
   const made = await archiveIn(report, a, directory);
   await report.step("without k0s.yaml in it, an archive does not restore", async () => {
@@ -66,6 +77,7 @@ export async function restoring(
     output(await a.k0s("restore", DATA_DIR, repacked, out));
     holds(statSync(join(a.directory, "out.yaml")).size > 0, "the configuration");
   });
+  await checkRestoredFiles(report, a, repacked);
   await report.step("the restored etcd has one member, and the objects of the backup", async () => {
     startController(a);
     await ready(a, limits.ready);
@@ -97,7 +109,27 @@ export async function restoring(
     await ready(b, limits.ready);
     same(await memberList(b), listOf(b));
     same(caOf(b), ca, "CA");
+    await expectLastingCertificates(b);
   });
+}
+
+/** `a` has restored the archive, and has not started yet. */
+async function checkRestoredFiles(report: Report, a: Machine, archive: string): Promise<void> {
+  await report.check("any file of pki and images is archived, and restored", () => {
+    for (const name of ADDED_FILES) holds(existsSync(join(a.data, name)), name);
+  });
+  // Our restore writes the archive anew: cli/backup/archive.ts.
+  await report.check(
+    "without entries for its directories, an archive does not unpack",
+    async () => {
+      const flat = join(a.directory, "flat.tar.gz");
+      output(await a.run(["sh", "-c", ONLY_FILES, "sh", archive, flat]));
+      matches(
+        refusal(await a.k0s("restore", DATA_DIR, flat, "--config-out=-")),
+        /failed to unpack .*no such file or directory/,
+      );
+    },
+  );
 }
 
 /** Returns the path of the archive. */
