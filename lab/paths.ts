@@ -40,8 +40,8 @@ export function stackOfLab(number: number): string {
 export const directoryOf = (host: { name: string }): string =>
   join(stateDirectory, "hosts", host.name);
 
-/** The start of the lab's names on this machine: namespaces, control groups, machines. */
-export const labName =
-  stateDirectory === defaultStateDirectory
-    ? "pmvlab"
-    : `pmvlab-${hashOf(stateDirectory).slice(0, 6)}`;
+/** The start of a lab's names on this machine: namespaces, control groups, machines. */
+export const labNameFor = (directory: string): string =>
+  directory === defaultStateDirectory ? "pmvlab" : `pmvlab-${hashOf(directory).slice(0, 6)}`;
+
+export const labName = labNameFor(stateDirectory);

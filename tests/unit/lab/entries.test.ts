@@ -28,13 +28,16 @@ test.each([
   ["a sum is missing", "echo compiling", "4 passed, 1 failed", 1],
   ["a test is skipped", "echo 3 passed, 0 failed, 2 skipped", "7 passed, 1 failed, 2 skipped", 1],
 ])(".ci/run ends with the sum of verify, test and test:lab if %s", (_, first, sum, code) => {
+  write(".ci/run", fs.readFileSync(join(checkout, ".ci", "run"), "utf8"));
+  for (const entry of ["tools/run", "lab/run"]) write(entry, '#!/bin/sh\necho "$1"\n');
   for (const [one, other] of [
     ["test", "run verify"],
     ["run verify", "test"],
   ] as const) {
     const others = `'${other}' | 'run test:lab') echo 2 passed, 0 failed`;
     stub("npm", `case $* in '${one}') ${first} ;; ${others} ;; esac`);
-    const { status, stdout } = run(join(checkout, ".ci", "run"));
+    const { status, stdout } = run(join(root, ".ci", "run"));
+    expect(stdout).toMatch(/\d+ +\d+ {2}npm run test:lab\n.*in all\ncosts\n/);
     expect([stdout.trimEnd().split("\n").at(-1), status]).toEqual([sum, code]);
   }
 });
