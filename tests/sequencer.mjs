@@ -7,20 +7,13 @@ import { entryOf, passedEntries } from "./soak/record.mjs";
  * Files with a cluster alternate with the others, because API servers also work while they wait.
  */
 const LONGEST = [
-  "clusters/quorum",
-  "vms/converge",
-  "cli/copies",
-  "clusters/faults",
-  "cli/confirmations",
   "pods/drill",
-  "vms/volumes",
-  "gitops/bootstrap",
+  "cli/copies",
+  "cli/confirmations",
+  "clusters/faults",
   "hosts/firstSwitch",
   "pulumi/releases",
-  "guides/firstCluster",
   "vms/qemu",
-  "hosts/operators",
-  "vms/import",
   "vms/secrets",
 ].map((name) => `lab/${name}`);
 

@@ -43,6 +43,8 @@ export interface Tests {
   isTuned?: boolean;
   /** Called first. If it fails, no test runs. Default: nothing. */
   prepare?: () => Promise<Result>;
+  /** Called after its tests, while others may still run. Default: nothing. */
+  cleanUp?: () => Promise<unknown>;
 }
 
 /** Which tests run. */
@@ -108,6 +110,7 @@ async function firstRun(
   const prepared = { ...((await prepare?.()) ?? total([])), files: [] };
   if (prepared.code !== 0) return prepared;
   const run = await jest(tests, env, [`--maxWorkers=${workers}`, ...options, ...chosen]);
+  await tests.cleanUp?.();
   return joined([prepared, run]);
 }
 

@@ -12,11 +12,12 @@ import { summed, total } from "../../support/results";
 import type { Choice, Tests } from "./jestRun";
 import type { Result } from "../../support/results";
 import { HOSTS } from "../machines/network";
-import { checkout, labDirectories, stackOfLab, stateDirectory } from "../paths";
+import { checkout, labDirectories, labNameFor, stackOfLab, stateDirectory } from "../paths";
 import { ensureSystemPackages, requireMachine } from "../install/prerequisites";
 import { ensureBackupPrograms } from "../pods/backups";
 import { ensurePodPrograms } from "../pods/programs";
 import { say } from "../../support/progress";
+import { SCENARIOS_IN_CI } from "./scenarios";
 import { SLOW_FILES } from "./slowFiles";
 import { passedIn, soakRecord } from "./soakRecord";
 import { labCommand, startLabs } from "./testLabs";
@@ -74,7 +75,7 @@ const PROGRAMS: Tests = { name: "programs", projects: ["kube", "nix", "ssh"], wo
 const GUARDS: Tests = {
   name: "guards",
   projects: ["scripts"],
-  workers: 1,
+  workers: 3,
   isTuned: true,
   options: ["--testNamePattern=guards data", ...SELECTED],
 };
@@ -93,7 +94,7 @@ async function namespace(): Promise<string[]> {
   return (await attempt([...unshare, "true"])).code === 0 ? unshare : [];
 }
 
-/** `npm run test:lab`: slow files, gRPC, the contracts, Nix, Go, the lab, and the guards. */
+/** `npm run test:lab`: slow files, gRPC, Nix, Go, the lab, and the guards. */
 export async function testLab(): Promise<number> {
   await requireMachine();
   await ensureSystemPackages();
@@ -102,10 +103,11 @@ export async function testLab(): Promise<number> {
   if (CANCELLED.includes((await slow).code)) return summed(slow);
   const processes = runTests([PROCESSES], { env: {} });
   if (CANCELLED.includes((await processes).code)) return summed(slow, processes);
-  const checks = verifyNixAndGo().then(withPrograms);
-  const beside = after(checks).then((ended) => (ended.code === 0 ? lightContracts() : ended));
+  // Before the labs: their scripts look at each process, and a cluster works also while it waits.
   const guards = runByTitle(GUARDS, { TEST_GUARDS: "1" });
-  return summed(slow, processes, checks, beside, guards, inLabs({ env: {} }, checks, beside));
+  if (CANCELLED.includes((await guards).code)) return summed(slow, processes, guards);
+  const checks = verifyNixAndGo().then(withPrograms);
+  return summed(slow, processes, checks, guards, inLabs({ env: {} }, checks));
 }
 
 /** Runs tests that a pattern selects. Jest reports the tests with other titles as skipped. */
@@ -141,7 +143,7 @@ export async function testSoak(words: readonly string[]): Promise<number> {
   };
   const isFirst = paths.length === 0 && shard.every((word) => word.startsWith("--shard=1/"));
   // The suite of k0s runs several API servers: too much beside the scenarios.
-  const checks = Promise.all(isFirst ? [verifyNixAndGo(true), contract("k0s")] : []).then(total);
+  const checks = Promise.all(isFirst ? [verifyNixAndGo(true), allContracts()] : []).then(total);
   const result = await inLabs(choice, checks);
   // Jest reports the rows that passed in an earlier run as skipped.
   const code = await summed(
@@ -166,10 +168,10 @@ async function withPrograms(checks: Result): Promise<Result> {
   }
 }
 
-/** The suites that start no cluster of several controllers. */
-async function lightContracts(): Promise<Result> {
+/** They check the lab's stand-ins, which change far less often than the product. */
+async function allContracts(): Promise<Result> {
   const results: Result[] = [];
-  for (const suite of ["kubernetes", "gitea", "nixos"] as const) {
+  for (const suite of ["k0s", "kubernetes", "gitea", "nixos"] as const) {
     if (results.some(({ code }) => CANCELLED.includes(code))) break;
     results.push(await contract(suite));
   }
@@ -223,10 +225,9 @@ const inTests = join(stateDirectory, "in-tests");
 /**
  * Runs the tests. Each worker has a separate lab. If the user has started a lab, it is used, and
  * gets its own site back afterwards. The other labs are created and removed. The tests start after
- * `checks`, which they would slow down. PROGRAMS also waits for `beside`, so that only one of the
- * two competes with the scenarios. A soak run also has the tests without a lab.
+ * `checks`, which they would slow down. A soak run also has the tests without a lab.
  */
-async function inLabs(choice: Choice, checks: Promise<Result>, beside = checks): Promise<Result> {
+async function inLabs(choice: Choice, checks: Promise<Result>): Promise<Result> {
   const isSoak = choice.env["TEST_SOAK"] === "1";
   const isKept = HOSTS.every((host) => isUp(host)) && !existsSync(inTests);
   const labs = labDirectories(LABS.workers).map((directory, index) => ({
@@ -242,11 +243,20 @@ async function inLabs(choice: Choice, checks: Promise<Result>, beside = checks):
       const started = await startForTests(labs);
       return started.code === 0 ? total([started, await after(checks)]) : started;
     };
-    const directories = labs.map((lab) => lab.PULUMI_MICROVM_LAB_DIR).join(":");
-    const env = { ...choice.env, PULUMI_MICROVM_LAB_DIRS: directories };
+    const directories = labs.map((lab) => lab.PULUMI_MICROVM_LAB_DIR);
+    const env = {
+      ...choice.env,
+      PULUMI_MICROVM_LAB_DIRS: directories.join(":"),
+      TEST_LAB_NAMES: directories.map(labNameFor).join(" "),
+    };
     const tests = [
-      { ...LABS, prepare: hostsUp },
-      { ...PROGRAMS, prepare: () => after(beside) },
+      {
+        ...LABS,
+        options: isSoak ? [] : ["--runTestsByPath", ...SCENARIOS_IN_CI],
+        prepare: hostsUp,
+        cleanUp: () => labCommand(["down"], ours),
+      },
+      { ...PROGRAMS, prepare: () => after(checks) },
       ...(isSoak ? [OTHERS] : []),
     ];
     return await runTests(tests, { ...choice, env }, async () => {

@@ -21,7 +21,7 @@ import { withTree } from "../../gitops/tree/tree";
 import { RealFlux } from "../../lab/realFlux/controllers";
 import { FluxTree } from "../../lab/realFlux/tree";
 import { stepsUpTo } from "../sample";
-import { SELECTION, SOAK, soakTest } from "../selection";
+import { SELECTION, soakTest } from "../selection";
 import { deleteRandomClaims } from "./gitops/randomClaims";
 import { RandomTree } from "./gitops/randomTree";
 import { Storage } from "./storage";
@@ -427,7 +427,7 @@ async function compareRandomEdits(run: number): Promise<void> {
     new Map((await tree.list(MAP, KUSTOMIZATION)).map((one) => [objectLabel(kubeKey(one)), one]));
   await tree.edit(model.files()).push();
   let compared = 0;
-  for (const round of stepsUpTo(SOAK ? 8 : 2)) {
+  for (const round of stepsUpTo(8)) {
     for (let edits = 0; edits < 3; edits++) model.edit();
     const found = await tree.edit(model.files()).forecast();
     const before = await look();
@@ -461,12 +461,10 @@ async function compareRandomEdits(run: number): Promise<void> {
   expect(compared).toBeGreaterThan(0);
 }
 
-/** The time limit of a random run. In the soak, each has more rounds, also the first. */
-const RUN_MS = SOAK ? 900_000 : 300_000;
+const RUN_MS = 900_000;
 
-test("Flux does with random edits what the forecast says", () => compareRandomEdits(0), RUN_MS);
-soakTest.each(stepsUpTo(12))(
-  `Flux does so with more random edits: %i (${SELECTION})`,
+soakTest.each([0, ...stepsUpTo(12)])(
+  `Flux does with random edits what the forecast says: %i (${SELECTION})`,
   compareRandomEdits,
   RUN_MS,
 );
@@ -485,7 +483,7 @@ describe("random edits, and deletions of claims that the forecast cannot see", (
   });
 
   const keepsFiles = (run: number): Promise<void> =>
-    deleteRandomClaims(flux, storage, { run, rounds: SOAK ? 6 : 1, hasKey: true });
-  test("lose none with it, and reattach brings each back", () => keepsFiles(0), RUN_MS);
+    deleteRandomClaims(flux, storage, { run, rounds: 6, hasKey: true });
+  soakTest("lose none with it, and reattach brings each back", () => keepsFiles(0), RUN_MS);
   soakTest.each(stepsUpTo(4))(`lose none in more runs: %i (${SELECTION})`, keepsFiles, RUN_MS);
 });

@@ -54,6 +54,29 @@ test("a size below that of the image is refused", async () => {
   expect(fs.statSync(box.path("microvms/kc1/var.img")).size).toBe(2 * 1024 * 1024);
 });
 
+test("an image that is missing is not made anew, by the provider or by its script", async () => {
+  await stack.up(program(1));
+  fs.rmSync(box.path("microvms/kc1/var.img"));
+  await expect(stack.up(program(1))).rejects.toThrow("was created earlier and is missing now");
+  fs.rmSync(box.path("state/volumes/kc1.var.json"));
+
+  expect(box.run("volume-apply", volume(box))).toMatchObject({ code: 0 });
+  fs.rmSync(box.path("microvms/kc1/var.img"));
+  expect(box.run("volume-apply", volume(box, { known: "yes" })).output).toContain("is missing now");
+  expect(fs.existsSync(box.path("microvms/kc1/var.img"))).toBe(false);
+});
+
+test("a lost record is written again, and the image keeps its data", async () => {
+  await stack.up(program(1));
+  const image = box.path("microvms/kc1/var.img");
+  const data = fs.readFileSync(image).fill("precious", 4096);
+  fs.writeFileSync(image, data);
+  fs.rmSync(box.path("state/volumes/kc1.var.json"));
+  await stack.up(program(1));
+  expect(fs.existsSync(box.path("state/volumes/kc1.var.json"))).toBe(true);
+  expect(fs.readFileSync(image).equals(data)).toBe(true);
+});
+
 test.each(["trash", "delete"])("a link in place of an image is refused (%s)", async (onDelete) => {
   const wanted = (sizeMiB: number): Program => {
     const { "Volume kc1-var": inputs = {} } = program(sizeMiB);

@@ -1,9 +1,9 @@
 /**
  * What a user confirms is what happens. Something changes between the question of a command and
  * its deletions, and the hosts must then lose nothing that the question has not listed. The test
- * knows only the screen and the files on the hosts. TEST_SEED selects other changes.
+ * knows only the screen and the files on the hosts.
  */
-import { SELECTION, SOAK, sampled } from "../../selection";
+import { SELECTION, soakTest } from "../../selection";
 import { TwoStacks } from "./twoStacks";
 import type { Vms } from "./twoStacks";
 
@@ -34,14 +34,10 @@ interface Command {
 const UP: Command = { words: "up", answer: "y", site: WITHOUT_GONE, hasEngine: true };
 const DESTROY: Command = { words: "destroy", answer: "dev", site: DEPLOYED, hasEngine: true };
 const ERASE: Command = { ...DESTROY, words: "destroy --erase" };
-const COMMANDS: Command[] = [
-  UP,
-  { ...UP, words: "apply" },
-  DESTROY,
-  ERASE,
-  { words: "purge old.var", answer: "old.var", site: DEPLOYED },
-  { words: "purge --erase old", answer: "old", site: DEPLOYED },
-];
+const APPLY: Command = { ...UP, words: "apply" };
+const PURGE: Command = { words: "purge old.var", answer: "old.var", site: DEPLOYED };
+const PURGE_VM: Command = { words: "purge --erase old", answer: "old", site: DEPLOYED };
+const COMMANDS = [UP, APPLY, DESTROY, ERASE, PURGE, PURGE_VM];
 
 /** A colleague deploys these sites in turn. The checkout keeps its own site file. */
 async function deployElsewhere(own: Vms, ...sites: Vms[]): Promise<void> {
@@ -100,8 +96,17 @@ async function attempt(command: Command, moment: string, change?: Change) {
   return { code, lost: lost.map((file) => file.replace(/^.*microvms\/| .*/g, "")).sort() };
 }
 
-test("up deletes the volume that its plan names", async () => {
-  expect(await attempt(UP, BEFORE_ANSWER)).toEqual({ code: 0, lost: ["gone/var.img"] });
+test.each([
+  { command: UP, lost: ["gone/var.img"] },
+  { command: APPLY, lost: ["gone/var.img"] },
+  { command: PURGE, lost: ["old/var.img"] },
+  { command: PURGE_VM, lost: ["old/etc", "old/var.img"] },
+  {
+    command: ERASE,
+    lost: ["gone", "kept", "old", "other"].flatMap((vm) => [`${vm}/etc`, `${vm}/var.img`]),
+  },
+])("$command.words deletes what its question names", async ({ command, lost }) => {
+  expect(await attempt(command, BEFORE_ANSWER)).toEqual({ code: 0, lost });
 });
 
 test("up changes nothing if the site loses a VM before the answer", async () => {
@@ -119,23 +124,15 @@ test("destroy keeps to its stack if another one is selected as Pulumi starts", a
 const OF_PURGE: Change[] = ["the site protects all", "prod is selected", "an up takes old back"];
 const isChange = (name: string): name is Change => name in CHANGES;
 
-/**
- * `test:lab` has one change for each command, and those of `up` and `destroy` are above. It runs
- * more of them without Pulumi: tests/scripts/remedies/destroy and tests/unit/cli/applyAsks.
- */
-const SAMPLED = COMMANDS.filter((command) => SOAK || ![UP, DESTROY].includes(command));
-
-describe.each(SAMPLED)("$words loses only what it has listed", (command) => {
+// CI has such changes without Pulumi: tests/scripts/remedies/destroy and tests/unit/cli/applyAsks.
+describe.each(COMMANDS)("$words loses only what it has listed", (command) => {
   const moments = command.hasEngine ? [BEFORE_ANSWER, AT_ENGINE] : [BEFORE_ANSWER];
   const changes = command.hasEngine ? Object.keys(CHANGES).filter(isChange) : OF_PURGE;
   const rows = changes.flatMap((change) => moments.map((moment) => ({ change, moment })));
-  test.each(sampled(`confirmed ${command.words}`, rows, 1))(
-    `$change $moment (${SELECTION})`,
-    async ({ change, moment }) => {
-      const { lost } = await attempt(command, moment, change);
-      const isNeeded = change === "an up takes old back" && !command.hasEngine;
-      const isProtected = change === "the site protects all" && moment === BEFORE_ANSWER;
-      if (isNeeded || isProtected) expect(lost).toEqual([]);
-    },
-  );
+  soakTest.each(rows)(`$change $moment (${SELECTION})`, async ({ change, moment }) => {
+    const { lost } = await attempt(command, moment, change);
+    const isNeeded = change === "an up takes old back" && !command.hasEngine;
+    const isProtected = change === "the site protects all" && moment === BEFORE_ANSWER;
+    if (isNeeded || isProtected) expect(lost).toEqual([]);
+  });
 });

@@ -1,12 +1,12 @@
 /**
- * The guards of a cluster's data, in one cluster of a controller and a worker: its secrets, data of
- * other clusters, a lost state, a destroy, and the loss of all data. The soak adds certificates
+ * A cluster of a controller and a worker is founded, and leaks no secret. The soak adds the guards
+ * of its data: data of other clusters, a lost state, a destroy, the loss of all data, certificates
  * that expire, a full etcd, and a cluster that other tools have built.
  */
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { blocks, read } from "../../documents";
-import { SOAK, soakDescribe, soakTest } from "../../selection";
+import { soakDescribe, soakTest } from "../../selection";
 import {
   WORKER_ADDRESS,
   caFingerprint,
@@ -32,7 +32,6 @@ import {
   bootId,
   destroy,
   expectNoChanges,
-  expectNoChangesInSoak,
   failing,
   failingPreview,
   failingUp,
@@ -100,44 +99,51 @@ test("the cluster was founded once, and the state has its CA", async () => {
   await expectSame();
 });
 
-test("restart: a worker and the controller restart in turn, with no edit and no up", async () => {
-  const boots = () => Promise.all(["c1", "w1"].map(bootId));
-  const before = await boots();
-  await site.set({ ...current, "vms.w1.memory": "272MiB" });
-  const gate = new Gate("hv1");
-  await gate.install();
-  await gate.stopAt(1, "restarting w1");
-  const restart = start(["exec", process.execPath, MAIN, STACK, "restart", "w1", "c1", "--yes"]);
-  try {
-    expect(await gate.reached(restart)).toBe(true);
-    await site.set(current);
-    // Without a terminal, a question would be another error.
-    expect((await program("up")).text).toMatch(/locked by restart w1 c1.*\n.*Nothing was changed/);
-    expect(await failingUp()).toContain("is locked by restart w1 c1");
-    for (const command of ["destroy", "restart c1", "drain hv1", "undrain hv1"]) {
-      expect(await failing(program(...command.split(" ")))).toContain("is locked by restart w1 c1");
+soakTest(
+  "restart: a worker and the controller restart in turn, with no edit and no up",
+  async () => {
+    const boots = () => Promise.all(["c1", "w1"].map(bootId));
+    const before = await boots();
+    await site.set({ ...current, "vms.w1.memory": "272MiB" });
+    const gate = new Gate("hv1");
+    await gate.install();
+    await gate.stopAt(1, "restarting w1");
+    const restart = start(["exec", process.execPath, MAIN, STACK, "restart", "w1", "c1", "--yes"]);
+    try {
+      expect(await gate.reached(restart)).toBe(true);
+      await site.set(current);
+      // Without a terminal, a question would be another error.
+      expect((await program("up")).text).toMatch(
+        /locked by restart w1 c1.*\n.*Nothing was changed/,
+      );
+      expect(await failingUp()).toContain("is locked by restart w1 c1");
+      for (const command of ["destroy", "restart c1", "drain hv1", "undrain hv1"]) {
+        expect(await failing(program(...command.split(" ")))).toContain(
+          "is locked by restart w1 c1",
+        );
+      }
+      expect(await kubectl("c1", "get node w1")).toContain("SchedulingDisabled");
+    } finally {
+      await gate.remove();
     }
-    expect(await kubectl("c1", "get node w1")).toContain("SchedulingDisabled");
-  } finally {
-    await gate.remove();
-  }
-  const text = await ok(restart.ended);
-  expect(text).toContain("is drained, and restarts");
-  expect(text).toMatch(/c1 runs again[^]*w1 runs again/);
-  expect((await boots()).filter((boot) => before.includes(boot))).toEqual([]);
-  expect(await kubectl("c1", "get nodes -o jsonpath='{.items[*].spec.unschedulable}'")).toBe("");
-  const report: unknown = JSON.parse((await program("preview", "--json")).stdout);
-  // The refresh of the refused `up` has recorded the cordon. The restarts themselves are no drift.
-  const drift = [
-    { resource: "K0sNode w1", path: "pending", observed: "" },
-    { resource: "K0sNode w1", path: "status", observed: "ready" },
-  ];
-  expect(report).toMatchObject({ changes: [], drift });
-});
+    const text = await ok(restart.ended);
+    expect(text).toContain("is drained, and restarts");
+    expect(text).toMatch(/c1 runs again[^]*w1 runs again/);
+    expect((await boots()).filter((boot) => before.includes(boot))).toEqual([]);
+    expect(await kubectl("c1", "get nodes -o jsonpath='{.items[*].spec.unschedulable}'")).toBe("");
+    const report: unknown = JSON.parse((await program("preview", "--json")).stdout);
+    // The refresh of the refused `up` has recorded the cordon. The restarts are no drift.
+    const drift = [
+      { resource: "K0sNode w1", path: "pending", observed: "" },
+      { resource: "K0sNode w1", path: "status", observed: "ready" },
+    ];
+    expect(report).toMatchObject({ changes: [], drift });
+  },
+);
 
 describe("its secrets", () => clusterSecrets(site));
 
-describe("a member that wants to join", () => {
+soakDescribe("a member that wants to join", () => {
   /** Where a member has the cluster's CA. A worker has it only in its kubelet's kubeconfig. */
   const DATA = "/var/lib/k0s";
   const FILES = "pki/ca.crt kubelet.conf";
@@ -161,7 +167,7 @@ describe("a member that wants to join", () => {
     on(guest, `systemctl stop k0s; tar -x -f /root/own.tar -C ${DATA}; systemctl start k0s`);
 
   // tests/unit/remedies/refusals.test.ts has both roles in each run.
-  soakTest("a worker with the data of another CA is refused, and its data stays", async () => {
+  test("a worker with the data of another CA is refused, and its data stays", async () => {
     const keptData = "ls -d /var/lib/k0s/left-* 2>/dev/null || true";
     const kept = await on("w1", keptData);
     const foreign = await restoreForeignData("w1");
@@ -182,7 +188,7 @@ describe("a member that wants to join", () => {
     const foreign = await restoreForeignData("c1");
     const end = await journalEnd("c1");
     const refusal = `c1 has data of a cluster with the CA ${foreign}, not ${ca} of lab`;
-    if (SOAK) expect(await failingPreview()).toContain(refusal);
+    expect(await failingPreview()).toContain(refusal);
     expect(await failingUp()).toContain(refusal);
     expect(await mutations("c1", end)).toEqual([]);
     expect(await caFingerprint("c1")).toBe(foreign);
@@ -192,7 +198,7 @@ describe("a member that wants to join", () => {
 
   const STRANGER = { apiVersion: "v1", kind: "Node", metadata: { name: "stranger" } };
 
-  soakTest("an address that another member has is refused in the preview", async () => {
+  test("an address that another member has is refused in the preview", async () => {
     await converge(PLAIN);
     const addresses = [{ type: "InternalIP", address: WORKER_ADDRESS(1) }];
     await on("c1", `echo '${JSON.stringify(STRANGER)}' | k0s kubectl create -f -`);
@@ -277,7 +283,7 @@ describe("what happens in a year", () => {
   });
 });
 
-describe("a cluster that is not in the state", () => {
+soakDescribe("a cluster that is not in the state", () => {
   const boots = (): Promise<string[]> => Promise.all(["c1", "w1"].map(bootId));
 
   async function loseState(): Promise<void> {
@@ -288,15 +294,13 @@ describe("a cluster that is not in the state", () => {
   test("a lost state is made anew, and nothing restarts", async () => {
     const before = await boots();
     await loseState();
-    if (SOAK) {
-      const first = await previewText();
-      expect(first).toContain("to create");
-      expect(first).toContain("An up takes them over with their disks.");
-      expect(first).not.toMatch(/(c1|w1): (re)?starts/);
-    }
+    const first = await previewText();
+    expect(first).toContain("to create");
+    expect(first).toContain("An up takes them over with their disks.");
+    expect(first).not.toMatch(/(c1|w1): (re)?starts/);
     // The next test needs the disks after a destroy.
     await converge({ ...current, ...each(["c1", "w1"], "volumes.var.onDelete", "retain") });
-    await expectNoChangesInSoak();
+    await expectNoChanges();
     expect(await boots()).toEqual(before);
     await expectSame();
   });
@@ -330,10 +334,10 @@ soakDescribe("a cluster that other tools have built", () => {
   clusterTakeover(site);
 });
 
-const LAST = SOAK ? { controllers: 3, workers: 2 } : SHAPE;
-describe("backups of the cluster that was taken over", () => clusterBackups(site, LAST));
+const LAST = { controllers: 3, workers: 2 };
+soakDescribe("backups of the cluster that was taken over", () => clusterBackups(site, LAST));
 
-test("one up moves a controller and a worker, which stay the same members", async () => {
+soakTest("one up moves a controller and a worker, which stay the same members", async () => {
   const moved = ["c1", "w1"];
   const own = "cat /var/written /etc/ssh/ssh_host_ed25519_key.pub /sys/class/net/host0/address";
   const identities = async () => [

@@ -82,7 +82,7 @@ afterAll(async () => {
   flake.remove();
 });
 
-test("a system that takes away the address of the card is refused", async () => {
+soakTest("a system that takes away the address of the card is refused", async () => {
   await want(PRIVATE);
   const validated = await program("validate", "--no-flake");
   expect(validated.code).toBe(0);
@@ -116,7 +116,7 @@ test("doctor and up accept a plain NixOS, and the switch is on trial", async () 
   await expectNoChangesInSoak();
 });
 
-test("a changed package switches the guest live, as the preview announced", async () => {
+soakTest("a changed package switches the guest live, as the preview announced", async () => {
   const systemOfGuest = (): Promise<string> => on("kw2", "readlink -f /run/current-system");
   const [boot, end] = [await bootId("kw2"), await journalEnd("hv2")];
   flake.setPackages({ "lab-app": "1.1", "lab-tool": "3" });
@@ -139,20 +139,23 @@ test("a changed package switches the guest live, as the preview announced", asyn
   expect(await bootId("kw2")).not.toBe(boot);
 });
 
-test("a system that takes the bridge down is rolled back, and the VM keeps running", async () => {
-  const [before, boot] = [await current(), await bootId("kw2")];
-  flake.write("hypervisor/start.sh", "ip link set br0 down\n");
-  await want({ "hypervisors.hv2.system": { ...SYSTEM, confirmTimeout: "15s" } });
-  expect(await failingUp()).toMatch(/was not confirmed: .*The host rolled back to/s);
-  expect(await current()).toBe(before);
-  expect(await on("hv2", "readlink -f /nix/var/nix/profiles/system")).toBe(before);
-  expect(await on("hv2", "ls /var/lib/pulumi-microvm/systems")).not.toContain("trial");
-  const outputs = (await state()).get("NixosSystem hv2")?.outputs;
-  expect(outputs).toMatchObject({ toplevel: before, profile: before, status: "ready" });
-  expect(outputs?.["rolledBack"]).toMatch(/-lab-hypervisor-hv2$/);
-  expect(outputs?.["rolledBack"]).not.toBe(before);
-  expect(await bootId("kw2")).toBe(boot);
-});
+soakTest(
+  "a system that takes the bridge down is rolled back, and the VM keeps running",
+  async () => {
+    const [before, boot] = [await current(), await bootId("kw2")];
+    flake.write("hypervisor/start.sh", "ip link set br0 down\n");
+    await want({ "hypervisors.hv2.system": { ...SYSTEM, confirmTimeout: "15s" } });
+    expect(await failingUp()).toMatch(/was not confirmed: .*The host rolled back to/s);
+    expect(await current()).toBe(before);
+    expect(await on("hv2", "readlink -f /nix/var/nix/profiles/system")).toBe(before);
+    expect(await on("hv2", "ls /var/lib/pulumi-microvm/systems")).not.toContain("trial");
+    const outputs = (await state()).get("NixosSystem hv2")?.outputs;
+    expect(outputs).toMatchObject({ toplevel: before, profile: before, status: "ready" });
+    expect(outputs?.["rolledBack"]).toMatch(/-lab-hypervisor-hv2$/);
+    expect(outputs?.["rolledBack"]).not.toBe(before);
+    expect(await bootId("kw2")).toBe(boot);
+  },
+);
 
 soakTest("after the rollback, the previous site has nothing to switch", async () => {
   const [before, boot] = [await current(), await bootId("kw2")];

@@ -8,8 +8,9 @@ import { join } from "node:path";
 import { expectScreen } from "../../screens";
 import { soakTest } from "../../selection";
 import { caFingerprint, kubectl } from "../cluster";
-import { bootId, ok, on, prepareStack, program, resultOf, until, up } from "../lab";
+import { bootId, ok, on, prepareStack, program, resultOf, until } from "../lab";
 import { RECOVER, followScreen, killHost, loseState, reinstallHosts } from "../losses";
+import { leaks, searchGuest, searchHost, searchOperator, watched } from "../secretSearch";
 import { expectPodRunsLoadedImage } from "./loadedImage";
 import { PodSite, callApp, countPings } from "./podSite";
 
@@ -59,7 +60,9 @@ test("one up leads to apps that answer, and that write to their claims", async (
     site.addApp(app, readFileSync(join(__dirname, `${app}.yaml`), "utf8"));
   }
   await site.set(AT_FIRST);
-  await up();
+  const { code, seen } = await watched("up", "--yes", "--skip-preview");
+  if (code !== 0) throw new Error(seen.slice(0, 20_000));
+  expect(leaks(seen, site.secrets)).toEqual([]);
   ca = await caFingerprint("kc1");
   expect(await callApp(HELLO)).toBe("Hello from the lab! This is visit 1.\n");
   for (const item of ITEMS) await callApp(`${SHOP}/add/${item}`);
@@ -97,6 +100,16 @@ test("the timer sends the cluster's backup to the store, and the check calls the
   expect(await countPings()).toBe(0);
   expectScreen("docs/backups.md", "check", await resultOf("claims", "check"));
   expect(await countPings()).toBe(1);
+});
+
+test("no secret of the stack or key of the cluster is in a plain state, log or file", async () => {
+  const secrets = [...site.secrets, await on("kc1", "sed -n 3p /var/lib/k0s/pki/ca.key")];
+  const found = [
+    await searchOperator(secrets),
+    await searchHost("hv2", secrets),
+    await searchGuest("kc1", secrets),
+  ];
+  expect(found).toEqual(["", "", ""]);
 });
 
 test("on a healthy site, recover changes nothing", async () => {

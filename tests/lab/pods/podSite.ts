@@ -9,6 +9,7 @@ import { readLabSite } from "../../../lab/stack/site";
 import { ensureGitOpsRepository } from "../../../lab/standIns/gitops";
 import { OBJECT_STORE_KEY, objectStoreCommand } from "../../../lab/standIns/objectStore";
 import { useCluster } from "../cluster";
+import { PASSWORD } from "../flux";
 import { GITEA_CHART, LabGitOps, setSecret } from "../gitOpsSite";
 import { CHARTS, OPERATOR } from "../guides/templateCharts";
 import { terminate } from "../kill";
@@ -38,6 +39,8 @@ export const countPings = async (): Promise<number> => Number(await execute(...C
 
 export class PodSite {
   readonly gitOps = new LabGitOps();
+  /** Those of the stack, also in base64. */
+  readonly secrets: string[] = [];
   private readonly site = new SiteCopy(true);
   private readonly servers: Started[] = [];
 
@@ -51,7 +54,7 @@ export class PodSite {
       expect(await useRealPods(await ensurePodPrograms())).toBeUndefined();
       await this.serveCharts();
       await this.makeTree();
-      await setSecret("giteaPassword", "lab-password");
+      await this.setSecret("giteaPassword", PASSWORD);
       await this.set({});
     }, BUILD_TIMEOUT_MS);
     afterAll(async () => {
@@ -112,11 +115,16 @@ export class PodSite {
     rmSync(join(this.gitOps.directory, "objects", BUCKET, repository), { recursive: true });
   }
 
+  private async setSecret(key: string, value: string): Promise<void> {
+    this.secrets.push(value, btoa(value), btoa(`gitops:${value}`));
+    await setSecret(key, value);
+  }
+
   private async makeTree(): Promise<void> {
     await ensureGitOpsRepository(this.gitOps.tree, true);
     const keys = await execute("age-keygen");
     const [age = "", ageKey = ""] = keys.match(/\bage1\w+|AGE-SECRET-KEY-\w+/g) ?? [];
-    await setSecret("ageKey", ageKey);
+    await this.setSecret("ageKey", ageKey);
     writeFileSync(join(this.gitOps.tree, ".sops.yaml"), `creation_rules: [{ age: ${age} }]\n`);
     this.edit("infrastructure/kustomization.yaml", "  - rook-ceph.yaml\n", "");
   }

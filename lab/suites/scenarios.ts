@@ -1,0 +1,26 @@
+/**
+ * The scenarios that `npm run test:lab` runs, each for what no cheaper test can show. The soak runs
+ * all files of tests/lab.
+ */
+export const SCENARIOS_IN_CI = [
+  // The main job up to apps that answer, and the drill.
+  "pods/drill",
+  // A plain NixOS becomes a hypervisor.
+  "hosts/firstSwitch",
+  // The last release, and `restore`.
+  "pulumi/releases",
+  // One path through each command that deletes.
+  "cli/confirmations",
+  "cli/copies",
+  // A real kernel grows a disk, and writes its data at a shutdown.
+  "vms/qemu",
+  // No secret is in a process, a log or a file.
+  "clusters/faults",
+  "vms/secrets",
+  // These start no VM.
+  "networks/namespaces",
+  "pods/firstStart",
+  "pulumi/mistakes",
+  "pulumi/sdk",
+  "vms/changes",
+].map((name) => `tests/lab/${name}.test.ts`);

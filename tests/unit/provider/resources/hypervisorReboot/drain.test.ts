@@ -1,0 +1,46 @@
+/** A host reboots only within the disruption of its members, which rollout/disruption tests. */
+import { hypervisorRebootResource } from "../../../../../provider/resources/hypervisorReboot";
+import { rebootToTrial } from "../../../../../provider/resources/nixosSystem/boot";
+import * as system from "../../../../../provider/resources/nixosSystem/switch";
+import { disruptMembers } from "../../../../../provider/rollout/disruption";
+
+jest.mock("../../../../../provider/resources/nixosSystem/boot");
+jest.mock("../../../../../provider/resources/nixosSystem/refusals");
+jest.mock("../../../../../provider/resources/nixosSystem/state");
+jest.mock("../../../../../provider/resources/nixosSystem/switch");
+jest.mock("../../../../../provider/rollout/disruption");
+
+const FACTS = { machineId: "m", system: { current: "new", rebootRequired: true } };
+const members = {
+  c1: { host: "hv1", role: "controller" },
+  c2: { host: "hv2", role: "controller" },
+  w2: { host: "hv2", role: "worker" },
+};
+const pool = {
+  get: () => ({ read: () => FACTS }),
+  nameOf: (host: string) => host,
+  cluster: () => ({ config: { members } }),
+  rollout: jest.fn(),
+  clusterLock: {
+    hold: (call: object, work: (call: object) => unknown) => work(call),
+    confirm: jest.fn(),
+  },
+};
+
+test("a host reboots only after its members are drained", async () => {
+  jest.mocked(system.inHostSlot).mockImplementation((_, work) => work());
+  jest.mocked(system.rereadHostFacts).mockResolvedValue(FACTS);
+  jest.mocked(system.makeBootDefault).mockResolvedValue(FACTS);
+  const converge = () =>
+    hypervisorRebootResource.converge({ urn: "", pool }, { host: "hv2", toplevel: "new" });
+
+  jest.mocked(disruptMembers).mockRejectedValueOnce(new Error("w2 cannot be drained"));
+  await expect(converge()).rejects.toThrow("cannot be drained");
+  expect(rebootToTrial).not.toHaveBeenCalled();
+
+  jest.mocked(disruptMembers).mockImplementationOnce((_, work) => work());
+  await converge();
+  expect(rebootToTrial).toHaveBeenCalledTimes(1);
+  const disruption = { action: "reboot", members: [{ name: "c2" }, { name: "w2" }] };
+  expect(jest.mocked(disruptMembers).mock.lastCall?.[0]).toMatchObject(disruption);
+});
