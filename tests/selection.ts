@@ -1,18 +1,11 @@
 /**
  * Which tests run. `npm test` and `npm run test:lab` choose rows by name or at fixed distances.
- * Only the kill points of the lab are sampled. `npm run test:soak` runs the other rows too.
+ * `npm run test:soak` runs the other rows too.
  */
-import { SEED, sample, stepsUpTo } from "./sample";
-
-export interface Selection {
-  soak: boolean;
-  seed: string;
-}
-
-const selection: Selection = { soak: process.env["TEST_SOAK"] === "1", seed: SEED };
+import { stepsUpTo } from "./sample";
 
 /** Whether every row and the long models run. */
-export const SOAK = selection.soak;
+export const SOAK = process.env["TEST_SOAK"] === "1";
 
 /** For the title of a row. A soak run records such a test by itself: tests/soak/record.mjs. */
 export const SELECTION = SOAK ? "every row" : "some rows";
@@ -52,16 +45,6 @@ export function byName<T>(
   const unknown = names.filter((name) => !rows.some((row) => nameOf(row) === name));
   if (unknown.length > 0) throw new Error(`no row is named ${JSON.stringify(unknown)}`);
   return rows.filter((row) => soak || names.includes(nameOf(row)));
-}
-
-/** For kill points of the lab: up to `count` of the rows, in order. In a soak run, all. */
-export function sampled<T>(
-  table: string,
-  rows: readonly T[],
-  count: number,
-  { soak, seed }: Selection = selection,
-): T[] {
-  return soak ? [...rows] : sample(table, rows, count, seed);
 }
 
 /** `count` of the rows at even distances, or all of them in a thorough run. */

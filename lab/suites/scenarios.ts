@@ -1,6 +1,6 @@
 /**
  * The scenarios that `npm run test:lab` runs, each for what no cheaper test can show. The soak runs
- * all files of tests/lab.
+ * each file that uses tests/lab/lab.ts or tests/selection.ts.
  */
 export const SCENARIOS_IN_CI = [
   // The main job up to apps that answer, and the drill.

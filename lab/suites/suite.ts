@@ -107,7 +107,9 @@ export async function testLab(): Promise<number> {
   const guards = runByTitle(GUARDS, { TEST_GUARDS: "1" });
   if (CANCELLED.includes((await guards).code)) return summed(slow, processes, guards);
   const checks = verifyNixAndGo().then(withPrograms);
-  return summed(slow, processes, checks, guards, inLabs({ env: {} }, checks));
+  // This suite also evaluates our NixOS modules.
+  const nixos = after(checks).then((ended) => (ended.code === 0 ? contract("nixos") : ended));
+  return summed(slow, processes, checks, nixos, guards, inLabs({ env: {} }, checks));
 }
 
 /** Runs tests that a pattern selects. Jest reports the tests with other titles as skipped. */
@@ -168,7 +170,6 @@ async function withPrograms(checks: Result): Promise<Result> {
   }
 }
 
-/** They check the lab's stand-ins, which change far less often than the product. */
 async function allContracts(): Promise<Result> {
   const results: Result[] = [];
   for (const suite of ["k0s", "kubernetes", "gitea", "nixos"] as const) {

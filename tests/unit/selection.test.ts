@@ -1,15 +1,8 @@
 import * as fc from "fast-check";
-import { stepsUpTo } from "../sample";
-import { byName, sampled, spread } from "../selection";
-import type { Selection } from "../selection";
+import { sample, stepsUpTo } from "../sample";
+import { byName, spread } from "../selection";
 
-const soak: Selection = { soak: true, seed: "1" };
-const seeded = (seed: number): Selection => ({ soak: false, seed: String(seed) });
 const ROWS = ["a", "b", "c", "d", "e"];
-
-test("a soak run has every row", () => {
-  expect(sampled("cuts", ROWS, 1, soak)).toEqual(ROWS);
-});
 
 test("rows at even distances need no seed", () => {
   expect(spread(stepsUpTo(20), 2, false)).toEqual([6, 16]);
@@ -23,13 +16,13 @@ test("property tests have a seed that does not depend on the time", () => {
 });
 
 test("a small table has every row", () => {
-  expect(sampled("cuts", ROWS, 5, seeded(1))).toEqual(ROWS);
+  expect(sample("cuts", ROWS, 5, "1")).toEqual(ROWS);
 });
 
 test("a sample has the requested number of rows, without repetitions and in order", () => {
   fc.assert(
     fc.property(fc.nat({ max: 5 }), fc.nat(), (count, seed) => {
-      const rows = sampled("cuts", ROWS, count, seeded(seed));
+      const rows = sample("cuts", ROWS, count, String(seed));
       expect(rows).toHaveLength(count);
       expect(ROWS.filter((row) => rows.includes(row))).toEqual(rows);
     }),
@@ -37,15 +30,15 @@ test("a sample has the requested number of rows, without repetitions and in orde
 });
 
 test("the same seed chooses the same rows", () => {
-  const choice = sampled("a create", stepsUpTo(40), 4, seeded(7));
-  expect(sampled("a create", stepsUpTo(40), 4, seeded(7))).toEqual(choice);
+  const choice = sample("a create", stepsUpTo(40), 4, "7");
+  expect(sample("a create", stepsUpTo(40), 4, "7")).toEqual(choice);
 });
 
 test("tables have different samples for one seed, and each row is selected by some seed", () => {
-  const choice = sampled("a create", stepsUpTo(1000), 4, seeded(7));
-  expect(sampled("a delete", stepsUpTo(1000), 4, seeded(7))).not.toEqual(choice);
-  const seeds = Array.from({ length: 100 }, (_, seed) => seeded(seed));
-  expect(new Set(seeds.flatMap((of) => sampled("cuts", ROWS, 1, of))).size).toBe(ROWS.length);
+  const choice = sample("a create", stepsUpTo(1000), 4, "7");
+  expect(sample("a delete", stepsUpTo(1000), 4, "7")).not.toEqual(choice);
+  const seeds = Array.from({ length: 100 }, (_, seed) => String(seed));
+  expect(new Set(seeds.flatMap((of) => sample("cuts", ROWS, 1, of))).size).toBe(ROWS.length);
 });
 
 test("only a soak run has the rows that are not named", () => {

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { commands, read } from "../../documents";
 import { followProcedure } from "../../remedies/follow";
-import { sampled, soakTest } from "../../selection";
+import { soakTest } from "../../selection";
 import {
   NO_DATA,
   awaitNodes,
@@ -274,7 +274,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
       },
       async () => {
         const restore = ["pulumi-microvm", ...restoring()];
-        for (const step of sampled("restore", STEPS, 1)) await killed(restore, step);
+        for (const step of STEPS) await killed(restore, step);
       },
       () => ok(program(...restoring())),
       stated,

@@ -4,7 +4,7 @@
  */
 import { journalEnd, mutations } from "../journal";
 import { expectNoChanges, failingPreview, on, preview, program } from "../lab";
-import { bootId, expectNoChangesInSoak, failingUp, previewText, state, until, up } from "../lab";
+import { bootId, failingUp, previewText, state, until, up } from "../lab";
 import { soakTest } from "../../selection";
 import { GOOD, SYSTEM } from "../ownSystem";
 import { FlakeCopy, ONLY_KW2, SiteCopy } from "../site";
@@ -113,7 +113,7 @@ test("doctor and up accept a plain NixOS, and the switch is on trial", async () 
   expect(journal).toContain(`switching from ${first} to ${await current()}`);
   expect(journal).toContain(`keeping ${await current()}: a fresh login reached it`);
   expect(await on("kw2", "cat /etc/hostname")).toBe("kw2");
-  await expectNoChangesInSoak();
+  await expectNoChanges();
 });
 
 soakTest("a changed package switches the guest live, as the preview announced", async () => {

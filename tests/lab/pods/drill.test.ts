@@ -61,7 +61,9 @@ test("one up leads to apps that answer, and that write to their claims", async (
   }
   await site.set(AT_FIRST);
   const { code, seen } = await watched("up", "--yes", "--skip-preview");
-  if (code !== 0) throw new Error(seen.slice(0, 20_000));
+  if (code !== 0) throw new Error(seen.match(/.*error:.*\n.*/g)?.join("\n") ?? seen);
+  // Proves that the processes were sampled.
+  expect(seen).toContain("provider/main.js");
   expect(leaks(seen, site.secrets)).toEqual([]);
   ca = await caFingerprint("kc1");
   expect(await callApp(HELLO)).toBe("Hello from the lab! This is visit 1.\n");
@@ -217,7 +219,7 @@ soakTest("without a backup of the cluster, a new one gets the data of the claims
   await inApp("notes", "echo newest >/data/text");
   await reinstallHosts("hv2");
   site.loseClusterBackups();
-  await on("hv1", "rm -r /var/lib/pulumi-microvm/backups");
+  await on("hv1", "rm -rf /var/lib/pulumi-microvm/backups");
   expect(await followScreen(["up"])).toContain("new, from Git");
   expect(await caFingerprint("kc1")).not.toBe(ca);
   await expectShopOfBackup();

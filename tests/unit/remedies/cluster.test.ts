@@ -104,6 +104,15 @@ describe("a cluster", () => {
     });
   });
 
+  test("is backed up for an upgrade", async () => {
+    const site = { ...ONE, "cluster.backup.recipients": [RECIPIENT] };
+    const operator = await operatorOf(site);
+    // A backup of today does not replace that one.
+    await operator.stack.command(backUpCluster);
+    await operator.up({ ...site, ...UPGRADE });
+    expect(operator.machines.backups).toEqual(["hv1", "hv1"]);
+  });
+
   test("without a key for backups gets one", async () => {
     const operator = await operatorOf(ONE);
     const backup = (): Promise<unknown> => operator.stack.command(backUpCluster);

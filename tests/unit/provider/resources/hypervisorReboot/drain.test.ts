@@ -1,9 +1,11 @@
 /** A host reboots only within the disruption of its members, which rollout/disruption tests. */
 import { hypervisorRebootResource } from "../../../../../provider/resources/hypervisorReboot";
+import { checkDrainBeforeRestart } from "../../../../../provider/resources/member/drainCheck";
 import { rebootToTrial } from "../../../../../provider/resources/nixosSystem/boot";
 import * as system from "../../../../../provider/resources/nixosSystem/switch";
 import { disruptMembers } from "../../../../../provider/rollout/disruption";
 
+jest.mock("../../../../../provider/resources/member/drainCheck");
 jest.mock("../../../../../provider/resources/nixosSystem/boot");
 jest.mock("../../../../../provider/resources/nixosSystem/refusals");
 jest.mock("../../../../../provider/resources/nixosSystem/state");
@@ -14,6 +16,7 @@ const FACTS = { machineId: "m", system: { current: "new", rebootRequired: true }
 const members = {
   c1: { host: "hv1", role: "controller" },
   c2: { host: "hv2", role: "controller" },
+  c3: { host: "hv3", role: "controller" },
   w2: { host: "hv2", role: "worker" },
 };
 const pool = {
@@ -43,4 +46,10 @@ test("a host reboots only after its members are drained", async () => {
   expect(rebootToTrial).toHaveBeenCalledTimes(1);
   const disruption = { action: "reboot", members: [{ name: "c2" }, { name: "w2" }] };
   expect(jest.mocked(disruptMembers).mock.lastCall?.[0]).toMatchObject(disruption);
+});
+
+test("the preview of a reboot refuses what would stop that drain", async () => {
+  jest.mocked(checkDrainBeforeRestart).mockRejectedValue(new Error("w2 cannot be drained"));
+  const refusal = hypervisorRebootResource.refuse?.({ pool }, { host: "hv2", toplevel: "new" });
+  await expect(refusal).rejects.toThrow("cannot be drained");
 });
