@@ -19,7 +19,11 @@ function shown(pid: string, words: string[]): string[] {
   if (words[0]?.endsWith("/gitea") === true) return [];
   const isProgram = words.some((word) => word.includes("@pulumi/pulumi/cmd/run"));
   const environment = entriesOf(pid, "environ");
-  const handed = (entry: string): boolean => isProgram && entry.startsWith("PULUMI_CONFIG=");
+  // With real pods, each process of Gitea's container has the variable that the chart gives it.
+  const isInGitea = environment.some((entry) => entry.startsWith("HOSTNAME=gitea-"));
+  const handed = (entry: string): boolean =>
+    (isProgram && entry.startsWith("PULUMI_CONFIG=")) ||
+    (isInGitea && entry.startsWith("GITEA_ADMIN_PASSWORD="));
   return [...words, ...environment.filter((entry) => !handed(entry))];
 }
 
