@@ -32,11 +32,14 @@ const bootIds = (): Promise<string[]> => Promise.all(Object.values(VMS).flat().m
 const fields = z.record(z.string(), z.unknown());
 
 /**
- * The free memory and disk space of a host are those of the machine that runs the lab. The hosts
- * of a replay have no backups, which releases before 0.10 did not look for.
+ * The free memory and the disk of a host are those of the machine that runs the lab. The hosts of
+ * a replay have no backups, which releases before 0.10 did not look for.
  */
 function asInReplay(key: string, value: unknown): unknown {
   if (key === "backup") return "none";
+  if (key === "backups") return [];
+  if (["freeKiB", "usedKiB", "unwrittenKiB"].includes(key)) return expect.any(Number);
+  if (key === "mountPoint") return expect.any(String);
   if (key !== "room" || value === null) return value;
   return { diskMiB: expect.any(Number), memoryMiB: expect.any(Number) };
 }
